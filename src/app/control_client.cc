@@ -124,7 +124,7 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
     return failed(answers ? kExitTemporary : kExitUnavailable, answer.error().message);
   }
   ControlOutcome out = tell_answer(command, answer.value().status, answer.value().body);
-  if (!warning.empty()) out.errors.insert(out.errors.begin(), "warning: " + warning);
+  if (!warning.empty() && out.exit_code != kExitFailed) out.errors.insert(out.errors.begin(), "warning: " + warning);
   return out;
 }
 

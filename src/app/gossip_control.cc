@@ -8,6 +8,7 @@
 
 #include "admin/page.h"
 #include "app/metrics.h"
+#include "app/task_names.h"
 #include "config/settings.h"
 #include "reactor/system.h"
 
@@ -51,6 +52,12 @@ admin::KeysAnswer told(const serf::KeyTally& tally) {
   return out;
 }
 
+std::vector<std::string_view> member_names(const serf::Members& members) {
+  std::vector<std::string_view> out;
+  for (const Slot slot : members.slots()) out.push_back(members[slot].name.view());
+  return out;
+}
+
 }  // namespace
 
 GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip,
@@ -76,6 +83,7 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       steering_(loop, gossip),
       servers_teller_(loop, gossip, view_),
       servers_asker_(loop, gossip),
+      servers_survey_(loop, gossip),
       steer_self_(std::move(steer_self)) {
   log.set_keeper([](void* self, std::string_view json) { static_cast<GossipControl*>(self)->events_.add(json); }, this);
 }
@@ -122,7 +130,7 @@ void GossipControl::on_control(const ControlRequest& request) {
     case admin::Operation::kKeysRemove: return change_keys(request, serf::KeyOperation::kRemove);
     case admin::Operation::kForceLeave:
       if (gossip_.node().members().get(request.name) == nullptr) {
-        return server_.fail(request.ref, 404, "no member has this name; `shoal members` lists them");
+        return server_.fail(request.ref, 404, unknown_name_error(request.name, member_names(gossip_.node().members())));
       }
       if (!gossip_.force_leave(request.name, request.prune)) {
         return server_.fail(request.ref, 409, "this is the node that was asked; stop it with SIGTERM instead");
@@ -144,9 +152,22 @@ void GossipControl::steer(const ControlRequest& request) {
   announce::Steering wish;
   wish.wish = announce::wish_of(request.wish);  // "ready" is none.
   wish.stop = request.stop;
-  const serf::Member* const member = find_steered(gossip_.node().members(), request.name);
-  if (member == nullptr) return server_.fail(ref, 404, "no member has this name; `shoal members` lists them");
-  if (member->status != serf::Status::kAlive) {
+  // A node's name works without any sidecar.
+  if (gossip_.node().members().get(request.name) != nullptr) return steer_node(ref, request.name, wish);
+  const std::string name(request.name);
+  servers_survey_.begin(sidecars_to_ask(), [this, ref, wish, name](std::vector<admin::Server> servers) {
+    for (admin::Server& own : view_.servers(loop_.now())) {
+      if (config_.role == config::Role::kTask) own.node = gossip_.node().name();
+      servers.push_back(std::move(own));
+    }
+    const ResolvedTask task = resolve_task(name, member_names(gossip_.node().members()), servers);
+    task.node.empty() ? server_.fail(ref, task.http_status, task.error) : steer_node(ref, task.node, wish);
+  });
+}
+
+void GossipControl::steer_node(std::uint64_t ref, std::string_view node, const announce::Steering& wish) {
+  const serf::Member* const member = gossip_.node().members().get(node);
+  if (member == nullptr || member->status != serf::Status::kAlive) {
     return server_.fail(ref, 409, "this member is not alive; `shoal members` shows its status");
   }
   if (wire::tag_value(member->meta(), "role") != "task") {
@@ -198,16 +219,22 @@ bool GossipControl::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
   return true;
 }
 
-/// A sidecar knows all of them. Where none tells, a task has what each sidecar has answered about itself.
-void GossipControl::ask_for_servers(std::uint64_t ref) {
-  const serf::Member* sidecar = nullptr;
+std::vector<const serf::Member*> GossipControl::sidecars_to_ask() const {
+  std::vector<const serf::Member*> out;
   for (std::size_t i = 0; gossip_.started() && i < gossip_.node().members().slots().size(); ++i) {
     const serf::Member& member = gossip_.node().members()[gossip_.node().members().slots()[i]];
     const bool is_here = member.status == serf::Status::kAlive && wire::tag_value(member.meta(), "role") == "sidecar";
-    if (is_here && shoal_version(wire::tag_value(member.meta(), kShoalTag)) >= kTellsServers) sidecar = &member;
+    if (!is_here || member.name.view() == gossip_.node().name()) continue;
+    if (shoal_version(wire::tag_value(member.meta(), kShoalTag)) >= kTellsServers) out.push_back(&member);
   }
-  if (sidecar == nullptr) return desk_.ask(ref, admin::Operation::kServers);
-  servers_asker_.begin(*sidecar, [this, ref](const std::optional<std::vector<admin::Server>>& servers) {
+  return out;
+}
+
+/// A sidecar knows all of them. Where none tells, a task has what each sidecar has answered about itself.
+void GossipControl::ask_for_servers(std::uint64_t ref) {
+  const std::vector<const serf::Member*> sidecars = sidecars_to_ask();
+  if (sidecars.empty()) return desk_.ask(ref, admin::Operation::kServers);
+  servers_asker_.begin(*sidecars.back(), [this, ref](const std::optional<std::vector<admin::Server>>& servers) {
     servers ? server_.answer(ref, *servers) : desk_.ask(ref, admin::Operation::kServers);
   });
 }

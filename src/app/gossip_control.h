@@ -34,6 +34,7 @@ class GossipControl final : private ControlHandler {
   void close() { server_.close(); }
   /// As GossipHandler::on_response; false when the answer is not to a question of this class.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
+    servers_survey_.on_response(token, from, payload);
     return steering_.on_response(token, from, payload) || servers_asker_.on_response(token, from, payload);
   }
   /// As GossipHandler::on_query; false when the query is the role's own.
@@ -48,6 +49,9 @@ class GossipControl final : private ControlHandler {
   [[nodiscard]] std::vector<admin::Member> members() const;
   void change_keys(const ControlRequest& request, serf::KeyOperation operation);
   void steer(const ControlRequest& request);
+  void steer_node(std::uint64_t ref, std::string_view node, const announce::Steering& wish);
+  /// The other living sidecars that answer the query `servers`.
+  [[nodiscard]] std::vector<const serf::Member*> sidecars_to_ask() const;
 
   reactor::Loop& loop_;
   const Instant started_;
@@ -62,6 +66,7 @@ class GossipControl final : private ControlHandler {
   Steering steering_;
   ServersTeller servers_teller_;
   ServersAsker servers_asker_;
+  ServersSurvey servers_survey_;
   SteerSelf steer_self_;
 };
 

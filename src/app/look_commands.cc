@@ -8,6 +8,7 @@
 #include "app/control_text.h"
 #include "app/event_text.h"
 #include "app/process.h"
+#include "app/task_names.h"
 #include "config/text.h"
 #include "reactor/loop.h"
 
@@ -46,7 +47,7 @@ ControlOutcome explain(const Command& command, const std::vector<admin::Server>&
   std::vector<admin::Server> servers;
   std::vector<std::string> names = {name};
   for (const admin::Server& server : all) {
-    if (server.node != name && server.server != name && server.key != name && server.address != name) continue;
+    if (server.node != name && !is_server_named(server, name) && server.key != name && server.address != name) continue;
     for (const std::string& other : {server.node, server.server, server.key}) {
       if (!other.empty()) names.push_back(other);
     }
@@ -55,13 +56,10 @@ ControlOutcome explain(const Command& command, const std::vector<admin::Server>&
   const std::vector<ShownEvent> about = events_about(events, names);
   if (servers.empty() && about.empty()) {
     std::vector<std::string_view> known;
-    known.reserve(all.size());
-    for (const admin::Server& server : all) known.push_back(server.node);
-    const std::string_view near = config::nearest(name, known);
-    return {1,
-            {},
-            {"nothing is known here of " + config::in_quotes(name) + config::did_you_mean(near) +
-             "; `shoal servers` lists the tasks, and a sidecar knows all of them"}};
+    for (const admin::Server& server : all) known.insert(known.end(), {server.node, server.server, server.key});
+    return failed(1, "nothing is known here of " + config::in_quotes(name) +
+                         " (`shoal servers` lists the tasks, and a sidecar knows all of them)" +
+                         plain_text(suggest_name(name, known)));
   }
   ControlOutcome out;
   if (command.json) {
@@ -144,7 +142,7 @@ std::string last_server_warning(const std::string& socket, std::string_view name
   if (!body.ok() || !admin::from_json(body.value(), servers)) return {};
   const auto serves = [](const admin::Server& server) { return server.proxies_in_rotation > 0; };
   for (const admin::Server& mine : servers) {
-    if ((mine.node != name && mine.server != name) || !serves(mine)) continue;
+    if ((mine.node != name && !is_server_named(mine, name)) || !serves(mine)) continue;
     const bool has_others = std::any_of(servers.begin(), servers.end(), [&](const admin::Server& other) {
       return other.pool == mine.pool && other.node != mine.node && serves(other);
     });

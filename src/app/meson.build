@@ -5,7 +5,7 @@ app_sources = files('announcements.cc', 'commands.cc', 'config_writer.cc', 'cont
   'own_address.cc', 'pool_file.cc', 'proxy_process.cc', 'quiet_port.cc', 'ready_probe.cc', 'reload_hints.cc', 'rpc_commands.cc', 'rpc_server.cc', 'runtime_streams.cc',
   'server_list.cc', 'server_queries.cc', 'settings_file.cc', 'service_manager.cc', 'service_socket.cc', 'short_command.cc', 'sidecar_app.cc', 'sidecar_findings.cc', 'sidecar_log.cc', 'sidecar_metrics.cc', 'sidecar_options.cc', 'sidecar_view.cc',
   'sidecar_words.cc', 'snapshot_file.cc', 'status_desk.cc', 'status_text.cc', 'steering.cc', 'supervised_app.cc', 'supervisor_log.cc', 'task_app.cc',
-  'task_services.cc', 'task_view.cc', 'worker_advice.cc', 'worker_notify.cc', 'worker_output.cc', 'worker_probe.cc', 'worker_processes.cc', 'worker_requests.cc', 'worker_watch.cc')
+  'task_names.cc', 'task_services.cc', 'task_view.cc', 'worker_advice.cc', 'worker_notify.cc', 'worker_output.cc', 'worker_probe.cc', 'worker_processes.cc', 'worker_requests.cc', 'worker_watch.cc')
 app_deps = [base_dep, config_dep, wire_dep, swim_dep, serf_dep, rpc_dep, announce_dep, haproxy_dep, sidecar_dep, task_dep, keeper_dep, etcd_dep, tls_dep, admin_dep, reactor_dep]
 app_args = app_root + ['-DSHOAL_VERSION="' + meson.project_version() + '"']
 # With sanitizers the compiler takes half the time when it reads what these files share once for many of them. It does

@@ -101,8 +101,8 @@ void ServersTeller::answer(const Waiting& waiting) {
   gossip_.answer(waiting.ref, payload);
 }
 
-ServersAsker::ServersAsker(reactor::Loop& loop, GossipDriver& gossip)
-    : loop_(loop), gossip_(gossip), timer_(loop, [this] { on_deadline(); }) {}
+ServersAsker::ServersAsker(reactor::Loop& loop, GossipDriver& gossip, std::size_t number)
+    : loop_(loop), gossip_(gossip), last_(std::uint64_t{number} << 48), timer_(loop, [this] { on_deadline(); }) {}
 
 void ServersAsker::begin(const serf::Member& sidecar, Done done) {
   done_.push_back(std::move(done));
@@ -156,6 +156,32 @@ void ServersAsker::finish(bool is_whole) {
   const std::vector<Done> done = std::exchange(done_, {});
   const std::vector<admin::Server> servers = std::exchange(servers_, {});
   for (const Done& told : done) told(is_whole ? std::optional(servers) : std::nullopt);
+}
+
+void ServersSurvey::begin(const std::vector<const serf::Member*>& sidecars, Done done) {
+  done_.push_back(std::move(done));
+  if (done_.size() > 1) return;
+  const std::size_t count = std::min(sidecars.size(), kSidecarsMax);
+  while (askers_.size() < count) askers_.emplace_back(loop_, gossip_, askers_.size() + 1);
+  pending_ = count + 1;  // One for this call.
+  auto asker = askers_.begin();
+  for (std::size_t i = 0; i < count; ++i, ++asker) {
+    asker->begin(*sidecars[i], [this](const std::optional<std::vector<admin::Server>>& servers) {
+      if (servers) servers_.insert(servers_.end(), servers->begin(), servers->end());
+      count_answer();
+    });
+  }
+  count_answer();
+}
+
+void ServersSurvey::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
+  for (ServersAsker& asker : askers_) static_cast<void>(asker.on_response(token, from, payload));
+}
+
+void ServersSurvey::count_answer() {
+  if (--pending_ > 0) return;
+  const std::vector<admin::Server> servers = std::exchange(servers_, {});
+  for (const Done& done : std::exchange(done_, {})) done(servers);
 }
 
 }  // namespace shoal::app

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -52,7 +53,8 @@ class ServersAsker {
   using Done = std::function<void(std::optional<std::vector<admin::Server>>)>;
   static constexpr Duration kMost = 4s;
 
-  ServersAsker(reactor::Loop& loop, GossipDriver& gossip);
+  /// `number` keeps the queries of several askers apart.
+  ServersAsker(reactor::Loop& loop, GossipDriver& gossip, std::size_t number = 0);
 
   /// Where one question is under way already, its answer is for this one too. `done` comes later, once.
   void begin(const serf::Member& sidecar, Done done);
@@ -75,6 +77,30 @@ class ServersAsker {
   std::uint64_t last_ = 0;
   Instant until_ = kNever;
   reactor::Timer timer_;
+};
+
+/// Asks several sidecars at once: they may differ in their backends, prefixes and slots.
+class ServersSurvey {
+ public:
+  /// The servers of all sidecars that answered.
+  using Done = std::function<void(const std::vector<admin::Server>&)>;
+  static constexpr std::size_t kSidecarsMax = 32;
+
+  ServersSurvey(reactor::Loop& loop, GossipDriver& gossip) : loop_(loop), gossip_(gossip) {}
+
+  /// Joins the survey that is under way, if there is one. `done` is called once; without sidecars, at once.
+  void begin(const std::vector<const serf::Member*>& sidecars, Done done);
+  void on_response(std::uint64_t token, std::string_view from, Bytes payload);
+
+ private:
+  void count_answer();
+
+  reactor::Loop& loop_;
+  GossipDriver& gossip_;
+  std::list<ServersAsker> askers_;
+  std::vector<Done> done_;
+  std::vector<admin::Server> servers_;
+  std::size_t pending_ = 0;
 };
 
 }  // namespace shoal::app

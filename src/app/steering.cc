@@ -12,23 +12,6 @@ constexpr std::array<Duration, 3> kWaits = {1s, 1s, 3s};  // After each try.
 
 }  // namespace
 
-const serf::Member* find_steered(const serf::Members& members, std::string_view name) {
-  if (const serf::Member* exact = members.get(name)) return exact;
-  const std::size_t dash = name.rfind('-');
-  if (dash == std::string_view::npos) return nullptr;
-  const std::string_view without_start = name.substr(0, dash);
-  const serf::Member* found = nullptr;
-  for (const Slot slot : members.slots()) {
-    const serf::Member& member = members[slot];
-    const std::string_view node = member.name.view();
-    if (without_start.size() <= node.size() || !without_start.ends_with(node)) continue;
-    if (without_start[without_start.size() - node.size() - 1] != '-') continue;
-    // `shoal-web-1` ends with both `1` and `web-1`: the longer one is meant.
-    if (found == nullptr || node.size() > found->name.view().size()) found = &member;
-  }
-  return found;
-}
-
 Steering::Steering(reactor::Loop& loop, GossipDriver& gossip)
     : loop_(loop), gossip_(gossip), timer_(loop, [this] { on_deadline(); }) {}
 

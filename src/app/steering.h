@@ -1,5 +1,5 @@
-// An operator's wish on its way to the task that it is for: found by its name, asked straight, again while there is no
-// answer, and answered to the operator in any case.
+// An operator's wish on its way to the task that it is for: asked straight, again while there is no answer, and
+// answered to the operator in any case.
 //
 //   0 s, 1 s   as a datagram
 //   2 s        over TCP: UDP may be blocked
@@ -18,10 +18,6 @@
 #include "reactor/loop.h"
 
 namespace shoal::app {
-
-/// The task that an operator means by `name`: a node's name, or a server's as shoal makes them,
-/// PREFIX-NODE-START. Null when no member fits.
-[[nodiscard]] const serf::Member* find_steered(const serf::Members& members, std::string_view name);
 
 class Steering {
  public:

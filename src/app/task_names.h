@@ -1,0 +1,33 @@
+// Which task an operator means by a name. Only exact names count, because the command may stop that task.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "admin/servers.h"
+
+namespace shoal::app {
+
+/// Whether `name` is this server's name in HAProxy, as SERVER or BACKEND/SERVER.
+[[nodiscard]] bool is_server_named(const admin::Server& server, std::string_view name);
+
+/// "; did you mean X?" with the known name that is nearest to `name`; empty when none resembles it.
+[[nodiscard]] std::string suggest_name(std::string_view name, const std::vector<std::string_view>& known);
+
+/// The error for a name that is not among `known`.
+[[nodiscard]] std::string unknown_name_error(std::string_view name, const std::vector<std::string_view>& known);
+
+struct ResolvedTask {
+  std::string node;  // Empty on error.
+  int http_status = 200;
+  std::string error;
+};
+
+/// A node's name wins over a server's, so that every task has one name that always works. `servers` may hold the
+/// lists of several sidecars.
+[[nodiscard]] ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_view>& nodes,
+                                        std::span<const admin::Server> servers);
+
+}  // namespace shoal::app

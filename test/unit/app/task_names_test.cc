@@ -1,0 +1,87 @@
+#include "app/task_names.h"
+
+#include <doctest/doctest.h>
+
+namespace shoal::app {
+namespace {
+
+admin::Server named_server(const char* node, const char* backend, const char* name, std::uint32_t proxies = 1,
+                           const char* key = "") {
+  admin::Server out;
+  out.node = node;
+  out.pool = backend;
+  out.server = name;
+  out.proxies = proxies;
+  out.key = key;
+  return out;
+}
+
+ResolvedTask resolve_in_example(std::string_view name) {
+  const std::vector<admin::Server> servers = {
+      named_server("api", "www", "shoal-api-mjk3x9a1", 2),
+      named_server("api", "grpc", "shoal-api-mjk3x9a1", 2),
+      named_server("api", "www", "edge_api-mjk3x9a1"),
+      named_server("", "www", "shoal-api-mjk3x9a1"),
+      named_server("", "www", "shoal-api-mjk00000"),
+      named_server("web one", "www", "shoal-0123456789abcdef-mjk3x9a2", 2),
+      named_server("web", "www", ""),
+      named_server("api", "left", "shoal-1"),
+      named_server("web", "right", "shoal-1"),
+      named_server("web", "left", "shoal-2"),
+      named_server("web", "both", "shoal-3", 2),
+      named_server("web", "other", "shoal-4"),
+      named_server("", "other", "shoal-5", 1, "registered"),
+  };
+  return resolve_task(name, {"api", "web", "web one", "shoal-4"}, servers);
+}
+
+TEST_CASE("the exact name of a node or a server resolves to its task") {
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"api", "api"},
+      {"shoal-api-mjk3x9a1", "api"},
+      {"grpc/shoal-api-mjk3x9a1", "api"},
+      {"edge_api-mjk3x9a1", "api"},
+      {"shoal-0123456789abcdef-mjk3x9a2", "web one"},
+      {"left/shoal-1", "api"},
+      {"right/shoal-1", "web"},
+      {"shoal-2", "web"},
+      {"shoal-4", "shoal-4"},
+      {"other/shoal-4", "web"},
+  };
+  for (const auto& [name, node] : cases) CHECK(resolve_in_example(name).node == node);
+}
+
+TEST_CASE("any other name resolves to no task and says what may be meant") {
+  struct Case {
+    std::string name;
+    int http_status;
+    std::string ending;
+  };
+  const std::vector<Case> cases = {
+      {"billing-api-2", 404, "did you mean api?"},
+      {"API", 404, "did you mean api?"},
+      {"ap", 404, "did you mean api?"},
+      {"api ", 404, "did you mean api?"},
+      {"www/api", 404, "did you mean api?"},
+      {"shoal-api-mjk3x9a", 404, "did you mean shoal-api-mjk3x9a1?"},
+      {"shoal-api-mjk00000", 404, "did you mean shoal-api-mjk3x9a1?"},
+      {"ww/shoal-api-mjk3x9a1", 404, "did you mean www/shoal-api-mjk3x9a1?"},
+      {"database", 404, "lists them)"},
+      {"*", 404, "lists them)"},
+      {"", 404, "lists them)"},
+      {"shoal-1", 409, "use a node name (api, web)"},
+      {"both/shoal-3", 409, "use a node name (web)"},
+      {"shoal-5", 404, "by its node name"},
+  };
+  for (const Case& one : cases) {
+    const ResolvedTask task = resolve_in_example(one.name);
+    CAPTURE(one.name);
+    CAPTURE(task.error);
+    CHECK(task.node.empty());
+    CHECK(task.http_status == one.http_status);
+    CHECK(task.error.ends_with(one.ending));
+  }
+}
+
+}  // namespace
+}  // namespace shoal::app
