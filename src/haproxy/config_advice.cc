@@ -4,6 +4,8 @@
 #include <array>
 #include <optional>
 
+#include "haproxy/retry_guard.h"
+
 namespace shoal::haproxy {
 namespace {
 
@@ -67,7 +69,7 @@ std::vector<Section> read(std::string_view text) {
       Section& section = out.emplace_back();
       section.kind = *std::find(kSections.begin(), kSections.end(), first);
       section.name = rest.substr(0, rest.find(' '));
-      section.defaults = defaults;
+      section.defaults = section.kind == "defaults" ? 0 : defaults;  // Those inherit by `from` alone.
       const std::size_t from = rest.find("from ");
       for (std::size_t i = 0; from != std::string::npos && i + 1 < out.size(); ++i) {
         if (out[i].kind == "defaults" && out[i].name == rest.substr(from + 5)) section.defaults = i + 1;
@@ -93,12 +95,27 @@ class Config {
     }
     return nullptr;
   }
-  /// In the section, or in the defaults that it has.
+  [[nodiscard]] const std::vector<Section>& sections() const { return sections_; }
+  [[nodiscard]] const Section* defaults_of(const Section& section) const {
+    return section.defaults == 0 ? nullptr : &sections_[section.defaults - 1];
+  }
+  /// The last line that fits in the section, or else in the defaults that it inherits; null when there is none.
+  template <typename F>
+  [[nodiscard]] const std::string* last_line(const Section& section, F&& fits) const {
+    for (const Section* at = &section; at != nullptr; at = defaults_of(*at)) {
+      const auto found = std::find_if(at->lines.rbegin(), at->lines.rend(), fits);
+      if (found != at->lines.rend()) return &*found;
+    }
+    return nullptr;
+  }
   template <typename F>
   [[nodiscard]] bool says(const Section& section, F&& fits) const {
-    const Section* const defaults = section.defaults == 0 ? nullptr : &sections_[section.defaults - 1];
-    return std::any_of(section.lines.begin(), section.lines.end(), fits) ||
-           (defaults != nullptr && std::any_of(defaults->lines.begin(), defaults->lines.end(), fits));
+    return last_line(section, fits) != nullptr;
+  }
+  /// The arguments of a keyword that are in force; empty when it is not set.
+  [[nodiscard]] std::string_view value(const Section& section, std::string_view keyword) const {
+    const auto* found = last_line(section, [keyword](const std::string& text) { return begins(text, keyword); });
+    return found == nullptr ? "" : std::string_view(*found).substr(std::min(keyword.size() + 1, found->size()));
   }
   /// In some section of these kinds.
   template <typename F>
@@ -138,9 +155,53 @@ void advise_on_process(const Config& config, std::vector<ConfigAdvice>& out) {
   }
 }
 
+/// By the backend's own rules, or by those of every frontend that leads to it.
+bool is_never_retried(const Config& config, const Section& backend, std::string_view method) {
+  const auto guards = [&](const Section& section) {
+    const Section* const defaults = config.defaults_of(section);
+    std::vector<std::string> rules = defaults == nullptr ? std::vector<std::string>() : defaults->lines;
+    rules.insert(rules.end(), section.lines.begin(), section.lines.end());
+    return disables_retry(rules, method);
+  };
+  if (guards(backend)) return true;
+  if (backend.kind == "listen") return false;
+  const auto leads_here = [&](const std::string& text) {
+    if (!begins(text, "use_backend") && !begins(text, "default_backend")) return false;
+    return begins(text.substr(text.find(' ') + 1), backend.name) || text.find_first_of("%$") != std::string::npos;
+  };
+  bool has_frontend = false;
+  for (const Section& section : config.sections()) {
+    if ((section.kind != "frontend" && section.kind != "listen") || !config.says(section, leads_here)) continue;
+    if (!guards(section)) return false;
+    has_frontend = true;
+  }
+  return has_frontend;
+}
+
+/// It has servers, or waits for them: it is no statistics page and no fixed answer.
+bool forwards_requests(const Config& config, const Section& section) {
+  const auto has = [&](std::string_view words) { return config.says(section, line(words)); };
+  if (has("server") || has("server-template")) return true;
+  return !has("stats") && !has("redirect") && !has("http-request return") && !has("http-request deny") &&
+         !has("http-request redirect") && !has("http-request use-service") && !has("stick-table");
+}
+
+void advise_on_retries(const Config& config, const Section& backend, std::vector<ConfigAdvice>& out) {
+  if (config.value(backend, "mode") != "http" || config.value(backend, "retries") == "0") return;
+  if (!repeats_sent_requests(config.value(backend, "retry-on"))) return;
+  std::string methods;
+  for (const char* method : {"POST", "PATCH", "LOCK", "unknown methods"}) {  // No rule can name the last.
+    if (!is_never_retried(config, backend, method)) methods.append(methods.empty() ? "" : ", ").append(method);
+  }
+  if (methods.empty()) return;
+  out.push_back({"the backend " + backend.name + " has an unguarded `retry-on`: it repeats " + methods,
+                 "a request that is not idempotent can run several times when a server is slow or dies",
+                 "write `" + std::string(kRetryGuard) + "` as the backend's first `http-request` rule"});
+}
+
 void advise_on_pool(const Config& config, const Section& pool, std::vector<ConfigAdvice>& out) {
   const std::string name = "the backend " + pool.name;
-  const bool is_http = config.says(pool, line("mode http"));
+  const bool is_http = config.value(pool, "mode") == "http";
   if (!config.says(pool, line("option redispatch"))) {
     out.push_back({name + " has no `option redispatch`",
                    "a request to a worker that has just died is tried there again and again, and can fail",
@@ -158,7 +219,8 @@ void advise_on_pool(const Config& config, const Section& pool, std::vector<Confi
   if (!is_http) return;
   if (!config.says(pool, line("retry-on"))) {
     out.push_back({name + " has no `retry-on`", "a request that a killed worker had begun fails",
-                   "write `retry-on conn-failure empty-response response-timeout` into `defaults`"});
+                   "write `retry-on conn-failure empty-response response-timeout` into the backend, and with it `" +
+                       std::string(kRetryGuard) + "`"});
   }
   const auto holds = [](const std::string& text) {
     return begins(text, "http-request lua.shoal_hold") ||
@@ -179,6 +241,12 @@ std::vector<ConfigAdvice> advise_on_config(std::string_view text, std::span<cons
   advise_on_process(config, out);
   for (const std::string& name : pools) {
     if (const Section* const pool = config.pool(name)) advise_on_pool(config, *pool, out);
+  }
+  // A `retry-on` in `defaults` also reaches the backends that have no task.
+  for (const Section& section : config.sections()) {
+    if (section.kind != "backend" && section.kind != "listen") continue;
+    const bool has_tasks = std::find(pools.begin(), pools.end(), section.name) != pools.end();
+    if (has_tasks || forwards_requests(config, section)) advise_on_retries(config, section, out);
   }
   return out;
 }

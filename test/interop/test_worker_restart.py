@@ -69,7 +69,7 @@ def test_a_crash_inside_backlog_wait_fails_no_new_request(scene):
 
 @test(seconds=90, alone=True)
 def test_no_request_fails_when_workers_are_killed(scene):
-    """With what they have begun: HAProxy, as packaged, sends all but a POST to another one."""
+    """With what they have begun: HAProxy, as packaged, sends idempotent requests to another one."""
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     tasks = [scene.task(proxy, f"t{i}", more={"worker": {"restart": "on-failure"}}) for i in range(3)]

@@ -96,3 +96,53 @@ TEST_CASE("whatever a file has in it is read") {
     CHECK(advise(broken).size() < 20);
   }
 }
+
+TEST_CASE("a retry-on is reported with the methods that its rules leave unguarded") {
+  const std::string all = "POST, PATCH, LOCK, unknown methods";
+  const std::string off = "http-request disable-l7-retry ";
+  const std::string backend = "backend shoal\n";
+  const std::string guarded_frontend = "frontend f\ndefault_backend shoal\n" + off + "unless METH_GET\n";
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {backend, all},
+      {backend + "#" + off, all},
+      {backend + off, ""},
+      {backend + off + "if METH_POST", "PATCH, LOCK, unknown methods"},
+      {backend + off + "if METH_POST || { method PATCH LOCK }", "unknown methods"},
+      {backend + off + "if METH_GET", all},
+      {backend + off + "if !METH_GET ! METH_PUT", ""},
+      {backend + off + "if !{ method GET HEAD }", ""},
+      {backend + off + "unless METH_GET or METH_OPTIONS", ""},
+      {backend + off + "unless { method GET \"POST\" }", "POST"},
+      {backend + off + "unless { method -i get patch }", "PATCH"},
+      {backend + off + "unless { method -f /etc/methods }", all},
+      {backend + off + "unless { method GET", all},
+      {backend + off + "unless METH_GET { path /a }", ""},
+      {backend + off + "if !METH_GET { path /a }", all},
+      {backend + "acl safe method GET\n" + off + "unless safe", ""},
+      {backend + "acl safe method GET\n" + off + "if !safe\nacl safe method POST", "POST"},
+      {backend + "http-request allow if { src 10.0.0.1 }\n" + off, all},
+      {backend + "retry-on conn-failure", ""},
+      {backend + "retry-on 503\nretry-on none", ""},
+      {backend + "retry-on all-retryable-errors", all},
+      {backend + "retries 0", ""},
+      {backend + "mode tcp", ""},
+      {off + "unless METH_GET\n" + backend, ""},
+      {"defaults\nmode http\n" + backend, ""},
+      {"defaults next from base\n" + backend, all},
+      {"defaults other\nbackend shoal from base", all},
+      {guarded_frontend + backend, ""},
+      {guarded_frontend + "frontend g\nuse_backend shoal if TRUE\n" + backend, all},
+      {guarded_frontend + "frontend g\nuse_backend %[req.hdr(host)]\n" + backend, all},
+      {"backend static\nserver a 10.0.0.1:80", all},
+      {"listen page\nstats enable", ""},
+  };
+  for (const auto& one : cases) {
+    std::string methods;
+    for (const ConfigAdvice& advice : advise("defaults base\nmode http\nretry-on empty-response\n" + one.first)) {
+      const std::size_t at = advice.seen.find("it repeats ");
+      if (at != std::string::npos) methods += advice.seen.substr(at + 11);
+    }
+    CAPTURE(one.first);
+    CHECK(methods == one.second);
+  }
+}
