@@ -1,8 +1,6 @@
 #include "app/commands.h"
 
-#include <fcntl.h>
 #include <sys/random.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -24,6 +22,7 @@
 #include "app/look_commands.h"
 #include "app/process.h"
 #include "app/settings_file.h"
+#include "app/settings_input.h"
 #include "app/sidecar_app.h"
 #include "app/supervised_app.h"
 #include "app/task_app.h"
@@ -32,7 +31,6 @@
 #include "config/load.h"
 #include "config/report.h"
 #include "config/text.h"
-#include "config/toml_loader.h"
 #include "reactor/process_info.h"
 #include "reactor/system.h"
 
@@ -55,29 +53,6 @@ int print(const std::string& text) {
 
 void print_problem(const char* kind, const std::string& text) {
   std::fprintf(stderr, "shoal: %s%s\n", kind, text.c_str());
-}
-
-/// Reads at most one byte over the limit, so that the loader sees that there is more. Sets `error` on failure.
-std::string read_file(const std::string& name, std::string& error) {
-  // O_NONBLOCK: a FIFO or a terminal in the place of a file must not hold up the start for ever.
-  const int fd = open(name.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (fd < 0) {
-    error = std::strerror(errno);
-    return {};
-  }
-  struct stat status {};
-  std::string text;
-  if (fstat(fd, &status) == 0 && S_ISDIR(status.st_mode)) error = "it is a directory";
-  char part[16384];
-  while (error.empty() && text.size() <= config::kFileBytesMax) {
-    const ssize_t size = read(fd, part, sizeof part);
-    if (size < 0 && errno == EINTR) continue;
-    if (size < 0) error = std::strerror(errno);
-    if (size <= 0) break;
-    text.append(part, static_cast<std::size_t>(size));
-  }
-  close(fd);
-  return text;
 }
 
 std::string own_hostname() {
@@ -143,13 +118,9 @@ void add_etcd_trouble(config::Loaded& loaded, const std::string& what) {
   loaded.errors.push_back({{}, key, what});
 }
 
-config::Loaded load_settings(const Command& command, std::span<const std::string> environment) {
+config::Loaded load_settings(const Command& command, std::span<const std::string> environment, SettingsInput& input) {
   config::Sources sources;
   sources.file_name = command.file;
-  if (!command.file.empty()) {
-    std::string text = read_file(command.file, sources.file_error);
-    if (sources.file_error.empty()) sources.file_text = std::move(text);
-  }
   sources.environment = environment;
   sources.flags = command.flags;
   sources.role = command.role;
@@ -157,7 +128,7 @@ config::Loaded load_settings(const Command& command, std::span<const std::string
   sources.hostname = own_hostname();
   static const std::string hex = random_hex();  // The same name when the settings are read anew.
   sources.random_hex = hex;
-  config::Loaded loaded = config::load(sources);
+  config::Loaded loaded = input.load(std::move(sources));
   if (loaded.errors.empty()) {
     // Only here are both the wire's form and the operator's place of the value known, and files at hand.
     for (const config::Given& given : loaded.values) {
@@ -203,9 +174,17 @@ int print_values(const Command& command, const config::Loaded& loaded) {
   return print(command.json ? config::values_json(loaded) : config::values_text(loaded));
 }
 
+int run_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input) {
+  const Result<reactor::OwnedFd> settings = input.hand_over(arguments);
+  if (settings.ok()) return run_supervised(config, arguments, settings.value().get());
+  print_problem("", "cannot keep the settings for the sidecar: " + settings.error().message +
+                        "; name a regular file after -c");
+  return kExitUnavailable;
+}
+
 /// `load`: reads all settings again; null without a file.
 int run(config::Loaded loaded, const std::function<config::Loaded()>& load, const std::vector<std::string>& arguments,
-        bool is_supervised) {
+        const SettingsInput& input, bool is_supervised) {
   if (!loaded.errors.empty()) {
     // A mistyped variable is only a warning, but may well be the cause of the error. A run that starts logs them
     // itself.
@@ -214,7 +193,7 @@ int run(config::Loaded loaded, const std::function<config::Loaded()>& load, cons
   }
   const bool is_parent = !loaded.config.haproxy.command.empty() && !is_supervised;
   const bool is_task = *loaded.config.role == config::Role::kTask;
-  if (is_parent && !is_task) return run_supervised(loaded.config, arguments);
+  if (is_parent && !is_task) return run_parent(loaded.config, arguments, input);
   SettingsFile settings(std::move(loaded), load);
   return is_task ? run_task(settings) : run_sidecar(settings);
 }
@@ -262,9 +241,11 @@ int run_command(int argc, char** argv, char** environment) {
   reactor::fill_standard_descriptors();
   std::vector<std::string> arguments(argv + (argc > 0 ? 1 : 0), argv + argc);
   const bool is_supervised = !arguments.empty() && arguments[0] == kSupervisedMark;
+  SettingsInput input;
   if (is_supervised) {
     reactor::set_process_name("shoal");  // Else ps would show the path that we were executed by.
     arguments.erase(arguments.begin());
+    input.take_over(arguments);
   }
   std::vector<std::string> variables;
   for (char** variable = environment; variable != nullptr && *variable != nullptr; ++variable) {
@@ -282,8 +263,8 @@ int run_command(int argc, char** argv, char** environment) {
     case Command::Kind::kVersion: return print_version(command.json);
     case Command::Kind::kConfigReference:
       return print(command.json ? config::reference_json() : config::reference_markdown());
-    case Command::Kind::kConfigCheck: return check(command, load_settings(command, variables));
-    case Command::Kind::kConfigPrint: return print_values(command, load_settings(command, variables));
+    case Command::Kind::kConfigCheck: return check(command, load_settings(command, variables, input));
+    case Command::Kind::kConfigPrint: return print_values(command, load_settings(command, variables, input));
     case Command::Kind::kKeygen: return print_new_key(command.json);
     case Command::Kind::kHealth:
     case Command::Kind::kStatus:
@@ -298,10 +279,11 @@ int run_command(int argc, char** argv, char** environment) {
     case Command::Kind::kKeysRemove:
     case Command::Kind::kForceLeave:
     case Command::Kind::kEvent:
-    case Command::Kind::kSteer: return ask(command, load_settings(command, variables));
+    case Command::Kind::kSteer: return ask(command, load_settings(command, variables, input));
     case Command::Kind::kRun: {
-      const auto load = [&] { return load_settings(command, variables); };
-      return run(load(), command.file.empty() ? std::function<config::Loaded()>() : load, arguments, is_supervised);
+      const auto load = [&] { return load_settings(command, variables, input); };
+      return run(load(), command.file.empty() ? std::function<config::Loaded()>() : load, arguments, input,
+                 is_supervised);
     }
   }
   return 70;

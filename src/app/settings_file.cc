@@ -1,5 +1,6 @@
 #include "app/settings_file.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,12 @@ bool SettingsFile::reread(Log& log) {
     log.error("SIGHUP: the settings stay as they are", {{"reason", error.text}});
   }
   if (!anew.errors.empty()) return false;
+  // The same reload may change the log level, and must not hide its own warning by that.
+  log.set_level(std::min(in_force_.config.log.level, anew.config.log.level));
   const config::Changes changes = config::take_changes(anew, in_force_);
+  for (const config::RemovedRule& rule : changes.removed_rules) {
+    log.warn("SIGHUP: an access rule was removed", {{"setting", rule.key}, {"now", rule.now}, {"before", rule.before}});
+  }
   log.set_level(in_force_.config.log.level);
   if (!changes.waiting.empty()) {
     log.warn("SIGHUP: changed settings need a restart", {{"settings", list_of(changes.waiting)}});

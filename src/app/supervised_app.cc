@@ -34,9 +34,10 @@ keeper::Keeper::Options keeper_options(const config::Config& config) {
 
 class SupervisedApp {
  public:
-  SupervisedApp(const config::Config& config, const std::vector<std::string>& arguments)
+  SupervisedApp(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd)
       : config_(config),
         arguments_(arguments),
+        settings_fd_(settings_fd),
         process_log_(config.log),
         log_(process_log_.log()),
         loop_(kSmallLoop),
@@ -144,6 +145,7 @@ class SupervisedApp {
     for (const std::string_view variable : reactor::environment()) {
       if (!is_for_service(variable)) options.env.emplace_back(variable);
     }
+    if (settings_fd_ >= 0) options.pass_fds = {settings_fd_};
     options.blocked_signal = SIGHUP;  // A reload in its first milliseconds waits until it takes signals.
     const auto started = reactor::spawn(options);
     if (!started.ok()) {
@@ -264,6 +266,7 @@ class SupervisedApp {
 
   const config::Config& config_;
   const std::vector<std::string>& arguments_;
+  const int settings_fd_;
   ProcessLog process_log_;
   Log& log_;
   reactor::Loop loop_;
@@ -286,9 +289,9 @@ class SupervisedApp {
 
 }  // namespace
 
-int run_supervised(const config::Config& config, const std::vector<std::string>& arguments) {
+int run_supervised(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd) {
   reactor::ignore_sigpipe();
-  return std::make_unique<SupervisedApp>(config, arguments)->run();
+  return std::make_unique<SupervisedApp>(config, arguments, settings_fd)->run();
 }
 
 }  // namespace shoal::app

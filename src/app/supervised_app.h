@@ -13,6 +13,8 @@ namespace shoal::app {
 inline constexpr const char* kSupervisedMark = "--supervised";
 
 /// Runs until asked to stop. Gives the exit code. `arguments`: our own, without the program's name.
-[[nodiscard]] int run_supervised(const config::Config& config, const std::vector<std::string>& arguments);
+/// `settings_fd`: becomes descriptor 3 of each sidecar; -1: none.
+[[nodiscard]] int run_supervised(const config::Config& config, const std::vector<std::string>& arguments,
+                                 int settings_fd);
 
 }  // namespace shoal::app

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <map>
 #include <string_view>
 
 #include "config/member_rules.h"
@@ -39,11 +40,38 @@ void take(const Config& from, Config& to) {
   to.log.level = from.log.level;
 }
 
-const Given* find(const std::vector<Given>& values, const Given& like) {
-  const auto found = std::find_if(values.begin(), values.end(), [&like](const Given& value) {
-    return &main_row(*value.setting) == &main_row(*like.setting) && value.pool == like.pool;
-  });
-  return found == values.end() ? nullptr : &*found;
+using ValuesByKey = std::map<std::string, const Given*>;
+
+std::string main_key_of(const Given& value) { return key_of(main_row(*value.setting), value.pool); }
+
+ValuesByKey index_by_key(const std::vector<Given>& values) {
+  ValuesByKey out;
+  for (const Given& value : values) out.emplace(main_key_of(value), &value);
+  return out;
+}
+
+const Given* find(const ValuesByKey& values, const Given& like) {
+  const auto found = values.find(main_key_of(like));
+  return found == values.end() ? nullptr : found->second;
+}
+
+/// An empty `members` admits nobody; the other lists admit all when they are empty.
+bool restricts_access(const Given* value) {
+  if (value == nullptr) return false;
+  const std::string_view key = main_row(*value->setting).key;
+  return key == kMembersKey || ((key == "gossip.allow" || key == "haproxy.backends") && !value->words.empty());
+}
+
+void note_removed_rule(const Given& before, const Given* now, std::vector<RemovedRule>& out) {
+  if (!restricts_access(&before)) return;
+  const auto is_kept = [now](const std::string& rule) {
+    return std::find(now->words.begin(), now->words.end(), rule) != now->words.end();
+  };
+  const bool still_restricts = restricts_access(now);
+  if (still_restricts && std::all_of(before.words.begin(), before.words.end(), is_kept)) return;
+  const Setting& setting = *before.setting;
+  out.push_back({main_key_of(before), toml_value(setting, before.words),
+                 still_restricts ? toml_value(setting, now->words) : std::string(setting.otherwise)});
 }
 
 }  // namespace
@@ -55,14 +83,18 @@ bool can_change(const Setting& setting) {
 Changes take_changes(const Loaded& anew, Loaded& in_force) {
   Changes out;
   const auto note = [&out](const Given& value) {
-    (can_change(*value.setting) ? out.taken : out.waiting).push_back(key_of(main_row(*value.setting), value.pool));
+    (can_change(*value.setting) ? out.taken : out.waiting).push_back(main_key_of(value));
   };
+  const ValuesByKey old_values = index_by_key(in_force.values);
+  const ValuesByKey new_values = index_by_key(anew.values);
   for (const Given& value : anew.values) {
-    const Given* const before = find(in_force.values, value);
+    const Given* const before = find(old_values, value);
     if (before == nullptr || before->words != value.words) note(value);
   }
   for (const Given& value : in_force.values) {
-    if (find(anew.values, value) == nullptr) note(value);
+    const Given* const now = find(new_values, value);
+    if (now == nullptr) note(value);
+    note_removed_rule(value, now, out.removed_rules);
   }
   take(anew.config, in_force.config);
   std::vector<Given> values;

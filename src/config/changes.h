@@ -12,10 +12,18 @@ namespace shoal::config {
 /// It is taken over from the file on SIGHUP.
 [[nodiscard]] bool can_change(const Setting& setting);
 
+/// A list that says who may join is gone, or has lost an entry.
+struct RemovedRule {
+  std::string key;
+  std::string before;  // As TOML.
+  std::string now;     // As TOML, or what holds without the setting.
+};
+
 /// Keys, as they stand in a file, whose values differ.
 struct Changes {
   std::vector<std::string> taken;
   std::vector<std::string> waiting;  // For a restart.
+  std::vector<RemovedRule> removed_rules;
 };
 
 /// Takes what can change out of `anew` into `in_force`, which keeps all else. What waited before is told again.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "config/limits.h"
 #include "config/text.h"
 #include "config/words.h"
 
@@ -29,7 +30,7 @@ std::string meant_variable(std::string_view name, const std::vector<std::string>
   constexpr std::string_view kExport = "export ";
   if (name.substr(0, kExport.size()) == kExport) name = trimmed(name.substr(kExport.size()));
   for (const std::string& variable : known) {
-    if (!variable.empty() && lowered(variable) == lowered(name)) return variable;
+    if (variable.size() == name.size() && lowered(variable) == lowered(name)) return variable;
   }
   return {};
 }
@@ -94,6 +95,7 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
                               "); remove the variable"});
       continue;
     }
+    if (warnings.size() >= kProblemsMax) continue;
     std::vector<std::string_view> candidates;
     for (const std::string& known : names) {
       if (!known.empty()) candidates.push_back(known);

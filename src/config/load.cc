@@ -1,6 +1,7 @@
 #include "config/load.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/stop_time.h"
@@ -59,6 +60,10 @@ class Loader {
     check_advertise();
     check_services();
     check_task();
+    if (out_.errors.size() >= kProblemsMax) {
+      out_.errors.resize(kProblemsMax);
+      out_.errors.push_back({{}, {}, "there may be more errors; correct these first"});
+    }
     for (const Problem& warning : out_.warnings) out_.config.warnings.push_back(warning.text);
     return std::move(out_);
   }
@@ -72,6 +77,7 @@ class Loader {
            sources_.file_name + ": cannot be read: " + sources_.file_error + "; name the settings file after -c"});
     } else if (sources_.file_text) {
       load_toml(sources_.file_name, *sources_.file_text, given_, out_.errors);
+      out_.is_file_empty = given_.empty() && out_.errors.empty();
     }
     take_etcd_endpoints();
     load_environment(sources_.environment, given_, out_.errors, out_.warnings);
@@ -390,23 +396,19 @@ class Loader {
   }
 
   void check_members() {
-    std::vector<std::pair<std::string, std::string>> tags;
+    std::set<std::pair<std::string, std::string>> tags;
+    auto next = out_.config.haproxy.members.begin();  // In the order of the values.
     for (const Given& value : out_.values) {
       if (!is_members(value)) continue;
       if (value.words.empty()) warn(value, "is empty and lets nobody join; leave the setting out for any member");
-      for (const PoolMembers& members : out_.config.haproxy.members) {
-        if (members.pool != value.pool) continue;
-        if (!members.tags.empty() && !out_.config.gossip.enabled)
-          error(value, "has a tag, which only members of gossip have, and gossip.enabled is false; write addresses");
-        const std::size_t known = tags.size();
-        for (const Tag& tag : members.tags) {
-          if (std::find(tags.begin(), tags.end(), std::pair(tag.name, tag.value)) == tags.end())
-            tags.emplace_back(tag.name, tag.value);
-        }
-        if (known <= kRuleTagsMax && tags.size() > kRuleTagsMax)
-          error(value, "is one list too many: those of all backends may name " + std::to_string(kRuleTagsMax) +
-                           " different tags; name addresses");
-      }
+      const PoolMembers& members = *next++;
+      if (!members.tags.empty() && !out_.config.gossip.enabled)
+        error(value, "has a tag, which only members of gossip have, and gossip.enabled is false; write addresses");
+      const std::size_t known = tags.size();
+      for (const Tag& tag : members.tags) tags.emplace(tag.name, tag.value);
+      if (known <= kRuleTagsMax && tags.size() > kRuleTagsMax)
+        error(value, "is one list too many: those of all backends may name " + std::to_string(kRuleTagsMax) +
+                         " different tags; name addresses");
     }
   }
 
@@ -419,11 +421,10 @@ class Loader {
     constexpr std::string_view kWhat =
         "has no `check`, which haproxy.verify = \"check\" waits for; add it, or set haproxy.verify = \"connect\"";
     if (!has_check(out_.config.haproxy.server_options)) error(*value_of("haproxy.server_options"), kWhat);
+    auto next = out_.config.haproxy.pools.begin();  // In the order of the values.
     for (const Given& value : out_.values) {
-      if (value.pool.empty() || is_members(value)) continue;
-      for (const PoolOptions& pool : out_.config.haproxy.pools) {
-        if (pool.pool == value.pool && !has_check(pool.server_options)) error(value, kWhat);
-      }
+      if (!is_of_one_backend(*value.setting) || is_members(value)) continue;
+      if (!has_check((next++)->server_options)) error(value, kWhat);
     }
   }
 
@@ -509,8 +510,8 @@ class Loader {
   void check_placeholders() {
     for (const std::string& word : out_.config.worker.command) {
       const std::string_view without = placeholder_without_service(word, out_.config.task.services);
-      if (!without.empty())
-        error(*value_of("worker.command"), "has " + std::string(without) + ", and task.service has no such name");
+      if (without.empty()) continue;
+      return error(*value_of("worker.command"), "has " + std::string(without) + ", and task.service has no such name");
     }
   }
 

@@ -30,9 +30,10 @@ struct Loaded {
   std::vector<Given> values;
   /// What follows from other values. Not in the settings file that is printed: there it would stay as it is.
   std::vector<Given> derived;
-  /// All that is wrong, not just the first. Any error: exit code 78 before anything starts.
+  /// All that is wrong, up to kProblemsMax. Any error: exit code 78 before anything starts.
   std::vector<Problem> errors;
   std::vector<Problem> warnings;  // The same texts as config.warnings.
+  bool is_file_empty = false;     // There is a file, and it sets nothing.
 };
 
 [[nodiscard]] Loaded load(const Sources& sources);

@@ -15,9 +15,10 @@ bool is_word_byte(char c) {
 
 /// The {word} that `text` begins with, braces included; empty when it begins with none.
 std::string_view leading_placeholder(std::string_view text) {
+  if (!text.starts_with('{')) return {};
   std::size_t end = 1;
   while (end < text.size() && is_word_byte(text[end])) ++end;
-  const bool is_one = text.size() > 1 && text[0] == '{' && end > 1 && end < text.size() && text[end] == '}';
+  const bool is_one = end > 1 && end < text.size() && text[end] == '}';
   return is_one ? text.substr(0, end + 1) : std::string_view();
 }
 

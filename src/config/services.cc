@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "config/text.h"
 #include "config/values.h"
@@ -93,15 +94,14 @@ std::string check_pair(const Service& one, const Service& other) {
 }
 
 std::string check_backends(const std::vector<Service>& services) {
-  std::vector<std::string> known;
+  std::set<std::string_view> known;
   for (const Service& service : services) {
     for (const std::string& backend : service.backends) {
-      if (std::find(known.begin(), known.end(), backend) != known.end()) {
+      if (!known.insert(backend).second) {
         return backend.empty() ? "has two services without a backend; one alone can be in the sidecar's haproxy.backend"
                                : "has the backend " + in_quotes(backend) +
                                      " twice; a task is one server of a backend, so give it to one service";
       }
-      known.push_back(backend);
     }
   }
   if (known.size() <= kTaskBackendsMax) return {};
@@ -165,6 +165,7 @@ Words services_from_text(std::string_view text) {
     }
     const std::size_t next = text.find_first_not_of(" \t\r\n", i);
     const bool goes_on = next != std::string_view::npos && (text[next] == ',' || text[next] == '=');
+    if (next > i) i = std::min(next, text.size()) - 1;  // A run of spaces is looked at once.
     if (c != ';' && (ends_open() || goes_on)) continue;
     take();
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/limits.h"
 #include "config/services.h"
 #include "config/text.h"
 
@@ -110,7 +111,8 @@ Problem problem_with(const Given& given, std::string_view what) {
   Problem out;
   out.place = to_text(given.origin);
   out.key = key_of(*given.setting, given.pool);
-  out.text = out.place + ": " + out.key + " = " + toml_value(*given.setting, given.words) + ": " + std::string(what);
+  out.text = out.place + ": " + abridged(out.key + " = " + toml_value(*given.setting, given.words)) + ": " +
+             abridged(what);
   return out;
 }
 

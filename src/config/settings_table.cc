@@ -4,6 +4,7 @@
 #include <array>
 #include <type_traits>
 
+#include "config/limits.h"
 #include "config/member_rules.h"
 #include "config/placeholders.h"
 #include "config/runtime_socket.h"
@@ -89,8 +90,7 @@ std::string set_read(const Setting&, const Words& words, Config& config) {
 }
 
 std::string check_length(const Setting& setting, const Words& words) {
-  if (setting.most == 0 || words.size() <= static_cast<std::size_t>(setting.most)) return {};
-  return "has " + std::to_string(words.size()) + " entries; at most " + std::to_string(setting.most) + " are possible";
+  return check_entry_count(words.size(), setting.most == 0 ? kListEntriesMax : static_cast<std::size_t>(setting.most));
 }
 
 template <auto kRead, auto... kPath>
@@ -125,6 +125,8 @@ std::string read_percent(std::string_view text, std::uint32_t& out) {
 }
 
 std::string set_tags(const Setting&, const Words& words, Config& config) {
+  if (const std::string wrong = check_entry_count(words.size(), kNodeTagsMax); !wrong.empty())
+    return wrong + ", and together they have to fit into 512 bytes";
   config.node.tags.clear();
   for (const std::string& word : words) {
     Tag tag;
@@ -172,6 +174,7 @@ std::string set_services(const Setting&, const Words& words, Config& config) {
 }
 
 std::string check_argv(const Words& words) {
+  if (words.size() > kListEntriesMax) return check_entry_count(words.size(), kListEntriesMax);
   if (words.empty() || words[0].empty()) return "is empty; name the program to run";
   for (const std::string& word : words) {
     if (word.find('\0') != std::string::npos) return "has a NUL in it";

@@ -38,6 +38,7 @@
 #include <array>
 #include <cstdlib>
 #include <iterator>
+#include <map>
 #include <string>
 
 #include "base/saved_text.h"
@@ -48,10 +49,6 @@
 
 namespace shoal::config {
 namespace {
-
-// A dotted key makes one table inside the other for each dot, and the parser frees them by recursion: so many are far
-// from the end of the stack, and far above any address list on one line that a person would write.
-constexpr std::int64_t kDotsOnLineMax = 4096;
 
 std::string example_of(const Setting& setting) {
   // The last part of the key, as it is written inside its section.
@@ -127,6 +124,7 @@ class Walk {
   /// `prefix` is "" or a known section with its dot, so the depth is that of the longest key.
   void table(const toml::table& table, const std::string& prefix) {
     for (const auto& [key, node] : table) {
+      if (is_full()) return;
       const std::string full = prefix + std::string(key.str());
       const int line = static_cast<int>(key.source().begin.line);
       if (full == "haproxy.pool" || (full == "haproxy.backend" && node.is_table())) {
@@ -146,6 +144,7 @@ class Walk {
   }
 
  private:
+  [[nodiscard]] bool is_full() const { return problems_.size() >= kProblemsMax; }
   [[nodiscard]] std::string place(int line) const { return file_name_ + ":" + std::to_string(line); }
 
   static bool is_section(std::string_view start) {
@@ -157,7 +156,7 @@ class Walk {
   }
 
   void problem(int line, const std::string& key, const std::string& what) {
-    problems_.push_back({place(line), key, place(line) + ": " + key + ": " + what});
+    problems_.push_back({place(line), abridged(key), place(line) + ": " + abridged(key) + ": " + abridged(what)});
   }
 
   void refuse_future(const std::string& key, int line) {
@@ -191,7 +190,13 @@ class Walk {
       problem(line, section, "expected a table for each backend, " + such_as);
       return;
     }
+    backend_tables_ += node.as_table()->size();
+    if (backend_tables_ > kBackendTablesMax) {
+      problem(line, section, check_entry_count(backend_tables_, kBackendTablesMax));
+      return;
+    }
     for (const auto& [key, backend] : *node.as_table()) {
+      if (is_full()) return;
       const std::string name(key.str());
       const std::string full = section + "." + in_quotes(name);
       if (!backend.is_table()) {
@@ -199,6 +204,7 @@ class Walk {
         continue;
       }
       for (const auto& [option, value_node] : *backend.as_table()) {
+        if (is_full()) return;
         const int option_line = static_cast<int>(option.source().begin.line);
         if (const Setting* setting = find_setting(section + ".NAME." + std::string(option.str()))) {
           value(*setting, name, value_node, option_line);
@@ -224,10 +230,9 @@ class Walk {
       return;
     }
     // TOML lets nobody write one key twice, but a setting may have two.
-    const auto other = std::find_if(given_.begin(), given_.end(), [&](const Given& one) {
-      return &main_row(*one.setting) == &main_row(setting) && one.pool == backend;
-    });
-    if (other != given_.end()) {
+    const auto [first, is_new] = index_.emplace(key_of(main_row(setting), backend), given_.size());
+    if (!is_new) {
+      const Given* const other = &given_[first->second];
       problem(line, key,
               "is the same setting as " + key_of(*other->setting, backend) + " in line " +
                   std::to_string(other->origin.line) + "; keep one of the two");
@@ -333,6 +338,8 @@ class Walk {
   std::string file_name_;
   std::vector<Given>& given_;
   std::vector<Problem>& problems_;
+  std::map<std::string, std::size_t> index_;  // Into given_, by the main name of a setting.
+  std::size_t backend_tables_ = 0;
 };
 
 int line_of(std::string_view text, std::size_t position) {
@@ -351,15 +358,7 @@ std::string unfit(std::string_view text, std::size_t& position) {
   // After some bytes U+FEFF leads toml++ 3.3.0 into undefined behaviour.
   position = text.find("\xef\xbb\xbf");
   if (position != std::string_view::npos) return "the invisible character U+FEFF (a byte order mark); delete it";
-  position = 0;
-  for (const std::string_view line : split(text, '\n')) {
-    if (std::count(line.begin(), line.end(), '.') > kDotsOnLineMax) {
-      return "a line with over " + std::to_string(kDotsOnLineMax) + " dots; write a long list over several lines";
-    }
-    position += line.size() + 1;
-  }
-  position = 0;
-  return {};
+  return exceeded_toml_limit(text, position);
 }
 
 /// With the marks and spaces that word processors, chats and web pages put in the place of TOML's own.
@@ -429,8 +428,8 @@ void load_toml(std::string_view file_name, std::string_view bytes, std::vector<G
   if (bytes.size() > kFileBytesMax) {
     problems.push_back({name,
                         {},
-                        name + ": has " + std::to_string(bytes.size()) + " bytes; a settings file has at most " +
-                            std::to_string(kFileBytesMax)});
+                        name + ": has " + std::to_string(bytes.size()) +
+                            " bytes or more; a settings file has at most " + std::to_string(kFileBytesMax)});
     return;
   }
   const std::string text = text_from_file(bytes);
@@ -442,7 +441,11 @@ void load_toml(std::string_view file_name, std::string_view bytes, std::vector<G
   }
   toml::parse_result result = toml::parse(text, name);
   if (!result) {
-    if (toml::parse_result plain = toml::parse(with_plain_marks(text), name)) result = std::move(plain);
+    // With other quotation marks, other parts of the text are strings.
+    const std::string plain_text = with_plain_marks(text);
+    if (exceeded_toml_limit(plain_text, position).empty()) {
+      if (toml::parse_result plain = toml::parse(plain_text, name)) result = std::move(plain);
+    }
   }
   if (!result) {
     const toml::parse_error& error = result.error();

@@ -77,3 +77,32 @@ TEST_CASE("every setting of the list reaches its field") {
   CHECK(now.haproxy.members.size() == 1);
   CHECK(now.haproxy.pools.size() == 1);
 }
+
+TEST_CASE("an access rule that a reload removes is reported, one that it adds or moves is not") {
+  struct Case {
+    std::string before, after, reported;
+  };
+  const std::string allow = "gossip.allow = ['10.0.0.0/8', 'fd00::/8']";
+  const std::string members = "haproxy.backend.web.members = ['tag team=web']";
+  const std::vector<Case> cases = {
+      {allow, "", "gossip.allow: all addresses"},
+      {allow, "gossip.allow = []", "gossip.allow: all addresses"},
+      {allow, "gossip.allow = '0.0.0.0/0'", "gossip.allow: [\"0.0.0.0/0\"]"},
+      {allow, "gossip.allow = ['fd00::/8', '10.0.0.0/8', '::1']", ""},
+      {"", allow, ""},
+      {"gossip.allow = []", "", ""},
+      {"haproxy.backends = 'shoal'", "", "haproxy.backends: every backend that HAProxy has"},
+      {members, "haproxy.backend.wbe.members = ['tag team=web']", "haproxy.backend.web.members: any member"},
+      {members, "haproxy.pool.web.members = ['tag team=web']", ""},
+      {"haproxy.pool.web.members = []", "", "haproxy.backend.web.members: any member"},
+      {"gossip.join = 'seed'", "", ""},
+  };
+  for (const Case& one : cases) {
+    Loaded in_force = read(one.before);
+    const Changes changes = take_changes(read(one.after), in_force);
+    std::string reported;
+    for (const RemovedRule& rule : changes.removed_rules) reported += rule.key + ": " + rule.now;
+    CAPTURE(one.before);
+    CHECK(reported == one.reported);
+  }
+}

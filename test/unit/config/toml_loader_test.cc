@@ -239,9 +239,9 @@ TEST_CASE("what the parser cannot bear is refused before it: NUL, U+FEFF, huge f
   CHECK(read(std::string(kFileBytesMax, '#')).problems.empty());
   std::string dots = "\na";
   for (int i = 0; i < 5000; ++i) dots += ".a";
-  CHECK(problem(dots + " = 1\n").find("shoal.toml:2: there is a line with over 4096 dots") == 0);
+  CHECK(problem(dots + " = 1\n").find("shoal.toml:2: there is a key with more than 16 dotted parts") == 0);
   std::string deep = "a";
-  for (int i = 0; i < 4096; ++i) deep += ".a";
+  for (std::size_t i = 1; i < kKeyPartsMax; ++i) deep += ".a";
   CHECK(problem(deep + " = 1\n").find("there is no such section") != std::string::npos);
   CHECK(problem("a = " + std::string(100'000, '[')).find("shoal.toml:1: ") == 0);
 }

@@ -1,0 +1,149 @@
+"""Settings that come through a pipe, are half written or exceed a limit: a clear answer, and no access rule is lost."""
+import json
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+
+from harness import POOL, SHOAL, check, test, wait_until
+from test_reread import rewrite
+from test_supervised import Supervised
+
+ALLOW = {"gossip": {"allow": ["127.0.0.0/8"]}}
+RULES = {**ALLOW, "haproxy": {"backends": [POOL]}, f"haproxy.pool.{POOL}": {"members": ["tag team=web"]}}
+DEEP = "a = " + ("{ a" + ".a" * 4000 + " = [\n") * 40 + "1" + "] }" * 40
+KEPT = '"level":"error","event":"SIGHUP: the settings stay as they are"'
+# For bash: "$@" is shoal with its words, $0 the file.
+PIPES = ('exec "$@" -c <(sleep .2; head -c 9 "$0"; sleep .2; tail -c +10 "$0")',
+         'exec "$@" -c /dev/stdin < <(sleep .2; cat "$0")',
+         'mkfifo "$0.fifo"; (sleep .2; cat "$0" > "$0.fifo") & exec "$@" -c "$0.fifo"')
+
+
+def start_through(pipe, shoal):
+    """With the role as a subcommand, so that an empty file would be a valid one."""
+    argv = ["bash", "-c", pipe, shoal.config, SHOAL, shoal.settings["role"]]
+    shoal.program = shoal.scene.run(shoal.name, argv, env={"PATH": "/usr/sbin:/usr/bin:/bin", **(shoal.env or {})})
+    wait_until(lambda: os.path.exists(shoal.settings["control"]["socket"]), 20, "the control socket of its settings")
+    shoal.command("status")
+    return shoal
+
+
+def check_reload_refused(shoal, reason):
+    mark = shoal.log.mark()
+    shoal.signal(signal.SIGHUP)
+    shoal.log.wait_for(f"{KEPT}.*{reason}", 20, mark)
+
+
+def check_stranger_refused(scene, sidecar, name="stranger"):
+    task = scene.task(sidecar, name)
+    task.log.wait_for('"event":"refused".*members', 20)
+    task.kill()
+
+
+def config_check(*words, **options):
+    """With a limit on processor time, which a busy machine does not use up."""
+    return subprocess.run(["prlimit", "--cpu=30", SHOAL, "config", "check", *words], capture_output=True, text=True,
+                          check=False, **{"env": {}, **options})
+
+
+@test(seconds=90)
+def test_a_reload_of_an_empty_missing_or_excessive_file_keeps_the_settings(scene):
+    sidecar = scene.sidecar(scene.haproxy(), more=RULES, start=False)
+    task = scene.task(sidecar, "task", more=ALLOW, start=False)
+    task.env = {"SHOAL_WORKER_COMMAND": json.dumps(task.settings["worker"]["command"])}
+    for shoal in (sidecar, task):
+        start_through('exec "$@" -c "$0"', shoal)
+        file = pathlib.Path(shoal.config)
+        for text in ("", " \r\n\t\n", "\ufeff", "# written by a tool\n", "[gossip]\n"):
+            file.write_text(text, encoding="utf-8")
+            check_reload_refused(shoal, "is empty")
+        file.write_text(DEEP)
+        check_reload_refused(shoal, "limit")
+        file.unlink()
+        check_reload_refused(shoal, "No such file")
+        os.mkfifo(file)
+        check_reload_refused(shoal, "not a regular file")
+        file.unlink()
+        shoal.log.wait_for("the settings file has nothing new", 20, rewrite(shoal, {}))
+    check_stranger_refused(scene, sidecar)
+
+
+@test(seconds=90)
+def test_settings_from_a_pipe_are_read_whole_and_outlive_a_reload(scene):
+    haproxy = scene.haproxy()
+    for number, pipe in enumerate(PIPES):
+        sidecar = start_through(pipe, scene.sidecar(haproxy, f"sidecar{number}", more=RULES, start=False))
+        check_reload_refused(sidecar, "is a pipe")
+        check_stranger_refused(scene, sidecar, f"stranger{number}")
+        sidecar.kill()
+    ours, theirs = socket.socketpair()  # What Node.js gives a child as its stdin.
+    with ours:
+        ours.sendall(b"log.level = 'loud'")
+    check("loud" in config_check("-c", "/dev/stdin", stdin=theirs).stderr, "a socket was not read")
+
+
+@test(seconds=90)
+def test_a_supervised_sidecar_has_piped_settings_at_each_start(scene):
+    parent = Supervised(scene, more=RULES, start=False)
+    start_through(PIPES[0], parent.shoal)
+    os.kill(parent.sidecar, signal.SIGKILL)
+    check_stranger_refused(scene, parent.shoal)
+    check_reload_refused(parent.shoal, "is a pipe")
+
+
+@test(seconds=90)
+def test_a_supervised_sidecar_does_not_restart_from_an_emptied_file(scene):
+    parent = Supervised(scene, more=RULES, start=False)
+    parent.shoal.env = {"SHOAL_GOSSIP_BIND": parent.shoal.gossip, "SHOAL_HAPROXY_SOCKET": parent.haproxy.socket,
+                        "SHOAL_CONTROL_SOCKET": parent.shoal.settings["control"]["socket"]}
+    shoal = start_through('exec "$@" -c "$0"', parent.shoal)
+    file = pathlib.Path(shoal.config)
+    whole = file.read_text()
+    file.write_text("")
+    check_reload_refused(shoal, "is empty")
+    os.kill(parent.sidecar, signal.SIGKILL)
+    shoal.log.wait_for('"the sidecar ended","status":78', 20)
+    file.write_text(whole)
+    check_stranger_refused(scene, shoal)
+
+
+@test(seconds=60)
+def test_a_reload_warns_of_each_access_rule_that_it_removes(scene):
+    sidecar = scene.member("sidecar", more=RULES)
+    sidecar.wait_status("sidecar", "alive", 20)
+    mark = rewrite(sidecar, {"gossip": {"allow": None}, "haproxy": {"backends": []}, f"haproxy.pool.{POOL}": None,
+                             "log": {"level": "error"}})
+    for key in ("gossip.allow", "haproxy.backends", f"haproxy.backend.{POOL}.members"):
+        sidecar.log.wait_for(f'"warn","event":"SIGHUP: an access rule was removed","setting":"{key}"', 20, mark)
+
+
+@test(seconds=120)
+def test_settings_beyond_a_limit_are_refused_in_a_few_words(scene):
+    def refused(reason, *words, **options):
+        done = config_check(*words, **options)
+        check(done.returncode == 78 and reason in done.stderr and len(done.stderr) < 1000,
+              f"not refused with {reason!r}: status {done.returncode}, {done.stderr[:1000]}")
+    file, fifo = pathlib.Path(scene.path("shoal.toml")), scene.path("nobody-writes")
+    os.mkfifo(fifo)
+    tags = [f"t{i}=1" for i in range(100_000)]
+    for text, reason in ((DEEP, "16 dotted parts"), ("\n".join(["[node.tags]", *tags]), "50000 keys")):
+        file.write_text(text)
+        refused(reason, "-c", file)
+    refused("at most 256", env={"SHOAL_NODE_TAGS": ",".join(tags[:10_000])})
+    refused("at most 256", *(f"--tag={tag}" for tag in tags[:1000]))
+    refused("at most 10000", "task", "--", *tags[:10_001])
+    refused("at most 1048576", "-c", "/dev/zero")
+    for path in ("/dev/zero", fifo):
+        refused("not a regular file", env={"SHOAL_GOSSIP_KEYRING_FILE": path})
+    refused("within 10 s", "-c", fifo)
+
+
+@test(seconds=120)
+def test_very_long_values_are_checked_in_linear_time(scene):
+    """With quadratic work each of these takes minutes, far beyond the limit of config_check."""
+    file = pathlib.Path(scene.path("shoal.toml"))
+    for text, status in ((f"worker.command = ['{'a' * 900_000}']", 0),
+                         (f"task.service = {{ name = 'a', backend = '{','.join(map(str, range(150_000)))}' }}", 78)):
+        file.write_text(text)
+        check(config_check("task", "-c", file).returncode == status, f"{text[:40]}... did not end with {status}")
