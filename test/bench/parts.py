@@ -82,7 +82,7 @@ def rotation(quick):
 
         time.sleep(ways.HEALTHY_SECONDS)
         turns = dict.fromkeys((ways.Shoal, ways.Serf, ways.Etcd), slow)
-        beside.take_turns("all of its host is killed: out of rotation", turns, 200,
+        beside.take_turns("its processes are killed, the host stays up: out of rotation", turns, 200,
                           lambda way, number: way.kill(servers[type(way)][number]))
         beside.take_turns("its worker alone is killed: out of rotation", turns, 60,
                           lambda way, number: way.kill(servers[type(way)][slow + number], whole=False))
