@@ -3,10 +3,12 @@
 
     SHOAL_BIN=PROGRAM offer.py LOG.MD > test/vectors/released/COMMIT.json
 
-PROGRAM is the released one (test/released builds it), LOG.MD the docs/log.md of its commit. Everything else the program
-tells itself: by `shoal config`, by `--help`, by how it ends, and by a task and a sidecar that run beside a HAProxy.
+PROGRAM is the released one (test/released builds it), LOG.MD the docs/log.md of its commit, with its metrics.md beside
+it. Everything else the program tells itself: by `shoal config`, by `--help`, by how it ends, and by tasks and sidecars
+that run beside a HAProxy. A file is written once, at its release.
 test_released.py asks today's program the same, in the same words, and says what is missing.
 """
+import functools
 import json
 import os
 import re
@@ -18,9 +20,12 @@ import time
 import tomllib
 
 import documents
+import offer_cluster
 from harness import KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, free_port, toml_text, wait_until
+from offer_cluster import fields
 
 RELEASED = os.path.join(ROOT, "test", "vectors", "released")
+FIRST_RELEASE = "de8c104"  # It had no HTTP port, no etcd, no written haproxy.cfg and one backend for each task.
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "SHOAL_CONTROL_SOCKET": "off"}
 NEW_KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
 IN_USE = "PORT-IN-USE"  # In the words of a command: a port of this host that somebody listens at.
@@ -33,26 +38,36 @@ def run(words, variables=None, folder=None):
     return (done.returncode if done.returncode >= 0 else 128 - done.returncode), done.stdout
 
 
-def fields(value, path=""):
-    """"task.workers[].pid" -> "number" of each value inside."""
-    kind = {bool: "boolean", int: "number", float: "number", str: "text", list: "list", dict: "object"}[type(value)]
-    found = {path: kind} if path else {}
-    for name, inner in value.items() if isinstance(value, dict) else []:
-        found.update(fields(inner, f"{path}.{name}" if path else name))
-    for inner in value if isinstance(value, list) else []:
-        found.update(fields(inner, f"{path}[]"))
-    return found
-
-
 def as_answer(status, out, is_json=True):
     return {"exit status": int(status), **(fields(json.loads(out)) if is_json and out.strip() else {})}
 
 
-def released():
-    """What the release offered. There is one file: the next release has all that is in it, and takes its place."""
-    name, = os.listdir(RELEASED)
-    with open(os.path.join(RELEASED, name), encoding="utf-8") as f:
+def released(commit):
+    """What that release offered."""
+    with open(os.path.join(RELEASED, f"{commit}.json"), encoding="utf-8") as f:
         return json.load(f)
+
+
+def bound_to(commit, function):
+    @functools.wraps(function)
+    def run_test(scene):
+        function(scene, commit)
+    return run_test
+
+
+def for_later_releases(function):
+    """Makes a test NAME_since_COMMIT of `function(scene, commit)` for each release but the first."""
+    for commit in sorted({name.removesuffix(".json") for name in os.listdir(RELEASED)} - {FIRST_RELEASE}):
+        made = bound_to(commit, function)
+        made.__name__ += f"_since_{commit}"
+        made.shoal_test = {**function.shoal_test, "alone": False}
+        setattr(sys.modules[function.__module__], made.__name__, made)
+
+
+def for_each_release(function):
+    """The same, and a test NAME for the first release."""
+    for_later_releases(function)
+    return bound_to(FIRST_RELEASE, function)
 
 
 # --- settings: how each is written, and what comes of it
@@ -80,8 +95,21 @@ def as_file(key, value):
 def as_words(value):
     if isinstance(value, dict):
         return [f"{name}={text}" for name, text in value.items()]
+    if isinstance(value, list) and isinstance(value[0], dict):  # Services.
+        return [";".join(",".join(f"{key}={','.join(as_words(v))}" for key, v in one.items()) for one in value)]
     return [str(word).lower() if isinstance(word, bool) else str(word)
             for word in (value if isinstance(value, list) else [value])]
+
+
+# Settings that are refused without others beside them.
+COMPANIONS = {
+    "gossip.enabled": {"SHOAL_ETCD_ENDPOINTS": "127.0.0.1"},
+    "etcd.user": {"SHOAL_ETCD_PASSWORD_FILE": "password"}, "etcd.password_file": {"SHOAL_ETCD_USER": "user"},
+    "etcd.cert_file": {"SHOAL_ETCD_KEY_FILE": "key"}, "etcd.key_file": {"SHOAL_ETCD_CERT_FILE": "certificate"},
+    "haproxy.template": {"SHOAL_HAPROXY_CONFIG_FILE": "out"}, "haproxy.config_file": {"SHOAL_HAPROXY_TEMPLATE": "in"},
+    "haproxy.mode": {"SHOAL_HAPROXY_TEMPLATE": "in", "SHOAL_HAPROXY_CONFIG_FILE": "out",
+                     "SHOAL_HAPROXY_RELOAD_COMMAND": '["true"]'},
+}
 
 
 def ways_to_say(setting, value):
@@ -91,6 +119,7 @@ def ways_to_say(setting, value):
     base = {"role": role, "key": setting["key"], "file": "", "variables": {}, "flags": []}
     if role == "task" and setting["key"] != "worker.command":
         base["variables"] = {"SHOAL_WORKER_COMMAND": '["./server"]'}
+    base["variables"].update(COMPANIONS.get(setting["key"], {}))
     yield {**base, "file": as_file(setting["key"], value)}
     if setting["variable"]:
         text = json.dumps(value) if is_command else ",".join(as_words(value))
@@ -142,7 +171,7 @@ def commands():
 
 TASK = ["task", "--bind", "127.0.0.1", "--listen", "127.0.0.1:0"]
 ENDS = [
-    [], ["sidecra"], ["status", "more"], ["task", "--no-such-flag"], ["task", "--http", "127.0.0.1:80", "--", "true"],
+    [], ["sidecra"], ["status", "more"], ["task", "--no-such-flag"],
     ["config", "check", "task"], ["config", "check", "task", "--weight", "0", "--", "true"],
     ["config", "check", "task", "--", "true"], ["config", "check", "sidecar"], ["-c", "no-such-file.toml"],
     ["--version"], ["--help"], ["version", "-o", "json"], ["keygen", "-o", "json"],
@@ -269,6 +298,8 @@ def main(log_document):
             "settings": settings(), "defaults": defaults(), "values": values(scene.dir), "commands": commands(),
             "ends": [{"words": words, "answer": end_of(words, scene.dir)} for words in ENDS],
             "worker": given_to_worker(scene), "answers": answers(Stage(scene)),
+            "cluster": offer_cluster.Cluster(scene).steady_offer(),
+            "metrics": offer_cluster.documented_metrics(os.path.join(os.path.dirname(log_document), "metrics.md")),
             "events": events, "log": log_fields(scene.dir),
         }
     except Failure as failure:

@@ -1,10 +1,12 @@
-"""All that the released shoal offered is there: test/vectors/released has it, offer.py asks the program of today."""
+"""All that each released shoal offered is there: test/vectors/released has it, offer.py asks the program of today."""
 import json
 import os
+import time
 
 import documents
 import offer
-from harness import check, test
+import offer_cluster
+from harness import ROOT, check, test
 
 # Their default says now what held then, too: a stop ended 2 s before task.stop_timeout, whatever this one said.
 SAID_OTHERWISE = {"task.drain_timeout"}
@@ -25,34 +27,38 @@ def is_named_when_retired(key, setting, folder):
     return any(key in error and "not in this version (" in error for error in json.loads(out)["errors"])
 
 
+@offer.for_each_release
 @test(seconds=60)
-def test_each_released_setting_has_its_flag_its_variable_and_its_default(scene):
-    then, now, defaults = offer.released(), offer.settings(), offer.defaults()
+def test_each_released_setting_has_its_flag_its_variable_and_its_default(scene, commit):
+    then, now, defaults = offer.released(commit), offer.settings(), offer.defaults()
+    reworded = SAID_OTHERWISE if commit == offer.FIRST_RELEASE else set()
     for key, setting in then["settings"].items():
         if key not in now:
             check(is_named_when_retired(key, setting, scene.dir), f"{key} is gone without a word")
             continue
-        same = ("flag", "variable") if key in SAID_OTHERWISE else ("flag", "variable", "default")
+        same = ("flag", "variable") if key in reworded else ("flag", "variable", "default")
         wrong = differences({name: setting[name] for name in same}, now[key])
         check(not wrong, f"{key}: {wrong}")
         check(now[key]["for"] in (setting["for"], "both"), f"{key} was for {setting['for']}, now {now[key]['for']}")
     for role, values in then["defaults"].items():
-        wrong = differences({key: value for key, value in values.items() if key not in SAID_OTHERWISE}, defaults[role])
+        wrong = differences({key: value for key, value in values.items() if key not in reworded}, defaults[role])
         check(not wrong, f"a {role} without settings: {wrong}")
 
 
+@offer.for_each_release
 @test(seconds=60)
-def test_each_value_that_the_release_took_is_taken_and_means_the_same(scene):
-    ways = offer.released()["values"]
+def test_each_value_that_the_release_took_is_taken_and_means_the_same(scene, commit):
+    ways = offer.released(commit)["values"]
     for way in ways:
         value = offer.printed(way, scene.dir)
         check(value == way["printed"], f"the release took {way}; now it is {value!r}")
     scene.say(f"{len(ways)} values in files, variables and flags mean what they meant")
 
 
+@offer.for_each_release
 @test(seconds=60)
-def test_each_released_command_has_its_flags_and_ends_with_its_status(scene):
-    then, now = offer.released(), offer.commands()
+def test_each_released_command_has_its_flags_and_ends_with_its_status(scene, commit):
+    then, now = offer.released(commit), offer.commands()
     for command, flags in then["commands"].items():
         gone = set(flags) - set(now.get(command, []))
         check(command in now and not gone, f"shoal {command} is gone, or its flags {sorted(gone)}")
@@ -63,18 +69,20 @@ def test_each_released_command_has_its_flags_and_ends_with_its_status(scene):
         check(not wrong, f"shoal {' '.join(end['words'])}: {wrong}")
 
 
+@offer.for_each_release
 @test(seconds=60)
-def test_a_worker_gets_all_that_the_release_gave_it(scene):
+def test_a_worker_gets_all_that_the_release_gave_it(scene, commit):
     now = offer.given_to_worker(scene)
-    for way, given in offer.released()["worker"].items():
+    for way, given in offer.released(commit)["worker"].items():
         gone = set(given["variables"]) - set(now[way]["variables"])
         check(not gone, f"with worker.socket = {way} the worker had {gone}, too")
         check(now[way]["descriptors"] == given["descriptors"], f"with {way} it had {given}, now {now[way]}")
 
 
+@offer.for_each_release
 @test(seconds=120)
-def test_each_released_answer_and_log_line_has_its_fields(scene):
-    then, stage = offer.released(), offer.Stage(scene)
+def test_each_released_answer_and_log_line_has_its_fields(scene, commit):
+    then, stage = offer.released(commit), offer.Stage(scene)
     for asked in then["answers"]:
         now = stage.ask_until(asked["of"], asked["words"], asked["answer"])
         wrong = differences(asked["answer"], now)
@@ -88,7 +96,24 @@ def test_each_released_answer_and_log_line_has_its_fields(scene):
         check(not wrong, f"{event!r} in the log: {wrong}")
 
 
+@offer.for_each_release
 @test(seconds=20)
-def test_the_log_has_each_event_of_the_release(scene):
-    gone = set(offer.released()["events"]) - documents.events_of(documents.text_of("docs/log.md"))
+def test_the_log_has_each_event_of_the_release(scene, commit):
+    gone = set(offer.released(commit)["events"]) - documents.events_of(documents.text_of("docs/log.md"))
     check(not gone, f"docs/log.md of the release says that events stay, and had {gone}")
+
+
+@offer.for_later_releases
+@test(seconds=150)
+def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(scene, commit):
+    then = offer.released(commit)
+    wrong = differences(then["metrics"], offer_cluster.documented_metrics(os.path.join(ROOT, "docs", "metrics.md")))
+    check(not wrong, f"docs/metrics.md: {wrong}")
+    cluster = offer_cluster.Cluster(scene)
+    until = time.monotonic() + 40  # Files and some fields come late.
+    while wrong := differences(then["cluster"], cluster.offer()):
+        check(time.monotonic() < until, "\n".join(wrong))
+        time.sleep(1)
+    for event, now in offer.log_fields(scene.dir).items():
+        wrong = differences(then["log"].get(event, {}), now)
+        check(not wrong, f"{event!r} in the log: {wrong}")

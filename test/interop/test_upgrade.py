@@ -1,23 +1,28 @@
 """A rolling upgrade: the released sidecar and tasks are replaced by today's, one by one, and HAProxy serves on.
 
-SHOAL_TEST_RELEASED names the released program; `test/released FOLDER` builds it out of the repository's history.
-Without it there are no such tests. With the two programs exchanged (SHOAL_BIN the released one) they are the way back.
+SHOAL_TEST_RELEASED names a folder with COMMIT/shoal for each test/vectors/released/COMMIT.json; test/released builds
+them out of the repository's history. Without it these tests are skipped.
 """
 import json
 import os
 import signal
 
+import etcd
+import harness
 import offer
+import offer_cluster
 from harness import (KEY_TEXT, POOL, SHOAL, Failure, HAProxy, Log, RotationWatch, Say, check, free_port, hold_true,
                      test, wait_until)
 from load import Load
 
-RELEASED = os.environ.get("SHOAL_TEST_RELEASED", "")
 TASKS = 4
 
 
-def upgrade_test(**options):
-    return test(**options) if RELEASED else lambda function: function
+def program_of(commit):
+    folder = os.environ.get("SHOAL_TEST_RELEASED")
+    if not folder:
+        raise harness.Skip("SHOAL_TEST_RELEASED does not name the released programs")
+    return os.path.abspath(os.path.join(folder, commit, "shoal"))
 
 
 def start(shoal, program):
@@ -25,7 +30,7 @@ def start(shoal, program):
     return shoal.start()
 
 
-def released_sidecar(scene, haproxy, **haproxy_settings):
+def released_sidecar(scene, commit, haproxy, **haproxy_settings):
     """With a snapshot, a file of the last pool and a keyring file, as its documents advise."""
     keyring = scene.path("keyring.json")
     with open(keyring, "w", encoding="ascii") as f:
@@ -34,8 +39,8 @@ def released_sidecar(scene, haproxy, **haproxy_settings):
     return start(scene.sidecar(haproxy, "sidecar", start=False, more={
         "node": {"name": None}, "gossip": {"keyring_file": keyring},
         "haproxy": {"backends": [POOL], "state_file": scene.path("pool.json"), "removal_floor": "50%",
-                    "server_options": offer.released()["settings"]["haproxy.server_options"]["default"],
-                    **haproxy_settings}}), RELEASED)
+                    "server_options": offer.released(commit)["settings"]["haproxy.server_options"]["default"],
+                    **haproxy_settings}}), program_of(commit))
 
 
 def task_of(scene, sidecar, name, program):
@@ -87,11 +92,13 @@ def check_load(scene, load, tasks):
     check(result["ok"] > 1000, f"only {result['ok']} requests: the load was no load")
 
 
-@upgrade_test(seconds=180, alone=True)
-def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_its_place(scene):
+@offer.for_each_release
+@test(seconds=180, alone=True)
+def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_its_place(scene, commit):
+    released = program_of(commit)
     haproxy = scene.haproxy()
-    sidecar = released_sidecar(scene, haproxy)
-    tasks = [task_of(scene, sidecar, f"t{i}", RELEASED) for i in range(TASKS)]
+    sidecar = released_sidecar(scene, commit, haproxy)
+    tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]
     wait_for_pool(haproxy, tasks)
     load = Load(haproxy.http_port, seconds=170)
     upgrade_sidecar(scene, haproxy, sidecar, tasks)
@@ -103,11 +110,13 @@ def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_it
     check_load(scene, load, tasks)
 
 
-@upgrade_test(seconds=180, alone=True)
-def test_no_request_fails_while_each_task_is_replaced_by_one_of_today_and_then_the_sidecar_upgraded(scene):
+@offer.for_each_release
+@test(seconds=180, alone=True)
+def test_no_request_fails_while_each_task_is_replaced_by_one_of_today_and_then_the_sidecar_upgraded(scene, commit):
+    released = program_of(commit)
     haproxy = scene.haproxy(bare=True)  # No retry and no hold: nothing hides a wrong order.
-    sidecar = released_sidecar(scene, haproxy)
-    tasks = [task_of(scene, sidecar, f"t{i}", RELEASED) for i in range(TASKS)]
+    sidecar = released_sidecar(scene, commit, haproxy)
+    tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]
     wait_for_pool(haproxy, tasks)
     load = Load(haproxy.http_port, seconds=170)
     for number in range(TASKS):  # As a platform does: the new one comes before the old one goes.
@@ -121,11 +130,14 @@ def test_no_request_fails_while_each_task_is_replaced_by_one_of_today_and_then_t
     check_load(scene, load, tasks)
 
 
-@upgrade_test(seconds=90)
-def test_a_sidecar_of_today_serves_from_the_released_ones_last_pool_and_finds_its_cluster_by_its_snapshot(scene):
+@offer.for_each_release
+@test(seconds=90)
+def test_a_sidecar_of_today_serves_from_the_released_ones_last_pool_and_finds_its_cluster_by_its_snapshot(
+        scene, commit):
+    released = program_of(commit)
     haproxy = scene.haproxy()
-    sidecar = released_sidecar(scene, haproxy)
-    tasks = [task_of(scene, sidecar, f"t{i}", RELEASED) for i in range(TASKS)]
+    sidecar = released_sidecar(scene, commit, haproxy)
+    tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]
     wait_for_pool(haproxy, tasks)
     wait_for_files(scene, tasks)
     sidecar.kill()  # Sidecar and HAProxy go down together, and nobody is a seed of the new one.
@@ -146,15 +158,17 @@ def all_answer(shoal):
         return False
 
 
-@upgrade_test(seconds=90)
-def test_the_commands_of_the_release_and_of_today_ask_both_programs(scene):
+@offer.for_each_release
+@test(seconds=90)
+def test_the_commands_of_the_release_and_of_today_ask_both_programs(scene, commit):
+    released = program_of(commit)
     haproxy = scene.haproxy()
-    sidecar = released_sidecar(scene, haproxy)
-    tasks = [task_of(scene, sidecar, "then", RELEASED), task_of(scene, sidecar, "now", SHOAL)]
+    sidecar = released_sidecar(scene, commit, haproxy)
+    tasks = [task_of(scene, sidecar, "then", released), task_of(scene, sidecar, "now", SHOAL)]
     wait_for_pool(haproxy, tasks)
     names = [json.loads(task.command("status", "-o", "json"))["name"] for task in tasks]
     # After a package's upgrade the commands are new and the processes old.
-    for program in (SHOAL, RELEASED):
+    for program in (SHOAL, released):
         for shoal in (sidecar, *tasks):
             shoal.binary = program
             shoal.command("health")
@@ -168,13 +182,15 @@ def test_the_commands_of_the_release_and_of_today_ask_both_programs(scene):
                 wait_for_pool(haproxy, tasks)
 
 
-@upgrade_test(seconds=90)
-def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene):
+@offer.for_each_release
+@test(seconds=90)
+def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene, commit):
+    released = program_of(commit)
     pools = (POOL, "api")
     haproxies = {name: HAProxy(scene, name, pools=pools).start() for name in ("old", "new")}
-    old = start(scene.sidecar(haproxies["old"], "old-sidecar", start=False), RELEASED)
+    old = start(scene.sidecar(haproxies["old"], "old-sidecar", start=False), released)
     new = scene.sidecar(haproxies["new"], "new-sidecar", more={"gossip": {"join": [old.gossip]}})
-    start(scene.task(old, "plain", start=False), RELEASED)
+    start(scene.task(old, "plain", start=False), released)
     task = scene.task(old, "several", worker=["--further", 1], more={"task": {
         "backend": None, "listen": None, "drain_timeout": "4s",
         "service": [{"name": "http", "backend": POOL}, {"name": "api", "backend": "api"}]}})
@@ -182,6 +198,10 @@ def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene):
         haproxy.wait_in_rotation("plain", "several")
     haproxies["new"].wait_in_rotation("several", pool="api")
     hold_true(lambda: haproxies["old"].in_rotation("several"), 2, "the released sidecar serves the first backend")
+    if commit != offer.FIRST_RELEASE:
+        haproxies["old"].wait_in_rotation("several", pool="api")
+        check(task.stop() == 0, "not 0")
+        return
     check(haproxies["old"].server_of("several", "api") is None, "a released sidecar was told of a further backend")
     wait_until(lambda: task.command("health", "--ready"), 5, "ready, since some HAProxy has each backend")
     new.signal(signal.SIGQUIT)  # At once, though its HAProxy lives.
@@ -192,3 +212,48 @@ def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene):
     except Failure as red:
         check("update the sidecars" in str(red), f"not the reason: {red}")
     check(task.stop() == 0, "not 0")
+
+
+@offer.for_later_releases
+@test(seconds=150)
+def test_the_written_haproxy_file_and_the_keyring_survive_an_upgrade_and_the_way_back(scene, commit):
+    released = program_of(commit)
+    cluster = offer_cluster.Cluster(scene, released)
+    sidecar, haproxy = cluster.sidecar, cluster.haproxy
+    # The file is written even if another member's answer is lost.
+    offer.run(["keys", "install", offer.NEW_KEY, "--control-socket", sidecar.settings["control"]["socket"]])
+    haproxy.wait_in_rotation("plain", "several")
+    watch = RotationWatch(haproxy)
+    for program, name in ((SHOAL, "after"), (released, "back")):
+        before, mark = cluster.written.nodes(), sidecar.log.mark()
+        sidecar.signal(signal.SIGQUIT)
+        check(sidecar.wait(20) == 0, "the sidecar did not stop with 0")
+        start(sidecar, program)
+        # A task that encrypts with the new key is understood only if the keyring file was.
+        keyring = scene.path(f"{name}.keys")
+        with open(os.open(keyring, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as f:
+            json.dump([offer.NEW_KEY, KEY_TEXT], f)
+        scene.task(sidecar, name, more={"gossip": {"key": None, "keyring_file": keyring, "profile": "lan"}})
+        cluster.written.wait_nodes(*before, name, timeout=40)
+        check(not sidecar.log.find("makes? no sense|cannot be read", mark), sidecar.log.tail())
+    history = [names for _, names in watch.stop()]
+    check(all(history[0] <= names for names in history), f"a server left rotation: {history}")
+    cluster.written.check_valid()
+
+
+@offer.for_later_releases
+@test(seconds=120)
+def test_during_an_upgrade_both_programs_serve_the_etcd_keys_of_both(scene, commit):
+    programs = {"then": program_of(commit), "now": SHOAL}
+    cluster, haproxies, ports = etcd.Cluster(scene), [], []
+    for name, program in programs.items():
+        haproxies.append(scene.haproxy(name=f"haproxy-{name}"))
+        start(scene.sidecar(haproxies[-1], name, more=cluster.settings(), start=False), program)
+        for form in offer.released(commit)["settings"]["etcd.value"]["value"].split("|"):
+            ports.append(free_port())
+            more = {**cluster.settings(value=form), "task": {"listen": f"127.0.0.1:{ports[-1]}"}}
+            start(scene.task([], f"{name}-{form}", more=more, start=False), program)
+    for haproxy in haproxies:
+        etcd.wait_served(haproxy, *ports, timeout=40)
+    then, now = ({s.port: s.name for s in haproxy.servers() if s.port in ports} for haproxy in haproxies)
+    check(then == now, f"the same keys give other servers: {then}, now {now}")
