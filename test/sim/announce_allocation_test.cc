@@ -12,7 +12,7 @@
 #include "sidecar/queries.h"
 #include "support/allocation_counter.h"
 
-namespace shoal::announce {
+namespace shoal::announce::announce_allocation_test {
 namespace {
 
 constexpr std::size_t kTasks = 300;
@@ -183,4 +183,4 @@ TEST_CASE("sidecar and announcers allocate nothing through a storm of announceme
 }
 
 }  // namespace
-}  // namespace shoal::announce
+}  // namespace shoal::announce::announce_allocation_test

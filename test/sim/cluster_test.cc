@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace shoal::test {
+namespace shoal::test::cluster_test {
 namespace {
 
 using serf::Status;
@@ -287,4 +287,4 @@ TEST_CASE("load a member and second does not grow with the cluster") {
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::cluster_test

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::test {
+namespace shoal::test::conversation_test {
 namespace {
 
 /// A minute in which tasks come, go, change their minds and die, and the sidecar and HAProxy start anew; then peace.
@@ -76,4 +76,4 @@ TEST_CASE("a peer that does not count its starts announces itself, departs and a
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::conversation_test

@@ -4,7 +4,7 @@
 
 #include "sim/cluster.h"
 
-namespace shoal::test {
+namespace shoal::test::crowd_test {
 namespace {
 
 TEST_CASE("nodes that are started as met know all of each other, and their queues tell of it") {
@@ -70,4 +70,4 @@ TEST_CASE("a crowd says who has not seen what in time") {
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::crowd_test

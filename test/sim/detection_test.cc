@@ -9,7 +9,7 @@
 
 #include "sim/cluster.h"
 
-namespace shoal::test {
+namespace shoal::test::detection_test {
 namespace {
 
 using serf::Status;
@@ -77,4 +77,4 @@ TEST_CASE("a crash is first noticed as soon as SWIM says, and as soon in a large
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::detection_test

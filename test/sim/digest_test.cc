@@ -8,7 +8,7 @@
 
 #include <cstdio>
 
-namespace shoal::test {
+namespace shoal::test::digest_test {
 namespace {
 
 std::string file(const char* path) {
@@ -26,4 +26,4 @@ TEST_CASE("the digests are those that are written down, whatever compiler built 
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::digest_test

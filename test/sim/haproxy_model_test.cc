@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <filesystem>
 
-namespace shoal::test {
+namespace shoal::test::haproxy_model_test {
 namespace {
 
 std::string file(const char* path) {
@@ -147,4 +147,4 @@ TEST_CASE("entering maintenance empties the pool of idle connections, ending a r
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::haproxy_model_test

@@ -5,7 +5,7 @@
 
 #include "sim/cluster.h"
 
-namespace shoal::test {
+namespace shoal::test::join_storm_test {
 namespace {
 
 using serf::Status;
@@ -51,4 +51,4 @@ TEST_CASE("two hundred nodes that join one seed at once all know each other with
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::join_storm_test

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::test {
+namespace shoal::test::results_test {
 namespace {
 
 TEST_CASE("the wait for the probe that notices a crash does not grow with the cluster") {
@@ -61,4 +61,4 @@ TEST_CASE("few members call a leaver failed, and its process may end within two 
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::results_test

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::test {
+namespace shoal::test::scenario_test {
 namespace {
 
 void check(std::size_t part, std::size_t parts) {
@@ -24,4 +24,4 @@ TEST_CASE("scenarios have names of their own") {
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::scenario_test

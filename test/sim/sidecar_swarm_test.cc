@@ -8,7 +8,7 @@
 
 #include "sim/sidecar_digests.h"
 
-namespace shoal::test {
+namespace shoal::test::sidecar_swarm_test {
 namespace {
 
 void check(std::uint64_t first, std::uint64_t last) {
@@ -77,4 +77,4 @@ TEST_CASE("the sidecar's digests are those that are written down, whatever compi
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::sidecar_swarm_test

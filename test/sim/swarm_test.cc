@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::test {
+namespace shoal::test::swarm_test {
 namespace {
 
 void check(std::uint64_t first, std::uint64_t last) {
@@ -61,4 +61,4 @@ TEST_CASE("equal seeds give equal runs, also beside other runs, and other seeds 
 }
 
 }  // namespace
-}  // namespace shoal::test
+}  // namespace shoal::test::swarm_test

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace api_test {
+
 using namespace shoal;
 using namespace shoal::admin;
 
@@ -109,3 +111,5 @@ TEST_CASE("the reason of a failed answer is found, or not") {
   CHECK_FALSE(error_from_json("{}").has_value());
   CHECK_FALSE(error_from_json("<html>").has_value());
 }
+
+}  // namespace api_test

@@ -6,6 +6,8 @@
 
 #include "base/rng.h"
 
+namespace event_ring_test {
+
 using namespace shoal;
 using namespace shoal::admin;
 
@@ -44,3 +46,5 @@ TEST_CASE("of a flood the last ones stay, and who asks is told how many it has m
   const std::uint64_t oldest = std::stoull(all.substr(all.find("{\"n\":") + 5));
   CHECK(ring.to_json(1).find("\"missed\":" + std::to_string(oldest - 1) + "}") != std::string::npos);
 }
+
+}  // namespace event_ring_test

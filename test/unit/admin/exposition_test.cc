@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace exposition_test {
+
 using namespace shoal;
 using namespace shoal::admin;
 
@@ -44,3 +46,5 @@ TEST_CASE("a histogram counts up to each limit, and all") {
   CHECK(has("t_sum{socket=\"s\"} 3600.004\n"));
   CHECK(has("t_count{socket=\"s\"} 3\n"));
 }
+
+}  // namespace exposition_test

@@ -4,6 +4,8 @@
 
 #include <array>
 
+namespace health_test {
+
 using namespace shoal;
 using namespace shoal::admin;
 
@@ -175,3 +177,5 @@ TEST_CASE("with etcd and sidecars a task is ready when both have it") {
   facts.registered = Registered::kNo;
   CHECK_FALSE(latched().ready(facts).healthy);
 }
+
+}  // namespace health_test

@@ -4,6 +4,8 @@
 
 #include "admin/http_request.h"
 
+namespace http_client_test {
+
 using namespace shoal;
 using namespace shoal::admin;
 
@@ -58,3 +60,5 @@ TEST_CASE("an answer that no shoal gives is a failure") {
   CHECK(judge("SSH-2.0-OpenSSH\r\n\r\n") == State::kFailed);
   CHECK(judge(std::string(9000, 'x')) == State::kFailed);
 }
+
+}  // namespace http_client_test

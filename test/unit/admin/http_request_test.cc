@@ -4,6 +4,8 @@
 
 #include "base/rng.h"
 
+namespace http_request_test {
+
 using namespace shoal;
 using namespace shoal::admin;
 
@@ -225,3 +227,5 @@ TEST_CASE("one path takes a number, and its host is told without the port") {
   CHECK(host_of("[::1]:7980") == "[::1]");
   CHECK(host_of("[::1]") == "[::1]");
 }
+
+}  // namespace http_request_test

@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace service_notify_test {
+
 using namespace shoal;
 using namespace shoal::admin;
 
@@ -126,3 +128,5 @@ TEST_CASE("a watchdog is ours when it names us or nobody, and makes sense") {
     CHECK(watchdog_interval(bad, {}, 7) == std::nullopt);
   }
 }
+
+}  // namespace service_notify_test

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace status_test {
+
 using namespace shoal;
 using namespace shoal::admin;
 
@@ -124,3 +126,5 @@ TEST_CASE("a value of another type is refused, a name that is not known is not")
     CHECK_FALSE(from_json(bad, other));
   }
 }
+
+}  // namespace status_test

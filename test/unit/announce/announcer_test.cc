@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace shoal::announce {
+namespace shoal::announce::announcer_test {
 namespace {
 
 constexpr std::uint64_t kStart = 1'700'000'000'000;
@@ -820,4 +820,4 @@ TEST_CASE("what a further backend's announcer says is marked, and after a solici
   CHECK(t.take_one().departure().further);
 }
 
-}  // namespace shoal::announce
+}  // namespace shoal::announce::announcer_test

@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 
-namespace shoal::announce {
+namespace shoal::announce::codec_test {
 namespace {
 
 std::vector<std::uint8_t> from_hex(std::string_view hex) {
@@ -329,4 +329,4 @@ TEST_CASE("servers are told in pieces that fit, and come back as they were") {
   CHECK(encode(longest, memory).empty());
 }
 
-}  // namespace shoal::announce
+}  // namespace shoal::announce::codec_test

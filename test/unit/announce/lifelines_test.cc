@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-namespace shoal::announce {
+namespace shoal::announce::lifelines_test {
 namespace {
 
 const Endpoint proxy_at{IpAddress::v4(10, 0, 0, 1), 7946};
@@ -93,4 +93,4 @@ TEST_CASE("lifelines: more sidecars than there is room for do no harm") {
 }
 
 }  // namespace
-}  // namespace shoal::announce
+}  // namespace shoal::announce::lifelines_test

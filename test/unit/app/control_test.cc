@@ -11,6 +11,8 @@
 #include "app/status_text.h"
 #include "reactor/client_stream.h"
 
+namespace control_test {
+
 using namespace shoal;
 using namespace shoal::app;
 using config::Command;
@@ -369,3 +371,5 @@ TEST_CASE("shoals that share a living member are of one cluster") {
   CHECK_FALSE(is_one_cluster({proxy, {member("b", 7948), member("old", 7950, "failed")}}));
   CHECK_FALSE(is_one_cluster({proxy, {member("proxy", 8946)}}));  // Another cluster's.
 }
+
+}  // namespace control_test

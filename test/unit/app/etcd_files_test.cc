@@ -8,7 +8,7 @@
 #include "reactor/file.h"
 #include "test_directory.h"
 
-namespace shoal::app {
+namespace shoal::app::etcd_files_test {
 namespace {
 
 bool has(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
@@ -59,4 +59,4 @@ TEST_CASE_FIXTURE(Fixture, "certificates are looked at only where an endpoint wa
 }
 
 }  // namespace
-}  // namespace shoal::app
+}  // namespace shoal::app::etcd_files_test

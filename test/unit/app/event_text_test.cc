@@ -5,6 +5,8 @@
 
 #include "app/control_text.h"
 
+namespace event_text_test {
+
 using namespace shoal;
 using namespace shoal::app;
 
@@ -68,3 +70,5 @@ TEST_CASE("colours move no column") {
   }
   CHECK(coloured == servers_text({serves, waits}, false));
 }
+
+}  // namespace event_text_test

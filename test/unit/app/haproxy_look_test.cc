@@ -12,7 +12,7 @@
 
 #include "reactor/fd.h"
 
-namespace shoal::app {
+namespace shoal::app::haproxy_look_test {
 namespace {
 
 using Answer = HaproxyLook::Answer;
@@ -133,4 +133,4 @@ TEST_CASE("who closes without an answer, or gives another one, or none in time, 
 }
 
 }  // namespace
-}  // namespace shoal::app
+}  // namespace shoal::app::haproxy_look_test

@@ -4,6 +4,8 @@
 
 #include <vector>
 
+namespace own_address_test {
+
 using namespace shoal;
 using namespace shoal::app;
 using reactor::Interface;
@@ -139,3 +141,5 @@ TEST_CASE("an interface that is named gives its address in a family that is boun
   CHECK(address_of_interface(wanted, kBoth, all) == ip("2600::2"));
   CHECK(address_of_interface(wanted, kV4, all).empty());
 }
+
+}  // namespace own_address_test

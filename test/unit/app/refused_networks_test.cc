@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace refused_networks_test {
+
 using namespace shoal;
 using app::RefusedNetworks;
 
@@ -28,3 +30,5 @@ TEST_CASE("of more networks than there are places nothing is told until an hour 
   now += 1h;
   CHECK(networks.is_news(now, IpAddress::v4(10, 8, 199, 1)));
 }
+
+}  // namespace refused_networks_test

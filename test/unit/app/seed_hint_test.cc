@@ -4,6 +4,8 @@
 
 #include <string_view>
 
+namespace seed_hint_test {
+
 using namespace shoal::app;
 
 TEST_CASE("a seed's hint asks about what can be the cause, and about nothing else") {
@@ -28,3 +30,5 @@ TEST_CASE("a seed's hint asks about what can be the cause, and about nothing els
     CHECK((hint.find("gossip.label") != std::string_view::npos) == row.label);
   }
 }
+
+}  // namespace seed_hint_test

@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace seed_trouble_test {
+
 using namespace shoal;
 using app::SeedTrouble;
 
@@ -28,3 +30,5 @@ TEST_CASE("two reasons that take turns are told at a slow pace, and no more seed
   for (std::size_t i = 1; i < SeedTrouble::kSeedsMax; ++i) CHECK(trouble.is_news(now, std::to_string(i), "refused"));
   CHECK_FALSE(trouble.is_news(now, "one more", "refused"));
 }
+
+}  // namespace seed_trouble_test

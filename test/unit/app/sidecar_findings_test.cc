@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+namespace sidecar_findings_test {
+
 using namespace shoal;
 using namespace shoal::app;
 
@@ -32,3 +34,5 @@ TEST_CASE("a task whose clock is ahead is named with by how much") {
   CHECK(found[0].about == "ahead");
   CHECK(found[0].seen.find("by 3600 s") != std::string::npos);
 }
+
+}  // namespace sidecar_findings_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::app {
+namespace shoal::app::task_names_test {
 namespace {
 
 admin::Server named_server(const char* node, const char* backend, const char* name, std::uint32_t proxies = 1,
@@ -84,4 +84,4 @@ TEST_CASE("any other name resolves to no task and says what may be meant") {
 }
 
 }  // namespace
-}  // namespace shoal::app
+}  // namespace shoal::app::task_names_test

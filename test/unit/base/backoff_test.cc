@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal {
+namespace shoal::backoff_test {
 namespace {
 
 TEST_CASE("the first restart comes at once, the next ones after 1 s doubling to 30 s, each with jitter") {
@@ -28,4 +28,4 @@ TEST_CASE("after a minute up it begins anew") {
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::backoff_test

@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 
-namespace shoal {
+namespace shoal::base64_test {
 namespace {
 
 std::string encoded(Bytes bytes) {
@@ -100,4 +100,4 @@ TEST_CASE("a key that went through hands and stores is read as the same") {
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::base64_test

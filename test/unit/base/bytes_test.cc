@@ -4,7 +4,7 @@
 
 #include <array>
 
-namespace shoal {
+namespace shoal::bytes_test {
 namespace {
 
 TEST_CASE("numbers are read big-endian, one after the other") {
@@ -105,4 +105,4 @@ TEST_CASE("bytes are the same when size and content are, empty ones always") {
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::bytes_test

@@ -14,7 +14,7 @@
 #include "base/named_table.h"
 #include "base/rng.h"
 
-namespace shoal {
+namespace shoal::containers_test {
 namespace {
 
 TEST_CASE("a fixed string takes what fits and refuses the rest without a change") {
@@ -271,4 +271,4 @@ TEST_CASE("a named table agrees with a map through many inserts and erases, and 
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::containers_test

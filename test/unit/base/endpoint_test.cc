@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace shoal {
+namespace shoal::endpoint_test {
 namespace {
 
 IpAddress ip(std::string_view text) {
@@ -160,4 +160,4 @@ TEST_CASE("no address is in no range, not even in that of all") {
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::endpoint_test

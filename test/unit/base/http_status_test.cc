@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace shoal {
+namespace shoal::http_status_test {
 namespace {
 
 using State = HttpStatusReader::State;
@@ -77,4 +77,4 @@ TEST_CASE("after the status nothing is read any more") {
   CHECK(reader.status() == 200);
 }
 
-}  // namespace shoal
+}  // namespace shoal::http_status_test

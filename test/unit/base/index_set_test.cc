@@ -6,7 +6,7 @@
 
 #include "base/rng.h"
 
-namespace shoal {
+namespace shoal::index_set_test {
 namespace {
 
 TEST_CASE("an index set agrees with a set through many inserts, erases and clears") {
@@ -34,4 +34,4 @@ TEST_CASE("an index set agrees with a set through many inserts, erases and clear
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::index_set_test

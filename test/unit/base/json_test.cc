@@ -6,6 +6,8 @@
 
 #include "base/utf8.h"
 
+namespace json_test {
+
 using namespace shoal;
 
 namespace {
@@ -148,3 +150,5 @@ TEST_CASE("a UTF-8 character is one to four bytes, and what is none is said") {
   CHECK(utf8_size("\xed\xa0\x80") == 0);
   CHECK(utf8_size("\xf4\x90\x80\x80") == 0);
 }
+
+}  // namespace json_test

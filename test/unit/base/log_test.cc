@@ -7,7 +7,7 @@
 
 #include "support/json.h"
 
-namespace shoal {
+namespace shoal::log_test {
 namespace {
 
 /// A log whose lines are kept.
@@ -263,4 +263,4 @@ TEST_CASE("an event that is too long is cut as well") {
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::log_test

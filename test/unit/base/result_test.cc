@@ -4,7 +4,7 @@
 
 #include <memory>
 
-namespace shoal {
+namespace shoal::result_test {
 namespace {
 
 TEST_CASE("a result is a value or the reason why there is none") {
@@ -36,4 +36,4 @@ TEST_CASE("a result without a value is good unless it has an error") {
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::result_test

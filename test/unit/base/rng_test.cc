@@ -6,7 +6,7 @@
 #include <array>
 #include <vector>
 
-namespace shoal {
+namespace shoal::rng_test {
 namespace {
 
 TEST_CASE("the first numbers of two seeds are what they have always been, on every compiler") {
@@ -117,4 +117,4 @@ TEST_CASE("a fork goes its own way and equal seeds give equal forks") {
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::rng_test

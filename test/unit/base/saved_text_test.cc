@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace saved_text_test {
+
 using namespace shoal;
 
 namespace {
@@ -54,3 +56,5 @@ TEST_CASE("UTF-16 is known by its mark, or by its zeros") {
 }
 
 TEST_CASE("carriage returns alone are line ends") { CHECK(text_from_file("a = 1\rb = 2\r") == "a = 1\nb = 2\n"); }
+
+}  // namespace saved_text_test

@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 
-namespace shoal {
+namespace shoal::text_store_test {
 namespace {
 
 TEST_CASE("equal texts are one text, kept as long as anybody holds it") {
@@ -114,4 +114,4 @@ TEST_CASE("through many comings and goings every holder has what it was given") 
 }
 
 }  // namespace
-}  // namespace shoal
+}  // namespace shoal::text_store_test

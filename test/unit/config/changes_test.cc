@@ -6,6 +6,8 @@
 
 #include "config/report.h"
 
+namespace changes_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -106,3 +108,5 @@ TEST_CASE("an access rule that a reload removes is reported, one that it adds or
     CHECK(reported == one.reported);
   }
 }
+
+}  // namespace changes_test

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace cli_test {
+
 using namespace shoal::config;
 using namespace std::chrono_literals;
 using Kind = Command::Kind;
@@ -284,3 +286,5 @@ TEST_CASE("mistakes in such a command are named, a key never") {
   CHECK(says({"keygen", "-c", "f"}, "-c has no meaning for shoal keygen"));
   CHECK(bad({"keys", "install", "K=", "c2VjcmV0"}).message.find("c2VjcmV0") == std::string::npos);
 }
+
+}  // namespace cli_test

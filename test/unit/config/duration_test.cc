@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace duration_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -36,3 +38,5 @@ TEST_CASE("a duration printed is the duration read") {
     CHECK(duration_text(parse_duration(text).value()) == text);
   }
 }
+
+}  // namespace duration_test

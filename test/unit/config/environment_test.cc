@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace environment_test {
+
 using namespace shoal::config;
 
 namespace {
@@ -97,3 +99,5 @@ TEST_CASE("a variable whose name is spoilt has no effect, and its right name is 
         "to be SHOAL_TASK_WEIGHT");
   CHECK(out.warnings[2].text.find("SHOAL_GOSSIP_JOIN") != std::string::npos);
 }
+
+}  // namespace environment_test

@@ -10,6 +10,8 @@
 #include "config/load.h"
 #include "config/values.h"
 
+namespace etcd_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -151,3 +153,5 @@ TEST_CASE("a written configuration file needs its template, another file, and th
   CHECK(loaded.errors.empty());
   CHECK(loaded.config.haproxy.mode == Mode::kReload);
 }
+
+}  // namespace etcd_test

@@ -12,6 +12,8 @@
 #include "config/toml_loader.h"
 #include "config/words.h"
 
+namespace example_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -160,3 +162,5 @@ TEST_CASE("a broken example is refused or read, and never brings the program dow
   CHECK(refused > kRounds / 10);
   CHECK(refused < kRounds);
 }
+
+}  // namespace example_test

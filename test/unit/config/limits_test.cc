@@ -8,7 +8,7 @@
 #include "base/rng.h"
 #include "config/load.h"
 
-namespace shoal::config {
+namespace shoal::config::limits_test {
 namespace {
 
 /// `count` times the pattern, with a running number for its @.
@@ -101,4 +101,4 @@ TEST_CASE("a long text is abridged between characters") {
 }
 
 }  // namespace
-}  // namespace shoal::config
+}  // namespace shoal::config::limits_test

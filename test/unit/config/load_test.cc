@@ -7,6 +7,8 @@
 
 #include "config/cli.h"
 
+namespace load_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -583,3 +585,5 @@ TEST_CASE("settings of a health check that is off are said to have no effect") {
   REQUIRE(queue.warnings.size() == 1);
   CHECK(queue.warnings[0].text.find("worker.health_interval") != std::string::npos);
 }
+
+}  // namespace load_test

@@ -8,6 +8,8 @@
 #include "base/rng.h"
 #include "config/load.h"
 
+namespace member_rules_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -167,3 +169,5 @@ TEST_CASE("whatever stands in a list is refused in words, or read as it can be w
   CHECK(good > kRounds / 200);
   CHECK(good < kRounds / 2);
 }
+
+}  // namespace member_rules_test

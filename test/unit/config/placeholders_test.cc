@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace placeholders_test {
+
 using namespace shoal::config;
 
 TEST_CASE("the three placeholders are filled in wherever they stand") {
@@ -74,3 +76,5 @@ TEST_CASE("a service with a name has placeholders of its own") {
   CHECK(placeholder_without_service("{port_grpc} {{port_x} {fd_admin}", known) == "{fd_admin}");
   CHECK(placeholder_without_service("{port} {fd} {port_grpc}", known).empty());
 }
+
+}  // namespace placeholders_test

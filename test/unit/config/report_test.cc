@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace report_test {
+
 using namespace shoal::config;
 
 namespace {
@@ -134,3 +136,5 @@ TEST_CASE("check as JSON says whether all is well and what is not") {
   CHECK(has(bad, "{\"ok\":false,\"errors\":[\"shoal.toml:1: x: there is no such setting"));
   CHECK(has(bad, "\"warnings\":[\"shoal.toml:3: "));
 }
+
+}  // namespace report_test

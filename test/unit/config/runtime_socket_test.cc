@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace runtime_socket_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -70,3 +72,5 @@ TEST_CASE("a runtime socket that is none is refused with the way to write one") 
   CHECK_FALSE(wrong("/a\nb").empty());
   CHECK_FALSE(wrong("/" + std::string(107, 's')).empty());
 }
+
+}  // namespace runtime_socket_test

@@ -4,6 +4,8 @@
 
 #include "config/settings.h"
 
+namespace server_options_test {
+
 using namespace shoal::config;
 
 namespace {
@@ -82,3 +84,5 @@ TEST_CASE("more words than HAProxy reads are refused") {
   CHECK(wrong_with(many).empty());
   CHECK(names(many + "check", "at most 48"));
 }
+
+}  // namespace server_options_test

@@ -6,6 +6,8 @@
 #include "config/load.h"
 #include "config/report.h"
 
+namespace services_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -157,3 +159,5 @@ TEST_CASE("whatever a variable says is read, or told with a reason") {
     }
   }
 }
+
+}  // namespace services_test

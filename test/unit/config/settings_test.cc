@@ -7,6 +7,8 @@
 #include "config/values.h"
 #include "config/words.h"
 
+namespace settings_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -153,3 +155,5 @@ TEST_CASE("another name of a setting leads to a setting that has the same role, 
   }
   CHECK(names == 3);
 }
+
+}  // namespace settings_test

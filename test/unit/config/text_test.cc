@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace text_test {
+
 using namespace shoal::config;
 
 TEST_CASE("edit distance counts wrong, missing, extra and swapped letters, whatever their case") {
@@ -56,3 +58,5 @@ TEST_CASE("splitting keeps empty parts, trimming takes space off both ends") {
   CHECK(has_control_bytes("a\x7f"));
   CHECK_FALSE(has_control_bytes("a b ü"));
 }
+
+}  // namespace text_test

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <string>
 
+namespace toml_loader_test {
+
 using namespace shoal::config;
 
 namespace {
@@ -264,3 +266,5 @@ TEST_CASE("an empty file sets nothing") {
   CHECK(out.problems.empty());
   CHECK(out.given.empty());
 }
+
+}  // namespace toml_loader_test

@@ -4,6 +4,8 @@
 
 #include <csignal>
 
+namespace values_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -213,3 +215,5 @@ TEST_CASE("HTTP is for this machine alone unless an address is given") {
   CHECK(bound("0") == "127.0.0.1:0");
   for (const char* text : {"", "on", "99999", "224.0.0.1:80", "web:80", "10.0.0.5:x"}) CHECK(bound(text) == "wrong");
 }
+
+}  // namespace values_test

@@ -6,6 +6,8 @@
 #include "config/text.h"
 #include "config/toml_loader.h"
 
+namespace words_test {
+
 using namespace shoal;
 using namespace shoal::config;
 
@@ -156,3 +158,5 @@ TEST_CASE("to tidy twice is to tidy once, whatever the words") {
     CHECK(twice == once);
   }
 }
+
+}  // namespace words_test

@@ -2,7 +2,7 @@
 
 #include "doctest/doctest.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::backend_value_test {
 namespace {
 
 using namespace std::string_view_literals;
@@ -116,4 +116,4 @@ TEST_CASE("a wrong value leaves the old one as it is") {
   CHECK(address_text(value) == "10.0.3.7:80");
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::backend_value_test

@@ -6,7 +6,7 @@
 #include "doctest/doctest.h"
 #include "etcd/client.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::client_property_test {
 namespace {
 
 /// Uses the client as its owners do, with any order of things, and checks what it is told.
@@ -246,4 +246,4 @@ TEST_CASE("each call ends once and the client comes to rest, whatever the server
   CHECK(ends > 1000);
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::client_property_test

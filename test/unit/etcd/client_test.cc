@@ -3,7 +3,7 @@
 #include "client_stage.h"
 #include "doctest/doctest.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::client_test {
 
 using Lines = ClientStage::Lines;
 
@@ -404,4 +404,4 @@ TEST_CASE("a connection that says nothing is no connection") {
   CHECK(stage.client.trouble() == "etcd at a:1: connected, but no answer in time");
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::client_test

@@ -4,7 +4,7 @@
 #include "etcd/client.h"
 #include "etcd/fields.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::client_user_test {
 namespace {
 
 using Lines = ClientStage::Lines;
@@ -148,4 +148,4 @@ TEST_CASE("a member that says nothing to Authenticate is left, and the next one 
   CHECK(stage.client.is_up());
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::client_user_test

@@ -10,7 +10,7 @@
 #include "etcd/messages.h"
 #include "support/hex.h"
 
-namespace shoal::test {
+namespace shoal::test::etcd_store_test {
 namespace {
 
 using etcd::Method;
@@ -141,4 +141,4 @@ TEST_CASE("the model answers as the real etcd did") {
   }
 }
 
-}  // namespace shoal::test
+}  // namespace shoal::test::etcd_store_test

@@ -4,7 +4,7 @@
 #include "client_stage.h"
 #include "doctest/doctest.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::grpc_connection_test {
 namespace {
 
 using Lines = ClientStage::Lines;
@@ -177,4 +177,4 @@ TEST_CASE("a peer that breaks HTTP/2's rules is left with the reason") {
   CHECK(said[0].starts_with("1 ends: 14 etcd at a:1: it does not keep to HTTP/2: FRAME_SIZE_ERROR"));
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::grpc_connection_test

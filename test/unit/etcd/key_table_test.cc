@@ -2,7 +2,7 @@
 
 #include "doctest/doctest.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::key_table_test {
 namespace {
 
 constexpr KeyTable::Limits kLimits{.keys_max = 4, .value_bytes_max = 10, .bytes_max = 30};
@@ -97,4 +97,4 @@ TEST_CASE("no more bytes than there is room for: a value that grows is too long,
   CHECK(table.left_out() == 0);
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::key_table_test

@@ -5,7 +5,7 @@
 #include "doctest/doctest.h"
 #include "etcd/fields.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::messages_test {
 namespace {
 
 using namespace std::string_view_literals;
@@ -177,4 +177,4 @@ TEST_CASE("damaged messages are refused") {
   CHECK(is_refused("\x0a\x01\x18"sv));                                      // The damage within the header.
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::messages_test

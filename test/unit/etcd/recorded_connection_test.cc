@@ -7,7 +7,7 @@
 #include "etcd/client.h"
 #include "etcd/messages.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::recorded_connection_test {
 namespace {
 
 using Lines = ClientStage::Lines;
@@ -82,4 +82,4 @@ TEST_CASE("a real etcd is understood however its words are cut") {
   }
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::recorded_connection_test

@@ -6,7 +6,7 @@
 #include "etcd/fields.h"
 #include "support/etcd_store.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::registration_test {
 namespace {
 
 using test::EtcdCalls;
@@ -440,4 +440,4 @@ TEST_CASE("no place for a call: it is tried again") {
   CHECK(world.registration.is_there());
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::registration_test

@@ -5,7 +5,7 @@
 #include "etcd/registration.h"
 #include "support/etcd_store.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::registration_weather_test {
 namespace {
 
 constexpr int kSeeds = 300;
@@ -119,4 +119,4 @@ TEST_CASE("in any weather the store ends with what was wanted last") {
   }
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::registration_weather_test

@@ -6,7 +6,7 @@
 #include "etcd/messages.h"
 #include "unit/etcd/watcher_world.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::watcher_test {
 namespace {
 
 using test::EtcdStore;
@@ -403,4 +403,4 @@ TEST_CASE("ten times more keys than there is room for: no more is read than can 
   CHECK(world.watcher.left_out() == 9 * given.keys_max);
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::watcher_test

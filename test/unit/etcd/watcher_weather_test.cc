@@ -3,7 +3,7 @@
 
 #include "unit/etcd/watcher_world.h"
 
-namespace shoal::etcd {
+namespace shoal::etcd::watcher_weather_test {
 namespace {
 
 constexpr int kSeeds = 400;
@@ -122,4 +122,4 @@ TEST_CASE("in any weather the watcher ends with what the store has") {
   }
 }
 
-}  // namespace shoal::etcd
+}  // namespace shoal::etcd::watcher_weather_test

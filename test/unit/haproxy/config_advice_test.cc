@@ -8,6 +8,8 @@
 
 #include "base/rng.h"
 
+namespace config_advice_test {
+
 using namespace shoal;
 using namespace shoal::haproxy;
 
@@ -146,3 +148,5 @@ TEST_CASE("a retry-on is reported with the methods that its rules leave unguarde
     CHECK(methods == one.second);
   }
 }
+
+}  // namespace config_advice_test

@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 
-namespace shoal::haproxy {
+namespace shoal::haproxy::config_template_test {
 namespace {
 
 constexpr std::string_view kPrefix = "shoal-";
@@ -229,4 +229,4 @@ TEST_CASE("Whatever the template holds, only lines of servers are added, each wh
   CHECK(taken > 5000);
 }
 
-}  // namespace shoal::haproxy
+}  // namespace shoal::haproxy::config_template_test

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace faults_test {
+
 using namespace shoal::haproxy;
 
 TEST_CASE("leastconn is warned of in the releases that it breaks, and in no other") {
@@ -17,3 +19,5 @@ TEST_CASE("leastconn is warned of in the releases that it breaks, and in no othe
     CHECK(fault_of_balance(version, "leastconn").empty());
   }
 }
+
+}  // namespace faults_test

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace refusals_test {
+
 using namespace shoal::haproxy;
 
 TEST_CASE("Each refusal that an operator can mend has its cure, in the words of 2.6.12, 3.0.11 and 3.2.26") {
@@ -20,3 +22,5 @@ TEST_CASE("Each refusal that an operator can mend has its cure, in the words of 
   says("unable to set SSL cipher list to 'NONSENSE'.", "see haproxy.server_options");
   says("", "see haproxy.server_options");
 }
+
+}  // namespace refusals_test

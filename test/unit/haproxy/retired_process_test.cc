@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+namespace retired_process_test {
+
 using namespace shoal;
 using namespace shoal::haproxy;
 
@@ -278,3 +280,5 @@ TEST_CASE("A master that does not come back has taken its old workers with it") 
   CHECK(b.now >= begun + 1s);
   CHECK(b.now < begun + 2s);
 }
+
+}  // namespace retired_process_test

@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace runtime_codec_test {
+
 using namespace shoal;
 using namespace shoal::haproxy;
 
@@ -376,3 +378,5 @@ TEST_CASE("How HAProxy's own check ended") {
   CHECK(parse_check(kTable, "web", "c").what.empty());
   CHECK(parse_check("", "web", "a").what.empty());
 }
+
+}  // namespace runtime_codec_test

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+namespace runtime_session_test {
+
 using namespace shoal;
 using namespace shoal::haproxy;
 
@@ -844,3 +846,5 @@ TEST_CASE("The master's socket without master@, and the other way round, is told
   master.say("\n> ");
   CHECK(master.session.down_text().find("leave out master@") != std::string_view::npos);
 }
+
+}  // namespace runtime_session_test

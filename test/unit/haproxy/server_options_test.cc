@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace shoal::haproxy {
+namespace shoal::haproxy::server_options_test {
 
 TEST_CASE("Words keep their order, with one space between them, and `check` is noticed") {
   const auto options = ServerOptions::parse("  check   inter 2s  ");
@@ -42,4 +42,4 @@ TEST_CASE("More words or bytes than HAProxy reads of one line are refused: 2.6 c
   CHECK(!ServerOptions::parse("sni " + std::string(1100, 'x')).ok());
 }
 
-}  // namespace shoal::haproxy
+}  // namespace shoal::haproxy::server_options_test

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace versions_test {
+
 using namespace shoal::haproxy;
 
 TEST_CASE("The version is read from every form of HAProxy's text") {
@@ -58,3 +60,5 @@ TEST_CASE("A version with a known fault has words for it, that end with what to 
   CHECK(traits_of("3.0.0").fault.empty());
   CHECK(traits_of("3.4.0").fault.empty());
 }
+
+}  // namespace versions_test

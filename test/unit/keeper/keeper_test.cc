@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace shoal::keeper {
+namespace shoal::keeper::keeper_test {
 namespace {
 
 using Proxy = Keeper::ProxyState;
@@ -485,4 +485,4 @@ TEST_CASE("whatever happens, there is one of each, nothing starts in a stop, and
 }
 
 }  // namespace
-}  // namespace shoal::keeper
+}  // namespace shoal::keeper::keeper_test

@@ -8,7 +8,7 @@
 #include "reactor/listener.h"
 #include "reactor/socket_address.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::accepted_test {
 namespace {
 
 OwnedFd connected_to(const Endpoint& server) {
@@ -54,4 +54,4 @@ TEST_CASE("a connection that was accepted and closed is not one that waits") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::accepted_test

@@ -10,7 +10,7 @@
 #include "reactor/reaper.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::adopted_process_test {
 namespace {
 
 TEST_CASE("a held process is signalled, its end is told once, and its pid means nothing any more") {
@@ -43,4 +43,4 @@ TEST_CASE("children that ignore SIGTERM, and what they leave behind, are gone wh
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::adopted_process_test

@@ -15,7 +15,7 @@
 
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::client_stream_test {
 namespace {
 
 // A listening socket below a fresh directory. A long path is bound from inside its directory.
@@ -291,4 +291,4 @@ TEST_CASE("another stream goes on with a connection, and what comes from then on
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::client_stream_test

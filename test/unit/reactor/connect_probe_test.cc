@@ -10,7 +10,7 @@
 #include "reactor/socket_address.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::connect_probe_test {
 namespace {
 
 const Endpoint kAnyPort{IpAddress::v4(127, 0, 0, 1), 0};
@@ -126,4 +126,4 @@ TEST_CASE("what a worker has left of its connections does not keep us from reser
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::connect_probe_test

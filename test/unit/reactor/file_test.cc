@@ -11,7 +11,7 @@
 
 #include "test_directory.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::file_test {
 namespace {
 
 mode_t mode_of(const std::string& path) {
@@ -178,4 +178,4 @@ TEST_CASE("making a directory that is there is fine, unless it is none") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::file_test

@@ -8,7 +8,7 @@
 #include "test_directory.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::file_watch_test {
 namespace {
 
 void write(const std::string& path, std::string_view text) { std::ofstream(path) << text; }
@@ -79,4 +79,4 @@ TEST_CASE("file watch: files of which one is not there are not followed at all")
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::file_watch_test

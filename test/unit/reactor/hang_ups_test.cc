@@ -9,7 +9,7 @@
 
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::hang_ups_test {
 namespace {
 
 /// Both ends of a connection.
@@ -94,4 +94,4 @@ TEST_CASE("hang-ups: all of a hundred that end at once are told, and then there 
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::hang_ups_test

@@ -10,7 +10,7 @@
 #include "reactor/reaper.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::left_behind_test {
 namespace {
 
 /// What `script`, run by a shell that ends, leaves behind; that is ended then.
@@ -56,4 +56,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::left_behind_test

@@ -10,7 +10,7 @@
 #include "reactor/udp_socket.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::loop_test {
 namespace {
 
 const Endpoint kAnyPort{IpAddress::v4(127, 0, 0, 1), 0};
@@ -225,4 +225,4 @@ TEST_CASE("watches beyond the limit are refused with an error, and closed ones c
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::loop_test

@@ -11,7 +11,7 @@
 #include "reactor/unix_address.h"
 #include "test_directory.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::notify_sender_test {
 namespace {
 
 /// A service manager's end.
@@ -80,4 +80,4 @@ TEST_CASE("what is neither a path nor an abstract name is refused by its name") 
   CHECK_FALSE(sender.open("@" + std::string(200, 'x')).ok());
 }
 
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::notify_sender_test

@@ -12,7 +12,7 @@
 
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::notify_socket_test {
 namespace {
 
 TEST_CASE("known lines are read, unknown ones skipped, and a status is cut and made printable") {
@@ -55,4 +55,4 @@ TEST_CASE("a datagram to the announced name arrives with its sender's pid, and o
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::notify_socket_test

@@ -10,7 +10,7 @@
 #include "reactor/reaper.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::pipe_reader_test {
 namespace {
 
 struct Reading {
@@ -72,4 +72,4 @@ TEST_CASE("while a pipe is paused its writer's words stay in it") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::pipe_reader_test

@@ -12,7 +12,7 @@
 #include "reactor/reaper.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::process_info_test {
 namespace {
 
 TEST_CASE("a child is found by its parent, its program and its environment") {
@@ -106,4 +106,4 @@ TEST_CASE("this program can be executed again, under a name of our choice") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::process_info_test

@@ -19,7 +19,7 @@
 #include "reactor/reaper.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::process_test {
 namespace {
 
 struct Children {
@@ -288,4 +288,4 @@ TEST_CASE("a child that is stopped is told of where somebody asks, and has not e
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::process_test

@@ -11,7 +11,7 @@
 #include "reactor/udp_socket.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::resolver_test {
 namespace {
 
 // A DNS server of a few names. It knows the formats of RFC 1035 and RFC 2782 only as far as these answers go.
@@ -280,4 +280,4 @@ TEST_CASE("a resolver may go away while questions are open") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::resolver_test

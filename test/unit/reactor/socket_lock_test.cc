@@ -10,7 +10,7 @@
 
 #include "test_directory.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::socket_lock_test {
 namespace {
 
 std::string own_name(const char* what) { return std::string(what) + std::to_string(::getpid()); }
@@ -78,4 +78,4 @@ TEST_CASE("a lock file that is a link, or says nonsense, is neither followed nor
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::socket_lock_test

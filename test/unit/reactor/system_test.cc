@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <string>
 
-namespace shoal::reactor {
+namespace shoal::reactor::system_test {
 namespace {
 
 TEST_CASE("entropy differs, the wall clock is of this century, and names are not empty") {
@@ -116,4 +116,4 @@ TEST_CASE("the way out waits for the reader of the log so long and no longer, an
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::system_test

@@ -8,7 +8,7 @@
 
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::tcp_stream_test {
 namespace {
 
 const Endpoint kAnyPort{IpAddress::v4(127, 0, 0, 1), 0};
@@ -188,4 +188,4 @@ TEST_CASE("a peer that breaks off ends the stream with on_closed") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::tcp_stream_test

@@ -10,7 +10,7 @@
 #include "reactor/fd.h"
 #include "reactor/listener.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::tcp_table_test {
 namespace {
 
 OwnedFd client_of(std::uint16_t port) {
@@ -84,4 +84,4 @@ TEST_CASE("nothing is known of a port on which nobody is seen to listen") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::tcp_table_test

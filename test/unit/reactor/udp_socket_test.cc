@@ -7,7 +7,7 @@
 #include "allocations.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::udp_socket_test {
 namespace {
 
 const Endpoint kV4{IpAddress::v4(127, 0, 0, 1), 0};
@@ -143,4 +143,4 @@ TEST_CASE("a handler may close its socket") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::udp_socket_test

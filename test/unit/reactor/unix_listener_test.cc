@@ -16,7 +16,7 @@
 #include "test_directory.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::unix_listener_test {
 namespace {
 
 struct Server final : UnixListenerHandler {
@@ -199,4 +199,4 @@ TEST_CASE("the kernel's table gives the abstract names that somebody listens on"
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::unix_listener_test

@@ -18,7 +18,7 @@
 #include "reactor/reaper.h"
 #include "test_loop.h"
 
-namespace shoal::reactor {
+namespace shoal::reactor::worker_sockets_test {
 namespace {
 
 const std::vector<pid_t> kSelf = {::getpid()};
@@ -124,4 +124,4 @@ TEST_CASE("nothing is found for processes that are not there") {
 }
 
 }  // namespace
-}  // namespace shoal::reactor
+}  // namespace shoal::reactor::worker_sockets_test

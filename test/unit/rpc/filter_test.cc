@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::rpc {
+namespace shoal::rpc::filter_test {
 namespace {
 
 TEST_CASE("a filter takes kinds, names of events and queries, and everything") {
@@ -32,4 +32,4 @@ TEST_CASE("what serf does not know is no filter") {
 }
 
 }  // namespace
-}  // namespace shoal::rpc
+}  // namespace shoal::rpc::filter_test

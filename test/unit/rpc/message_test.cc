@@ -3,7 +3,7 @@
 #include "requests.h"
 #include "wire/messages.h"
 
-namespace shoal::rpc {
+namespace shoal::rpc::message_test {
 namespace {
 
 constexpr std::size_t kLimit = 65'536;
@@ -167,4 +167,4 @@ TEST_CASE("a member is written whole, with whatever its tags are") {
 }
 
 }  // namespace
-}  // namespace shoal::rpc
+}  // namespace shoal::rpc::message_test

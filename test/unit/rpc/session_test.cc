@@ -2,7 +2,7 @@
 
 #include "requests.h"
 
-namespace shoal::rpc {
+namespace shoal::rpc::session_test {
 namespace {
 
 struct Client {
@@ -288,4 +288,4 @@ TEST_CASE("a client has a few streams, not any number") {
 }
 
 }  // namespace
-}  // namespace shoal::rpc
+}  // namespace shoal::rpc::session_test

@@ -7,7 +7,7 @@
 #include "serf/node.h"
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::coordinates_payload_test {
 namespace {
 
 using test::encoded;
@@ -207,4 +207,4 @@ TEST_CASE("a member that only TCP reaches is told to the application, with its a
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::coordinates_payload_test

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace shoal::serf {
+namespace shoal::serf::coordinates_test {
 namespace {
 
 constexpr double kNan = std::numeric_limits<double>::quiet_NaN();
@@ -389,4 +389,4 @@ TEST_CASE("gravity keeps a pair from drifting away") {
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::coordinates_test

@@ -4,7 +4,7 @@
 #include "serf/node.h"
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::force_leave_test {
 namespace {
 
 using test::encoded;
@@ -260,4 +260,4 @@ TEST_CASE("a member that is to be pruned and lives on stays: it answers pings, s
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::force_leave_test

@@ -5,7 +5,7 @@
 
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::full_table_test {
 namespace {
 
 using test::alive;
@@ -66,4 +66,4 @@ TEST_CASE("new tags take the place of the old ones, which nobody holds any more"
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::full_table_test

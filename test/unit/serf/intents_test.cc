@@ -4,7 +4,7 @@
 #include "serf/node.h"
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::intents_test {
 namespace {
 
 using test::alive;
@@ -327,4 +327,4 @@ TEST_CASE("one failed member is tried again now and then") {
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::intents_test

@@ -5,7 +5,7 @@
 
 #include "support/gossip_trace.h"
 
-namespace shoal::serf {
+namespace shoal::serf::key_tally_test {
 namespace {
 
 using test::encoded;
@@ -163,4 +163,4 @@ TEST_CASE("the next operation begins from nothing") {
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::key_tally_test

@@ -7,7 +7,7 @@
 
 #include "base/rng.h"
 
-namespace shoal::serf {
+namespace shoal::serf::keyring_file_test {
 namespace {
 
 const std::string kA = "AAECAwQFBgcICQoLDA0ODw==";                      // 00 01 .. 0f
@@ -170,4 +170,4 @@ TEST_CASE("whatever a damaged file says, it is keys or an error") {
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::keyring_file_test

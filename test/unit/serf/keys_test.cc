@@ -6,7 +6,7 @@
 #include "serf/node.h"
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::keys_test {
 namespace {
 
 using test::Answer;
@@ -456,4 +456,4 @@ TEST_CASE("after the operator's change the new ring is what is heard and written
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::keys_test

@@ -4,7 +4,7 @@
 
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::lamport_test {
 namespace {
 
 using test::LoneNode;
@@ -136,4 +136,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::lamport_test

@@ -4,7 +4,7 @@
 #include "serf/node.h"
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::names_test {
 namespace {
 
 using test::answers;
@@ -581,4 +581,4 @@ TEST_CASE("a host's new address: the old name has left, a new one made from the 
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::names_test

@@ -9,7 +9,7 @@
 #include "support/lone_node.h"
 #include "wire/msgpack.h"
 
-namespace shoal::serf {
+namespace shoal::serf::queries_test {
 namespace {
 
 using test::Answer;
@@ -615,4 +615,4 @@ TEST_CASE("serf messages that make no sense are counted, passed on to nobody, an
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::queries_test

@@ -9,7 +9,7 @@
 #include "base/rng.h"
 #include "support/beside_re2.h"
 
-namespace shoal::serf {
+namespace shoal::serf::regexp_test {
 namespace {
 
 constexpr std::array<std::string_view, 96> kPieces = {"a",
@@ -289,4 +289,4 @@ TEST_CASE("what is not UTF-8 in a text is a character that nobody wrote, as in G
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::regexp_test

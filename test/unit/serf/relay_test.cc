@@ -6,7 +6,7 @@
 #include "serf/node.h"
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::relay_test {
 namespace {
 
 using test::answers;
@@ -280,4 +280,4 @@ TEST_CASE("a query is answered once; an answer that was too large may be followe
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::relay_test

@@ -6,7 +6,7 @@
 
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::seeds_test {
 namespace {
 
 using test::LoneNode;
@@ -174,4 +174,4 @@ TEST_CASE("addresses that are not preferred wait for a round in which nobody was
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::seeds_test

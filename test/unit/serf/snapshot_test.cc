@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 
-namespace shoal::serf {
+namespace shoal::serf::snapshot_test {
 namespace {
 
 using Names = std::set<std::string>;
@@ -227,4 +227,4 @@ TEST_CASE("whatever a damaged file says, members have a name and a whole address
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::snapshot_test

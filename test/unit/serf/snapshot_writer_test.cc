@@ -7,7 +7,7 @@
 #include "base/rng.h"
 #include "serf/snapshot.h"
 
-namespace shoal::serf {
+namespace shoal::serf::snapshot_writer_test {
 namespace {
 
 using Kind = SnapshotEffect::Kind;
@@ -512,4 +512,4 @@ TEST_CASE("whatever fails, the file is never worse than it was, and right when t
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::snapshot_writer_test

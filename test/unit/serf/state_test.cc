@@ -5,7 +5,7 @@
 #include "support/lone_node.h"
 #include "wire/msgpack.h"
 
-namespace shoal::serf {
+namespace shoal::serf::state_test {
 namespace {
 
 using test::dead;
@@ -146,4 +146,4 @@ TEST_CASE("our own state names every member with its time, the departed as such,
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::state_test

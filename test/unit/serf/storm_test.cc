@@ -4,7 +4,7 @@
 
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::storm_test {
 namespace {
 
 using test::encoded;
@@ -164,4 +164,4 @@ TEST_CASE("whatever comes in whatever order, serf and swim agree about who is th
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::storm_test

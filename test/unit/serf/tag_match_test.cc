@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace shoal::serf {
+namespace shoal::serf::tag_match_test {
 namespace {
 
 TEST_CASE("an expression is searched for anywhere in the value, as RE2 reads it") {
@@ -70,4 +70,4 @@ TEST_CASE("expressions made to take for ever end at once, and over-long ones mat
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::tag_match_test

@@ -6,7 +6,7 @@
 #include "serf/node.h"
 #include "support/lone_node.h"
 
-namespace shoal::serf {
+namespace shoal::serf::user_event_messages_test {
 namespace {
 
 using test::encoded;
@@ -356,4 +356,4 @@ TEST_CASE("without a snapshot the first events and queries of all are told") {
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::user_event_messages_test

@@ -9,7 +9,7 @@
 
 #include "base/rng.h"
 
-namespace shoal::serf {
+namespace shoal::serf::user_events_test {
 namespace {
 
 using Lines = std::vector<std::string>;
@@ -294,4 +294,4 @@ TEST_CASE("at the end everything can be told at once") {
 }
 
 }  // namespace
-}  // namespace shoal::serf
+}  // namespace shoal::serf::user_events_test

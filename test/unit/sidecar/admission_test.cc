@@ -7,6 +7,8 @@
 
 #include "harness.h"
 
+namespace admission_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -172,3 +174,5 @@ TEST_CASE("of many rules a refusal names as many as fit, whole ones") {
     CHECK(said.find("set task.backend to another") != std::string::npos);
   }
 }
+
+}  // namespace admission_test

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+namespace connects_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -92,3 +94,5 @@ TEST_CASE("A connect that is never answered is over a second after its deadline,
   CHECK(a.connects.take_overdue(Instant{} + 3s)->connect.id == second);
   CHECK(a.connects.next_deadline() == kNever);
 }
+
+}  // namespace connects_test

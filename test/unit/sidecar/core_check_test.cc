@@ -3,6 +3,8 @@
 
 #include "harness.h"
 
+namespace core_check_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -193,3 +195,5 @@ TEST_CASE("Where servers are many, one that waits for its check is told once wha
   h.run(10s);
   CHECK(h.standing("web-2").in_rotation);
 }
+
+}  // namespace core_check_test

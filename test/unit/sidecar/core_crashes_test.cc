@@ -2,6 +2,8 @@
 
 #include "harness.h"
 
+namespace core_crashes_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -105,3 +107,5 @@ TEST_CASE("Of several pools that come together the one that HAProxy does not sur
   CHECK(h.standing("api-1").in_rotation);
   CHECK(!h.standing("web-1").in_rotation);
 }
+
+}  // namespace core_crashes_test

@@ -3,6 +3,8 @@
 
 #include "harness.h"
 
+namespace core_dry_run_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -75,3 +77,5 @@ TEST_CASE("A change that comes again is said again, and a storm is said whole") 
   REQUIRE(h.would_send.size() == 4);
   CHECK(h.would_send[3] == "set server shoal/shoal-web-1-1 weight 7");
 }
+
+}  // namespace core_dry_run_test

@@ -4,6 +4,8 @@
 #include "harness.h"
 #include "sidecar/file_servers.h"
 
+namespace core_file_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -131,3 +133,5 @@ TEST_CASE("With reloads HAProxy is told nothing, and a task is accepted and drai
   CHECK(h.standing("a").drained);
   CHECK(h.haproxy().commands.empty());
 }
+
+}  // namespace core_file_test

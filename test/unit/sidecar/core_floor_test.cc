@@ -3,6 +3,8 @@
 
 #include "harness.h"
 
+namespace core_floor_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -615,3 +617,5 @@ TEST_CASE("A held server is seen as such, with the time when its silence ends") 
   CHECK(h.core->counts().holds == 1);
   CHECK(!h.asked_leaving.empty());
 }
+
+}  // namespace core_floor_test

@@ -3,6 +3,8 @@
 
 #include "harness.h"
 
+namespace core_foreign_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -155,3 +157,5 @@ TEST_CASE("Where servers are many, too, another one at a newcomer's place is fou
   h.run(1s);
   CHECK(count(h, EventKind::kForeignTaken) == 1);
 }
+
+}  // namespace core_foreign_test

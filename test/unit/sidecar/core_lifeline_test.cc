@@ -3,6 +3,8 @@
 
 #include "harness.h"
 
+namespace core_lifeline_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -88,3 +90,5 @@ TEST_CASE("lifeline: its end says nothing of a task that departs, has left, or h
   h.member("web-3", 3);
   CHECK(!h.core->registry().cut(h.now, h.core->registry().find("web-3")));
 }
+
+}  // namespace core_lifeline_test

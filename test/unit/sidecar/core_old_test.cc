@@ -1,6 +1,8 @@
 // Old processes of HAProxy: `drained` and the requests in flight count them.
 #include "harness.h"
 
+namespace core_old_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -192,3 +194,5 @@ TEST_CASE("What is known to be wrong with the version is said once") {
   h.run(1s);
   CHECK(!h.saw(EventKind::kHaproxyFault));
 }
+
+}  // namespace core_old_test

@@ -3,6 +3,8 @@
 
 #include "harness.h"
 
+namespace core_operator_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -165,3 +167,5 @@ TEST_CASE("A HAProxy that has ended, and on whose socket nobody listens for a se
     CHECK(h.standing("web-1").drained);
   }
 }
+
+}  // namespace core_operator_test

@@ -3,6 +3,8 @@
 
 #include "harness.h"
 
+namespace core_refusals_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -234,3 +236,5 @@ TEST_CASE("More members than there is room for are refused, counted and said") {
   CHECK(h.saw(EventKind::kMembersFull));
   h.serve("web-1", 1);
 }
+
+}  // namespace core_refusals_test

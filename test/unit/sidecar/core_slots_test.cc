@@ -1,6 +1,8 @@
 // Servers that stand in slots of a `server-template`.
 #include "harness.h"
 
+namespace core_slots_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -59,3 +61,5 @@ TEST_CASE("A task that moves to another one's place takes over its slot, which s
   CHECK(h.standing("b").in_rotation);
   CHECK(h.standing("b").server.view() == "shoal-1");
 }
+
+}  // namespace core_slots_test

@@ -4,6 +4,8 @@
 
 #include "harness.h"
 
+namespace core_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -833,3 +835,5 @@ TEST_CASE("A server with a maxconn is given what waits in its pool's queue, once
   h.announce("web-1", word);
   CHECK(h.haproxy().commands.back() == "set server shoal/shoal-web-1-1 weight 50");
 }
+
+}  // namespace core_test

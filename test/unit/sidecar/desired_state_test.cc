@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace desired_state_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -118,3 +120,5 @@ TEST_CASE("Objections: what stands is left alone, nothing is added") {
   policy.pools.push_back(*haproxy::BackendName::parse("web"));
   CHECK(wanted(local, policy, kNow).objection == Objection::kPoolNotAllowed);
 }
+
+}  // namespace desired_state_test

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-namespace shoal::sidecar {
+namespace shoal::sidecar::file_servers_test {
 namespace {
 
 haproxy::FileServer server(std::string_view name, std::string_view address = "10.0.0.7:80") {
@@ -69,4 +69,4 @@ TEST_CASE("Without a HAProxy to ask, those that fail leave only while enough of 
   CHECK(names(servers_for_file({{server("x"), InFile::kYes}}, {server("a")}, Knows::kTasks, kHalf)) == "x");
 }
 
-}  // namespace shoal::sidecar
+}  // namespace shoal::sidecar::file_servers_test

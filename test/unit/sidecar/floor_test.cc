@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace floor_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -89,3 +91,5 @@ TEST_CASE("Five minutes of time-outs end a hold; one other answer in between beg
   answer.take(kNow, kConnected);
   CHECK(rule(kNow, Ask::kFloor, answer, share(0, 0), 1) == Ruling::kHold);
 }
+
+}  // namespace floor_test

@@ -5,7 +5,7 @@
 
 #include "harness.h"
 
-namespace shoal::sidecar {
+namespace shoal::sidecar::key_facts_test {
 namespace {
 
 /// Keys, the core and a HAProxy.
@@ -337,4 +337,4 @@ TEST_CASE("Those that are gone are forgotten, early where there is no room") {
 }
 
 }  // namespace
-}  // namespace shoal::sidecar
+}  // namespace shoal::sidecar::key_facts_test

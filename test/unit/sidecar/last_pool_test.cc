@@ -6,6 +6,8 @@
 
 #include "harness.h"
 
+namespace last_pool_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -157,3 +159,5 @@ TEST_CASE("What goes into the file is what is wanted in rotation") {
   h.core->each_wanted([&](const LastServer& s) { nodes += std::string(s.node.view()) + " "; });
   CHECK(nodes == "web-4 ");
 }
+
+}  // namespace last_pool_test

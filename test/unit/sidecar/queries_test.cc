@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-namespace shoal::sidecar {
+namespace shoal::sidecar::queries_test {
 namespace {
 
 constexpr std::uint64_t kStart = 1'700'000'000'000;
@@ -1072,4 +1072,4 @@ TEST_CASE("a task that asks for too many backends is told so, and what it has st
   CHECK(t.take().find(": accepted") != std::string::npos);
 }
 
-}  // namespace shoal::sidecar
+}  // namespace shoal::sidecar::queries_test

@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace reconciler_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -123,3 +125,5 @@ TEST_CASE("In rotation is running, with weight, and nobody holds it back") {
   CHECK(!down.in_rotation());
   CHECK(!Observed{}.in_rotation());
 }
+
+}  // namespace reconciler_test

@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace registry_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -359,3 +361,5 @@ TEST_CASE("the last pool brings back each backend of a task, in any order") {
   CHECK(registry[registry[first].next].word.pool == "api");
   CHECK(registry.remember(Instant{}, api) == Registry::kNone);
 }
+
+}  // namespace registry_test

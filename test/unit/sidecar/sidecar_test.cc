@@ -10,7 +10,7 @@
 
 #include "announce/codec.h"
 
-namespace shoal::sidecar {
+namespace shoal::sidecar::sidecar_test {
 namespace {
 
 constexpr int kTasks = 600;  // More than one outbox has room for.
@@ -104,4 +104,4 @@ TEST_CASE("a member that the table has no room for is told to the log") {
   }
 }
 
-}  // namespace shoal::sidecar
+}  // namespace shoal::sidecar::sidecar_test

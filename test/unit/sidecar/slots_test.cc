@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+namespace slots_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -97,3 +99,5 @@ TEST_CASE("No more slots are kept than there is room for") {
   CHECK(slots.find_or_add(0, SlotTable::kSlotsMax) == SlotTable::kNone);
   CHECK(slots.find_or_add(0, 5) == 5);
 }
+
+}  // namespace slots_test

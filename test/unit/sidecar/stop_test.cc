@@ -5,7 +5,7 @@
 #include <initializer_list>
 #include <vector>
 
-namespace shoal::sidecar {
+namespace shoal::sidecar::stop_test {
 namespace {
 
 using Act = Stop::Act;
@@ -34,4 +34,4 @@ TEST_CASE("Each part of the stop has its time") {
 }
 
 }  // namespace
-}  // namespace shoal::sidecar
+}  // namespace shoal::sidecar::stop_test

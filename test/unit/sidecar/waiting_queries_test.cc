@@ -7,6 +7,8 @@
 
 #include "base/rng.h"
 
+namespace waiting_queries_test {
+
 using namespace shoal;
 using namespace shoal::sidecar;
 
@@ -47,3 +49,5 @@ TEST_CASE("Waiting queries agree with a plain list: by task, and the oldest firs
     }
   }
 }
+
+}  // namespace waiting_queries_test

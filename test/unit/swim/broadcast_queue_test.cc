@@ -7,7 +7,7 @@
 
 #include "base/rng.h"
 
-namespace shoal::swim {
+namespace shoal::swim::broadcast_queue_test {
 namespace {
 
 using Taken = std::vector<std::string>;
@@ -150,4 +150,4 @@ TEST_CASE("after many random pushes and takes each message was handed out at mos
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::broadcast_queue_test

@@ -5,7 +5,7 @@
 #include "support/lone_core.h"
 #include "swim/core.h"
 
-namespace shoal::swim {
+namespace shoal::swim::encrypted_streams_test {
 namespace {
 
 using test::encoded;
@@ -310,4 +310,4 @@ TEST_CASE("a push/pull that connects after the change goes out under the new key
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::encrypted_streams_test

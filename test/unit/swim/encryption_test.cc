@@ -6,7 +6,7 @@
 #include "support/lone_core.h"
 #include "swim/core.h"
 
-namespace shoal::swim {
+namespace shoal::swim::encryption_test {
 namespace {
 
 using test::encoded;
@@ -325,4 +325,4 @@ TEST_CASE("news that waits while the key changes goes out under the new one") {
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::encryption_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace shoal::swim {
+namespace shoal::swim::lifeguard_test {
 namespace {
 
 constexpr Instant kStart = Instant{} + 100s;
@@ -128,4 +128,4 @@ TEST_CASE("the three profiles have memberlist's values") {
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::lifeguard_test

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-namespace shoal::swim {
+namespace shoal::swim::members_test {
 namespace {
 
 Slot add(Members& members, Rng& rng, std::string_view name, State state, Duration since) {
@@ -106,4 +106,4 @@ TEST_CASE("compatible are those that speak memberlist 2 and serf 2 to 5") {
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::members_test

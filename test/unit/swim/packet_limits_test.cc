@@ -4,7 +4,7 @@
 #include "support/lone_core.h"
 #include "swim/core.h"
 
-namespace shoal::swim {
+namespace shoal::swim::packet_limits_test {
 namespace {
 
 using test::Lines;
@@ -185,4 +185,4 @@ TEST_CASE("no datagram, whatever is in it, does more than be counted") {
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::packet_limits_test

@@ -4,7 +4,7 @@
 #include "support/lone_core.h"
 #include "swim/core.h"
 
-namespace shoal::swim {
+namespace shoal::swim::ping_payload_test {
 namespace {
 
 using test::encoded;
@@ -131,4 +131,4 @@ TEST_CASE("nothing is blocked when a datagram comes as well, or when neither com
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::ping_payload_test

@@ -6,7 +6,7 @@
 #include "support/lone_core.h"
 #include "swim/core.h"
 
-namespace shoal::swim {
+namespace shoal::swim::probe_test {
 namespace {
 
 using test::encoded;
@@ -469,4 +469,4 @@ TEST_CASE("an indirect ping that cannot be sent on leaves nothing behind") {
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::probe_test

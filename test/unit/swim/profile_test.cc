@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace shoal::swim {
+namespace shoal::swim::profile_test {
 namespace {
 
 constexpr Versions kVersions{1, 5, 2, 2, 5, 4};
@@ -54,4 +54,4 @@ TEST_CASE("nobody's profile has no address, no tags, and versions that nobody ca
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::profile_test

@@ -4,7 +4,7 @@
 #include "support/lone_core.h"
 #include "swim/core.h"
 
-namespace shoal::swim {
+namespace shoal::swim::rename_test {
 namespace {
 
 using test::encoded;
@@ -194,4 +194,4 @@ TEST_CASE("a move is a new member at the new address, and the old name has left:
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::rename_test

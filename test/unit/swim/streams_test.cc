@@ -4,7 +4,7 @@
 #include "support/lone_core.h"
 #include "swim/core.h"
 
-namespace shoal::swim {
+namespace shoal::swim::streams_test {
 namespace {
 
 using test::encoded;
@@ -467,4 +467,4 @@ TEST_CASE("a node that has sent its state to a first member has to leave it, one
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::streams_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::swim {
+namespace shoal::swim::suspects_test {
 namespace {
 
 Suspicion since(Duration start) { return Suspicion(lan_timing(), 10, 1, Instant{} + start); }
@@ -39,4 +39,4 @@ TEST_CASE("everybody may be a suspect at once") {
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::suspects_test

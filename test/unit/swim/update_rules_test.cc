@@ -4,7 +4,7 @@
 #include "support/lone_core.h"
 #include "swim/core.h"
 
-namespace shoal::swim {
+namespace shoal::swim::update_rules_test {
 namespace {
 
 using test::alive;
@@ -464,4 +464,4 @@ TEST_CASE("confirmations bring a death nearer: 24 s, then 11.381 s, then 4 s aft
 }
 
 }  // namespace
-}  // namespace shoal::swim
+}  // namespace shoal::swim::update_rules_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace shoal::task {
+namespace shoal::task::health_test {
 namespace {
 
 using Joined = Health::Joined;
@@ -288,4 +288,4 @@ TEST_CASE("a queue that cannot be joined or read is no failure") {
   CHECK(t.health.untried() == 2);
 }
 
-}  // namespace shoal::task
+}  // namespace shoal::task::health_test

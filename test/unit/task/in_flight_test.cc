@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::task {
+namespace shoal::task::in_flight_test {
 namespace {
 
 Conversation seen(std::uint64_t received, Duration since_received, Duration since_sent, Duration since_acked) {
@@ -86,4 +86,4 @@ TEST_CASE("an answer that took long is over soon for who has seen it being made"
 TEST_CASE("an upload is in flight while it pauses, too") { CHECK(has_request(seen(5'000'000, 5s, 20s, 5s))); }
 
 }  // namespace
-}  // namespace shoal::task
+}  // namespace shoal::task::in_flight_test

@@ -9,7 +9,7 @@
 #include "base/rng.h"
 #include "base/utf8.h"
 
-namespace shoal::task {
+namespace shoal::task::line_log_test {
 namespace {
 
 struct Told {
@@ -145,4 +145,4 @@ TEST_CASE("what was dropped is reported once a second, with both figures") {
 }
 
 }  // namespace
-}  // namespace shoal::task
+}  // namespace shoal::task::line_log_test

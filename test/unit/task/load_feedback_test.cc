@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-namespace shoal::task {
+namespace shoal::task::load_feedback_test {
 namespace {
 
 struct Trace {
@@ -155,4 +155,4 @@ TEST_CASE("the gauge keeps the last reading and the highest") {
   CHECK(gauge.readings_nonempty == 2);
 }
 
-}  // namespace shoal::task
+}  // namespace shoal::task::load_feedback_test

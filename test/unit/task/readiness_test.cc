@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace shoal::task {
+namespace shoal::task::readiness_test {
 namespace {
 
 struct Trace {
@@ -470,4 +470,4 @@ TEST_CASE("beside another worker a silent connection that the kernel keeps back 
   CHECK(t.owner(Owner::kNobodyYet, true) == "");
 }
 
-}  // namespace shoal::task
+}  // namespace shoal::task::readiness_test

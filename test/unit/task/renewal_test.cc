@@ -4,7 +4,7 @@
 
 #include "supervisor_trace.h"
 
-namespace shoal::task {
+namespace shoal::task::renewal_test {
 namespace {
 
 Trace renewing(const Supervisor::Options& options = {}) {
@@ -316,4 +316,4 @@ TEST_CASE("signals are passed on to both generations") {
   CHECK(t.take() == "signal 10, signal 10 of 2");
 }
 
-}  // namespace shoal::task
+}  // namespace shoal::task::renewal_test

@@ -2,7 +2,7 @@
 
 #include "supervisor_trace.h"
 
-namespace shoal::task {
+namespace shoal::task::supervisor_restart_test {
 namespace {
 
 Supervisor::Options restarting(Restart restart = Restart::kOnFailure, Duration backlog_wait = {}) {
@@ -331,4 +331,4 @@ TEST_CASE("it is started anew where the policy says so") {
   CHECK(t.take() == "spawn of 3");
 }
 
-}  // namespace shoal::task
+}  // namespace shoal::task::supervisor_restart_test

@@ -4,7 +4,7 @@
 
 #include "supervisor_trace.h"
 
-namespace shoal::task {
+namespace shoal::task::supervisor_table_test {
 
 TEST_CASE("the table has a cell for each event in each state") { CHECK(Supervisor::table_is_complete()); }
 
@@ -127,4 +127,4 @@ TEST_CASE("from every state a stop alone ends within the budget although nobody 
   }
 }
 
-}  // namespace shoal::task
+}  // namespace shoal::task::supervisor_table_test

@@ -4,7 +4,7 @@
 
 #include "supervisor_trace.h"
 
-namespace shoal::task {
+namespace shoal::task::supervisor_test {
 
 TEST_CASE("the budget is the smaller of both settings, and its parts follow from it") {
   const StopBudget usual = stop_budget(30s, 30s);
@@ -364,4 +364,4 @@ TEST_CASE("a worker that ends soon after a signal that was passed on to it is to
   CHECK_FALSE(asked.has_note(Note::Kind::kEndedAfterSignal));
 }
 
-}  // namespace shoal::task
+}  // namespace shoal::task::supervisor_test

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace shoal::task {
+namespace shoal::task::worker_env_test {
 namespace {
 
 WorkerSurroundings surroundings() {
@@ -117,4 +117,4 @@ TEST_CASE("PORT is for a worker that binds for itself, and somebody else's stays
   CHECK(count(worker_environment(around), "PORT") == 1);
 }
 
-}  // namespace shoal::task
+}  // namespace shoal::task::worker_env_test

@@ -6,7 +6,7 @@
 
 #include "pair.h"
 
-namespace shoal::tls {
+namespace shoal::tls::client_test {
 namespace {
 
 bool has(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
@@ -157,4 +157,4 @@ TEST_CASE("a changed byte ends the connection") {
 }
 
 }  // namespace
-}  // namespace shoal::tls
+}  // namespace shoal::tls::client_test

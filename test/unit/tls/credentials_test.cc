@@ -6,7 +6,7 @@
 
 #include "pair.h"
 
-namespace shoal::tls {
+namespace shoal::tls::credentials_test {
 namespace {
 
 std::string wrong(const Files& files) {
@@ -57,4 +57,4 @@ TEST_CASE("a file that cannot be used is named, with what is wrong") {
 }
 
 }  // namespace
-}  // namespace shoal::tls
+}  // namespace shoal::tls::credentials_test

@@ -10,7 +10,7 @@
 #include "golden.h"
 #include "support/hex.h"
 
-namespace shoal::wire {
+namespace shoal::wire::aead_test {
 namespace {
 
 using test::from_hex;
@@ -177,4 +177,4 @@ TEST_CASE("a key that is cleared is gone from memory") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::aead_test

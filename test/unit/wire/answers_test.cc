@@ -8,7 +8,7 @@
 #include "support/hex.h"
 #include "wire/messages.h"
 
-namespace shoal::wire {
+namespace shoal::wire::answers_test {
 namespace {
 
 using test::from_hex;
@@ -166,4 +166,4 @@ TEST_CASE("malformed answers are refused") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::answers_test

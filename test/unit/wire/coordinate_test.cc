@@ -10,7 +10,7 @@
 #include "wire/messages.h"
 #include "wire/msgpack.h"
 
-namespace shoal::wire {
+namespace shoal::wire::coordinate_test {
 namespace {
 
 using test::from_hex;
@@ -90,4 +90,4 @@ TEST_CASE("no truncation of a coordinate is taken for a whole one") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::coordinate_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace shoal::wire {
+namespace shoal::wire::crc32_test {
 namespace {
 
 TEST_CASE("the CRC is that of IEEE 802.3") {
@@ -11,4 +11,4 @@ TEST_CASE("the CRC is that of IEEE 802.3") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::crc32_test

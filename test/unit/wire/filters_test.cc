@@ -8,7 +8,7 @@
 #include "wire/messages.h"
 #include "wire/msgpack.h"
 
-namespace shoal::wire {
+namespace shoal::wire::filters_test {
 namespace {
 
 using test::from_hex;
@@ -133,4 +133,4 @@ TEST_CASE("a malformed list ends the walk and says so") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::filters_test

@@ -9,7 +9,7 @@
 
 #include "support/hex.h"
 
-namespace shoal::wire {
+namespace shoal::wire::keyring_test {
 namespace {
 
 using Memory = std::vector<std::uint8_t>;
@@ -117,4 +117,4 @@ TEST_CASE("a removed key is wiped from memory") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::keyring_test

@@ -9,7 +9,7 @@
 #include "golden.h"
 #include "support/hex.h"
 
-namespace shoal::wire {
+namespace shoal::wire::lzw_test {
 namespace {
 
 using test::from_hex;
@@ -167,4 +167,4 @@ TEST_CASE("when all codes are used up the reader goes on without learning") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::lzw_test

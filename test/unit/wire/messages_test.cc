@@ -8,7 +8,7 @@
 #include "recode.h"
 #include "support/hex.h"
 
-namespace shoal::wire {
+namespace shoal::wire::messages_test {
 namespace {
 
 using test::from_hex;
@@ -172,4 +172,4 @@ TEST_CASE("no truncation of a message decodes to it") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::messages_test

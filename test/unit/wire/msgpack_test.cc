@@ -8,7 +8,7 @@
 
 #include "support/hex.h"
 
-namespace shoal::wire::msgpack {
+namespace shoal::wire::msgpack::msgpack_test {
 namespace {
 
 using test::from_hex;
@@ -280,4 +280,4 @@ TEST_CASE("depth costs nothing") {
 }
 
 }  // namespace
-}  // namespace shoal::wire::msgpack
+}  // namespace shoal::wire::msgpack::msgpack_test

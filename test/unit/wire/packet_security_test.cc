@@ -10,7 +10,7 @@
 #include "support/hex.h"
 #include "wire/packet.h"
 
-namespace shoal::wire {
+namespace shoal::wire::packet_security_test {
 namespace {
 
 using test::from_hex;
@@ -285,4 +285,4 @@ TEST_CASE("noise does no harm") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::packet_security_test

@@ -11,7 +11,7 @@
 #include "wire/compress.h"
 #include "wire/crc32.h"
 
-namespace shoal::wire {
+namespace shoal::wire::packet_test {
 namespace {
 
 using test::from_hex;
@@ -308,4 +308,4 @@ TEST_CASE("every fault has its own name") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::packet_test

@@ -7,7 +7,7 @@
 #include "support/hex.h"
 #include "wire/messages.h"
 
-namespace shoal::wire {
+namespace shoal::wire::serf_messages_test {
 namespace {
 
 using test::from_hex;
@@ -115,4 +115,4 @@ TEST_CASE("a query whose filter list is no list of blobs is refused") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::serf_messages_test

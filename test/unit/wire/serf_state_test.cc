@@ -9,7 +9,7 @@
 #include "wire/messages.h"
 #include "wire/msgpack.h"
 
-namespace shoal::wire {
+namespace shoal::wire::serf_state_test {
 namespace {
 
 using test::from_hex;
@@ -221,4 +221,4 @@ TEST_CASE("a name that stands everywhere is told each time, and costs no more th
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::serf_state_test

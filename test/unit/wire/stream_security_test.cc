@@ -10,7 +10,7 @@
 #include "support/hex.h"
 #include "wire/stream.h"
 
-namespace shoal::wire {
+namespace shoal::wire::stream_security_test {
 namespace {
 
 using test::from_hex;
@@ -248,4 +248,4 @@ TEST_CASE("an acceptor owes an Err for what it cannot open, and has words for it
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::stream_security_test

@@ -10,7 +10,7 @@
 #include "support/hex.h"
 #include "wire/compress.h"
 
-namespace shoal::wire {
+namespace shoal::wire::stream_test {
 namespace {
 
 using test::from_hex;
@@ -214,4 +214,4 @@ TEST_CASE("a message that does not fit is not sealed") {
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::stream_test

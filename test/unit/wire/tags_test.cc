@@ -7,7 +7,7 @@
 #include "support/hex.h"
 #include "wire/messages.h"
 
-namespace shoal::wire {
+namespace shoal::wire::tags_test {
 namespace {
 
 using test::from_hex;
@@ -63,4 +63,4 @@ TEST_CASE("Meta that is cut short or no map of text is malformed and has no valu
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::tags_test

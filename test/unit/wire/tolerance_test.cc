@@ -10,7 +10,7 @@
 #include "support/hex.h"
 #include "wire/msgpack.h"
 
-namespace shoal::wire {
+namespace shoal::wire::tolerance_test {
 namespace {
 
 using test::from_hex;
@@ -231,4 +231,4 @@ TEST_CASE("an array of numbers that cannot be borrowed as bytes is refused, not 
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::tolerance_test

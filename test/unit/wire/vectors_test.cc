@@ -12,7 +12,7 @@
 #include "wire/packet.h"
 #include "wire/stream.h"
 
-namespace shoal::wire {
+namespace shoal::wire::vectors_test {
 namespace {
 
 // ---- Datagrams
@@ -336,4 +336,4 @@ TEST_CASE("every captured packet reads as the independent decoder reads it, and 
 }
 
 }  // namespace
-}  // namespace shoal::wire
+}  // namespace shoal::wire::vectors_test
