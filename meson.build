@@ -2,7 +2,10 @@ project('shoal', 'c', 'cpp',
   version: '0.1.0',
   license: 'MIT',
   meson_version: '>=1.0.0',
-  default_options: ['cpp_std=c++20', 'c_std=c11', 'buildtype=debugoptimized', 'warning_level=3'])
+  default_options: ['cpp_std=c++20', 'c_std=c11', 'buildtype=debugoptimized', 'warning_level=3', 'b_pie=true',
+    # Reading headers is most of what compiling a file costs, so the files of a target are compiled together. Their
+    # file-local names must differ. test/lint compiles each file alone, which finds one that forgets an include.
+    'unity=on', 'unity_size=20'])
 
 fs = import('fs')
 cc = meson.get_compiler('c')
@@ -15,54 +18,59 @@ add_project_arguments('-D_GNU_SOURCE', language: ['c', 'cpp'])
 # Where the sources and the build lie leaves no trace in the program. Meson names sources relative to the build.
 sources_from_build = run_command('realpath', '--relative-to', meson.project_build_root(), meson.project_source_root(),
   check: true).stdout().strip()
-foreach folder : [meson.project_source_root(), meson.project_build_root(), sources_from_build]
+foreach folder : [meson.project_source_root(), meson.project_build_root(), sources_from_build,
+                  meson.project_build_root() / sources_from_build]
   add_project_arguments('-ffile-prefix-map=' + folder + '=.', language: ['c', 'cpp'])
 endforeach
 
+if get_option('unity') != 'off'
+  # gcc takes an included source file for a header.
+  add_project_arguments(cpp.get_supported_arguments('-Wno-subobject-linkage'), language: 'cpp')
+endif
+
 is_static = get_option('static')
 if is_static
-  # The release: small and stripped, whatever the buildtype says. Not whole-program optimised: gcc would write the
-  # sources' path into what it optimises, and the same sources would be other bytes elsewhere, to save 4 %.
-  release = ['-Os', '-g0', '-fno-asynchronous-unwind-tables', '-ffunction-sections', '-fdata-sections']
-  add_project_arguments(release, language: ['c', 'cpp'])
-  add_project_link_arguments(release + ['-static', '-s', '-Wl,--gc-sections'], language: ['c', 'cpp'])
-  # What is included first has a say in gcc's code: with these headers in front of every file a build for tests, which
-  # has them precompiled, and one without tests make the same bytes.
-  add_project_arguments('-include', meson.project_source_root() / 'src/standard_headers.h', language: 'cpp')
+  # The release: small, with symbols and line tables, whatever the buildtype says. Not whole-program optimised: gcc
+  # would write the sources' path into what it optimises, and the same sources would be other bytes elsewhere.
+  add_project_arguments('-Os', '-g1', '-fPIE', '-ffunction-sections', '-fdata-sections', language: ['c', 'cpp'])
+  add_project_link_arguments('-static-pie', '-Wl,--gc-sections', language: ['c', 'cpp'])
 endif
+
+# Every build is hardened: shoal parses network input, often as process 1. test/interop/test_hardening.py checks the
+# release. Fortify needs optimisation, and hides faults from the sanitizers.
+hardening = ['-D_GLIBCXX_ASSERTIONS'] + cpp.get_supported_arguments('-fstack-protector-strong', '-fstack-clash-protection',
+  host_machine.cpu_family() == 'aarch64' ? '-mbranch-protection=standard' : '-fcf-protection=full')
+if (is_static or get_option('optimization') not in ['plain', '0']) and get_option('b_sanitize') == 'none'
+  hardening += ['-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3']
+endif
+add_project_arguments(hardening, language: ['c', 'cpp'])
+add_project_link_arguments('-Wl,-z,relro,-z,now,-z,noexecstack', '-Wl,--build-id=sha1', language: ['c', 'cpp'])
 
 # One include root a folder, each holding only that folder under its own name. A target sees the roots of the folders
 # it was given as dependencies and no others, so that `#include "reactor/loop.h"` in a core does not compile.
 # test/tidy holds the whole table of who may include whom and checks what slips through here.
 include_roots = meson.project_build_root() / 'include-roots'
+# Relative, as ccache would make it: the program is the same bytes with and without ccache.
+include_roots_from_build = run_command('realpath', '--relative-to', meson.global_build_root(), include_roots,
+  check: true).stdout().strip()
 foreach folder : ['base', 'config', 'wire', 'swim', 'serf', 'rpc', 'announce', 'haproxy', 'sidecar', 'task', 'keeper', 'etcd', 'tls', 'admin', 'reactor', 'app']
   run_command('sh', '-c', 'mkdir -p "$1/$2" && ln -sfn "$3/src/$2" "$1/$2/$2"', 'sh',
     include_roots, folder, meson.project_source_root(), check: true)
-  set_variable(folder + '_root', ['-I' + include_roots / folder])
+  set_variable(folder + '_root', ['-I' + include_roots_from_build / folder])
 endforeach
 
-# Without doctest and RE2 (Debian: doctest-dev, libre2-dev) `auto` builds no tests, and no subproject's.
+# Without doctest (Debian: doctest-dev) `auto` builds no tests, and no subproject's.
 builds_tests = get_option('tests') == 'true'
 if get_option('tests') == 'auto' and not meson.is_subproject()
-  builds_tests = cpp.has_header('doctest/doctest.h') and dependency('re2', required: false).found()
+  builds_tests = cpp.has_header('doctest/doctest.h')
 endif
-summary('tests', builds_tests ? 'built' : 'not built; they need doctest and RE2 (Debian: doctest-dev libre2-dev) and -Dtests=true')
-
-# Reading the standard headers is most of what compiling a file costs. Compiled once for a target they take 64 MB of the
-# build folder, so only builds for tests do it. A plain build of src/ goes without: there a file that forgets an include
-# does not compile.
-test_headers = [meson.project_source_root() / 'src/standard_headers.h']
-standard_headers = builds_tests and get_option('buildtype') != 'plain' ? test_headers : []
-if builds_tests and cpp.get_id() == 'gcc'
-  # gcc forgets that these are not ours, and warns of what std::string does to itself.
-  add_project_arguments('-Wno-array-bounds', '-Wno-stringop-overflow', '-Wno-stringop-overread', '-Wno-restrict',
-    language: 'cpp')
-endif
+summary('tests', builds_tests ? 'built' : 'not built; they need doctest (Debian: doctest-dev) and -Dtests=true')
 
 # Third-party libraries; each is handed to one folder only (src/README.md has the table).
 uv = dependency(is_static ? 'libuv-static' : 'libuv', version: '>=1.44', static: is_static)
 cares = dependency('libcares', version: '>=1.18', static: is_static)
 nettle = dependency('nettle', version: '>=3.7', static: is_static)
+re2 = dependency('re2', static: is_static)
 nghttp2 = dependency('libnghttp2', version: '>=1.52', static: is_static)
 # Debian 12's mbedTLS has no .pc files.
 tls_option = get_option('tls')
@@ -87,11 +95,10 @@ else
 endif
 
 doc_dir = get_option('datadir') / 'doc' / 'shoal'
+meson.add_dist_script('packaging/release/commit', '--stamp')
 subdir('proto')
 subdir('src')
 subdir('packaging')
 if builds_tests
-  re2 = dependency('re2', static: is_static)  # What src/serf/regexp.h is measured by.
-  standard_headers = test_headers
   subdir('test')
 endif

@@ -1,4 +1,4 @@
-# The image of shoal: one static program, 3 MB, not root. From the repository's root:
+# The image of shoal: one static program, 5 MB, not root. From the repository's root:
 #   docker build -f packaging/Dockerfile -t shoal .
 #   docker buildx build -f packaging/Dockerfile --platform linux/amd64,linux/arm64 -t NAME --push .
 # packaging/image/build makes the same one from static programs without an engine. docs/containers.md tells of both.
@@ -27,6 +27,8 @@ COPY docs docs
 COPY packaging packaging
 COPY proto proto
 COPY src src
+# For `shoal version`: --build-arg SOURCE_COMMIT=$(packaging/release/commit)
+ARG SOURCE_COMMIT
 RUN meson setup --wrap-mode=nodownload $(cat /cross) -Dstatic=true -Dtests=false /build && ninja -C /build && \
     packaging/image/build --program "${TARGETARCH:-$(dpkg --print-architecture)}=/build/src/app/shoal" --root /image
 

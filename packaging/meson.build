@@ -13,7 +13,7 @@ foreach line : fs.read('files').strip().split('\n')
   endif
 endforeach
 meson.add_install_script('links', doc_dir)
-meson.override_find_program('shoal', shoal)  # For projects that have this one as a subproject.
+meson.override_find_program('shoal', shoal_executable)  # For projects that have this one as a subproject.
 foreach unit : ['shoal-sidecar.service', 'shoal-task@.service']  # They start the program that is installed with them.
   configure_file(input: 'systemd' / unit, output: unit, capture: true,
     command: ['sed', 's|/usr/bin/shoal|' + get_option('prefix') / get_option('bindir') / 'shoal|', '@INPUT@'],

@@ -1,4 +1,7 @@
-doctest_args = ['-DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS']
+doctest_args = ['-DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS', '-I' + meson.current_source_dir()]
+if is_static
+  doctest_args += '-g0'
+endif
 # doctest has no .pc in Debian; the header is all that is needed.
 if not cpp.has_header('doctest/doctest.h')
   subproject('doctest')
@@ -16,3 +19,4 @@ endif
 # 'own_declarations.cc' is for clang-tidy: test/lint compiles it.
 test('install', find_program('/usr/bin/python3', 'python3'), args: [files('install_test.py'), meson.project_build_root()],
   depends: shoal, suite: 'tidy', timeout: 60)
+test('gate', find_program('/usr/bin/python3', 'python3'), args: ['-B', files('gate_test.py')], suite: 'tidy', timeout: 120)

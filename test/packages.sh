@@ -1,10 +1,10 @@
 # Sourced by test/run, packaging/demo/run and .ci/run: what Debian 12 must have, and how it gets it.
 BUILD_PACKAGES="g++ meson ninja-build pkg-config libuv1-dev libc-ares-dev libnanopb-dev nanopb protobuf-compiler
-  nettle-dev libtomlplusplus-dev libnghttp2-dev libmbedtls-dev python3"
+  nettle-dev libtomlplusplus-dev libnghttp2-dev libmbedtls-dev libre2-dev python3"
 # What the workers of packaging/examples are made of.
 EXAMPLE_PACKAGES="gunicorn uvicorn nodejs gccgo-12 nginx-light"
-# What looks at the image, and reads the compose files.
-IMAGE_PACKAGES="umoci python3-yaml"
+# What looks at the image.
+IMAGE_PACKAGES="umoci"
 # The servers of interop/zoo_servers.py. MB on disk: Java's runtime and a compiler 200, PostgreSQL 170 with its LLVM,
 # caddy 42, Ruby with puma and unicorn 30, PHP 22, the others together 25. npm (150 in 390 packages) comes with nodejs
 # where that is not Debian's.
@@ -14,15 +14,27 @@ command -v npm >/dev/null || ZOO_PACKAGES="$ZOO_PACKAGES npm"
 # What looks at the page and at the metrics, 290 and 96 MB on disk, and shells that complete.
 LOOK_PACKAGES="chromium prometheus fish zsh"
 PROXY_PACKAGES="haproxy python3"
-TEST_PACKAGES="doctest-dev libre2-dev serf etcd-server etcd-client openssl haproxy procps iproute2 nftables groff-base
-  systemd curl socat python3-grpcio $EXAMPLE_PACKAGES $IMAGE_PACKAGES $ZOO_PACKAGES $LOOK_PACKAGES"
+UNIT_PACKAGES="doctest-dev ccache"
+# For `test/run`, and what `test/run --all` needs beyond that.
+TEST_PACKAGES="$UNIT_PACKAGES serf etcd-server etcd-client openssl haproxy procps iproute2 nftables curl socat git
+  python3-yaml"
+EXTRA_PACKAGES="groff-base systemd python3-grpcio $EXAMPLE_PACKAGES $IMAGE_PACKAGES $ZOO_PACKAGES $LOOK_PACKAGES"
+LINT_PACKAGES="git python3 clang-format-14 shellcheck flake8 mypy"
 # With the headers that test/own_declarations.cc needs, 510 MB on disk.
-CI_PACKAGES="clang-14 libclang-rt-14-dev clang-format-14 clang-tidy-14 libclang-14-dev llvm-14-dev shellcheck flake8
-  mypy debootstrap file git lintian valgrind"
+TIDY_PACKAGES="clang-14 clang-tidy-14 libclang-14-dev llvm-14-dev"
+CI_PACKAGES="libclang-rt-14-dev debootstrap file lintian valgrind patchelf"
 # What builds for arm64 on amd64, and runs it.
 ARM64_PACKAGES="g++-aarch64-linux-gnu qemu-user-static pkgconf:arm64 libuv1-dev:arm64 libc-ares-dev:arm64
   libnanopb-dev:arm64 nettle-dev:arm64 libtomlplusplus-dev:arm64 libre2-dev:arm64
   libnghttp2-dev:arm64 libmbedtls-dev:arm64"
+
+# What is slow to make and is the same for every checkout: other Debians, released programs, clang-tidy's results.
+# Root's is not in its home, because tests start programs out of it as other users.
+if [ "$(id -u)" -eq 0 ]; then
+  export TEST_CACHE="${TEST_CACHE:-/var/cache/shoal-tests}"
+else
+  export TEST_CACHE="${TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/shoal-tests}"
+fi
 
 # Installs those of the named packages that are missing. Nothing to install: touches nothing, needs no root.
 need_packages() {
@@ -45,21 +57,29 @@ need_packages() {
 
 # The program in a build directory.
 shoal_in() {
-  find "$1" -name shoal -type f -perm -u+x -not -path '*/include-roots/*' -print -quit
+  echo "$1/src/app/shoal"
 }
 
 # Configures a build directory anew or again, and compiles. need_build DIR MESON-OPTIONS... BUILD_TARGETS: only these;
-# CROSS_FILE: for another machine.
+# CROSS_FILE: for another machine. Meson uses ccache if it is there; with relative paths all checkouts share it.
 need_build() {
   local dir=$1 log
   shift
   log=$(mktemp)
-  if ! { if [ -f "$dir/build.ninja" ]; then meson configure "$dir" "$@"
-         else meson setup --wrap-mode=nodownload ${CROSS_FILE:+--cross-file "$CROSS_FILE"} "$dir" "$root" "$@"; fi \
-         && ninja -C "$dir" ${BUILD_TARGETS:-}; } >"$log" 2>&1; then
+  if ! { if [ -f "$dir/build.ninja" ]; then [ "$(cat "$dir/options")" = "$*" ] || meson configure "$dir" "$@"
+         else meson setup --wrap-mode=nodownload ${CROSS_FILE:+--cross-file "$CROSS_FILE"} "$dir" "$root" "$@"; fi &&
+         echo "$*" >"$dir/options" &&
+         CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 ninja -C "$dir" -j "$(nproc)" ${BUILD_TARGETS:-}; } >"$log" 2>&1; then
     tail -n 60 "$log" >&2
     rm -f "$log"
     return 1
   fi
   rm -f "$log"
+}
+
+# The one build of test/run, test/quick and CI: the release with its tests. Warnings are errors with CI's compiler.
+need_test_build() {  # need_test_build DIR
+  local werror=false
+  [ "$(${CXX:-c++} -dumpversion)" != 12 ] || werror=true
+  need_build "$1" -Dtests=true -Dstatic=true -Dwerror=$werror ${BUILD_OPTIONS:-}
 }

@@ -7,7 +7,7 @@
 namespace shoal::admin {
 namespace {
 
-std::string seconds_text(Duration d) {
+std::string in_seconds(Duration d) {
   char text[40];
   std::snprintf(text, sizeof text, "%.9g", std::chrono::duration<double>(d).count());
   return text;
@@ -64,7 +64,7 @@ void Exposition::start(std::string_view suffix, Labels labels, std::string_view 
 }
 
 void Exposition::number(std::uint64_t value) { out_ += std::to_string(value) + "\n"; }
-void Exposition::number(Duration value) { out_ += seconds_text(value) + "\n"; }
+void Exposition::number(Duration value) { out_ += in_seconds(value) + "\n"; }
 
 void Exposition::value(Labels labels, std::uint64_t value) {
   start({}, labels);
@@ -81,7 +81,7 @@ void Exposition::value(Labels labels, const Histogram& times) {
   for (std::size_t i = 0; i < times.counts().size(); ++i) {
     all += times.counts()[i];
     const bool is_last = i == Histogram::kLimits.size();
-    start("_bucket", labels, is_last ? "+Inf" : seconds_text(Histogram::kLimits[i]));
+    start("_bucket", labels, is_last ? "+Inf" : in_seconds(Histogram::kLimits[i]));
     number(all);
   }
   start("_sum", labels);

@@ -8,12 +8,14 @@
 #include <cstdio>
 #include <cstring>
 #include <functional>
+#include <new>
 #include <span>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "app/commit.h"
 #include "app/control_client.h"
 #include "app/doctor.h"
 #include "app/etcd_files.h"
@@ -21,6 +23,7 @@
 #include "app/gossip_keys.h"
 #include "app/look_commands.h"
 #include "app/process.h"
+#include "app/process_limits.h"
 #include "app/settings_file.h"
 #include "app/settings_input.h"
 #include "app/sidecar_app.h"
@@ -31,6 +34,7 @@
 #include "config/load.h"
 #include "config/report.h"
 #include "config/text.h"
+#include "reactor/crash_report.h"
 #include "reactor/process_info.h"
 #include "reactor/system.h"
 
@@ -97,13 +101,15 @@ int print_version(bool json) {
   std::string list;
   for (const std::string& feature : features)
     list += (list.empty() ? "" : json ? "," : " ") + (json ? config::in_quotes(feature) : feature);
+  const std::string build_id(reactor::build_id().view());
   if (json) {
     return print("{\"name\":\"shoal\",\"version\":" + config::in_quotes(SHOAL_VERSION) +
+                 ",\"commit\":" + config::in_quotes(source_commit()) + ",\"build_id\":" + config::in_quotes(build_id) +
                  ",\"compiler\":" + config::in_quotes(compiler()) +
                  ",\"architecture\":" + config::in_quotes(architecture()) + ",\"features\":[" + list + "]}\n");
   }
   return print("shoal " SHOAL_VERSION "\ncompiler: " + compiler() + "\narchitecture: " + architecture() +
-               "\nfeatures: " + list + "\n");
+               "\nfeatures: " + list + "\ncommit: " + source_commit() + "\nbuild id: " + build_id + "\n");
 }
 
 /// On the line of the setting that it begins with.
@@ -191,6 +197,7 @@ int run(config::Loaded loaded, const std::function<config::Loaded()>& load, cons
     print_warnings(loaded);
     return fail_with(loaded);
   }
+  if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
   const bool is_parent = !loaded.config.haproxy.command.empty() && !is_supervised;
   const bool is_task = *loaded.config.role == config::Role::kTask;
   if (is_parent && !is_task) return run_parent(loaded.config, arguments, input);
@@ -217,6 +224,7 @@ bool shows_colours() {
 }
 
 int ask(const Command& asked, const config::Loaded& loaded) {
+  if (!ensure_descriptors(kDescriptorsToAsk)) return asked.kind == Command::Kind::kHealth ? 1 : kExitSystemLimit;
   Command command = asked;
   command.has_colours = shows_colours();
   if (command.kind == Command::Kind::kDoctor) {
@@ -239,6 +247,8 @@ int ask(const Command& asked, const config::Loaded& loaded) {
 
 int run_command(int argc, char** argv, char** environment) {
   reactor::fill_standard_descriptors();
+  reactor::report_crashes(SHOAL_VERSION, source_commit());
+  std::set_new_handler(&exit_out_of_memory);
   std::vector<std::string> arguments(argv + (argc > 0 ? 1 : 0), argv + argc);
   const bool is_supervised = !arguments.empty() && arguments[0] == kSupervisedMark;
   SettingsInput input;
@@ -286,7 +296,7 @@ int run_command(int argc, char** argv, char** environment) {
                  is_supervised);
     }
   }
-  return 70;
+  SHOAL_UNREACHABLE();
 }
 
 }  // namespace shoal::app

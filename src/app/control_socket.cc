@@ -6,13 +6,13 @@ namespace shoal::app {
 namespace {
 
 constexpr std::string_view kAbstractStart = "@shoal/";
-constexpr std::string_view kEnd = ".sock";
+constexpr std::string_view kSuffix = ".sock";
 
 }  // namespace
 
 std::vector<std::string> default_control_sockets(std::string_view role, std::uint16_t gossip_port) {
   const std::string name = std::string(role) + "-" + std::to_string(gossip_port);
-  return {std::string(kControlDirectory) + "/" + name + std::string(kEnd), std::string(kAbstractStart) + name};
+  return {std::string(kControlDirectory) + "/" + name + std::string(kSuffix), std::string(kAbstractStart) + name};
 }
 
 std::optional<ControlPlace> parse_control_socket(std::string_view socket) {
@@ -20,10 +20,10 @@ std::optional<ControlPlace> parse_control_socket(std::string_view socket) {
   const std::string start = std::string(kControlDirectory) + "/";
   if (name.substr(0, kAbstractStart.size()) == kAbstractStart) {
     name.remove_prefix(kAbstractStart.size());
-  } else if (name.substr(0, start.size()) == start && name.size() > start.size() + kEnd.size() &&
-             name.substr(name.size() - kEnd.size()) == kEnd) {
+  } else if (name.substr(0, start.size()) == start && name.size() > start.size() + kSuffix.size() &&
+             name.substr(name.size() - kSuffix.size()) == kSuffix) {
     name.remove_prefix(start.size());
-    name.remove_suffix(kEnd.size());
+    name.remove_suffix(kSuffix.size());
   } else {
     return std::nullopt;
   }

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "config/config.h"
+#include "reactor/crash_report.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -15,7 +16,9 @@ class ProcessLog {
  public:
   explicit ProcessLog(const config::LogSettings& settings)
       : sink_(2),
-        log_(settings.level, format_of(settings.format), &reactor::LogSink::write, &sink_, &reactor::wall_clock_ms) {}
+        log_(settings.level, format_of(settings.format), &reactor::LogSink::write, &sink_, &reactor::wall_clock_ms) {
+    reactor::set_crash_report_format(format_of(settings.format));
+  }
   /// What waits in the sink has its last chance.
   ~ProcessLog() { static_cast<void>(sink_.flush_within(kLastWords)); }
   ProcessLog(const ProcessLog&) = delete;

@@ -6,7 +6,7 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kLookAgain = 500ms;  // At the turns that come anyway.
+constexpr Duration kRewatchInterval = 500ms;  // At the turns that come anyway.
 
 /// Separated by semicolons. None if one of them is relative to a folder that we do not know.
 std::vector<std::string> paths_in(std::string_view files) {
@@ -37,7 +37,7 @@ void ReloadHints::follow(const sidecar::Core& core, const std::function<bool(std
       proxy.files = files;
       const bool is_watched = is_visible(i) && proxy.watch->follow(paths_in(files));
       watched_(i, is_watched);
-    } else if (proxy.watch->is_following() && loop_.now() >= proxy.looked_at + kLookAgain) {
+    } else if (proxy.watch->is_following() && loop_.now() >= proxy.looked_at + kRewatchInterval) {
       proxy.looked_at = loop_.now();
       proxy.watch->look_again();
     }

@@ -57,9 +57,15 @@ sidecar::TalkOptions talk_options(const config::Config& config, const Endpoint& 
 }
 
 /// One for each member, as far as this process may have descriptors for them.
-std::size_t lifelines_max(const config::Config& config) {
+std::size_t lifelines_max(const config::Config& config, Log& log) {
   const std::size_t limit = reactor::raise_descriptor_limit();
   const std::size_t room = limit - std::min(limit, kOtherDescriptors);
+  if (room == 0 && config.gossip.enabled) {
+    log.warn("the limit of open files is low",
+             {{"limit", limit},
+              {"reason", "no task can keep a connection open, so a killed task stays in rotation for seconds"},
+              {"fix", "raise `ulimit -n` (systemd: LimitNOFILE) to 512 plus the number of tasks"}});
+  }
   return std::min<std::size_t>(config.gossip.members_max, room);
 }
 
@@ -102,7 +108,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
               });
             },
             sidecar::Connects::kOpenMax),
-        lifelines_(loop_, lifelines_max(config),
+        lifelines_(loop_, lifelines_max(config, log_),
                    [this](reactor::HangUps::Id id, std::uint32_t owner) {
                      log_.debug("a task's connection has ended", {{"node", core_->registry()[owner].node}});
                      drive([&](Instant now) { sidecar_->on_lifeline_end(now, owner, id, *out_); });

@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t kBackendsMax = 64;  // With a label of their own, for each HAProxy; the rest are `other`.
 constexpr std::string_view kOther = "other";
 
-enum State : std::size_t { kServing, kHeld, kDraining, kOut, kByHand, kStates };
+enum ServerState : std::size_t { kServing, kHeld, kDraining, kOut, kByHand, kStates };
 constexpr std::array<std::string_view, kStates> kStateNames = {"serving", "held", "draining", "out", "by_hand"};
 
 struct Backend {
@@ -32,11 +32,11 @@ void count(const sidecar::ServerView& server, Backend& out) {
   const bool serves = server.observed.in_rotation();
   if (is_wanted && !serves && !server.observed.is_operators()) ++out.missing;
   if (!server.observed.present) return;
-  const State state = server.held                      ? kHeld
-                      : serves                         ? kServing
-                      : server.observed.is_operators() ? kByHand
-                      : server.in_flight > 0           ? kDraining
-                                                       : kOut;
+  const auto state = server.held                      ? kHeld
+                     : serves                         ? kServing
+                     : server.observed.is_operators() ? kByHand
+                     : server.in_flight > 0           ? kDraining
+                                                      : kOut;
   ++out.servers[state];
 }
 

@@ -7,8 +7,8 @@ namespace shoal::app {
 namespace {
 
 /// Tells our tokens from those of the role's own questions, which count up from 1.
-constexpr std::uint64_t kTokenMark = std::uint64_t{1} << 63;
-constexpr std::array<Duration, 3> kWaits = {1s, 1s, 3s};  // After each try.
+constexpr std::uint64_t kSteerMark = std::uint64_t{1} << 63;
+constexpr std::array<Duration, 3> kTimeouts = {1s, 1s, 3s};  // After each try.
 
 }  // namespace
 
@@ -18,17 +18,17 @@ Steering::Steering(reactor::Loop& loop, GossipDriver& gossip)
 bool Steering::begin(const serf::Member& task, const announce::Steering& wish, Done done) {
   Open* const free = std::find_if(open_.begin(), open_.end(), [](const Open& open) { return open.token == 0; });
   if (free == open_.end()) return false;
-  *free = Open{kTokenMark | ++last_, task.endpoint(), std::string(task.name.view()), wish, 0, {}, std::move(done)};
+  *free = Open{kSteerMark | ++last_, task.endpoint(), std::string(task.name.view()), wish, 0, {}, std::move(done)};
   ask(*free);
   arm();
   return true;
 }
 
 void Steering::ask(Open& open) {
-  open.next = loop_.now() + kWaits[open.tries];
+  open.next = loop_.now() + kTimeouts[open.tries];
   ++open.tries;
   std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
-  const bool last = open.tries == kWaits.size();
+  const bool last = open.tries == kTimeouts.size();
   gossip_.ask({open.token, last ? announce::Route::kDirectTcp : announce::Route::kDirectUdp, open.to, open.node,
                announce::kSteerQuery, announce::encode(open.wish, memory)});
 }
@@ -36,7 +36,7 @@ void Steering::ask(Open& open) {
 void Steering::on_deadline() {
   for (Open& open : open_) {
     if (open.token == 0 || loop_.now() < open.next) continue;
-    if (open.tries < kWaits.size()) {
+    if (open.tries < kTimeouts.size()) {
       ask(open);
     } else {
       finish(open, 504, "the task does not answer; is it alive (`shoal members`), and a shoal of this version?");
@@ -46,7 +46,7 @@ void Steering::on_deadline() {
 }
 
 bool Steering::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
-  if ((token & kTokenMark) == 0) return false;
+  if ((token & kSteerMark) == 0) return false;
   Open* const open = std::find_if(open_.begin(), open_.end(), [&](const Open& o) { return o.token == token; });
   if (open == open_.end() || from != open->node) return true;  // Too late, or somebody else's word.
   const auto answer = announce::decode_steering_answer(payload);

@@ -122,7 +122,8 @@ class SupervisedApp {
     const auto started = proxy_.start(command, task::inherited_environment(reactor::environment()));
     if (!started.ok()) {
       const int code = reactor::exec_exit_code(started.error());
-      log_.error("HAProxy cannot be started; is haproxy.command right?",
+      log_.error(reactor::is_resource_error(started.error()) ? "HAProxy cannot be started"
+                                                             : "HAProxy cannot be started; is haproxy.command right?",
                  {{"command", command[0]}, {"reason", started.error().message}, {"exit_code", code}});
       return drive([&](Instant now) { keeper_.on_proxy_failed(now, code, out_); });
     }

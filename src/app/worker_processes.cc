@@ -98,7 +98,8 @@ void WorkerProcesses::start(std::uint32_t generation, std::span<ServiceSocket> s
   if (!spawned.ok()) {
     const int code = reactor::exec_exit_code(spawned.error());
     log_.error(
-        "the worker cannot be started; is worker.command right?",
+        reactor::is_resource_error(spawned.error()) ? "the worker cannot be started"
+                                                    : "the worker cannot be started; is worker.command right?",
         {{"command", options.argv[0]}, {"reason", std::string_view(spawned.error().message)}, {"exit_code", code}});
     return handler_.on_worker_not_started(generation, code);
   }

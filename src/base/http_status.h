@@ -16,6 +16,9 @@ struct HttpStatusLine {
   int status = 0;         // 100 to 599
 };
 
+/// Whether a ready or health check passes with this answer.
+[[nodiscard]] constexpr bool is_passing_status(int status) { return status >= 200 && status <= 399; }
+
 /// `line` without its end: "HTTP/1.1 200 OK". The reason may be missing; nothing else may.
 [[nodiscard]] std::optional<HttpStatusLine> parse_http_status_line(std::string_view line);
 

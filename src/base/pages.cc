@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <new>
 
 #include "base/check.h"
 
@@ -25,11 +26,17 @@ constexpr bool kWatched = false;
 
 [[nodiscard]] bool in_pages(std::size_t bytes) { return !kWatched && bytes >= kPagesBytesMin; }
 
+/// Without memory the program ends as it does at `new`.
+[[nodiscard]] void* or_exit(void* memory) {
+  if (memory == nullptr && std::get_new_handler() != nullptr) std::get_new_handler()();
+  SHOAL_ASSERT(memory != nullptr);
+  return memory;
+}
+
 [[nodiscard]] void* map(std::size_t bytes) {
   void* const memory =
       ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  SHOAL_ASSERT(memory != MAP_FAILED);
-  return memory;
+  return or_exit(memory == MAP_FAILED ? nullptr : memory);
 }
 
 }  // namespace
@@ -37,17 +44,13 @@ constexpr bool kWatched = false;
 void* reserve(std::size_t bytes) {
   if (bytes == 0) return nullptr;
   if (in_pages(bytes)) return map(bytes);
-  void* const memory = std::malloc(bytes);
-  SHOAL_ASSERT(memory != nullptr);
-  return memory;
+  return or_exit(std::malloc(bytes));
 }
 
 void* reserve_zeroed(std::size_t bytes) {
   if (bytes == 0) return nullptr;
   if (in_pages(bytes)) return map(bytes);
-  void* const memory = std::calloc(1, bytes);
-  SHOAL_ASSERT(memory != nullptr);
-  return memory;
+  return or_exit(std::calloc(1, bytes));
 }
 
 void unreserve(void* memory, std::size_t bytes) {

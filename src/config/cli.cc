@@ -59,9 +59,9 @@ std::string_view nearest_of(std::string_view word, const std::array<std::string_
 }
 
 /// Reads argv from left to right. Once `failed_` is set nothing else is read.
-class Walk {
+class ArgumentWalk {
  public:
-  explicit Walk(std::span<const std::string> arguments) : arguments_(arguments) {}
+  explicit ArgumentWalk(std::span<const std::string> arguments) : arguments_(arguments) {}
 
   std::variant<Command, UsageError> run() {
     // --help anywhere before a worker's own words wins over any mistake: it is asked for by those who make mistakes.
@@ -447,7 +447,7 @@ class Walk {
 bool asks_running(Command::Kind kind) { return arguments_of(kind) != nullptr && kind != Kind::kKeygen; }
 
 std::variant<Command, UsageError> parse_command_line(std::span<const std::string> arguments) {
-  return Walk(arguments).run();
+  return ArgumentWalk(arguments).run();
 }
 
 }  // namespace shoal::config

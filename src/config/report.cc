@@ -51,8 +51,10 @@ constexpr std::string_view kSources =
 
 constexpr std::string_view kExitCodes =
     "Exit codes: 0 stopped as asked; the worker's own status (128+n for a signal); 64 usage;\n"
-    "69 a port or address cannot be bound; 70 a bug in shoal; 75 the worker was not ready in time; 78 bad settings;\n"
-    "126/127 the program of the worker or of HAProxy cannot be executed / does not exist.\n";
+    "69 a port or address cannot be bound; 71 too little memory or too few open files allowed;\n"
+    "75 the worker was not ready in time; 78 bad settings;\n"
+    "126/127 the program of the worker or of HAProxy cannot be executed / does not exist;\n"
+    "134/139 after the log line `shoal crashed`: a bug in shoal.\n";
 
 std::string role_help(Role role) {
   std::string out;

@@ -10,7 +10,8 @@
 namespace shoal::config {
 namespace {
 
-constexpr std::string_view kForms = "write PATH, ipv4@ADDRESS:PORT, ipv6@[ADDRESS]:PORT, abns@NAME or master@PATH";
+constexpr std::string_view kSocketForms =
+    "write PATH, ipv4@ADDRESS:PORT, ipv6@[ADDRESS]:PORT, abns@NAME or master@PATH";
 constexpr std::size_t kAbstractNameBytesMax = 107;
 
 bool take_front(std::string_view& text, std::string_view front) {
@@ -79,11 +80,11 @@ std::string read_runtime_socket(std::string_view text, RuntimeSocket& out) {
     out.is_master = form == "master";
     out.name = rest;
     if (rest.empty() || rest.find('/') == std::string_view::npos) {
-      return "is not a path of a UNIX socket, such as /var/run/haproxy/admin.sock; " + std::string(kForms);
+      return "is not a path of a UNIX socket, such as /var/run/haproxy/admin.sock; " + std::string(kSocketForms);
     }
     if (rest.find("://") != std::string_view::npos)
       return "begins with " + in_quotes(rest.substr(0, rest.find("://") + 3)) + ", which shoal does not know; " +
-             std::string(kForms);
+             std::string(kSocketForms);
     return check_socket_path(rest);
   }
   if (form == "abns") {
@@ -92,7 +93,8 @@ std::string read_runtime_socket(std::string_view text, RuntimeSocket& out) {
     if (rest.empty() || rest.size() > kAbstractNameBytesMax) return "names no abstract socket of 1 to 107 bytes";
     return has_control_bytes(rest) ? "has a control character in it" : std::string();
   }
-  return "begins with " + in_quotes(std::string(form) + "@") + ", which shoal does not know; " + std::string(kForms);
+  return "begins with " + in_quotes(std::string(form) + "@") + ", which shoal does not know; " +
+         std::string(kSocketForms);
 }
 
 }  // namespace shoal::config

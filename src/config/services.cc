@@ -11,7 +11,7 @@ namespace shoal::config {
 namespace {
 
 constexpr std::array<std::string_view, 6> kKeys = {"name", "backend", "listen", "weight", "health", "advertise_port"};
-constexpr std::size_t kNameBytesMax = 32;
+constexpr std::size_t kServiceNameMax = 32;
 constexpr std::string_view kForm = "write name=http,backend=web";
 
 bool is_key(std::string_view word) { return std::find(kKeys.begin(), kKeys.end(), word) != kKeys.end(); }
@@ -20,9 +20,10 @@ bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; 
 
 /// It becomes a part of a variable's name and of LISTEN_FDNAMES.
 std::string check_name(std::string_view name) {
-  const bool good = !name.empty() && name.size() <= kNameBytesMax && std::all_of(name.begin(), name.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
-  });
+  const bool good =
+      !name.empty() && name.size() <= kServiceNameMax && std::all_of(name.begin(), name.end(), [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
+      });
   return good ? std::string() : "has a name that is not 1 to 32 of A-Z a-z 0-9 _ -";
 }
 

@@ -128,8 +128,8 @@ std::optional<std::string> whole_number(std::string_view text) {
   if (!has_power && point != std::string::npos && digits.size() - point == 4) return std::nullopt;
   double number = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  constexpr double kMost = 9'007'199'254'740'992;  // Up to here each whole number has a double of its own.
-  if (error != std::errc{} || end != digits.data() + digits.size() || !(std::abs(number) < kMost)) return std::nullopt;
+  constexpr double kExact = 9'007'199'254'740'992;  // Up to here each whole number has a double of its own.
+  if (error != std::errc{} || end != digits.data() + digits.size() || !(std::abs(number) < kExact)) return std::nullopt;
   if (number != std::floor(number)) return std::nullopt;
   return std::to_string(static_cast<std::int64_t>(number));
 }

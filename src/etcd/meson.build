@@ -9,5 +9,5 @@ etcd_sources = files(
   'registration.cc',
   'watcher.cc',
 )
-etcd_lib = static_library('etcd', etcd_sources, implicit_include_directories: false, cpp_pch: standard_headers, cpp_args: etcd_root, dependencies: [base_dep, nghttp2])
+etcd_lib = static_library('etcd', etcd_sources, implicit_include_directories: false, cpp_args: etcd_root, dependencies: [base_dep, nghttp2])
 etcd_dep = declare_dependency(link_with: etcd_lib, compile_args: etcd_root, dependencies: [base_dep])

@@ -16,7 +16,7 @@ constexpr std::string_view kBlanks = " \t\r\n";
 constexpr const char* kHowTo = "write `# shoal: servers` in a line of its own inside a `backend` section";
 
 /// Every word that begins a section, up to HAProxy 3.3.
-constexpr std::array<std::string_view, 20> kSections = {
+constexpr std::array<std::string_view, 20> kAllSections = {
     "global",   "defaults",  "frontend",  "backend", "listen",      "peers",       "mailers",
     "userlist", "resolvers", "cache",     "ring",    "log-forward", "log-profile", "http-errors",
     "fcgi-app", "program",   "crt-store", "traces",  "acme",        "healthcheck"};
@@ -133,7 +133,7 @@ Result<ConfigTemplate> ConfigTemplate::parse(std::string_view bytes, std::string
     if (!words) {
       std::string_view rest = line;
       const std::string first = take_word(rest);
-      if (std::find(kSections.begin(), kSections.end(), first) != kSections.end()) {
+      if (std::find(kAllSections.begin(), kAllSections.end(), first) != kAllSections.end()) {
         section = first;
         name = take_word(rest);
       } else if (trimmed(line).substr(0, 1) == "#" && line.find("shoal:") != std::string_view::npos) {

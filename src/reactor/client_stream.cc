@@ -18,8 +18,6 @@ namespace shoal::reactor {
 
 namespace {
 
-constexpr int kReadsPerTurn = 8;
-
 /// The kernel refuses these as it refuses a socket without a listener.
 bool is_something_else(const std::string& path) {
   struct stat found {};
@@ -186,7 +184,7 @@ void ClientStream::on_ready(Watch::Ready ready) {
   const std::uint64_t connection = connections_;
   int write_code = 0;
   if (ready.write && !flush()) write_code = errno;
-  for (int i = 0; (ready.read || write_code != 0) && i < kReadsPerTurn; ++i) {
+  for (int i = 0; (ready.read || write_code != 0) && i < kStreamReadsPerTurn; ++i) {
     const ssize_t size = ::recv(watch_.fd(), read_buffer_.bytes().data(), read_buffer_.size(), MSG_DONTWAIT);
     if (size == 0) return end(0, "it was closed by the other side");
     if (size < 0) {

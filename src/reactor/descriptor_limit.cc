@@ -8,7 +8,7 @@ namespace shoal::reactor {
 namespace {
 
 // Of the process, as the limit itself is.
-rlimit before{};
+rlimit original_limit{};
 bool is_raised = false;
 
 }  // namespace
@@ -18,7 +18,7 @@ std::size_t raise_descriptor_limit() {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
   const rlimit raised{limit.rlim_max, limit.rlim_max};
   if (limit.rlim_cur < limit.rlim_max && ::setrlimit(RLIMIT_NOFILE, &raised) == 0) {
-    before = limit;
+    original_limit = limit;
     is_raised = true;
     limit = raised;
   }
@@ -26,7 +26,7 @@ std::size_t raise_descriptor_limit() {
 }
 
 void restore_descriptor_limit() {
-  if (is_raised) ::setrlimit(RLIMIT_NOFILE, &before);
+  if (is_raised) ::setrlimit(RLIMIT_NOFILE, &original_limit);
 }
 
 }  // namespace shoal::reactor

@@ -181,7 +181,7 @@ Result<void> StagedFile::take_place(const std::string& suffix) {
   SHOAL_ASSERT(is_there());
   const std::string kept = path_ + suffix;
   // A file system without links keeps none: the new file matters more.
-  if (::unlink(kept.c_str()) == 0 || errno == ENOENT) static_cast<void>(::link(path_.c_str(), kept.c_str()));
+  if (::unlink(kept.c_str()) == 0 || errno == ENOENT) static_cast<void>(!::link(path_.c_str(), kept.c_str()));
   if (::rename(name_.c_str(), path_.c_str()) != 0) {
     Error error = file_error(errno, "replace", path_);
     drop();

@@ -10,6 +10,9 @@
 
 namespace shoal::reactor {
 
+/// Reads from one connection in a turn of the loop, so that a fast sender does not starve the others.
+inline constexpr int kStreamReadsPerTurn = 8;
+
 struct PollNode;
 
 class Watch {

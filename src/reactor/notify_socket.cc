@@ -17,7 +17,7 @@ namespace shoal::reactor {
 
 namespace {
 
-constexpr int kReadsPerTurn = 16;
+constexpr int kMessagesPerTurn = 16;
 
 // Takes what came beside the datagram: who sent it, and descriptors that nobody asked for, which are closed.
 void take_ancillary(msghdr& message, Notification& out) {
@@ -103,7 +103,7 @@ Result<void> NotifySocket::open() {
 }
 
 void NotifySocket::on_readable() {
-  for (int i = 0; i < kReadsPerTurn && watch_.is_open(); ++i) {
+  for (int i = 0; i < kMessagesPerTurn && watch_.is_open(); ++i) {
     iovec part{buffer_.bytes().data(), buffer_.size()};
     // Room for the credentials and for descriptors that a sender may attach, so that they can be closed.
     alignas(cmsghdr) char ancillary[CMSG_SPACE(sizeof(ucred)) + CMSG_SPACE(16 * sizeof(int))];

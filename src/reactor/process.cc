@@ -25,7 +25,6 @@ namespace shoal::reactor {
 namespace {
 
 constexpr int kFirstPassed = 3;
-constexpr int kAbovePassed = 64;  // Descriptors from here on are in nobody's way while the child's are put in place.
 constexpr char kListenPid[] = "LISTEN_PID=";
 
 // Everything that the child needs between fork and exec, made ready before: there only async-signal-safe calls are
@@ -188,13 +187,14 @@ Result<pid_t> spawn(const SpawnOptions& options) {
   const OwnedFd read_end(ends[0]);
   OwnedFd low_end(ends[1]);
   // Away from those that the child overwrites.
-  OwnedFd write_end(::fcntl(low_end.get(), F_DUPFD_CLOEXEC, kAbovePassed));
+  const int above_passed = kFirstPassed + static_cast<int>(options.pass_fds.size());
+  OwnedFd write_end(::fcntl(low_end.get(), F_DUPFD_CLOEXEC, above_passed));
   low_end.reset();
   if (!write_end.open()) return system_error(errno, "cannot start " + args[0]);
   std::vector<OwnedFd> passed;
   std::vector<int> pass_fds;
   for (const int fd : options.pass_fds) {
-    passed.emplace_back(::fcntl(fd, F_DUPFD_CLOEXEC, kAbovePassed));
+    passed.emplace_back(::fcntl(fd, F_DUPFD_CLOEXEC, above_passed));
     if (!passed.back().open()) return system_error(errno, "cannot pass a socket to " + args[0]);
     pass_fds.push_back(passed.back().get());
   }
@@ -227,7 +227,11 @@ Result<pid_t> spawn(const SpawnOptions& options) {
   }
   const int fork_code = errno;
   ::sigprocmask(SIG_SETMASK, &before, nullptr);
-  if (pid < 0) return system_error(fork_code, "cannot start " + args[0]);
+  if (pid < 0) {
+    Error error = system_error(fork_code, "cannot start " + args[0]);
+    if (fork_code == EAGAIN) error.message += "; too many processes: raise `ulimit -u` or the container's pids limit";
+    return error;
+  }
   write_end.reset();
   if (const int code = read_outcome(read_end.get()); code != 0) {
     while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
@@ -238,6 +242,10 @@ Result<pid_t> spawn(const SpawnOptions& options) {
 }
 
 int exec_exit_code(const Error& error) { return error.code == ENOENT || error.code == ENOTDIR ? 127 : 126; }
+
+bool is_resource_error(const Error& error) {
+  return error.code == EMFILE || error.code == ENFILE || error.code == EAGAIN || error.code == ENOMEM;
+}
 
 Result<void> signal_process(pid_t pid, int signal) {
   SHOAL_ASSERT(pid > 0);

@@ -34,6 +34,8 @@ struct SpawnOptions {
 
 /// What a shell would exit with: 127 when there is no such program, 126 when it cannot be executed.
 [[nodiscard]] int exec_exit_code(const Error& error);
+/// Whether `spawn` ran out of descriptors, processes or memory. The command is not to blame then.
+[[nodiscard]] bool is_resource_error(const Error& error);
 
 /// REQUIRES: pid > 0. An absent process is an error with code ESRCH.
 [[nodiscard]] Result<void> signal_process(pid_t pid, int signal);

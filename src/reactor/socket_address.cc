@@ -102,6 +102,7 @@ Error system_error(int code, std::string doing) {
   doing += ": ";
   doing += ::strerror(code);
   if (name != nullptr) doing += std::string(" (") + name + ")";
+  if (code == EMFILE) doing += "; raise `ulimit -n` (systemd: LimitNOFILE)";
   return {code, std::move(doing)};
 }
 

@@ -14,8 +14,6 @@ namespace shoal::reactor {
 
 namespace {
 
-// Reads of one stream before others get their turn.
-constexpr int kReadsPerTurn = 8;
 constexpr int kAcceptsPerTurn = 32;
 
 StreamEnd end_of(int code) {
@@ -144,7 +142,7 @@ void TcpStream::send_some() {
 void TcpStream::read_some() {
   const std::uint64_t id = id_;
   const MutableBytes buffer = pool_.read_buffer_.bytes();
-  for (int i = 0; i < kReadsPerTurn && id == id_ && is_open() && !paused_; ++i) {
+  for (int i = 0; i < kStreamReadsPerTurn && id == id_ && is_open() && !paused_; ++i) {
     const ssize_t size = ::recv(watch_.fd(), buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (size < 0) {
       if (errno == EINTR) continue;

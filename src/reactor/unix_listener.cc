@@ -16,7 +16,6 @@ namespace shoal::reactor {
 
 namespace {
 
-constexpr int kReadsPerTurn = 8;
 constexpr int kBacklog = 16;
 constexpr std::size_t kReadBufferBytes = 16 * 1024;
 
@@ -117,7 +116,7 @@ void UnixConnection::write_some() {
 void UnixConnection::read_some() {
   const std::uint64_t id = id_;
   const MutableBytes buffer = listener_.read_buffer_.bytes();
-  for (int i = 0; i < kReadsPerTurn && is_open() && id == id_; ++i) {
+  for (int i = 0; i < kStreamReadsPerTurn && is_open() && id == id_; ++i) {
     const ssize_t size = ::recv(watch_.fd(), buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (size < 0 && errno == EINTR) continue;
     if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return;

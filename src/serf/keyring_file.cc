@@ -10,7 +10,7 @@ namespace shoal::serf {
 
 namespace {
 
-constexpr std::size_t kKeyTextMax = 256;  // Far more than a key has: a longer word is no key, whatever is in it.
+constexpr std::size_t kKeyWordMax = 256;  // Far more than a key has: a longer word is no key, whatever is in it.
 
 /// Reads the one shape that a keyring file has, and says where it ends to be that.
 class Parser {
@@ -75,12 +75,12 @@ class Parser {
   std::optional<Error> key() {
     skip_space();
     const std::size_t start = at_;
-    FixedString<kKeyTextMax> word;
+    FixedString<kKeyWordMax> word;
     const char quote = at_ < text_.size() ? text_[at_] : '\0';
     auto problem = quote == '"' || quote == '\'' ? rest_of_string(start, quote, word) : bare_word(word);
     if (problem) return problem;
 
-    std::array<std::uint8_t, kKeyTextMax> raw{};
+    std::array<std::uint8_t, kKeyWordMax> raw{};
     const auto size = base64_decode_key(word, raw);
     if (!size) return error(start, "the key is not base64", "take a key as `serf keygen` makes it");
     if (!wire::AeadKey::size_ok(*size)) {
@@ -99,7 +99,7 @@ class Parser {
   }
 
   // Of JSON's escapes only those that a key could have been written with mean something.
-  std::optional<Error> rest_of_string(std::size_t start, char quote, FixedString<kKeyTextMax>& word) {
+  std::optional<Error> rest_of_string(std::size_t start, char quote, FixedString<kKeyWordMax>& word) {
     for (++at_; at_ < text_.size();) {
       char c = text_[at_++];
       if (c == quote) return std::nullopt;
@@ -111,7 +111,7 @@ class Parser {
   }
 
   // Without quotes, as `shoal keygen >FILE` and a shell that ate them leave it.
-  std::optional<Error> bare_word(FixedString<kKeyTextMax>& word) {
+  std::optional<Error> bare_word(FixedString<kKeyWordMax>& word) {
     const std::size_t size = std::min(text_.find_first_of(" \t\r\n,]\"", at_), text_.size()) - at_;
     if (size == 0) return error(at_, "expected a key", kShape);
     if (!word.append(text_.substr(at_, size))) return error(at_, "the key is too long", "a key has 16, 24 or 32 bytes");

@@ -9,7 +9,6 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr std::size_t kServerNameMax = 64;
 constexpr std::size_t kPortSize = 6;  // "-65535" behind the node.
 constexpr std::size_t kHashSize = 9;  // ":1a2b3c4d" behind a key that had to be changed.
 constexpr std::size_t kKeySizeLeast = 4;

@@ -273,8 +273,8 @@ class Proxy final {
   std::size_t planned_commands_ = 0;
   bool wants_counts_ = false;
   bool has_counts_ = false;
-  Instant counted_at_ = kNever;
   bool waits_for_threads_ = false;  // The batch that is being made does, before it asks for rows.
+  Instant counted_at_ = kNever;
   ProxyCounts proxy_counts_;
 };
 

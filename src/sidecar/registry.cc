@@ -9,8 +9,6 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr std::size_t kServerNameMax = 64;
-
 FixedString<20> in_base(std::uint64_t value, int base) {
   char digits[20];
   const auto [end, error] = std::to_chars(digits, digits + sizeof digits, value, base);

@@ -29,6 +29,9 @@
 
 namespace shoal::sidecar {
 
+/// Of the names that shoal gives its servers.
+inline constexpr std::size_t kServerNameMax = 64;
+
 /// What a key of etcd says is kept as if a node of this name and the key's had announced it. Where gossip knows a task
 /// at the same place, the task's word counts.
 inline constexpr std::string_view kKeyNodePrefix = "etcd:";

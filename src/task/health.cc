@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "base/http_status.h"
+
 namespace shoal::task {
 namespace {
 
 constexpr Duration kLookAtJoinedMost = 250ms;
-constexpr int kGoodStatusMin = 200;
-constexpr int kGoodStatusMax = 399;
 
 }  // namespace
 
@@ -99,7 +99,7 @@ void Health::on_failed(Instant now, HealthFault fault, HealthOutbox& out) {
 void Health::on_http_answer(Instant now, int status, HealthOutbox& out) {
   tick(now, out);
   if (phase_ != Phase::kProbing || options_.mode != HealthMode::kHttp) return;
-  if (status >= kGoodStatusMin && status <= kGoodStatusMax) {
+  if (is_passing_status(status)) {
     passed(now, out);
   } else {
     http_status_ = status;

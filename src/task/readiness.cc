@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/http_status.h"
+
 namespace shoal::task {
 namespace {
 
@@ -25,8 +27,6 @@ constexpr Duration kDoubtAgain = 1s;
 constexpr std::uint32_t kBlindProbesMost = 3;
 // A connection that has waited for so long is one that nobody accepts.
 constexpr Duration kWaitOfNobody = 250ms;
-constexpr int kGoodStatusMin = 200;
-constexpr int kGoodStatusMax = 399;
 
 }  // namespace
 
@@ -161,7 +161,7 @@ void Readiness::on_http_answer(Instant now, int status, ReadinessOutbox& out) {
   tick(now, out);
   if (phase_ != Phase::kConnecting || options_.mode != ReadyMode::kHttp) return;
   http_status_ = status;
-  if (status >= kGoodStatusMin && status <= kGoodStatusMax) return ready(ReadyBy::kHttp, out);
+  if (is_passing_status(status)) return ready(ReadyBy::kHttp, out);
   phase_ = Phase::kRetryPause;
   read_later(now);
 }

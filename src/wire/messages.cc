@@ -36,9 +36,6 @@ void put_source(ByteWriter& out, const Message& m) {
   if (m.source_port != 0) msgpack::put_uint(out, "SourcePort", m.source_port);
 }
 
-// An empty body is no object at all.
-bool finished(const Reader& in, Bytes body) { return in.ok() && !body.empty(); }
-
 template <typename Accusation>
 void encode_accusation(ByteWriter& out, MessageType type, const Accusation& m) {
   begin(out, type, 3);

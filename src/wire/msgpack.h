@@ -142,4 +142,7 @@ void read_struct(Reader& in, const std::array<std::string_view, kCount>& names, 
   }
 }
 
+/// Whether `in` has read an object from `body`. An empty body is no object at all.
+[[nodiscard]] inline bool finished(const Reader& in, Bytes body) { return in.ok() && !body.empty(); }
+
 }  // namespace shoal::wire::msgpack

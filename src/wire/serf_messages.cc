@@ -16,9 +16,6 @@ void begin(ByteWriter& out, SerfType type, std::uint32_t fields) {
   msgpack::put_map(out, fields);
 }
 
-// An empty body is no object at all.
-bool finished(const Reader& in, Bytes body) { return in.ok() && !body.empty(); }
-
 // The list as it stands, checked to be one of byte strings; empty for nil.
 Bytes read_filters(Reader& in) {
   if (in.at_nil()) {

@@ -1,7 +1,7 @@
-# What `instructions` counts. Not stripped, whatever the release is: callgrind needs the names.
+# What `instructions` counts.
 executable('hot-paths', files('hot_paths.cc'), implicit_include_directories: false,
-  cpp_args: doctest_args + ['-I' + meson.project_source_root() / 'test'],
-  link_args: is_static ? ['-Wl,-S'] : [], dependencies: [serf_dep, sidecar_dep])
+  cpp_args: doctest_args,
+  dependencies: [serf_dep, sidecar_dep])
 foreach name : ['instructions', 'run']
   test('bench-' + name, find_program('/usr/bin/python3', 'python3'), args: ['-B', files(name + '_test.py')], suite: 'unit')
 endforeach

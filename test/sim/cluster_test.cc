@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "serf/tag_match.h"
+
 namespace shoal::test::cluster_test {
 namespace {
 
@@ -255,6 +257,19 @@ TEST_CASE("equal seeds give equal runs, packet for packet, and another seed anot
   const std::uint64_t first = run(7);
   CHECK(first == run(7));
   CHECK(first != run(8));
+}
+
+TEST_CASE("a literal tag filter allocates nothing, unlike an expression") {
+  const auto allocations_of = [](std::string_view filter) {
+    const Counting counting;
+    const std::uint64_t before = allocations();
+    const bool matches = serf::tag_matches(filter, "a-sidecar-in-the-first-zone");
+    const std::uint64_t made = allocations() - before;
+    CHECK(matches);
+    return made;
+  };
+  CHECK(allocations_of("sidecar-in-the-first") == 0);
+  CHECK(allocations_of("sidecar.*first") > 0);
 }
 
 TEST_CASE("a converged cluster allocates nothing, through probes, push/pulls, a death and queries") {

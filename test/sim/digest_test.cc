@@ -8,6 +8,8 @@
 
 #include <cstdio>
 
+#include "support/source_path.h"
+
 namespace shoal::test::digest_test {
 namespace {
 
@@ -22,7 +24,7 @@ std::string file(const char* path) {
 }
 
 TEST_CASE("the digests are those that are written down, whatever compiler built this") {
-  CHECK_MESSAGE(digests() == file(SHOAL_DIGESTS), "renew them by: sim digests > test/sim/digests.txt");
+  CHECK_MESSAGE(digests() == file(source_path("test/sim/digests.txt").c_str()), "renew them by: sim digests > test/sim/digests.txt");
 }
 
 }  // namespace

@@ -7,6 +7,8 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "support/source_path.h"
+
 namespace shoal::test::haproxy_model_test {
 namespace {
 
@@ -78,7 +80,7 @@ class Stage {
 };
 
 std::string path_of(HaproxyVersion version) {
-  return SHOAL_VECTORS "/haproxy/" + std::string(facts_of(version).release) + ".txt";
+  return source_path("test/vectors/haproxy/") + std::string(facts_of(version).release) + ".txt";
 }
 
 void compare(HaproxyVersion version) {
@@ -121,7 +123,7 @@ TEST_CASE("the simulator's HAProxy 3.2 answers shoal's lines as the recorded one
 
 TEST_CASE("the simulator has each version of HAProxy that is recorded") {
   std::size_t recordings = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(SHOAL_VECTORS "/haproxy")) {
+  for (const auto& entry : std::filesystem::directory_iterator(source_path("test/vectors/haproxy"))) {
     CAPTURE(entry.path().string());
     CHECK(std::any_of(kHaproxyVersions.begin(), kHaproxyVersions.end(),
                       [&](HaproxyVersion version) { return entry.path() == path_of(version); }));

@@ -1,16 +1,14 @@
 # Whole clusters on virtual time. What the binaries share is compiled once; each alone replaces operator new, to count.
 # Several test cases of one binary are several meson tests, so that they run beside each other.
-sim_args = doctest_args + ['-I' + meson.project_source_root() / 'test',
-  '-DSHOAL_DIGESTS="' + meson.current_source_dir() / 'digests.txt' + '"']
 sim_lib = static_library('simulator', files('checkers.cc', 'cluster.cc', 'cluster_met.cc', 'cluster_streams.cc',
   'crowd.cc', 'digests.cc', 'network.cc', 'packet_checker.cc', 'plants.cc', 'results.cc', 'scenarios.cc', 'swarm.cc',
   '../support/allocation_counter.cc'),
-  implicit_include_directories: false, cpp_pch: standard_headers, cpp_args: sim_args, dependencies: serf_dep)
+  implicit_include_directories: false, cpp_args: doctest_args, dependencies: serf_dep)
 sim_dep = declare_dependency(link_with: sim_lib, dependencies: serf_dep)
 sim_tests = executable('sim-tests', files('cluster_test.cc', 'crowd_test.cc', 'detection_test.cc', 'digest_test.cc',
   'join_storm_test.cc', 'results_test.cc', 'scenario_test.cc', 'swarm_test.cc'), link_with: doctest_main,
-  implicit_include_directories: false, cpp_pch: standard_headers,
-  cpp_args: sim_args, dependencies: sim_dep)
+  implicit_include_directories: false,
+  cpp_args: doctest_args, dependencies: sim_dep)
 foreach name, cases : {
   'cluster': '--source-file=*cluster_test.cc',
   'crowd': '--source-file=*crowd_test.cc',
@@ -30,19 +28,16 @@ endforeach
 # A suite of its own too: a second compiler has to run it.
 test('sim-digests', sim_tests, args: '--source-file=*digest_test.cc', timeout: 300, suite: ['sim', 'digests'])
 foreach name, main : {'sim': 'sim_main.cc', 'sim-results': 'results_main.cc'}
-  executable(name, files(main), implicit_include_directories: false, cpp_args: sim_args, dependencies: sim_dep)
+  executable(name, files(main), implicit_include_directories: false, cpp_args: doctest_args, dependencies: sim_dep)
 endforeach
 
 # The sidecar's core against a HAProxy on virtual time; needs neither swim nor serf.
-sidecar_sim_args = doctest_args + ['-I' + meson.project_source_root() / 'test',
-  '-DSHOAL_VECTORS="' + meson.project_source_root() / 'test/vectors' + '"',
-  '-DSHOAL_SIDECAR_DIGESTS="' + meson.current_source_dir() / 'sidecar_digests.txt' + '"']
 sidecar_sim_lib = static_library('sidecar-simulator', files('haproxy_host.cc', 'haproxy_model.cc', 'haproxy_versions.cc', 'sidecar_checkers.cc',
   'sidecar_digests.cc', 'sidecar_plants.cc', 'sidecar_swarm.cc', 'sidecar_tasks.cc', 'sidecar_world.cc', '../support/allocation_counter.cc'),
-  implicit_include_directories: false, cpp_pch: standard_headers, cpp_args: sidecar_sim_args, dependencies: sidecar_dep)
+  implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_dep)
 sidecar_sim_dep = declare_dependency(link_with: sidecar_sim_lib, dependencies: sidecar_dep)
 sidecar_sim_tests = executable('sim-sidecar-tests', files('announce_allocation_test.cc', 'haproxy_model_test.cc', 'sidecar_swarm_test.cc'), link_with: doctest_main,
-  implicit_include_directories: false, cpp_args: sidecar_sim_args, dependencies: sidecar_sim_dep)
+  implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_sim_dep)
 foreach name, cases : {
   'model': '--source-file=*haproxy_model_test.cc,*announce_allocation_test.cc',
   'swarm-1': '--test-case=sidecar seeds*first*,sidecar seeds*second*',
@@ -54,8 +49,8 @@ endforeach
 test('sim-sidecar-digests', sidecar_sim_tests, args: '--test-case=the sidecar*digests*', timeout: 300,
   suite: ['sim', 'digests'])
 sim_conversation = executable('sim-conversation', files('conversation.cc', 'conversation_test.cc'), link_with: doctest_main,
-  implicit_include_directories: false, cpp_args: sidecar_sim_args, dependencies: sidecar_sim_dep)
+  implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_sim_dep)
 test('sim-conversation', sim_conversation, args: '--test-case-exclude=*seeds more', timeout: 300, suite: 'sim')
 test('sim-conversation-more', sim_conversation, args: '--test-case=*seeds more', timeout: 300, suite: 'sim')
-executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories: false, cpp_args: sidecar_sim_args,
+executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories: false, cpp_args: doctest_args,
   dependencies: sidecar_sim_dep)

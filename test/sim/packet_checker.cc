@@ -61,7 +61,7 @@ const char* wrong_serf_message(Bytes payload) {
   return "a serf message of no known type";
 }
 
-struct Sink final : wire::MessageSink {
+struct PartSink final : wire::MessageSink {
   void on_message(MessageType type, Bytes body) override {
     ++parts;
     const char* found = nullptr;
@@ -107,7 +107,7 @@ void PacketChecker::on_datagram(Cluster& cluster, std::size_t from, const Endpoi
   if (datagram.empty()) return fail("an empty datagram");
   if (datagram.size() > (crc ? kWithCrcMax : kWithoutCrcMax)) return fail("a datagram over the limit");
   if (++seen_ % one_in_ != 0) return;
-  Sink sink;
+  PartSink sink;
   const wire::PacketFault fault = opener_.open(datagram, sink);
   if (fault != wire::PacketFault::kNone) return fail("a datagram with " + std::string(to_text(fault)));
   if (sink.parts == 0) return fail("a datagram of nothing");

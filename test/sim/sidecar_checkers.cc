@@ -8,8 +8,6 @@ namespace {
 
 using announce::TaskState;
 
-bool is_there(MemberStatus status) { return status == MemberStatus::kAlive || status == MemberStatus::kSuspect; }
-
 /// A line taken apart, by rules of its own: words with one space between them, each of a plain alphabet.
 struct Line {
   std::array<std::string_view, 64> words;

@@ -9,8 +9,6 @@ using announce::TaskState;
 
 constexpr const char* kPools[] = {"web", "api", "fixed", "nowhere"};  // The last two can take no server.
 
-bool is_there(MemberStatus status) { return status == MemberStatus::kAlive || status == MemberStatus::kSuspect; }
-
 /// A HAProxy's configuration.
 struct Pools {
   std::uint32_t slots = 0;  // Of the pool api, which has a static algorithm then.

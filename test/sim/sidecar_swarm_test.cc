@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "sim/sidecar_digests.h"
+#include "support/source_path.h"
 
 namespace shoal::test::sidecar_swarm_test {
 namespace {
@@ -68,7 +69,7 @@ TEST_CASE("equal seeds give equal runs of the sidecar, also beside other runs, a
 
 TEST_CASE("the sidecar's digests are those that are written down, whatever compiler built this") {
   std::string written;
-  if (std::FILE* file = std::fopen(SHOAL_SIDECAR_DIGESTS, "rb")) {
+  if (std::FILE* file = std::fopen(source_path("test/sim/sidecar_digests.txt").c_str(), "rb")) {
     char memory[4096];
     for (std::size_t n = 0; (n = std::fread(memory, 1, sizeof memory, file)) > 0;) written.append(memory, n);
     static_cast<void>(std::fclose(file));

@@ -8,8 +8,6 @@ namespace {
 
 using announce::TaskState;
 
-bool is_there(MemberStatus status) { return status == MemberStatus::kAlive || status == MemberStatus::kSuspect; }
-
 std::string base_36(std::uint64_t value) {
   std::string out;
   do {

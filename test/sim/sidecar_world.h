@@ -290,4 +290,6 @@ class World {
   std::uint64_t steps_ = 0;
 };
 
+inline bool is_there(MemberStatus status) { return status == MemberStatus::kAlive || status == MemberStatus::kSuspect; }
+
 }  // namespace shoal::test

@@ -33,7 +33,7 @@ THIRD_PARTY = {  # Header, as a regular expression: the one folder that may see 
     r"uv\.h|uv/.*": "reactor",
     r"ares.*\.h": "reactor",
     r"(nanopb/)?pb(_\w+)?\.h|shoal\.pb\.h": "announce",
-    r"re2/.*": "test",
+    r"re2/.*": "serf",
     r"nettle/.*": "wire",
     r"nghttp2/.*": "etcd",
     r"(mbedtls|psa)/.*": "tls",
@@ -158,8 +158,7 @@ def check_includes(tidy, path, text):
         exists = os.path.exists(os.path.join(tidy.root, "src", own))
         if exists and (not includes or includes[0][2] != own):
             tidy.breach(path, includes[0][0] if includes else 1, f"its own header {own} comes first")
-    is_precompiled = path == "src/standard_headers.h"  # By itself, where gcc warns of the pragma.
-    if path.endswith(".h") and "#pragma once" not in text and not is_precompiled:
+    if path.endswith(".h") and "#pragma once" not in text:
         tidy.breach(path, 1, "no #pragma once")
 
 

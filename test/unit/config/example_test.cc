@@ -11,6 +11,7 @@
 #include "config/text.h"
 #include "config/toml_loader.h"
 #include "config/words.h"
+#include "support/source_path.h"
 
 namespace example_test {
 
@@ -20,7 +21,7 @@ using namespace shoal::config;
 namespace {
 
 std::string example_text() {
-  std::ifstream file(SHOAL_EXAMPLE_FILE);
+  std::ifstream file(source_path("shoal.toml.example"));
   std::ostringstream text;
   text << file.rdbuf();
   REQUIRE(text.str().size() > 1000);

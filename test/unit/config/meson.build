@@ -3,7 +3,7 @@ unit_config_sources = files('changes_test.cc', 'cli_test.cc', 'duration_test.cc'
   'placeholders_test.cc', 'report_test.cc', 'runtime_socket_test.cc', 'server_options_test.cc', 'services_test.cc', 'settings_test.cc', 'text_test.cc',
   'toml_loader_test.cc', 'values_test.cc', 'words_test.cc')
 if unit_config_sources.length() > 0
-  test('unit-config', executable('unit-config', unit_config_sources, link_with: doctest_main, implicit_include_directories: false, cpp_pch: standard_headers,
-    cpp_args: doctest_args + ['-DSHOAL_EXAMPLE_FILE="' + meson.project_source_root() / 'shoal.toml.example' + '"'],
+  test('unit-config', executable('unit-config', unit_config_sources, link_with: doctest_main, implicit_include_directories: false,
+    cpp_args: doctest_args,
     dependencies: config_dep), timeout: 120, suite: 'unit')
 endif

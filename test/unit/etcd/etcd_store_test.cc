@@ -9,6 +9,7 @@
 #include "doctest/doctest.h"
 #include "etcd/messages.h"
 #include "support/hex.h"
+#include "support/source_path.h"
 
 namespace shoal::test::etcd_store_test {
 namespace {
@@ -118,7 +119,7 @@ std::string expanded(const std::string& line) {
 }  // namespace
 
 TEST_CASE("the model answers as the real etcd did") {
-  std::ifstream file(SHOAL_VECTORS "/etcd/3.4.23.txt");
+  std::ifstream file(source_path("test/vectors/etcd/3.4.23.txt"));
   std::vector<std::pair<std::string, std::string>> steps;  // What was done, what came of it.
   for (std::string line; std::getline(file, line);) {
     if (line[0] == '#') continue;

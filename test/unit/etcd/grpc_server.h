@@ -136,7 +136,7 @@ class GrpcServer {
   }
   /// Bytes of the body as they are.
   void respond_raw(Call& call, std::string_view bytes) {
-    if (std::find(begun_.begin(), begun_.end(), call.id) == begun_.end()) begin(call, kGrpc);
+    if (std::find(begun_.begin(), begun_.end(), call.id) == begun_.end()) begin(call, grpc_headers);
     call.unsent.append(bytes);
     nghttp2_session_resume_data(session_, call.id);
   }
@@ -170,7 +170,7 @@ class GrpcServer {
                           reinterpret_cast<const std::uint8_t*>(text.data()), text.size());
   }
 
-  static inline const Headers kGrpc = {{":status", "200"}, {"content-type", "application/grpc"}};
+  static inline const Headers grpc_headers = {{":status", "200"}, {"content-type", "application/grpc"}};
 
  private:
   static std::vector<nghttp2_nv> values(const Headers& headers) {

@@ -16,7 +16,6 @@ unit_etcd_sources = files(
   'watcher_test.cc',
   'watcher_weather_test.cc',
 )
-test('unit-etcd', executable('unit-etcd', unit_etcd_sources, link_with: doctest_main, implicit_include_directories: false, cpp_pch: standard_headers,
-  cpp_args: doctest_args + ['-I' + meson.project_source_root() / 'test',
-    '-DSHOAL_VECTORS="' + meson.project_source_root() / 'test' / 'vectors' + '"'],
+test('unit-etcd', executable('unit-etcd', unit_etcd_sources, link_with: doctest_main, implicit_include_directories: false,
+  cpp_args: doctest_args,
   dependencies: [etcd_dep, nghttp2]), timeout: 120, suite: 'unit')

@@ -6,6 +6,7 @@
 #include "doctest/doctest.h"
 #include "etcd/client.h"
 #include "etcd/messages.h"
+#include "support/source_path.h"
 
 namespace shoal::etcd::recorded_connection_test {
 namespace {
@@ -13,7 +14,7 @@ namespace {
 using Lines = ClientStage::Lines;
 
 std::vector<std::string> read_recording(const char* name) {
-  std::ifstream file(std::string(SHOAL_VECTORS) + "/etcd/" + name);
+  std::ifstream file(source_path("test/vectors/etcd/") + name);
   REQUIRE(file.good());
   std::vector<std::string> out;
   for (std::string line; std::getline(file, line);) {

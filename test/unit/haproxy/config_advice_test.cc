@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "base/rng.h"
+#include "support/source_path.h"
 
 namespace config_advice_test {
 
@@ -16,7 +17,7 @@ using namespace shoal::haproxy;
 namespace {
 
 std::string packaged() {
-  std::ifstream file(SHOAL_HAPROXY_CFG);
+  std::ifstream file(source_path("packaging/haproxy.cfg"));
   std::string text(std::istreambuf_iterator<char>(file), {});
   REQUIRE(text.size() > 1000);
   return text;

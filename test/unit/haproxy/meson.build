@@ -2,7 +2,7 @@
 unit_haproxy_sources = files('config_advice_test.cc', 'config_template_test.cc', 'faults_test.cc', 'refusals_test.cc', 'retired_process_test.cc', 'runtime_codec_test.cc', 'runtime_session_test.cc', 'server_options_test.cc',
   'versions_test.cc')
 if unit_haproxy_sources.length() > 0
-  test('unit-haproxy', executable('unit-haproxy', unit_haproxy_sources, link_with: doctest_main, implicit_include_directories: false, cpp_pch: standard_headers,
-    cpp_args: doctest_args + ['-DSHOAL_HAPROXY_CFG="' + meson.project_source_root() / 'packaging/haproxy.cfg' + '"'],
+  test('unit-haproxy', executable('unit-haproxy', unit_haproxy_sources, link_with: doctest_main, implicit_include_directories: false,
+    cpp_args: doctest_args,
     dependencies: haproxy_dep), timeout: 120, suite: 'unit')
 endif

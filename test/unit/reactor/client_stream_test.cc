@@ -13,6 +13,7 @@
 #include <cstring>
 #include <string>
 
+#include "support/skip.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::client_stream_test {
@@ -177,7 +178,7 @@ TEST_CASE("why a connect failed is said in words, with the path") {
   REQUIRE(first.connect(busy.path).ok());
   REQUIRE(second.connect(busy.path).ok());
   CHECK(failure(busy.path).code == EAGAIN);  // A queue of one holds two; nobody accepts.
-  if (::geteuid() != 0) return;
+  if (::geteuid() != 0) return skip_test("it needs root");
   Server closed_door;
   ::chmod(closed_door.path.c_str(), 0600);
   ::chmod(closed_door.directory.c_str(), 0755);

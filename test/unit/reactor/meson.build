@@ -10,6 +10,6 @@ beyond_qemu = ['a worker*family are those in its group*', 'children that ignore 
   'a child that is stopped*', 'left behind:*', 'the accept queue tells*',
   'the kernel tells what waits*', 'this program can be executed again*']
 test('unit-reactor', executable('unit-reactor', unit_reactor_sources, link_with: doctest_main,
-  implicit_include_directories: false, cpp_pch: standard_headers, dependencies: reactor_dep,
+  implicit_include_directories: false, dependencies: reactor_dep,
   cpp_args: doctest_args + ['-I' + meson.current_source_dir()]),
   args: meson.is_cross_build() ? ['--test-case-exclude=' + ','.join(beyond_qemu)] : [], timeout: 120, suite: 'unit')

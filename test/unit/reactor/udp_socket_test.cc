@@ -5,6 +5,7 @@
 #include <string>
 
 #include "allocations.h"
+#include "support/skip.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::udp_socket_test {
@@ -50,10 +51,7 @@ TEST_CASE("a dual-stack socket talks to v4 peers under 4-byte addresses and to v
     both.try_send(from, bytes);
   });
   const Result<Endpoint> bound = both.bind({*IpAddress::parse("::"), 0});
-  if (!bound.ok()) {
-    MESSAGE("no IPv6 here: " << bound.error().message);
-    return;
-  }
+  if (!bound.ok()) return skip_test("no IPv6: " + bound.error().message);
   int answers = 0;
   UdpSocket v4(t.loop, [&](const Endpoint&, Bytes) { ++answers; });
   REQUIRE(v4.bind(kV4).ok());
@@ -100,10 +98,7 @@ TEST_CASE("a v6-only socket leaves the port to a v4 socket, and neither hears th
   int v6_heard = 0, v4_heard = 0;
   UdpSocket v6(t.loop, [&](const Endpoint&, Bytes) { ++v6_heard; });
   const Result<Endpoint> bound = v6.bind({*IpAddress::parse("::"), 0}, Families::kOwnOnly);
-  if (!bound.ok()) {
-    MESSAGE("no IPv6 here: " << bound.error().message);
-    return;
-  }
+  if (!bound.ok()) return skip_test("no IPv6: " + bound.error().message);
   UdpSocket v4(t.loop, [&](const Endpoint&, Bytes) { ++v4_heard; });
   REQUIRE(v4.bind({IpAddress::v4(0, 0, 0, 0), bound.value().port}).ok());
   CHECK(v4.try_send({IpAddress::v4(127, 0, 0, 1), bound.value().port}, as_bytes("4")));

@@ -4,8 +4,5 @@ unit_serf_sources = files('coordinates_test.cc', 'intents_test.cc', 'keyring_fil
   'tag_match_test.cc', 'user_events_test.cc')
 unit_serf_sources += files('coordinates_payload_test.cc', 'force_leave_test.cc', 'full_table_test.cc', 'key_tally_test.cc',
   'keys_test.cc', 'names_test.cc', 'relay_test.cc', 'storm_test.cc', 'user_event_messages_test.cc')
-test('unit-serf', executable('unit-serf', unit_serf_sources, link_with: doctest_main, implicit_include_directories: false, cpp_pch: standard_headers,
-  cpp_args: doctest_args + ['-I' + meson.project_source_root() / 'test'], dependencies: [serf_dep, re2]), timeout: 120, suite: 'unit')
-# Writes src/serf/unicode_tables.cc anew.
-executable('make-unicode-tables', 'make_unicode_tables.cc', implicit_include_directories: false, dependencies: re2,
-  build_by_default: false)
+test('unit-serf', executable('unit-serf', unit_serf_sources, link_with: doctest_main, implicit_include_directories: false,
+  cpp_args: doctest_args, dependencies: [serf_dep, re2]), timeout: 120, suite: 'unit')

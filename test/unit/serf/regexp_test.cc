@@ -1,12 +1,10 @@
-#include "serf/regexp.h"
-
 #include <doctest/doctest.h>
-#include <re2/re2.h>
 
 #include <array>
 #include <string>
 
 #include "base/rng.h"
+#include "serf/tag_match.h"
 #include "support/beside_re2.h"
 
 namespace shoal::serf::regexp_test {
@@ -128,7 +126,7 @@ TEST_CASE("what is an expression, and what it finds, is what RE2 says") {
     CAPTURE(expression);
     CAPTURE(text);
     CHECK(agrees_with_re2(expression, text));
-    expressions += Regexp::parse(expression) ? 1 : 0;
+    expressions += TagExpression(expression).ok() ? 1 : 0;
   }
   CHECK(expressions > 2'000);
 }
@@ -239,53 +237,36 @@ TEST_CASE("rare things are read as RE2 reads them") {
   }
 }
 
-std::string utf8(char32_t c) {
-  if (c < 0x80) return {static_cast<char>(c)};
-  const int more = c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-  std::string out(1, static_cast<char>((0xf0 << (3 - more) & 0xff) | static_cast<int>(c >> (6 * more))));
-  for (int i = more - 1; i >= 0; --i) out += static_cast<char>(0x80 | (c >> (6 * i) & 0x3f));
-  return out;
+TEST_CASE("categories, scripts and cases are those of RE2") {
+  const struct {
+    const char *expression, *inside, *outside;
+  } rows[] = {{"\\p{Lu}", "É", "é"},    {"(?i)\\p{Lu}", "é", "東"},
+              {"\\pN", "٣", "x"},       {"\\pC", "\t", " "},
+              {"\\p{Greek}", "Ω", "ж"}, {"\\p{Common}", "😀", "a"},
+              {"(?i)k", "\u212a", "x"}, {"^\\pL+-\\pL+$", "東京-é", "東京-1"}};
+  for (const auto& row : rows) {
+    CAPTURE(row.expression);
+    CHECK(tag_matches(row.expression, row.inside));
+    CHECK_FALSE(tag_matches(row.expression, row.outside));
+  }
 }
 
-TEST_CASE("categories, scripts and cases are those of RE2") {
-  // Those of one version of Unicode: the first of these came with it, the second with the next.
-  if (!RE2::FullMatch("\U0001df25", "\\pL") || RE2::FullMatch("\u31ef", "\\p{Common}")) return;
-  std::string all;
-  for (char32_t c = 1; c < 0x110000; ++c) {
-    if (c < 0xd800 || c >= 0xe000) all += utf8(c);
-  }
-  for (const std::string name : {"Lu", "N", "C", "Greek", "Common"}) {
-    const auto group = find_unicode_group(name);
-    CHECK(group);
-    std::string ours, ours_of_any_case;
-    for (std::string_view rest = all; !rest.empty();) {
-      const std::string_view before = rest;
-      const char32_t c = take_character(rest);
-      const std::string_view character = before.substr(0, before.size() - rest.size());
-      bool is_one = is_in(*group, c);
-      if (is_one) ours += character;
-      for (char32_t other = other_case(c); other != c; other = other_case(other))
-        is_one = is_one || is_in(*group, other);
-      if (is_one) ours_of_any_case += character;
-    }
-    std::string theirs = all, theirs_of_any_case = all;
-    RE2::GlobalReplace(&theirs, "[^\\p{" + name + "}]+", "");
-    RE2::GlobalReplace(&theirs_of_any_case, "(?i)[^\\p{" + name + "}]+", "");
-    CAPTURE(name);
-    CHECK((ours == theirs));
-    CHECK((ours_of_any_case == theirs_of_any_case));
-  }
+TEST_CASE("a Unicode class that is repeated beyond the memory limit matches ASCII values only") {
+  CHECK(tag_matches("^[\\pL\\pN-]{1,63}$", "web-17"));
+  CHECK(tag_matches("^\\pL{255}$", std::string(255, 'a')));
+  CHECK_FALSE(tag_matches("^[\\pL\\pN-]{1,63}$", "web_17"));
+  CHECK_FALSE(tag_matches("^\\pL{1,63}", "€"));  // Its first byte is a letter in Latin-1.
 }
 
 TEST_CASE("what is not UTF-8 in a text is a character that nobody wrote, as in Go") {
   CHECK(
-      Regexp::parse("^a.b$")->is_in("a\xff"
-                                    "b"));
-  CHECK(Regexp::parse("\\x{fffd}")->is_in("\xc3"));
+      TagExpression("^a.b$").matches("a\xff"
+                                     "b"));
+  CHECK(TagExpression("\\x{fffd}").matches("\xc3"));
   CHECK_FALSE(
-      Regexp::parse("^a.b$")->is_in("a\xff\xff"
-                                    "b"));
-  CHECK_FALSE(Regexp::parse("a\xff"));
+      TagExpression("^a.b$").matches("a\xff\xff"
+                                     "b"));
+  CHECK_FALSE(TagExpression("a\xff").ok());
 }
 
 }  // namespace

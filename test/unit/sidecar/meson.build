@@ -4,5 +4,5 @@ unit_sidecar_sources = files('admission_test.cc', 'connects_test.cc', 'core_chec
   'key_facts_test.cc', 'last_pool_test.cc', 'queries_test.cc', 'reconciler_test.cc', 'registry_test.cc', 'sidecar_test.cc', 'slots_test.cc', 'stop_test.cc', 'waiting_queries_test.cc')
 # Optimised a little: its harness goes through hours of virtual time.
 test('unit-sidecar', executable('unit-sidecar', unit_sidecar_sources, link_with: doctest_main,
-  implicit_include_directories: false, cpp_pch: standard_headers, dependencies: sidecar_dep,
-  cpp_args: doctest_args + ['-O1', '-I' + meson.project_source_root() / 'test']), timeout: 120, suite: 'unit')
+  implicit_include_directories: false, dependencies: sidecar_dep,
+  cpp_args: doctest_args + ['-O1']), timeout: 120, suite: 'unit')

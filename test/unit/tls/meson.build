@@ -2,6 +2,5 @@
 if has_tls
   test('unit-tls', executable('unit-tls', files('client_test.cc', 'credentials_test.cc', 'pair.cc'), link_with: doctest_main,
     implicit_include_directories: false, dependencies: [tls_dep] + mbedtls,
-    cpp_args: doctest_args + ['-I' + meson.project_source_root() / 'test',
-      '-DSHOAL_PEM="' + meson.current_source_dir() / 'pem' + '"']), timeout: 120, suite: 'unit')
+    cpp_args: doctest_args), timeout: 120, suite: 'unit')
 endif

@@ -9,12 +9,13 @@
 #include <iterator>
 
 #include "base/rng.h"
+#include "support/source_path.h"
 #include "tls/library.h"
 
 namespace shoal::tls {
 
 std::string pem(const std::string& name) {
-  std::ifstream in(std::string(SHOAL_PEM "/") + name, std::ios::binary);
+  std::ifstream in(source_path("test/unit/tls/pem/") + name, std::ios::binary);
   return {std::istreambuf_iterator<char>(in), {}};
 }
 

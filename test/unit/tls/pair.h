@@ -58,7 +58,7 @@ struct Pair {
   Server server;
   Client client;
   std::string heard;  // By the client, plain.
-  std::size_t piece = 64 * 1024;
+  std::size_t piece = std::size_t{64} * 1024;
 };
 
 }  // namespace shoal::tls

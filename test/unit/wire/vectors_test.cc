@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "security.h"
+#include "support/source_path.h"
 #include "vector_checks.h"
 #include "wire/packet.h"
 #include "wire/stream.h"
@@ -309,7 +310,7 @@ TEST_CASE("every captured packet reads as the independent decoder reads it, and 
   Counts counts;
   for (const char* file : {"udp-plain", "udp-odd", "udp-compressed", "udp-encrypted", "udp-label", "tcp-pushpull",
                            "tcp-other", "shoal-go"}) {
-    const Json vectors = Json::load(std::string(SHOAL_VECTORS) + "/" + file + ".json");
+    const Json vectors = Json::load(source_path("test/vectors/") + file + ".json");
     for (const Json& vector : vectors.list()) {
       CAPTURE(vector["name"].text());
       const Memory bytes = from_hex(vector["hex"].text());

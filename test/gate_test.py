@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+"""A green run hides nothing: the interop runner, the parts and the summary, tried on planted tests."""
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+# `planted` goes wrong the first time only, so a retry would turn it green.
+PLANTED = """
+import os, socket
+from harness import *
+
+def time_out():
+    wait_until(lambda: False, 0, "nothing")
+
+@test()
+def test_good(scene):
+    pass
+
+@test()
+def test_planted(scene):
+    if not os.path.exists(__file__ + ".ran"):
+        os.mkdir(__file__ + ".ran")
+        {}
+"""
+
+
+def summary(command, **variables):
+    """(exit status, the lines of the output)."""
+    env = {name: value for name, value in os.environ.items() if name not in ("CI", "SHOAL_TEST_ONLY")}
+    done = subprocess.run(command, env={**env, **variables}, capture_output=True, text=True, timeout=60, check=False)
+    return done.returncode, done.stdout.splitlines()
+
+
+def run_planted(statement, **variables):
+    with tempfile.TemporaryDirectory() as folder:
+        interop = Path(folder, "test", "interop")
+        shutil.copytree(HERE / "interop", interop, ignore=shutil.ignore_patterns("test_*", "zoo"))
+        shutil.copy(HERE / "count.py", interop.parent)
+        Path(folder, "packaging").symlink_to(HERE.parent / "packaging")
+        (interop / "test_planted.py").write_text(PLANTED.format(statement), encoding="utf-8")
+        status, lines = summary([sys.executable, interop / "run.py"], SHOAL_BIN="/bin/true", **variables)
+    return status, lines[-2:]
+
+
+def run_parts(script):
+    status, lines = summary(["bash", "-c", f'. "$root/test/parts.sh"; {script}; finish'], root=str(HERE.parent))
+    return status, lines[-2:]
+
+
+class Runner(unittest.TestCase):
+    def test_a_timeout_without_requests_is_retried_and_shown(self):
+        self.assertEqual(run_planted("scene.haproxy(); time_out()"), (0, ["retried: planted", "2 passed, 0 failed"]))
+
+    def test_nothing_else_is_retried(self):
+        for statement in (
+                "check(False, 'wrong service')",
+                "scene.run('x', ['sh', '-c', 'kill -SEGV $$']).wait(5); time_out()",
+                "scene.run('x', ['echo', 'shoal crashed']).wait(5)",
+                "open(os.environ['ASAN_OPTIONS'].split('log_path=')[-1] + '.1', 'w').write('report')",
+                "http_get(scene.haproxy(bare=True).http_port); time_out()",
+                "s = socket.create_connection(('127.0.0.1', scene.haproxy(bare=True).http_port)); "
+                "s.send(b'GET / HTTP/1.0\\n\\n'); s.recv(1); time_out()"):
+            with self.subTest(statement):
+                self.assertEqual(run_planted(statement, ASAN_OPTIONS=""),
+                                 (1, ["failed: planted", "1 passed, 1 failed"]))
+
+    def test_a_skip_is_counted_and_fails_in_ci(self):
+        self.assertEqual(run_planted("raise Skip('why')"),
+                         (0, ["skipped: planted: why", "1 passed, 0 failed, 1 skipped"]))
+        self.assertEqual(run_planted("raise Skip('why')", CI="true"),
+                         (1, ["failed: planted: unexpected skip: why", "1 passed, 1 failed"]))
+
+
+class Summary(unittest.TestCase):
+    def test_retries_and_skips_reach_the_last_summary(self):
+        self.assertEqual(run_parts(r"part a printf 'retried: x\n2 passed, 0 failed, 1 skipped\n'; part b true"),
+                         (0, ["retried: x [a]", "3 passed, 0 failed, 1 skipped"]))
+
+    def test_a_part_that_fails_is_a_failure_whatever_it_prints(self):
+        self.assertEqual(run_parts("part a true; part b sh -c 'echo 5 passed, 0 failed; exit 3'"),
+                         (1, ["failed: exit status 3 [b]", "1 passed, 1 failed"]))
+
+    def test_a_failed_preparation_ends_the_run(self):
+        self.assertEqual(run_parts("prepare a false; part b true")[1][-1], "0 passed, 1 failed")
+
+    def test_a_skipped_case_and_an_empty_filter_of_doctest_do_not_pass(self):
+        with tempfile.NamedTemporaryFile("w") as log:
+            for stdout in ("SKIP\tcase\twhy\n[doctest] test cases: 3 | 3 passed | 0 failed",
+                           "[doctest] test cases: 0 | 0 passed | 0 failed"):
+                print(json.dumps({"name": "unit", "result": "OK", "stdout": stdout}), file=log, flush=True)
+            self.assertEqual(summary([sys.executable, HERE / "count.py", "meson", log.name]),
+                             (1, ["skipped: case: why", "failed: unit (OK)", "2 passed, 1 failed, 1 skipped"]))
+
+
+if __name__ == "__main__":
+    unittest.main()
