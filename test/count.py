@@ -1,57 +1,95 @@
 #!/usr/bin/python3
 """Adds up test results.
 
-    count.py meson TESTLOG.json    a line for each test that did not pass, then `N passed, N failed`; a doctest
-    binary counts
-                                   its test cases, any other test counts once
-    count.py sum FILE...           adds the `N passed, N failed` lines of logs; a log without one counts as one
-    failure
+    count.py meson TESTLOG.json    a doctest binary counts its test cases, any other test counts once
+    count.py sum FILE...           adds the summaries of logs; a log that does not end with one counts as one failure
+
+A summary names each test that was retried, was skipped or has failed. Its last line is `N passed, N failed`, with
+`, N skipped` if any was. With CI=true a skip is a failure, unless EXPECTED_SKIPS names the test.
 """
 import json
+import os
 import re
 import sys
 
 DOCTEST = re.compile(r"\[doctest\] test cases:\s*(\d+)\s*\|\s*(\d+) passed\s*\|\s*(\d+) failed")
-RESULT = re.compile(r"^(\d+) passed, (\d+) failed$")
+DOCTEST_SKIP = re.compile(r"(?m)^SKIP\t(.*)\t(.*)$")  # Printed by support/skip.h.
+RESULT = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
+REMARKS = ("retried: ", "skipped: ", "failed: ")
+EXPECTED_SKIPS = {
+    "a_connection_that_breaks_takes_no_living_task_out",  # Needs a kernel with CONFIG_INET_DIAG_DESTROY.
+}
+
+
+class Tally:
+    def __init__(self):
+        self.passed = self.failed = self.skipped = 0
+        self.remarks = []
+
+    def add(self, name, is_good, count=1):
+        if is_good:
+            self.passed += count
+        else:
+            self.failed += count
+            self.remarks.append(f"failed: {name}")
+
+    def skip(self, name, reason):
+        if os.environ.get("CI") == "true" and name not in EXPECTED_SKIPS:
+            self.add(f"{name}: unexpected skip: {reason}", False)
+        else:
+            self.skipped += 1
+            self.remarks.append(f"skipped: {name}: {reason}")
+
+    def retry(self, name):
+        self.remarks.append(f"retried: {name}")
+
+    def report(self):
+        """Prints the summary, and gives the exit status."""
+        skipped = f", {self.skipped} skipped" if self.skipped else ""
+        print(*self.remarks, f"{self.passed} passed, {self.failed} failed{skipped}", sep="\n", flush=True)
+        return 1 if self.failed or not self.passed else 0
 
 
 def of_meson(path):
-    passed = failed = 0
+    tally = Tally()
     with open(path, encoding="utf-8") as f:
         tests = [json.loads(line) for line in f if line.strip()]
     for test in tests:
-        if test["result"] == "SKIP":
-            continue
+        name = f"{test['name']} ({test['result']})"
         text = re.sub(r"\x1b\[[0-9;]*m", "", test.get("stdout") or "")
-        cases = DOCTEST.search(text)
-        good = test["result"] == "OK"
-        if cases:
-            passed += int(cases.group(2))
-            # A crash after the summary, or a leak, is a failure that no test case owns.
-            failed += max(int(cases.group(3)), 0 if good else 1)
+        if test["result"] == "SKIP":
+            tally.skip(test["name"], "exit status 77")
+        elif cases := DOCTEST.search(text):
+            ran, passed, failed = map(int, cases.groups())
+            skips = dict(DOCTEST_SKIP.findall(text))
+            for case, reason in skips.items():
+                tally.skip(case, reason)
+            tally.add(name, True, passed - len(skips))
+            # No test case owns a crash after the summary, a leak, or a filter that matches nothing.
+            if failed or test["result"] != "OK" or not ran:
+                tally.add(name, False, max(failed, 1))
         else:
-            passed, failed = passed + good, failed + (not good)
-        if not good:
-            print(f"FAILED {test['name']} ({test['result']})")
-    return passed, failed
+            tally.add(name, test["result"] == "OK")
+    return tally
 
 
 def of_logs(paths):
-    passed = failed = 0
+    tally = Tally()
     for path in paths:
         with open(path, encoding="utf-8", errors="replace") as f:
-            lines = [line.strip() for line in f if line.strip()]
-        found = RESULT.match(lines[-1]) if lines else None
-        passed += int(found.group(1)) if found else 0
-        failed += int(found.group(2)) if found else 1
-    return passed, failed
-
-
-def main():
-    passed, failed = of_meson(sys.argv[2]) if sys.argv[1] == "meson" else of_logs(sys.argv[2:])
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed or not passed else 0
+            lines = [line.rstrip() for line in f if line.strip()]
+        found = RESULT.match(lines.pop()) if lines else None
+        if not found:
+            tally.add(f"{os.path.basename(path)} ended without a summary", False)
+            continue
+        passed, failed, skipped = (int(number or 0) for number in found.groups())
+        tally.passed += passed
+        tally.failed += failed
+        tally.skipped += skipped
+        while lines and lines[-1].startswith(REMARKS):
+            tally.remarks.append(f"{lines.pop()} [{os.path.basename(path)}]")
+    return tally
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit((of_meson(sys.argv[2]) if sys.argv[1] == "meson" else of_logs(sys.argv[2:])).report())

@@ -46,7 +46,7 @@ def show_file(shoal):
 
 def play(scene):
     tell("HAProxy, with an empty backend, and `shoal -c sidecar.toml` beside it:")
-    haproxy = scene.haproxy(repeats_posts=True)
+    haproxy = scene.haproxy()
     quiet = {"log": {"level": "info", "format": "text"}}
     sidecar = scene.sidecar(haproxy, more=quiet)
     show_file(sidecar)
@@ -62,8 +62,8 @@ def play(scene):
     if set(answers) != set(tasks) or min(answers.values()) < 50:
         raise Failure("the answers are not balanced")
 
-    tell("Requests go on without a pause from now on (GET and POST, kept and fresh connections).")
-    load = Load(haproxy.http_port, seconds=120)
+    tell("Requests go on without a pause from now on (GET, which HAProxy may retry; kept and fresh connections).")
+    load = Load(haproxy.http_port, seconds=120, posts=False)
     time.sleep(2)  # So that a reader sees three workers at work.
     tell("`two` is stopped: SIGTERM to its shoal.")
     begun = time.monotonic()

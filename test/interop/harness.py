@@ -8,6 +8,7 @@ What the tests expect shoal to log stands in `Say`, and nowhere else. Wherever H
 serf agent's view can tell, the tests ask those instead.
 """
 import base64
+import contextlib
 import ctypes
 import json
 import os
@@ -30,9 +31,6 @@ POOL = "web"
 KEY = bytes(range(32))  # Of gossip, where a test encrypts.
 KEY_TEXT = base64.b64encode(KEY).decode()
 GRACE_SECONDS = 10  # The smallest that HAProxy 2.6 allows: an earlier delete can crash it.
-
-
-CRASHES = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
 
 
 class Say:
@@ -61,6 +59,14 @@ class Failure(Exception):
     """What the test saw was not what it must see."""
 
 
+class TimedOut(Failure):
+    """What the test waited for did not happen in time."""
+
+
+class Skip(Exception):
+    """The test cannot run here. It counts as skipped, never as passed."""
+
+
 def check(condition, message):
     if not condition:
         raise Failure(message)
@@ -74,7 +80,7 @@ def wait_until(question, timeout, what, every=0.01):
         if answer:
             return answer
         if time.monotonic() >= end:
-            raise Failure(f"waited {timeout:g} s in vain for: {what}")
+            raise TimedOut(f"waited {timeout:g} s in vain for: {what}")
         time.sleep(every)
 
 
@@ -140,21 +146,49 @@ _CLONE_NEWNET = 0x40000000
 _CLONE_NEWNS = 0x00020000
 
 
+def need_namespaces(*flags):
+    """Skips the test where unshare(1) may not make these namespaces, as in a container without privileges."""
+    if subprocess.run(["unshare", *flags, "true"], capture_output=True, check=False).returncode != 0:
+        raise Skip(f"`unshare {' '.join(flags)}` is not permitted")
+
+
 def own_network(addresses=()):
     """This test, and all that it starts from now on, in a network namespace of its own that dies with it: nothing but a
-    loopback with further addresses, and firewall rules that nobody else feels. False where root may make none. To be
+    loopback with further addresses, and firewall rules that nobody else feels. Skips the test without permission. To be
     called before any thread is started."""
     if _libc.unshare(_CLONE_NEWNET) != 0:
-        return False
+        raise Skip("a network namespace is not permitted")
     for words in [["link", "set", "lo", "up"], *[["addr", "add", a, "dev", "lo"] for a in addresses]]:
         subprocess.run(["ip", *words], check=True)
-    return True
 
 
-def unshare_mounts():
-    """What is mounted from now on is seen by this test and what it starts alone, once `mount --make-rprivate /` is
-    done. False where root may not. To be called before any thread is started."""
-    return _libc.unshare(_CLONE_NEWNS) == 0
+def own_host():
+    """As `own_network`, with an interface and a default route that lead nowhere: like this machine, but without the
+    sockets of the tests beside it. Where that is not permitted, the test shares the machine's network."""
+    if _libc.unshare(_CLONE_NEWNET) != 0:
+        return
+    # A namespace made from this one gets a TCP table of its own (Linux 6.1). The machine's holds the closed connections
+    # of every load, and each look at /proc/net/tcp or sock_diag would walk through them.
+    with contextlib.suppress(OSError), open("/proc/sys/net/ipv4/tcp_child_ehash_entries", "w", encoding="ascii") as f:
+        f.write("4096")
+    _libc.unshare(_CLONE_NEWNET)
+    subprocess.run(["ip", "-batch", "-"], text=True, check=True, input="""link set lo up
+        link add eth0 type veth peer name nowhere
+        link set nowhere up
+        link set eth0 up
+        address add 10.99.0.2/24 dev eth0
+        route add default via 10.99.0.1
+    """)
+
+
+def own_tmpfs(folder, *options):
+    """An empty file system over the folder, seen by this test and what it starts alone. Skips the test without
+    permission. To be called before any thread is started."""
+    if _libc.unshare(_CLONE_NEWNS) != 0:
+        raise Skip("a mount namespace is not permitted")
+    for words in (["--make-rprivate", "/"], ["-t", "tmpfs", *options, "tmpfs", folder]):
+        if subprocess.run(["mount", *words], check=False).returncode != 0:
+            raise Skip("mounting is not permitted")
 
 
 def become_subreaper():
@@ -375,12 +409,11 @@ class HAProxy:
     restart."""
 
     def __init__(self, scene, name="haproxy", pools=(POOL,), tcp_pools=(), bare=False, hold=True, balance=None,
-                 extra_backends="", repeats_posts=False, slots=0):
+                 extra_backends="", slots=0):
         """The first pool is the frontend's; another is reached by `Host: NAME`, a TCP pool on a port of its own.
         `slots`: so many in each pool, by a server-template. `bare`: no redispatch, no retry and no hold, so that
-        nothing hides what shoal does. `repeats_posts`: of a killed worker too, where the packaged file leaves that to
-        who knows the application."""
-        self.repeats_posts, self.slots = repeats_posts, slots
+        nothing hides what shoal does."""
+        self.slots = slots
         self.scene, self.name = scene, name
         self.http_port, self.tcp_ports = free_port(), {pool: free_port() for pool in tcp_pools}
         self.socket = scene.path(f"{name}.sock")
@@ -423,7 +456,6 @@ class HAProxy:
             head += self._with_own_way_on(pool, own)
         text = head + extra_backends
         without = ["option redispatch", "retry-on", "http-request disable-l7-retry"] if bare else []
-        without += ["http-request disable-l7-retry"] if self.repeats_posts else []
         if bare or not hold:
             without += ["lua-load", r"\S+-request (content )?lua\.shoal_hold", "(use-)?server next"]
         for line in without:
@@ -496,7 +528,7 @@ class HAProxy:
             wait_until(lambda: all(self.in_rotation(n, pool) for n in nodes), timeout,
                        f"{', '.join(nodes)} in rotation")
         except Failure as failure:
-            raise Failure(f"{failure}; HAProxy has {self.servers(pool)}") from None
+            raise type(failure)(f"{failure}; HAProxy has {self.servers(pool)}") from None
 
     def wait_out_of_rotation(self, node, timeout=15, pool=POOL):
         wait_until(lambda: not self.in_rotation(node, pool), timeout, f"{node} out of rotation")
@@ -781,8 +813,10 @@ class SerfAgent:
         expected = AGENTS_MAY_SAY + (f"|{may_say}" if may_say else "")
         bad = [line for line in self.errors() if "[ERR]" not in line or not re.search(expected, line)]
         check(not bad, f"errors in the log of {self.name}: " + "\n".join(bad[:5]))
-        status = self.program.process.poll()
-        check(status in (None, 0, -signal.SIGKILL), f"the agent {self.name} has died: {status}")
+        check(not self.has_died(), f"the agent {self.name} has died: {self.program.process.poll()}")
+
+    def has_died(self):
+        return self.program is not None and self.program.process.poll() not in (None, 0, -signal.SIGKILL)
 
 
 # --- shoal
@@ -900,6 +934,7 @@ class Scene:
         become_subreaper()
         self.dir = tempfile.mkdtemp(prefix="shoal-test-")
         self.programs, self.agents = [], []
+        self.planted_crashes = set()  # Names of the programs that the test crashes on purpose.
 
     @property
     def keys(self):
@@ -976,12 +1011,9 @@ class Scene:
         return "\n".join(out)
 
     def check_unharmed(self, agents_may_say=None):
-        """At the end of each test: no agent says or shows that it was harmed, and nothing of ours has crashed."""
+        """At the end of each test: no agent says or shows that it was harmed."""
         for agent in self.agents:
             agent.check_unharmed(agents_may_say)
-        for program in self.programs:
-            status = program.process.poll()
-            check(status is None or -status not in CRASHES, f"{program.name} has ended by signal {-(status or 0)}")
 
     def close(self, remove=False):
         """Ends everything. With `remove`, takes the files away too."""
@@ -999,6 +1031,9 @@ class Scene:
             if not left:
                 break
             time.sleep(0.02)
+        for pid in children_of(os.getpid()):  # So that their processor time counts as this test's.
+            with contextlib.suppress(ChildProcessError):
+                os.waitpid(pid, os.WNOHANG)
         if remove:
             shutil.rmtree(self.dir, ignore_errors=True)
 
@@ -1006,6 +1041,7 @@ class Scene:
 def http_get(port, path="/", timeout=5):
     """(status, headers in lower case, body) of one GET on a fresh connection; raises OSError when there is no
     answer."""
+    sys.audit("shoal.request")  # verdict.py
     with socket.create_connection(("127.0.0.1", port), timeout) as s:
         s.sendall(f"GET {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n".encode())
         data = b""
@@ -1020,7 +1056,7 @@ def http_get(port, path="/", timeout=5):
 
 
 def test(seconds=60, alone=False, agents_may_say=None, also_encrypted=False):
-    """Marks a test: its time limit; whether it must run with nothing beside it (it measures, or needs both cores);
+    """Marks a test: its time limit; whether it must run with nothing beside it (only if it measures);
     what, as a regular expression, it makes stock agents call an error; whether it runs once more with encrypted gossip,
     under its name and `_encrypted`."""
     def mark(function):

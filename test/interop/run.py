@@ -1,30 +1,29 @@
 #!/usr/bin/python3
-"""Runs the interop tests.
+"""Runs the interop tests, each in a process of its own with a time limit.
 
-    run.py [-j N] [WORD...]      the tests whose name holds one of the words (also SHOAL_TEST_ONLY); all when there
-    is none run.py --list
-
-Each test is a process of its own with a time limit, so that no test can hang or litter the run. Four run at a time;
-those that measure run alone, at the end. One that failed beside others is run again, alone: what the machine had no
-time for may pass then, and is called UNSTEADY; more than two are no accident and stay failed. Prints
-`ok NAME (SECONDS)` or `FAILED NAME` with the tails of the logs, and as its last line `N passed, N failed`. SHOAL_BIN
-names the program under test; SHOAL_TEST_KEEP=1 keeps the files of failed tests.
+They run side by side while the processors have time to spare; those that measure run alone, at the end. The last line
+is `N passed, N failed`, with `, N skipped` if any was. With CI=true an unexpected skip fails. SHOAL_BIN names the
+program under test; SHOAL_TEST_KEEP=1 keeps the files of failed tests.
 """
+import argparse
 import functools
 import importlib
 import os
 import shutil
-import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
-import traceback
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-UNSTEADY_MOST = 2
-sys.path.insert(0, HERE)
+RETRIES_MAX = 2  # More failures than this are no accident.
+sys.path[:0] = [HERE, os.path.dirname(HERE)]
 import harness  # noqa: E402
+import schedule  # noqa: E402
+from count import Tally  # noqa: E402
+from suites import SUITES  # noqa: E402
+from verdict import Verdict, judge  # noqa: E402
 
 
 def all_tests():
@@ -55,107 +54,80 @@ def encrypted(function):
     return run
 
 
-def run_here(module_name, name):
-    """One test, in this process. Exit status 0 or 1."""
-    function = tests_of(module_name)[name]
-    scene = harness.Scene()
-    why = None
-
-    def out_of_time(*_):
-        raise harness.Failure(f"not done after {function.shoal_test['seconds']} s")
-    signal.signal(signal.SIGTERM, out_of_time)
-    try:
-        function(scene)
-        scene.check_unharmed(function.shoal_test["agents_may_say"])
-    except harness.Failure as failure:
-        where = [f for f in traceback.extract_tb(failure.__traceback__)
-                 if os.path.basename(f.filename).startswith("test_")]
-        why = f"{failure}\n  at " + ", ".join(f"{os.path.basename(f.filename)}:{f.lineno}" for f in where)
-    except Exception:  # noqa: BLE001  A test that falls over has failed; say where.
-        why = traceback.format_exc()
-    if why is not None:
-        print(why)
-        print(scene.logs(), flush=True)
-    keep = why is not None and os.environ.get("SHOAL_TEST_KEEP")
-    scene.close(remove=not keep)
-    if keep:
-        print(f"  files kept in {scene.dir}")
-    return 0 if why is None else 1
+def run_process(words, limit):
+    """(exit status, output, processor seconds)."""
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
+        process = subprocess.Popen(words, stdout=output, stderr=subprocess.STDOUT)
+        # At SIGTERM it says what it was waiting for, and ends what it started. At SIGKILL its children die with it.
+        timers = [threading.Timer(limit, process.terminate), threading.Timer(limit + 15, process.kill)]
+        begun = time.monotonic()
+        for timer in timers:
+            timer.start()
+        try:
+            _, status, usage = os.wait4(process.pid, 0)
+        finally:
+            for timer in timers:
+                timer.cancel()
+        process.returncode = os.waitstatus_to_exitcode(status)
+        output.seek(0)
+        is_late = time.monotonic() - begun > limit
+        return Verdict.FAILED if is_late else process.returncode, output.read(), usage.ru_utime + usage.ru_stime
 
 
 class Run:
     def __init__(self, tests):
-        self.tests, self.passed, self.failed, self.unsteady = tests, 0, [], []
+        self.tests = tests
+        self._results = {name: (Verdict.FAILED, "") for name in tests}  # Until it has run.
         self._lock = threading.Lock()
 
     def one(self, name):
-        limit, begun = self.tests[name].shoal_test["seconds"], time.monotonic()
+        test, begun = self.tests[name], time.monotonic()
         # It reads that one file: to read them all would cost more than most of the tests do.
-        words = [sys.executable, os.path.join(HERE, "run.py"), "--one", self.tests[name].__module__, name]
-        process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
-        try:
-            text, _ = process.communicate(timeout=limit)
-            status = process.returncode
-        except subprocess.TimeoutExpired:
-            process.terminate()  # It says what it was waiting for, and ends what it started.
-            try:
-                text, _ = process.communicate(timeout=15)
-            except subprocess.TimeoutExpired:
-                process.kill()  # Its children die with it.
-                text, _ = process.communicate()
-            status = 1
-        seconds = time.monotonic() - begun
+        status, text, cpu = run_process([sys.executable, os.path.join(HERE, "run.py"), "--one", test.__module__, name],
+                                        test.shoal_test["seconds"])
+        word = {Verdict.PASSED: "ok", Verdict.SKIPPED: "skip"}.get(status, "FAILED")
         with self._lock:
-            if status == 0:
-                self.passed += 1
-                print(f"ok {name} ({seconds:.1f})")
-                for line in text.splitlines():
-                    print(f"   {line}")
-            else:
-                self.failed.append(name)
-                print(f"FAILED {name} ({seconds:.1f})\n" + "".join(f"   {line}\n" for line in text.splitlines()))
-            sys.stdout.flush()
+            self._results[name] = status, text
+            print(f"{word} {name} ({time.monotonic() - begun:.1f} s, CPU {cpu:.1f} s)",
+                  *(f"   {line}" for line in text.splitlines()), sep="\n", flush=True)
 
-    def again(self):
-        """Alone, those that failed beside others, unless they are many."""
-        suspects = [name for name in self.failed if not self.tests[name].shoal_test["alone"]]
-        if len(suspects) > UNSTEADY_MOST:
-            return
-        for name in suspects:
-            print(f"again, alone: {name}")
-            self.failed.remove(name)
+    def all(self, jobs_max):
+        alone = [name for name, test in self.tests.items() if test.shoal_test["alone"]]
+        beside = sorted((name for name in self.tests if name not in alone),
+                        key=lambda name: -self.tests[name].shoal_test["seconds"])  # So that no long one is last.
+        schedule.side_by_side(self.one, beside, jobs_max)
+        for name in alone:
             self.one(name)
-        self.unsteady = [name for name in suspects if name not in self.failed]
-
-    def several(self, names, at_once):
-        waiting = list(names)
-
-        def work():
-            while True:
-                with self._lock:
-                    if not waiting:
-                        return
-                    name = waiting.pop(0)
+        tally = Tally()
+        retries = [name for name in beside if self._results[name][0] == Verdict.MAY_RETRY]
+        if len(beside) > 1 and len(retries) <= RETRIES_MAX:
+            for name in retries:
+                print(f"again, alone: {name}")
+                tally.retry(name)
                 self.one(name)
-        threads = [threading.Thread(target=work) for _ in range(at_once)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
+        for name, (status, text) in self._results.items():
+            if status == Verdict.SKIPPED:
+                tally.skip(name, text.strip().rpartition("\n")[2])
+            else:
+                tally.add(name, status == Verdict.PASSED)
+        return tally
 
 
 def main(arguments):
     if arguments[:1] == ["--one"]:
-        return run_here(*arguments[1:])
-    tests = all_tests()
-    if arguments[:1] == ["--list"]:
-        print("\n".join(tests))
+        return judge(tests_of(arguments[1])[arguments[2]])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--list", action="store_true", help="print the names, and run nothing")
+    parser.add_argument("--suite", choices=SUITES, default="all", help="a selection of suites.py")
+    parser.add_argument("-j", type=int, default=schedule.JOBS_MAX, metavar="N", help="at most so many at a time")
+    parser.add_argument("words", nargs="*", default=os.environ.get("SHOAL_TEST_ONLY", "").split(),
+                        help="only tests whose name holds one of these (default: SHOAL_TEST_ONLY)")
+    options = parser.parse_args(arguments)
+    tests = {name: test for name, test in all_tests().items()
+             if SUITES[options.suite](test) and (not options.words or any(word in name for word in options.words))}
+    if options.list:
+        print("".join(f"{name}\n" for name in tests), end="")
         return 0
-    at_once = 4  # They wait more than they work.
-    if arguments[:1] == ["-j"]:
-        at_once, arguments = int(arguments[1]), arguments[2:]
-    words = arguments or os.environ.get("SHOAL_TEST_ONLY", "").split()
-    names = [n for n in tests if not words or any(word in n for word in words)]
     if not os.access(harness.SHOAL, os.X_OK):
         print(f"{harness.SHOAL} is not a program; build first, or set SHOAL_BIN", file=sys.stderr)
         return 2
@@ -166,18 +138,7 @@ def main(arguments):
     for words in (["haproxy", "-v"], ["serf", "version"]):
         out = subprocess.run(words, capture_output=True, text=True, check=False).stdout
         print(f"with {words[0]}: {(out.splitlines() or ['?'])[0]}", flush=True)
-    run = Run(tests)
-    beside = [n for n in names if not tests[n].shoal_test["alone"]]
-    run.several(sorted(beside, key=lambda n: -tests[n].shoal_test["seconds"]), at_once)  # So that no long one is last.
-    run.several([n for n in names if tests[n].shoal_test["alone"]], 1)
-    if len(beside) > 1:
-        run.again()
-    for name in run.unsteady:
-        print(f"UNSTEADY: {name} failed beside others, and passed alone")
-    for name in run.failed:
-        print(f"failed: {name}")
-    print(f"{run.passed} passed, {len(run.failed)} failed")
-    return 1 if run.failed or not run.passed else 0
+    return Run(tests).all(max(options.j, 1)).report()
 
 
 if __name__ == "__main__":

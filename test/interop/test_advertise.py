@@ -6,7 +6,7 @@ import subprocess
 
 from harness import HERE, PYTHON, SHOAL, HAProxy, check, hold_true, test
 from test_ecs import ECS, definition, environment, metadata_file, runs_shoal
-from test_network import Hosts, answers, haproxy_on, inside, member_on, no_namespaces, run, sidecar_on, task_on
+from test_network import Hosts, answers, haproxy_on, inside, member_on, run, sidecar_on, task_on
 from test_seeds import name_servers
 
 PROXY = "10.77.0.1"
@@ -76,8 +76,6 @@ def told(shoal):
 
 @test(seconds=60)
 def test_a_fargate_task_announces_the_interface_that_is_in_the_vpc(scene):
-    if no_namespaces(scene):
-        return
     with Vpc() as vpc:
         haproxy = haproxy_on(scene, vpc, 1)
         sidecar_on(scene, vpc, 1, haproxy)
@@ -93,8 +91,6 @@ def test_a_fargate_task_announces_the_interface_that_is_in_the_vpc(scene):
 
 @test(seconds=60)
 def test_a_seed_with_addresses_of_both_families_leaves_the_address_in_the_family_that_is_bound(scene):
-    if no_namespaces(scene):
-        return
     with Vpc() as vpc:
         haproxy = haproxy_on(scene, vpc, 1)
         sidecar_on(scene, vpc, 1, haproxy)
@@ -120,8 +116,6 @@ def test_a_seed_with_addresses_of_both_families_leaves_the_address_in_the_family
 
 @test(seconds=60)
 def test_a_task_on_an_ec2_instance_never_announces_a_bridge(scene):
-    if no_namespaces(scene):
-        return
     with Vpc() as vpc:
         haproxy = haproxy_on(scene, vpc, 1)
         sidecar_on(scene, vpc, 1, haproxy)
@@ -171,8 +165,6 @@ def container_behind_nat(vpc):
 
 @test(seconds=60)
 def test_a_task_behind_nat_that_is_told_nothing_is_not_routed_to_and_says_what_to_set(scene):
-    if no_namespaces(scene):
-        return
     with Vpc() as vpc:
         haproxy = haproxy_on(scene, vpc, 1)
         proxy = sidecar_on(scene, vpc, 1, haproxy)
@@ -203,8 +195,6 @@ def started(scene, vpc, number, file, name, **env):
 @test(seconds=90)
 def test_the_task_definitions_run_as_they_stand_in_the_networks_they_are_for(scene):
     """HAProxy on Fargate, a worker on Fargate, two on an EC2 instance's network and one behind its docker0."""
-    if no_namespaces(scene):
-        return
     with open(scene.path("server"), "w", encoding="ascii") as f:
         f.write(f"#!/bin/sh\nexec {PYTHON} {HERE}/worker.py --name $TEST_NAME --log {scene.path('workers')}\n")
     os.chmod(scene.path("server"), 0o755)

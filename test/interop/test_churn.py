@@ -64,7 +64,7 @@ class Churn:
                 check(self.haproxy.in_rotation(task.name, pool), f"{task.name} is not in rotation")
 
 
-@test(seconds=120 + 3 * SECONDS, alone=True)
+@test(seconds=120 + 3 * SECONDS)
 def test_no_client_of_any_kind_notices_that_tasks_come_and_go(scene):
     haproxy = scene.haproxy(pools=["web", "ws"], tcp_pools=["raw"])
     proxy = scene.sidecar(haproxy)

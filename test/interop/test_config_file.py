@@ -7,8 +7,7 @@ import subprocess
 import time
 
 import etcd
-from harness import (HAProxy, POOL, accepts_tcp, check, hold_true, http_get, merged, test, unshare_mounts,
-                     wait_until)
+from harness import POOL, HAProxy, accepts_tcp, check, hold_true, http_get, merged, own_tmpfs, test, wait_until
 from load import Load
 
 CHANGES = int(os.environ.get("SHOAL_TEST_CHANGES", "10"))  # 50 for docs/benchmarks.md.
@@ -266,18 +265,11 @@ def test_a_file_that_somebody_else_loads_is_written_and_what_haproxy_shows_is_to
     check(haproxy.in_rotation("one"), "accepted, and not in rotation")
 
 
-def on_a_small_disk(folder):
-    """False where root may not mount."""
-    os.mkdir(folder)
-    words = [["mount", "--make-rprivate", "/"], ["mount", "-t", "tmpfs", "-o", "size=64k", "none", folder]]
-    return unshare_mounts() and all(subprocess.run(w, check=False).returncode == 0 for w in words)
-
-
 @test(seconds=90)
 def test_a_full_disk_leaves_the_last_good_file(scene):
     folder = scene.path("small")
-    if not on_a_small_disk(folder):
-        return scene.say("no disk can be mounted here: not tried")
+    os.mkdir(folder)
+    own_tmpfs(folder, "-o", "size=64k")
     written = Written(scene)
     haproxy = written.haproxy.start()
     written.file = os.path.join(folder, "haproxy.cfg")

@@ -5,7 +5,7 @@ import time
 
 from harness import POOL, check, test, wait_until
 from load import Load
-from test_network import Hosts, haproxy_on, no_namespaces, shoal_on, task_on
+from test_network import Hosts, haproxy_on, shoal_on, task_on
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CUT_SECONDS", "15"))  # 60 for docs/benchmarks.md.
 GOSSIP = ("meta l4proto udp", "tcp dport 7946-7999", "tcp sport 7946-7999")
@@ -50,8 +50,6 @@ def cut_off(scene, hosts, what):
 
 @test(seconds=120 + SECONDS)
 def test_no_request_fails_while_the_sidecar_is_cut_off_from_gossip_alone(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(3) as hosts:
         _, load = cut_off(scene, hosts, GOSSIP)
         result = load.result(stop_now=True)
@@ -62,8 +60,6 @@ def test_no_request_fails_while_the_sidecar_is_cut_off_from_gossip_alone(scene):
 
 @test(seconds=120 + SECONDS)
 def test_the_pool_is_kept_while_the_proxys_host_is_cut_off_and_serves_at_once_afterwards(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(3) as hosts:
         haproxy, load = cut_off(scene, hosts, EVERYTHING)
         load.result(stop_now=True)  # Nobody was reachable; what failed then failed.

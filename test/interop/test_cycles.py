@@ -51,9 +51,9 @@ def cycle(scene, proxy, haproxy, total):
         time.sleep(0.005)
 
 
-@test(seconds=60 + 2 * CYCLES, alone=True)
+@test(seconds=60 + 2 * CYCLES)
 def test_start_and_stop_leave_no_process_descriptor_or_zombie(scene):
-    mine = own_network()  # Nobody else's abstract sockets.
+    own_network()  # Nobody else's abstract sockets.
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     names = abstract_names()
@@ -69,6 +69,6 @@ def test_start_and_stop_leave_no_process_descriptor_or_zombie(scene):
     wait_until(lambda: descriptors(proxy.pid) == before, 10,
                f"the sidecar's descriptors to be {before}; they are {descriptors(proxy.pid)}")
     files = [name for name in os.listdir(scene.dir) if name.startswith("c") and name.endswith(".control")]
-    left = abstract_names() - names if mine else None
+    left = abstract_names() - names
     check(not files and not left, f"sockets are left: {files} {left}")
     scene.say(f"{CYCLES} tasks in {took:.0f} s: no process, zombie, descriptor or socket is left")

@@ -4,7 +4,7 @@ import re
 import subprocess
 
 from harness import POOL, PYTHON, SHOAL, check, free_port, merged, test, toml_text, wait_until
-from test_network import Hosts, haproxy_on, no_namespaces, sidecar_on, task_on
+from test_network import Hosts, haproxy_on, sidecar_on, task_on
 
 CLEAN = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 
@@ -136,8 +136,6 @@ def test_faults_of_tasks_and_gossip_are_found(scene):
 
 @test(seconds=90)
 def test_a_firewall_that_lets_only_tcp_through_is_found(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         proxy = sidecar_on(scene, hosts, 1, haproxy)

@@ -3,7 +3,7 @@ import json
 import signal
 import time
 
-from harness import KEY_TEXT, PYTHON, check, free_port, own_network, test, wait_until
+from harness import KEY_TEXT, PYTHON, check, free_port, test, wait_until
 from test_doctor import of, wait_for
 from test_health import own_run_directory
 from test_several_shoals import at_the_default_place, said
@@ -62,8 +62,7 @@ def test_each_finding_names_its_task_and_a_sidecar_that_has_left_says_nothing(sc
 
 @test(seconds=60)
 def test_several_shoals_are_named_and_asked_at_the_same_time(scene):
-    if not own_network() or not own_run_directory():
-        return scene.say("not done: this machine lets nobody make namespaces")
+    own_run_directory()
     names = ("a", "b", "c")
     shoals = [at_the_default_place(scene.sidecar(name=name, socket_path=scene.path(f"none-{name}"), start=False))
               for name in names]

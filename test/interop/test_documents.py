@@ -2,10 +2,9 @@
 import glob
 import os
 import re
-import subprocess
 
 import documents
-from harness import HERE, ROOT, SHOAL, Failure, Log, check, test
+from harness import HERE, ROOT, SHOAL, Failure, Log, check, need_namespaces, test
 
 
 def interop_tests(name):
@@ -89,7 +88,6 @@ def test_the_packaged_haproxy_configuration_says_why_of_each_line_and_is_the_one
 
 
 FENCE = "```"
-NO_MACHINE = "not done: this machine lets nobody make another one"
 BROKEN = (  # What is written, what is said of it.
     (f"{FENCE}\nls\n{FENCE}\n", "no language"),
     (f"{FENCE}bash\nls\n{FENCE}\n", "unknown language"),
@@ -122,8 +120,7 @@ def test_what_is_wrong_in_a_document_is_found(scene):
     good = (f"{FENCE}sh\nshoal health --ready || true\n{FENCE}\n\nUse `shoal keys install -`, `SHOAL_GOSSIP_KEY`, see "
             "[here](docs/workers.md#ready).\n")
     check(not documents.faults("README.md", good, scene.dir), "found in a good one")
-    if not run_document(scene, f"{FENCE}sh\ntrue\n{FENCE}\n"):
-        return scene.say(NO_MACHINE)
+    run_document(scene, f"{FENCE}sh\ntrue\n{FENCE}\n")
     for commands, said in (("echo one\nfalse", "line 3"), ("false | cat; sleep 60 & ls nowhere", "line 2")):
         fault = fault_of_run(scene, f"{FENCE}sh\n{commands}\n{FENCE}\n")
         check(said in fault, f"{commands}: {fault}")
@@ -177,11 +174,9 @@ def expected_in(output, block):
 
 
 def run_document(scene, text):
-    """Each block of sh, top to bottom, in one bash that ends at the first command that fails. False where root may
-    make no machine."""
+    """Each block of sh, top to bottom, in one bash that ends at the first command that fails."""
     machine = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-    if subprocess.run([*machine, "true"], capture_output=True, check=False).returncode != 0:
-        return False
+    need_namespaces(*machine[1:])
     blocks = documents.to_run(text)
     # Line for line where it stands in the document, so that what bash says leads there.
     script = [""] * (text.count("\n") + 2)
@@ -219,15 +214,13 @@ def run_document(scene, text):
             printed = outputs[block.follows.line]
             missing = expected_in(printed, block)
             check(missing is None, f"{block.line}: {missing} is not in what was printed:\n{printed[-3000:]}")
-    return True
 
 
 def of_document(path):
     # More than a minute, so that they are not repeated with the sanitizers: they try the documents.
     @test(seconds=90)
     def run(scene):
-        if not run_document(scene, documents.text_of(path)):
-            scene.say(NO_MACHINE)
+        run_document(scene, documents.text_of(path))
     run.__name__ = "test_the_commands_of_" + re.sub(r"\W", "_", path.removesuffix(".md")).lower()
     return run
 

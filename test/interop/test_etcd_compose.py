@@ -2,15 +2,13 @@
 from harness import check, http_get, test, wait_until
 from load import Load
 from test_image import Compose, enter_network, in_rotation, wait_healthy
-from test_network import Hosts, no_namespaces
+from test_network import Hosts
 
 PLACES = {"etcd1": 1, "etcd2": 2, "etcd3": 3, "haproxy1": 4, "haproxy2": 5, "worker": 6}
 
 
 @test(seconds=90)
 def test_compose_etcd_serves_two_haproxies_while_workers_scale(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(8) as hosts:
         compose = Compose(scene, "compose/etcd.yaml", PLACES)
         enter_network(hosts, PLACES["haproxy1"])

@@ -186,8 +186,7 @@ GARBAGE = ["", "web", "127.0.0.9", "127.0.0.9:", "127.0.0.9:0", "127.0.0.9:65536
 @test(seconds=90)
 def test_garbage_stands_in_etcd(scene):
     """In a network of its own, with nothing but a loopback: whatever is made of garbage reaches nobody."""
-    if not own_network():
-        return scene.say("not done: this machine lets nobody make networks")
+    own_network()
     stage = Stage(scene)
     before = {backend.port for backend in stage.backends}
     for number, value in enumerate(GARBAGE):

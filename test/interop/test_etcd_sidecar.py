@@ -222,7 +222,7 @@ def test_a_sidecar_that_starts_while_etcd_is_away_serves_what_was(scene):
     places[0] = moved
     stage.serves(*places)
     names = {name for name, s in stage.servers().items() if s.in_rotation}
-    Log(scene.path("pool.json")).wait_for(rf'"port":{moved.port}\b', 15)
+    wait_until(lambda: Log(scene.path("pool.json")).find(rf'"port":{moved.port}\b'), 15, "the new port in pool.json")
     node = stage.cluster.nodes[0]
     node.kill()
     for haproxy_too in (False, True):

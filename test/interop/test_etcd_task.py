@@ -323,7 +323,7 @@ def test_wishes_health_and_a_renewal_show_in_the_key(scene):
     check(seen == ["draining", "gone"], f"a stop showed as {seen}")
 
 
-@test(seconds=150, alone=True)
+@test(seconds=150)
 def test_scaling_loses_no_request_with_a_controller_that_reloads_nor_with_a_sidecar(scene):
     cluster = etcd.Cluster(scene)
     served = [etcd.ControlledHAProxy(cluster), scene.haproxy(name="runtime", bare=True)]
@@ -355,7 +355,7 @@ def test_scaling_loses_no_request_with_a_controller_that_reloads_nor_with_a_side
         check(result["ok"] > 500, f"only {result['ok']} requests: the load was no load")
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_a_renewal_loses_no_request_with_a_controller_that_reloads_nor_with_a_sidecar(scene):
     cluster = etcd.Cluster(scene)
     served = [etcd.ControlledHAProxy(cluster), scene.haproxy(name="runtime", bare=True)]
@@ -378,7 +378,7 @@ def test_a_renewal_loses_no_request_with_a_controller_that_reloads_nor_with_a_si
         check(result["ok"] > 500, f"only {result['ok']} requests: the load was no load")
 
 
-@test(seconds=90, alone=True)
+@test(seconds=90)
 def test_with_gossip_beside_it_a_stop_waits_for_the_sidecar_and_for_who_reads_etcd(scene):
     cluster = etcd.Cluster(scene)
     by_gossip, by_etcd = scene.haproxy(name="by-gossip", bare=True), etcd.ControlledHAProxy(cluster)

@@ -39,7 +39,7 @@ def check_no_failure(scene, loads, what):
     return results
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_the_walk_through_three_etcds_two_haproxies_and_tasks(scene):
     cluster = etcd.Cluster(scene, 3)
     watch = cluster.watch()
@@ -74,7 +74,7 @@ def test_the_walk_through_three_etcds_two_haproxies_and_tasks(scene):
           f"etcdctl watch has seen {events}")
 
 
-@test(seconds=90, alone=True)
+@test(seconds=90)
 def test_a_sidecar_serves_backends_that_know_nothing_of_shoal(scene):
     """Two of three keys gone within seconds may be a fault of etcd, so the last server is held until its place refuses
     connections; HAProxy sends its requests elsewhere then, as packaging/haproxy.cfg tells it to."""
@@ -92,7 +92,7 @@ def test_a_sidecar_serves_backends_that_know_nothing_of_shoal(scene):
     check_no_failure(scene, loads, "foreign backends, one, three, and one again")
 
 
-@test(seconds=90, alone=True)
+@test(seconds=90)
 def test_tasks_are_served_by_a_controller_that_knows_nothing_of_shoal(scene):
     cluster = etcd.Cluster(scene)
     haproxy = etcd.ControlledHAProxy(cluster)
@@ -106,7 +106,7 @@ def test_tasks_are_served_by_a_controller_that_knows_nothing_of_shoal(scene):
     check_no_failure(scene, loads, "a foreign controller, one task, two, and one again")
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_every_part_is_exchanged_in_turn_and_no_request_fails(scene):
     """Two HAProxies in front of foreign backends, both with foreign controllers. First one HAProxy gets a sidecar, then
     the backends become tasks, one by one; the other HAProxy never notices."""

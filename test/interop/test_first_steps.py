@@ -5,7 +5,7 @@ import re
 import socket
 import subprocess
 
-from harness import POOL, HAProxy, Say, Shoal, check, free_port, http_get, is_running, test, wait_until
+from harness import POOL, HAProxy, Say, Shoal, Skip, check, free_port, http_get, is_running, test, wait_until
 
 
 def edited(haproxy, pattern, text):
@@ -28,7 +28,7 @@ def test_a_socket_that_the_user_may_not_open_is_named_with_its_cure(scene):
     os.chown(own, 65534, 65534)
     nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
     if subprocess.run([*nobody, "true"], capture_output=True, check=False).returncode != 0:
-        return scene.say("not done: this machine lets nobody become another user")
+        raise Skip("changing the user is not permitted")
     proxy = Shoal(scene, "proxy", {
         "role": "sidecar", "node": {"name": "proxy"},
         "gossip": {"bind": f"127.0.0.1:{free_port()}", "profile": "local", "snapshot_dir": own},

@@ -5,7 +5,7 @@ import time
 
 from harness import POOL, check, hold_true, test, wait_until
 from load import Load
-from test_network import Hosts, haproxy_on, no_namespaces, shoal_on, task_on
+from test_network import Hosts, haproxy_on, shoal_on, task_on
 
 GOSSIP_ALONE = "meta l4proto { tcp, udp } th dport 7946-7999"
 
@@ -62,26 +62,21 @@ def cut_off(scene, size, stays):
 
 @test(seconds=260)
 def test_a_pool_of_twelve_serves_while_gossip_alone_is_cut(scene):
-    if not no_namespaces(scene):
-        cut_off(scene, 12, 6)
+    cut_off(scene, 12, 6)
 
 
 @test(seconds=120)
 def test_a_pool_of_two_serves_while_gossip_alone_is_cut(scene):
-    if not no_namespaces(scene):
-        cut_off(scene, 2, 1)
+    cut_off(scene, 2, 1)
 
 
 @test(seconds=120)
 def test_a_pool_of_one_serves_while_gossip_alone_is_cut(scene):
-    if not no_namespaces(scene):
-        cut_off(scene, 1, 1)
+    cut_off(scene, 1, 1)
 
 
 @test(seconds=180)
 def test_a_dead_host_that_is_silent_leaves_a_second_after_its_member_and_the_floor_holds_the_next(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(4) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar = sidecar_on(scene, hosts, haproxy)
@@ -109,8 +104,6 @@ def test_a_dead_host_that_is_silent_leaves_a_second_after_its_member_and_the_flo
 
 @test(seconds=120)
 def test_a_host_that_is_alive_refuses_for_its_killed_task_the_last_of_its_pool_too(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar = sidecar_on(scene, hosts, haproxy)
@@ -130,8 +123,6 @@ def test_a_host_that_is_alive_refuses_for_its_killed_task_the_last_of_its_pool_t
 @test(seconds=120)
 def test_a_restarted_sidecar_that_cannot_join_takes_nothing_out_that_answers(scene):
     """It adopts what stands; whoever never speaks is asked, and the floor holds half of them."""
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar = sidecar_on(scene, hosts, haproxy)

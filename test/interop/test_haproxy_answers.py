@@ -4,7 +4,7 @@ import glob
 import os
 
 from haproxy_answers import play, version
-from harness import ROOT, check, test
+from harness import ROOT, Skip, check, test
 
 RECORDINGS = os.path.join(ROOT, "test", "vectors", "haproxy")
 WIDTH = 200  # The rows of `show stat` are longer: they are shown from their first difference on.
@@ -37,8 +37,7 @@ def test_haproxy_answers_shoals_lines_as_recorded(scene):
     installed = version()
     path = recording(installed)
     if path is None:
-        scene.say(f"nothing is recorded of HAProxy {installed}: not compared")
-        return
+        raise Skip(f"no recording of HAProxy {installed}; test/README.md says how to add one")
     scene.say(f"HAProxy {installed}, compared with {os.path.basename(path)}")
     with open(path, encoding="ascii") as f:
         recorded = f.read().split("\n\n", 1)[1]  # Without the line that names the version.

@@ -7,7 +7,7 @@ import subprocess
 import threading
 
 from haproxy_answers import version
-from harness import POOL, ROOT, HAProxy, check, http_get, runtime, test, wait_until
+from harness import POOL, ROOT, HAProxy, Skip, check, http_get, runtime, test, wait_until
 from reloads import ReloadedHAProxy
 
 TABLE_HEAD = "| asked of HAProxy |"
@@ -133,7 +133,6 @@ def test_the_manuals_table_of_versions_is_what_this_haproxy_does(scene):
     found = {question: ask(stage) for question, ask in QUESTIONS.items()}
     check(runtime(stage.haproxy.socket, "show info"), "HAProxy has ended")
     if not any(minor in answers for answers in written.values()):
-        scene.say(f"no column for {minor} yet; it would be: {', '.join(found.values())}")
-        return
+        raise Skip(f"docs/haproxy.md has no column for {minor} yet; it would be: {', '.join(found.values())}")
     wrong = {q: (answers[minor], found[q]) for q, answers in written.items() if answers[minor] != found[q]}
     check(not wrong, f"written and found for HAProxy {minor}: {wrong}")

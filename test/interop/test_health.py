@@ -6,8 +6,8 @@ import signal
 import subprocess
 import time
 
-from harness import (POOL, PYTHON, SHOAL, HAProxy, check, children_of, free_port, hold_true, own_network, test,
-                     toml_text, unshare_mounts, wait_until)
+from harness import (POOL, PYTHON, SHOAL, HAProxy, Skip, check, children_of, free_port, hold_true, own_network,
+                     own_tmpfs, test, toml_text, wait_until)
 from test_supervised import in_flight
 
 
@@ -237,11 +237,9 @@ def comm_of(pid):
 
 
 def own_run_directory():
-    """/run and the abstract names for this test alone. False where root may not make such namespaces."""
-    if not own_network():
-        return False
-    words = ["mount --make-rprivate /", "mount -t tmpfs tmpfs /run"]
-    return unshare_mounts() and all(subprocess.run(w.split(), check=False).returncode == 0 for w in words)
+    """/run and the abstract names for this test alone."""
+    own_network()
+    own_tmpfs("/run")
 
 
 def bare(*inside, env=None):
@@ -251,8 +249,7 @@ def bare(*inside, env=None):
 
 @test(seconds=60)
 def test_health_finds_its_shoal_by_itself_and_names_all_when_there_are_several(scene):
-    if not own_run_directory():
-        return scene.say("not done: this machine lets nobody make a mount namespace")
+    own_run_directory()
     def at_the_default_place(name, inside=()):
         task = scene.task([], name, more={"health": {"min_proxies": 0}}, start=False)
         del task.settings["control"]
@@ -289,7 +286,7 @@ def test_health_finds_its_shoal_by_itself_and_names_all_when_there_are_several(s
 @test(seconds=60)
 def test_another_user_is_not_answered(scene):
     if os.geteuid() != 0:
-        return scene.say("not done: this needs root")
+        raise Skip("it needs root")
     nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
     os.chmod(scene.dir, 0o755)
     name = f"@shoal-test/{free_port()}"

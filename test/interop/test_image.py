@@ -2,7 +2,7 @@
 unpacked and run as PID 1 with a read-only root, a user of its own and no capability; the services of the compose files
 run the same way on this machine's own HAProxy and python3, as their files say.
 
-With SHOAL_STATIC_BIN (and SHOAL_STATIC_BIN_ARM64) the image is made of these; .ci/run names them in its release part.
+The image is made of the programs of release_program.py.
 """
 import ctypes
 import hashlib
@@ -20,18 +20,16 @@ from container import Container, machine_root
 from harness import (PYTHON, ROOT, SHOAL, HAProxy, check, http_get, own_network, runtime, servers_in, test,
                      wait_until)
 from load import Load
-from test_network import Hosts, no_namespaces
+from release_program import releases
+from test_network import Hosts
 from test_pid1 import compiled_worker
 
 _libc = ctypes.CDLL(None, use_errno=True)
 PACKAGING = os.path.join(ROOT, "packaging")
-STATIC = {"amd64": os.environ.get("SHOAL_STATIC_BIN"), "arm64": os.environ.get("SHOAL_STATIC_BIN_ARM64")}
-STATIC = {architecture: program for architecture, program in STATIC.items() if program}
 
 
-def test_of_the_image(**how):
-    """A test for which a static program has to be there."""
-    return test(**how) if "amd64" in STATIC else lambda function: function
+def static_programs():
+    return {release.architecture: release.path for release in releases()}
 
 
 def build_image(*words, **more):
@@ -93,9 +91,10 @@ def seconds(text):
 # ------------------------------------------------------------------------------
 
 
-@test_of_the_image(seconds=60)
+@test(seconds=60)
 def test_image_is_made_alike_twice_and_is_what_the_dockerfile_says(scene):
-    programs = [word for architecture, program in STATIC.items() for word in ("--program", f"{architecture}={program}")]
+    programs = [word for architecture, program in static_programs().items()
+                for word in ("--program", f"{architecture}={program}")]
     layout = scene.path("layout")
     done = build_image(*programs, "--output", layout)
     check(done.returncode == 0, done.stderr)
@@ -107,7 +106,7 @@ def test_image_is_made_alike_twice_and_is_what_the_dockerfile_says(scene):
     check(same.returncode == 0, same.stdout)
 
     index = json.loads(blob(layout, from_json(f"{layout}/index.json")["manifests"][0]))
-    check([m["platform"]["architecture"] for m in index["manifests"]] == list(STATIC), f"{index}")
+    check([m["platform"]["architecture"] for m in index["manifests"]] == list(static_programs()), f"{index}")
     recipe = Dockerfile("Dockerfile")
     options, command = recipe.health()
     labels = shlex.split(recipe.one("LABEL"))
@@ -126,11 +125,11 @@ def test_image_is_made_alike_twice_and_is_what_the_dockerfile_says(scene):
                             "StartPeriod": seconds(options["start-period"])}}
         check(config["config"] == wanted, f"the Dockerfile says {wanted}, the image {config['config']}")
     check(wanted["User"] == "65532:65532" and wanted["Entrypoint"] == ["/usr/bin/shoal"], f"{wanted}")
-    said = subprocess.run([STATIC["amd64"], "version"], capture_output=True, text=True, check=True).stdout
+    said = subprocess.run([SHOAL, "version"], capture_output=True, text=True, check=True).stdout
     check(wanted["Labels"]["org.opencontainers.image.version"] in said, f"the version is {said}")
 
 
-@test_of_the_image(seconds=60)
+@test(seconds=60)
 def test_image_holds_these_files_and_refuses_programs_that_could_not_run_in_it(scene):
     root, _ = unpacked(scene, "only")
     found = {}
@@ -148,27 +147,27 @@ def test_image_holds_these_files_and_refuses_programs_that_could_not_run_in_it(s
     check(programs == ["usr/bin/shoal"], f"{programs}")
     # The Dockerfile has its files from the same place.
     laid = scene.path("laid")
-    done = build_image("--program", f"amd64={STATIC['amd64']}", "--root", laid)
+    done = build_image("--program", f"amd64={SHOAL}", "--root", laid)
     same = subprocess.run(["diff", "-r", "--no-dereference", root, laid], capture_output=True, text=True, check=False)
     check(done.returncode == 0 and same.returncode == 0, done.stderr + same.stdout)
 
-    alone = shutil.copy(STATIC["amd64"], scene.path("shoal"))
+    alone = shutil.copy(SHOAL, scene.path("shoal"))
     for words, why in ((["amd64=/usr/sbin/haproxy"], "needs shared libraries"), (["amd64=/etc/passwd"], "no 64-bit"),
-                       ([f"arm64={STATIC['amd64']}"], "is not for arm64"), (["amd64=/no"], "No such file"),
+                       ([f"arm64={SHOAL}"], "is not for arm64"), (["amd64=/no"], "No such file"),
                        ([f"amd64={alone}"], "LICENSE.third-party is not there"),
                        (["riscv=/bin/true"], "unknown architecture"),
-                       ([f"amd64={STATIC['amd64']}"] * 2, "one program for each")):
+                       ([f"amd64={SHOAL}"] * 2, "one program for each")):
         done = build_image(*[w for word in words for w in ("--program", word)], "--output", scene.path("refused"))
         check(done.returncode != 0 and why in done.stderr and not os.path.exists(scene.path("refused")),
               f"{words}: {done.returncode} {done.stderr}")
 
 
-@test_of_the_image(seconds=30)
+@test(seconds=30)
 def test_image_holds_the_notices_and_licences_of_all_that_is_linked_into_its_program(scene):
     with open(os.path.join(ROOT, "test", "packages.sh"), encoding="utf-8") as f:
         wanted = set(re.findall(r"\S+-dev\b", re.search(r'BUILD_PACKAGES="([^"]*)"', f.read()).group(1)))
     wanted |= {"libc6-dev", "libgcc-dev", "libstdc++-dev"}  # With the compiler.
-    for architecture, program in STATIC.items():
+    for architecture, program in static_programs().items():
         layout = scene.path(architecture)
         check(build_image("--program", f"{architecture}={program}", "--output", layout).returncode == 0, "no image")
         subprocess.run(["umoci", "unpack", "--image", f"{layout}:latest", scene.path(f"{architecture}.bundle")],
@@ -191,7 +190,7 @@ def unpacked(scene, name):
     """The image as somebody else's tool unpacks it for a runtime: its root and its `process`."""
     layout = scene.path("image")
     if not os.path.exists(layout):
-        check(build_image("--program", f"amd64={STATIC['amd64']}", "--output", layout).returncode == 0, "no image")
+        check(build_image("--program", f"amd64={releases()[0].path}", "--output", layout).returncode == 0, "no image")
     bundle = scene.path(f"{name}.bundle")
     subprocess.run(["umoci", "unpack", "--image", f"{layout}:latest", bundle], check=True, capture_output=True)
     return os.path.join(bundle, "rootfs"), from_json(os.path.join(bundle, "config.json"))["process"]
@@ -203,11 +202,9 @@ def from_image(scene, name, words, env, **more):
     return Container(scene, name, root, process["args"] + words, user, env=env, cwd=process["cwd"], **more)
 
 
-@test_of_the_image(seconds=60)
+@test(seconds=60)
 def test_image_runs_both_roles_as_pid_1_with_a_read_only_root_and_no_capability(scene):
-    if not own_network():
-        scene.say("not run: this machine lets nobody make namespaces")
-        return
+    own_network()
     haproxy = HAProxy(scene)
     os.mkdir(scene.path("admin"))
     haproxy.socket = scene.path("admin/admin.sock")
@@ -352,8 +349,6 @@ class HalfARequest:
 
 @test(seconds=60)
 def test_compose_haproxy_in_one_container_with_shoal_reloads_scales_and_stops_softly(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(4) as hosts:
         compose = Compose(scene, "compose.yaml", {"haproxy": 1, "worker": 2})
         enter_network(hosts, 1)
@@ -392,8 +387,6 @@ def accepts(port):
 
 @test(seconds=60)
 def test_compose_haproxy_and_the_sidecar_in_two_containers_share_the_admin_socket(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(4) as hosts:
         compose = Compose(scene, "compose/two-containers.yaml", {"sidecar": 1, "haproxy": 3, "worker": 4})
         enter_network(hosts, 3)

@@ -72,8 +72,8 @@ def test_a_worker_below_an_init_is_believed_and_renewed(scene):
 def test_a_launcher_that_closes_the_socket_is_named_and_works_with_a_port(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
-    launchers = [name for name in ("npm", "supervisord") if shutil.which(name)]
-    check("supervisord" in launchers, "supervisor is not installed")
+    launchers = ["npm", "supervisord"]
+    check(all(shutil.which(name) for name in launchers), f"one of {launchers} is not installed")
     for launcher in launchers:
         port = free_port()
         stray = scene.task(proxy, f"{launcher}-stray", more={

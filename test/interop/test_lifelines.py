@@ -4,7 +4,7 @@ import subprocess
 import time
 
 from gossip_swarm import Swarm
-from harness import GRACE_SECONDS, check, free_port, hold_true, resident_kib, test, wait_until
+from harness import GRACE_SECONDS, Skip, check, free_port, hold_true, resident_kib, test, wait_until
 from load import Load
 from test_look import http, sample, with_http
 
@@ -49,11 +49,11 @@ def test_a_task_that_is_killed_is_out_before_gossip_misses_it(scene):
 @test(seconds=60)
 def test_a_connection_that_breaks_takes_no_living_task_out(scene):
     haproxy, proxy, port, tasks = cluster(scene, 2)
-    broken = subprocess.run(["ss", "-K", "dst", "127.0.0.1", "dport", "=", str(proxy.port)],
+    broken = subprocess.run(["ss", "-K", "-n", "dst", "127.0.0.1", "dport", "=", str(proxy.port)],
                             capture_output=True, text=True, timeout=10, check=False)
-    time.sleep(0.2)  # Its end, if there was one, has come by then.
-    if not proxy.log.find("a task's connection has ended"):
-        return scene.say(f"not shown: this kernel breaks no connection ({broken.stderr.strip()})")
+    if f":{proxy.port}" not in broken.stdout:  # It lists the connections that it has closed.
+        raise Skip(f"this kernel does not support `ss --kill`: {broken.stderr.strip()}")
+    proxy.log.wait_for("a task's connection has ended", 10)
     hold_true(lambda: all(haproxy.in_rotation(task.name) for task in tasks), 2, "both stay in rotation")
     check(not proxy.log.find("server out of rotation"), "one was taken out")
     wait_until(lambda: held(port) == 2, 10, "new connections")

@@ -66,7 +66,7 @@ def test_a_task_outside_of_its_backends_addresses_is_refused_and_told_why(scene)
     haproxy.wait_in_rotation("elsewhere", pool="open")
 
 
-@test(seconds=120, alone=True, also_encrypted=True)
+@test(seconds=120, also_encrypted=True)
 def test_a_tag_that_changes_takes_a_task_out_without_a_failed_request_and_brings_it_back(scene):
     haproxy = scene.haproxy(bare=True)
     # Four members tell a change twice each, to whomever: the sidecar may hear of it with the next whole exchange only.

@@ -182,17 +182,9 @@ def until_all_answer(command):
                 raise
 
 
-def no_network(scene):
-    if own_network():
-        return False
-    scene.say("not done: this machine lets nobody make network namespaces")
-    return True
-
-
-@test(seconds=400, alone=True)
+@test(seconds=400)
 def test_ten_agents_and_ten_shoals_see_alike_who_joins_fails_leaves_and_is_forced_out(scene):
-    if no_network(scene):
-        return
+    own_network()
     cluster = Cluster(scene, agents=10, shoals=10)
     cluster.wait_agreed("all twenty know all twenty")
 
@@ -247,10 +239,9 @@ def test_ten_agents_and_ten_shoals_see_alike_who_joins_fails_leaves_and_is_force
     cluster.check_logs()
 
 
-@test(seconds=300, alone=True)
+@test(seconds=300)
 def test_a_cluster_with_a_fifth_of_all_datagrams_lost_loses_nobody_and_heals_when_it_was_cut_in_two(scene):
-    if no_network(scene):
-        return
+    own_network()
     cluster = Cluster(scene, agents=10, shoals=10, key=KEY_TEXT)
     cluster.wait_agreed("all twenty know all twenty")
     lose_a_fifth()
@@ -277,10 +268,9 @@ def test_a_cluster_with_a_fifth_of_all_datagrams_lost_loses_nobody_and_heals_whe
     cluster.check_logs()
 
 
-@test(seconds=300, alone=True, agents_may_say="decrypt")
+@test(seconds=300, agents_may_say="decrypt")
 def test_the_keys_of_twenty_members_are_changed_from_either_side_and_nobody_is_lost(scene):
-    if no_network(scene):
-        return
+    own_network()
     cluster = Cluster(scene, agents=10, shoals=10, key=KEY_TEXT)
     cluster.wait_agreed("all twenty know all twenty")
     agent, shoal = cluster.agents()[1], cluster.shoals()[2]

@@ -4,14 +4,15 @@ import os
 import re
 import subprocess
 
-from harness import (HERE, POOL, PYTHON, HAProxy, Say, SerfAgent, Shoal, Worker, check, hold_true, merged, test,
-                     wait_until)
+from harness import (HERE, POOL, PYTHON, HAProxy, Say, SerfAgent, Shoal, Worker, check, hold_true, merged,
+                     need_namespaces, test, wait_until)
 
 
 class Hosts:
     """h1 is 10.77.0.1 and fd77::1 and so on, without a default route."""
 
     def __init__(self, count):
+        need_namespaces("--net")
         self._tag = f"shoal{os.getpid()}"
         self.names = [f"{self._tag}h{i}" for i in range(1, count + 1)]
         self._switch = f"{self._tag}sw"
@@ -65,14 +66,6 @@ def inside(namespace):
 
 def run(*words):
     subprocess.run(words, check=True)
-
-
-def no_namespaces(scene):
-    """Where root may not make any (a container without privileges) there is nothing that these tests could do."""
-    if subprocess.run(["unshare", "-n", "true"], capture_output=True, check=False).returncode == 0:
-        return False
-    scene.say("not done: this machine lets nobody make network namespaces")
-    return True
 
 
 def shoal_on(scene, hosts, host, name, settings):
@@ -136,8 +129,6 @@ def answers(hosts, host, count):
 
 @test(seconds=60)
 def test_hosts_find_each_other_with_nothing_set_but_the_seed(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(3) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar_on(scene, hosts, 1, haproxy)
@@ -152,8 +143,6 @@ def test_hosts_find_each_other_with_nothing_set_but_the_seed(scene):
 
 @test(seconds=90)
 def test_with_udp_blocked_a_task_stays_a_member_and_departs_in_order(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar_on(scene, hosts, 1, haproxy)
@@ -168,8 +157,6 @@ def test_with_udp_blocked_a_task_stays_a_member_and_departs_in_order(scene):
 
 @test(seconds=60)
 def test_a_wish_reaches_a_sidecar_that_gossip_misses(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar_on(scene, hosts, 1, haproxy)
@@ -185,8 +172,6 @@ def test_a_wish_reaches_a_sidecar_that_gossip_misses(scene):
 
 @test(seconds=120)
 def test_a_host_that_is_cut_off_leaves_and_returns(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(3) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar_on(scene, hosts, 1, haproxy)
@@ -205,8 +190,6 @@ def test_a_host_that_is_cut_off_leaves_and_returns(scene):
 @test(seconds=90, also_encrypted=True)
 def test_a_member_whose_udp_is_blocked_stays_one_to_agents_and_to_us(scene):
     """Everybody reaches it by stream alone. The others may not lose their own health over it."""
-    if no_namespaces(scene):
-        return
     with Hosts(4) as hosts:
         agents = [agent_on(scene, hosts, 1, "agent-1", profile="lan")]
         members = [member_on(scene, hosts, 3, "shoal-3", join="10.77.0.1"),
@@ -243,8 +226,6 @@ def test_a_member_whose_udp_is_blocked_stays_one_to_agents_and_to_us(scene):
 @test(seconds=60, also_encrypted=True)
 def test_an_answer_whose_straight_way_is_blocked_comes_by_a_relay(scene):
     """Of four; the asker hears no datagram of the third, which hears the question from the others."""
-    if no_namespaces(scene):
-        return
     with Hosts(4) as hosts:
         asker = agent_on(scene, hosts, 1, "asker", profile="lan")
         relays = [agent_on(scene, hosts, 2, "agent-2", profile="lan", join=["10.77.0.1:7946"])]
@@ -266,8 +247,6 @@ def test_an_answer_whose_straight_way_is_blocked_comes_by_a_relay(scene):
 
 @test(seconds=90)
 def test_a_cluster_can_be_of_ipv6_alone(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(4) as hosts:
         for host in (1, 2, 3, 4):
             run(*hosts.on(host, "ip", "-4", "addr", "flush", "dev", "eth0"))
@@ -292,8 +271,6 @@ def test_a_cluster_can_be_of_ipv6_alone(scene):
 
 @test(seconds=90)
 def test_a_member_bound_to_both_families_talks_to_either(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(3) as hosts:
         old = agent_on(scene, hosts, 1, "old")
         both = member_on(scene, hosts, 2, "both", bind="[::]:7946", advertise="10.77.0.2", join="10.77.0.1:7946")
@@ -318,8 +295,6 @@ def test_a_member_bound_to_both_families_talks_to_either(scene):
 @test(seconds=60)
 def test_a_node_tells_the_address_that_it_is_set_to_tell(scene):
     """By address, interface, network, or, with nothing set, that of the route to the seed."""
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         for host in (1, 2):
             hosts.second_interface(host)

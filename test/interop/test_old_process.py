@@ -123,8 +123,10 @@ def test_the_masters_socket_reaches_the_new_worker_and_the_old_one(scene):
 def test_over_the_masters_socket_a_request_is_waited_for_that_has_outlived_two_reloads(scene):
     haproxy = Reloadable(scene, "master").start()
     proxy = scene.sidecar(haproxy, socket_path=f"master@{haproxy.master_socket}")
+    proxy.log.wait_for(Say.HAPROXY_UP, 10)  # The master's socket may listen later than the worker's.
+    mark = proxy.log.mark()
     depart_after_a_reload(scene, haproxy, proxy, reloads=2)
-    told = proxy.log.count(Say.HAPROXY_AWAY)
+    told = proxy.log.count(Say.HAPROXY_AWAY, mark)
     check(told == 2, f"two reloads, and {told} times `HAProxy is away`")
 
 

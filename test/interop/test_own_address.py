@@ -4,8 +4,7 @@ import json
 import os
 
 from harness import HERE, POOL, PYTHON, Failure, Say, check, hold_true, test, wait_until
-from test_network import (Hosts, agent_on, answers, haproxy_on, member_on, no_namespaces, run, shoal_on, sidecar_on,
-                          task_on)
+from test_network import Hosts, agent_on, answers, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
 
 
 def told(shoal, since=0):
@@ -39,8 +38,6 @@ def health(shoal, *words):
 @test(seconds=90)
 def test_a_task_whose_seed_is_localhost_is_served_by_that_sidecar_and_by_others(scene):
     """Nothing is set but the seed, in words that people use for this machine; the first comes before its sidecar."""
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         early = task_on(scene, hosts, 1, "early", join="localhost")
@@ -62,8 +59,6 @@ def test_a_task_whose_seed_is_localhost_is_served_by_that_sidecar_and_by_others(
 
 @test(seconds=60)
 def test_a_cluster_on_loopback_stays_there(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(1) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar_on(scene, hosts, 1, haproxy, bind="127.0.0.1:7946")
@@ -75,8 +70,6 @@ def test_a_cluster_on_loopback_stays_there(scene):
 @test(seconds=60)
 def test_a_task_takes_the_address_by_which_its_own_sidecar_is_known(scene):
     """Of a host with two: other sidecars may reach that one alone."""
-    if no_namespaces(scene):
-        return
     with Hosts(1) as hosts:
         hosts.second_interface(1)
         haproxy = haproxy_on(scene, hosts, 1)
@@ -89,8 +82,6 @@ def test_a_task_takes_the_address_by_which_its_own_sidecar_is_known(scene):
 @test(seconds=60)
 def test_a_task_that_listens_on_one_address_tells_that_one(scene):
     """A proxy connects to the address that gossip tells, and nobody listens on the others."""
-    if no_namespaces(scene):
-        return
     with Hosts(1) as hosts:
         hosts.second_interface(1)
         haproxy = haproxy_on(scene, hosts, 1)
@@ -105,8 +96,6 @@ def test_a_task_that_listens_on_one_address_tells_that_one(scene):
 
 @test(seconds=60)
 def test_the_loopback_of_ipv6_is_this_machine_too(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(1) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar_on(scene, hosts, 1, haproxy, bind="[::]:7946")
@@ -122,8 +111,6 @@ def change_address(hosts, host, old, new):
 
 @test(seconds=90, also_encrypted=True)
 def test_a_task_whose_host_gets_another_address_is_served_there(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(3) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar_on(scene, hosts, 1, haproxy)
@@ -152,8 +139,6 @@ def test_a_task_whose_host_gets_another_address_is_served_there(scene):
 
 @test(seconds=90)
 def test_a_sidecar_whose_host_gets_another_address_keeps_its_tasks(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(3) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         proxy = sidecar_on(scene, hosts, 1, haproxy)
@@ -172,8 +157,6 @@ def test_a_sidecar_whose_host_gets_another_address_keeps_its_tasks(scene):
 @test(seconds=60)
 def test_a_sidecar_that_may_tell_one_address_alone_says_that_its_host_has_lost_it(scene):
     """And goes on: whoever ended it would end its HAProxy too."""
-    if no_namespaces(scene):
-        return
     with Hosts(1) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         proxy = sidecar_on(scene, hosts, 1, haproxy, bind="10.77.0.1:7946")
@@ -189,8 +172,6 @@ def test_a_sidecar_that_may_tell_one_address_alone_says_that_its_host_has_lost_i
 
 @test(seconds=60)
 def test_a_sidecar_that_begins_before_its_hosts_network_is_found_once_there_is_one(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         run(*hosts.on(1, "ip", "addr", "flush", "dev", "eth0"))
         haproxy = haproxy_on(scene, hosts, 1)

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 
 from harness import PYTHON, ROOT, SHOAL, check, test, toml_text, wait_until
+from test_health import own_run_directory
 
 PACKAGING = os.path.join(ROOT, "packaging")
 GENERATED = ("man/shoal.1", "man/shoal.toml.5", "completion/shoal.bash", "completion/shoal.zsh",
@@ -94,8 +95,9 @@ print -r -- $all
     return re.sub(r"\x1b\[[0-9;?]*[a-zA-Z]", "", out.stdout)
 
 
-@test(seconds=60, alone=True)
+@test(seconds=60)
 def test_members_are_completed_in_bash_zsh_and_fish(scene):
+    own_run_directory()  # The completion asks whichever shoal it finds on the host.
     # The default place of the control socket, where the completion's own `shoal members` looks.
     proxy = scene.sidecar(scene.haproxy(), start=False)
     proxy.settings["node"]["name"] = "proxy-of-this-test"

@@ -53,7 +53,7 @@ def states(browser):
     return {row[0]: row[4] for row in browser.look(ROWS)}
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_the_page_shows_each_change_while_it_is_open(scene):
     port, odd = free_port(), "<img src=x onerror=document.title='taken'>"
     haproxy = scene.haproxy(pools=(POOL, "api"))

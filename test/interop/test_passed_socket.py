@@ -101,7 +101,7 @@ def nft(rules):
 
 @test(seconds=40)
 def test_a_worker_that_cannot_be_tried_is_believed(scene):
-    check(own_network(), "this test needs a network namespace of its own")
+    own_network()
     dropped, refused = free_port(), free_port()
     nft("add table inet strict; add chain inet strict in { type filter hook input priority 0; }; "
         f"add rule inet strict in tcp dport {dropped} drop; add rule inet strict in tcp dport {refused} reject")
@@ -121,7 +121,7 @@ def test_a_worker_that_cannot_be_tried_is_believed(scene):
 
 @test(seconds=40)
 def test_a_worker_that_listens_at_its_advertised_address_alone_is_ready_and_healthy(scene):
-    check(own_network(["10.7.7.7/32"]), "this test needs a network namespace of its own")
+    own_network(["10.7.7.7/32"])
     for ready in ("auto", "http:/"):
         task = scene.task([f"10.7.7.7:{free_port()}"], ready[:4], more={
             "gossip": {"bind": f"0.0.0.0:{free_port()}", "advertise": "10.7.7.7"},

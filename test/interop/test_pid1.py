@@ -6,15 +6,9 @@ import signal
 import subprocess
 import time
 
-from harness import HERE, SHOAL, check, children_of, free_port, http_get, is_running, test, toml_text, wait_until
-
-
-def is_static(program):
-    """No interpreter is asked for in its program headers."""
-    with open(program, "rb") as f:
-        head = f.read(4096)
-    first, size, count = (int.from_bytes(head[a:b], "little") for a, b in ((32, 40), (54, 56), (56, 58)))
-    return all(int.from_bytes(head[at:at + 4], "little") != 3 for at in range(first, first + size * count, size))
+from harness import (HERE, SHOAL, check, children_of, free_port, http_get, is_running, need_namespaces, test, toml_text,
+                     wait_until)
+from release_program import is_static
 
 
 def compiled_worker(scene):
@@ -31,6 +25,7 @@ class Container:
 
     def __init__(self, scene, name, worker=(), command=None, join=(), task=None, more=None, arguments=None):
         """`arguments`: what shoal is started with instead of a file of settings."""
+        need_namespaces("--pid", "--fork")
         self.scene, self.name, self.root = scene, name, ""
         if is_static(SHOAL):
             self.root = scene.path(f"{name}.root")
@@ -97,17 +92,8 @@ class Container:
         return self.wait(timeout)
 
 
-def may_make_namespaces(scene):
-    if subprocess.run(["unshare", "--pid", "--fork", "true"], capture_output=True, check=False).returncode == 0:
-        return True
-    scene.say("not run: this machine lets nobody make a pid namespace")
-    return False
-
-
 @test(seconds=60)
 def test_pid1_serves_reaps_every_orphan_and_stops_as_asked(scene):
-    if not may_make_namespaces(scene):
-        return
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     task = Container(scene, "first", ["orphans=40"], join=[proxy.gossip])
@@ -128,8 +114,6 @@ def test_pid1_serves_reaps_every_orphan_and_stops_as_asked(scene):
 
 @test(seconds=60)
 def test_pid1_ends_a_deaf_worker_and_its_whole_tree_inside_the_budget(scene):
-    if not may_make_namespaces(scene):
-        return
     deaf, tree, dead = (Container(scene, name, words) for name, words in (
         ("deaf", ["deaf", "tree"]), ("tree", ["tree"]), ("dead", ["tree"])))
     for task in (deaf, tree, dead):
@@ -153,8 +137,6 @@ def test_pid1_ends_a_deaf_worker_and_its_whole_tree_inside_the_budget(scene):
 
 @test(seconds=60)
 def test_pid1_passes_every_exit_code_on(scene):
-    if not may_make_namespaces(scene):
-        return
     plain = scene.path("plain-file")
     not_a_program = "/shoal.toml" if is_static(SHOAL) else plain
     with open(plain, "w", encoding="ascii") as f:

@@ -33,7 +33,7 @@ def answers_from(haproxy):
     return int(body.split()[1])
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_twenty_hot_upgrades_under_load_lose_no_request(scene):
     # HAProxy without redispatch and retry-on: nothing but the right order may hide a change of generations.
     haproxy = scene.haproxy(bare=True)
@@ -59,7 +59,7 @@ def test_twenty_hot_upgrades_under_load_lose_no_request(scene):
         check(task.stop() == 0, "not 0")
 
 
-@test(seconds=60, alone=True)
+@test(seconds=60)
 def test_a_task_that_is_alone_in_its_pool_is_renewed_in_rotation(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)

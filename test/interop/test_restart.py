@@ -17,7 +17,7 @@ def milliseconds_until_back(haproxy, names):
     return (time.monotonic() - begun) * 1000
 
 
-@test(seconds=60, alone=True)
+@test(seconds=60)
 def test_the_pool_is_back_right_after_haproxy_was_killed(scene):
     haproxy = scene.haproxy()
     # Not by the interval.
@@ -84,7 +84,7 @@ def test_a_pool_that_stays_empty_holds_a_request_for_five_seconds_and_no_longer(
     check(4.5 < took < 8, f"a TCP pool hung up after {took:.1f} s")
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_no_server_leaves_rotation_when_the_sidecar_is_killed_and_started_again(scene):
     haproxy = scene.haproxy()
     # Without a name of its own: each start is another member, as in real life.

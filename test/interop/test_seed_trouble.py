@@ -2,7 +2,7 @@
 import json
 
 from harness import check, test
-from test_network import Hosts, member_on, no_namespaces
+from test_network import Hosts, member_on
 
 SEED, NOBODY = "10.77.0.1:7946", "10.77.0.99:7946"
 
@@ -15,8 +15,6 @@ def trouble(shoal, seed, since=0):
 
 @test(seconds=90)
 def test_what_is_wrong_with_a_seed_is_said_truly_and_again_when_it_is_something_else(scene):
-    if no_namespaces(scene):
-        return
     with Hosts(2) as hosts:
         hosts.drop(1, "tcp dport 7946")
         member = member_on(scene, hosts, 2, "member", join=[SEED, NOBODY])

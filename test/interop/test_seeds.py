@@ -32,11 +32,8 @@ class Names:
 
 
 def network_with_names(scene):
-    """Names, or None where nobody may make a namespace."""
     lo = [f"{a}/{128 if ':' in a else 32}" for a in name_servers() if not a.startswith("127.") and a != "::1"]
-    if not own_network(lo):
-        scene.say("not done: this machine lets nobody make network namespaces")
-        return None
+    own_network(lo)
     return Names(scene)
 
 
@@ -58,8 +55,6 @@ def test_a_seed_that_is_not_there_yet_is_named_once_with_what_to_look_at_and_joi
 @test(seconds=60)
 def test_a_seed_that_is_a_name_is_looked_up_again_until_it_leads_somewhere(scene):
     names = network_with_names(scene)
-    if names is None:
-        return
     first = scene.member("first", more=at("127.0.0.1:7946"))
     late = scene.member("late", more={"gossip": {"bind": "127.0.0.2:7946", "join": ["seeds.shoal.test"]}})
     names.asked(r"^A seeds\.shoal\.test: 0")
@@ -77,8 +72,6 @@ def test_a_seed_that_is_a_name_is_looked_up_again_until_it_leads_somewhere(scene
 @test(seconds=60)
 def test_seeds_of_an_srv_record_have_ports_and_change_over_time(scene):
     names = network_with_names(scene)
-    if names is None:
-        return
     ports = [free_port(), free_port()]
     old, new = (scene.member(f"seed-{i}", more=at(f"127.0.0.{i + 1}:{port}")) for i, port in enumerate(ports))
     zone = {"one.shoal.test": {"A": ["127.0.0.1"]}, "two.shoal.test": {"A": ["127.0.0.2"]}}

@@ -39,7 +39,7 @@ backend grpc
 """
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_an_http_and_a_grpc_service_are_replaced_under_load(scene):
     port = free_port()
     haproxy = scene.haproxy(extra_backends=GRPC_BACKEND.format(port=port))
@@ -150,7 +150,7 @@ def test_an_unhealthy_service_leaves_its_backends_alone_and_returns(scene):
     in_all(haproxy, "t")
 
 
-@test(seconds=60, alone=True)
+@test(seconds=60)
 def test_a_renewal_takes_all_services_over(scene):
     haproxy = scene.haproxy(pools=POOLS)
     proxy = scene.sidecar(haproxy)

@@ -22,8 +22,7 @@ def said(*words):
 
 @test(seconds=60)
 def test_drain_members_and_keys_need_not_be_told_which_of_a_hosts_shoals_is_meant(scene):
-    if not own_run_directory():
-        return scene.say("not done: this machine lets nobody make a mount namespace")
+    own_run_directory()
     haproxy = scene.haproxy()
     sidecar = at_the_default_place(scene.sidecar(haproxy, start=False))
     for name in ("a", "b"):

@@ -8,7 +8,8 @@ import subprocess
 import threading
 import time
 
-from harness import HAProxy, POOL, SHOAL, check, children_of, free_port, http_get, is_running, merged, runtime
+from harness import (POOL, SHOAL, HAProxy, check, children_of, free_port, http_get, is_running, merged, need_namespaces,
+                     runtime)
 from harness import test, wait_until
 from load import Load
 
@@ -161,7 +162,7 @@ def test_haproxy_is_given_three_descriptors_and_a_clean_signal_state(scene):
     check(int(masks["SigBlk:"], 16) == 0 and int(masks["SigIgn:"], 16) == 0, f"signals: {masks}")
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_a_sidecar_that_is_killed_never_takes_haproxy_along(scene):
     s = Supervised(scene)
     names = [f"t{i}" for i in range(3)]
@@ -188,7 +189,7 @@ def test_a_sidecar_that_is_killed_never_takes_haproxy_along(scene):
     check(s.count(r'"level":"error","event":"the sidecar ended","status":137') == deaths, "not said")
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_a_haproxy_that_is_killed_is_started_again_and_refilled(scene):
     s = Supervised(scene)
     names = [f"t{i}" for i in range(3)]
@@ -213,7 +214,7 @@ def test_a_haproxy_that_is_killed_is_started_again_and_refilled(scene):
     check(len(haproxies) == 2, f"more than a master and a worker: {haproxies}")
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_whatever_is_killed_at_whatever_moment_there_is_one_of_each_again_and_the_table_is_true(scene):
     seed = random.randrange(1 << 32)
     scene.say(f"seed {seed}")
@@ -251,7 +252,7 @@ def test_whatever_is_killed_at_whatever_moment_there_is_one_of_each_again_and_th
     no_process_left(scene, everybody)
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_sighup_and_sigusr2_reload_haproxy_under_load(scene):
     s = Supervised(scene)
     names = [f"t{i}" for i in range(3)]
@@ -293,7 +294,7 @@ def test_a_reload_without_a_master_is_refused_and_harms_nobody(scene):
     no_process_left(scene, [before])
 
 
-@test(seconds=60, alone=True)
+@test(seconds=60)
 def test_sigterm_lets_a_request_of_three_seconds_end_and_leaves_nothing_behind(scene):
     for words, number in ((MASTER_WORKER, signal.SIGTERM), (("-db",), signal.SIGUSR1)):
         s = Supervised(scene, words=words, name=f"parent{int(number)}")
@@ -417,7 +418,7 @@ def test_a_later_start_that_fails_is_tried_again_until_the_file_is_mended(scene)
     check(s.sidecar == sidecar, "the sidecar was restarted")
 
 
-@test(seconds=90, alone=True)
+@test(seconds=90)
 def test_a_haproxy_left_by_a_killed_parent_serves_on_and_is_adopted(scene):
     for words in (MASTER_WORKER, ("-db",)):
         s = Supervised(scene, words=words, name=f"parent{len(words)}")
@@ -506,9 +507,7 @@ def test_a_haproxy_that_goes_into_the_background_by_its_file_is_found_there(scen
 
 @test(seconds=90)
 def test_as_process_1_it_reaps_everything_and_leaves_nothing(scene):
-    if subprocess.run(["unshare", "--pid", "--fork", "true"], capture_output=True, check=False).returncode != 0:
-        scene.say("skipped: no pid namespace may be made here")
-        return
+    need_namespaces("--pid", "--fork")
     s = Supervised(scene, start=False)
     s.shoal.inside = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child=SIGKILL"]
     s.shoal.start()

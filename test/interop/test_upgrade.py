@@ -93,7 +93,7 @@ def check_load(scene, load, tasks):
 
 
 @offer.for_each_release
-@test(seconds=180, alone=True)
+@test(seconds=180)
 def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_its_place(scene, commit):
     released = program_of(commit)
     haproxy = scene.haproxy()
@@ -111,7 +111,7 @@ def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_it
 
 
 @offer.for_each_release
-@test(seconds=180, alone=True)
+@test(seconds=180)
 def test_no_request_fails_while_each_task_is_replaced_by_one_of_today_and_then_the_sidecar_upgraded(scene, commit):
     released = program_of(commit)
     haproxy = scene.haproxy(bare=True)  # No retry and no hold: nothing hides a wrong order.

@@ -41,7 +41,7 @@ def test_a_crashed_worker_is_out_of_rotation_and_back_when_the_next_is_ready(sce
     check(task.wait(15) == 0, "not 0")
 
 
-@test(seconds=60, alone=True)
+@test(seconds=60)
 def test_a_crash_inside_backlog_wait_fails_no_new_request(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
@@ -67,7 +67,7 @@ def test_a_crash_inside_backlog_wait_fails_no_new_request(scene):
     check(task.stop() == 0, "not 0")
 
 
-@test(seconds=90, alone=True)
+@test(seconds=90)
 def test_no_request_fails_when_workers_are_killed(scene):
     """With what they have begun: HAProxy, as packaged, sends idempotent requests to another one."""
     haproxy = scene.haproxy()

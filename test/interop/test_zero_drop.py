@@ -5,7 +5,7 @@ from harness import check, test, wait_until
 from load import Load
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_no_request_fails_while_tasks_are_stopped_and_started(scene):
     # HAProxy without redispatch and retry-on: nothing but the right order may hide a task's going.
     haproxy = scene.haproxy(bare=True)
@@ -32,7 +32,7 @@ def test_no_request_fails_while_tasks_are_stopped_and_started(scene):
     check(len(result["by_worker"]) >= 3 + swaps - 1, f"answers came from {sorted(result['by_worker'])} only")
 
 
-@test(seconds=120, alone=True)
+@test(seconds=120)
 def test_no_request_fails_when_most_of_a_pool_goes_at_once(scene):
     haproxy = scene.haproxy(bare=True)
     proxy = scene.sidecar(haproxy)

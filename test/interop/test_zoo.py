@@ -122,7 +122,7 @@ def is_told_why(task, haproxy, reason):
 def pair(server, proxy):
     def run(scene):
         # Whatever ports other programs of this machine have.
-        check(own_network([f"{HOST}/32"]), "this test needs root, for a network of its own")
+        own_network([f"{HOST}/32"])
         os.chmod(scene.dir, 0o711)  # Servers that give up root look into their own folder.
         haproxy = ConfiguredHAProxy(scene, proxy).start()
         sidecar = scene.sidecar(haproxy, more={"haproxy": proxy.settings, "gossip": {"bind": f"{HOST}:{free_port()}"}})

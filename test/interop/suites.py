@@ -1,0 +1,45 @@
+"""Which interop tests run where. A subject is the name of a file of tests without `test_` and `.py`."""
+
+# Left to `test/run --all`, because they need large packages or other builds of shoal. Any other file is a main one.
+EXTRA = """background documents ecs etcd_compose examples image launchers look packaging page passed_socket services
+    upgrade worker_environment zoo""".split()
+# HAProxy's version has a say.
+OF_HAPROXY = """accept check churn config_file cookies documents dry_run external_check haproxy_answers
+    haproxy_versions migrating old_process operator refusals reload renewal restart rotation services sidecar_killed
+    look retries slots sorry status stop storm supervised traps worker_restart zero_drop""".split()
+# No request may fail: these run on every HAProxy.
+UNDER_LOAD = "churn reload renewal restart retries services worker_restart zero_drop".split()
+# serf's version has a say.
+OF_SERF = "events gossip_rules hostile keys mixed_cluster network rpc serf_agent serf_rules snapshot".split()
+# Bytes of other programs come in: worth the sanitizers however long they take.
+FOREIGN_INPUT = "events gossip_rules hostile network serf_agent snapshot".split()
+# About other programs than shoal, or about the release build.
+NOT_SANITIZED = "crash examples hardening process_limits released upgrade zoo".split()
+# A variable makes them longer; test/long sets it.
+WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".split()
+
+
+def subject(test):
+    return test.__module__.removeprefix("test_")
+
+
+def is_sanitized(test):
+    """That program is slow and large: not the tests that measure, nor the long ones."""
+    marks = test.shoal_test
+    return (not marks["alone"] and subject(test) not in NOT_SANITIZED and
+            not test.__name__.startswith("test_image_") and
+            (marks["seconds"] <= 60 or subject(test) in FOREIGN_INPUT))
+
+
+SUITES = {
+    "all": lambda test: True,
+    "main": lambda test: subject(test) not in EXTRA,
+    "extra": lambda test: subject(test) in EXTRA,
+    "haproxy": lambda test: subject(test) in OF_HAPROXY,
+    "upgrade": lambda test: subject(test) == "upgrade",
+    "release": lambda test: subject(test) in ("crash", "hardening", "image", "pid1"),
+    "soak": lambda test: subject(test) in WITH_LONG_PROFILE,
+    "sanitized": is_sanitized,
+    # Together with `sanitized`, all that matters on another Debian's HAProxy and serf.
+    "unsanitized": lambda test: subject(test) in UNDER_LOAD + OF_SERF and not is_sanitized(test),
+}

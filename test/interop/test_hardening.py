@@ -1,0 +1,70 @@
+"""The release is hardened, and stays within its budget."""
+import os
+import re
+
+from gossip_swarm import Swarm
+from harness import Say, check, resident_kib, test, wait_until
+from release_program import releases
+
+FLAGS = {"amd64": "-fcf-protection=full", "arm64": "-mbranch-protection=standard"}
+LANDING_PAD = {"amd64": "endbr64", "arm64": "paciasp"}
+CALL = re.compile(r"\t(?:call|bl)\s+(?:0x)?([0-9a-f]+)")
+
+
+@test(seconds=60)
+def test_the_release_is_a_stripped_static_pie_with_full_relro(scene):
+    for release in releases():
+        headers = release.tool("readelf", "--wide", "--segments", "--sections", "--dynamic", release.path)
+        for wanted in (r"type is DYN", r"GNU_RELRO", r"Flags: NOW PIE", r"GNU_STACK.* RW ", r"\.eh_frame_hdr"):
+            check(re.search(wanted, headers), f"{release.architecture} lacks /{wanted}/:\n{headers}")
+        for unwanted in ("INTERP", "NEEDED", "TEXTREL", " RWE ", ".symtab", ".debug_info"):
+            check(unwanted not in headers, f"{release.architecture} has {unwanted}:\n{headers}")
+
+
+@test(seconds=60)
+def test_the_release_has_the_compilers_protections_in_shoals_own_code(scene):
+    """Debian's libraries bring the same checks, so it proves nothing that the program has their symbols."""
+    for release in releases():
+        units = release.tool("readelf", "--debug-dump=info", "--dwarf-depth=1", release.symbols)
+        ours = [flags for flags, name in re.findall(r"DW_AT_producer(.*)\n.*\n.*DW_AT_name.*: (.*)", units)
+                if name.startswith(("src/", "./src/", "proto/"))]
+        check(len(ours) > 15, f"only {len(ours)} of shoal's compilation units were found")
+        for flag in ("-fstack-protector-strong", "-fstack-clash-protection", FLAGS[release.architecture]):
+            check(all(flag in flags.split() for flags in ours), f"{release.architecture}: not all code has {flag}")
+
+        names = {address: name for name, address, _ in release.functions()}
+        code = ""
+        for function in ("shoal::reactor::spawn", "shoal::assertion_failed"):
+            address, size = release.function(function)
+            code += release.tool("objdump", "-d", f"--start-address={address}", f"--stop-address={address + size}",
+                                 release.path)
+        called = " ".join(names.get(int(address, 16), "?") for address in CALL.findall(code))
+        for wanted in ("__stack_chk_fail", "__fprintf_chk"):
+            check(wanted in called, f"{release.architecture}: no call of {wanted} among {called}")
+        check(LANDING_PAD[release.architecture] in code, f"{release.architecture}: no control-flow protection")
+        with open(release.path, "rb") as f:
+            # What a failed check of the standard library would print.
+            check(re.search(rb"::operator\[\]\(size_type\)[^\0]*= shoal::", f.read()), "no _GLIBCXX_ASSERTIONS")
+
+
+@test(seconds=60)
+def test_the_release_is_within_its_budget_of_size_and_memory(scene):
+    for release in releases():
+        size = os.path.getsize(release.path)
+        scene.say(f"{release.architecture}: {size} bytes")
+        check(size <= 5_000_000, f"{release.architecture} has {size} bytes")
+    usual = {"gossip": {"profile": "lan"}, "log": {"level": "info"}}
+    haproxy = scene.haproxy()
+    sidecar = scene.sidecar(haproxy, more=usual)
+    sidecar.log.wait_for(Say.HAPROXY_UP, 10)
+    swarm = Swarm(sidecar.port, 100)
+    swarm.join()
+    swarm.announce(swarm.members)
+    task = scene.task(sidecar, "task", more=usual)
+    task.log.wait_for(Say.ACCEPTED, 20)
+    wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 101, 30, "101 servers", every=0.2)
+    for shoal, budget in ((task, 2.5), (sidecar, 3.5)):
+        mib = resident_kib(shoal.pid) / 1024
+        scene.say(f"{shoal.settings['role']}: {mib:.2f} MiB resident")
+        check(mib <= budget, f"{shoal.name} has {mib:.2f} MiB; if code was added or renamed, run test/bench/order")
+    check(len(task.members()) == 102, "the task did not know all members")

@@ -1,0 +1,131 @@
+"""Runs one test in this process and judges it.
+
+A crash or a sanitizer report fails a test even if its own checks held. A failure may be retried only when a busy
+machine can explain it: a wait ran out, nothing crashed, and no client request was sent that could have been lost or
+misrouted.
+"""
+import enum
+import glob
+import os
+import re
+import shutil
+import signal
+import sys
+import tempfile
+import traceback
+
+import harness
+
+CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
+# Of a process that is not the test's child, such as a supervised sidecar, only the log tells.
+CRASH_MARKS = (b"shoal crashed", b"shoal: bug:", b"ERROR: AddressSanitizer", b"ERROR: LeakSanitizer",
+               b": runtime error: ")
+CLIENTS = re.compile(r"load\.py|\bcurl\b|urlopen")
+
+
+class Verdict(enum.IntEnum):
+    """The exit status of a test's process."""
+    PASSED = 0
+    FAILED = 1
+    MAY_RETRY = 75
+    SKIPPED = 77
+
+
+class Requests:
+    """Whether the test has sent client requests. It knows the usual clients, and asks HAProxy about all others."""
+
+    def __init__(self):
+        self._seen = False
+        sys.addaudithook(self._on_event)
+
+    def _on_event(self, event, arguments):
+        if event == "shoal.request" or (event == "subprocess.Popen" and CLIENTS.search(str(arguments[1]))):
+            self._seen = True
+
+    def were_sent(self, scene):
+        """True in doubt, too: a HAProxy that has ended or does not answer may have had some."""
+        if self._seen:
+            return True
+        for program in scene.programs:
+            if "haproxy" not in map(os.path.basename, program.argv):
+                continue
+            try:
+                frontends = harness.runtime(scene.path(f"{program.name}.sock"), "show stat -1 1 -1").splitlines()[1:]
+            except OSError:
+                return True
+            if not program.running() or any(row.split(",")[7] != "0" for row in frontends if row):
+                return True
+        return False
+
+
+class SanitizerReports:
+    """A folder for this test's reports, wherever the stderr of the process goes and whichever user it runs as."""
+
+    def __init__(self):
+        self._folder = tempfile.mkdtemp(prefix="shoal-reports-")
+        os.chmod(self._folder, 0o1777)
+        for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS"):
+            if name in os.environ:
+                os.environ[name] += f":log_path={self._folder}/report"
+
+    def take(self):
+        reports = [harness.Log(path).text() for path in glob.glob(f"{self._folder}/*")]
+        shutil.rmtree(self._folder)
+        return reports
+
+
+def crashes_in(scene):
+    found = []
+    for program in scene.programs:
+        if program.name in scene.planted_crashes:
+            continue
+        status = program.process.poll()
+        if status is not None and -status in CRASH_SIGNALS:
+            found.append(f"{program.name} has ended by signal {-status}")
+        log = program.log.data()
+        for mark in CRASH_MARKS:
+            if mark in log:
+                found.append(f"{program.name}: {program.log.find(re.escape(mark.decode()))}")
+    return found
+
+
+def describe(failure):
+    frames = [f"{os.path.basename(frame.filename)}:{frame.lineno}"
+              for frame in traceback.extract_tb(failure.__traceback__)]
+    return f"{failure}\n  at " + ", ".join(frame for frame in frames if frame.startswith("test_"))
+
+
+def attempt(function, scene):
+    """The verdict by the test's own checks, and its reason."""
+    def out_of_time(*_):
+        raise harness.Failure(f"not done after {function.shoal_test['seconds']} s")
+    signal.signal(signal.SIGTERM, out_of_time)
+    requests = Requests()
+    try:
+        function(scene)
+        scene.check_unharmed(function.shoal_test["agents_may_say"])
+    except harness.Skip as skip:
+        return Verdict.SKIPPED, str(skip)
+    except harness.TimedOut as failure:
+        agent_died = any(agent.has_died() for agent in scene.agents)
+        return Verdict.FAILED if agent_died or requests.were_sent(scene) else Verdict.MAY_RETRY, describe(failure)
+    except harness.Failure as failure:
+        return Verdict.FAILED, describe(failure)
+    except Exception:  # A test that falls over has failed; say where.
+        return Verdict.FAILED, traceback.format_exc()
+    return Verdict.PASSED, ""
+
+
+def judge(function):
+    """Runs the test, ends all that it started, and prints why it did not pass."""
+    harness.own_host()
+    scene, reports = harness.Scene(), SanitizerReports()
+    verdict, reason = attempt(function, scene)
+    crashes = crashes_in(scene)
+    logs = scene.logs() if crashes or verdict in (Verdict.FAILED, Verdict.MAY_RETRY) else ""
+    keep = logs and os.environ.get("SHOAL_TEST_KEEP")
+    scene.close(remove=not keep)
+    crashes += reports.take()
+    for text in filter(None, [*crashes, reason, logs, keep and f"  files kept in {scene.dir}"]):
+        print(text)
+    return Verdict.FAILED if crashes else verdict
