@@ -11,7 +11,11 @@ permissions:
   contents: read
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
   build:
+    needs: ci
     runs-on: ubuntu-24.04
     # What the program is made of are Debian 12's libraries.
     container: debian:bookworm

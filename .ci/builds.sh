@@ -1,0 +1,91 @@
+# shellcheck shell=bash disable=SC2154  # $root, $base and $gcc are the caller's.
+# Sourced by .ci/run: the builds that its parts need. `need NAME...` makes each once in a run.
+tarball=$base/tarball/shoal
+debian13=$TEST_CACHE/debian/trixie
+cross=packaging/aarch64-linux-gnu.cross
+
+# What looks at the gossip cores besides the simulator, which reaches much and checks little of each line.
+gossip_units=(wire swim serf)
+gossip_decoders=(compound coordinates keys lzw messages msgpack node packet serf_state snapshot stream tags user_events)
+# For arm64 those, and who else sees the processor or the kernel; on Debian 13, who else sees a library.
+arm64_units=("${gossip_units[@]}" base reactor)
+debian13_units=("${gossip_units[@]}" config etcd reactor tls)
+
+# Whoever comes while a build is under way waits for it. Its output is in $base/done/NAME.log.
+need() {
+  local name
+  for name in "$@"; do
+    (
+      flock 9
+      [ -f "$base/done/$name" ] || { "build_$name" >"$base/done/$name.log" 2>&1; echo $? >"$base/done/$name"; }
+      [ "$(cat "$base/done/$name")" -eq 0 ] || { tail -n 100 "$base/done/$name.log"; false; }
+    ) 9>"$base/done/$name.lock" || return 1
+  done
+}
+
+unit_targets() {  # unit_targets FOLDER...
+  local name
+  for name in "$@"; do echo "test/unit/$name/unit-$name"; done
+}
+
+build_gcc() { need_test_build "$gcc"; }
+build_released() { "$root/test/released"; }
+build_tidy() { "$root/test/lint" --tidy; }
+build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true; }
+
+# The second compiler as well: libFuzzer is clang's. Not `fuzzer-no-link`: that tells the fuzzer of each comparison,
+# too, and costs a third of the time. The first report ends the process, so there is no code to go on after it.
+build_clang() {
+  CC="ccache clang-14" CXX="ccache clang++-14" need_build "$base/clang" -Dtests=true -Dwerror=true \
+    -Db_sanitize=address,undefined -Db_lundef=false -Ddebug=false -Doptimization=1 \
+    -Dcpp_args="-fsanitize-coverage=inline-8bit-counters,pc-table -gline-tables-only -fno-sanitize-recover=all"
+}
+
+# A cross file names its compilers itself; Debian's ccache stands in for them by this folder.
+cross_build() { PATH=/usr/lib/ccache:$PATH CROSS_FILE=$root/$cross need_build "$@" -Dstatic=true -Dwerror=true; }
+
+build_arm64() { cross_build "$base/arm64" -Dtests=false; }
+
+# The same again out of the tarball, elsewhere, with its tests. The two programs are compared, so they must not share
+# what ccache has kept.
+build_arm64_tests() {
+  need tarball || return 1
+  local commit targets
+  commit=$("$root/packaging/release/commit")
+  targets="src/app/shoal test/sim/sim-tests test/sim/sim-sidecar-tests $(unit_targets "${arm64_units[@]}")"
+  SOURCE_COMMIT=$commit BUILD_TARGETS=$targets CCACHE_NAMESPACE=tarball root=$tarball \
+    cross_build "$tarball/build-arm64" -Dtests=true
+}
+
+# As somebody gets it who has the tarball alone: a commit of what is here, whatever is said to git about this folder.
+build_tarball() {
+  local copy=$base/tarball/copy
+  rm -rf "$base/tarball"
+  mkdir -p "$copy"
+  tar -C "$root" --exclude=.git --exclude='./build*' --exclude=__pycache__ -c . | tar -C "$copy" -x &&
+    (
+      cd "$copy" && git init -q && git add -A && git -c user.name=ci -c user.email=ci@localhost commit -q -m dist &&
+        meson setup --wrap-mode=nodownload build -Dtests=false && meson dist -C build --no-tests --formats gztar
+    ) &&
+    tar -C "$base/tarball" -xzf "$copy"/build/meson-dist/shoal-*.tar.gz && mv "$base"/tarball/shoal-* "$tarball"
+}
+
+in_debian13() {  # in_debian13 COMMAND...: in the tarball's folder, which is /mnt there.
+  # shellcheck disable=SC2016  # For the inner shell.
+  unshare --mount --propagation private sh -c 'mount -t proc proc "$0/proc" && mount --bind "$1" "$0/mnt" && shift &&
+    exec chroot "$0" env -C /mnt CCACHE_DIR=/var/cache/ccache "$@"' "$debian13" "$tarball" "$@"
+}
+
+# Debian 13 in a folder, and a build of the tarball there. Its warnings are of other compilers and libraries, and stop
+# nobody. It counts which lines run: the one build without optimisation is the one to ask.
+build_debian13() {
+  need tarball || return 1
+  if [ ! -d "$debian13" ]; then
+    rm -rf "$debian13.new"
+    debootstrap --variant=minbase trixie "$debian13.new" && mv "$debian13.new" "$debian13" || return 1
+  fi
+  # shellcheck disable=SC2016  # For the inner shell.
+  in_debian13 env BUILD_TARGETS="src/app/shoal $(unit_targets "${debian13_units[@]}")
+    ${gossip_decoders[*]/#/test/fuzz/replay-}" root=/mnt bash -c '. test/packages.sh &&
+    need_packages $BUILD_PACKAGES $UNIT_PACKAGES procps && need_build build -Dbuildtype=plain -Db_coverage=true'
+}

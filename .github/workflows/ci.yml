@@ -1,0 +1,42 @@
+# .ci/run for each push and pull request. For a release's tag release.yml calls this, and waits for it.
+name: ci
+
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:bookworm
+      # The tests make namespaces and mounts, and leave orphans to be reaped. The cache is a volume because they lay
+      # overlay file systems over parts of it.
+      options: --privileged --init --volume /var/cache/shoal-tests
+    timeout-minutes: 90
+    env:
+      CCACHE_DIR: /var/cache/shoal-tests/ccache
+      CCACHE_MAXSIZE: 1G
+    steps:
+      - name: Install git
+        run: apt-get update -qq && apt-get install -qq -y --no-install-recommends ca-certificates git zstd
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # The linters and the upgrade tests need the history.
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /var/cache/shoal-tests/ccache
+            /var/cache/shoal-tests/clang-tidy
+            /var/cache/shoal-tests/released
+          key: ci-${{ github.sha }}
+          restore-keys: ci-
+      - name: Run the checks
+        run: |
+          git config --global --add safe.directory '*'
+          bash .ci/run

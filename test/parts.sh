@@ -1,0 +1,56 @@
+# shellcheck shell=bash disable=SC2154  # $root is the caller's.
+# Sourced by test/run, test/quick, test/long and .ci/run: each is a list of parts with one summary.
+# shellcheck source=/dev/null
+. "$root/test/packages.sh"
+export PYTHONDONTWRITEBYTECODE=1
+logs=$(mktemp -d)
+trap 'rm -rf "$logs"' EXIT
+
+# Runs a command and keeps its output. It counts as its last line says, `N passed, N failed`; without such a line, as
+# one test. A command that fails always counts as a failure.
+part() {  # part NAME COMMAND...
+  local log=$logs/$1 began=$SECONDS status last
+  echo "=== $1"
+  "${@:2}" 2>&1 | tee "$log"
+  status=${PIPESTATUS[0]}
+  last=$(tail -n 1 "$log")
+  if [ "$status" -eq 0 ]; then
+    [[ $last =~ ^[0-9]+\ passed,\ [0-9]+\ failed ]] || printf '\n1 passed, 0 failed\n' >>"$log"
+  elif ! [[ $last =~ ^[0-9]+\ passed,\ [1-9][0-9]*\ failed ]]; then
+    printf '\nfailed: exit status %s\n0 passed, 1 failed\n' "$status" >>"$log"
+  fi
+  echo "--- $1 took $((SECONDS - began)) s"
+  return "$status"
+}
+
+# A part that the others depend on, and that is no test: it ends the run if it fails, and is not counted otherwise.
+prepare() {  # prepare NAME COMMAND...
+  part "$@" || finish
+  rm "$logs/$1"
+}
+
+finish() {
+  echo "=== summary, after $SECONDS s"
+  shopt -s nullglob
+  /usr/bin/python3 "$root/test/count.py" sum "$logs"/*
+  exit
+}
+
+usage() {  # The comment at the top of the script.
+  sed -n '2,/^[^#]/s/^# \?//p' "$0" >&2
+  exit 2
+}
+
+meson_test_names() {  # meson_test_names DIR [MESON-TEST-ARGUMENT...]
+  meson test -C "$@" --no-rebuild --list 2>/dev/null | sed 's/.* \/ //'
+}
+
+within=()  # The words in front of `meson test`.
+meson_tests() {  # meson_tests DIR [MESON-TEST-ARGUMENT...]
+  rm -f "$1"/meson-logs/all*.json  # So that nothing old is counted.
+  "${within[@]}" meson test -C "$@" --no-rebuild --logbase all --print-errorlogs
+  local status=$?
+  /usr/bin/python3 "$root/test/count.py" meson "$1/meson-logs/all.json" && return $status
+}
+
+interop() { /usr/bin/python3 "$root/test/interop/run.py" "$@"; }
