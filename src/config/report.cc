@@ -54,7 +54,7 @@ constexpr std::string_view kExitCodes =
     "69 a port or address cannot be bound; 71 too little memory or too few open files allowed;\n"
     "75 the worker was not ready in time; 78 bad settings;\n"
     "126/127 the program of the worker or of HAProxy cannot be executed / does not exist;\n"
-    "134/139 after the log line `shoal crashed`: a bug in shoal.\n";
+    "134/139 after the log line `bug: shoal crashed`: a bug in shoal.\n";
 
 std::string role_help(Role role) {
   std::string out;

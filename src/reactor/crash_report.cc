@@ -102,11 +102,11 @@ void on_crash(int signal) {
   const CrashSignal* const cause = std::find_if(std::begin(kCrashSignals), std::end(kCrashSignals),
                                                 [](const CrashSignal& each) { return each.number == crash.signal; });
   Log log(LogLevel::kError, crash.format, &write_crash_line, nullptr, &wall_clock_ms);
-  log.error("shoal crashed", {{"signal", cause->name},
-                              {"version", crash.version},
-                              {"commit", crash.commit},
-                              {"build_id", build_id()},
-                              {"stack", crash.trace.text()}});
+  log.error("bug: shoal crashed", {{"signal", cause->name},
+                                   {"version", crash.version},
+                                   {"commit", crash.commit},
+                                   {"build_id", build_id()},
+                                   {"stack", crash.trace.text()}});
   die_of(crash.signal);
 }
 
