@@ -44,7 +44,9 @@ bool ProxyProcess::adopt(pid_t answering) {
   const pid_t master = master_of(answering);
   if (!adopted_.hold(master).ok()) return false;
   // Only now is it sure that all this is about the process that is held.
-  if (reactor::was_given_variable(master, mark_) && master_of(answering) == master) {
+  // The master shows no environment while it executes itself again, which it does just when a new worker first answers.
+  const bool is_marked = reactor::was_given_variable(master, mark_) || reactor::was_given_variable(answering, mark_);
+  if (is_marked && master_of(answering) == master) {
     group_ = master;
     return true;
   }

@@ -46,6 +46,16 @@ Relation relation_of(pid_t pid) {
   return out;
 }
 
+/// By what any user may read. A wrapper script can have its program's name; its argv[0] is the interpreter.
+bool same_command(pid_t one, pid_t other) {
+  const std::string name = text_of(one, "comm");
+  if (name.empty() || name != text_of(other, "comm")) return false;
+  const std::string first = text_of(one, "cmdline");
+  const std::string second = text_of(other, "cmdline");
+  if (first.empty() || second.empty()) return true;  // In the middle of an exec.
+  return first.substr(0, first.find('\0')) == second.substr(0, second.find('\0'));
+}
+
 }  // namespace
 
 std::string text_of(pid_t pid, const char* file) {
@@ -132,8 +142,10 @@ std::optional<uid_t> user_of(pid_t pid) {
 bool same_program(pid_t one, pid_t other) {
   struct stat first {};
   struct stat second {};
-  return ::stat(path_of(one, "exe").c_str(), &first) == 0 && ::stat(path_of(other, "exe").c_str(), &second) == 0 &&
-         first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+  if (::stat(path_of(one, "exe").c_str(), &first) != 0 || ::stat(path_of(other, "exe").c_str(), &second) != 0) {
+    return errno == EACCES && same_command(one, other);
+  }
+  return first.st_dev == second.st_dev && first.st_ino == second.st_ino;
 }
 
 bool was_given_variable(pid_t pid, std::string_view variable) {

@@ -10,7 +10,7 @@ import time
 
 from harness import (POOL, SHOAL, HAProxy, check, children_of, free_port, http_get, is_running, merged, need_namespaces,
                      runtime)
-from harness import test, wait_until
+from harness import Skip, test, wait_until
 from load import Load
 
 KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
@@ -79,6 +79,15 @@ class Supervised:
         before, load = requests(), Load(self.haproxy.http_port, seconds)
         wait_until(lambda: requests() > before + 100, 10, "requests")
         return load
+
+
+def haproxy_with_global(scene, line):
+    haproxy = HAProxy(scene)
+    with open(haproxy.config, encoding="ascii") as f:
+        text = f.read().replace("global\n", f"global\n    {line}\n")
+    with open(haproxy.config, "w", encoding="ascii") as f:
+        f.write(text)
+    return haproxy
 
 
 def no_process_left(scene, pids):
@@ -454,6 +463,44 @@ def test_a_haproxy_left_by_a_killed_parent_serves_on_and_is_adopted(scene):
 
 
 @test(seconds=60)
+def test_a_haproxy_that_drops_root_is_reloaded_and_adopted_without_cap_sys_ptrace(scene):
+    """As root in a container: /proc does not say which program a process of another user runs."""
+    if os.getuid() != 0:
+        raise Skip("only root can become another user")
+    s = Supervised(scene, haproxy=haproxy_with_global(scene, "user nobody"), start=False)
+    s.shoal.inside = ["setpriv", "--bounding-set=-sys_ptrace", "--inh-caps=-sys_ptrace"]
+    s.shoal.start()
+    leader, old = s.wait_up().leader, s.answering()
+    s.shoal.log.wait_for("Loading success", 10)
+    s.shoal.signal(signal.SIGHUP)
+    wait_until(lambda: s.answering() not in (None, old), 10, "a new worker")
+    check(not s.count("is not the HAProxy that answers"), "the master was not recognised")
+    s.shoal.kill()
+    s.shoal.start()
+    s.shoal.log.wait_for('"event":"a HAProxy that an earlier', 10)
+    check(s.shoal.stop(20) == 0, "not 0")
+    no_process_left(scene, [leader])
+
+
+@test(seconds=60)
+def test_a_master_that_shows_no_environment_is_adopted_by_its_workers(scene):
+    """So it is for a moment after each start and reload, while it executes itself again. Here that moment lasts."""
+    s = Supervised(scene)
+    s.shoal.log.wait_for("Loading success", 10)
+    leader = s.leader
+    s.shoal.kill()
+    with open(f"/proc/{leader}/stat", encoding="ascii") as f:
+        env_start, env_end = map(int, f.read().split()[49:51])
+    with open(f"/proc/{leader}/mem", "wb") as f:
+        f.seek(env_start)
+        f.write(bytes(env_end - env_start))
+    s.shoal.start()
+    s.shoal.log.wait_for(f'"event":"a HAProxy that an earlier .*"pid":{leader}[,}}]', 10)
+    check(s.shoal.stop(20) == 0, "not 0")
+    no_process_left(scene, [leader])
+
+
+@test(seconds=60)
 def test_an_adopted_haproxy_that_dies_is_followed_by_one_of_our_own(scene):
     s = Supervised(scene)
     scene.task(s.shoal, "one")
@@ -492,11 +539,7 @@ def test_somebody_elses_haproxy_is_used_and_left_alone(scene):
 
 @test(seconds=60)
 def test_a_haproxy_that_goes_into_the_background_by_its_file_is_found_there(scene):
-    haproxy = HAProxy(scene)
-    with open(haproxy.config, encoding="ascii") as f:
-        text = f.read().replace("global\n", "global\n    daemon\n")
-    with open(haproxy.config, "w", encoding="ascii") as f:
-        f.write(text)
+    haproxy = haproxy_with_global(scene, "daemon")
     s = Supervised(scene, words=("-W",), haproxy=haproxy)
     scene.task(s.shoal, "one")
     haproxy.wait_in_rotation("one")

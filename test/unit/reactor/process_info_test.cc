@@ -34,6 +34,8 @@ TEST_CASE("a child is found by its parent, its program and its environment") {
   CHECK(same_program(one.value(), two.value()));
   CHECK_FALSE(same_program(one.value(), other.value()));
   CHECK_FALSE(same_program(one.value(), ::getpid()));
+  // `spawn` may return before the exec is complete.
+  for (int i = 0; i < 300 && text_of(one.value(), "environ").empty(); ++i) t.run_for(10ms);
   CHECK(was_given_variable(one.value(), "MARK=a b"));
   CHECK_FALSE(was_given_variable(one.value(), "MARK=a"));
   CHECK_FALSE(was_given_variable(other.value(), "MARK=a b"));
