@@ -28,6 +28,7 @@ def test_planted(scene):
         os.mkdir(__file__ + ".ran")
         {}
 """
+TIMED_OUT = "waited 0 s in vain for: nothing; at test_planted.py:16, test_planted.py:6"
 
 
 def summary(command, **variables):
@@ -37,14 +38,14 @@ def summary(command, **variables):
     return done.returncode, done.stdout.splitlines()
 
 
-def run_planted(statement, **variables):
+def run_planted(statement, *arguments, **variables):
     with tempfile.TemporaryDirectory() as folder:
         interop = Path(folder, "test", "interop")
         shutil.copytree(HERE / "interop", interop, ignore=shutil.ignore_patterns("test_*", "zoo"))
         shutil.copy(HERE / "count.py", interop.parent)
         Path(folder, "packaging").symlink_to(HERE.parent / "packaging")
         (interop / "test_planted.py").write_text(PLANTED.format(statement), encoding="utf-8")
-        status, lines = summary([sys.executable, interop / "run.py"], SHOAL_BIN="/bin/true", **variables)
+        status, lines = summary([sys.executable, interop / "run.py", *arguments], SHOAL_BIN="/bin/true", **variables)
     return status, lines[-2:]
 
 
@@ -55,7 +56,12 @@ def run_parts(script):
 
 class Runner(unittest.TestCase):
     def test_a_timeout_without_requests_is_retried_and_shown(self):
-        self.assertEqual(run_planted("scene.haproxy(); time_out()"), (0, ["retried: planted", "2 passed, 0 failed"]))
+        self.assertEqual(run_planted("scene.haproxy(); time_out()"),
+                         (0, [f"retried: planted: {TIMED_OUT}", "2 passed, 0 failed"]))
+
+    def test_a_repeated_test_fails_if_one_turn_does(self):
+        self.assertEqual(run_planted("scene.say('a figure'); time_out()", "--repeat=3", "-j1", "planted"),
+                         (1, [f"failed: planted#1: {TIMED_OUT}", "2 passed, 1 failed"]))
 
     def test_nothing_else_is_retried(self):
         for statement in (
@@ -67,8 +73,9 @@ class Runner(unittest.TestCase):
                 "s = socket.create_connection(('127.0.0.1', scene.haproxy(bare=True).http_port)); "
                 "s.send(b'GET / HTTP/1.0\\n\\n'); s.recv(1); time_out()"):
             with self.subTest(statement):
-                self.assertEqual(run_planted(statement, ASAN_OPTIONS=""),
-                                 (1, ["failed: planted", "1 passed, 1 failed"]))
+                status, (remark, counts) = run_planted(statement, ASAN_OPTIONS="")
+                self.assertEqual((status, counts), (1, "1 passed, 1 failed"))
+                self.assertRegex(remark, "^failed: planted: .*(wrong service|signal 11|crashed|report|in vain)")
 
     def test_a_skip_is_counted_and_fails_in_ci(self):
         self.assertEqual(run_planted("raise Skip('why')"),

@@ -23,7 +23,7 @@ import harness  # noqa: E402
 import schedule  # noqa: E402
 from count import Tally  # noqa: E402
 from suites import SUITES  # noqa: E402
-from verdict import Verdict, judge  # noqa: E402
+from verdict import Verdict, brief_reason, judge  # noqa: E402
 
 
 def all_tests():
@@ -83,15 +83,15 @@ class Run:
     def one(self, name):
         test, begun = self.tests[name], time.monotonic()
         # It reads that one file: to read them all would cost more than most of the tests do.
-        status, text, cpu = run_process([sys.executable, os.path.join(HERE, "run.py"), "--one", test.__module__, name],
-                                        test.shoal_test["seconds"])
+        words = [sys.executable, os.path.join(HERE, "run.py"), "--one", test.__module__, name.partition("#")[0]]
+        status, text, cpu = run_process(words, test.shoal_test["seconds"])
         word = {Verdict.PASSED: "ok", Verdict.SKIPPED: "skip"}.get(status, "FAILED")
         with self._lock:
             self._results[name] = status, text
             print(f"{word} {name} ({time.monotonic() - begun:.1f} s, CPU {cpu:.1f} s)",
                   *(f"   {line}" for line in text.splitlines()), sep="\n", flush=True)
 
-    def all(self, jobs_max):
+    def all(self, jobs_max, retries_max):
         alone = [name for name, test in self.tests.items() if test.shoal_test["alone"]]
         beside = sorted((name for name in self.tests if name not in alone),
                         key=lambda name: -self.tests[name].shoal_test["seconds"])  # So that no long one is last.
@@ -100,16 +100,16 @@ class Run:
             self.one(name)
         tally = Tally()
         retries = [name for name in beside if self._results[name][0] == Verdict.MAY_RETRY]
-        if len(beside) > 1 and len(retries) <= RETRIES_MAX:
+        if len(beside) > 1 and len(retries) <= retries_max:
             for name in retries:
                 print(f"again, alone: {name}")
-                tally.retry(name)
+                tally.retry(f"{name}: {brief_reason(self._results[name][1])}")
                 self.one(name)
         for name, (status, text) in self._results.items():
             if status == Verdict.SKIPPED:
                 tally.skip(name, text.strip().rpartition("\n")[2])
             else:
-                tally.add(name, status == Verdict.PASSED)
+                tally.add(f"{name}: {brief_reason(text)}", status == Verdict.PASSED)
         return tally
 
 
@@ -120,6 +120,8 @@ def main(arguments):
     parser.add_argument("--list", action="store_true", help="print the names, and run nothing")
     parser.add_argument("--suite", choices=SUITES, default="all", help="a selection of suites.py")
     parser.add_argument("-j", type=int, default=schedule.JOBS_MAX, metavar="N", help="at most so many at a time")
+    parser.add_argument("--repeat", type=int, default=1, metavar="N",
+                        help="run each test N times and retry none, to find one that fails now and then")
     parser.add_argument("words", nargs="*", default=os.environ.get("SHOAL_TEST_ONLY", "").split(),
                         help="only tests whose name holds one of these (default: SHOAL_TEST_ONLY)")
     options = parser.parse_args(arguments)
@@ -138,7 +140,9 @@ def main(arguments):
     for words in (["haproxy", "-v"], ["serf", "version"]):
         out = subprocess.run(words, capture_output=True, text=True, check=False).stdout
         print(f"with {words[0]}: {(out.splitlines() or ['?'])[0]}", flush=True)
-    return Run(tests).all(max(options.j, 1)).report()
+    if options.repeat > 1:
+        tests = {f"{name}#{turn + 1}": test for turn in range(options.repeat) for name, test in tests.items()}
+    return Run(tests).all(max(options.j, 1), 0 if options.repeat > 1 else RETRIES_MAX).report()
 
 
 if __name__ == "__main__":

@@ -95,6 +95,14 @@ def describe(failure):
     return f"{failure}\n  at " + ", ".join(frame for frame in frames if frame.startswith("test_"))
 
 
+def brief_reason(output):
+    """One line for the summary, out of what `judge` has printed: often only the end of a long log is kept."""
+    before_logs = re.split(r"(?m)^  --- ", output, maxsplit=1)[0]
+    lines = [line.strip()[:200] for line in before_logs.splitlines()
+             if re.search(r"\w", line) and not line.startswith("note ")]
+    return "; ".join(lines[:1] + lines[1:][-1:]) or "no output"
+
+
 def attempt(function, scene):
     """The verdict by the test's own checks, and its reason."""
     def out_of_time(*_):
