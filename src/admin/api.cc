@@ -141,15 +141,6 @@ std::string encode(std::string_view bytes) {
   return out;
 }
 
-bool is_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const std::size_t size = utf8_size(text);
-    if (size == 0) return false;
-    text.remove_prefix(size);
-  }
-  return true;
-}
-
 }  // namespace
 
 std::string to_json(const std::vector<Member>& members) {

@@ -26,4 +26,9 @@ namespace shoal {
   return 0;
 }
 
+[[nodiscard]] constexpr bool is_utf8(std::string_view text) {
+  while (const std::size_t size = utf8_size(text)) text.remove_prefix(size);
+  return text.empty();
+}
+
 }  // namespace shoal

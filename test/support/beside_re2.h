@@ -10,11 +10,6 @@
 
 namespace shoal {
 
-inline bool is_utf8(std::string_view text) {
-  while (!text.empty() && utf8_size(text) != 0) text.remove_prefix(utf8_size(text));
-  return text.empty();
-}
-
 /// Whether both say the same, by the path for literal filters too. Only ours has a memory limit, and only ours reads
 /// a text that is not UTF-8 as Go does.
 inline bool agrees_with_re2(std::string_view expression, std::string_view text) {
