@@ -1,4 +1,6 @@
-"""Under a limit of memory or of open files shoal works, or names the limit and what to change."""
+"""Under a limit of memory, open files or processes shoal works, or names the limit and what to change."""
+import os
+import shutil
 import subprocess
 
 from harness import SHOAL, check, http_get, test, wait_until
@@ -63,3 +65,15 @@ def test_a_low_soft_limit_of_open_files_is_raised_for_shoal_and_kept_for_the_wor
     task = start_under("--nofile=16:1024", scene.task([], "task", start=False, more={
         "worker": {"command": ["sh", "-c", "echo limit $(ulimit -n); exec sleep 60"]}}))
     task.log.wait_for("^limit 16$", 10)
+
+
+@test(seconds=60)
+def test_too_few_processes_are_named_and_the_command_is_not_blamed(scene):
+    task = scene.task([], "task", start=False, more={"worker": {"command": ["sleep", "60"]}})
+    task.inside = ["prlimit", "--nproc=1"]
+    if os.getuid() == 0:  # The limit does not hold for root.
+        os.chmod(scene.dir, 0o777)
+        task.binary = shutil.copy(SHOAL, scene.dir)
+        task.inside = ["setpriv", "--reuid=nobody", *task.inside]
+    check(task.start().wait(10) != 0 and task.log.find("ulimit -u"), "the limit is not named")
+    check(not task.log.find("worker.command"), "the command is blamed")
