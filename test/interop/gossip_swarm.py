@@ -3,8 +3,10 @@
 Each has an address of its own, so that nothing is shared but the sockets. It speaks as a task does: joins, answers
 pings and solicits, announces itself until it is accepted, departs, leaves.
 """
+import contextlib
 import heapq
 import random
+import select
 import socket
 import struct
 import threading
@@ -31,6 +33,12 @@ class Member:
         self.tries = self.refused = 0
 
 
+def is_closed_by_peer(connection):
+    poll = select.poll()
+    poll.register(connection, select.POLLRDHUP)
+    return bool(poll.poll(0))
+
+
 class Swarm:
     """`sidecar` is asked at 127.0.0.1:its gossip port."""
 
@@ -41,7 +49,7 @@ class Swarm:
         self._by_name = {m.name.encode(): m for m in self.members}
         self._by_query, self._due, self._said = {}, [], 0
         self.query_time, self.unreadable = 1, []
-        self._lifelines, self._is_dead = [], False
+        self._lifelines, self._is_dead = {}, False
         self.changed = threading.Condition()
         self.udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
@@ -86,12 +94,16 @@ class Swarm:
 
     def hold_lifelines(self):
         """A connection of each to the sidecar, on which nothing more is said. Tasks wait a random moment before that,
-        so that they do not come all at once: the sidecar takes 16 at a time."""
+        so that they do not come all at once: the sidecar takes 16 at a time. Called again, it replaces those that the
+        sidecar has closed, as tasks do."""
         for at, m in enumerate(self.members):
+            if at in self._lifelines and not is_closed_by_peer(self._lifelines[at]):
+                continue
             user = bytes([SERF_QUERY]) + pack({**self._query(m, "lifeline", random.getrandbits(31)), "Payload": b""})
             line = socket.create_connection(self.sidecar, 10)
-            line.sendall(message(USER, {"UserMsgLen": len(user)}) + user)
-            self._lifelines.append(line)
+            with contextlib.suppress(ConnectionError):
+                line.sendall(message(USER, {"UserMsgLen": len(user)}) + user)
+            self._lifelines[at] = line
             if at % 4 == 3:
                 time.sleep(0.002)
 
@@ -101,7 +113,7 @@ class Swarm:
         self.service.shutdown(socket.SHUT_RDWR)
         self.service.close()
         while self._lifelines:
-            self._lifelines.pop().close()
+            self._lifelines.popitem()[1].close()
 
     def wait_accepted(self, members, timeout):
         wait_until(lambda: all(m.answered for m in members), timeout,

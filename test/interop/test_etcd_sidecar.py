@@ -232,7 +232,7 @@ def test_a_sidecar_that_starts_while_etcd_is_away_serves_what_was(scene):
             stage.haproxy.start()
         mark = stage.proxy.log.mark()
         stage.proxy.start()
-        stage.says("sidecar started", mark)
+        stage.says("server in rotation", mark)
         stage.serves(*places)
         try:
             stage.proxy.command("health", "--ready")

@@ -96,8 +96,11 @@ def test_a_thousand_killed_at_once_are_out_before_gossip_misses_them(scene):
     swarm.announce(swarm.members)
     swarm.wait_accepted(swarm.members, 60)
     before = resident_kib(proxy.pid)
-    swarm.hold_lifelines()
-    wait_until(lambda: held(port) == 1000, 20, "a connection of each")
+
+    def all_are_held():
+        swarm.hold_lifelines()
+        return held(port) == 1000
+    wait_until(all_are_held, 20, "a connection of each", every=0.1)
     cost = resident_kib(proxy.pid) - before
     began = time.monotonic()
     swarm.die()

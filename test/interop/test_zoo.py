@@ -114,6 +114,9 @@ def is_told_why(task, haproxy, reason):
     said = rf'^{{"time".*"level":"(info|warn|error)".*({reason})'  # By shoal: the worker writes there too.
     told = wait_until(lambda: task.log.find(said) or why_not_ready(task, reason), TOLD_WITHIN,
                       f"/{reason}/ from the task", every=0.2)
+    if reason == "background":
+        # It may listen before it forks, and is ready like any other until its first process exits.
+        task.wait(TOLD_WITHIN)
     check(not haproxy.serves(task), "in rotation all the same")
     check(not task.running() or why_not_ready(task), "health --ready is green")
     return told
