@@ -848,6 +848,14 @@ class Shoal:
         self.program = self.scene.run(self.name, argv, env=env, folder=self.folder)
         return self
 
+    def wait_for_control_socket(self, timeout=20):
+        """Until it listens. Its file is there a moment earlier, or is left from the last start."""
+        def listens():
+            with socket.socket(socket.AF_UNIX) as s:
+                s.settimeout(1)
+                return s.connect_ex(self.settings["control"]["socket"]) == 0
+        wait_until(listens, timeout, f"the control socket of {self.name}")
+
     def command(self, *words, timeout=20):
         """One of shoal's own commands, asked of this one; what it prints, or a Failure with its words."""
         argv = [*self.inside, self.binary, *words, "--control-socket", self.settings["control"]["socket"]]

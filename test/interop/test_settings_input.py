@@ -6,7 +6,7 @@ import signal
 import socket
 import subprocess
 
-from harness import POOL, SHOAL, check, test, wait_until
+from harness import POOL, SHOAL, check, test
 from test_reread import rewrite
 from test_supervised import Supervised
 
@@ -24,7 +24,7 @@ def start_through(pipe, shoal):
     """With the role as a subcommand, so that an empty file would be a valid one."""
     argv = ["bash", "-c", pipe, shoal.config, SHOAL, shoal.settings["role"]]
     shoal.program = shoal.scene.run(shoal.name, argv, env={"PATH": "/usr/sbin:/usr/bin:/bin", **(shoal.env or {})})
-    wait_until(lambda: os.path.exists(shoal.settings["control"]["socket"]), 20, "the control socket of its settings")
+    shoal.wait_for_control_socket()
     shoal.command("status")
     return shoal
 

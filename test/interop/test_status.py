@@ -12,8 +12,7 @@ from test_supervised import in_flight
 
 def status(shoal):
     """Waits for its control socket, right after its start."""
-    socket_path = shoal.settings["control"]["socket"]
-    wait_until(lambda: os.path.exists(socket_path), 10, f"{socket_path}")
+    shoal.wait_for_control_socket()
     return json.loads(shoal.command("status", "-o", "json"))
 
 
