@@ -352,6 +352,11 @@ void Resolver::Impl::on_timer() {
 }
 
 void Resolver::Impl::tell(Question& question) {
+  // RFC 6761: it is loopback. c-ares 1.18 fails to say so where there is no /etc/hosts.
+  if (!question.srv && question.endpoints.empty() && question.name.view() == "localhost") {
+    question.add({IpAddress::v4(127, 0, 0, 1), question.port}, 0);
+    question.add({*IpAddress::parse("::1"), question.port}, 0);
+  }
   Resolved answer;
   answer.token = question.token;
   answer.endpoints = question.endpoints;

@@ -3,7 +3,7 @@ address while it runs."""
 import json
 import os
 
-from harness import HERE, POOL, PYTHON, Failure, Say, check, hold_true, test, wait_until
+from harness import HERE, POOL, PYTHON, Failure, Say, check, hold_true, own_tmpfs, test, wait_until
 from test_network import Hosts, agent_on, answers, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
 
 
@@ -183,3 +183,12 @@ def test_a_sidecar_that_begins_before_its_hosts_network_is_found_once_there_is_o
         task_on(scene, hosts, 2, "task")
         haproxy.wait_in_rotation("task", "local")
         wait_until(lambda: member_at(local, "10.77.0.1:7946")[1] == "alive", 10, "the sidecar at its real address")
+
+
+@test(seconds=60)
+def test_localhost_is_a_seed_where_there_is_no_hosts_file(scene):
+    haproxy = scene.haproxy()
+    sidecar = scene.sidecar(haproxy)
+    own_tmpfs("/etc")
+    scene.task([f"localhost:{sidecar.port}"], "task")
+    haproxy.wait_in_rotation("task")
