@@ -277,7 +277,7 @@ def test_health_finds_its_shoal_by_itself_and_names_all_when_there_are_several(s
     three = at_the_default_place("three", ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child=SIGKILL"])
     three.worker.wait_for("start", 15)
     inner = children_of(three.pid)[0]
-    inside = ["nsenter", "-t", str(inner), "--pid", "--mount"]
+    inside = ["nsenter", "-t", str(inner), "--pid", "--mount", "--root"]
     wait_until(lambda: bare(*inside).code == 0, 15, "inside, its own shoal is found")
     check(bare().code == 1, "outside there are two")
     three.kill()
