@@ -1,9 +1,10 @@
 """The release is hardened, and stays within its budget."""
 import os
 import re
+import shutil
 
 from gossip_swarm import Swarm
-from harness import Say, check, resident_kib, test, wait_until
+from harness import SHOAL, Say, check, resident_kib, test, wait_until
 from release_program import releases
 
 FLAGS = {"amd64": "-fcf-protection=full", "arm64": "-mbranch-protection=standard"}
@@ -55,13 +56,15 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
         check(size <= 5_000_000, f"{release.architecture} has {size} bytes")
     usual = {"gossip": {"profile": "lan"}, "log": {"level": "info"}}
     haproxy = scene.haproxy()
-    sidecar = scene.sidecar(haproxy, more=usual)
-    sidecar.log.wait_for(Say.HAPROXY_UP, 10)
+    sidecar = scene.sidecar(haproxy, more=usual, start=False)
+    task = scene.task(sidecar, "task", more=usual, start=False)
+    # A fresh copy: a file that another program has read from disk is cached in larger pages, which count as resident.
+    sidecar.binary = task.binary = shutil.copy(SHOAL, scene.dir)
+    sidecar.start().log.wait_for(Say.HAPROXY_UP, 10)
     swarm = Swarm(sidecar.port, 100)
     swarm.join()
     swarm.announce(swarm.members)
-    task = scene.task(sidecar, "task", more=usual)
-    task.log.wait_for(Say.ACCEPTED, 20)
+    task.start().log.wait_for(Say.ACCEPTED, 20)
     wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 101, 30, "101 servers", every=0.2)
     for shoal, budget in ((task, 2.5), (sidecar, 3.5)):
         mib = resident_kib(shoal.pid) / 1024
