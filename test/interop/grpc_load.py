@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Calls a gRPC service again and again until its stdin is closed, and prints one JSON object: {"ok", "failed",
-"errors", "by_worker"}. No call is repeated.
+"errors", "by_worker"}. An empty line comes first, when calls have begun to flow. No call is repeated.
 
     grpc_load.py PORT
 """
@@ -19,6 +19,7 @@ class GrpcLoad:
     def __init__(self, port):
         self._process = subprocess.Popen(["/usr/bin/python3", __file__, str(port)], stdin=subprocess.PIPE,
                                          stdout=subprocess.PIPE, text=True, start_new_session=True)
+        self._process.stdout.readline()
 
     def result(self):
         self._process.stdin.close()
@@ -50,6 +51,9 @@ def main():
     clients = [threading.Thread(target=client) for _ in range(CLIENTS)]
     for one in clients:
         one.start()
+    while counts["ok"] + counts["failed"] < CLIENTS:  # Each call has a deadline.
+        time.sleep(PAUSE_SECONDS)
+    print(flush=True)
     sys.stdin.read()
     stop.set()
     for one in clients:

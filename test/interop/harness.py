@@ -463,6 +463,13 @@ class HAProxy:
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(text)
 
+    def add_global(self, *lines):
+        with open(self.config, encoding="utf-8") as f:
+            text = f.read()
+        with open(self.config, "w", encoding="utf-8") as f:
+            f.write(text.replace("global\n", "global\n" + "".join(f"    {line}\n" for line in lines), 1))
+        return self
+
     def _with_own_way_on(self, pool, text):
         """Each pool of each HAProxy has a socket of its own to HAProxy's next process."""
         return re.sub(r"unix@\S+", f"unix@{self.scene.path(f'{self.name}-{pool}.next')}", text)
@@ -517,6 +524,11 @@ class HAProxy:
         """So many have reached the pool since this process began."""
         row = next((row for row in self.tell(f"show stat {pool} 2 -1").splitlines() if ",BACKEND," in row), None)
         return int(row.split(",")[7]) if row else 0
+
+    def wait_requests(self, count, pool=POOL):
+        """Until so many more have reached the pool: how many a load sends in a given time is up to the machine."""
+        goal = self.sessions(pool) + count
+        wait_until(lambda: self.sessions(pool) >= goal, 30, f"{count} more requests for {pool}", every=0.05)
 
     def slot_at(self, port, pool=POOL):
         """The slot that stands for whoever serves at this port."""

@@ -3,7 +3,7 @@
 
     load.py PORT --seconds N [--kind KIND] [--host NAME] [--clients N] [--pause-ms N]
 
-Prints one JSON object at the end.
+Prints an empty line when its clients have started, and one JSON object at the end.
 
 Ends early, with its figures, when its stdin is closed; a request that is under way is always waited for. A client never
 repeats a request: what failed is counted as failed. Each client pauses between requests, so that the load generator
@@ -172,12 +172,13 @@ class Load:
 
     def __init__(self, port, seconds, clients=12, pause_ms=4, kind="mixed", host="load", inside=(),
                  posts=True):
-        """`inside`: words before the command, for another network."""
+        """Returns when the clients have started. `inside`: words before the command, for another network."""
         self.kind = kind
         self._process = subprocess.Popen(
             [*inside, "/usr/bin/python3", os.path.abspath(__file__), str(port), "--seconds", str(seconds), "--clients",
              str(clients), "--pause-ms", str(pause_ms), "--kind", kind, "--host", host, *([] if posts else ["--gets"])],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True)
+        self._process.stdout.readline()
 
     def running(self):
         return self._process.poll() is None
@@ -208,6 +209,7 @@ def main():
                for i in range(options.clients)]
     for client in clients:
         client.start()
+    print(flush=True)
 
     def watch_stdin():
         sys.stdin.read()

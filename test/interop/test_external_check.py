@@ -8,12 +8,7 @@ SAID = "HAProxy has died twice when it (began to check the|got) servers of this 
 
 @test(seconds=120)
 def test_a_pool_with_external_checks_does_not_take_the_others_down_for_ever(scene):
-    haproxy = HAProxy(scene, extra_backends=EXTERNAL)
-    with open(haproxy.config, encoding="utf-8") as f:
-        text = f.read().replace("global\n", "global\n    external-check\n    insecure-fork-wanted\n", 1)
-    with open(haproxy.config, "w", encoding="utf-8") as f:
-        f.write(text)
-    haproxy.start()
+    haproxy = HAProxy(scene, extra_backends=EXTERNAL).add_global("external-check", "insecure-fork-wanted").start()
     proxy = scene.sidecar(haproxy, more={"haproxy": {"server_options": "check inter 500 downinter 200"}})
     scene.task(proxy, "fine")
     haproxy.wait_in_rotation("fine")

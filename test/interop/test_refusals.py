@@ -79,12 +79,9 @@ def test_a_ca_file_that_haproxy_has_not_loaded_is_named_and_the_cure_works(scene
     # What the message says to do. The jail holds nothing, as Debian's does.
     haproxy.kill()
     os.mkdir(scene.path("jail"))
-    with open(haproxy.config, encoding="utf-8") as f:
-        text = f.read()
-    text = text.replace("\nglobal\n", f"\nglobal\n    chroot {scene.path('jail')}\n", 1)
-    text += f"\nbackend files\n    server ca 127.0.0.1:1 disabled ssl verify required ca-file {ca}\n"
-    with open(haproxy.config, "w", encoding="utf-8") as f:
-        f.write(text)
+    haproxy.add_global(f"chroot {scene.path('jail')}")
+    with open(haproxy.config, "a", encoding="utf-8") as f:
+        f.write(f"\nbackend files\n    server ca 127.0.0.1:1 disabled ssl verify required ca-file {ca}\n")
     haproxy.start()
     wait_until(lambda: haproxy.server_of("one"), 20, "the server in HAProxy")
     wait_until(lambda: not not_ready(proxy), 10, "health --ready")

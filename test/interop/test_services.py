@@ -58,6 +58,8 @@ def test_an_http_and_a_grpc_service_are_replaced_under_load(scene):
     web, calls = Load(haproxy.http_port, seconds=100, clients=6), GrpcLoad(port)
     for name in ("c", "d", "e"):
         tasks.append(start(name))
+        haproxy.wait_requests(110)
+        haproxy.wait_requests(110, pool="grpc")
         old = tasks.pop(0)
         check(old.stop() == 0 and old.log.find('"event":"drained"'), "not drained")
     results = {"HTTP": web.result(stop_now=True), "gRPC": calls.result()}

@@ -8,12 +8,7 @@ WAITING = r'"event":"waiting for the socket"'
 
 def with_sockets(scene, name, *lines):
     """A HAProxy whose `global` has more lines."""
-    haproxy = HAProxy(scene, name)
-    with open(haproxy.config, encoding="ascii") as f:
-        text = f.read()
-    with open(haproxy.config, "w", encoding="ascii") as f:
-        f.write(text.replace("global\n", "global\n" + "".join(f"    {line}\n" for line in lines), 1))
-    return haproxy.start()
+    return HAProxy(scene, name).add_global(*lines).start()
 
 
 @test(seconds=60)
