@@ -2,7 +2,7 @@
 -- servers, and `shoal sidecar` needs 50 to 300 ms to put them back. Without this each request of that moment gets a 503.
 --
 --   global:   lua-load /etc/haproxy/hold.lua
---   backend:  http-request lua.shoal_hold if { nbsrv eq 0 } !{ stopping } { be_conn lt 1000 }
+--   backend:  http-request lua.shoal_hold if { nbsrv le 1 } { be_conn_free eq 0 } !{ stopping } { be_conn lt 1000 }
 --
 -- Where requests go to another backend while this one is empty (a sorry page), the frontend asks before it chooses:
 --
@@ -11,8 +11,8 @@
 --
 -- That holds while HAProxy has just started, and never later: one that is really empty answers with the page at once.
 --
--- The condition belongs to HAProxy, so a backend with servers never comes here. It stands in the backend, so a page of the
--- frontend's own (monitor-uri, stats, a redirect) is never held.
+-- The condition belongs to HAProxy, so a backend with a free server never comes here. It stands in the backend, so a
+-- page of the frontend's own (monitor-uri, stats, a redirect) is never held.
 
 local LONGEST_MS = 5000 -- Then the request goes on, to the 503 it would have got at once.
 
@@ -21,10 +21,18 @@ local function now_ms()
   return now.sec * 1000 + now.usec // 1000
 end
 
+-- HAProxy counts a server in nbsrv before it can choose it, with a consistent hash for up to a millisecond, and its
+-- other threads answer 503 meanwhile. The backend's weight is what counts. be_conn_free changes after it and is cheaper,
+-- but is 0 for full servers too.
+local function has_server(txn, pool)
+  if txn.f:nbsrv(pool) == 0 then return false end
+  return txn.f:be_conn_free(pool) ~= 0 or core.backends[pool]:get_stats().weight > 0
+end
+
 -- A process that is stopping takes no more servers, so nothing comes by waiting there.
 local function has_to_wait(txn, pool)
   local stopping = txn.f:stopping() -- 2.6 gives a number.
-  return txn.f:nbsrv(pool) == 0 and (stopping == false or stopping == 0)
+  return (stopping == false or stopping == 0) and not has_server(txn, pool)
 end
 
 local function wait_for_server(txn, pool, begun)

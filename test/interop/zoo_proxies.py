@@ -34,10 +34,8 @@ backend web @FROM@
     @HOLD_LINES@
     @BACKEND@
 """
-HOLD_LINES = {
-    "http": "http-request lua.shoal_hold if { nbsrv eq 0 } !{ stopping } { be_conn lt 1000 }",
-    "tcp": "tcp-request inspect-delay 6s\n"
-           "    tcp-request content lua.shoal_hold if { nbsrv eq 0 } !{ stopping } { be_conn lt 1000 }"}
+HOLD = "lua.shoal_hold if { nbsrv le 1 } { be_conn_free eq 0 } !{ stopping } { be_conn lt 1000 }"
+HOLD_LINES = {"http": f"http-request {HOLD}", "tcp": f"tcp-request inspect-delay 6s\n    tcp-request content {HOLD}"}
 CHECK = "check inter 500ms fastinter 200 downinter 200 rise 1 fall 3"
 
 
