@@ -69,6 +69,11 @@ HaproxyReload::HaproxyReload(reactor::Loop& loop, const config::Config& config, 
       log_(log),
       rng_(reactor::entropy_u64()),
       command_(loop),
+      signal_(loop,
+              [this](pid_t master) {
+                const Result<void> sent = reactor::signal_process(master, SIGUSR2);
+                if (!sent.ok()) failed(sent.error().message);
+              }),
       timer_(loop, [this] { on_timer(); }) {
   if (haproxy_.mode != config::Mode::kReload || !haproxy_.reload_command.empty()) return;
   for (const config::RuntimeSocket& socket : haproxy_.sockets) {
@@ -81,6 +86,7 @@ HaproxyReload::~HaproxyReload() = default;
 void HaproxyReload::close() {
   core_ = nullptr;
   command_.stop();
+  signal_.cancel();
   timer_.stop();
 }
 
@@ -175,8 +181,7 @@ void HaproxyReload::signal_master() {
   if (master <= 1 || !reactor::same_program(master, worker)) {
     return failed("HAProxy has no master process; write -W in haproxy.command");
   }
-  const Result<void> sent = reactor::signal_process(master, SIGUSR2);
-  if (!sent.ok()) failed(sent.error().message);
+  signal_.request(master, kConfirmMost);
 }
 
 void HaproxyReload::failed(std::string_view why) {

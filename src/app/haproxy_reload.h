@@ -20,6 +20,7 @@
 #include <string_view>
 #include <vector>
 
+#include "app/reload_signal.h"
 #include "app/short_command.h"
 #include "base/log.h"
 #include "base/rng.h"
@@ -70,6 +71,7 @@ class HaproxyReload {
   Rng rng_;
   const sidecar::Core* core_ = nullptr;
   ShortCommand command_;
+  ReloadSignal signal_;
   std::vector<std::unique_ptr<MasterLine>> masters_;
   reactor::Timer timer_;
 

@@ -2,7 +2,7 @@
 app_sources = files('announcements.cc', 'commands.cc', 'config_writer.cc', 'control_client.cc', 'control_exchange.cc', 'control_server.cc', 'control_socket.cc', 'doctor.cc', 'control_text.cc',
   'event_text.cc', 'etcd_files.cc', 'etcd_keys.cc', 'etcd_link.cc', 'etcd_pulse.cc', 'etcd_registrar.cc', 'etcd_source.cc', 'etcd_tls.cc', 'gossip_address.cc', 'gossip_alone.cc', 'gossip_control.cc',
   'gossip_driver.cc', 'gossip_keys.cc', 'gossip_lifelines.cc', 'gossip_news.cc', 'gossip_sockets.cc', 'gossip_troubles.cc', 'held_lifelines.cc', 'haproxy_look.cc', 'haproxy_reload.cc', 'http_server.cc', 'look_commands.cc', 'member_status.cc', 'metrics.cc', 'operator_join.cc',
-  'own_address.cc', 'pool_file.cc', 'process_limits.cc', 'proxy_process.cc', 'quiet_port.cc', 'ready_probe.cc', 'reload_hints.cc', 'rpc_commands.cc', 'rpc_server.cc', 'runtime_streams.cc',
+  'own_address.cc', 'pool_file.cc', 'process_limits.cc', 'proxy_process.cc', 'quiet_port.cc', 'ready_probe.cc', 'reload_hints.cc', 'reload_signal.cc', 'rpc_commands.cc', 'rpc_server.cc', 'runtime_streams.cc',
   'server_list.cc', 'server_queries.cc', 'settings_file.cc', 'settings_input.cc', 'service_manager.cc', 'service_socket.cc', 'short_command.cc', 'sidecar_app.cc', 'sidecar_findings.cc', 'sidecar_log.cc', 'sidecar_metrics.cc', 'sidecar_options.cc', 'sidecar_view.cc',
   'sidecar_words.cc', 'snapshot_file.cc', 'status_desk.cc', 'status_text.cc', 'steering.cc', 'supervised_app.cc', 'supervisor_log.cc', 'task_app.cc',
   'task_names.cc', 'task_services.cc', 'task_view.cc', 'worker_advice.cc', 'worker_notify.cc', 'worker_output.cc', 'worker_probe.cc', 'worker_processes.cc', 'worker_requests.cc', 'worker_watch.cc')

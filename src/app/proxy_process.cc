@@ -11,6 +11,8 @@
 namespace shoal::app {
 namespace {
 
+constexpr Duration kLoadTimeout = 120s;  // Thousands of certificates take their time.
+
 /// The master above a worker, else the process itself.
 pid_t master_of(pid_t pid) {
   const pid_t parent = reactor::parent_of(pid);
@@ -25,7 +27,10 @@ bool has_worker(pid_t pid) {
 }  // namespace
 
 ProxyProcess::ProxyProcess(reactor::Loop& loop, const std::string& socket, Ended ended)
-    : adopted_(loop, [this] { ended_(-1); }), ended_(std::move(ended)), mark_("SHOAL_SUPERVISED=" + socket) {}
+    : adopted_(loop, [this] { on_ended(-1); }),
+      reload_signal_(loop, [this](pid_t) { signal(SIGUSR2); }),
+      ended_(std::move(ended)),
+      mark_("SHOAL_SUPERVISED=" + socket) {}
 
 Result<pid_t> ProxyProcess::start(const std::vector<std::string>& argv, std::vector<std::string> env) {
   SHOAL_ASSERT(pid() == 0);
@@ -57,11 +62,17 @@ bool ProxyProcess::adopt(pid_t answering) {
 bool ProxyProcess::on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
   if (child_ == 0 || pid != child_) return false;
   child_ = 0;
-  ended_(status.shell_code());
+  on_ended(status.shell_code());
   return true;
 }
 
+void ProxyProcess::on_ended(int status) {
+  reload_signal_.cancel();
+  ended_(status);
+}
+
 void ProxyProcess::signal(int number) {
+  reload_signal_.cancel();
   // It may have ended meanwhile; that is told another way.
   if (child_ != 0) static_cast<void>(reactor::signal_process(child_, number));
   if (adopted_.is_held()) static_cast<void>(adopted_.signal(number));
@@ -70,7 +81,7 @@ void ProxyProcess::signal(int number) {
 
 bool ProxyProcess::reload() {
   if (!has_worker(pid())) return false;
-  signal(SIGUSR2);
+  reload_signal_.request(pid(), kLoadTimeout);
   return true;
 }
 

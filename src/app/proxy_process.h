@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "app/reload_signal.h"
 #include "reactor/adopted_process.h"
 #include "reactor/reaper.h"
 
@@ -27,7 +28,7 @@ class ProxyProcess {
   /// False when the process is none of ours.
   [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status);
 
-  /// SIGKILL goes to its whole group.
+  /// SIGKILL goes to its whole group. A reload that still waits is dropped.
   void signal(int number);
   /// False: it is no master (HAProxy without -W), and nothing was done.
   [[nodiscard]] bool reload();
@@ -40,7 +41,10 @@ class ProxyProcess {
   [[nodiscard]] pid_t pid() const { return child_ != 0 ? child_ : adopted_.pid(); }
 
  private:
+  void on_ended(int status);
+
   reactor::AdoptedProcess adopted_;
+  ReloadSignal reload_signal_;
   Ended ended_;
   std::string mark_;
   pid_t child_ = 0;  // 0 = none of our own.

@@ -158,6 +158,20 @@ bool was_given_variable(pid_t pid, std::string_view variable) {
   return false;
 }
 
+bool would_miss_signal(pid_t pid, int signal) {
+  const std::string status = text_of(pid, "status");
+  const auto read_mask = [&](std::string_view key, std::uint64_t& mask) {
+    const std::size_t at = status.find(key);
+    if (at == std::string::npos) return false;
+    std::string_view rest = std::string_view(status).substr(at + key.size());
+    return read_number(take_field(rest), mask, 16);
+  };
+  std::uint64_t caught = 0;
+  std::uint64_t blocked = 0;
+  if (!read_mask("\nSigCgt:", caught) || !read_mask("\nSigBlk:", blocked)) return false;
+  return (caught & ~blocked & std::uint64_t{1} << (signal - 1)) == 0;
+}
+
 OwnUsage own_usage() {
   OwnUsage out;
   rusage usage{};

@@ -36,6 +36,8 @@ bool each_number_in(const std::string& directory, const std::function<void(int)>
 [[nodiscard]] bool same_program(pid_t one, pid_t other);
 /// It was executed with this "NAME=VALUE" in its environment. False in the middle of an exec.
 [[nodiscard]] bool was_given_variable(pid_t pid, std::string_view variable);
+/// It has no handler for the signal, or blocks it. False when /proc does not say.
+[[nodiscard]] bool would_miss_signal(pid_t pid, int signal);
 
 struct OwnUsage {
   Duration processor{};  // Of this process alone, in user mode and in the kernel.

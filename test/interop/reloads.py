@@ -9,6 +9,16 @@ BY_HAND = ("-sf", "-sf with -x")
 BY_MASTER = ("SIGUSR2 to the master", "reload on the master CLI")
 
 
+def signal_reload(master):
+    """SIGUSR2, once the master handles it: it does not until a moment after its newest worker answers."""
+    def handles_it():
+        with open(f"/proc/{master}/status", encoding="ascii") as f:
+            masks = {line[:6]: int(line.split()[1], 16) for line in f if line.startswith(("SigCgt", "SigBlk"))}
+        return masks["SigCgt"] & ~masks["SigBlk"] & 1 << (signal.SIGUSR2 - 1)
+    wait_until(handles_it, 20, "a master that handles SIGUSR2")
+    os.kill(master, signal.SIGUSR2)
+
+
 class ReloadedHAProxy(HAProxy):
     """By hand: a new process takes over. By a master: HAProxy runs as master and worker."""
 
@@ -37,7 +47,7 @@ class ReloadedHAProxy(HAProxy):
             self.program = self.scene.run(f"{self.name}-{self.processes}",
                                           ["haproxy", "-db", "-f", self.config, *take_over, "-sf", str(old)])
         elif "USR2" in self.way:
-            os.kill(self.program.pid, signal.SIGUSR2)
+            signal_reload(self.program.pid)
         else:
             self._ask_the_master("reload")
         wait_until(lambda: self.serving_pid() not in (0, old), 20, f"another process after {self.way}")

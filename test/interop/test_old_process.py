@@ -4,6 +4,7 @@ import threading
 import time
 
 from harness import HAProxy, Say, check, children_of, http_get, is_running, runtime, test, wait_until
+from reloads import signal_reload
 
 SLOW_SECONDS = 5
 OLD_PROCESS = r'"event":"an old HAProxy process goes on'
@@ -36,17 +37,9 @@ class Reloadable(HAProxy):
         old = self.serving_pid()
         if self.way == "sf":
             self.scene.run(f"haproxy-after-{old}", ["haproxy", "-db", "-f", self.config, "-sf", str(old)])
-        asked = 0.0
-
-        def is_new():
-            nonlocal asked
-            # A master that is just starting itself anew misses the signal.
-            if self.way == "master" and time.monotonic() > asked + 2:
-                asked = time.monotonic()
-                self.program.signal(signal.SIGUSR2)
-            return self.serving_pid() not in (old, None)
-
-        wait_until(is_new, 10, "the new process")
+        else:
+            signal_reload(self.program.pid)
+        wait_until(lambda: self.serving_pid() not in (old, None), 10, "the new process")
         return old
 
 

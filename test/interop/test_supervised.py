@@ -81,15 +81,6 @@ class Supervised:
         return load
 
 
-def haproxy_with_global(scene, line):
-    haproxy = HAProxy(scene)
-    with open(haproxy.config, encoding="ascii") as f:
-        text = f.read().replace("global\n", f"global\n    {line}\n")
-    with open(haproxy.config, "w", encoding="ascii") as f:
-        f.write(text)
-    return haproxy
-
-
 def no_process_left(scene, pids):
     """Also none that was started in between: whatever outlives the parent comes to this process."""
     wait_until(lambda: not any(is_running(pid) for pid in pids), 2, f"the end of {pids}")
@@ -291,6 +282,23 @@ def test_sighup_and_sigusr2_reload_haproxy_under_load(scene):
 
 
 @test(seconds=60)
+def test_a_reload_that_is_asked_for_while_the_master_still_loads_is_not_lost(scene):
+    """The master ignores SIGUSR2 then, and has read its files already."""
+    with open(scene.path("slow.lua"), "w", encoding="ascii") as f:
+        f.write('io.stderr:write("files are read\\n")\nlocal begun = os.clock()\n'
+                'while os.clock() < begun + 0.3 do end\n')
+    s = Supervised(scene, haproxy=HAProxy(scene).add_global(f"lua-load {scene.path('slow.lua')}"))
+    for node in ("second", "third"):
+        mark = s.shoal.log.mark()
+        s.shoal.signal(signal.SIGHUP)
+        s.shoal.log.wait_for("files are read", 10, since=mark)
+        with open(s.haproxy.config, "a", encoding="ascii") as f:
+            f.write(f"\nglobal\n    node {node}\n")
+        s.shoal.signal(signal.SIGHUP)
+        wait_until(lambda node=node: s.haproxy.info().get("node") == node, 15, "HAProxy with the newest file")
+
+
+@test(seconds=60)
 def test_a_reload_without_a_master_is_refused_and_harms_nobody(scene):
     s = Supervised(scene, words=("-db",))
     before = s.leader
@@ -467,11 +475,10 @@ def test_a_haproxy_that_drops_root_is_reloaded_and_adopted_without_cap_sys_ptrac
     """As root in a container: /proc does not say which program a process of another user runs."""
     if os.getuid() != 0:
         raise Skip("only root can become another user")
-    s = Supervised(scene, haproxy=haproxy_with_global(scene, "user nobody"), start=False)
+    s = Supervised(scene, haproxy=HAProxy(scene).add_global("user nobody"), start=False)
     s.shoal.inside = ["setpriv", "--bounding-set=-sys_ptrace", "--inh-caps=-sys_ptrace"]
     s.shoal.start()
     leader, old = s.wait_up().leader, s.answering()
-    s.shoal.log.wait_for("Loading success", 10)
     s.shoal.signal(signal.SIGHUP)
     wait_until(lambda: s.answering() not in (None, old), 10, "a new worker")
     check(not s.count("is not the HAProxy that answers"), "the master was not recognised")
@@ -483,7 +490,7 @@ def test_a_haproxy_that_drops_root_is_reloaded_and_adopted_without_cap_sys_ptrac
 
 
 @test(seconds=60)
-def test_a_master_that_shows_no_environment_is_adopted_by_its_workers(scene):
+def test_a_master_that_shows_no_environment_is_recognised_by_that_of_its_worker(scene):
     """So it is for a moment after each start and reload, while it executes itself again. Here that moment lasts."""
     s = Supervised(scene)
     s.shoal.log.wait_for("Loading success", 10)
@@ -539,7 +546,7 @@ def test_somebody_elses_haproxy_is_used_and_left_alone(scene):
 
 @test(seconds=60)
 def test_a_haproxy_that_goes_into_the_background_by_its_file_is_found_there(scene):
-    haproxy = haproxy_with_global(scene, "daemon")
+    haproxy = HAProxy(scene).add_global("daemon")
     s = Supervised(scene, words=("-W",), haproxy=haproxy)
     scene.task(s.shoal, "one")
     haproxy.wait_in_rotation("one")

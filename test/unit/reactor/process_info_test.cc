@@ -46,6 +46,23 @@ TEST_CASE("a child is found by its parent, its program and its environment") {
   CHECK_FALSE(was_given_variable(one.value(), "MARK=a b"));
 }
 
+TEST_CASE("a process misses a signal unless it has a handler and does not block it") {
+  sigset_t only;
+  sigset_t mask_before;
+  sigemptyset(&only);
+  sigaddset(&only, SIGUSR2);
+  ::sigprocmask(SIG_UNBLOCK, &only, &mask_before);
+  const auto handler_before = std::signal(SIGUSR2, SIG_IGN);
+  CHECK(would_miss_signal(::getpid(), SIGUSR2));
+  std::signal(SIGUSR2, [](int) {});
+  CHECK_FALSE(would_miss_signal(::getpid(), SIGUSR2));
+  ::sigprocmask(SIG_BLOCK, &only, nullptr);
+  CHECK(would_miss_signal(::getpid(), SIGUSR2));
+  CHECK_FALSE(would_miss_signal(0, SIGUSR2));  // No such process.
+  std::signal(SIGUSR2, handler_before);
+  ::sigprocmask(SIG_SETMASK, &mask_before, nullptr);
+}
+
 TEST_CASE("a worker's family are those in its group, those below it, and its orphans that came to us") {
   TestLoop t;
   REQUIRE(become_subreaper().ok());
