@@ -35,6 +35,17 @@ bool is_place(const Endpoint& address) {
   return !address.addr.empty() && !address.addr.is_unspecified() && address.port != 0;
 }
 
+void put_options(ByteWriter& out, const Command& command) {
+  for (std::string_view rest = command.options->text(); !rest.empty();) {
+    // `add server` does not take `no-check`.
+    const std::string_view part = command.omit_check ? rest.substr(0, rest.find(' ')) : rest;
+    rest.remove_prefix(std::min(part.size() + 1, rest.size()));
+    if (command.omit_check && part == "check") continue;
+    out.put(" ");
+    out.put(part);
+  }
+}
+
 void put_add(ByteWriter& out, const Command& command) {
   if (!is_place(command.address) || command.options == nullptr) return out.fail();
   out.put("add server ");
@@ -46,10 +57,7 @@ void put_add(ByteWriter& out, const Command& command) {
     out.put(" id ");
     put_decimal(out, command.id);
   }
-  if (!command.options->text().empty()) {
-    out.put(" ");
-    out.put(command.options->text());
-  }
+  put_options(out, command);
   if (command.init_down) out.put(" init-state down");
 }
 

@@ -128,6 +128,7 @@ struct Command {
   std::uint32_t maxconn = 0;              // kSetMaxconn
   std::uint32_t id = 0;                   // kAddServer (0 = HAProxy's choice), kShowStat
   bool init_down = false;                 // kAddServer: `init-state down`, from HAProxy 3.1 on.
+  bool omit_check = false;                // kAddServer: the options without their word `check`.
   std::uint32_t tag = 0;                  // The caller's own mark, given back with the answer.
   BackendName backend;
   std::uint32_t backend_id = 0;  // kShowStat, in the place of `backend`, which a frontend may be called as well: then

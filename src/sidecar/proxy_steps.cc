@@ -269,6 +269,7 @@ Proxy::StepCommands Proxy::commands_of(std::uint32_t index, std::uint16_t weight
       }
       command.id = server.wished_id();
       command.init_down = has_init_state;
+      command.omit_check = !crashes_.has_checks(server.pool_number);  // 3.0 can die of the word alone.
       add(haproxy::CommandKind::kAddServer);
       [[fallthrough]];
     case Step::kBringUp:
@@ -301,12 +302,9 @@ Proxy::StepCommands Proxy::commands_of(std::uint32_t index, std::uint16_t weight
       begin_to_serve();
       break;
     case Step::kTakeOut:
-      if (server.observed.weight > 0) set_weight(0);
-      set_state(haproxy::AdminState::kMaint);
-      break;
     case Step::kDrain:
       if (server.observed.weight > 0) set_weight(0);
-      set_state(haproxy::AdminState::kDrain);
+      set_state(step == Step::kDrain ? haproxy::AdminState::kDrain : haproxy::AdminState::kMaint);
       break;
     case Step::kDelete: add(haproxy::CommandKind::kDelServer); break;
     case Step::kPurgeIdle:

@@ -46,6 +46,16 @@ TEST_CASE("A pool whose checks HAProxy does not survive serves without them, and
   CHECK(times(h, EventKind::kPoolWithoutChecks) == 1);
   CHECK(times(h, EventKind::kPoolLeftOut) == 0);
   CHECK(h.sent("enable health shoal/") >= 2);
+  const auto last_add = [&](const std::string& backend) {
+    std::string found;
+    for (const std::string& command : h.haproxy().commands) {
+      if (command.starts_with("add server " + backend + "/")) found = command;
+    }
+    return found;
+  };
+  CHECK(last_add("shoal").find(" check inter ") != std::string::npos);
+  CHECK(last_add("other").find(" check") == std::string::npos);
+  CHECK(last_add("other").find(" inter ") != std::string::npos);
   CHECK(h.standing("api-1").in_rotation);
 }
 
