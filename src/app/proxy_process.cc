@@ -93,4 +93,8 @@ bool ProxyProcess::leads_to(pid_t answering) const {
   return answering == pid() || (reactor::parent_of(answering) == pid() && reactor::same_program(answering, pid()));
 }
 
+bool ProxyProcess::is_launcher_of(pid_t answering) const {
+  return child_ != 0 && reactor::same_program(answering, child_) && reactor::group_of(answering) != group_;
+}
+
 }  // namespace shoal::app

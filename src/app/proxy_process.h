@@ -37,6 +37,8 @@ class ProxyProcess {
   /// It reaches HAProxy when it is signalled. Not so for a script that does not `exec` HAProxy. `answering`: who
   /// answers on the socket.
   [[nodiscard]] bool leads_to(pid_t answering) const;
+  /// It has put the answering HAProxy into the background (`daemon`), and is about to exit.
+  [[nodiscard]] bool is_launcher_of(pid_t answering) const;
 
   [[nodiscard]] pid_t pid() const { return child_ != 0 ? child_ : adopted_.pid(); }
 

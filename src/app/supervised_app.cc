@@ -98,7 +98,9 @@ class SupervisedApp {
       case HaproxyLook::Answer::kSilent: looked = keeper::Looked::kSilent; break;
       case HaproxyLook::Answer::kHaproxy:
         answering_ = pid;
-        if (proxy_.pid() != 0) {
+        if (proxy_.is_launcher_of(pid)) {
+          looked = keeper::Looked::kNobody;  // Not up yet: it is adopted when the launcher has exited.
+        } else if (proxy_.pid() != 0) {
           looked = keeper::Looked::kOurs;
           check_lead(pid);
         } else if (keeper_.would_adopt() && proxy_.adopt(pid)) {

@@ -87,6 +87,8 @@ bool each_number_in(const std::string& directory, const std::function<void(int)>
 
 pid_t parent_of(pid_t pid) { return relation_of(pid).parent; }
 
+pid_t group_of(pid_t pid) { return relation_of(pid).group; }
+
 std::vector<pid_t> children_of(pid_t pid) {
   std::vector<pid_t> out;
   each_number_in("/proc", [&](int child) {

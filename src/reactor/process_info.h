@@ -22,6 +22,8 @@ bool each_number_in(const std::string& directory, const std::function<void(int)>
 [[nodiscard]] std::string text_of(pid_t pid, const char* file);
 /// 0 when unknown, or when the parent is outside our pid namespace.
 [[nodiscard]] pid_t parent_of(pid_t pid);
+/// Its process group; 0 when unknown.
+[[nodiscard]] pid_t group_of(pid_t pid);
 [[nodiscard]] std::vector<pid_t> children_of(pid_t pid);
 /// `leader`, its process group, all that these have started, whatever group or session it has gone to, and orphans of
 /// theirs, which are our children by now: all of these where `mark` is empty, else those that were given this
