@@ -28,7 +28,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from harness import HERE, POOL, PYTHON, Failure, HAProxy, Log, check, free_port, wait_until
+from harness import HERE, POOL, PYTHON, Failure, HAProxy, Log, check, free_port, is_running, wait_until
 
 HEARTBEAT_MS, ELECTION_MS = 50, 500
 KEYS_AT_ONCE = 5000  # In one transaction of the harness; etcd's own limit is 128.
@@ -415,7 +415,14 @@ class ControlledHAProxy(HAProxy):
         self._argv = [PYTHON, os.path.join(HERE, "etcd_controller.py"), "--etcd", ",".join(cluster.endpoints),
                       "--template", self._template, "--config", self.config,
                       *(["--take-over", self.socket] if careful else [])]
+        self._empty_process = None
         self.start()
+        first = self.info().get("Pid")
+        self._empty_process = None if self.servers() else first
+
+    def servers(self, pool=POOL):
+        """No rows while the first, empty process runs: it takes connections a little longer, and answers 503."""
+        return [] if self._empty_process and is_running(self._empty_process) else super().servers(pool)
 
     def start(self, wait=True):
         self.program = self.scene.run(self.name, self._argv)
@@ -436,7 +443,7 @@ def wait_served(haproxy, *ports, pool=POOL, timeout=15, exactly=True):
         wait_until(lambda: (found := served_ports(haproxy, pool)) == wanted or (not exactly and found > wanted),
                    timeout, f"{haproxy.name} serves {sorted(wanted)}", every=0.03)
     except Failure as failure:
-        raise Failure(f"{failure}; it has {haproxy.servers(pool)}") from None
+        raise type(failure)(f"{failure}; it has {haproxy.servers(pool)}") from None
 
 
 def _text(field):

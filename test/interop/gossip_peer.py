@@ -4,6 +4,7 @@ one sends.
 It joins by a push/pull over TCP, answers pings, asks queries, and keeps every message that it hears. With a key all of
 it is encrypted. The bytes are in gossip_wire.py.
 """
+import contextlib
 import random
 import socket
 import struct
@@ -122,6 +123,14 @@ def events_of(address, keys=()):
     return {(e["Name"], e["Payload"]) for slot in slots if slot for e in slot["Events"]}
 
 
+def forgotten_of(address, keys=()):
+    """name -> "left" or "failed", of those that serf lists after memberlist has dropped their records."""
+    state = asked(address, keys)
+    left = {name.decode() for name in state.serf.get("LeftMembers") or []}
+    return {name: "left" if name in left else "failed"
+            for name in state.serf.get("StatusLTimes") or {} if name not in state.nodes}
+
+
 def view_of(address, keys=()):
     """What a member, agent or shoal, knows: name -> (status, tags, "host:port")."""
     state = asked(address, keys)
@@ -165,12 +174,19 @@ class Peer:
         self._tcp.bind(("127.0.0.1", port))
         self._tcp.listen(8)
         self._closed = False
-        threading.Thread(target=self._datagrams, daemon=True).start()
-        threading.Thread(target=self._streams, daemon=True).start()
+        self._threads = [threading.Thread(target=work, daemon=True) for work in (self._datagrams, self._streams)]
+        for thread in self._threads:
+            thread.start()
 
     def close(self):
         """Gone without a word, as after a crash."""
         self._closed = True
+        # The threads end first, or they could read from the next socket that gets the descriptor's number.
+        for s in (self._udp, self._tcp):
+            with contextlib.suppress(OSError):
+                s.shutdown(socket.SHUT_RDWR)
+        for thread in self._threads:
+            thread.join(5)
         self._udp.close()
         self._tcp.close()
 
@@ -272,6 +288,8 @@ class Peer:
             try:
                 data, source = self._udp.recvfrom(65536)
             except OSError:
+                return
+            if self._closed:
                 return
             try:
                 key = None

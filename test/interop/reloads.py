@@ -9,14 +9,13 @@ BY_HAND = ("-sf", "-sf with -x")
 BY_MASTER = ("SIGUSR2 to the master", "reload on the master CLI")
 
 
-def signal_reload(master):
-    """SIGUSR2, once the master handles it: it does not until a moment after its newest worker answers."""
+def wait_for_master(master):
+    """Until it handles signals, which it does not until a moment after its newest worker answers."""
     def handles_it():
         with open(f"/proc/{master}/status", encoding="ascii") as f:
             masks = {line[:6]: int(line.split()[1], 16) for line in f if line.startswith(("SigCgt", "SigBlk"))}
         return masks["SigCgt"] & ~masks["SigBlk"] & 1 << (signal.SIGUSR2 - 1)
     wait_until(handles_it, 20, "a master that handles SIGUSR2")
-    os.kill(master, signal.SIGUSR2)
 
 
 class ReloadedHAProxy(HAProxy):
@@ -25,6 +24,7 @@ class ReloadedHAProxy(HAProxy):
     def __init__(self, scene, way, **options):
         super().__init__(scene, **options)
         self.way, self.master_socket, self.processes = way, scene.path(f"{self.name}-master.sock"), 1
+        self._replaced = set()
 
     def start(self):
         if self.way in BY_HAND:
@@ -37,20 +37,26 @@ class ReloadedHAProxy(HAProxy):
     def serving_pid(self):
         return int(self.info().get("Pid", 0))
 
+    def _newest_pid(self):
+        """0 if a replaced process has answered: they share the socket until they notice their signal."""
+        pid = self.serving_pid()
+        return 0 if pid in self._replaced else pid
+
     def reload(self):
         """Done when a new process answers on the socket; the old one's pid."""
-        # Both answer there for a moment with -x, so the socket may still name the one before.
-        old = self.program.pid if self.way in BY_HAND else self.serving_pid()
+        old = wait_until(self._newest_pid, 20, "HAProxy's newest process")
+        self._replaced.add(old)
         if self.way in BY_HAND:
             self.processes += 1
             take_over = ["-x", self.socket] if "-x" in self.way else []
             self.program = self.scene.run(f"{self.name}-{self.processes}",
                                           ["haproxy", "-db", "-f", self.config, *take_over, "-sf", str(old)])
         elif "USR2" in self.way:
-            signal_reload(self.program.pid)
+            wait_for_master(self.program.pid)
+            os.kill(self.program.pid, signal.SIGUSR2)
         else:
             self._ask_the_master("reload")
-        wait_until(lambda: self.serving_pid() not in (0, old), 20, f"another process after {self.way}")
+        wait_until(self._newest_pid, 20, f"another process after {self.way}")
         return old
 
     def _ask_the_master(self, command):

@@ -3,23 +3,27 @@
 
     test/interop/stall.py test/interop/run.py --repeat 10 WORD
 
-A race that shows once in a thousand runs then shows in a few. The pauses are made with ptrace, so a parent does not see
-its child stop. LeakSanitizer needs ptrace itself: do not use this with the sanitized build.
+Rare races show much sooner. The pauses are made with ptrace, so a parent does not see its child stop. Three failures
+are this tool's own: LeakSanitizer cannot run, a core dump may be cut short, and a new HAProxy may get EINTR while it
+takes the sockets over.
 """
 import argparse
 import contextlib
 import ctypes
 import os
 import random
+import signal
 import subprocess
 import sys
 import time
 
 from harness import children_of
 
-PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
+PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 24, 0x4206, 0x4207
+PTRACE_O_TRACESYSGOOD = 1
 WAIT_ALL_THREADS = 0x40000000
-STEP_SECONDS, SCAN_SECONDS = 0.005, 0.1
+TICK_SECONDS, SCAN_SECONDS = 0.005, 0.1
+CALLS_MAX = 20
 ptrace = ctypes.CDLL(None).ptrace
 ptrace.argtypes = [ctypes.c_long] * 4
 
@@ -33,23 +37,63 @@ def threads_below(pid):
     return found
 
 
-def pause(thread):
-    if ptrace(PTRACE_SEIZE, thread, 0, 0) != 0:
-        return False
-    ptrace(PTRACE_INTERRUPT, thread, 0, 0)
-    return True
+def reads_unix_socket(thread):
+    """A pause ends such a read with EINTR if it has a timeout, which no busy machine does. `haproxy -x` gives up."""
+    with contextlib.suppress(OSError), open(f"/proc/{thread}/wchan", encoding="ascii") as f:
+        return f.read().startswith("unix_stream")
+    return False
 
 
-def resume(thread):
-    """False if it has to be tried again: only a thread that has stopped can be released."""
-    try:
-        found, status = os.waitpid(thread, WAIT_ALL_THREADS | os.WNOHANG)
-    except ChildProcessError:
-        return True
-    if not found or not os.WIFSTOPPED(status):
-        return bool(found)
-    stopped_for_signal = status >> 16 == 0
-    return ptrace(PTRACE_DETACH, thread, 0, os.WSTOPSIG(status) if stopped_for_signal else 0) == 0
+class Pauses:
+    """A chosen thread is followed for a few system calls first: the gaps between those are where races lie."""
+
+    def __init__(self, seconds_max):
+        self._seconds_max = seconds_max
+        self._steps_left, self._paused_until = {}, {}
+
+    def choose(self, thread):
+        if thread in self._steps_left or thread in self._paused_until or reads_unix_socket(thread):
+            return
+        if ptrace(PTRACE_SEIZE, thread, 0, PTRACE_O_TRACESYSGOOD) == 0:
+            ptrace(PTRACE_INTERRUPT, thread, 0, 0)
+            self._steps_left[thread] = 2 * random.randrange(CALLS_MAX)  # It stops before and after each.
+
+    def on_status(self, thread, status):
+        steps = self._steps_left.pop(thread, 0)
+        if not os.WIFSTOPPED(status):
+            self._paused_until.pop(thread, None)
+        elif os.WSTOPSIG(status) & 0x7f != signal.SIGTRAP:
+            is_job_control = status >> 16 != 0
+            ptrace(PTRACE_DETACH, thread, 0, 0 if is_job_control else os.WSTOPSIG(status))
+        elif steps > 0:
+            self._steps_left[thread] = steps - 1
+            ptrace(PTRACE_SYSCALL, thread, 0, 0)
+        else:
+            self._paused_until[thread] = time.monotonic() + random.uniform(0, self._seconds_max)
+
+    def resume_due(self, now):
+        for thread in [thread for thread, until in self._paused_until.items() if until <= now]:
+            del self._paused_until[thread]
+            ptrace(PTRACE_DETACH, thread, 0, 0)
+
+
+def run(command, pauses, rate):
+    process = subprocess.Popen(command)
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])
+    choose_at = 0
+    while True:
+        while (found := os.waitpid(-1, WAIT_ALL_THREADS | os.WNOHANG))[0]:
+            if found[0] == process.pid:
+                return os.waitstatus_to_exitcode(found[1])
+            pauses.on_status(*found)
+        now = time.monotonic()
+        pauses.resume_due(now)
+        if now >= choose_at:
+            choose_at = now + SCAN_SECONDS
+            for thread in threads_below(process.pid):
+                if random.random() < rate * SCAN_SECONDS:
+                    pauses.choose(thread)
+        signal.sigtimedwait([signal.SIGCHLD], TICK_SECONDS)
 
 
 def main():
@@ -60,18 +104,7 @@ def main():
     options = parser.parse_args()
     if not options.command:
         parser.error("no command")
-    process = subprocess.Popen(options.command)
-    paused, threads, scan_at = {}, [], 0
-    while process.poll() is None:
-        now = time.monotonic()
-        if now >= scan_at:
-            threads, scan_at = threads_below(process.pid), now + SCAN_SECONDS
-        paused = {thread: until for thread, until in paused.items() if until > now or not resume(thread)}
-        for thread in threads:
-            if random.random() < options.rate * STEP_SECONDS and thread not in paused and pause(thread):
-                paused[thread] = now + random.uniform(0, options.max_ms / 1000)
-        time.sleep(STEP_SECONDS)
-    return process.returncode
+    return run(options.command, Pauses(options.max_ms / 1000), options.rate)
 
 
 if __name__ == "__main__":

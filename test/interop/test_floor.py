@@ -36,10 +36,11 @@ def cut_off(scene, size, stays):
             task_on(scene, hosts, 2, name)
         haproxy.wait_in_rotation(*names, timeout=30)
         pid = haproxy.pid
-        load = Load(8080, 300, clients=6, pause_ms=10, inside=hosts.on(1))
+        load = Load(8080, 360, clients=6, pause_ms=10, inside=hosts.on(1))
         begun = time.monotonic()
         hosts.drop(1, GOSSIP_ALONE)
-        wait_until(lambda: sidecar.log.count('"event":"member failed"') >= size, 120, f"{size} failed members",
+        # A node that hears nobody probes one member in 8 s, in a random order that may repeat some.
+        wait_until(lambda: sidecar.log.count('"event":"member failed"') >= size, 220, f"{size} failed members",
                    every=0.2)
         took = time.monotonic() - begun
         # Past the grace of the first ones: the pool may not shrink with their servers.
@@ -60,7 +61,7 @@ def cut_off(scene, size, stays):
                   f"{result['ok']} requests, 0 failed, all back {healed:.1f} s after the heal")
 
 
-@test(seconds=260)
+@test(seconds=360)
 def test_a_pool_of_twelve_serves_while_gossip_alone_is_cut(scene):
     cut_off(scene, 12, 6)
 

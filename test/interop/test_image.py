@@ -21,6 +21,7 @@ from harness import (PYTHON, ROOT, SHOAL, HAProxy, check, http_get, own_network,
                      wait_until)
 from load import Load
 from release_program import releases
+from reloads import wait_for_master
 from test_network import Hosts
 from test_pid1 import compiled_worker
 
@@ -413,6 +414,7 @@ def test_compose_haproxy_and_the_sidecar_in_two_containers_share_the_admin_socke
         sidecar.log.wait_for('"event":"HAProxy is away', 10)
         haproxy = compose.up(hosts, "haproxy", name="haproxy-again")
         wait_until(lambda: in_rotation(admin) == 1, 20, "the worker in rotation again")
+        wait_for_master(haproxy.pid)
         half = HalfARequest(admin)
         haproxy.tell(getattr(signal, compose.services["haproxy"]["stop_signal"]))
         wait_until(lambda: not accepts(8080), 10, "no new connection")

@@ -77,6 +77,7 @@ def test_a_tag_that_changes_takes_a_task_out_without_a_failed_request_and_brings
     check(REFUSED in other.log.wait_for(Say.REFUSED, 15), "the wrong tag is not why")
     load = Load(haproxy.http_port, seconds=60, clients=12)
     for _ in range(3):
+        haproxy.wait_requests(110)
         set_team(two, "api")
         haproxy.wait_out_of_rotation("two")
         wait_until(lambda: told(two)[0] == "refused", 10, "the task knows")

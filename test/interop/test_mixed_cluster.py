@@ -6,7 +6,7 @@ import os
 import re
 import subprocess
 
-from gossip_peer import events_of, view_of
+from gossip_peer import events_of, forgotten_of, view_of
 from harness import (HERE, KEY, KEY_TEXT, POOL, PYTHON, Failure, SerfAgent, Shoal, check, hold_true, merged,
                      own_network, test, wait_until)
 
@@ -95,6 +95,7 @@ class Cluster:
         for name in self.living():
             try:
                 view = self.view(name)
+                forgotten = forgotten_of(self.members[name].gossip, self.keys) if self.gone - set(view) else {}
             except (OSError, IndexError, ValueError) as problem:
                 out.append(f"{name} does not answer: {problem}")
                 continue
@@ -103,6 +104,8 @@ class Cluster:
                 if other in self.pruned and seen and seen[0] != "alive":
                     continue
                 if seen is None and other in self.before.get(name, ()):
+                    continue
+                if seen is None and forgotten.get(other) == wanted[0]:  # Half a minute after its death.
                     continue
                 if seen is None or wanted is None:
                     out.append(f"{name} {'does not know' if seen is None else 'still knows'} {other}")
@@ -124,7 +127,7 @@ class Cluster:
         try:
             wait_until(known, timeout, f"{events} at every member", every=0.1)
         except Failure as failure:
-            raise Failure(f"{failure}; not at {missing}") from None
+            raise type(failure)(f"{failure}; not at {missing}") from None
 
     def wait_agreed(self, what, timeout=100):
         last = []
@@ -135,7 +138,7 @@ class Cluster:
         try:
             wait_until(agreed, timeout, what, every=0.2)
         except Failure as failure:
-            raise Failure(f"{failure}: {len(last)} differences: " + "; ".join(last[:6])) from None
+            raise type(failure)(f"{failure}: {len(last)} differences: " + "; ".join(last[:6])) from None
 
     def set_wanted(self, name, status=None, **tags):
         old = self.wanted[name]
@@ -198,8 +201,11 @@ def test_ten_agents_and_ten_shoals_see_alike_who_joins_fails_leaves_and_is_force
     cluster.wait_agreed("the new tags known to all")
     check("number" not in cluster.view("shoal-4")["agent-3"][1], "a deleted tag is still there")
 
-    told = agents[4].command("query", "-timeout=6s", "-relay-factor=3", "solicit", "", raw=True, timeout=30).decode(
-        "utf-8", "replace")
+    for _ in range(3):  # Gossip misses a member at times, and no push/pull brings it a query.
+        told = agents[4].command("query", "-timeout=6s", "-relay-factor=3", "solicit", "", raw=True,
+                                 timeout=30).decode("utf-8", "replace")
+        if "Total Acks: 20" in told:
+            break
     check("Total Acks: 20" in told and "Total Responses: 5" in told, f"a query of all: {told[-300:]}")
     for attempt in range(3):  # An answer is one datagram, which may be lost.
         try:

@@ -264,7 +264,7 @@ def test_a_cluster_can_be_of_ipv6_alone(scene):
         for name in ("proxy", "task", "agent"):
             member.log.wait_for(Say.of(Say.MEMBER_JOINED, name), 20)
         agent.wait_status("member", "alive", 5)
-        check(task.stop(timeout=25) == 0, "the task did not stop with 0")
+        check(task.stop() == 0, "the task did not stop with 0")  # It may wait for the fourth, which has no HAProxy.
         agent.wait_status("task", "left", 10)
         check(not agent.errors(), f"errors in the agent's log: {agent.errors()}")
 

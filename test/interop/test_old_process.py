@@ -3,44 +3,12 @@ import signal
 import threading
 import time
 
-from harness import HAProxy, Say, check, children_of, http_get, is_running, runtime, test, wait_until
-from reloads import signal_reload
+from harness import Say, check, children_of, http_get, is_running, runtime, test, wait_until
+from reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
 
 SLOW_SECONDS = 5
 OLD_PROCESS = r'"event":"an old HAProxy process goes on'
 OLD_DONE = r'"event":"old HAProxy process done"'
-
-
-class Reloadable(HAProxy):
-    """Reloads by one of the two ways: "master" (-W and SIGUSR2) or "sf" (a new process with -sf)."""
-
-    def __init__(self, scene, way):
-        super().__init__(scene)
-        self.way = way
-        self.master_socket = scene.path("master.sock")
-
-    def start(self):
-        words = ["-W", "-S", self.master_socket] if self.way == "master" else ["-db"]
-        self.program = self.scene.run("haproxy", ["haproxy", *words, "-f", self.config])
-        wait_until(lambda: self.servers() is not None, 10, "HAProxy's runtime socket")
-        return self
-
-    def serving_pid(self):
-        try:
-            lines = runtime(self.socket, "show info").splitlines()
-        except OSError:
-            return None
-        return next((int(line.split()[1]) for line in lines if line.startswith("Pid:")), None)
-
-    def reload(self):
-        """Gives the old process once another one answers."""
-        old = self.serving_pid()
-        if self.way == "sf":
-            self.scene.run(f"haproxy-after-{old}", ["haproxy", "-db", "-f", self.config, "-sf", str(old)])
-        else:
-            signal_reload(self.program.pid)
-        wait_until(lambda: self.serving_pid() not in (old, None), 10, "the new process")
-        return old
 
 
 class Slow(threading.Thread):
@@ -96,25 +64,25 @@ def depart_after_a_reload(scene, haproxy, proxy, reloads=1):
 
 @test(seconds=60)
 def test_a_request_in_the_old_worker_is_waited_for_after_a_master_worker_reload(scene):
-    haproxy = Reloadable(scene, "master").start()
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[0]).start()
     depart_after_a_reload(scene, haproxy, scene.sidecar(haproxy))
 
 
 @test(seconds=60)
 def test_a_request_in_the_old_process_is_waited_for_after_a_reload_with_sf(scene):
-    haproxy = Reloadable(scene, "sf").start()
+    haproxy = ReloadedHAProxy(scene, BY_HAND[0]).start()
     depart_after_a_reload(scene, haproxy, scene.sidecar(haproxy))
 
 
 @test(seconds=60)
 def test_the_masters_socket_reaches_the_new_worker_and_the_old_one(scene):
-    haproxy = Reloadable(scene, "master").start()
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[0]).start()
     depart_after_a_reload(scene, haproxy, scene.sidecar(haproxy, socket_path=f"master@{haproxy.master_socket}"))
 
 
 @test(seconds=60)
 def test_over_the_masters_socket_a_request_is_waited_for_that_has_outlived_two_reloads(scene):
-    haproxy = Reloadable(scene, "master").start()
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[0]).start()
     proxy = scene.sidecar(haproxy, socket_path=f"master@{haproxy.master_socket}")
     proxy.log.wait_for(Say.HAPROXY_UP, 10)  # The master's socket may listen later than the worker's.
     mark = proxy.log.mark()
@@ -125,7 +93,7 @@ def test_over_the_masters_socket_a_request_is_waited_for_that_has_outlived_two_r
 
 @test(seconds=60)
 def test_reloads_without_requests_leave_no_old_process(scene):
-    haproxy = Reloadable(scene, "master").start()
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[0]).start()
     proxy = scene.sidecar(haproxy)
     scene.task(proxy, "t")
     haproxy.wait_in_rotation("t")
@@ -139,12 +107,12 @@ def test_reloads_without_requests_leave_no_old_process(scene):
 
 @test(seconds=60)
 def test_a_soft_stop_for_good_ends_when_the_last_request_has(scene):
-    haproxy = Reloadable(scene, "sf").start()
+    haproxy = ReloadedHAProxy(scene, BY_HAND[0]).start()
     proxy = scene.sidecar(haproxy)
     scene.task(proxy, "t")
     haproxy.wait_in_rotation("t")
     slow = Slow(haproxy.http_port, 2)
-    time.sleep(0.3)
+    wait_until(haproxy.sessions, 5, "the request in flight")
     haproxy.program.signal(signal.SIGUSR1)
     proxy.log.wait_for(OLD_PROCESS, 3)
     slow.join(10)

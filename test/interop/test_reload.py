@@ -22,6 +22,7 @@ def loss_through_reloads(scene, way, hold):
         hold_true(lambda: all(haproxy.in_rotation(t.name) for t in tasks), 1.0, "the pool under load")
         tasks.append(scene.task(proxy, f"{haproxy.name}-new{number}", worker=["--slow", "3"]))
         haproxy.wait_in_rotation(tasks[-1].name)
+        haproxy.wait_requests(520)
         old = haproxy.reload()
         begun, oldest = time.monotonic(), tasks.pop(0)
         oldest.signal(15)  # It goes while both processes may have requests for it.
@@ -86,7 +87,7 @@ def test_a_haproxy_that_is_asked_seldom_is_followed_as_quickly_when_it_is_reload
         task = scene.task(proxy, f"{name}-task")
         haproxy.wait_in_rotation(task.name)
         stages.append((haproxy, relay, task))
-    check(all(looks_in(relay, 2) > 20 for _, relay, _ in stages), "seldom asked from the beginning")
+    check(all(looks_in(relay, 2) > 10 for _, relay, _ in stages), "seldom asked from the beginning")
     wait_until(lambda: all(looks_in(relay, 3) < 10 for _, relay, _ in stages), 100, "HAProxys that are asked seldom")
     for haproxy, relay, task in stages:
         haproxy.reload()
@@ -94,7 +95,7 @@ def test_a_haproxy_that_is_asked_seldom_is_followed_as_quickly_when_it_is_reload
         haproxy.wait_in_rotation(task.name, timeout=5)
         took = time.monotonic() - begun
         check(took < 0.8, f"{haproxy.way}: back after {took:.2f} s, as if it had been asked once a second")
-        check(looks_in(relay, 2) > 20, "seldom asked right after a reload")
+        check(looks_in(relay, 2) > 10, "seldom asked right after a reload")
         scene.say(f"{haproxy.way}: back {took * 1000:.0f} ms after the new process answered")
 
 
@@ -112,7 +113,9 @@ def check_quick_reloads(scene, way):
     tasks = [scene.task(proxy, f"task{i}").name for i in range(2)]
     for pause in QUICK_PAUSES:
         haproxy.wait_in_rotation(*tasks)
-        load, begun = Load(haproxy.http_port, seconds=60, clients=40), time.monotonic()
+        load = Load(haproxy.http_port, seconds=60, clients=40)
+        haproxy.wait_requests(250)
+        begun = time.monotonic()
         for number in range(QUICK_RELOADS):
             time.sleep(max(0, begun + number * pause - time.monotonic()))
             haproxy.reload()

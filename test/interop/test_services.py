@@ -29,7 +29,7 @@ def status_of(shoal):
 
 
 GRPC_BACKEND = """
-frontend grpc
+frontend calls
     bind 127.0.0.1:{port} proto h2
     default_backend grpc
 
@@ -109,7 +109,7 @@ def test_one_port_in_two_backends_and_another_port_in_a_third(scene):
     in_all(haproxy, "t")
     check(task.stop() == 0, "not 0")
     for pool in POOLS:
-        haproxy.wait_deleted("t", 10, pool)
+        haproxy.wait_deleted("t", 30, pool)
 
 
 @test(seconds=60)

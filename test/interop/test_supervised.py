@@ -74,10 +74,8 @@ class Supervised:
 
     def load(self, seconds):
         """A load whose requests have begun to flow."""
-        def requests():
-            return int(re.search(r"(?m)^CumReq: (\d+)", runtime(self.haproxy.socket, "show info")).group(1))
-        before, load = requests(), Load(self.haproxy.http_port, seconds)
-        wait_until(lambda: requests() > before + 100, 10, "requests")
+        load = Load(self.haproxy.http_port, seconds)
+        self.haproxy.wait_requests(110)
         return load
 
 
@@ -332,9 +330,10 @@ def test_sigterm_lets_a_request_of_three_seconds_end_and_leaves_nothing_behind(s
         result = load.result(stop_now=True)
         # New connections are refused from then on (one that had just come in is reset), and a kept one is closed behind
         # an answer: nothing else may happen.
-        fine = ("refused", "before the answer's head", "reset by peer after 0 ms")
+        fine = ("refused", "before the answer's head", "reset by peer")
         broken = [e for e in result["errors"] if not any(words in e for words in fine)]
         check(not broken, f"cut: {broken}")
+        check(sum("reset by peer" in e for e in result["errors"]) <= 12, f"more resets than clients: {result}")
         scene.say(f"{words[0]}: stopped {took:.1f} s after the signal, behind a request of 3 s")
         check(took < 8, "too long")
         no_process_left(scene, everybody)
@@ -454,6 +453,7 @@ def test_a_haproxy_left_by_a_killed_parent_serves_on_and_is_adopted(scene):
         check(s.leader is None and s.answering() == answering, "another HAProxy was started")
         scene.task(s.shoal, f"{name}-late")
         s.haproxy.wait_in_rotation(name, f"{name}-late", timeout=20)
+        s.haproxy.wait_requests(220)
         result = load.result(stop_now=True)
         check(result["failed"] == 0 and result["ok"] > 200, f"while the parent was away: {result}")
         if words == MASTER_WORKER:
@@ -550,6 +550,7 @@ def test_a_haproxy_that_goes_into_the_background_by_its_file_is_found_there(scen
     s = Supervised(scene, words=("-W",), haproxy=haproxy)
     scene.task(s.shoal, "one")
     haproxy.wait_in_rotation("one")
+    check(not s.count("HAProxy ended|is not the HAProxy that answers"), "its launcher was taken for HAProxy")
     everybody = tree_of(s.shoal.pid) + [s.answering()]
     check(s.shoal.stop(20) == 0, "not 0")
     no_process_left(scene, everybody)

@@ -61,6 +61,7 @@ class Server:
         self.terminated = False
         self.idle_connections, self.websockets = set(), set()
         self.wake = os.pipe()
+        self.new_connections = 0  # Being accepted, or waiting for their first request.
 
     def bind(self):
         listener = socket.socket()
@@ -76,10 +77,12 @@ class Server:
             time.sleep(self.options.accept_after)
         while True:
             # The listener stays blocking: O_NONBLOCK would belong to shoal's copy as well. So ask before each accept.
-            ready, _, _ = select.select([self.listener, self.wake[0]], [], [])
-            if self.wake[0] in ready:
-                self.listener.close()
-                return
+            select.select([self.listener, self.wake[0]], [], [])
+            with self.lock:
+                if self.terminated:
+                    self.listener.close()
+                    return
+                self.new_connections += 1
             connection, _ = self.listener.accept()
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if self.options.one_at_a_time:
@@ -88,7 +91,7 @@ class Server:
             threading.Thread(target=self.serve, args=(connection,), daemon=True).start()
 
     def serve(self, connection):
-        rest = b""
+        rest, is_new = b"", True
         try:
             while True:
                 with self.lock:
@@ -100,6 +103,8 @@ class Server:
                     rest += data
                 with self.lock:
                     self.idle_connections.discard(connection)
+                    self.new_connections -= is_new
+                    is_new = False
                     self.busy += 1
                     self.requests += 1
                     self.after_term += self.terminated
@@ -115,6 +120,7 @@ class Server:
         finally:
             with self.lock:
                 self.idle_connections.discard(connection)
+                self.new_connections -= is_new
             connection.close()
 
     def answer(self, connection, data):
@@ -193,7 +199,8 @@ class Server:
                 self.websockets.discard(connection)
 
     def finish(self):
-        """No new connection, no new request on an idle one; what is in flight goes on, except websockets."""
+        """No new connection, no new request on an idle one; what is in flight goes on, except websockets. A
+        connection that has just been accepted has half a second for its first request."""
         os.write(self.wake[1], b"x")
         with self.lock:
             for connection in self.websockets:
@@ -202,10 +209,10 @@ class Server:
                 except OSError:
                     pass
             self.websockets.clear()
-        end = time.monotonic() + 60
-        while time.monotonic() < end:
+        begun = time.monotonic()
+        while (waited := time.monotonic() - begun) < 60:
             with self.lock:
-                if self.busy == 0:
+                if self.busy == 0 and (self.new_connections == 0 or waited > 0.5):
                     for connection in self.idle_connections:
                         try:
                             connection.shutdown(socket.SHUT_RDWR)
