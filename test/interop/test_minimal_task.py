@@ -17,6 +17,7 @@ http.server.HTTPServer(("127.0.0.1", int(sys.argv[sys.argv.index("--port") + 1])
 def served(scene, name, argv):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
+    proxy.log.wait_for(Say.HAPROXY_UP, 15)  # Else the task has reason to warn.
     with open(scene.path("server"), "w", encoding="utf-8") as f:
         f.write(SERVER)
     os.chmod(scene.path("server"), 0o755)

@@ -124,7 +124,7 @@ def test_the_status_of_a_sidecar_is_haproxys_own_table(scene):
 
     for task in tasks[1:]:  # Their workers live on: nobody but gossip calls them gone.
         os.kill(task.pid, signal.SIGSTOP)
-    held = wait_until(lambda: status(proxy)["sidecar"]["held"], 50, "a server that the floor holds", every=0.1)
+    held = wait_until(lambda: status(proxy)["sidecar"]["held"], 45, "a server that the floor holds", every=0.1)
     check({row["node"] for row in held} <= {"two", "three"} and {row["pool"] for row in held} == {POOL}, held)
     check(all(row["server"] in {s.name for s in first.servers() if s.in_rotation} for row in held
               if row["socket"] == first.socket), held)
