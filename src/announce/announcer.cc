@@ -386,6 +386,9 @@ void Announcer::on_announce_answer(Instant now, Sidecar& sidecar, const Announce
   const std::uint32_t untold = answer.accepted ? std::max(answer.proxies_up, 1U) : 0;
   const std::uint32_t told = std::min(answer.proxies_in_rotation, kProxiesBelieved);
   sidecar.proxies_in_rotation = told > 0 ? told : statement_ == Statement::kReady ? untold : 0;
+  // It adds the server as soon as it can, and says so only when it is asked again.
+  const bool may_add = answer.accepted || answer.pending || answer.reason == Reason::kRetry || told > 0;
+  if (statement_ == Statement::kReady && may_add) sidecar.had_us = true;
   if (answer.accepted) {
     sidecar.next_try = kNever;
     sidecar.backoff_steps = 0;
@@ -393,10 +396,7 @@ void Announcer::on_announce_answer(Instant now, Sidecar& sidecar, const Announce
     sidecar.asked.clear();
     if (sidecar.accepted) return;
     sidecar.accepted = true;
-    if (statement_ == Statement::kReady) {
-      sidecar.had_us = true;
-      was_accepted_ = true;
-    }
+    if (statement_ == Statement::kReady) was_accepted_ = true;
     out.add(Accepted{sidecar.name, answer.server, answer.proxies_up, answer.proxies_total});
     return;
   }

@@ -58,7 +58,7 @@ class Announcer final {
   enum class Drain : std::uint8_t {
     kNotAsked,
     kWaiting,      // Some sidecar has not said `drained` yet.
-    kUnreachable,  // A sidecar had accepted us and none is here now: HAProxy may still send. Serve on.
+    kUnreachable,  // A sidecar may have added us and none is here now: HAProxy may still send. Serve on.
     kDone,
   };
 
@@ -104,7 +104,7 @@ class Announcer final {
   /// Withdraws without leaving. Nothing is sent when nothing had been announced.
   void set_unready(Instant now, AnnouncerOutbox& out);
   /// Out of rotation, everywhere. `timeout` tells the sidecars how long the drain may take. When nothing had been
-  /// announced, or nobody is there and nobody had accepted us, AllDrained comes with this very call. With
+  /// announced, or nobody is there and nobody can have added us, AllDrained comes with this very call. With
   /// `returns` (a worker's renewal, another pool) the next set_ready announces this start again.
   void depart(Instant now, Duration timeout, AnnouncerOutbox& out, bool returns = false);
 
@@ -152,7 +152,7 @@ class Announcer final {
     MemberStatus status = MemberStatus::kAlive;
     Instant status_since{};
     bool is_shoal = false;
-    bool had_us = false;    // Has had us in rotation in this life of it.
+    bool had_us = false;    // May have had us in rotation in this life of it.
     bool accepted = false;  // The present statement.
     bool drained = false;
     bool gave_up = false;          // Counts no longer for the drain.

@@ -744,6 +744,18 @@ TEST_CASE("while no sidecar is reachable although one had accepted us the drain 
   }
 }
 
+TEST_CASE("a sidecar that asked for a retry may have added the server before it left") {
+  for (const Reason reason : {Reason::kRetry, Reason::kFix}) {
+    Trace t;
+    t.sidecar("a");
+    t.ready();
+    t.answer(t.take_one(), no(reason, "not now"));
+    t.sidecar("a", MemberStatus::kLeft);
+    t.depart();
+    CHECK(t.announcer.drain() == (reason == Reason::kRetry ? Announcer::Drain::kUnreachable : Announcer::Drain::kDone));
+  }
+}
+
 TEST_CASE("a depart for a while ends with the next ready, or with a depart for good") {
   Trace t;
   serve(t, 1);
