@@ -13,6 +13,7 @@ import base64
 import json
 import os
 import re
+import socket
 import subprocess
 import sys
 import time
@@ -65,6 +66,23 @@ class Controller:
         words = [*take_over, "-sf", *(str(process.pid) for process in self._old)] if self._old else []
         self._haproxy = subprocess.Popen(["haproxy", "-db", "-f", self._options.config, *words])
         print(f"{time.time():.3f} {len(lines.splitlines())} servers", flush=True)
+        if take_over:
+            self._wait_for_new_process()
+
+    def _wait_for_new_process(self):
+        """The next one must get the sockets from this one, not from one that is about to stop."""
+        deadline, answers = time.monotonic() + 5, 0
+        while answers < 3 and self._haproxy.poll() is None and time.monotonic() < deadline:
+            try:
+                with socket.socket(socket.AF_UNIX) as s:
+                    s.settimeout(2)
+                    s.connect(self._options.take_over)
+                    s.sendall(b"show info\n")
+                    is_new = b"\nPid: %d\n" % self._haproxy.pid in s.recv(65536)
+            except OSError:
+                is_new = False
+            answers = answers + 1 if is_new else 0
+            time.sleep(0.002)
 
     def follow(self):
         values, revision = self.read()

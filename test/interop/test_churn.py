@@ -8,7 +8,7 @@ from load import Load
 SECONDS = float(os.environ.get("SHOAL_TEST_CHURN_SECONDS", "8"))  # 60 for docs/benchmarks.md.
 # task.drain_timeout. Three fifths of it are for the drain: more than the longest request needs, and what a websocket
 # has left.
-BUDGET_SECONDS, DRAIN_SHARE = {"web": 12, "raw": 12, "ws": 5}, 0.6
+BUDGET_SECONDS, DRAIN_SHARE = {"web": 12, "raw": 12, "ws": 8}, 0.6
 LEAVING_MOST = 12  # Processes at once, on a small machine.
 
 

@@ -308,8 +308,9 @@ def test_garbage_on_the_gossip_ports_stops_nobody(scene):
                 s.close()
     check(proxy.running() and all(task.running() for task in tasks), "somebody has died")
     # The lies above may make peers look twice at each other; they may not take a server out, and all must be well
-    # after.
-    wait_until(lambda: all(haproxy.in_rotation(task.name) for task in tasks), 30, "both tasks in rotation")
+    # after. A task that loses the vote on its name goes on under a longer one, beside its old server.
+    wait_until(lambda: all(any(s.belongs_to(task.name) and s.in_rotation for s in haproxy.servers()) for task in tasks),
+               30, "both tasks in rotation")
     check(not unexpected_lines(relay), f"reached the socket: {unexpected_lines(relay)}")
     newcomer = scene.task(proxy, "newcomer")
     haproxy.wait_in_rotation("newcomer", timeout=20)

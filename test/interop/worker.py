@@ -200,7 +200,7 @@ class Server:
 
     def finish(self):
         """No new connection, no new request on an idle one; what is in flight goes on, except websockets. A
-        connection that has just been accepted has half a second for its first request."""
+        connection that has just been accepted has a moment for its first request."""
         os.write(self.wake[1], b"x")
         with self.lock:
             for connection in self.websockets:
@@ -212,7 +212,7 @@ class Server:
         begun = time.monotonic()
         while (waited := time.monotonic() - begun) < 60:
             with self.lock:
-                if self.busy == 0 and (self.new_connections == 0 or waited > 0.5):
+                if self.busy == 0 and (self.new_connections == 0 or waited > 0.15):
                     for connection in self.idle_connections:
                         try:
                             connection.shutdown(socket.SHUT_RDWR)
