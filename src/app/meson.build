@@ -1,18 +1,16 @@
-# app: puts the capabilities together.
-app_sources = files('announcements.cc', 'commands.cc', 'config_writer.cc', 'control_client.cc', 'control_exchange.cc', 'control_server.cc', 'control_socket.cc', 'doctor.cc', 'control_text.cc',
-  'event_text.cc', 'etcd_files.cc', 'etcd_keys.cc', 'etcd_link.cc', 'etcd_pulse.cc', 'etcd_registrar.cc', 'etcd_source.cc', 'etcd_tls.cc', 'gossip_address.cc', 'gossip_alone.cc', 'gossip_control.cc',
-  'gossip_driver.cc', 'gossip_keys.cc', 'gossip_lifelines.cc', 'gossip_news.cc', 'gossip_sockets.cc', 'gossip_troubles.cc', 'held_lifelines.cc', 'haproxy_look.cc', 'haproxy_reload.cc', 'http_server.cc', 'look_commands.cc', 'member_status.cc', 'metrics.cc', 'operator_join.cc',
-  'own_address.cc', 'pool_file.cc', 'process_limits.cc', 'proxy_process.cc', 'quiet_port.cc', 'ready_probe.cc', 'reload_hints.cc', 'reload_signal.cc', 'rpc_commands.cc', 'rpc_server.cc', 'runtime_streams.cc',
-  'server_list.cc', 'server_queries.cc', 'settings_file.cc', 'settings_input.cc', 'service_manager.cc', 'service_socket.cc', 'short_command.cc', 'sidecar_app.cc', 'sidecar_findings.cc', 'sidecar_log.cc', 'sidecar_metrics.cc', 'sidecar_options.cc', 'sidecar_view.cc',
-  'sidecar_words.cc', 'snapshot_file.cc', 'status_desk.cc', 'status_text.cc', 'steering.cc', 'supervised_app.cc', 'supervisor_log.cc', 'task_app.cc',
-  'task_names.cc', 'task_services.cc', 'task_view.cc', 'worker_advice.cc', 'worker_notify.cc', 'worker_output.cc', 'worker_probe.cc', 'worker_processes.cc', 'worker_requests.cc', 'worker_watch.cc')
-app_deps = [base_dep, config_dep, wire_dep, swim_dep, serf_dep, rpc_dep, announce_dep, haproxy_dep, sidecar_dep, task_dep, keeper_dep, etcd_dep, tls_dep, admin_dep, reactor_dep]
-app_args = app_root + ['-DSHOAL_VERSION="' + meson.project_version() + '"']
+# app: connects the cores to sockets, files and processes. One folder, and one library, for each thing that it wires.
+version_args = ['-DSHOAL_VERSION="' + meson.project_version() + '"']
+app_deps = []
+foreach folder : app_folders
+  subdir(folder)
+  app_deps += get_variable('app_' + folder + '_dep')
+endforeach
+
 # A library of its own, so that a new commit compiles one line.
 commit_cc = vcs_tag(command: [meson.project_source_root() / 'packaging/release/commit'], input: 'commit.cc.in',
   output: 'commit.cc', fallback: 'unknown')
 commit_lib = static_library('commit', commit_cc, implicit_include_directories: false, cpp_args: app_root)
-app_lib = static_library('app', app_sources, implicit_include_directories: false, cpp_args: app_args,
+app_lib = static_library('app', 'commands.cc', implicit_include_directories: false, cpp_args: app_root + version_args,
   link_with: commit_lib, dependencies: app_deps)
 app_dep = declare_dependency(link_with: app_lib, compile_args: app_root, dependencies: app_deps)
 

@@ -110,7 +110,7 @@ struct Gossip {
 /// Where a running shoal listens for `shoal members` and the like.
 struct Control {
   enum class Kind : std::uint8_t {
-    kAuto,    // The default places, see app/control_socket.h.
+    kAuto,    // The default places, see app/control/control_socket.h.
     kSocket,  // `socket`, and only there.
     kOff,
   };

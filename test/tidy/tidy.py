@@ -26,9 +26,21 @@ LAYERS = {
     "tls": {"base"},
     "admin": {"base"},
     "reactor": {"base"},
-    "app": {"base", "config", "wire", "swim", "serf", "rpc", "announce", "haproxy", "sidecar", "task", "keeper",
-            "etcd", "tls", "admin", "reactor"},
 }
+APP_LAYERS = {  # Each may also include base, config, reactor and app/common.
+    "app/common": {"admin"},
+    "app/gossip": {"wire", "swim", "serf", "announce", "admin"},
+    "app/control": {"app/gossip", "wire", "serf", "rpc", "announce", "admin"},
+    "app/etcd": {"etcd", "tls"},
+    "app/worker": {"task", "admin"},
+    "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "task", "announce", "etcd", "admin"},
+    "app/haproxy": {"haproxy", "sidecar", "task"},
+    "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "sidecar", "etcd", "admin"},
+    "app/keeper": {"app/haproxy", "keeper", "task"},
+    "app/cli": {"app/control", "admin", "haproxy"},
+}
+LAYERS |= {folder: more | {"base", "config", "reactor", "app/common"} for folder, more in APP_LAYERS.items()}
+LAYERS["app"] = set(LAYERS)
 THIRD_PARTY = {  # Header, as a regular expression: the one folder that may see it.
     r"uv\.h|uv/.*": "reactor",
     r"ares.*\.h": "reactor",
@@ -134,8 +146,9 @@ def functions(code):
 
 
 def folder_of(path):
-    parts = path.split(os.sep)
-    return parts[1] if parts[0] == "src" and len(parts) > 2 else None
+    """The folder below src/, such as "swim" or "app/task"; None for other files."""
+    top, _, folder = os.path.dirname(path).partition(os.sep)
+    return folder if top == "src" and folder else None
 
 
 def check_includes(tidy, path, text):
@@ -147,7 +160,7 @@ def check_includes(tidy, path, text):
         for expression, owner in THIRD_PARTY.items():
             if re.fullmatch(expression, header) and not in_test and folder != owner:
                 tidy.breach(path, line, f"{header} belongs to {owner} alone")
-        first = header.split("/")[0]
+        first = os.path.dirname(header)
         if mark == '"' and folder and first in LAYERS and first != folder and first not in LAYERS[folder]:
             allowed = ", ".join(sorted(LAYERS[folder])) or "nothing"
             tidy.breach(path, line, f"{folder} may not include {first} (it may: {allowed})")
@@ -168,7 +181,7 @@ def check_names(tidy, path, code):
         if path.startswith("src" + os.sep):
             for expression, why, free in BANNED:
                 found = re.search(expression, line)
-                if found and folder not in free:
+                if found and (folder or "").split(os.sep)[0] not in free:
                     tidy.breach(path, number, f"{found.group(0).strip()} {why}")
         elif path.startswith(QUIET_TESTS) and not path.startswith(os.path.join("test", "unit", "reactor")):
             found = re.search(SLEEP, line)

@@ -5,10 +5,10 @@
 
 #include <optional>
 
-#include "app/control_client.h"
-#include "app/control_server.h"
-#include "app/control_text.h"
-#include "app/status_text.h"
+#include "app/cli/control_client.h"
+#include "app/cli/control_text.h"
+#include "app/cli/status_text.h"
+#include "app/control/control_server.h"
 #include "reactor/client_stream.h"
 
 namespace control_test {

@@ -1,4 +1,4 @@
-#include "app/etcd_files.h"
+#include "app/etcd/etcd_files.h"
 
 #include <doctest/doctest.h>
 

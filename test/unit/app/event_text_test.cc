@@ -1,9 +1,9 @@
 // What people read of events and servers.
-#include "app/event_text.h"
+#include "app/cli/event_text.h"
 
 #include <doctest/doctest.h>
 
-#include "app/control_text.h"
+#include "app/cli/control_text.h"
 
 namespace event_text_test {
 

@@ -1,4 +1,4 @@
-#include "app/haproxy_look.h"
+#include "app/common/haproxy_look.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>

@@ -1,4 +1,4 @@
-#include "app/own_address.h"
+#include "app/gossip/own_address.h"
 
 #include <doctest/doctest.h>
 

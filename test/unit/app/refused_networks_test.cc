@@ -1,4 +1,4 @@
-#include "app/refused_networks.h"
+#include "app/gossip/refused_networks.h"
 
 #include <doctest/doctest.h>
 

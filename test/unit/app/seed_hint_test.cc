@@ -1,4 +1,4 @@
-#include "app/seed_hint.h"
+#include "app/gossip/seed_hint.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "app/seed_trouble.h"
+#include "app/gossip/seed_trouble.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // What only a clock that is wrong would show.
-#include "app/sidecar_findings.h"
+#include "app/sidecar/sidecar_findings.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "app/task_names.h"
+#include "app/control/task_names.h"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,243 @@
+#include "app/cli/control_client.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+#include "admin/api.h"
+#include "app/cli/control_text.h"
+#include "app/cli/event_text.h"
+#include "app/cli/look_commands.h"
+#include "app/cli/status_text.h"
+#include "app/common/process.h"
+#include "app/control/control_server.h"
+#include "config/text.h"
+#include "config/values.h"
+
+namespace shoal::app {
+namespace {
+
+using config::Command;
+
+constexpr Duration kWaitMost = ControlServer::kAnswerMost + 3s;
+constexpr Duration kHealthWait = 1s;
+constexpr Duration kStatusWait = 5s;
+constexpr int kExitFailed = 1;
+constexpr int kExitTemporary = 75;
+
+admin::Operation operation_of(Command::Kind kind, bool ready) {
+  switch (kind) {
+    case Command::Kind::kHealth: return ready ? admin::Operation::kReady : admin::Operation::kHealth;
+    case Command::Kind::kStatus: return admin::Operation::kStatus;
+    case Command::Kind::kMembers: return admin::Operation::kMembers;
+    case Command::Kind::kServers: return admin::Operation::kServers;
+    case Command::Kind::kEvents: return admin::Operation::kEvents;
+    case Command::Kind::kKeysList: return admin::Operation::kKeysList;
+    case Command::Kind::kKeysInstall: return admin::Operation::kKeysInstall;
+    case Command::Kind::kKeysUse: return admin::Operation::kKeysUse;
+    case Command::Kind::kKeysRemove: return admin::Operation::kKeysRemove;
+    case Command::Kind::kForceLeave: return admin::Operation::kForceLeave;
+    case Command::Kind::kSteer: return admin::Operation::kSteer;
+    case Command::Kind::kEvent: return admin::Operation::kEvent;
+    case Command::Kind::kRun:
+    case Command::Kind::kConfigCheck:
+    case Command::Kind::kConfigPrint:
+    case Command::Kind::kConfigReference:
+    case Command::Kind::kVersion:
+    case Command::Kind::kHelp:
+    case Command::Kind::kExplain:
+    case Command::Kind::kDoctor:
+    case Command::Kind::kKeygen: break;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+/// One line from a descriptor, without its end. Empty when there is none.
+std::string read_line(int fd) {
+  constexpr std::size_t kLineMax = 1024;
+  std::string out;
+  while (out.size() < kLineMax) {
+    char c = 0;
+    const ssize_t size = ::read(fd, &c, 1);
+    if (size < 0 && errno == EINTR) continue;
+    if (size <= 0 || c == '\n') break;
+    out += c;
+  }
+  return std::string(config::trimmed(out));
+}
+
+Duration wait_of(const Command& command) {
+  if (command.timeout > Duration{}) return command.timeout;
+  if (command.kind == Command::Kind::kHealth) return kHealthWait;
+  return command.kind == Command::Kind::kStatus ? kStatusWait : kWaitMost;
+}
+
+ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key_input) {
+  const admin::Route& route = admin::route_of(operation_of(command.kind, command.ready));
+  std::string body;
+  switch (route.operation) {
+    case admin::Operation::kHealth:
+    case admin::Operation::kReady:
+    case admin::Operation::kStatus:
+    case admin::Operation::kMembers:
+    case admin::Operation::kServers:
+    case admin::Operation::kEvents:
+    case admin::Operation::kMetrics:
+    case admin::Operation::kPage:
+    case admin::Operation::kFindings:
+    case admin::Operation::kKeysList: break;
+    case admin::Operation::kKeysInstall:
+    case admin::Operation::kKeysUse:
+    case admin::Operation::kKeysRemove: {
+      const std::string key = command.subject == "-" ? read_line(key_input) : command.subject;
+      std::vector<std::uint8_t> bytes;
+      if (const std::string wrong = config::read_key(key, bytes); key.empty() || !wrong.empty())
+        return failed(config::kExitUsage, key.empty() ? "there is no key on stdin" : "the key " + wrong);
+      body = admin::to_json(admin::KeyRequest{key});
+      break;
+    }
+    case admin::Operation::kForceLeave:
+      body = admin::to_json(admin::ForceLeaveRequest{command.subject, command.prune});
+      break;
+    case admin::Operation::kEvent:
+      body = admin::to_json(admin::EventRequest{command.subject, command.payload, command.coalesce});
+      break;
+    case admin::Operation::kSteer:
+      body = admin::to_json(admin::SteerRequest{command.subject, command.wish, command.stop});
+      break;
+  }
+  // Health and status are a shoal's own; all else is the cluster's.
+  const bool is_its_own = command.kind == Command::Kind::kHealth || command.kind == Command::Kind::kStatus;
+  const ControlChoice choice = choose_control_socket(loaded, !is_its_own);
+  if (choice.failure) return *choice.failure;
+  std::string warning;
+  if (command.kind == Command::Kind::kSteer && command.wish != "ready") {
+    warning = last_server_warning(choice.socket, command.subject);
+  }
+  const auto answer = ask_control(choice.socket, route, body, 0, wait_of(command));
+  if (!answer.ok()) {
+    const bool answers = answer.error().code == ETIME;
+    return failed(answers ? kExitTemporary : kExitUnavailable, answer.error().message);
+  }
+  ControlOutcome out = tell_answer(command, answer.value().status, answer.value().body);
+  if (!warning.empty() && out.exit_code != kExitFailed) out.errors.insert(out.errors.begin(), "warning: " + warning);
+  return out;
+}
+
+/// `*` in the pattern is any characters.
+bool fits(std::string_view pattern, std::string_view text) {
+  const std::size_t star = pattern.find('*');
+  if (star == std::string_view::npos) return pattern == text;
+  if (text.substr(0, star) != pattern.substr(0, star)) return false;
+  const std::string_view rest = pattern.substr(star + 1);
+  for (std::size_t at = star; at <= text.size(); ++at) {
+    if (fits(rest, text.substr(at))) return true;
+  }
+  return false;
+}
+
+bool is_asked_for(const Command& command, const admin::Member& member) {
+  const auto value_of = [&member](std::string_view name) {
+    const auto found =
+        std::find_if(member.tags.begin(), member.tags.end(), [name](const auto& t) { return t.first == name; });
+    return found == member.tags.end() ? std::string_view() : std::string_view(found->second);
+  };
+  const std::size_t equals = command.tag.find('=');
+  return (command.subject.empty() || fits(command.subject, member.name)) &&
+         (command.status.empty() || command.status == member.status) &&
+         (command.of_role.empty() || command.of_role == value_of("role")) &&
+         (command.tag.empty() || fits(command.tag.substr(equals + 1), value_of(command.tag.substr(0, equals))));
+}
+
+bool is_asked_for(const Command& command, const admin::Server& server) {
+  if (command.subject.empty()) return true;
+  const std::string* const columns[] = {&server.node, &server.key,     &server.server,
+                                        &server.pool, &server.address, &server.state};
+  return std::any_of(std::begin(columns), std::end(columns),
+                     [&command](const std::string* text) { return fits(command.subject, *text); });
+}
+
+/// Well or not, and why: a health check's log shows both streams.
+ControlOutcome tell_health(const Command& command, const admin::Health& health, const std::string& body) {
+  const std::string word = command.ready ? "ready" : "healthy";
+  ControlOutcome out;
+  if (command.json) out.out = body + "\n";
+  if (health.healthy) {
+    if (!command.json) out.out = word + ": " + plain_text(health.reason) + "\n";
+  } else {
+    out.exit_code = kExitFailed;
+    out.errors.push_back("not " + word + ": " + plain_text(health.reason));
+  }
+  return out;
+}
+
+}  // namespace
+
+ControlOutcome run_control_command(const Command& command, const config::Loaded& loaded, int key_input) {
+  if (command.kind == Command::Kind::kExplain) return run_explain(command, loaded);
+  ControlOutcome out = ask(command, loaded, key_input);
+  // Container platforms know 0 and 1 alone.
+  if (command.kind == Command::Kind::kHealth && out.exit_code != 0) out.exit_code = kExitFailed;
+  return out;
+}
+
+ControlOutcome tell_answer(const Command& command, int status, const std::string& body) {
+  if (command.kind == Command::Kind::kHealth && (status == 200 || status == 503)) {
+    admin::Health health;
+    if (admin::from_json(body, health) && health.healthy == (status == 200)) return tell_health(command, health, body);
+  }
+  if (status != 200) {
+    const auto error = admin::error_from_json(body);
+    const bool later = status == 503 || status == 504;
+    return failed(later ? kExitTemporary : kExitFailed,
+                  plain_text(error.value_or("it answered " + std::to_string(status) + " without a reason")));
+  }
+  const ControlOutcome nonsense = failed(kExitFailed, kNoShoalAnswers);
+  ControlOutcome out;
+  if (command.kind == Command::Kind::kHealth) return nonsense;
+  if (command.kind == Command::Kind::kStatus) {
+    admin::Status told;
+    if (!admin::from_json(body, told)) return nonsense;
+    out.out = command.json ? body + "\n" : status_text(told, command.has_colours);
+  } else if (command.kind == Command::Kind::kMembers) {
+    std::vector<admin::Member> members;
+    if (!admin::from_json(body, members)) return nonsense;
+    std::erase_if(members, [&command](const admin::Member& member) { return !is_asked_for(command, member); });
+    out.out = command.json ? admin::to_json(members) + "\n" : members_text(members, command.has_colours);
+  } else if (command.kind == Command::Kind::kServers) {
+    std::vector<admin::Server> servers;
+    if (!admin::from_json(body, servers)) return nonsense;
+    std::erase_if(servers, [&command](const admin::Server& server) { return !is_asked_for(command, server); });
+    std::sort(servers.begin(), servers.end(), [](const admin::Server& a, const admin::Server& b) {
+      return std::tie(a.pool, a.node, a.key, a.server, a.told_by) <
+             std::tie(b.pool, b.node, b.key, b.server, b.told_by);
+    });
+    out.out = command.json ? admin::to_json(servers) + "\n" : servers_text(servers, command.has_colours);
+  } else if (command.kind == Command::Kind::kEvents) {
+    ShownEvents told;
+    if (!from_json(body, told)) return nonsense;
+    for (const ShownEvent& event : told.events) {
+      out.out += command.json ? event_json(event) + "\n" : event_text(event, command.has_colours);
+    }
+  } else if (command.kind == Command::Kind::kForceLeave || command.kind == Command::Kind::kEvent ||
+             command.kind == Command::Kind::kSteer) {
+    if (command.json) out.out = "{}\n";
+  } else {
+    admin::KeysAnswer keys;
+    if (!admin::from_json(body, keys)) return nonsense;
+    out.out = command.json ? admin::to_json(keys) + "\n" : keys_text(keys, command.kind == Command::Kind::kKeysList);
+    for (const admin::NodeError& error : keys.errors)
+      out.errors.push_back(plain_text(error.node) + ": " + plain_text(error.message));
+    if (keys.answered < keys.nodes)
+      out.errors.push_back(std::to_string(keys.nodes - keys.answered) + " of " + std::to_string(keys.nodes) +
+                           " members did not answer; run the command again before the next step");
+    if (!keys.complete()) out.exit_code = kExitFailed;
+  }
+  return out;
+}
+
+}  // namespace shoal::app

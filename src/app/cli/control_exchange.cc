@@ -1,0 +1,279 @@
+#include "app/cli/control_exchange.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "admin/http_client.h"
+#include "app/common/process.h"
+#include "config/cli.h"
+#include "config/text.h"
+#include "config/values.h"
+#include "reactor/client_stream.h"
+#include "reactor/loop.h"
+#include "reactor/unix_names.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kLookWait = 1s;
+// systemd gives these to units with DynamicUser, and to nobody else.
+constexpr uid_t kDynamicUserFirst = 61184;
+constexpr uid_t kDynamicUserLast = 65519;
+
+/// Behind an abstract name, which anybody can take. Root asks the services of systemd's units, too: their user is
+/// another one at each start, and no command could run as that.
+bool may_be_asked(uid_t uid) {
+  return reactor::is_trusted_uid(uid) || (::geteuid() == 0 && uid >= kDynamicUserFirst && uid <= kDynamicUserLast);
+}
+
+/// One request on one connection, until its answer, its end or the deadline. Several may be under way on one loop.
+class Exchange final : private reactor::ClientStreamHandler {
+ public:
+  /// `done` is called once after each `begin` that succeeds, and never inside it.
+  Exchange(reactor::Loop& loop, Duration wait, std::function<void()> done)
+      : loop_(loop), wait_(wait), done_(std::move(done)), stream_(loop_, *this), timer_(loop_, [this] {
+          end("no answer in " + config::duration_text(wait_) + "; it is busy or hangs");
+        }) {}
+
+  /// The error says why there is no connection.
+  Result<void> begin(const std::string& socket, const std::string& request) {
+    socket_ = socket;
+    if (Result<void> connected = connect(socket); !connected.ok()) return connected;
+    if (!stream_.write(as_bytes(request))) return Error{EMSGSIZE, "the request is too long"};
+    timer_.at(loop_.now() + wait_);
+    return {};
+  }
+
+  /// Once it is done. The error's code is ETIME: the connection was made and no answer came.
+  [[nodiscard]] Result<ControlReply> reply() const {
+    if (response_.state() != admin::HttpResponseParser::State::kComplete) return Error{ETIME, socket_ + ": " + error_};
+    return ControlReply{response_.status(), response_.body()};
+  }
+
+  /// After a connect: it is a process of our own container, as far as pid namespaces tell.
+  [[nodiscard]] bool sees_peer() const {
+    const Result<pid_t> pid = stream_.peer_pid();
+    return pid.ok() && pid.value() != 0;
+  }
+
+  /// Whether anybody is there, and whether it is somebody to be trusted with a key.
+  Result<void> connect(const std::string& socket) {
+    if (Result<void> connected = stream_.connect(socket); !connected.ok()) return connected;
+    const Result<uid_t> uid = stream_.peer_uid();
+    if (socket[0] == '@' && (!uid.ok() || !may_be_asked(uid.value()))) {
+      stream_.close();
+      return Error{EACCES, socket + " belongs to another user; run this command as the user that shoal runs as"};
+    }
+    return {};
+  }
+
+ private:
+  void on_bytes(Bytes bytes) override {
+    switch (response_.on_bytes(bytes)) {
+      case admin::HttpResponseParser::State::kReading: return;
+      case admin::HttpResponseParser::State::kComplete: return end({});
+      case admin::HttpResponseParser::State::kFailed: return end("what answers there is not shoal");
+    }
+  }
+  void on_closed(const Error&) override { end("it closed the connection without an answer"); }
+  void end(std::string error) {
+    error_ = std::move(error);
+    timer_.stop();
+    stream_.close();
+    done_();
+  }
+
+  reactor::Loop& loop_;
+  Duration wait_;
+  std::function<void()> done_;
+  reactor::ClientStream stream_;
+  reactor::Timer timer_;
+  admin::HttpResponseParser response_;
+  std::string socket_;
+  std::string error_;
+};
+
+Result<std::string> body_of(const Result<ControlReply>& reply) {
+  if (!reply.ok()) return reply.error();
+  if (reply.value().status == 200) return reply.value().body;
+  const auto why = admin::error_from_json(reply.value().body);
+  return Error{0, why.value_or("it answered " + std::to_string(reply.value().status) + " without a reason")};
+}
+
+/// Containers may share a network, and with it all abstract names, or /run/shoal: of several shoals those count first
+/// that run in our own pid namespace.
+void keep_nearest(std::vector<ControlPlace>& places, const std::vector<bool>& seen) {
+  if (std::find(seen.begin(), seen.end(), true) == seen.end()) return;
+  std::vector<ControlPlace> near;
+  for (std::size_t i = 0; i < places.size(); ++i) {
+    if (seen[i]) near.push_back(places[i]);
+  }
+  places = std::move(near);
+}
+
+/// What it says of its cluster; nothing when it does not answer, or not soon.
+std::vector<admin::Member> members_at(const std::string& socket) {
+  const auto body = ask_for(socket, admin::Operation::kMembers, 0, kLookWait);
+  std::vector<admin::Member> members;
+  const bool is_told = body.ok() && admin::from_json(body.value(), members);
+  return is_told ? members : std::vector<admin::Member>();
+}
+
+/// Of several shoals the one to ask what every member of a cluster can answer; nothing when they are of several.
+std::optional<ControlPlace> any_member(std::vector<ControlPlace> places) {
+  // A sidecar lives longer than a task.
+  std::stable_partition(places.begin(), places.end(), [](const ControlPlace& p) { return p.role == "sidecar"; });
+  std::vector<std::vector<admin::Member>> views;
+  std::vector<ControlPlace> answering;
+  for (const ControlPlace& place : places) {
+    std::vector<admin::Member> members = members_at(place.socket);
+    if (members.empty()) continue;
+    views.push_back(std::move(members));
+    answering.push_back(place);
+  }
+  if (views.empty() || !is_one_cluster(views)) return std::nullopt;
+  return answering[0];
+}
+
+/// Those that may be asked, out of all that listen at default places. `refused`: why some may not.
+std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector<std::string>& refused) {
+  std::vector<std::string> sockets = reactor::sockets_in(std::string(kControlDirectory));
+  const std::vector<std::string> abstract = reactor::listening_abstract_names("@shoal/");
+  sockets.insert(sockets.end(), abstract.begin(), abstract.end());
+  std::vector<ControlPlace> alive;
+  std::vector<bool> seen;
+  reactor::Loop loop;
+  for (const ControlPlace& place : fitting_places(sockets, loaded)) {
+    Exchange exchange(loop, kLookWait, [] {});
+    const Result<void> connected = exchange.connect(place.socket);
+    if (connected.ok()) {
+      alive.push_back(place);
+      seen.push_back(exchange.sees_peer());
+    }
+    // A file that a dead process left is nobody's.
+    else if (connected.error().code != ECONNREFUSED && connected.error().code != ENOENT)
+      refused.push_back(connected.error().message);
+  }
+  keep_nearest(alive, seen);
+  return alive;
+}
+
+}  // namespace
+
+ControlOutcome failed(int exit_code, std::string error) { return {exit_code, {}, {std::move(error)}}; }
+
+ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_member_will_do) {
+  const config::Control& control = loaded.config.control;
+  switch (control.kind) {
+    case config::Control::Kind::kOff:
+      return {{}, failed(kExitUnavailable, "control.socket is off in these settings, so that shoal cannot be asked")};
+    case config::Control::Kind::kSocket: return {control.socket, {}};
+    case config::Control::Kind::kAuto: break;
+  }
+  std::vector<std::string> refused;
+  const std::vector<ControlPlace> alive = running_here(loaded, refused);
+  if (alive.size() == 1) return {alive[0].socket, {}};
+  if (any_member_will_do && !alive.empty()) {
+    if (const auto place = any_member(alive)) return {place->socket, {}};
+  }
+  if (alive.empty()) {
+    ControlOutcome none = failed(kExitUnavailable,
+                                 "no shoal runs here (looked in /run/shoal and for @shoal/...); name its socket with "
+                                 "--control-socket, or its settings with -c");
+    none.errors.insert(none.errors.begin(), refused.begin(), refused.end());
+    return {{}, none};
+  }
+  ControlOutcome several =
+      failed(config::kExitUsage,
+             any_member_will_do ? "several shoals run here, and not all in one cluster; name one with --control-socket:"
+                                : "several shoals run here; name one with --control-socket:");
+  for (const ControlPlace& place : alive)
+    several.errors.push_back("  " + place.socket + "  (" + place.role + ", port " + std::to_string(place.gossip_port) +
+                             ")");
+  return {{}, several};
+}
+
+std::vector<std::string> control_sockets_here(const config::Loaded& loaded) {
+  const config::Control& control = loaded.config.control;
+  if (control.kind == config::Control::Kind::kSocket) return {control.socket};
+  std::vector<std::string> out, refused;
+  if (control.kind == config::Control::Kind::kOff) return out;
+  for (const ControlPlace& place : running_here(loaded, refused)) out.push_back(place.socket);
+  return out;
+}
+
+Result<ControlReply> ask_control(const std::string& socket, const admin::Route& route, std::string_view body,
+                                 std::uint64_t from, Duration wait) {
+  reactor::Loop loop;
+  Exchange exchange(loop, wait, [&loop] { loop.stop(); });
+  const Result<void> begun = exchange.begin(socket, admin::http_request(route, body, from));
+  if (!begun.ok()) return begun.error();
+  loop.run();
+  return exchange.reply();
+}
+
+Result<std::string> ask_for(const std::string& socket, admin::Operation operation, std::uint64_t from, Duration wait) {
+  return body_of(ask_control(socket, admin::route_of(operation), {}, from, wait));
+}
+
+std::vector<Result<std::string>> ask_each_for(const std::vector<std::string>& sockets, admin::Operation operation,
+                                              Duration wait) {
+  reactor::Loop loop;
+  std::size_t waits = 0;
+  std::vector<std::unique_ptr<Exchange>> exchanges;
+  std::vector<Result<void>> begun;
+  for (const std::string& socket : sockets) {
+    exchanges.push_back(std::make_unique<Exchange>(loop, wait, [&] {
+      if (--waits == 0) loop.stop();
+    }));
+    begun.push_back(exchanges.back()->begin(socket, admin::http_request(admin::route_of(operation), {}, 0)));
+    waits += begun.back().ok() ? 1 : 0;
+  }
+  if (waits > 0) loop.run();
+  std::vector<Result<std::string>> out;
+  for (std::size_t i = 0; i < sockets.size(); ++i) {
+    out.push_back(begun[i].ok() ? body_of(exchanges[i]->reply()) : Result<std::string>(begun[i].error()));
+  }
+  return out;
+}
+
+std::vector<ControlPlace> fitting_places(const std::vector<std::string>& sockets, const config::Loaded& loaded) {
+  // Only a port that somebody chose tells which shoal is meant: the default one is only where it begins to look.
+  std::uint16_t port = 0;  // 0 = any.
+  for (const config::Given& value : loaded.values) {
+    if (value.setting->key == "gossip.bind" && value.origin.kind != config::Origin::Kind::kDefault)
+      port = loaded.config.gossip.bind.port.value_or(0);
+  }
+  if (!loaded.config.gossip.enabled) {
+    const bool is_task = loaded.config.role == config::Role::kTask;
+    port = is_task ? loaded.config.task.listen.port : 0;
+  }
+  std::vector<ControlPlace> out;
+  for (const std::string& socket : sockets) {
+    auto place = parse_control_socket(socket);
+    if (!place) continue;
+    if (loaded.config.role && place->role != config::to_text(*loaded.config.role)) continue;
+    if (port != 0 && place->gossip_port != port) continue;
+    out.push_back(std::move(*place));
+  }
+  return out;
+}
+
+bool is_one_cluster(const std::vector<std::vector<admin::Member>>& views) {
+  const auto has = [&](const admin::Member& member) {
+    return std::any_of(views[0].begin(), views[0].end(), [&](const admin::Member& other) {
+      return other.status == "alive" && other.name == member.name && other.addr == member.addr &&
+             other.port == member.port;
+    });
+  };
+  return std::all_of(views.begin(), views.end(), [&](const std::vector<admin::Member>& view) {
+    return std::any_of(view.begin(), view.end(), [&](const admin::Member& m) { return m.status == "alive" && has(m); });
+  });
+}
+
+}  // namespace shoal::app

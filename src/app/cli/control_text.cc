@@ -1,0 +1,146 @@
+#include "app/cli/control_text.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "base/utf8.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr char kEscape = '\x1b';
+
+/// How many characters, for columns. Wide ones count as one, and what makes a colour as none.
+std::size_t width_of(std::string_view text) {
+  std::size_t width = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == kEscape) {
+      i = std::min(text.find('m', i), text.size());
+    } else {
+      width += (static_cast<unsigned char>(text[i]) & 0xc0) != 0x80 ? 1 : 0;
+    }
+  }
+  return width;
+}
+
+Tone tone_of_status(std::string_view status) {
+  if (status == "alive") return Tone::kGood;
+  return status == "failed" ? Tone::kBad : Tone::kQuiet;
+}
+
+Tone tone_of_state(std::string_view state) {
+  if (state == "serving") return Tone::kGood;
+  return state == "refused" ? Tone::kBad : Tone::kWarn;
+}
+
+std::string number_or_dash(const std::optional<std::uint64_t>& number) {
+  return number ? std::to_string(*number) : "-";
+}
+
+std::string of_all(std::uint32_t count, std::uint32_t all) { return std::to_string(count) + "/" + std::to_string(all); }
+
+std::string address_of(const admin::Member& member) {
+  const bool v6 = member.addr.find(':') != std::string::npos;
+  return (v6 ? "[" + plain_text(member.addr) + "]" : plain_text(member.addr)) + ":" + std::to_string(member.port);
+}
+
+std::string round_trip_of(const admin::Member& member) {
+  if (!member.rtt_us) return "-";
+  char text[32];
+  std::snprintf(text, sizeof text, "%.1fms", static_cast<double>(*member.rtt_us) / 1000);
+  return text;
+}
+
+}  // namespace
+
+std::string plain_text(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const std::size_t size = utf8_size(text);
+    const auto first = static_cast<unsigned char>(text[0]);
+    // C1 controls (two bytes, C2 80 to C2 9F) steer terminals as ESC does.
+    const bool control = first < 0x20 || first == 0x7f || (first == 0xc2 && static_cast<unsigned char>(text[1]) < 0xa0);
+    if (size == 0 || control) {
+      out += '?';
+    } else {
+      out += text.substr(0, size);
+    }
+    text.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  return out;
+}
+
+std::string toned(std::string text, Tone tone, bool has_colours) {
+  if (!has_colours) return text;
+  const char* code = "";
+  switch (tone) {
+    case Tone::kGood: code = "32"; break;
+    case Tone::kWarn: code = "33"; break;
+    case Tone::kBad: code = "31"; break;
+    case Tone::kQuiet: code = "2"; break;
+  }
+  return kEscape + ("[" + std::string(code) + "m") + text + kEscape + "[0m";
+}
+
+std::string columns(const std::vector<std::vector<std::string>>& rows) {
+  std::vector<std::size_t> widths;
+  for (const auto& row : rows) {
+    widths.resize(std::max(widths.size(), row.size()));
+    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width_of(row[i]));
+  }
+  std::string out;
+  for (const auto& row : rows) {
+    std::string line;
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      line += row[i];
+      if (i + 1 < row.size()) line.append(widths[i] - width_of(row[i]) + 2, ' ');
+    }
+    line.erase(line.find_last_not_of(' ') + 1);
+    out += line + "\n";
+  }
+  return out;
+}
+
+std::string members_text(const std::vector<admin::Member>& members, bool has_colours) {
+  std::vector<std::vector<std::string>> rows = {{"NAME", "ADDRESS", "STATUS", "RTT", "TAGS"}};
+  for (const admin::Member& member : members) {
+    std::string tags;
+    for (const auto& [name, value] : member.tags) {
+      tags += (tags.empty() ? "" : ",") + plain_text(name) + "=" + plain_text(value);
+    }
+    rows.push_back({plain_text(member.name), address_of(member),
+                    toned(plain_text(member.status), tone_of_status(member.status), has_colours), round_trip_of(member),
+                    tags});
+  }
+  return columns(rows);
+}
+
+std::string servers_text(const std::vector<admin::Server>& servers, bool has_colours) {
+  std::vector<std::vector<std::string>> rows = {
+      {"TASK", "BACKEND", "ADDRESS", "WEIGHT", "STATE", "NOW", "REQUESTS", "WHY"}};
+  for (const admin::Server& server : servers) {
+    const std::string& name = !server.node.empty() ? server.node : !server.key.empty() ? server.key : server.server;
+    std::string state = plain_text(server.state);
+    const bool is_part = server.proxies_in_rotation > 0 && server.proxies_in_rotation < server.proxies;
+    if (is_part) state += " " + of_all(server.proxies_in_rotation, server.proxies);
+    rows.push_back({plain_text(name), server.pool.empty() ? "(default)" : plain_text(server.pool),
+                    plain_text(server.address), std::to_string(server.weight),
+                    toned(state, tone_of_state(server.state), has_colours), number_or_dash(server.requests_now),
+                    number_or_dash(server.requests), plain_text(server.reason)});
+  }
+  return columns(rows);
+}
+
+std::string keys_text(const admin::KeysAnswer& answer, bool list) {
+  if (!list) {
+    const std::size_t good = answer.answered - std::min<std::size_t>(answer.errors.size(), answer.answered);
+    return "done by " + std::to_string(good) + " of " + std::to_string(answer.nodes) + " members\n";
+  }
+  std::vector<std::vector<std::string>> rows = {{"KEY", "NODES", "PRIMARY"}};
+  for (const admin::KeyUse& use : answer.keys) {
+    rows.push_back({plain_text(use.key), of_all(use.nodes, answer.nodes), of_all(use.primary_nodes, answer.nodes)});
+  }
+  return columns(rows);
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,278 @@
+#include "app/cli/doctor.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <set>
+#include <utility>
+
+#include "admin/findings.h"
+#include "admin/servers.h"
+#include "admin/status.h"
+#include "app/cli/control_text.h"
+#include "app/common/haproxy_look.h"
+#include "config/config.h"
+#include "haproxy/config_advice.h"
+#include "haproxy/versions.h"
+#include "reactor/connect_probe.h"
+#include "reactor/file.h"
+#include "reactor/process_info.h"
+#include "reactor/resolver.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+using admin::Finding;
+using Findings = std::vector<Finding>;
+
+constexpr Duration kSeedWait = 2s;
+constexpr Duration kStopMostOnEcs = 120s;  // Of a container on Fargate.
+constexpr std::size_t kConfigBytesMax = std::size_t{4} * 1024 * 1024;
+
+/// A text that may begin with the place, which stands in front of it here.
+std::string without_place(const std::string& text, const std::string& place) {
+  const std::string start = place + ": ";
+  return text.rfind(start, 0) == 0 ? text.substr(start.size()) : text;
+}
+
+Finding told(const config::Problem& problem, std::string matters) {
+  const std::string text = problem.place.empty() ? problem.text : without_place(problem.text, problem.place);
+  return {text == problem.text ? "settings" : problem.place, text, std::move(matters), ""};
+}
+
+void look_at_settings(const config::Loaded& loaded, Findings& out) {
+  for (const config::Problem& error : loaded.errors) out.push_back(told(error, "shoal does not start"));
+  for (const config::Problem& warning : loaded.warnings) out.push_back(told(warning, "it may not do what you mean"));
+  // What the platform gives a stop is seldom to be seen from inside; ECS has a limit of its own.
+  const bool is_ecs = reactor::environment_variable("ECS_CONTAINER_METADATA_URI_V4").has_value();
+  if (loaded.errors.empty() && is_ecs && loaded.config.task.stop_timeout > kStopMostOnEcs) {
+    out.push_back({"task.stop_timeout", "it is longer than the 120 s that Fargate gives a container at the most",
+                   "a drain can be cut off by SIGKILL",
+                   "set it, and the task definition's stopTimeout, to 120s or less"});
+  }
+}
+
+/// Where nobody runs who would have tried: whether the seeds are reached.
+class SeedLook {
+ public:
+  SeedLook(const config::Gossip& gossip, Findings& out)
+      : gossip_(gossip),
+        out_(out),
+        resolver_(loop_, [this](const reactor::Resolved& answer) { on_resolved(answer); }),
+        probes_(
+            loop_, [this](std::uint64_t, const Endpoint& to, reactor::ProbeResult result) { on_probed(to, result); },
+            kMost),
+        timer_(loop_, [this] { loop_.stop(); }) {}
+
+  void run() {
+    for (std::size_t i = 0; i < gossip_.join.size(); ++i) {
+      const config::Seed& seed = gossip_.join[i];
+      const Instant until = loop_.now() + kSeedWait;
+      bool begun = true;
+      if (seed.kind == config::Seed::Kind::kAddress) {
+        probe(seed.address);
+        continue;
+      }
+      begun = seed.kind == config::Seed::Kind::kHost ? resolver_.resolve_host(i, seed.host, seed.port, until)
+                                                     : resolver_.resolve_srv(i, seed.host, until);
+      waits_ += begun ? 1 : 0;
+    }
+    if (waits_ == 0) return;
+    timer_.at(loop_.now() + 2 * kSeedWait);
+    loop_.run();
+    timer_.stop();
+  }
+
+ private:
+  static constexpr std::size_t kMost = 64;
+
+  void probe(const Endpoint& to) {
+    if (probes_.start(++last_, to, loop_.now() + kSeedWait)) ++waits_;
+  }
+  void done() {
+    if (--waits_ == 0) loop_.stop();
+  }
+  void on_resolved(const reactor::Resolved& answer) {
+    if (answer.endpoints.empty()) {
+      out_.push_back(
+          {"gossip.join",
+           "the seed " + gossip_.join[answer.token].text + " cannot be resolved: " + std::string(answer.error.view()),
+           "a shoal with these settings finds nobody", "correct the name, or the DNS of this host"});
+    }
+    for (const Endpoint& to : answer.endpoints) probe(to);
+    done();
+  }
+  void on_probed(const Endpoint& to, reactor::ProbeResult result) {
+    if (result != reactor::ProbeResult::kConnected) {
+      out_.push_back({"gossip.join",
+                      "nobody takes a connection at the seed " + std::string(to_text(to).view()) +
+                          (result == reactor::ProbeResult::kTimedOut ? ": timed out" : ": refused, or no way there"),
+                      "a shoal with these settings finds nobody by it",
+                      "is a member up there, and TCP and UDP open on the way?"});
+    }
+    done();
+  }
+
+  const config::Gossip& gossip_;
+  Findings& out_;
+  reactor::Loop loop_;
+  reactor::Resolver resolver_;
+  reactor::ConnectProbes probes_;
+  reactor::Timer timer_;
+  std::size_t waits_ = 0;
+  std::uint64_t last_ = 0;
+};
+
+void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
+  out.push_back({"shoal", "none runs here", "what only a running one knows was not looked at",
+                 "start it, or name its control socket with --control-socket"});
+  if (loaded.config.gossip.enabled) SeedLook(loaded.config.gossip, out).run();
+  if (loaded.config.role != config::Role::kSidecar) return;
+  for (const config::RuntimeSocket& socket : loaded.config.haproxy.sockets) {
+    reactor::Loop loop;
+    HaproxyLook::Answer found = HaproxyLook::Answer::kSilent;
+    HaproxyLook look(loop, socket, [&](HaproxyLook::Answer answer, pid_t) {
+      found = answer;
+      loop.stop();
+    });
+    look.start();
+    loop.run();
+    if (found == HaproxyLook::Answer::kHaproxy) continue;
+    out.push_back({socket.text,
+                   found == HaproxyLook::Answer::kNobody ? "nobody listens on HAProxy's socket"
+                                                         : "HAProxy's socket does not answer, or may not be opened",
+                   "the sidecar can change nothing there",
+                   "is HAProxy up, does its `stats socket` line name this socket, and may this user write to it?"});
+  }
+}
+
+struct ConfigFile {
+  std::string name;  // As its command line has it.
+  std::string path;  // As we see it.
+};
+
+/// Empty where its command line cannot be seen from here.
+std::vector<ConfigFile> config_files_of(pid_t haproxy) {
+  std::vector<ConfigFile> out;
+  const std::string root = "/proc/" + std::to_string(haproxy);
+  const std::string words = reactor::text_of(haproxy, "cmdline");
+  std::string_view rest = words, before;
+  while (!rest.empty()) {
+    const std::string_view word = rest.substr(0, rest.find('\0'));
+    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+    if (std::exchange(before, word) != "-f" || word.empty()) continue;
+    std::string path = root;
+    path += word[0] == '/' ? "/root" : "/cwd/";
+    path += word;
+    out.push_back({std::string(word), std::move(path)});
+  }
+  return out;
+}
+
+/// HAProxy's own configuration, where the file can be read from here.
+void look_at_config(const admin::SidecarStatus& sidecar, const std::vector<admin::Server>& rows, Findings& out) {
+  std::set<std::string> pools;
+  for (const admin::Server& row : rows) pools.insert(row.pool);
+  const std::vector<std::string> names(pools.begin(), pools.end());
+  for (const admin::ProxyRow& proxy : sidecar.proxies) {
+    std::string text, files;
+    for (const ConfigFile& file : config_files_of(static_cast<pid_t>(proxy.pid))) {
+      const Result<std::string> bytes = reactor::read_file(file.path, kConfigBytesMax);
+      if (!bytes.ok()) continue;  // Another user's, or another container's.
+      text += bytes.value();
+      text += '\n';
+      if (!files.empty()) files += ' ';
+      files += file.name;
+    }
+    if (text.empty()) continue;
+    for (const haproxy::ConfigAdvice& advice : haproxy::advise_on_config(text, names)) {
+      out.push_back({files, advice.seen, std::string(advice.matters), advice.fix});
+      // What this release does wrong without that line.
+      const std::string_view fault = haproxy::traits_of(proxy.version).fault;
+      if (fault.empty() || advice.seen.find("option redispatch") == std::string::npos) continue;
+      out.push_back({"HAProxy " + proxy.version, std::string(fault), "HAProxy itself can crash", ""});
+    }
+  }
+}
+
+/// Of the shoals at these sockets, which have just answered, the sidecars.
+void look_at_configs(const std::vector<std::string>& sockets, Findings& out) {
+  const auto answers = ask_each_for(sockets, admin::Operation::kStatus);
+  std::vector<std::string> places;
+  std::vector<admin::SidecarStatus> sidecars;
+  for (std::size_t i = 0; i < sockets.size(); ++i) {
+    admin::Status told;
+    if (!answers[i].ok() || !from_json(answers[i].value(), told) || !told.sidecar) continue;
+    places.push_back(sockets[i]);
+    sidecars.push_back(std::move(*told.sidecar));
+  }
+  const auto servers = ask_each_for(places, admin::Operation::kServers);
+  for (std::size_t i = 0; i < places.size(); ++i) {
+    std::vector<admin::Server> rows;
+    if (servers[i].ok() && from_json(servers[i].value(), rows)) look_at_config(sidecars[i], rows, out);
+  }
+}
+
+struct Asked {
+  std::size_t answered = 0;
+  std::size_t silent = 0;  // Somebody is there, and cannot be asked.
+};
+
+/// What each shoal here says of itself.
+Asked look_at_shoals(const std::vector<std::string>& sockets, Findings& out) {
+  const auto answers = ask_each_for(sockets, admin::Operation::kFindings);
+  Asked asked;
+  std::vector<std::string> answering;
+  for (std::size_t i = 0; i < sockets.size(); ++i) {
+    const Result<std::string>& body = answers[i];
+    if (!body.ok() && (body.error().code == ENOENT || body.error().code == ECONNREFUSED)) continue;
+    Findings of_one;
+    if (body.ok() && admin::from_json(body.value(), of_one)) {
+      answering.push_back(sockets[i]);
+      out.insert(out.end(), of_one.begin(), of_one.end());
+      continue;
+    }
+    ++asked.silent;
+    const bool hangs = !body.ok() && body.error().code == ETIME;
+    out.push_back({sockets[i],
+                   body.ok() ? "what answers there is not shoal, or an older one"
+                             : without_place(body.error().message, sockets[i]),
+                   "it cannot be asked what is wrong",
+                   hangs ? "see what its process does: it may be stopped (SIGSTOP), or get no processor time" : ""});
+  }
+  look_at_configs(answering, out);
+  asked.answered = answering.size();
+  return asked;
+}
+
+std::string text_of(const Findings& findings, std::size_t shoals, bool has_colours) {
+  std::string out;
+  for (const Finding& finding : findings) {
+    out += toned(plain_text(finding.about), Tone::kWarn, has_colours) + ": " + plain_text(finding.seen) + "\n";
+    if (!finding.matters.empty()) out += "  so   " + plain_text(finding.matters) + "\n";
+    if (!finding.fix.empty()) out += "  fix  " + plain_text(finding.fix) + "\n";
+    // Of several shoals it has to be seen whose seeds or worker are meant.
+    const bool is_clear = shoals < 2 || finding.node.empty() || finding.node == finding.about;
+    if (!is_clear) out += "  from " + plain_text(finding.node) + "\n";
+  }
+  const std::string asked = std::to_string(shoals) + (shoals == 1 ? " shoal asked\n" : " shoals asked\n");
+  if (findings.empty()) return toned("nothing is wrong", Tone::kGood, has_colours) + "; " + asked;
+  return out + "\n" + std::to_string(findings.size()) + (findings.size() == 1 ? " finding; " : " findings; ") + asked;
+}
+
+}  // namespace
+
+ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded) {
+  Findings found;
+  Asked asked;
+  look_at_settings(loaded, found);
+  if (loaded.errors.empty()) {
+    asked = look_at_shoals(control_sockets_here(loaded), found);
+    if (asked.answered + asked.silent == 0) look_without_a_shoal(loaded, found);
+  }
+  return {found.empty() ? 0 : 1,
+          command.json ? admin::to_json(found) + "\n" : text_of(found, asked.answered, command.has_colours),
+          {}};
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,13 @@
+// `shoal doctor`: what is wrong with the settings, with each shoal that runs here, and with HAProxy's configuration;
+// each with what follows from it and what to change.
+#pragma once
+
+#include "app/cli/control_exchange.h"
+#include "config/cli.h"
+
+namespace shoal::app {
+
+/// The exit code is 0 when nothing was found, else 1. `loaded` may have errors: they are findings.
+[[nodiscard]] ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded);
+
+}  // namespace shoal::app

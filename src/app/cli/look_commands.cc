@@ -1,0 +1,159 @@
+#include "app/cli/look_commands.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "admin/servers.h"
+#include "app/cli/control_client.h"
+#include "app/cli/control_text.h"
+#include "app/cli/event_text.h"
+#include "app/common/process.h"
+#include "app/control/task_names.h"
+#include "config/text.h"
+#include "reactor/loop.h"
+
+namespace shoal::app {
+namespace {
+
+using config::Command;
+
+constexpr Duration kWarningWait = 1s;  // What is asked for waits no longer for that.
+constexpr Duration kWatchEvery = 2s;
+constexpr Duration kFollowEvery = 500ms;
+constexpr std::size_t kEventsBefore = 10;  // That --follow begins with.
+constexpr const char* kClearScreen = "\x1b[H\x1b[2J";
+
+std::string server_lines(const admin::Server& server, bool has_colours) {
+  const bool serves = server.proxies_in_rotation > 0;
+  std::string out = plain_text(server.node.empty() ? server.server : server.node) + " in the backend " +
+                    (server.pool.empty() ? "of the sidecar's choice" : plain_text(server.pool)) + ": " +
+                    toned(plain_text(server.state), serves ? Tone::kGood : Tone::kBad, has_colours) +
+                    ", in rotation in " + std::to_string(server.proxies_in_rotation) + " of " +
+                    std::to_string(server.proxies) + " HAProxies\n";
+  if (!server.reason.empty()) out += "  why      " + plain_text(server.reason) + "\n";
+  out += "  address  " + plain_text(server.address) + ", weight " + std::to_string(server.weight) + "\n";
+  if (!server.server.empty()) out += "  server   " + plain_text(server.server) + "\n";
+  if (server.requests) {
+    out += "  requests " + std::to_string(server.requests_now.value_or(0)) + " now, " +
+           std::to_string(*server.requests) + " so far\n";
+  }
+  out += "  told by  " + plain_text(server.told_by) + "\n";
+  return out;
+}
+
+ControlOutcome explain(const Command& command, const std::vector<admin::Server>& all,
+                       const std::vector<ShownEvent>& events) {
+  const std::string& name = command.subject;
+  std::vector<admin::Server> servers;
+  std::vector<std::string> names = {name};
+  for (const admin::Server& server : all) {
+    if (server.node != name && !is_server_named(server, name) && server.key != name && server.address != name) continue;
+    for (const std::string& other : {server.node, server.server, server.key}) {
+      if (!other.empty()) names.push_back(other);
+    }
+    servers.push_back(server);
+  }
+  const std::vector<ShownEvent> about = events_about(events, names);
+  if (servers.empty() && about.empty()) {
+    std::vector<std::string_view> known;
+    for (const admin::Server& server : all) known.insert(known.end(), {server.node, server.server, server.key});
+    return failed(1, "nothing is known here of " + config::in_quotes(name) +
+                         " (`shoal servers` lists the tasks, and a sidecar knows all of them)" +
+                         plain_text(suggest_name(name, known)));
+  }
+  ControlOutcome out;
+  if (command.json) {
+    std::string list;
+    for (const ShownEvent& event : about) list += (list.empty() ? "" : ",") + event_json(event);
+    std::string json = admin::to_json(servers);
+    json.pop_back();
+    out.out = json + ",\"events\":[" + list + "]}\n";
+    return out;
+  }
+  for (const admin::Server& server : servers) out.out += server_lines(server, command.has_colours);
+  if (servers.empty()) out.out += plain_text(name) + " has no server now\n";
+  out.out += "\n";
+  for (const ShownEvent& event : about) out.out += event_text(event, command.has_colours);
+  if (about.empty()) out.out += "no event about it is remembered\n";
+  return out;
+}
+
+ControlOutcome unavailable(const Error& error) { return failed(kExitUnavailable, error.message); }
+
+void pause(Duration d) {
+  reactor::Loop loop;
+  reactor::Timer timer(loop, [&loop] { loop.stop(); });
+  timer.at(loop.now() + d);
+  loop.run();
+}
+
+ControlOutcome follow_events(const Command& command, const std::string& socket,
+                             const std::function<int(const std::string&)>& print) {
+  for (std::uint64_t from = 0;; pause(kFollowEvery)) {
+    const auto body = ask_for(socket, admin::Operation::kEvents, from);
+    if (!body.ok()) return unavailable(body.error());
+    ShownEvents told;
+    if (!from_json(body.value(), told)) return unavailable({0, kNoShoalAnswers});
+    const std::size_t skipped =
+        from == 0 && told.events.size() > kEventsBefore ? told.events.size() - kEventsBefore : 0;
+    std::string text;
+    if (told.missed > 0 && !command.json) text = "(" + std::to_string(told.missed) + " events were too quick)\n";
+    for (std::size_t i = skipped; i < told.events.size(); ++i) {
+      text += command.json ? event_json(told.events[i]) + "\n" : event_text(told.events[i], command.has_colours);
+    }
+    if (const int code = text.empty() ? 0 : print(text); code != 0) return {code, {}, {}};
+    from = told.next;
+  }
+}
+
+}  // namespace
+
+ControlOutcome run_explain(const Command& command, const config::Loaded& loaded) {
+  const ControlChoice choice = choose_control_socket(loaded, true);
+  if (choice.failure) return *choice.failure;
+  const auto servers = ask_for(choice.socket, admin::Operation::kServers);
+  if (!servers.ok()) return unavailable(servers.error());
+  const auto events = ask_for(choice.socket, admin::Operation::kEvents);
+  if (!events.ok()) return unavailable(events.error());
+  std::vector<admin::Server> all;
+  ShownEvents told;
+  if (!admin::from_json(servers.value(), all) || !from_json(events.value(), told))
+    return unavailable({0, kNoShoalAnswers});
+  return explain(command, all, told.events);
+}
+
+ControlOutcome go_on(const Command& command, const config::Loaded& loaded,
+                     const std::function<int(const std::string&)>& print) {
+  if (command.kind == Command::Kind::kEvents) {
+    const ControlChoice choice = choose_control_socket(loaded, true);
+    return choice.failure ? *choice.failure : follow_events(command, choice.socket, print);
+  }
+  for (bool is_first = true;; is_first = false, pause(kWatchEvery)) {
+    ControlOutcome shown = run_control_command(command, loaded, -1);
+    if (shown.exit_code != 0) return shown;
+    const std::string before = command.has_colours ? kClearScreen : is_first || command.json ? "" : "\n";
+    if (const int code = print(before + shown.out); code != 0) return {code, {}, {}};
+  }
+}
+
+std::string last_server_warning(const std::string& socket, std::string_view name) {
+  const auto body = ask_for(socket, admin::Operation::kServers, 0, kWarningWait);
+  std::vector<admin::Server> servers;
+  if (!body.ok() || !admin::from_json(body.value(), servers)) return {};
+  const auto serves = [](const admin::Server& server) { return server.proxies_in_rotation > 0; };
+  for (const admin::Server& mine : servers) {
+    if ((mine.node != name && !is_server_named(mine, name)) || !serves(mine)) continue;
+    const bool has_others = std::any_of(servers.begin(), servers.end(), [&](const admin::Server& other) {
+      return other.pool == mine.pool && other.node != mine.node && serves(other);
+    });
+    // A task knows of itself alone: each of its rows is a sidecar's word.
+    const bool is_known = mine.told_by == "gossip" || mine.told_by == "gossip and etcd" || mine.told_by == "last pool";
+    if (has_others || !is_known) continue;
+    return plain_text(mine.node) + " is the last server of the backend " + plain_text(mine.pool) +
+           " that serves: until another one does, its requests fail; `shoal ready " + plain_text(mine.node) +
+           "` takes it back";
+  }
+  return {};
+}
+
+}  // namespace shoal::app

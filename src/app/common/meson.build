@@ -1,0 +1,8 @@
+# What every role needs: the process, its settings file, the service manager.
+app_common_sources = files('haproxy_look.cc', 'process_limits.cc', 'reload_signal.cc', 'service_manager.cc',
+  'settings_file.cc', 'settings_input.cc')
+app_common_deps = [base_dep, config_dep, reactor_dep, admin_dep]
+app_common_lib = static_library('app-common', app_common_sources, implicit_include_directories: false,
+  cpp_args: app_common_root + version_args, dependencies: app_common_deps)
+app_common_dep = declare_dependency(link_with: app_common_lib, compile_args: app_common_root, dependencies:
+  app_common_deps)

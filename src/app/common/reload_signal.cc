@@ -1,0 +1,29 @@
+#include "app/common/reload_signal.h"
+
+#include <csignal>
+#include <utility>
+
+#include "reactor/process_info.h"
+
+namespace shoal::app {
+
+ReloadSignal::ReloadSignal(reactor::Loop& loop, std::function<void(pid_t)> send)
+    : loop_(loop), send_(std::move(send)), timer_(loop, [this] { poll(); }) {}
+
+void ReloadSignal::request(pid_t master, Duration timeout) {
+  master_ = master;
+  deadline_ = loop_.now() + timeout;
+  poll();
+}
+
+void ReloadSignal::poll() {
+  constexpr Duration kPollInterval = 20ms;
+  if (loop_.now() < deadline_ && reactor::would_miss_signal(master_, SIGUSR2)) {
+    timer_.at(loop_.now() + kPollInterval);
+    return;
+  }
+  timer_.stop();
+  send_(master_);
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,45 @@
+#include "app/common/settings_file.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "config/changes.h"
+
+namespace shoal::app {
+namespace {
+
+std::string list_of(const std::vector<std::string>& keys) {
+  std::string out;
+  for (const std::string& key : keys) out += (out.empty() ? "" : ", ") + key;
+  return out;
+}
+
+}  // namespace
+
+bool SettingsFile::reread(Log& log) {
+  if (!has_file()) return false;
+  const config::Loaded anew = load_();
+  for (const config::Problem& error : anew.errors) {
+    log.error("SIGHUP: the settings stay as they are", {{"reason", error.text}});
+  }
+  if (!anew.errors.empty()) return false;
+  // The same reload may change the log level, and must not hide its own warning by that.
+  log.set_level(std::min(in_force_.config.log.level, anew.config.log.level));
+  const config::Changes changes = config::take_changes(anew, in_force_);
+  for (const config::RemovedRule& rule : changes.removed_rules) {
+    log.warn("SIGHUP: an access rule was removed", {{"setting", rule.key}, {"now", rule.now}, {"before", rule.before}});
+  }
+  log.set_level(in_force_.config.log.level);
+  if (!changes.waiting.empty()) {
+    log.warn("SIGHUP: changed settings need a restart", {{"settings", list_of(changes.waiting)}});
+  }
+  if (changes.taken.empty()) {
+    log.info("SIGHUP: the settings file has nothing new");
+  } else {
+    log.info("SIGHUP: changed settings are in force", {{"settings", list_of(changes.taken)}});
+  }
+  return !changes.taken.empty();
+}
+
+}  // namespace shoal::app

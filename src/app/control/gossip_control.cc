@@ -1,0 +1,266 @@
+#include "app/control/gossip_control.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "admin/page.h"
+#include "app/control/metrics.h"
+#include "app/control/task_names.h"
+#include "config/settings.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+/// A task's own life has few events; a sidecar tells of all tasks, some five lines each.
+constexpr std::size_t kEventBytesOfTask = 64 * 1024;
+constexpr std::size_t kEventBytesOfSidecar = 1024 * 1024;
+/// From this version of the tag `shoal` on a sidecar answers the query `servers`.
+constexpr std::uint32_t kTellsServers = 2;
+
+admin::Member told(const serf::Node& node, const serf::Member& member) {
+  admin::Member out;
+  if (const auto round_trip = node.round_trip(member.name.view())) {
+    const std::int64_t us = std::chrono::duration_cast<std::chrono::microseconds>(*round_trip).count();
+    out.rtt_us = static_cast<std::uint32_t>(std::min<std::int64_t>(us, UINT32_MAX));
+  }
+  out.name = std::string(member.name.view());
+  out.addr = std::string(to_text(member.endpoint().addr).view());
+  out.port = member.endpoint().port;
+  out.status = std::string(serf::to_text(member.status));
+  static_cast<void>(wire::for_each_tag(
+      member.meta(), [&out](std::string_view key, std::string_view value) { out.tags.emplace_back(key, value); }));
+  const swim::Versions v = member.versions();
+  out.protocol = {v[0], v[1], v[2]};
+  out.delegate = {v[3], v[4], v[5]};
+  return out;
+}
+
+admin::KeysAnswer told(const serf::KeyTally& tally) {
+  admin::KeysAnswer out;
+  out.nodes = static_cast<std::uint32_t>(tally.nodes());
+  out.answered = static_cast<std::uint32_t>(tally.answered());
+  for (const serf::KeyCount& count : tally.keys()) {
+    out.keys.push_back({std::string(count.key.view()), count.nodes, count.primary});
+  }
+  for (const serf::KeyMessage& message : tally.messages()) {
+    out.errors.push_back({std::string(message.node.view()), std::string(message.text.view())});
+  }
+  return out;
+}
+
+std::vector<std::string_view> member_names(const serf::Members& members) {
+  std::vector<std::string_view> out;
+  for (const Slot slot : members.slots()) out.push_back(members[slot].name.view());
+  return out;
+}
+
+}  // namespace
+
+GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip,
+                             RoleView& view, SteerSelf steer_self)
+    : loop_(loop),
+      started_(loop.now()),
+      started_ms_(reactor::wall_clock_ms()),
+      config_(config),
+      log_(log),
+      events_(config.role == config::Role::kTask ? kEventBytesOfTask : kEventBytesOfSidecar),
+      gossip_(gossip),
+      server_(loop, log, *this),
+      view_(view, gossip, config.role == config::Role::kTask),
+      desk_(loop, view_,
+            {[this](std::uint64_t ref, const admin::Health& health) { server_.answer(ref, health); },
+             [this](std::uint64_t ref, const admin::Status& status) { answer_status(ref, status); },
+             [this](std::uint64_t ref, const std::vector<admin::Server>& servers) { answer_servers(ref, servers); },
+             [this](std::uint64_t ref, std::vector<admin::Finding> found) {
+               gossip_.find_trouble(found);
+               for (admin::Finding& finding : found) finding.node = gossip_.name();
+               server_.answer(ref, found);
+             }}),
+      steering_(loop, gossip),
+      servers_teller_(loop, gossip, view_),
+      servers_asker_(loop, gossip),
+      servers_survey_(loop, gossip),
+      steer_self_(std::move(steer_self)) {
+  log.set_keeper([](void* self, std::string_view json) { static_cast<GossipControl*>(self)->events_.add(json); }, this);
+}
+
+Result<void> GossipControl::open(std::uint16_t number) {
+  const std::uint16_t port = gossip_.is_on() ? gossip_.bound_port() : number;
+  const auto opened = server_.open(config_.control, config::to_text(*config_.role), port);
+  return opened.ok() && config_.http.bind ? server_.open_http(*config_.http.bind) : opened;
+}
+
+void GossipControl::on_control(const ControlRequest& request) {
+  const bool is_for_desk =
+      request.operation == admin::Operation::kHealth || request.operation == admin::Operation::kReady ||
+      request.operation == admin::Operation::kStatus || request.operation == admin::Operation::kServers ||
+      request.operation == admin::Operation::kFindings;
+  const bool is_task = config_.role == config::Role::kTask;
+  if (request.operation == admin::Operation::kServers && is_task) return ask_for_servers(request.ref);
+  if (is_for_desk) return desk_.ask(request.ref, request.operation);
+  if (request.operation == admin::Operation::kEvents) {
+    return server_.answer(request.ref, events_.to_json(request.from), admin::Content::kJson);
+  }
+  if (request.operation == admin::Operation::kMetrics) return answer_metrics(request.ref);
+  if (request.operation == admin::Operation::kPage) {
+    return server_.answer(request.ref, admin::page(), admin::Content::kPage);
+  }
+  if (!gossip_.started())
+    return server_.fail(request.ref, 503, "this node has not begun to gossip; try again in a moment");
+  const bool is_for_others = request.operation != admin::Operation::kMembers &&
+                             request.operation != admin::Operation::kSteer;
+  if (is_for_others && !gossip_.is_on()) return server_.fail(request.ref, 409, GossipDriver::kOffText);
+  switch (request.operation) {
+    case admin::Operation::kHealth:
+    case admin::Operation::kReady:
+    case admin::Operation::kStatus:
+    case admin::Operation::kServers:
+    case admin::Operation::kEvents:
+    case admin::Operation::kMetrics:
+    case admin::Operation::kPage:
+    case admin::Operation::kFindings: break;  // Answered above.
+    case admin::Operation::kMembers: return server_.answer(request.ref, members());
+    case admin::Operation::kKeysList: return change_keys(request, serf::KeyOperation::kList);
+    case admin::Operation::kKeysInstall: return change_keys(request, serf::KeyOperation::kInstall);
+    case admin::Operation::kKeysUse: return change_keys(request, serf::KeyOperation::kUse);
+    case admin::Operation::kKeysRemove: return change_keys(request, serf::KeyOperation::kRemove);
+    case admin::Operation::kForceLeave:
+      if (gossip_.node().members().get(request.name) == nullptr) {
+        return server_.fail(request.ref, 404, unknown_name_error(request.name, member_names(gossip_.node().members())));
+      }
+      if (!gossip_.force_leave(request.name, request.prune)) {
+        return server_.fail(request.ref, 409, "this is the node that was asked; stop it with SIGTERM instead");
+      }
+      return server_.done(request.ref);
+    case admin::Operation::kEvent:
+      if (!gossip_.user_event(request.name, request.payload, request.coalesce)) {
+        return server_.fail(request.ref, 400,
+                            "an event may have 512 bytes, which leaves about 470 for its name and payload");
+      }
+      return server_.done(request.ref);
+    case admin::Operation::kSteer: return steer(request);
+  }
+  SHOAL_UNREACHABLE();
+}
+
+void GossipControl::steer(const ControlRequest& request) {
+  const std::uint64_t ref = request.ref;
+  announce::Steering wish;
+  wish.wish = announce::wish_of(request.wish);  // "ready" is none.
+  wish.stop = request.stop;
+  // A node's name works without any sidecar.
+  if (gossip_.node().members().get(request.name) != nullptr) return steer_node(ref, request.name, wish);
+  const std::string name(request.name);
+  servers_survey_.begin(sidecars_to_ask(), [this, ref, wish, name](std::vector<admin::Server> servers) {
+    for (admin::Server& own : view_.servers(loop_.now())) {
+      if (config_.role == config::Role::kTask) own.node = gossip_.node().name();
+      servers.push_back(std::move(own));
+    }
+    const ResolvedTask task = resolve_task(name, member_names(gossip_.node().members()), servers);
+    task.node.empty() ? server_.fail(ref, task.http_status, task.error) : steer_node(ref, task.node, wish);
+  });
+}
+
+void GossipControl::steer_node(std::uint64_t ref, std::string_view node, const announce::Steering& wish) {
+  const serf::Member* const member = gossip_.node().members().get(node);
+  if (member == nullptr || member->status != serf::Status::kAlive) {
+    return server_.fail(ref, 409, "this member is not alive; `shoal members` shows its status");
+  }
+  if (wire::tag_value(member->meta(), "role") != "task") {
+    return server_.fail(ref, 409, "this member is not a task; `shoal members` shows the role of each");
+  }
+  if (wire::tag_value(member->meta(), kShoalTag).empty()) {
+    return server_.fail(ref, 409, "this task's version of shoal cannot do this; use HAProxy's socket");
+  }
+  if (member->name.view() == gossip_.node().name()) {
+    const std::string wrong = steer_self_(wish);
+    return wrong.empty() ? server_.done(ref) : server_.fail(ref, 409, wrong);
+  }
+  const bool begun = steering_.begin(*member, wish, [this, ref](int http_status, std::string_view message) {
+    http_status == 200 ? server_.done(ref) : server_.fail(ref, http_status, message);
+  });
+  if (!begun) server_.fail(ref, 503, "too many wishes are under way; try again in some seconds");
+}
+
+void GossipControl::change_keys(const ControlRequest& request, serf::KeyOperation operation) {
+  const std::uint64_t ref = request.ref;
+  const bool begun = gossip_.key_operation(
+      operation, request.key, [this, ref](const serf::KeyTally& tally) { server_.answer(ref, told(tally)); });
+  if (!begun) server_.fail(ref, 409, "another key operation is under way; try again in some seconds");
+}
+
+void GossipControl::answer_status(std::uint64_t ref, const admin::Status& of_role) {
+  admin::Status out = of_role;
+  out.name = gossip_.name();
+  out.role = std::string(config::to_text(*config_.role));
+  out.version = SHOAL_VERSION;
+  out.pid = ::getpid();
+  out.uptime_ms = to_ms(loop_.now() - started_);
+  if (gossip_.started()) {
+    const serf::Members& members = gossip_.node().members();
+    const auto count = [&](serf::Status status) { return static_cast<std::uint32_t>(members.count(status)); };
+    if (gossip_.is_on()) out.address = std::string(to_text(gossip_.advertise()).view());
+    out.members = static_cast<std::uint32_t>(members.size());
+    out.alive = count(serf::Status::kAlive);
+    out.leaving = count(serf::Status::kLeaving);
+    out.left = count(serf::Status::kLeft);
+    out.failed = count(serf::Status::kFailed);
+  }
+  server_.answer(ref, out);
+}
+
+bool GossipControl::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
+  if (query.name != announce::kServersQuery) return false;
+  if (config_.role == config::Role::kSidecar) servers_teller_.on_query(ref, query.payload.view());
+  return true;
+}
+
+std::vector<const serf::Member*> GossipControl::sidecars_to_ask() const {
+  std::vector<const serf::Member*> out;
+  for (std::size_t i = 0; gossip_.started() && i < gossip_.node().members().slots().size(); ++i) {
+    const serf::Member& member = gossip_.node().members()[gossip_.node().members().slots()[i]];
+    const bool is_here = member.status == serf::Status::kAlive && wire::tag_value(member.meta(), "role") == "sidecar";
+    if (!is_here || member.name.view() == gossip_.node().name()) continue;
+    if (shoal_version(wire::tag_value(member.meta(), kShoalTag)) >= kTellsServers) out.push_back(&member);
+  }
+  return out;
+}
+
+/// A sidecar knows all of them. Where none tells, a task has what each sidecar has answered about itself.
+void GossipControl::ask_for_servers(std::uint64_t ref) {
+  const std::vector<const serf::Member*> sidecars = sidecars_to_ask();
+  if (sidecars.empty()) return desk_.ask(ref, admin::Operation::kServers);
+  servers_asker_.begin(*sidecars.back(), [this, ref](const std::optional<std::vector<admin::Server>>& servers) {
+    servers ? server_.answer(ref, *servers) : desk_.ask(ref, admin::Operation::kServers);
+  });
+}
+
+/// A task's rows are about itself.
+void GossipControl::answer_servers(std::uint64_t ref, std::vector<admin::Server> servers) {
+  const bool is_task = config_.role == config::Role::kTask;
+  for (admin::Server& server : servers) {
+    if (is_task && gossip_.started()) server.node = gossip_.node().name();
+  }
+  server_.answer(ref, servers);
+}
+
+void GossipControl::answer_metrics(std::uint64_t ref) {
+  admin::Exposition out;
+  measure_process(out, config::to_text(*config_.role), SHOAL_VERSION, started_ms_);
+  if (gossip_.started()) measure_gossip(out, gossip_);
+  view_.measure(loop_.now(), out);
+  server_.answer(ref, out.text(), admin::Content::kMetrics);
+}
+
+std::vector<admin::Member> GossipControl::members() const {
+  std::vector<admin::Member> out;
+  const serf::Members& members = gossip_.node().members();
+  for (const Slot slot : members.slots()) out.push_back(told(gossip_.node(), members[slot]));
+  return out;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,86 @@
+#include "app/control/task_names.h"
+
+#include <algorithm>
+#include <set>
+
+#include "config/text.h"
+
+namespace shoal::app {
+namespace {
+
+/// A server that shoal adds is called PREFIX NODE-START, with a hash for a node name that HAProxy would refuse. Any
+/// other is a slot of a server-template, and each HAProxy assigns its slots by itself.
+bool is_template_slot(const admin::Server& server) {
+  constexpr std::size_t kHashDigits = 16;
+  const std::string_view stem = std::string_view(server.server).substr(0, server.server.rfind('-'));
+  const bool has_hash = stem.size() > kHashDigits &&
+                        stem.find_first_not_of("0123456789abcdef", stem.size() - kHashDigits) == std::string_view::npos;
+  return !has_hash && !(stem.size() > server.node.size() && stem.ends_with(server.node));
+}
+
+ResolvedTask unknown_task(std::string_view name, std::vector<std::string_view> known,
+                          std::span<const admin::Server> servers) {
+  const bool has_backend = name.find('/') != std::string_view::npos;
+  std::vector<std::string> server_names;
+  for (const admin::Server& server : servers) {
+    if (server.node.empty() || server.server.empty()) continue;
+    server_names.push_back(has_backend && !server.pool.empty() ? server.pool + "/" + server.server : server.server);
+  }
+  known.insert(known.end(), server_names.begin(), server_names.end());
+  return {{}, 404, unknown_name_error(name, known)};
+}
+
+}  // namespace
+
+bool is_server_named(const admin::Server& server, std::string_view name) {
+  if (server.server.empty()) return false;
+  return name == server.server || (!server.pool.empty() && name == server.pool + "/" + server.server);
+}
+
+std::string suggest_name(std::string_view name, const std::vector<std::string_view>& known) {
+  std::string_view best = config::nearest(name, known);
+  if (!best.empty()) return config::did_you_mean(best);
+  // No typing mistake: perhaps a part of a name, or a name with something around it.
+  std::size_t least_extra = std::string_view::npos;
+  for (const std::string_view candidate : known) {
+    const std::string_view shorter = candidate.size() < name.size() ? candidate : name;
+    const std::string_view longer = candidate.size() < name.size() ? name : candidate;
+    const std::size_t extra = longer.size() - shorter.size();
+    if (shorter.empty() || extra >= least_extra || longer.find(shorter) == std::string_view::npos) continue;
+    best = candidate;
+    least_extra = extra;
+  }
+  return config::did_you_mean(best);
+}
+
+std::string unknown_name_error(std::string_view name, const std::vector<std::string_view>& known) {
+  return "no member has this name: " + config::in_quotes(name) + " (`shoal members` lists them)" +
+         suggest_name(name, known);
+}
+
+ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_view>& nodes,
+                          std::span<const admin::Server> servers) {
+  if (std::find(nodes.begin(), nodes.end(), name) != nodes.end()) return {std::string(name), 200, {}};
+  std::set<std::string> owners;  // The empty name stands for a server without a member.
+  bool may_differ = false;
+  for (const admin::Server& server : servers) {
+    if (!is_server_named(server, name)) continue;
+    // A sidecar that has just started has the server before it knows whose it is.
+    if (!server.node.empty() || !server.key.empty()) owners.insert(server.node);
+    may_differ = may_differ || (server.proxies > 1 && is_template_slot(server));
+  }
+  if (owners.empty()) return unknown_task(name, nodes, servers);
+  const std::string subject = "the server " + config::in_quotes(name);
+  std::string list;
+  for (const std::string& owner : owners) list.append(list.empty() ? "" : ", ").append(owner);
+  if (list.empty()) return {{}, 404, subject + " is known from etcd alone; ask its task directly, by its node name"};
+  if (owners.size() > 1 || may_differ) {
+    return {{},
+            409,
+            subject + " is ambiguous: it can be a different task in each backend and each HAProxy; use a node name (" +
+                list + ")"};
+  }
+  return {list, 200, {}};
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,110 @@
+#include "app/etcd/etcd_files.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <string_view>
+#include <utility>
+
+#include "base/saved_text.h"
+#include "reactor/file.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr std::size_t kPasswordFileBytesMax = 4096;
+constexpr std::size_t kPemFileBytesMax = std::size_t{4} << 20;  // A system's list has 220 KB.
+
+/// Debian, Alpine, Arch and distroless images; Fedora and Red Hat; SUSE; what is left.
+constexpr const char* kSystemLists[] = {
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+    "/etc/ssl/cert.pem",
+};
+
+Error about(const std::string& setting, int code, std::string_view what) {
+  return {code, setting + " " + std::string(what)};
+}
+
+std::string name_of(std::string_view setting, const std::string& path) { return std::string(setting) + " = " + path; }
+
+Result<std::string> read(const std::string& name, const std::string& path, std::size_t size_max_bytes) {
+  auto bytes = reactor::read_file(path, size_max_bytes);
+  if (bytes.ok()) return bytes;
+  const int code = bytes.error().code;
+  switch (code) {
+    case ENOENT: return about(name, code, "does not exist; is the path right, and is it there in this container?");
+    case EACCES:
+      return about(name, code, "may not be read by this user; change its owner or mode, or run as its owner");
+    case EFBIG: return about(name, code, "is far too large; name the file that holds this and nothing else");
+    default: return about(name, code, "cannot be used: " + bytes.error().message);
+  }
+}
+
+Result<tls::File> read_pem(std::string_view setting, const std::string& path) {
+  tls::File file{path.empty() ? std::string(setting) : name_of(setting, path), {}};
+  if (path.empty()) return file;
+  auto content = read(file.name, path, kPemFileBytesMax);
+  if (!content.ok()) return content.error();
+  if (content.value().empty()) return about(file.name, 0, "is empty");
+  file.content = std::move(content.value());
+  return file;
+}
+
+Result<tls::File> read_system_list() {
+  for (const char* path : kSystemLists) {
+    auto content = reactor::read_file(path, kPemFileBytesMax);
+    if (!content.ok() || content.value().empty()) continue;
+    const std::string name = "the system's list, " + std::string(path) + "; name the cluster's own CA in etcd.ca_file";
+    return tls::File{name, std::move(content.value())};
+  }
+  return Error{ENOENT, "etcd.ca_file is not set, and this system has no list of authorities (such as " +
+                           std::string(kSystemLists[0]) + "); name the CA that has signed etcd's certificate"};
+}
+
+}  // namespace
+
+Result<std::string> read_etcd_password(const config::Etcd& etcd) {
+  if (etcd.password_file.empty()) return std::string();
+  const std::string name = name_of("etcd.password_file", etcd.password_file);
+  const auto bytes = read(name, etcd.password_file, kPasswordFileBytesMax);
+  if (!bytes.ok()) return bytes.error();
+  std::string text = text_from_file(bytes.value());
+  while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.pop_back();
+  if (text.empty()) return about(name, 0, "is empty; write the password of etcd.user into it");
+  if (text.find('\n') != std::string::npos) {
+    return about(name, 0, "has several lines; write the password alone into it");
+  }
+  return text;
+}
+
+Result<tls::Files> read_etcd_certificates(const config::Etcd& etcd) {
+  tls::Files files;
+  auto ca = etcd.ca_file.empty() ? read_system_list() : read_pem("etcd.ca_file", etcd.ca_file);
+  if (!ca.ok()) return ca.error();
+  auto certificate = read_pem("etcd.cert_file", etcd.cert_file);
+  if (!certificate.ok()) return certificate.error();
+  auto key = read_pem("etcd.key_file", etcd.key_file);
+  if (!key.ok()) return key.error();
+  files.ca = std::move(ca.value());
+  files.certificate = std::move(certificate.value());
+  files.key = std::move(key.value());
+  return files;
+}
+
+Result<void> check_etcd_files(const config::Etcd& etcd) {
+  if (const auto password = read_etcd_password(etcd); !password.ok()) return password.error();
+  if (std::none_of(etcd.endpoints.begin(), etcd.endpoints.end(), [](const auto& e) { return e.tls; })) return {};
+  if (!tls::is_built_in()) {
+    return Error{
+        0,
+        "etcd.endpoints has https:// in it, and this shoal was built without TLS; take one that was built with "
+        "-Dtls=enabled, or let etcd serve http://"};
+  }
+  const auto files = read_etcd_certificates(etcd);
+  return files.ok() ? tls::check(files.value(), &reactor::fill_with_entropy) : Result<void>(files.error());
+}
+
+}  // namespace shoal::app

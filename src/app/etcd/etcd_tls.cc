@@ -1,0 +1,41 @@
+#include "app/etcd/etcd_tls.h"
+
+#include <utility>
+
+#include "app/etcd/etcd_files.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+
+Result<std::unique_ptr<tls::Client>> EtcdTls::begin_with(const tls::Files& files, const std::string& host) const {
+  auto client = std::make_unique<tls::Client>();
+  const auto opened = client->open(
+      files,
+      {.host = host, .wall_seconds = reactor::wall_clock_ms() / 1000, .fill_random = &reactor::fill_with_entropy});
+  if (!opened.ok()) return opened.error();
+  return client;
+}
+
+Result<std::unique_ptr<tls::Client>> EtcdTls::begin(const std::string& host) {
+  auto files = read_etcd_certificates(config_);
+  auto client = files.ok() ? begin_with(files.value(), host) : files.error();
+  if (client.ok()) {
+    told_.clear();
+    has_good_ = true;
+    good_ = std::move(files.value());
+    if (config_.ca_file.empty()) std::string().swap(good_.ca.content);
+    return client;
+  }
+  if (!has_good_) return client;
+  if (told_ != client.error().message) {
+    told_ = client.error().message;
+    log_.warn("etcd's certificates were changed and cannot be used; the last good ones are", {{"reason", told_}});
+  }
+  if (!config_.ca_file.empty()) return begin_with(good_, host);
+  if (!files.ok()) return client;
+  tls::Files mixed = good_;
+  mixed.ca = std::move(files.value().ca);
+  return begin_with(mixed, host);
+}
+
+}  // namespace shoal::app

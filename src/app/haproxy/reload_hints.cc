@@ -1,0 +1,47 @@
+#include "app/haproxy/reload_hints.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kRewatchInterval = 500ms;  // At the turns that come anyway.
+
+/// Separated by semicolons. None if one of them is relative to a folder that we do not know.
+std::vector<std::string> paths_in(std::string_view files) {
+  std::vector<std::string> paths;
+  while (!files.empty()) {
+    const std::string_view path = files.substr(0, files.find(';'));
+    if (path.empty() || path.front() != '/') return {};
+    paths.emplace_back(path);
+    files.remove_prefix(std::min(files.size(), path.size() + 1));
+  }
+  return paths;
+}
+
+}  // namespace
+
+ReloadHints::ReloadHints(reactor::Loop& loop, std::size_t proxies, const Touched& touched, Watched watched)
+    : loop_(loop), watched_(std::move(watched)), proxies_(proxies) {
+  for (std::size_t i = 0; i < proxies; ++i) {
+    proxies_[i].watch = std::make_unique<reactor::FileWatch>(loop, [touched, i] { touched(i); });
+  }
+}
+
+void ReloadHints::follow(const sidecar::Core& core, const std::function<bool(std::size_t proxy)>& is_visible) {
+  for (std::size_t i = 0; i < proxies_.size(); ++i) {
+    Proxy& proxy = proxies_[i];
+    const std::string_view files = core.session(i).config_files();
+    if (files != proxy.files) {
+      proxy.files = files;
+      const bool is_watched = is_visible(i) && proxy.watch->follow(paths_in(files));
+      watched_(i, is_watched);
+    } else if (proxy.watch->is_following() && loop_.now() >= proxy.looked_at + kRewatchInterval) {
+      proxy.looked_at = loop_.now();
+      proxy.watch->look_again();
+    }
+  }
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,223 @@
+#include "app/sidecar/etcd_source.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "etcd/backend_value.h"
+
+namespace shoal::app {
+namespace {
+
+/// Leases that ended while etcd was away, or are not in the copy that it was restored from: so long those who live have
+/// to register again.
+constexpr Duration kDoubtFor = 8s;
+constexpr Duration kTellAgainEvery = 5s;       // Where the core had no room.
+constexpr std::uint32_t kUnreadableMost = 20;  // Lines about unreadable values...
+constexpr Duration kUnreadableEvery = 10s;     // ...in this time.
+constexpr std::size_t kShownMost = 200;        // Of a key or value in a line of the log.
+
+std::string_view shown(std::string_view text) { return text.substr(0, kShownMost); }
+
+sidecar::KeyFacts::Options facts_options(const config::Config& config) {
+  sidecar::KeyFacts::Options options;
+  options.prefix_size = config.haproxy.server_prefix.size();
+  options.nodes_max = config.gossip.members_max - config.gossip.members_max / 4;
+  options.forget_after = config.gossip.reap_after;
+  return options;
+}
+
+etcd::Watcher::Options watcher_options(const config::Config& config) {
+  etcd::Watcher::Options options;
+  options.prefix = config.etcd.prefix;
+  options.keys_max = config.gossip.members_max;
+  return options;
+}
+
+sidecar::KeyValue key_value(const etcd::BackendValue& value) {
+  sidecar::KeyValue out;
+  out.place = value.place;
+  out.pool = announce::PoolName(value.pool.view());
+  out.weight = value.weight;
+  out.draining = value.draining || value.weight == 0;  // No requests, either way.
+  return out;
+}
+
+}  // namespace
+
+bool is_local(const config::Etcd& etcd) {
+  return std::all_of(etcd.endpoints.begin(), etcd.endpoints.end(), [](const config::EtcdEndpoint& endpoint) {
+    const auto addr = IpAddress::parse(endpoint.host);
+    return addr ? addr->is_loopback() : endpoint.host == "localhost";
+  });
+}
+
+EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, Tell tell)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      tell_(std::move(tell)),
+      link_(loop, config, log, rng.fork()),
+      pulse_(loop, config.etcd.prefix),
+      rng_(rng.fork()),
+      facts_(facts_options(config)),
+      timer_(loop, [this] { wake(); }) {}
+
+Result<void> EtcdSource::open() { return link_.open(); }
+
+void EtcdSource::start(const sidecar::Core& core) {
+  core_ = &core;
+  for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
+    const sidecar::Fact& fact = core.registry()[i];
+    if (fact.used && fact.by_key) facts_.remember(fact.node, fact.place());
+  }
+  watcher_ = std::make_unique<etcd::Watcher>(watcher_options(config_), link_.calls(), rng_.fork(), loop_.now());
+  link_.start();
+  watcher_->start(loop_.now());
+  away_since_ = loop_.now();
+}
+
+void EtcdSource::close() {
+  timer_.stop();
+  pulse_.close();
+  link_.close();
+  core_ = nullptr;
+}
+
+void EtcdSource::wake() {
+  watcher_->on_deadline(loop_.now());
+  facts_.on_deadline(loop_.now());
+  if (loop_.now() >= tell_again_at_) {
+    tell_again_at_ = kNever;
+    facts_.tell_again(
+        [this](std::string_view node) { return core_->registry().find(node) != sidecar::Registry::kNone; });
+  }
+}
+
+/// What was known before etcd's last trouble ended, and is missing since, may be on its way back. Whoever has
+/// registered after that and is gone has stopped: so has everybody at a start, when nothing is known yet.
+void EtcdSource::doubt_absence_of(std::string_view key) {
+  const auto put = put_at_.find(hash64(as_bytes(key)));
+  const bool was_there = put != put_at_.end() && put->second <= trouble_until_;
+  facts_.doubt(was_there ? trouble_until_ + kDoubtFor : Instant{});
+}
+
+void EtcdSource::settle(Instant tell_from) {
+  if (core_ == nullptr) return;
+  const bool is_away = away_since_ != kNever || !watcher_->is_current();
+  if (was_followed_ || watcher_->has_old_copy()) {
+    trouble_until_ = is_away ? loop_.now() : std::max(trouble_until_, pulse_.silent_until());
+  }
+  if (has_told_ && !is_away && !std::exchange(was_followed_, true)) pulse_.start(link_.calls());
+  note_away();
+  const bool may_tell = has_told_ || loop_.now() >= tell_from;
+  if ((watcher_->has_read() || watcher_->has_old_copy()) && may_tell) {
+    for (etcd::Watcher::Change change; watcher_->take_change(change);) {
+      take(change);
+      drain();
+    }
+    if (watcher_->has_read() && !std::exchange(has_told_, true)) {
+      facts_.doubt(loop_.now() + kDoubtFor);  // Those of the last pool.
+      facts_.settle(loop_.now());
+      log_.info("etcd read; its keys are followed", {{"prefix", config_.etcd.prefix}, {"keys", watcher_->keys()}});
+    }
+  }
+  facts_.end_moves([this](std::string_view node) { return core_->standing(node, announce::Generation()).in_rotation; });
+  drain();
+  if (watcher_->left_out() > 0 && !std::exchange(is_left_out_told_, true)) {
+    log_.warn("there are more keys in etcd than gossip.members_max, or longer ones than 1024 bytes: some are left out",
+              {{"keys", watcher_->keys()}, {"left_out", watcher_->left_out()}});
+  }
+  // The core had no room for some: there is some once others are forgotten.
+  if (core_->registry().refused_full() != std::exchange(refused_, core_->registry().refused_full())) {
+    tell_again_at_ = earlier(tell_again_at_, loop_.now() + kTellAgainEvery);
+  }
+  const Instant own = earlier(facts_.next_deadline(), earlier(tell_again_at_, may_tell ? kNever : tell_from));
+  timer_.at(earlier(watcher_->next_deadline(), own));
+}
+
+void EtcdSource::drain() {
+  for (sidecar::KeyFact said; facts_.next(said);) tell_(said);
+}
+
+void EtcdSource::take(const etcd::Watcher::Change& change) {
+  if (change.removed) {
+    unreadable_.erase(hash64(as_bytes(change.key)));
+    doubt_absence_of(change.key);
+    put_at_.erase(hash64(as_bytes(change.key)));
+    if (facts_.remove(loop_.now(), change.key)) log_.info("backend gone from etcd", {{"key", shown(change.key)}});
+    return;
+  }
+  if (change.too_long) return tell_unreadable(change.key, {}, "is too long for an address, or for JSON with one");
+  etcd::BackendValue value;
+  const std::string wrong = etcd::read_backend_value(change.value, value);
+  if (!wrong.empty()) return tell_unreadable(change.key, change.value, wrong);
+  unreadable_.erase(hash64(as_bytes(change.key)));
+  tell_value(change.key, key_value(value));
+}
+
+void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value) {
+  const bool is_new = facts_.find(key) == nullptr;
+  facts_.doubt(Instant{});  // A key that moves has left its old place.
+  put_at_[hash64(as_bytes(key))] = loop_.now();
+  if (!facts_.put(loop_.now(), key, value)) return;
+  log_.info(is_new ? "backend found in etcd" : "backend changed in etcd",
+            {{"key", shown(key)},
+             {"addr", to_text(value.place)},
+             {"backend", value.pool.empty() ? std::string_view(config_.haproxy.backend) : value.pool.view()},
+             {"weight", value.weight},
+             {"state", value.draining ? "draining" : "ready"}});
+}
+
+/// Once for each key and value, and not more often than anybody can read.
+void EtcdSource::tell_unreadable(std::string_view key, std::string_view value, std::string_view why) {
+  const std::uint64_t mark = hash64(as_bytes(value), 1);
+  const auto [told, is_new] = unreadable_.try_emplace(hash64(as_bytes(key)), mark);
+  if (!is_new && std::exchange(told->second, mark) == mark) return;
+  if (loop_.now() >= told_since_ + kUnreadableEvery) {
+    told_since_ = loop_.now();
+    told_ = 0;
+  }
+  if (++told_ > kUnreadableMost) {
+    if (told_ == kUnreadableMost + 1) log_.warn("more keys in etcd cannot be read; `shoal status` counts them");
+    return;
+  }
+  const char* const then = facts_.find(key) == nullptr ? "it has no server" : "its server stays as it was";
+  log_.warn("a key in etcd names no backend",
+            {{"key", shown(key)}, {"value", shown(value)}, {"reason", why}, {"so", then}});
+}
+
+void EtcdSource::note_away() {
+  if (watcher_->is_current()) {
+    if (std::exchange(is_away_told_, false)) {
+      log_.info("etcd is followed again", {{"away_ms", loop_.now() - away_since_}, {"keys", watcher_->keys()}});
+    }
+    away_since_ = kNever;
+  } else if (away_since_ == kNever) {
+    away_since_ = loop_.now();
+    is_away_told_ = true;
+    log_.warn("etcd is not followed; its backends stay as they are", {{"reason", trouble()}});
+  }
+}
+
+std::string_view EtcdSource::trouble() const {
+  return link_.is_up() || link_.trouble().empty() ? watcher_->trouble() : link_.trouble();
+}
+
+admin::EtcdStatus EtcdSource::status(Instant now) const {
+  admin::EtcdStatus out;
+  out.prefix = config_.etcd.prefix;
+  out.has_read = has_told_;
+  if (watcher_ == nullptr) return out;
+  out.followed = watcher_->is_current();
+  if (!out.followed) {
+    out.reason = trouble();
+    out.away_ms = away_since_ == kNever ? 0 : to_ms(now - away_since_);
+  }
+  out.keys = static_cast<std::uint32_t>(watcher_->keys());
+  out.left_out = static_cast<std::uint32_t>(watcher_->left_out());
+  out.unreadable = static_cast<std::uint32_t>(unreadable_.size());
+  return out;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,84 @@
+// etcd as a source of backends: the keys below etcd.prefix are followed, their values read, and the sidecar's core told
+// what they say (sidecar/key_facts.h). While etcd is away nothing is told: all stands as it was.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "admin/status.h"
+#include "app/etcd/etcd_link.h"
+#include "app/sidecar/etcd_pulse.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "base/rng.h"
+#include "config/config.h"
+#include "etcd/watcher.h"
+#include "reactor/loop.h"
+#include "sidecar/core.h"
+#include "sidecar/key_facts.h"
+
+namespace shoal::app {
+
+/// All its endpoints are this machine's: then a backend's address may be loopback, too.
+[[nodiscard]] bool is_local(const config::Etcd& etcd);
+
+class EtcdSource {
+ public:
+  using Tell = std::function<void(const sidecar::KeyFact&)>;
+  /// `tell` gives a word to the core.
+  EtcdSource(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, Tell tell);
+
+  /// The error names setting, file and fix.
+  [[nodiscard]] Result<void> open();
+  /// What `core` remembers keeps its names. It outlives this object's use.
+  void start(const sidecar::Core& core);
+  /// At the end of each turn of the loop. The core is told nothing before `tell_from`.
+  void settle(Instant tell_from);
+  void close();
+
+  /// The prefix has been read whole, and the core has been told.
+  [[nodiscard]] bool has_told() const { return has_told_; }
+  [[nodiscard]] admin::EtcdStatus status(Instant now) const;
+  /// The key that this node stands for; empty: none.
+  [[nodiscard]] std::string_view key_of(std::string_view node) const { return facts_.key_of(node); }
+
+ private:
+  void take(const etcd::Watcher::Change& change);
+  void tell_value(std::string_view key, const sidecar::KeyValue& value);
+  void tell_unreadable(std::string_view key, std::string_view value, std::string_view why);
+  void doubt_absence_of(std::string_view key);
+  void drain();
+  void note_away();
+  void wake();
+  [[nodiscard]] std::string_view trouble() const;
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  Log& log_;
+  Tell tell_;
+  EtcdLink link_;
+  EtcdPulse pulse_;
+  Rng rng_;
+  std::unique_ptr<etcd::Watcher> watcher_;  // From `start` on.
+  sidecar::KeyFacts facts_;
+  const sidecar::Core* core_ = nullptr;
+  bool has_told_ = false;
+  Instant away_since_ = kNever;
+  bool was_followed_ = false;
+  bool is_away_told_ = false;
+  Instant trouble_until_{};                            // Etcd was away, or without a quorum.
+  std::unordered_map<std::uint64_t, Instant> put_at_;  // By the key's hash.
+  bool is_left_out_told_ = false;
+  std::unordered_map<std::uint64_t, std::uint64_t> unreadable_;  // Hash of the key -> of the value that was told.
+  Instant told_since_{};                                         // How many such lines since then.
+  std::uint32_t told_ = 0;
+  std::uint64_t refused_ = 0;  // By the core, for want of room, when all keys were told last.
+  Instant tell_again_at_ = kNever;
+  reactor::Timer timer_;
+};
+
+}  // namespace shoal::app

@@ -1,0 +1,494 @@
+#include "app/sidecar/sidecar_app.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+#include <memory>
+#include <utility>
+
+#include "app/common/process.h"
+#include "app/common/service_manager.h"
+#include "app/control/gossip_control.h"
+#include "app/control/rpc_server.h"
+#include "app/gossip/gossip_driver.h"
+#include "app/gossip/member_status.h"
+#include "app/haproxy/config_writer.h"
+#include "app/haproxy/pool_file.h"
+#include "app/haproxy/reload_hints.h"
+#include "app/haproxy/runtime_streams.h"
+#include "app/sidecar/etcd_source.h"
+#include "app/sidecar/sidecar_log.h"
+#include "app/sidecar/sidecar_options.h"
+#include "app/sidecar/sidecar_view.h"
+#include "app/sidecar/sidecar_words.h"
+#include "base/stop_time.h"
+#include "config/cli.h"
+#include "reactor/connect_probe.h"
+#include "reactor/descriptor_limit.h"
+#include "reactor/hang_ups.h"
+#include "reactor/signals.h"
+#include "sidecar/sidecar.h"
+#include "sidecar/stop.h"
+
+namespace shoal::app {
+namespace {
+
+using sidecar::Stop;
+
+constexpr std::initializer_list<int> kSignals = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2};
+constexpr Duration kLeaveMost = 2s;
+constexpr std::size_t kQueriesMax = 4096;  // That wait for HAProxy; a storm's next ones are asked to come again.
+/// From the join until gossip has told of all members, and most tasks have answered a solicit.
+constexpr Duration kSettleAfterJoin = 4s;
+/// Of the loop's watches and of what is open beside them.
+constexpr std::size_t kOtherDescriptors = 512;
+/// So long etcd's backends wait for gossip's at the start.
+constexpr Duration kGossipFirst = 1s;
+
+sidecar::TalkOptions talk_options(const config::Config& config, const Endpoint& advertise) {
+  sidecar::TalkOptions options;
+  options.queries_max = kQueriesMax;
+  options.solicit_interval = config.sidecar.solicit_interval;
+  options.allow_loopback = advertise.addr.is_loopback();
+  options.takes_lifelines = config.gossip.enabled;
+  return options;
+}
+
+/// One for each member, as far as this process may have descriptors for them.
+std::size_t lifelines_max(const config::Config& config, Log& log) {
+  const std::size_t limit = reactor::raise_descriptor_limit();
+  const std::size_t room = limit - std::min(limit, kOtherDescriptors);
+  if (room == 0 && config.gossip.enabled) {
+    log.warn("the limit of open files is low",
+             {{"limit", limit},
+              {"reason", "no task can keep a connection open, so a killed task stays in rotation for seconds"},
+              {"fix", "raise `ulimit -n` (systemd: LimitNOFILE) to 512 plus the number of tasks"}});
+  }
+  return std::min<std::size_t>(config.gossip.members_max, room);
+}
+
+class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
+ public:
+  SidecarApp(SettingsFile& settings, const config::Config& config)
+      : settings_(settings),
+        config_(config),
+        process_log_(config.log),
+        log_(process_log_.log()),
+        rng_(reactor::entropy_u64()),
+        signals_(loop_, kSignals, [this](int signal, int) { on_signal(signal); }),
+        gossip_(loop_, config, log_, *this),
+        etcd_(config.etcd.endpoints.empty()
+                  ? nullptr
+                  : std::make_unique<EtcdSource>(loop_, config, log_, rng_.fork(),
+                                                 [this](const sidecar::KeyFact& said) { tell_key(said); })),
+        view_(config, core_, etcd_, stop_,
+              [this] { tell_core([](auto& core, Instant now, auto& out) { core.count_requests(now, out); }); }),
+        service_manager_(loop_, log_),
+        control_(loop_, config, log_, gossip_, view_,
+                 [](const announce::Steering&) { return std::string("this is a sidecar"); }),
+        pool_file_(loop_, log_),
+        config_writer_(loop_, config, log_),
+        streams_(loop_, config.haproxy.sockets,
+                 "shoal sidecar " + config.node.name + ", process " + std::to_string(::getpid()), *this),
+        reload_hints_(
+            loop_, config.haproxy.sockets.size(),
+            [this](std::size_t proxy) {
+              tell_core([=](auto& core, Instant now, auto& out) { core.on_files_touched(now, proxy, out); });
+            },
+            [this](std::size_t proxy, bool is_watched) {
+              tell_core([=](auto& core, Instant now, auto& out) { core.watch_files(now, proxy, is_watched, out); });
+            }),
+        probes_(
+            loop_,
+            [this](std::uint64_t id, const Endpoint&, reactor::ProbeResult result) {
+              tell_core([&](auto& core, Instant now, auto& out) {
+                core.on_connect_result(now, id, connect_result(result), out);
+              });
+            },
+            sidecar::Connects::kOpenMax),
+        lifelines_(loop_, lifelines_max(config, log_),
+                   [this](reactor::HangUps::Id id, std::uint32_t owner) {
+                     log_.debug("a task's connection has ended", {{"node", core_->registry()[owner].node}});
+                     drive([&](Instant now) { sidecar_->on_lifeline_end(now, owner, id, *out_); });
+                   }),
+        timer_(loop_, [this] { drive([this](Instant now) { sidecar_->on_deadline(now, *out_); }); }),
+        ready_timer_(
+            loop_, [this] { tell_core([](auto& core, Instant now, auto& out) { core.on_cluster_ready(now, out); }); }),
+        stop_timer_(loop_, [this] { stop(Stop::Event::kTimeIsUp); }) {}
+
+  int run() {
+    for (const std::string& warning : config_.warnings) log_.warn(warning);
+    const auto keys = gossip_.load_keys();
+    if (!keys.ok()) return bad_settings(keys.error().message);
+    const auto etcd = etcd_ == nullptr ? Result<void>() : etcd_->open();
+    if (!etcd.ok()) return bad_settings(etcd.error().message);
+    const auto bound = gossip_.bind();
+    if (!bound.ok()) return unavailable(bound.error().message);
+    const auto control = control_.open();
+    if (!control.ok()) return unavailable(control.error().message);
+    if (config_.rpc.bind) {
+      rpc_ = std::make_unique<RpcServer>(loop_, config_, log_, gossip_, rpc_role());
+      const auto rpc = rpc_->open();
+      if (!rpc.ok()) return unavailable(rpc.error().message);
+    }
+    loop_.at_end_of_turn([this] { settle(); });
+    gossip_.find_address([this] { start(); });
+    loop_.run();
+    reactor::ignore_signals(kSignals);
+    return exit_code_;
+  }
+
+ private:
+  int unavailable(const std::string& why) {
+    log_.error(why);
+    return kExitUnavailable;
+  }
+  int bad_settings(const std::string& why) {
+    log_.error(why);
+    return config::kExitBadSettings;
+  }
+
+  void start() {
+    const auto options = talk_options(config_, gossip_.advertise());
+    sidecar::Options core_options = sidecar_options(config_, gossip_.advertise());
+    core_options.has_keys = etcd_ != nullptr;
+    core_options.policy.allow_loopback_keys = etcd_ != nullptr && is_local(config_.etcd);
+    sidecar_ = std::make_unique<sidecar::Sidecar>(core_options, options, rng_.fork(), loop_.now());
+    core_ = &sidecar_->core();
+    out_ = std::make_unique<sidecar::SidecarOutbox>(core_->proxies(), haproxy::SessionOptions{}, options,
+                                                    config_.haproxy.dry_run);
+    started_ = loop_.now();
+    if (config_.haproxy.dry_run) log_.warn("dry run: HAProxy is asked, and told nothing (haproxy.dry_run)");
+    for (std::size_t i = 0; i < core_->proxies(); ++i) {
+      log_.info("sidecar started", {{"node", config_.node.name}, {"socket", socket_text(i)}});
+    }
+    gossip_.start(tags_of(gossip_.operator_tags(), "sidecar", "ready"));
+    for (const sidecar::LastServer& server : pool_file_.open(config_.haproxy.state_file, config_.gossip.members_max)) {
+      tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
+    }
+    if (etcd_ != nullptr) etcd_->start(*core_);
+    pool_file_.follow(*core_);
+    config_writer_.follow(*core_);
+    service_manager_.ready();
+    timer_.at(sidecar_->next_deadline());
+  }
+
+  RpcServer::Role rpc_role() {
+    return {.tags_changed =
+                [this] {
+                  if (!stop_.is_leaving()) gossip_.set_tags(tags_of(gossip_.operator_tags(), "sidecar", "ready"));
+                },
+            .stop =
+                [this] {
+                  if (!config_.haproxy.command.empty()) {
+                    return std::string("HAProxy's parent would start this sidecar anew; stop that one, with SIGTERM");
+                  }
+                  if (!stop_.is_asked()) on_signal(SIGTERM);  // Asked again, it must not be in more of a hurry.
+                  return std::string();
+                }};
+  }
+
+  void on_signal(int signal) {
+    if (signal == SIGUSR1 || signal == SIGUSR2) return;  // By default they would end us.
+    if (signal == SIGHUP) {
+      return service_manager_.reload([this] {
+        const bool has_changed = settings_.reread(log_);
+        if (has_changed) settings_changed();
+        if (!settings_.has_file() || !config_.gossip.keyring_file.empty()) gossip_.reload_keys();
+        config_writer_.reread();
+      });
+    }
+    service_manager_.stopping();
+    const bool fast = signal == SIGQUIT || stop_.is_asked();
+    log_.info("stop requested", {{"signal", signal}, {"fast", fast}});
+    if (!gossip_.started()) return finish();
+    stop(fast || !any_haproxy() || serve_most() <= Duration{} ? Stop::Event::kAskedAtOnce : Stop::Event::kAsked);
+  }
+
+  void settings_changed() {
+    gossip_.settings_changed();
+    if (!gossip_.started()) return;
+    sidecar_->set_solicit_interval(config_.sidecar.solicit_interval);
+    tell_core([this](auto& core, Instant now, auto& out) {
+      core.change(now, sidecar_options(config_, gossip_.advertise()), out);
+    });
+    // By which rules' tags they are known may have changed.
+    const serf::Members& members = gossip_.node().members();
+    for (const serf::Slot slot : members.slots())
+      tell_member(serf::MemberEventKind::kUpdate, members[slot].name.view(), &members[slot]);
+  }
+
+  /// After a stop was asked for.
+  [[nodiscard]] Duration serve_most() const {
+    return stop_time(config_.task.drain_timeout, config_.task.stop_timeout) - kLeaveMost;
+  }
+
+  void stop(Stop::Event event) {
+    switch (stop_.happen(event)) {
+      case Stop::Act::kNothing: return;
+      case Stop::Act::kServeOn:
+        log_.info("serving until HAProxy is gone", {{"at_most_ms", serve_most()}});
+        return stop_timer_.at(loop_.now() + serve_most());
+      case Stop::Act::kLeave: stop_timer_.at(loop_.now() + kLeaveMost); return gossip_.leave();
+      case Stop::Act::kEnd: return finish();
+    }
+  }
+
+  [[nodiscard]] bool any_haproxy() const {
+    for (std::size_t i = 0; i < core_->proxies(); ++i) {
+      if (core_->proxy_alive(i)) return true;
+    }
+    return false;
+  }
+
+  [[nodiscard]] std::string_view socket_text(std::size_t proxy) const { return config_.haproxy.sockets[proxy].text; }
+
+  void finish() {
+    pool_file_.close();
+    config_writer_.close();
+    if (etcd_ != nullptr) etcd_->close();
+    control_.close();
+    if (rpc_ != nullptr) rpc_->close();
+    gossip_.close();
+    gossip_.log_refused();
+    log_.info("stopped");
+    loop_.stop();
+  }
+
+  // RuntimeStreamsHandler
+  void on_runtime_connected(std::size_t proxy, haproxy::Stream stream) override {
+    tell_core([&](auto& core, Instant now, auto& out) { core.on_connected(now, proxy, stream, out); });
+  }
+  void on_runtime_failed(std::size_t proxy, haproxy::Stream stream, const std::string& why,
+                         RuntimeFailure failure) override {
+    // First, since the core says it too, in words that know nothing of another sidecar.
+    if (stream == haproxy::Stream::kMain) tell_haproxy_away(proxy, why, failure == RuntimeFailure::kTaken);
+    // What another sidecar drives is none of ours: that one answers for it.
+    const bool nobody_listens = failure != RuntimeFailure::kOther;
+    tell_core([&](auto& core, Instant now, auto& out) {
+      core.on_connect_failed(now, proxy, stream, why, nobody_listens, out);
+    });
+  }
+  void on_runtime_bytes(std::size_t proxy, haproxy::Stream stream, Bytes bytes) override {
+    tell_core([&](auto& core, Instant now, auto& out) { core.on_bytes(now, proxy, stream, bytes, out); });
+  }
+  void on_runtime_closed(std::size_t proxy, haproxy::Stream stream) override {
+    tell_core([&](auto& core, Instant now, auto& out) { core.on_closed(now, proxy, stream, out); });
+  }
+
+  // GossipHandler
+  void on_member(const serf::MemberEvent& event, const serf::Member* member) override {
+    const serf::MemberEventKind kind = event.kind;
+    const std::string_view name = event.name;
+    const std::string_view role = member == nullptr ? "" : wire::tag_value(member->meta(), "role");
+    const AddressText addr = member == nullptr ? AddressText() : to_text(member->endpoint());
+    if (event.said_by.empty()) {
+      log_.info(member_words(kind), {{"node", name}, {"addr", addr}, {"role", role}});
+    } else {
+      log_.info(member_words(kind), {{"node", name}, {"addr", addr}, {"role", role}, {"said_by", event.said_by}});
+    }
+    if (name == gossip_.node().name()) return;
+    met_somebody_ = true;
+    tell_member(kind, name, member);
+  }
+
+  void tell_member(serf::MemberEventKind kind, std::string_view name, const serf::Member* member) {
+    if (name == gossip_.node().name()) return;
+    const std::string_view role = member == nullptr ? "" : wire::tag_value(member->meta(), "role");
+    sidecar::Member said;
+    said.name = name;
+    said.status = member_status(kind, member);
+    if (member != nullptr) {
+      said.gossip = member->endpoint();
+      said.is_shoal = !wire::tag_value(member->meta(), kShoalTag).empty();
+      said.is_task = role == "task";
+      const auto value_of = [member](std::string_view tag) { return wire::tag_value(member->meta(), tag); };
+      said.tags = core_->admission().marks_of(value_of);
+    }
+    drive([&](Instant now) { sidecar_->on_member(now, said, *out_); });
+    if (member == nullptr) return;
+    const announce::Wish wish = announce::wish_of(wire::tag_value(member->meta(), announce::kWishTag));
+    tell_core([&](auto& core, Instant now, auto& out) { core.on_wish(now, name, wish, out); });
+  }
+
+  static std::string_view member_words(serf::MemberEventKind kind) {
+    switch (kind) {
+      case serf::MemberEventKind::kJoin: return "member joined";
+      case serf::MemberEventKind::kLeaving: return "member leaving";
+      case serf::MemberEventKind::kLeave: return "member left";
+      case serf::MemberEventKind::kFailed: return "member failed";
+      case serf::MemberEventKind::kUpdate: return "member updated";
+      case serf::MemberEventKind::kReap: return "member forgotten";
+    }
+    SHOAL_UNREACHABLE();
+  }
+
+  void on_query(std::uint64_t ref, const serf::QueryEvent& query) override {
+    if (control_.on_query(ref, query)) return;
+    if (query.name == announce::kLifelineQuery) return keep_lifeline(query);
+    sidecar::Query asked;
+    asked.ref = ref;
+    asked.name = query.name.view();
+    asked.source_node = query.source.view();
+    asked.source = query.ref.reply_to;
+    asked.is_allowed = is_allowed(asked.source.addr);
+    asked.payload = query.payload.view();
+    drive([&](Instant now) { sidecar_->on_query(now, asked, *out_); });
+  }
+
+  /// Closed, unless it is a task's own; that tries again later.
+  void keep_lifeline(const serf::QueryEvent& query) {
+    const std::uint32_t owner = sidecar_->lifeline_owner(query.source.view(), query.ref.reply_to);
+    if (owner == sidecar::Registry::kNone) return;
+    const reactor::HangUps::Id id = lifelines_.add(gossip_.take_lifeline(query.ref), owner);
+    if (id == 0) return;
+    drive([&](Instant now) { lifelines_.end(sidecar_->on_lifeline(now, owner, id, *out_)); });
+  }
+
+  void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
+    if (control_.on_response(token, from, payload)) return;
+    drive([&](Instant now) { sidecar_->on_solicit_answer(now, token, from, payload, *out_); });
+  }
+
+  void on_ask_failed(std::uint64_t) override {}  // The sidecar's own deadline asks again.
+  void on_left() override { stop(Stop::Event::kLeft); }
+  void on_renamed() override {}  // Tasks ask whoever says that it is a sidecar.
+
+  [[nodiscard]] bool is_allowed(const IpAddress& addr) const {
+    if (config_.gossip.allow.empty()) return true;
+    for (const Cidr& range : config_.gossip.allow) {
+      if (range.contains(addr)) return true;
+    }
+    return false;
+  }
+
+  void settle() {
+    service_manager_.status(view_.take_line());
+    if (!gossip_.started()) return;
+    if (etcd_ != nullptr) follow_etcd();
+    config_writer_.look();
+    reload_hints_.follow(*core_, [this](std::size_t proxy) { return streams_.sees_process(proxy); });
+    if (!ready_armed_ && (gossip_.joined() || met_somebody_)) {
+      ready_armed_ = true;
+      ready_timer_.at(loop_.now() + kSettleAfterJoin);
+    }
+  }
+
+  void follow_etcd() {
+    // Whom gossip knows too is to get gossip's server from the beginning, not first a key's.
+    const bool is_alone = !config_.gossip.enabled || (gossip_.joined() && !met_somebody_);
+    etcd_->settle(is_alone ? Instant{} : started_ + kGossipFirst);
+    if (etcd_->has_told() && !std::exchange(keys_told_, true)) {
+      tell_core([](auto& core, Instant now, auto& out) { core.on_keys_read(now, out); });
+    }
+  }
+
+  void tell_key(const sidecar::KeyFact& said) {
+    tell_core([&](auto& core, Instant now, auto& out) { core.on_key(now, said, out); });
+  }
+
+  /// `input(core, now, outbox)`
+  template <typename Input>
+  void tell_core(Input&& input) {
+    drive([&](Instant now) {
+      sidecar_->tell_core(*out_, [&](sidecar::Core& core, sidecar::Outbox& out) { input(core, now, out); });
+    });
+  }
+
+  template <typename Input>
+  void drive(Input&& input) {
+    input(loop_.now());
+    talk_to_haproxy(out_->haproxy);
+    talk_to_tasks(out_->tasks);
+    out_->clear();
+    timer_.at(sidecar_->next_deadline());
+  }
+
+  void talk_to_haproxy(sidecar::Outbox& out) {
+    for (std::size_t i = 0; i < out.proxies(); ++i) streams_.carry_out(i, out.session(i));
+    for (const sidecar::Connect& connect : out.connects) {
+      // One that finds no free slot (after a freeze both deadlines can be over) counts as timed out by the core's own.
+      static_cast<void>(probes_.start(connect.id, connect.place, loop_.now() + connect.kDeadline));
+    }
+    for (const sidecar::Event& event : out.events) note(event);
+    for (const sidecar::WouldSend& line : out.would_send) {
+      log_.info("dry run: would send", {{"socket", config_.haproxy.sockets[line.proxy].text}, {"command", line.text}});
+    }
+  }
+
+  void talk_to_tasks(const sidecar::TaskOutbox& out) {
+    for (const sidecar::TaskEffect& effect : out.effects()) {
+      if (const auto* departure = std::get_if<sidecar::TaskDeparts>(&effect)) {
+        log_.info("task departs", {{"node", departure->node}});
+      } else if (const auto* answer = std::get_if<sidecar::Answer>(&effect)) {
+        gossip_.answer(answer->query_ref, answer->payload);
+      } else if (const auto* solicit = std::get_if<sidecar::Solicit>(&effect)) {
+        gossip_.ask({solicit->token, solicit->route, solicit->to, solicit->node.view(), announce::kSolicitQuery,
+                     solicit->payload});
+      } else if (const auto* pull = std::get_if<sidecar::PushPull>(&effect)) {
+        gossip_.push_pull(pull->with);
+      }
+    }
+  }
+
+  /// Once for each time that it goes away, also when it was never there.
+  void tell_haproxy_away(std::size_t proxy, std::string_view reason, bool is_taken) {
+    if (std::exchange(away_told_[proxy], true)) return;
+    log_.warn(is_taken ? "waiting for the socket" : "HAProxy is away; tried again for ever",
+              {{"socket", socket_text(proxy)}, {"reason", reason}});
+  }
+
+  void note(const sidecar::Event& e) {
+    using Kind = sidecar::EventKind;
+    if (e.kind == Kind::kHaproxyUp || e.kind == Kind::kHaproxyReplaced) away_told_[e.proxy] = false;
+    if (e.kind == Kind::kHaproxyDown) tell_haproxy_away(e.proxy, e.text.view(), false);
+    log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
+    if (e.kind == Kind::kHaproxyDown || e.kind == Kind::kOldProcessEnded || e.kind == Kind::kOldProcessGivenUp) {
+      if (!any_haproxy()) stop(Stop::Event::kAlone);
+    }
+  }
+
+  SettingsFile& settings_;
+  const config::Config& config_;  // Of these; some values change with a SIGHUP.
+  ProcessLog process_log_;
+  Log& log_;
+  Rng rng_;
+  reactor::Loop loop_;
+  reactor::Signals signals_;
+  GossipDriver gossip_;
+  std::unique_ptr<sidecar::Sidecar> sidecar_;  // From `start` on, with the next two.
+  std::unique_ptr<sidecar::SidecarOutbox> out_;
+  const sidecar::Core* core_ = nullptr;
+  std::unique_ptr<EtcdSource> etcd_;  // None unless etcd.endpoints is set.
+  Stop stop_;
+  SidecarView view_;
+  ServiceManager service_manager_;
+  GossipControl control_;
+  std::unique_ptr<RpcServer> rpc_;  // None unless it is asked for.
+  PoolFile pool_file_;
+  ConfigWriter config_writer_;
+  RuntimeStreams streams_;
+  ReloadHints reload_hints_;
+  reactor::ConnectProbes probes_;
+  reactor::HangUps lifelines_;
+  reactor::Timer timer_;
+  reactor::Timer ready_timer_;
+  reactor::Timer stop_timer_;
+  std::array<bool, config::kSocketsMax> away_told_{};
+  Instant started_{};
+  bool keys_told_ = false;
+  bool met_somebody_ = false;
+  bool ready_armed_ = false;
+  int exit_code_ = kExitOk;
+};
+
+}  // namespace
+
+int run_sidecar(SettingsFile& settings) {
+  reactor::ignore_sigpipe();
+  return std::make_unique<SidecarApp>(settings, settings.config())->run();
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,69 @@
+#include "app/sidecar/sidecar_findings.h"
+
+#include <string>
+
+#include "app/sidecar/server_list.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr std::size_t kServersMost = 32;
+constexpr std::int64_t kClockMost = 60'000;
+
+void find_in_haproxy(const sidecar::Core& core, std::size_t i, const std::string& socket,
+                     std::vector<admin::Finding>& out) {
+  const haproxy::RuntimeSession& session = core.session(i);
+  if (!session.is_up()) {
+    out.push_back({socket, "HAProxy does not answer: " + std::string(session.down_text()),
+                   "if HAProxy has ended, no request is served; if it runs, it keeps the servers that it has, and no "
+                   "task comes or goes",
+                   "start HAProxy if it has ended; if it runs, does its `stats socket` line name this socket, and may "
+                   "shoal's user write to it?"});
+    return;
+  }
+  const announce::ReasonText fault = core.configured_fault(i);
+  if (!fault.empty()) out.push_back({socket, std::string(fault.view()), "tasks for this backend are refused", ""});
+  const std::string_view balance = core.balance_fault(i);
+  if (!balance.empty()) out.push_back({socket, std::string(balance), "HAProxy itself can break", ""});
+}
+
+}  // namespace
+
+void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, Instant now, std::int64_t unix_ms,
+                     std::vector<admin::Finding>& out) {
+  for (std::size_t i = 0; i < core.proxies(); ++i) find_in_haproxy(core, i, haproxy.sockets[i].text, out);
+  for (const sidecar::Stranger& s : core.strangers()) {
+    out.push_back({std::string(s.server.view()),
+                   "a server that is not shoal's has the address of " + std::string(s.node.view()),
+                   "HAProxy sends requests there when the task has ended, too",
+                   "delete it from haproxy.cfg, or name it in haproxy.adopt"});
+  }
+  std::size_t tasks = 0, told = 0;
+  for (const admin::Server& server : list_servers(core, now, nullptr)) {
+    if (server.state != "gone") ++tasks;
+    const std::string about = server.node.empty() ? server.server : server.node;
+    const bool is_told = server.state == "held" || server.state == "refused" || server.state == "out";
+    if (!is_told || ++told > kServersMost) continue;
+    out.push_back({about, server.reason,
+                   server.state == "held" ? "its requests go to a task that may be gone"
+                                          : "it gets no requests from the backend " + server.pool,
+                   server.state == "held" ? "can this sidecar and the task reach each other by UDP?" : ""});
+  }
+  if (tasks == 0) {
+    out.push_back(
+        {"tasks", "no task is known here", "HAProxy has nobody to send requests to",
+         "start `shoal task` with this sidecar's address in gossip.join; `shoal members` shows who is there"});
+  }
+  for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
+    const sidecar::Fact& fact = core.registry()[i];
+    if (!fact.used || !fact.has_word || !fact.is_there() || fact.by_key || fact.is_further()) continue;
+    const auto start = static_cast<std::int64_t>(fact.word.generation.start_id);
+    if (start <= unix_ms + kClockMost) continue;
+    out.push_back({std::string(fact.node.view()),
+                   "its clock is ahead of this host's by " + std::to_string((start - unix_ms) / 1000) + " s",
+                   "a new start of the same node can be taken for an old one",
+                   "let both hosts keep time (chrony, NTP)"});
+  }
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,81 @@
+#include "app/sidecar/sidecar_log.h"
+
+#include "base/endpoint.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr std::string_view kPoolLeftOut =
+    "HAProxy has died twice when it got servers of this pool, which is left out for a while; with `option "
+    "external-check` in the backend, take `check` out of haproxy.backend.NAME.server_options";
+constexpr std::string_view kPoolWithoutChecks =
+    "HAProxy has died twice when it began to check the servers of this pool, which serve without a check from now on; "
+    "with `option external-check` in the backend it always does: take that out, then restart the sidecar";
+constexpr std::string_view kPoolBySlots =
+    "the pool takes no servers at run time; the slots of its server-template are filled, and tasks' weights do not "
+    "count there";
+constexpr std::string_view kNoPersistence =
+    "the backend's cookie keeps no client to its server; write `dynamic` behind it, and a dynamic-cookie-key";
+constexpr std::string_view kForeignServer =
+    "a server that is not shoal's has a task's address, and would go on getting requests when the task has ended; "
+    "delete it, or let shoal take it over with haproxy.adopt";
+constexpr std::string_view kSocketLevel =
+    "HAProxy's socket is below level admin; give its `stats socket` line in haproxy.cfg `level admin`";
+
+}  // namespace
+
+void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::string_view version) {
+  using Kind = sidecar::EventKind;
+  const AddressText place = e.place.port == 0 ? AddressText() : to_text(e.place);
+  const Field node{"node", e.node}, server{"server", e.server.view()}, pool{"pool", e.pool.view()};
+  const Field addr{"addr", place}, at{"socket", socket}, reason{"reason", e.text}, answer{"haproxy", e.text};
+  const auto say_server = [&](std::string_view words) { log.info(words, {node, server, pool, addr, at}); };
+  switch (e.kind) {
+    case Kind::kStandingChanged: return;
+    case Kind::kTaskAnnounced: return log.info("task announced", {node, pool, addr});
+    case Kind::kServerAdded: return say_server("server added");
+    case Kind::kServerInRotation: return say_server("server in rotation");
+    case Kind::kServerOut: return log.info("server out of rotation", {node, server, pool, addr, at, reason});
+    case Kind::kServerDrained: return say_server("server drained");
+    case Kind::kServerDeleted: return say_server("server deleted");
+    case Kind::kSlotFreed: return say_server("slot free again");
+    case Kind::kServerHeldByOperator: return say_server("server held by an operator; shoal leaves it as it is");
+    case Kind::kServerHeld:
+      return log.warn("server held in rotation although its task is called gone or unready",
+                      {node, server, pool, addr, reason});
+    case Kind::kServerHoldEnded: return log.info("server no longer held", {node, server, pool, addr, reason});
+    // These two also change the standing, and what the task is told has the words for people.
+    case Kind::kServerRefused: return log.debug("server refused", {node, server, reason});
+    case Kind::kServerUnreachable: return log.debug("connect failed", {node, addr, reason});
+
+    case Kind::kForeignServer: return log.warn(kForeignServer, {server, pool, node, addr, at});
+    case Kind::kForeignTaken: return say_server("taking over a server that is not shoal's (haproxy.adopt)");
+    case Kind::kForeignKept:
+      return log.warn("a server taken over stays in maintenance; take it out of haproxy.cfg",
+                      {server, pool, at, answer});
+
+    case Kind::kPoolLeftOut: return log.error(kPoolLeftOut, {pool, at});
+    case Kind::kPoolWithoutChecks: return log.error(kPoolWithoutChecks, {pool, at});
+    case Kind::kPoolBySlots: return log.warn(kPoolBySlots, {pool, at, answer});
+    case Kind::kPoolFault: return log.warn("HAProxy's configuration keeps tasks out", {at, reason});
+    case Kind::kNoPersistence: return log.warn(kNoPersistence, {pool, at});
+
+    case Kind::kHaproxyUp: return log.info("HAProxy connected", {at, {"version", e.text}});
+    case Kind::kHaproxyReplaced:
+      return log.warn("HAProxy was replaced; building the pool anew", {at, {"version", e.text}});
+    case Kind::kHaproxyDown: return;  // Comes with every try; the caller says it once.
+    case Kind::kHaproxyFault:
+      return log.warn("known faults of this HAProxy", {at, {"version", version}, {"fault", e.text}});
+    case Kind::kSocketLevel: return log.error(kSocketLevel, {at, {"level", e.text}});
+    case Kind::kOldProcess: return log.info("an old HAProxy process goes on until its last request", {at});
+    case Kind::kOldProcessEnded: return log.info("old HAProxy process done", {at, reason});
+    case Kind::kOldProcessGivenUp:
+      return log.warn("old HAProxy process given up: it may still have requests", {at, reason});
+    case Kind::kTaskWaits:
+    case Kind::kTaskNeedsFix:
+      return log.warn("task not in rotation", {node, pool, reason, {"needs_a_fix", e.kind == Kind::kTaskNeedsFix}});
+    case Kind::kMembersFull: return log.warn("member refused: gossip.members_max is reached", {node});
+  }
+}
+
+}  // namespace shoal::app

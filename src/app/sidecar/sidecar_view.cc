@@ -1,0 +1,194 @@
+#include "app/sidecar/sidecar_view.h"
+
+#include <cstdio>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "app/sidecar/server_list.h"
+#include "app/sidecar/sidecar_findings.h"
+#include "app/sidecar/sidecar_metrics.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+void count_server(const sidecar::ServerView& server, admin::ProxyRow& row) {
+  const bool is_wanted = server.wanted.goal == sidecar::Goal::kInRotation;
+  if (server.observed.in_rotation()) {
+    ++row.in_rotation;
+  } else if (server.observed.present) {
+    ++row.out;
+  }
+  if (server.observed.is_operators()) {
+    ++row.by_hand;
+  } else if (is_wanted && !server.observed.in_rotation()) {
+    ++row.missing;
+  }
+  if (!server.node.empty() && server.observed.present) ++row.claimed;
+}
+
+}  // namespace
+
+SidecarView::ProxyFacts SidecarView::proxy_facts(Instant now) const {
+  ProxyFacts out;
+  for (std::size_t i = 0; core_ != nullptr && i < core_->proxies(); ++i) {
+    const haproxy::RuntimeSession& session = core_->session(i);
+    admin::ProxyFacts proxy;
+    proxy.socket = config_.haproxy.sockets[i].text;
+    proxy.up = session.is_up();
+    proxy.was_up = session.was_up();
+    proxy.down_text = session.down_text();
+    if (core_->compared_at(i) != kNever) proxy.compared = now - core_->compared_at(i);
+    if (session.nobody_since() != kNever) proxy.nobody_for = now - session.nobody_since();
+    proxy.pool_fault = core_->configured_fault(i);
+    out.push_back(proxy);
+  }
+  return out;
+}
+
+admin::EtcdStatus SidecarView::etcd_status(Instant now) const {
+  return etcd_ == nullptr ? admin::EtcdStatus() : etcd_->status(now);
+}
+
+admin::SidecarFacts SidecarView::facts(const ProxyFacts& proxies, const admin::EtcdStatus& etcd) const {
+  admin::SidecarFacts out;
+  out.gossips = core_ != nullptr;
+  out.stopping = stop_.is_asked();
+  out.supervises = !config_.haproxy.command.empty();
+  out.reconcile_interval = config_.haproxy.reconcile_interval;
+  out.proxies = {proxies.begin(), proxies.size()};
+  out.waits_for_etcd = etcd_ != nullptr && !etcd.has_read;
+  out.etcd_trouble = etcd.reason;
+  return out;
+}
+
+admin::Health SidecarView::health(Instant now) const {
+  const ProxyFacts proxies = proxy_facts(now);
+  return admin::sidecar_health(facts(proxies, admin::EtcdStatus()));
+}
+
+admin::Health SidecarView::ready(Instant now, Instant) const {
+  const ProxyFacts proxies = proxy_facts(now);
+  const admin::EtcdStatus etcd = etcd_status(now);
+  return admin::sidecar_ready(facts(proxies, etcd));
+}
+
+/// Those that serve nowhere first, then others while there is room.
+void SidecarView::fill_backends(admin::SidecarStatus& out) const {
+  std::vector<admin::BackendRow> serving;
+  std::uint32_t all = 0;
+  for (std::uint32_t i = 0; i < core_->registry().size(); ++i) {
+    const sidecar::Fact& fact = core_->registry()[i];
+    const bool is_told_twice = fact.by_key && fact.shadowed;
+    if (!fact.used || !fact.has_word || !fact.is_there() || fact.departs() || is_told_twice) continue;
+    ++all;
+    out.tasks += fact.is_further() ? 0 : 1;
+    if (out.backends.size() == admin::kRowsMax) continue;
+    const announce::Standing standing = core_->standing(fact, fact.word.generation);
+    std::vector<admin::BackendRow>& rows = standing.proxies_in_rotation == 0 ? out.backends : serving;
+    if (rows.size() == admin::kRowsMax) continue;
+    admin::BackendRow& row = rows.emplace_back();
+    row.server = standing.server.view();
+    row.pool = fact.word.pool.view();
+    row.address = to_text(fact.place()).view();
+    row.proxies_in_rotation = standing.proxies_in_rotation;
+    row.reason = standing.reason_text.view();
+    row.needs_a_fix = standing.reason == announce::Reason::kFix;
+    if (fact.by_key && etcd_ != nullptr) row.key = etcd_->key_of(fact.node);
+    if (!fact.by_key) row.node = fact.node.view();
+    row.source = source_of(fact);
+  }
+  for (admin::BackendRow& row : serving) {
+    if (out.backends.size() < admin::kRowsMax) out.backends.push_back(std::move(row));
+  }
+  out.backends_left_out = all - static_cast<std::uint32_t>(out.backends.size());
+}
+
+void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
+  out.health = health(now);
+  out.ready = ready(now, since);
+  admin::SidecarStatus& status = out.sidecar.emplace();
+  status.dry_run = config_.haproxy.dry_run;
+  status.supervises = !config_.haproxy.command.empty();
+  if (etcd_ != nullptr) status.etcd = etcd_->status(now);
+  if (core_ == nullptr) return;
+  fill_backends(status);
+  status.members_refused = core_->counts().members_refused;
+  const ProxyFacts proxies = proxy_facts(now);
+  for (std::size_t i = 0; i < proxies.size(); ++i) {
+    const haproxy::RuntimeSession& session = core_->session(i);
+    admin::ProxyRow row;
+    row.socket = proxies[i].socket;
+    row.connected = proxies[i].up;
+    row.reason = proxies[i].down_text;
+    row.version = session.info().version.view();
+    row.pid = static_cast<std::int64_t>(session.info().pid);
+    if (proxies[i].compared) row.compared_ms = to_ms(*proxies[i].compared);
+    row.commands = core_->proxy_counts(i).commands;
+    row.refused = core_->proxy_counts(i).refused;
+    row.reconnects = session.reconnects();
+    row.replacements = session.replacements();
+    for (std::size_t slot = 0; slot < haproxy::kOldMax; ++slot) row.old_processes += session.has_old(slot) ? 1 : 0;
+    status.proxies.push_back(row);
+  }
+  core_->each_server(now, [&](const sidecar::ServerView& server) {
+    admin::ProxyRow& row = status.proxies[server.proxy];
+    if (row.connected) count_server(server, row);  // Of one that is away nothing is known now.
+    if (!server.slot.empty()) row.method = "slots, where a backend takes no servers at run time";
+    if (!server.held) return;
+    if (status.held.size() == admin::kRowsMax) {
+      ++status.held_left_out;
+      return;
+    }
+    status.held.push_back({std::string(server.server), std::string(server.pool), std::string(server.node), row.socket});
+  });
+  for (const sidecar::Stranger& s : core_->strangers()) {
+    if (status.foreign.size() == admin::kRowsMax) break;
+    status.foreign.push_back({std::string(s.server.view()), std::string(s.pool.view()), std::string(s.node.view()),
+                              status.proxies[s.proxy].socket});
+  }
+}
+
+void SidecarView::refresh_servers(Instant, Instant since) {
+  if (!has_fresh_servers(since)) count_requests_();
+}
+
+std::vector<admin::Server> SidecarView::servers(Instant now) const {
+  if (core_ == nullptr) return {};
+  return list_servers(*core_, now, [this](std::string_view fact) {
+    return etcd_ == nullptr ? std::string() : std::string(etcd_->key_of(fact));
+  });
+}
+
+void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>& out) const {
+  if (core_ == nullptr) return;
+  find_in_sidecar(*core_, config_.haproxy, now, reactor::wall_clock_ms(), out);
+  const admin::EtcdStatus etcd = etcd_status(now);
+  if (etcd_ != nullptr && !etcd.followed) {
+    out.push_back(
+        {"etcd", "its keys are not followed: " + etcd.reason, "backends that come or go there are not seen", ""});
+  }
+}
+
+void SidecarView::measure(Instant now, admin::Exposition& out) const {
+  if (core_ == nullptr) return;
+  measure_sidecar(out, *core_, config_.haproxy, now, std::chrono::milliseconds(reactor::wall_clock_ms()));
+}
+
+std::string_view SidecarView::take_line() {
+  if (core_ == nullptr) return {};
+  std::uint32_t up = 0;
+  for (std::size_t i = 0; i < core_->proxies(); ++i) up += core_->proxy_up(i) ? 1 : 0;
+  const bool is_stopping = stop_.is_asked();
+  const std::uint32_t mark = up * 2 + (is_stopping ? 1 : 0);
+  if (mark == shown_) return {};
+  shown_ = mark;
+  char text[decltype(line_)::capacity()];
+  const int size = std::snprintf(text, sizeof text, "%sconnected to %u of %zu HAProxies",
+                                 is_stopping ? "stopping; " : "", up, core_->proxies());
+  line_.assign_cut({text, static_cast<std::size_t>(size)});
+  return line_;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,61 @@
+// A sidecar as it shows itself: `shoal health`, `shoal status`, and one line for a service manager.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string_view>
+
+#include "app/control/role_view.h"
+#include "app/sidecar/etcd_source.h"
+#include "base/containers.h"
+#include "config/config.h"
+#include "sidecar/core.h"
+#include "sidecar/stop.h"
+
+namespace shoal::app {
+
+class SidecarView final : public RoleView {
+ public:
+  /// `core` is null until gossip begins, `etcd` where it is no source. All are read at each question.
+  /// `count_requests`: has the core ask HAProxy.
+  SidecarView(const config::Config& config, const sidecar::Core* const& core, const std::unique_ptr<EtcdSource>& etcd,
+              const sidecar::Stop& stop, std::function<void()> count_requests)
+      : config_(config), core_(core), etcd_(etcd), stop_(stop), count_requests_(std::move(count_requests)) {}
+
+  /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
+  [[nodiscard]] std::string_view take_line();
+
+  // What a sidecar knows of HAProxy is compared all the time: nobody has to be asked.
+  void observe(Instant) override {}
+  void refresh(Instant, Instant) override {}
+  [[nodiscard]] bool is_fresh(Instant) const override { return true; }
+  [[nodiscard]] bool health_is_open() const override { return false; }
+  [[nodiscard]] admin::Health health(Instant now) const override;
+  [[nodiscard]] admin::Health ready(Instant now, Instant since) const override;
+  void fill(Instant now, Instant since, admin::Status& out) const override;
+  void refresh_servers(Instant now, Instant since) override;
+  [[nodiscard]] bool has_fresh_servers(Instant since) const override {
+    return core_ == nullptr || core_->has_counted(since);
+  }
+  [[nodiscard]] std::vector<admin::Server> servers(Instant now) const override;
+  void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override;
+  void measure(Instant now, admin::Exposition& out) const override;
+
+ private:
+  using ProxyFacts = InlineVector<admin::ProxyFacts, config::kSocketsMax>;
+  [[nodiscard]] ProxyFacts proxy_facts(Instant now) const;
+  [[nodiscard]] admin::SidecarFacts facts(const ProxyFacts& proxies, const admin::EtcdStatus& etcd) const;
+  [[nodiscard]] admin::EtcdStatus etcd_status(Instant now) const;
+  void fill_backends(admin::SidecarStatus& out) const;
+
+  const config::Config& config_;
+  const sidecar::Core* const& core_;
+  const std::unique_ptr<EtcdSource>& etcd_;
+  const sidecar::Stop& stop_;
+  std::function<void()> count_requests_;
+  std::uint32_t shown_ = UINT32_MAX;
+  FixedString<160> line_;
+};
+
+}  // namespace shoal::app

@@ -1,0 +1,61 @@
+// A task's keys in etcd: PREFIX and its node's name for its first backend, with a dot and the backend's name behind it
+// for each further one. Without etcd.endpoints all of this does nothing, and keeps nobody waiting.
+#pragma once
+
+#include <array>
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "app/etcd/etcd_link.h"
+#include "app/task/etcd_registrar.h"
+#include "app/task/task_backends.h"
+
+namespace shoal::app {
+
+class EtcdKeys {
+ public:
+  EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng);
+
+  [[nodiscard]] bool is_on() const { return link_ != nullptr; }
+  /// The error names the setting, the file and the fix.
+  [[nodiscard]] Result<void> open();
+  void start();
+  void close();
+
+  // `service`: its place in config::Task::services. The rest as EtcdRegistrar has it.
+  void say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight);
+  void step_aside(std::size_t service);
+  void step_aside();
+  void move_to(const IpAddress& addr);
+  /// `port_of(service)`: where its last requests are waited for.
+  void depart(const std::function<std::uint16_t(std::size_t service)>& port_of, EtcdRegistrar::Depart how);
+  void set_wish(bool is_out);
+  void leave();
+
+  // Of all keys.
+  [[nodiscard]] bool is_aside() const;
+  [[nodiscard]] bool is_drained() const;
+  [[nodiscard]] bool is_over() const;
+  /// The worst of them, and the first trouble.
+  [[nodiscard]] admin::Registered registered() const;
+  [[nodiscard]] std::string_view trouble() const;
+
+  /// In the order of backends_of; empty where etcd is not used.
+  [[nodiscard]] std::vector<admin::EtcdKey> status() const;
+
+ private:
+  template <typename F>
+  void each_of(std::size_t service, F&& f);
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  Log& log_;
+  Rng rng_;
+  const std::vector<TaskBackend> backends_;
+  std::unique_ptr<EtcdLink> link_;                    // None: etcd is not set.
+  std::vector<std::unique_ptr<EtcdRegistrar>> keys_;  // From `open` on; one for each backend.
+};
+
+}  // namespace shoal::app

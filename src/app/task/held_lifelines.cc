@@ -1,0 +1,61 @@
+#include "app/task/held_lifelines.h"
+
+#include <utility>
+
+namespace shoal::app {
+
+HeldLifelines::HeldLifelines(reactor::Loop& loop, GossipDriver& gossip, Rng rng)
+    : loop_(loop),
+      gossip_(gossip),
+      lines_(rng),
+      hang_ups_(loop, announce::Lifelines::kMost, [this](reactor::HangUps::Id id, std::uint32_t) { on_end(id); }),
+      timer_(loop, [this] { on_deadline(); }) {
+  gossip_.set_lifeline_done(
+      [this](std::uint64_t number, reactor::OwnedFd connection) { on_opened(number, std::move(connection)); });
+}
+
+void HeldLifelines::offer(std::string_view sidecar, const Endpoint& at) {
+  lines_.offer(loop_.now(), sidecar, at);
+  arm();
+}
+
+void HeldLifelines::withdraw(std::string_view sidecar) {
+  const std::uint64_t number = lines_.withdraw(sidecar);
+  for (std::size_t i = 0; i < held_.size(); ++i) {
+    if (held_[i].number != number) continue;
+    hang_ups_.end(held_[i].connection);
+    held_.swap_erase(i);
+    break;
+  }
+  arm();
+}
+
+void HeldLifelines::on_deadline() {
+  announce::Lifelines::Outbox out;
+  lines_.on_deadline(loop_.now(), out);
+  for (const announce::Lifelines::Open& open : out) gossip_.open_lifeline(open.number, open.to);
+  arm();
+}
+
+void HeldLifelines::on_opened(std::uint64_t number, reactor::OwnedFd connection) {
+  const reactor::HangUps::Id id = held_.full() ? 0 : hang_ups_.add(std::move(connection), 0);
+  if (id != 0) {
+    held_.push_back({number, id});
+    lines_.on_open(loop_.now(), number);
+  } else {
+    lines_.on_end(loop_.now(), number);
+  }
+  arm();
+}
+
+void HeldLifelines::on_end(reactor::HangUps::Id connection) {
+  for (std::size_t i = 0; i < held_.size(); ++i) {
+    if (held_[i].connection != connection) continue;
+    lines_.on_end(loop_.now(), held_[i].number);
+    held_.swap_erase(i);
+    break;
+  }
+  arm();
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,39 @@
+// The connections that a task holds to its sidecars: announce/lifelines.h says to whom and when, gossip opens them, and
+// the loop tells when one has ended.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "announce/lifelines.h"
+#include "app/gossip/gossip_driver.h"
+#include "reactor/hang_ups.h"
+
+namespace shoal::app {
+
+class HeldLifelines {
+ public:
+  HeldLifelines(reactor::Loop& loop, GossipDriver& gossip, Rng rng);
+
+  void offer(std::string_view sidecar, const Endpoint& at);
+  void withdraw(std::string_view sidecar);
+
+ private:
+  struct Held {
+    std::uint64_t number = 0;  // As `lines_` calls it.
+    reactor::HangUps::Id connection = 0;
+  };
+  void on_deadline();
+  void on_opened(std::uint64_t number, reactor::OwnedFd connection);
+  void on_end(reactor::HangUps::Id connection);
+  void arm() { timer_.at(lines_.next_deadline()); }
+
+  reactor::Loop& loop_;
+  GossipDriver& gossip_;
+  announce::Lifelines lines_;
+  FixedVector<Held> held_{announce::Lifelines::kMost};
+  reactor::HangUps hang_ups_;
+  reactor::Timer timer_;
+};
+
+}  // namespace shoal::app

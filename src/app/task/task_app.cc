@@ -1,0 +1,567 @@
+#include "app/task/task_app.h"
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+#include <memory>
+#include <utility>
+
+#include "app/common/process.h"
+#include "app/common/service_manager.h"
+#include "app/control/gossip_control.h"
+#include "app/control/rpc_server.h"
+#include "app/gossip/gossip_driver.h"
+#include "app/gossip/member_status.h"
+#include "app/task/announcements.h"
+#include "app/task/etcd_keys.h"
+#include "app/task/supervisor_log.h"
+#include "app/task/task_services.h"
+#include "app/task/task_view.h"
+#include "app/worker/quiet_port.h"
+#include "app/worker/worker_processes.h"
+#include "config/cli.h"
+#include "reactor/signals.h"
+#include "task/supervisor.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr std::string_view kServicesTag = "services";
+constexpr std::size_t kSidecarsToldAtOnce = 4;  // By a stream each; others by gossip.
+constexpr std::initializer_list<int> kTaskSignals = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH};
+
+task::Restart restart_of(config::Restart restart) {
+  switch (restart) {
+    case config::Restart::kNever: return task::Restart::kNever;
+    case config::Restart::kOnFailure: return task::Restart::kOnFailure;
+    case config::Restart::kAlways: return task::Restart::kAlways;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+task::Supervisor::Options supervisor_options(const config::Config& config) {
+  task::Supervisor::Options options;
+  options.drain_timeout = config.task.drain_timeout;
+  options.stop_timeout = config.task.stop_timeout;
+  options.ready_timeout = config.worker.ready_timeout;
+  options.stop_signal = config.worker.stop_signal;
+  options.signals_leader_only = config.worker.signal_scope == config::SignalScope::kLeader;
+  options.restart = restart_of(config.worker.restart);
+  options.backlog_wait = config.worker.backlog_wait;
+  if (!config.etcd.endpoints.empty()) options.aside_most += EtcdRegistrar::kControllersAct;
+  return options;
+}
+
+/// For the tag `state`, before a stop.
+std::string_view word_of(task::Supervisor::State state) {
+  using State = task::Supervisor::State;
+  if (state == State::kReady || state == State::kChanging) return "ready";
+  return state == State::kUnhealthy ? "unhealthy" : "starting";
+}
+
+class TaskApp final : private GossipHandler, private WorkerHandler, private WorkerWatchHandler {
+ public:
+  TaskApp(SettingsFile& settings, const config::Config& config)
+      : settings_(settings),
+        config_(config),
+        process_log_(config.log),
+        log_(process_log_.log()),
+        rng_(reactor::entropy_u64()),
+        workers_(loop_, config, process_log_, rng_.fork(), *this),
+        services_(loop_, config, log_, rng_.fork(), *this),
+        signals_(loop_, kTaskSignals, [this](int signal, int sender) { on_signal(signal, sender); }),
+        gossip_(loop_, config, log_, *this),
+        etcd_(loop_, config, log_, rng_.fork()),
+        announcements_(loop_, config, log_, gossip_, rng_.fork()),
+        view_(announcements_, config.health.min_proxies, view_source()),
+        service_manager_(loop_, log_),
+        control_(loop_, config, log_, gossip_, view_,
+                 [this](const announce::Steering& wish) { return steer(wish, config_.node.name); }),
+        supervisor_(supervisor_options(config), rng_.fork(), loop_.now()),
+        supervisor_timer_(
+            loop_,
+            [this] { drive_supervisor([this](Instant now) { supervisor_.on_deadline(now, supervisor_out_); }); }),
+        quiet_port_(loop_, [this] {
+          log_.info("nobody is connected to the service port any more", {{"port", services_.first().bound().port}});
+          drive_supervisor([this](Instant now) { supervisor_.on_drained(now, true, supervisor_out_); });
+        }) {}
+
+  int run() {
+    for (const std::string& warning : config_.warnings) log_.warn(warning);
+    const auto keys = gossip_.load_keys();
+    if (!keys.ok()) return bad_settings(keys.error().message);
+    const auto etcd = etcd_.open();
+    if (!etcd.ok()) return bad_settings(etcd.error().message);
+    const auto services = services_.open();
+    if (!services.ok()) return unavailable(services.error().message);
+    const auto bound = gossip_.bind();
+    if (!bound.ok()) return unavailable(bound.error().message);
+    const auto control = control_.open(services_.first().bound().port);
+    if (!control.ok()) return unavailable(control.error().message);
+    if (config_.rpc.bind) {
+      rpc_ = std::make_unique<RpcServer>(loop_, config_, log_, gossip_, rpc_role());
+      const auto rpc = rpc_->open();
+      if (!rpc.ok()) return unavailable(rpc.error().message);
+    }
+    const auto workers = workers_.open();
+    if (!workers.ok()) return unavailable(workers.error().message);
+    loop_.at_end_of_turn([this] { settle(); });
+    gossip_.find_address([this] { start(); });
+    loop_.run();
+    reactor::ignore_signals(kTaskSignals);
+    workers_.end_all();
+    control_.close();
+    rpc_.reset();
+    etcd_.close();
+    gossip_.close();
+    gossip_.log_refused();
+    log_.info("stopped", {{"exit_code", exit_code_}});
+    return exit_code_;
+  }
+
+ private:
+  int unavailable(const std::string& why) {
+    log_.error(why);
+    return kExitUnavailable;
+  }
+  int bad_settings(const std::string& why) {
+    log_.error(why);
+    return config::kExitBadSettings;
+  }
+
+  void start() {
+    if (supervisor_.state() != task::Supervisor::State::kIdle) return;  // Stopped before it began.
+    services_.advertised_at(gossip_.advertise().addr);
+    for (const TaskBackend& backend : backends_of(config_.task)) {
+      log_.info("task started", {{"node", config_.node.name},
+                                 {"listen", to_text(services_.sockets()[backend.service].bound())},
+                                 {"port", services_.port(backend.service)},
+                                 {"pool", backend.pool},
+                                 {"service", config_.task.services[backend.service].name}});
+    }
+    gossip_.start(tags("starting"));
+    etcd_.start();
+    drive_supervisor([this](Instant now) { supervisor_.start(now, supervisor_out_); });
+  }
+
+  /// The own tags in this state, with the operator's wish.
+  Tags tags(std::string_view state) {
+    state_tag_ = state;
+    Tags all = tags_of(gossip_.operator_tags(), "task", state);
+    if (wish_ != announce::Wish::kNone) all.emplace_back(announce::kWishTag, announce::to_text(wish_));
+    // For people, where the operator has not taken the name and there is room.
+    const auto is_taken = [](const auto& tag) { return tag.first == kServicesTag; };
+    const std::string services = services_.tag();
+    if (services.empty() || std::any_of(all.begin(), all.end(), is_taken)) return all;
+    all.emplace_back(kServicesTag, services);
+    std::array<std::uint8_t, swim::kMetaBytesMax> memory;
+    if (encode_meta(all, memory).empty()) all.pop_back();
+    return all;
+  }
+
+  /// What an operator wants, from whichever member. Empty when it is done, else why not.
+  std::string steer(const announce::Steering& wanted, std::string_view from) {
+    if (is_stopping()) return "the task is stopping";
+    if (wanted.stop) {
+      log_.info("an operator wants this task to stop", {{"asked_by", from}});
+      drive_supervisor([this](Instant now) { supervisor_.on_stop_signal(now, false, supervisor_out_); });
+      return {};
+    }
+    if (wanted.wish == wish_) return {};
+    wish_ = wanted.wish;
+    if (wish_ == announce::Wish::kNone) {
+      log_.info("an operator's wish is undone", {{"asked_by", from}});
+    } else {
+      log_.warn("an operator wants this task out of rotation; `shoal ready` undoes it",
+                {{"wish", announce::to_text(wish_)}, {"asked_by", from}});
+    }
+    gossip_.set_tags(tags(state_tag_));
+    tell_sidecars_tags();
+    etcd_.set_wish(wish_ != announce::Wish::kNone);
+    return {};
+  }
+
+  /// Gossip tells everybody sooner or later, and may miss one until the next full exchange: too late for an operator
+  /// who waits for it.
+  void tell_sidecars_tags() {
+    InlineVector<Endpoint, kSidecarsToldAtOnce> sidecars;
+    const serf::Members& members = gossip_.node().members();
+    for (const serf::Slot slot : members.slots()) {
+      const serf::Member& member = members[slot];
+      const bool is_sidecar = wire::tag_value(member.meta(), "role") == "sidecar";
+      if (is_sidecar && member.status == serf::Status::kAlive && !sidecars.full())
+        sidecars.push_back(member.endpoint());
+    }
+    for (const Endpoint& sidecar : sidecars) gossip_.push_pull(sidecar);
+  }
+
+  void on_steer(std::uint64_t ref, const serf::QueryEvent& query) {
+    const auto wanted = announce::decode_steering(query.payload.view());
+    announce::SteeringAnswer answer;
+    // Gossip may not have told us of the asker yet: it asks again.
+    if (gossip_.node().members().get(query.source.view()) == nullptr) return;
+    if (!wanted) {
+      static_cast<void>(answer.reason_text.assign("the wish cannot be read; is the asker a shoal of another version?"));
+    } else {
+      const std::string wrong = steer(*wanted, query.source.view());
+      answer.accepted = wrong.empty();
+      answer.reason_text.assign_cut(wrong);
+    }
+    std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
+    gossip_.answer(ref, announce::encode(answer, memory));
+  }
+
+  RpcServer::Role rpc_role() {
+    return {.tags_changed =
+                [this] {
+                  if (!is_stopping()) gossip_.set_tags(tags(state_tag_));
+                },
+            .stop =
+                [this] {
+                  if (is_stopping()) return std::string();  // Asked again, it must not be in more of a hurry.
+                  drive_supervisor([this](Instant now) { supervisor_.on_stop_signal(now, false, supervisor_out_); });
+                  return std::string();
+                }};
+  }
+
+  void on_signal(int signal, int sender) {
+    // A terminal's new size. It concerns whoever draws there, and to some servers it means to stop.
+    if (signal == SIGWINCH && sender == reactor::Signals::kKernel) return;
+    const std::vector<int>& drain_on = config_.task.drain_on;
+    if (std::find(drain_on.begin(), drain_on.end(), signal) != drain_on.end()) signal = SIGTERM;
+    switch (signal) {
+      case SIGTERM:
+      case SIGINT:
+      case SIGQUIT:
+        return drive_supervisor(
+            [&](Instant now) { supervisor_.on_stop_signal(now, signal == SIGQUIT, supervisor_out_); });
+      case SIGHUP:
+        service_manager_.reload_begins();  // Ends in `settle`.
+        if (settings_.reread(log_)) gossip_.settings_changed();
+        if (!config_.gossip.keyring_file.empty()) gossip_.reload_keys();
+        return drive_supervisor([&](Instant now) {
+          if (config_.worker.on_hup == config::OnHup::kRenew) return supervisor_.renew(now, supervisor_out_);
+          supervisor_.on_forward_signal(now, SIGHUP, supervisor_out_);
+        });
+      default:
+        return drive_supervisor([&](Instant now) { supervisor_.on_forward_signal(now, signal, supervisor_out_); });
+    }
+  }
+
+  // WorkerHandler
+  void on_worker_started(std::uint32_t generation, pid_t) override {
+    drive_supervisor([&](Instant now) { supervisor_.on_worker_started(now, generation, supervisor_out_); });
+  }
+
+  void on_worker_not_started(std::uint32_t generation, int exit_code) override {
+    drive_supervisor([&](Instant now) { supervisor_.on_worker_failed(now, generation, exit_code, supervisor_out_); });
+  }
+
+  void on_worker_ready(std::uint32_t generation, task::ReadyBy by) override {
+    log_.info("worker accepts", {{"by", task::to_text(by)}, {"generation", generation}});
+    drive_supervisor([&](Instant now) { supervisor_.on_worker_ready(now, generation, supervisor_out_); });
+  }
+
+  void on_worker_exit(std::uint32_t generation, const reactor::ExitStatus& status, bool in_background) override {
+    const task::WorkerExit exit{status.by_signal(), status.by_signal() ? status.signal : status.code, in_background};
+    drive_supervisor([&](Instant now) { supervisor_.on_worker_exit(now, generation, exit, supervisor_out_); });
+  }
+
+  // It takes connections no more: as good as unhealthy, whether or not its health is watched.
+  void on_worker_stands_still(std::uint32_t generation, bool still) override { health_news_ = {generation, !still}; }
+
+  void on_service(std::uint32_t generation, std::size_t service, bool accepts) override {
+    if (generation != supervisor_.generation()) return;
+    follow_worker();
+    if (!accepts) return say_unready(service);
+    log_.info("worker accepts at a further service",
+              {{"service", config_.task.services[service].name}, {"generation", generation}});
+    if (supervisor_.is_serving()) say(service);
+  }
+
+  void on_worker_gone(std::uint32_t generation) override {
+    drive_supervisor([&](Instant now) { supervisor_.on_worker_gone(now, generation, supervisor_out_); });
+  }
+
+  // WorkerWatchHandler
+  void on_health(std::size_t service, bool healthy) override {
+    // The watch is in the middle of something: told to the supervisor at the end of the turn.
+    if (services_.is_of_worker(service)) {
+      health_news_ = {supervisor_.generation(), healthy};
+    } else if (supervisor_.is_serving()) {
+      say(service);
+    }
+  }
+  void on_weight(std::size_t service) override {
+    if (supervisor_.is_serving()) say(service);
+  }
+
+  // The supervisor's effects wait in line: carrying one out may be an input again (a worker that cannot be started).
+  template <typename F>
+  void drive_supervisor(F&& f) {
+    f(loop_.now());
+    for (const task::SupervisorEffect& effect : supervisor_out_) {
+      SHOAL_ASSERT(!effects_.full());
+      effects_.push(effect);
+    }
+    supervisor_out_.clear();
+    supervisor_timer_.at(supervisor_.next_deadline());
+    // Before the effects: an announcement of a new worker has the weight that it begins with.
+    follow_worker();
+    if (std::exchange(carrying_out_, true)) return;
+    while (!effects_.empty()) carry_out(effects_.pop());
+    carrying_out_ = false;
+    tell_state();
+  }
+
+  void follow_worker() {
+    const std::uint32_t generation = supervisor_.has_ready_worker() ? supervisor_.generation() : 0;
+    services_.follow(generation, workers_.accepts(generation));
+  }
+
+  void carry_out(const task::SupervisorEffect& effect) {
+    if (const auto* spawn = std::get_if<task::SpawnWorker>(&effect)) {
+      workers_.start(spawn->generation, services_.sockets(), gossip_.advertise().addr);
+    } else if (std::holds_alternative<task::CloseListener>(effect)) {
+      workers_.stop_watching();
+      services_.stop_serving();
+    } else if (const auto* signal = std::get_if<task::SignalWorker>(&effect)) {
+      workers_.signal(signal->generation, signal->signal, signal->whole_group);
+    } else if (std::holds_alternative<task::AnnounceReady>(effect)) {
+      service_manager_.ready();
+      for (std::size_t i = 0; i < services_.size(); ++i) say(i);
+    } else if (std::holds_alternative<task::SayUnready>(effect)) {
+      announcements_.set_unready();
+      etcd_.step_aside();
+    } else if (const auto* withdraw = std::get_if<task::Withdraw>(&effect)) {
+      depart(withdraw->timeout, true);
+    } else if (const auto* depart_for_good = std::get_if<task::Depart>(&effect)) {
+      workers_.stop_watching();
+      depart(depart_for_good->timeout, false);
+    } else if (std::holds_alternative<task::StartLeave>(effect)) {
+      etcd_.leave();
+      if (gossip_.started()) gossip_.leave();
+    } else if (const auto* exit = std::get_if<task::Exit>(&effect)) {
+      exit_code_ = exit->code;
+      loop_.stop();
+    } else if (const auto* note = std::get_if<task::Note>(&effect)) {
+      stop_requested_ = stop_requested_ || note->kind == task::Note::Kind::kStopRequested;
+      if (is_stopping()) service_manager_.stopping();
+      announce::Announcer::InFlight left = announcements_.in_flight();
+      if (etcd_.is_on() && note->kind == task::Note::Kind::kDrainCutShort) {
+        std::uint64_t requests = 0;
+        for (const std::uint16_t port : services_.bound_ports()) requests += WorkerRequests::count(port);
+        left.requests = std::max(left.requests, requests);
+      }
+      log_note(log_, *note,
+               {.stopping = stop_requested_,
+                .advice = services_.first().advice(),
+                .left_behind = workers_.left_behind(),
+                .port = services_.first().bound().port,
+                .taken_by_others = workers_.taken_by_others(),
+                .in_flight = left.requests,
+                .sidecars_silent = left.sidecars_silent,
+                .left_alone = gossip_.left_alone()});
+    }
+  }
+
+  TaskView::Source view_source() {
+    return {[this] { return view_facts(); }, [this](Instant now, admin::TaskStatus& out) { fill_status(now, out); },
+            [this]() -> const WorkerTrouble& { return workers_.trouble(); },
+            [this] { return std::string(gossip_.name()); }};
+  }
+
+  [[nodiscard]] TaskView::Facts view_facts() const {
+    return {worker_phase_of(supervisor_.state(), workers_.any_runs()), stop_requested_, etcd_.registered(),
+            etcd_.trouble()};
+  }
+
+  void fill_status(Instant now, admin::TaskStatus& out) {
+    out.state = to_text(supervisor_.state());
+    workers_.fill_status(now, supervisor_.generation(), supervisor_.has_ready_worker(), out);
+    out.restarts = supervisor_.restarts();
+    out.wish = announce::to_text(wish_);
+    const std::vector<admin::EtcdKey> keys = etcd_.status();
+    for (const TaskBackend& backend : backends_of(config_.task)) {
+      admin::ServiceRow& row = out.services.emplace_back(service_row(backend));
+      if (!keys.empty()) row.etcd = keys[out.services.size() - 1];
+    }
+    const admin::ServiceRow& first = out.services.front();
+    out.listen = first.listen;
+    out.port = first.port;
+    out.pool = first.pool;
+    out.weight = first.weight;
+    out.etcd = first.etcd;
+    out.accept_queue = first.accept_queue;
+  }
+
+  [[nodiscard]] admin::ServiceRow service_row(const TaskBackend& backend) {
+    admin::ServiceRow row;
+    row.name = config_.task.services[backend.service].name;
+    row.pool = backend.pool;
+    row.listen = to_text(services_.sockets()[backend.service].bound()).view();
+    row.port = services_.port(backend.service);
+    row.address = to_text(Endpoint{told_address(backend.service), row.port}).view();
+    row.weight = services_.weight(backend.service);
+    row.state = !accepts_at(backend.service) ? "closed" : services_.is_healthy(backend.service) ? "ready" : "unhealthy";
+    row.accept_queue = services_.accept_queue(backend.service);
+    return row;
+  }
+
+  [[nodiscard]] bool accepts_at(std::size_t service) const {
+    return supervisor_.has_ready_worker() && (workers_.accepts(supervisor_.generation()) >> service & 1U) != 0;
+  }
+
+  /// What is so of this service. REQUIRES: the supervisor wants the task announced.
+  void say(std::size_t service) {
+    // Of one where nobody accepts what was said stays: a new worker may be about to.
+    if (service > 0 && !accepts_at(service)) return;
+    if (!services_.is_healthy(service)) return say_unready(service);
+    announcements_.set_ready(service, services_.port(service), services_.weight(service));
+    etcd_.say_ready(service, {told_address(service), services_.port(service)}, services_.weight(service));
+  }
+
+  void say_unready(std::size_t service) {
+    announcements_.set_unready(service);
+    etcd_.step_aside(service);
+  }
+
+  /// Who reads etcd does not try whether anybody listens there, as a sidecar does.
+  [[nodiscard]] IpAddress told_address(std::size_t service = 0) const {
+    const IpAddress& bound = config_.task.services[service].listen.addr;
+    const bool is_bound = config_.gossip.advertise.kind == config::Advertise::Kind::kAuto && !bound.is_unspecified();
+    return is_bound ? bound : gossip_.advertise().addr;
+  }
+
+  // Depart, not "unready", for a while too where nobody serves: the sidecar acts on it at once, without a look at our
+  // listener, which still takes connections.
+  void depart(Duration timeout, bool returns) {
+    drained_.reset();  // What was found out about an earlier one says nothing of this.
+    using Depart = EtcdRegistrar::Depart;
+    const Depart how = timeout == Duration{} ? Depart::kAtOnce : returns ? Depart::kForAWhile : Depart::kForGood;
+    etcd_.depart([this](std::size_t service) { return services_.sockets()[service].bound().port; }, how);
+    announcements_.depart(timeout, returns);
+  }
+
+  [[nodiscard]] bool is_stopping() const { return supervisor_.state() >= task::Supervisor::State::kDraining; }
+
+  /// The tag that everybody sees. What it said last stays when a stop begins: the leave says the rest.
+  void tell_state() {
+    if (supervisor_.state() == task::Supervisor::State::kLeavingFirst) {
+      quiet_port_.watch(services_.bound_ports());
+    } else {
+      quiet_port_.stop();
+    }
+    if (is_stopping() || !gossip_.started()) return;
+    const std::string_view state = word_of(supervisor_.state());
+    if (state != state_tag_) gossip_.set_tags(tags(state));
+  }
+
+  void take_health(Instant now, bool healthy) {
+    if (healthy) return supervisor_.on_healthy(now, supervisor_out_);
+    if (config_.worker.health_action == config::HealthAction::kWithdraw) {
+      return supervisor_.on_unhealthy(now, supervisor_out_);
+    }
+    supervisor_.restart_worker(now, supervisor_out_);
+  }
+
+  /// At the end of each turn: what the announcer found out, told to the supervisor.
+  void settle() {
+    service_manager_.status(view_.take_line());
+    if (!supervisor_.is_renewing()) service_manager_.reload_ends();
+    const HealthNews news = std::exchange(health_news_, {});
+    if (news.generation != 0 && news.generation == supervisor_.generation()) {
+      drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
+    }
+    if (supervisor_.waits_to_be_aside() && announcements_.is_aside() && etcd_.is_aside()) {
+      drive_supervisor([this](Instant now) { supervisor_.on_aside(now, supervisor_out_); });
+    }
+    if (left_ && etcd_.is_over()) {
+      left_ = false;
+      drive_supervisor([this](Instant now) { supervisor_.on_left(now, supervisor_out_); });
+    }
+    if (const auto drained = announcements_.take_drained()) drained_ = drained;
+    // A sidecar that has to hear of the leave first hears nothing while the readers of etcd are waited for.
+    if (!drained_ || (*drained_ && !etcd_.is_drained())) return;
+    const bool is_confirmed = *std::exchange(drained_, std::nullopt);
+    drive_supervisor([&](Instant now) { supervisor_.on_drained(now, is_confirmed, supervisor_out_); });
+  }
+
+  // GossipHandler
+  void on_member(const serf::MemberEvent& event, const serf::Member* member) override {
+    const serf::MemberEventKind kind = event.kind;
+    const std::string_view name = event.name;
+    const std::string_view role = member == nullptr ? "" : wire::tag_value(member->meta(), "role");
+    log_.debug("member", {{"change", serf::to_text(kind)}, {"node", name}, {"role", role}});
+    const bool reaped = member == nullptr;
+    if (name == gossip_.node().name() || (!reaped && role != "sidecar")) return;
+    const MemberStatus status = member_status(kind, member);
+    const Endpoint where = reaped ? Endpoint{} : member->endpoint();
+    announcements_.on_sidecar(name, where, status,
+                              reaped ? 0 : shoal_version(wire::tag_value(member->meta(), kShoalTag)));
+  }
+
+  void on_query(std::uint64_t ref, const serf::QueryEvent& query) override {
+    if (control_.on_query(ref, query)) return;
+    if (query.name == announce::kSteerQuery) return on_steer(ref, query);
+    if (query.name != announce::kSolicitQuery) return;
+    announcements_.on_solicit(ref, query.source.view(), query.payload.view());
+  }
+
+  void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
+    if (control_.on_response(token, from, payload)) return;
+    announcements_.on_response(token, from, payload);
+  }
+
+  void on_ask_failed(std::uint64_t token) override { announcements_.on_ask_failed(token); }
+
+  void on_renamed() override {
+    services_.advertised_at(gossip_.advertise().addr);
+    announcements_.repeat();
+    etcd_.move_to(told_address());
+  }
+
+  void on_left() override { left_ = true; }
+
+  SettingsFile& settings_;
+  const config::Config& config_;  // Of these; some values change with a SIGHUP.
+  ProcessLog process_log_;
+  Log& log_;
+  Rng rng_;
+  reactor::Loop loop_;
+  WorkerProcesses workers_;
+  TaskServices services_;
+  reactor::Signals signals_;
+  GossipDriver gossip_;
+  EtcdKeys etcd_;
+  Announcements announcements_;
+  TaskView view_;
+  ServiceManager service_manager_;
+  GossipControl control_;
+  std::unique_ptr<RpcServer> rpc_;  // None unless it is asked for.
+  task::Supervisor supervisor_;
+  task::SupervisorOutbox supervisor_out_;
+  Ring<task::SupervisorEffect> effects_{2 * task::SupervisorOutbox::kEffectsMax};
+  reactor::Timer supervisor_timer_;
+  QuietPort quiet_port_;
+  announce::Wish wish_ = announce::Wish::kNone;
+  std::string_view state_tag_ = "starting";
+  struct HealthNews {
+    std::uint32_t generation = 0;  // 0 = none.
+    bool healthy = true;
+  } health_news_;
+  bool carrying_out_ = false;
+  std::optional<bool> drained_;  // As far as the sidecars know; false: not every one of them has confirmed it.
+  bool left_ = false;  // Gossip.
+  bool stop_requested_ = false;
+  int exit_code_ = kExitOk;
+};
+
+}  // namespace
+
+int run_task(SettingsFile& settings) {
+  reactor::ignore_sigpipe();
+  return std::make_unique<TaskApp>(settings, settings.config())->run();
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,75 @@
+#include "app/task/task_services.h"
+
+#include <algorithm>
+
+#include "reactor/listener.h"
+
+namespace shoal::app {
+
+TaskServices::TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng,
+                           WorkerWatchHandler& handler)
+    : config_(config) {
+  for (std::size_t i = 0; i < config.task.services.size(); ++i) {
+    sockets_.emplace_back(config.worker.socket);
+    watches_.push_back(std::make_unique<WorkerWatch>(loop, config, log, rng.fork(), i, handler));
+  }
+}
+
+Result<void> TaskServices::open() {
+  for (std::size_t i = 0; i < sockets_.size(); ++i) {
+    const config::Service& service = config_.task.services[i];
+    auto opened = sockets_[i].open(service.listen);
+    if (!opened.ok()) {
+      const std::string setting = service.name.empty() ? "task.listen" : "listen of the service " + service.name;
+      return Error{opened.error().code, setting + ": " + opened.error().message};
+    }
+    watches_[i]->open(sockets_[i]);
+  }
+  return {};
+}
+
+void TaskServices::stop_serving() {
+  for (const auto& watch : watches_) watch->close();
+  for (ServiceSocket& socket : sockets_) socket.stop_serving();
+}
+
+std::uint16_t TaskServices::port(std::size_t service) const {
+  return config_.task.services[service].advertise_port.value_or(sockets_[service].bound().port);
+}
+
+QuietPort::Ports TaskServices::bound_ports() const {
+  QuietPort::Ports out;
+  for (const ServiceSocket& socket : sockets_) out.push_back(socket.bound().port);
+  return out;
+}
+
+void TaskServices::advertised_at(const IpAddress& address) {
+  for (const auto& watch : watches_) watch->advertised_at(address);
+}
+
+void TaskServices::follow(std::uint32_t ready_generation, std::uint32_t accepts) {
+  for (std::size_t i = 0; i < watches_.size(); ++i) {
+    watches_[i]->follow(i == 0 || (accepts >> i & 1U) != 0 ? ready_generation : 0);
+  }
+}
+
+bool TaskServices::is_healthy(std::size_t service) const {
+  return watches_[service]->is_of_worker() || watches_[service]->health().is_healthy();
+}
+
+std::string TaskServices::tag() const {
+  std::string out;
+  for (std::size_t i = 0; i < sockets_.size(); ++i) {
+    const std::string& name = config_.task.services[i].name;
+    if (!name.empty()) out += (out.empty() ? "" : " ") + name + ":" + std::to_string(port(i));
+  }
+  return out;
+}
+
+std::optional<admin::AcceptQueue> TaskServices::accept_queue(std::size_t service) const {
+  const auto queue = reactor::accept_queue(sockets_[service].listener());
+  if (!queue) return std::nullopt;
+  return admin::AcceptQueue{queue->depth, queue->limit, std::max(queue->depth, watches_[service]->queue().depth_max)};
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,56 @@
+// The services of a task: the socket of each, and what is looked at there while a worker accepts.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "admin/status.h"
+#include "app/worker/quiet_port.h"
+#include "app/worker/service_socket.h"
+#include "app/worker/worker_watch.h"
+#include "base/result.h"
+#include "config/config.h"
+
+namespace shoal::app {
+
+class TaskServices {
+ public:
+  TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, WorkerWatchHandler& handler);
+
+  /// Binds all of them. The error names the setting, the address and the likely fix.
+  [[nodiscard]] Result<void> open();
+  /// Nothing more is looked at, and our copies of the listeners are closed.
+  void stop_serving();
+
+  [[nodiscard]] std::size_t size() const { return sockets_.size(); }
+  [[nodiscard]] std::span<ServiceSocket> sockets() { return sockets_; }
+  [[nodiscard]] const ServiceSocket& first() const { return sockets_.front(); }
+  /// That HAProxy is to use.
+  [[nodiscard]] std::uint16_t port(std::size_t service) const;
+  /// Those that are bound.
+  [[nodiscard]] QuietPort::Ports bound_ports() const;
+
+  void advertised_at(const IpAddress& address);
+  /// See WorkerWatch::follow. `accepts`: a bit for each service at which this generation was seen to accept.
+  void follow(std::uint32_t ready_generation, std::uint32_t accepts);
+  /// The service's own health, where it has one.
+  [[nodiscard]] bool is_healthy(std::size_t service) const;
+  [[nodiscard]] std::uint16_t weight(std::size_t service) const { return watches_[service]->weight(); }
+  [[nodiscard]] bool is_of_worker(std::size_t service) const { return watches_[service]->is_of_worker(); }
+
+  /// For the tag `services`: "http:41233 grpc:41234"; empty for one without a name.
+  [[nodiscard]] std::string tag() const;
+  /// Nothing where the worker binds the port itself.
+  [[nodiscard]] std::optional<admin::AcceptQueue> accept_queue(std::size_t service) const;
+
+ private:
+  const config::Config& config_;
+  std::vector<ServiceSocket> sockets_;
+  std::vector<std::unique_ptr<WorkerWatch>> watches_;
+};
+
+}  // namespace shoal::app

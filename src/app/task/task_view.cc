@@ -1,0 +1,414 @@
+#include "app/task/task_view.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+
+namespace shoal::app {
+namespace {
+
+using announce::Announcer;
+
+std::string_view to_text(MemberStatus status) {
+  switch (status) {
+    case MemberStatus::kAlive: return "alive";
+    case MemberStatus::kSuspect: return "suspect";
+    case MemberStatus::kFailed: return "failed";
+    case MemberStatus::kLeaving:
+    case MemberStatus::kLeft: return "left";
+    case MemberStatus::kRemembered:
+    case MemberStatus::kReaped: return "forgotten";
+  }
+  SHOAL_UNREACHABLE();
+}
+
+std::string_view to_text(Announcer::Answered answered) {
+  switch (answered) {
+    case Announcer::Answered::kNothing: return "silent";
+    case Announcer::Answered::kPending: return "pending";
+    case Announcer::Answered::kRefused: return "refused";
+    case Announcer::Answered::kAccepted: return "accepted";
+    case Announcer::Answered::kDrained: return "drained";
+  }
+  SHOAL_UNREACHABLE();
+}
+
+std::string_view to_text(Announcer::Drain drain) {
+  switch (drain) {
+    case Announcer::Drain::kNotAsked: return "";
+    case Announcer::Drain::kWaiting: return "waiting";
+    case Announcer::Drain::kUnreachable: return "unreachable";
+    case Announcer::Drain::kDone: return "done";
+  }
+  SHOAL_UNREACHABLE();
+}
+
+/// Where people have to look first: lower is earlier.
+int trouble_of(const Announcer::SidecarView& sidecar) {
+  if (!is_here(sidecar.status)) return 4;
+  switch (sidecar.answered) {
+    case Announcer::Answered::kRefused: return 0;
+    case Announcer::Answered::kNothing: return 1;
+    case Announcer::Answered::kPending: return 2;
+    case Announcer::Answered::kAccepted:
+    case Announcer::Answered::kDrained: return 3;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+admin::SidecarRow row_of(Instant now, const Announcer::SidecarView& sidecar) {
+  admin::SidecarRow row;
+  row.name = sidecar.name;
+  row.address = to_text(sidecar.gossip).view();
+  row.member = to_text(sidecar.status);
+  row.state = to_text(sidecar.answered);
+  row.reason = sidecar.reason_text;
+  row.needs_a_fix = sidecar.reason == announce::Reason::kFix;
+  row.server = sidecar.server;
+  row.proxies_up = sidecar.proxies_up;
+  row.proxies_total = sidecar.proxies_total;
+  row.proxies_in_rotation = sidecar.proxies_in_rotation;
+  row.in_flight = sidecar.in_flight;
+  if (sidecar.answered_at != kNever) row.answered_ms = to_ms(now - sidecar.answered_at);
+  row.unanswered = sidecar.unanswered;
+  return row;
+}
+
+}  // namespace
+
+std::string_view to_text(task::Supervisor::State state) {
+  using State = task::Supervisor::State;
+  switch (state) {
+    case State::kIdle: return "idle";
+    case State::kSpawning: return "spawning";
+    case State::kStarting: return "starting";
+    case State::kReady: return "ready";
+    case State::kUnhealthy: return "unhealthy";
+    case State::kChanging: return "changing";
+    case State::kEnding: return "ending";
+    case State::kBackingOff: return "backing off";
+    case State::kDraining: return "draining";
+    case State::kLeavingFirst: return "leaving first";
+    case State::kStopping: return "stopping";
+    case State::kKilling: return "killing";
+    case State::kLeaving: return "leaving";
+    case State::kDone: return "done";
+    case State::kCount: break;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+admin::WorkerPhase worker_phase_of(task::Supervisor::State state, bool runs) {
+  using State = task::Supervisor::State;
+  using Phase = admin::WorkerPhase;
+  switch (state) {
+    case State::kIdle: return Phase::kNone;
+    case State::kSpawning:
+    case State::kStarting: return Phase::kStarting;
+    case State::kReady:
+    case State::kChanging: return Phase::kReady;  // A renewal's last moment: the new generation is ready.
+    case State::kUnhealthy: return Phase::kUnhealthy;
+    // One that crashes again and again is here for nearly all of the time.
+    case State::kEnding:
+    case State::kBackingOff: return Phase::kGone;
+    case State::kDraining:
+    case State::kLeavingFirst:
+    case State::kStopping:
+    case State::kKilling:
+    case State::kLeaving:
+    case State::kDone:
+    case State::kCount: return runs ? Phase::kReady : Phase::kGone;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+TaskView::TaskView(Announcements& announcements, std::uint32_t min_proxies, Source source)
+    : announcements_(announcements), source_(std::move(source)), health_(min_proxies) {}
+
+/// With etcd there need not be a sidecar that tells of its HAProxies.
+bool TaskView::counts_proxies(const Facts& facts) const {
+  return facts.registered == admin::Registered::kUnasked || announcements_.sidecars_here() > 0;
+}
+
+void TaskView::observe(Instant) {
+  const Facts facts = source_.facts();
+  const bool is_asked = facts.registered != admin::Registered::kUnasked;
+  if (is_asked && facts.registered != admin::Registered::kYes) return;
+  health_.observe(facts.worker, counts_proxies(facts) ? announcements_.proxies_in_rotation() : UINT32_MAX);
+}
+
+void TaskView::refresh(Instant now, Instant since) {
+  announcements_.confirm(since);
+  observe(now);
+}
+
+/// A HAProxy that a sidecar has been connected to since it accepted us is told by its next answer alone.
+bool TaskView::health_is_open() const {
+  return !health_.is_latched() && source_.facts().worker == admin::WorkerPhase::kReady;
+}
+
+/// The first backend that is not served as it should be tells.
+std::string TaskView::why_not(Instant since) const {
+  if (announcements_.sidecars_here() == 0) return "no sidecar is known";
+  for (const Announcements::Backend& backend : announcements_.backends()) {
+    const std::string why = why_not(backend, since);
+    if (why.empty()) continue;
+    const bool is_only = announcements_.backends().size() == 1;
+    const std::string name = backend.of.pool.empty() ? "the sidecar's default" : "`" + backend.of.pool + "`";
+    return is_only ? why : "backend " + name + ": " + why;
+  }
+  return {};
+}
+
+std::string TaskView::why_not(const Announcements::Backend& backend, Instant since) const {
+  const Announcer& announcer = *backend.announcer;
+  if (!announcer.is_ready() && announcements_.backends().front().announcer->is_ready())
+    return "the worker does not accept at its service, or is unhealthy there";
+  // Further backends are told to sidecars that know of them.
+  if (announcer.sidecars_here() == 0)
+    return "every sidecar here is of a version that serves one backend of a task; update the sidecars";
+  std::string why;
+  int least = 4;
+  announcer.each_sidecar([&](const Announcer::SidecarView& sidecar) {
+    const int trouble = trouble_of(sidecar);
+    if (trouble >= least) return;
+    const bool is_late = sidecar.answered_at == kNever || sidecar.answered_at < since;
+    if (trouble == 3 && !is_late) return;
+    least = trouble;
+    why = "sidecar " + std::string(sidecar.name) + ": ";
+    if (trouble == 0 || (trouble == 2 && !sidecar.reason_text.empty())) {
+      why += sidecar.reason_text;
+    } else if (is_late) {
+      why += "it has not answered";
+    } else {
+      why += "it works on it";
+    }
+  });
+  return why;
+}
+
+admin::TaskFacts TaskView::task_facts(Instant since, std::string& why_not) const {
+  const Facts facts = source_.facts();
+  why_not = this->why_not(since);
+  admin::TaskFacts out;
+  out.worker = facts.worker;
+  out.stopping = facts.stopping;
+  out.proxies = announcements_.proxies_in_rotation(since);
+  out.why_not = why_not;
+  out.registered = facts.registered;
+  out.etcd_trouble = facts.etcd_trouble;
+  out.has_sidecars = announcements_.sidecars_here() > 0;
+  return out;
+}
+
+admin::Health TaskView::health(Instant) const {
+  std::string why_not;
+  return health_.health(task_facts(Instant{}, why_not));
+}
+
+admin::Health TaskView::ready(Instant, Instant since) const {
+  std::string why_not;
+  return health_.ready(task_facts(since, why_not));
+}
+
+void TaskView::fill(Instant now, Instant since, admin::Status& out) const {
+  out.health = health(now);
+  out.ready = ready(now, since);
+  admin::TaskStatus& task = out.task.emplace();
+  source_.fill(now, task);
+  task.drain = to_text(announcements_.drain());
+  task.proxies_in_rotation = announcements_.proxies_in_rotation();
+  std::vector<std::pair<int, admin::SidecarRow>> rows;
+  const std::vector<Announcements::Backend>& backends = announcements_.backends();
+  for (std::size_t i = 0; i < backends.size(); ++i) {
+    if (i < task.services.size()) task.services[i].proxies_in_rotation = backends[i].announcer->proxies_in_rotation();
+    backends[i].announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
+      rows.emplace_back(trouble_of(sidecar), row_of(now, sidecar));
+      rows.back().second.pool = backends[i].of.pool;
+    });
+  }
+  std::stable_sort(rows.begin(), rows.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+  for (auto& [trouble, row] : rows) {
+    if (task.sidecars.size() < admin::kRowsMax) {
+      task.sidecars.push_back(std::move(row));
+    } else {
+      ++task.sidecars_left_out;
+    }
+  }
+}
+
+std::vector<admin::Server> TaskView::servers(Instant now) const {
+  admin::TaskStatus task;
+  source_.fill(now, task);
+  return servers_of(task, true);
+}
+
+/// What each sidecar has answered, for each backend.
+std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, bool also_of_gone) const {
+  std::vector<admin::Server> out;
+  const std::vector<Announcements::Backend>& backends = announcements_.backends();
+  for (std::size_t i = 0; i < backends.size() && i < task.services.size(); ++i) {
+    const admin::ServiceRow& service = task.services[i];
+    backends[i].announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
+      if (!also_of_gone && !is_here(sidecar.status)) return;
+      admin::Server& row = out.emplace_back();
+      row.pool = service.pool;
+      row.server = sidecar.server;
+      row.address = service.address;
+      row.weight = service.weight;
+      row.proxies = sidecar.proxies_up;
+      row.proxies_in_rotation = sidecar.proxies_in_rotation;
+      row.told_by = sidecar.name;
+      row.reason = sidecar.reason_text;
+      if (row.proxies_in_rotation > 0) {
+        row.state = "serving";
+      } else if (sidecar.in_flight > 0) {
+        row.state = "draining";
+        row.requests_now = sidecar.in_flight;
+      } else if (!task.wish.empty() || service.state != "ready") {
+        row.state = "out";
+      } else {
+        row.state = sidecar.reason == announce::Reason::kFix ? "refused" : "waiting";
+      }
+      if (sidecar.answered == Announcer::Answered::kNothing && row.reason.empty()) row.reason = "it has not answered";
+    });
+  }
+  return out;
+}
+
+/// `seen`: in the words of `shoal health`.
+admin::Finding TaskView::worker_finding(const Facts& facts, const std::string& seen) const {
+  admin::Finding out{source_.name(), seen, "it gets no requests", "see in the worker's own output why"};
+  if (facts.stopping) {
+    out.fix.clear();
+  } else if (facts.worker == admin::WorkerPhase::kUnhealthy) {
+    out.fix = "see in the worker's own output why it does not answer as worker.health asks";
+  } else if (const WorkerTrouble& trouble = source_.worker_trouble();
+             facts.worker == admin::WorkerPhase::kStarting && !trouble.seen.empty()) {
+    out.seen = trouble.seen;
+    if (!trouble.fix.empty()) out.fix = trouble.fix;
+  } else if (facts.worker == admin::WorkerPhase::kStarting) {  // It has run for a moment only.
+    out.fix += "; ask again in some seconds, when shoal has looked for the cause";
+  }
+  return out;
+}
+
+/// The worker serves, and what was said since `since` does not have it in rotation as it should be.
+admin::Finding TaskView::rotation_finding(Instant now, Instant since, const Facts& facts,
+                                          const std::string& seen) const {
+  admin::Finding out{source_.name(), seen, "it gets no requests, or fewer than it could", ""};
+  if (facts.registered != admin::Registered::kUnasked) return out;
+  if (announcements_.sidecars_here() > 0) {
+    if (!ready(now, Instant{}).healthy) return out;
+    // A sidecar that is silent changes nothing at HAProxy.
+    out.seen = why_not(since);
+    out.matters = "HAProxy goes on with the servers that it has; no task comes or goes until the sidecar answers";
+    out.fix = "see in the sidecar's log whether it runs";
+    return out;
+  }
+  const std::vector<Announcements::Backend>& backends = announcements_.backends();
+  const bool was_served = std::any_of(backends.begin(), backends.end(), [](const Announcements::Backend& backend) {
+    return backend.announcer->was_accepted();
+  });
+  out.seen = "no sidecar is here";
+  out.matters = was_served ? "HAProxy goes on with the servers that it has; no task comes or goes until one appears"
+                           : "HAProxy has not been told of this task, and sends it no requests";
+  out.fix = "start `shoal sidecar` beside HAProxy; `shoal members` shows who is there";
+  return out;
+}
+
+void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const {
+  admin::TaskStatus task;
+  source_.fill(now, task);
+  const admin::Health found = ready(now, since);
+  const Facts facts = source_.facts();
+  const bool is_served = facts.worker == admin::WorkerPhase::kReady && !facts.stopping;
+  if (!found.healthy) {
+    out.push_back(is_served ? rotation_finding(now, since, facts, found.reason) : worker_finding(facts, found.reason));
+  }
+  // No sidecar can do anything for a worker that does not serve.
+  for (const admin::Server& row : is_served ? servers_of(task, false) : std::vector<admin::Server>()) {
+    // What the first line says already is not said again.
+    const bool is_known = found.reason.find(row.reason) != std::string::npos;
+    if (row.proxies_in_rotation > 0 || row.reason.empty() || is_known) continue;
+    out.push_back({"the sidecar " + row.told_by, row.reason, "its HAProxy sends this task no requests", ""});
+  }
+  for (const admin::ServiceRow& service : task.services) {
+    if (!service.accept_queue || service.accept_queue->depth * 2 < std::max(service.accept_queue->limit, 2U)) continue;
+    out.push_back({"the worker", std::to_string(service.accept_queue->depth) + " connections wait to be accepted",
+                   "requests wait, and the next ones are refused", "more tasks, or a worker with more threads"});
+  }
+}
+
+void TaskView::measure(Instant now, admin::Exposition& out) const {
+  admin::TaskStatus task;
+  source_.fill(now, task);
+  const Facts facts = source_.facts();
+  out.gauge("shoal_worker_up", "1 while the worker is ready and healthy.");
+  out.value(facts.worker == admin::WorkerPhase::kReady ? 1 : 0);
+  out.counter("shoal_worker_restarts_total", "Workers that were started in the place of one that had ended.");
+  out.value(task.restarts);
+  out.gauge("shoal_task_state", "1 for the state that the task is in.");
+  for (auto state = task::Supervisor::State::kIdle; state < task::Supervisor::State::kCount;
+       state = static_cast<task::Supervisor::State>(static_cast<int>(state) + 1)) {
+    out.value({{"state", shoal::app::to_text(state)}}, task.state == shoal::app::to_text(state) ? 1 : 0);
+  }
+  out.gauge("shoal_task_proxies_in_rotation", "HAProxies that have the task in rotation, by backend.");
+  const std::vector<Announcements::Backend>& backends = announcements_.backends();
+  for (const Announcements::Backend& backend : backends) {
+    out.value({{"backend", backend.of.pool}}, backend.announcer->proxies_in_rotation());
+  }
+  out.gauge("shoal_task_weight", "The weight that the task asks for, by backend.");
+  for (const admin::ServiceRow& service : task.services) out.value({{"backend", service.pool}}, service.weight);
+  const auto each_queue = [&](auto&& number) {
+    for (std::size_t i = 0; i < task.services.size(); ++i) {
+      const admin::ServiceRow& service = task.services[i];
+      const bool is_first = i == 0 || task.services[i - 1].name != service.name;  // Its next backends have the same.
+      if (is_first && service.accept_queue) out.value({{"service", service.name}}, number(*service.accept_queue));
+    }
+  };
+  out.gauge("shoal_accept_queue", "Connections that wait for the worker to accept them.");
+  each_queue([](const admin::AcceptQueue& queue) { return queue.depth; });
+  out.gauge("shoal_accept_queue_limit", "How many of them there is room for.");
+  each_queue([](const admin::AcceptQueue& queue) { return queue.limit; });
+  out.gauge("shoal_accept_queue_highest", "The most that were seen since the task's start, looked at once a second.");
+  each_queue([](const admin::AcceptQueue& queue) { return queue.highest; });
+}
+
+std::string_view TaskView::take_line() {
+  const Facts facts = source_.facts();
+  const std::uint32_t proxies = announcements_.proxies_in_rotation();
+  const bool same = facts.worker == shown_.worker && facts.stopping == shown_.stopping &&
+                    facts.registered == shown_.registered && proxies == shown_proxies_;
+  if (std::exchange(is_shown_, true) && same) return {};
+  shown_ = facts;
+  shown_proxies_ = proxies;
+  const char* state = "";
+  switch (facts.worker) {
+    case admin::WorkerPhase::kNone: state = "begins"; break;
+    case admin::WorkerPhase::kStarting: state = "the worker starts"; break;
+    case admin::WorkerPhase::kReady: state = "the worker is ready"; break;
+    case admin::WorkerPhase::kUnhealthy: state = "the worker is unhealthy"; break;
+    case admin::WorkerPhase::kGone: state = "the worker has ended"; break;
+  }
+  char text[decltype(line_)::capacity()];
+  const char* const etcd = facts.registered == admin::Registered::kUnasked ? ""
+                           : facts.registered == admin::Registered::kYes    ? "; registered in etcd"
+                                                                            : "; not registered in etcd";
+  int size = 0;
+  if (facts.stopping) {
+    size = std::snprintf(text, sizeof text, "stopping; %s", state);
+  } else if (counts_proxies(facts)) {
+    size = std::snprintf(text, sizeof text, "%s; in rotation in %u HAProxies%s", state, proxies, etcd);
+  } else {
+    size = std::snprintf(text, sizeof text, "%s%s", state, etcd);
+  }
+  line_.assign_cut({text, static_cast<std::size_t>(size)});
+  return line_;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,167 @@
+#include "app/worker/ready_probe.h"
+
+#include <utility>
+
+#include "reactor/worker_sockets.h"
+
+namespace shoal::app {
+namespace {
+
+task::ReadyMode mode_of(config::Ready ready) {
+  switch (ready) {
+    case config::Ready::kAuto: return task::ReadyMode::kAuto;
+    case config::Ready::kNotify: return task::ReadyMode::kNotify;
+    case config::Ready::kHttp: return task::ReadyMode::kHttp;
+    case config::Ready::kTcp: return task::ReadyMode::kTcp;
+    case config::Ready::kDelay: return task::ReadyMode::kDelay;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+task::Readiness::Options options_of(const config::Config& config, std::size_t service) {
+  task::Readiness::Options options;
+  if (service == 0) options.mode = mode_of(config.worker.ready);
+  options.socket_is_passed = config.worker.socket == config::WorkerSocket::kPass;
+  options.delay = config.worker.ready_delay;
+  // A worker that is given little time is told of before it is over.
+  options.look_after = std::min(options.look_after, config.worker.ready_timeout / 2);
+  return options;
+}
+
+}  // namespace
+
+ReadyProbe::ReadyProbe(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, std::size_t service,
+                       std::function<void(task::ReadyBy)> on_ready, std::function<void()> on_late)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      service_(service),
+      readiness_(options_of(config, service), rng, loop.now()),
+      on_ready_(std::move(on_ready)),
+      on_late_(std::move(on_late)),
+      probe_(loop, config.worker.ready_path,
+             [this](WorkerProbe::Result result, int status) { on_result(result, status); }),
+      timer_(loop, [this] { drive([this](Instant now) { readiness_.on_deadline(now, out_); }); }),
+      notify_(loop, [this] { drive([this](Instant now) { readiness_.on_notify_ready(now, out_); }); }) {}
+
+const std::string& ReadyProbe::new_notify_socket() {
+  const std::string& name = notify_.begin_worker();
+  mark_ = "NOTIFY_SOCKET=" + name;
+  return name;
+}
+
+void ReadyProbe::worker_started(pid_t leader, int listener_fd, const Endpoint& listener, const IpAddress& advertised,
+                                const std::string& mark) {
+  worker_ = {{leader, mark}, listener_fd, listener};
+  trouble_ = {};
+  notify_.worker_started(worker_.family);
+  probe_.aim(listener, advertised);
+  drive([&](Instant now) { readiness_.on_worker_started(now, out_, !mark.empty()); });
+}
+
+void ReadyProbe::stop() {
+  drive([this](Instant now) { readiness_.stop(now, out_); });
+  probe_.end();
+}
+
+void ReadyProbe::worker_ended(bool by_itself) {
+  if (by_itself && readiness_.is_watching() && service_ == 0) say_ended_early(log_, config_.worker);
+  stop();
+}
+
+template <typename F>
+void ReadyProbe::drive(F&& f) {
+  f(loop_.now());
+  carry_out();
+  timer_.at(readiness_.next_deadline());
+  // Last: it may start the next worker.
+  if (const auto by = std::exchange(ready_by_, std::nullopt)) on_ready_(*by);
+}
+
+/// What is asked for is answered when all else is carried out; each answer is an input itself.
+void ReadyProbe::carry_out() {
+  bool read = false;
+  bool ask_owner = false;
+  bool ask_doubt = false;
+  const task::ReadinessOutbox effects = std::exchange(out_, {});
+  for (const task::ReadinessEffect& effect : effects) {
+    if (std::holds_alternative<task::ProbeConnect>(effect)) {
+      probe_.connect();
+    } else if (std::holds_alternative<task::ProbeHttp>(effect)) {
+      probe_.get();
+    } else if (std::holds_alternative<task::ReadQueue>(effect)) {
+      read = true;
+    } else if (std::holds_alternative<task::AskOwner>(effect)) {
+      ask_owner = true;
+    } else if (std::holds_alternative<task::AskDoubt>(effect)) {
+      ask_doubt = true;
+    } else if (std::holds_alternative<task::SendProbeRequest>(effect)) {
+      probe_.send_request();
+    } else if (std::holds_alternative<task::SendProbeByte>(effect)) {
+      probe_.send_byte(!worker_.family.mark.empty());  // Beside another worker it must be seen who has it.
+    } else if (std::holds_alternative<task::CloseProbe>(effect)) {
+      probe_.end();
+    } else if (const auto* told = std::get_if<task::WorkerReady>(&effect)) {
+      ready_by_ = told->by;
+    } else if (const auto* late = std::get_if<task::NotReadyYet>(&effect); late != nullptr && service_ > 0) {
+      say_nobody_accepts(log_, config_.task.services[service_], worker_, late->elapsed);
+      on_late_();
+    } else if (late != nullptr) {
+      trouble_ = say_not_ready(log_, config_.worker, worker_, *late, probe_.accepted() == reactor::Accepted::kTaken);
+    }
+  }
+  if (read) answer([this] { read_queue(); });
+  if (ask_owner) {
+    const bool defers = worker_.listener_fd >= 0 && reactor::has_defer_accept(worker_.listener_fd);
+    answer([&] { readiness_.on_owner(loop_.now(), owner(), defers, out_); });
+  }
+  if (ask_doubt) answer([this] { readiness_.on_doubt(loop_.now(), doubt_about(worker_), out_); });
+}
+
+template <typename F>
+void ReadyProbe::answer(F&& f) {
+  f();
+  if (!out_.empty()) carry_out();
+}
+
+void ReadyProbe::read_queue() {
+  const int fd = worker_.listener_fd;
+  const auto queue = reactor::accept_queue(fd);
+  // A full queue may end connections that nobody has accepted (tcp_abort_on_overflow).
+  const bool is_full = queue && queue->depth > queue->limit;
+  if (!is_full && probe_.accepted() == reactor::Accepted::kTaken) return readiness_.on_accepted(loop_.now(), out_);
+  if (queue) readiness_.on_reading(loop_.now(), {queue->depth, queue->limit, reactor::has_defer_accept(fd)}, out_);
+}
+
+task::Owner ReadyProbe::owner() const {
+  const reactor::AcceptedSocket socket = probe_.accepted_socket();
+  switch (socket.state) {
+    case reactor::Accepted::kWaiting: return task::Owner::kNobodyYet;
+    case reactor::Accepted::kGone: return task::Owner::kUnknown;
+    case reactor::Accepted::kUnknown: return task::Owner::kHidden;
+    case reactor::Accepted::kTaken: break;
+  }
+  if (socket.inode == 0) return task::Owner::kUnknown;
+  switch (reactor::WorkerSockets(worker_.family.processes()).holds(socket.inode)) {
+    case reactor::Holds::kYes: return task::Owner::kThisWorker;
+    case reactor::Holds::kNo: return task::Owner::kAnother;
+    case reactor::Holds::kUnknown: return task::Owner::kHidden;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+void ReadyProbe::on_result(WorkerProbe::Result result, int status) {
+  drive([&](Instant now) {
+    switch (result) {
+      case WorkerProbe::Result::kConnected: return readiness_.on_connected(now, out_);
+      case WorkerProbe::Result::kAnswered: return readiness_.on_http_answer(now, status, out_);
+      case WorkerProbe::Result::kNoHttp:
+      case WorkerProbe::Result::kRefused:
+      case WorkerProbe::Result::kClosed:
+      case WorkerProbe::Result::kTimedOut:
+      case WorkerProbe::Result::kNotTried: return readiness_.on_connect_failed(now, out_);
+    }
+  });
+}
+
+}  // namespace shoal::app

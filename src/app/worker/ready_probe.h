@@ -1,0 +1,73 @@
+// The shell of task::Readiness: one connection to the worker's own listener, the readings of its accept queue, what the
+// worker says of itself, and what is said of one that does not come up. Each service has one: the first one's says when
+// the worker is ready, by worker.ready; another's only whether somebody accepts there.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "app/worker/worker_advice.h"
+#include "app/worker/worker_notify.h"
+#include "app/worker/worker_probe.h"
+#include "base/log.h"
+#include "config/config.h"
+#include "reactor/listener.h"
+#include "task/readiness.h"
+
+namespace shoal::app {
+
+class ReadyProbe final {
+ public:
+  /// `on_ready` is called once for each worker; `on_late`, of a service beside the first, when nobody accepts there for
+  /// some seconds. `service`: its place in config::Task::services.
+  ReadyProbe(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, std::size_t service,
+             std::function<void(task::ReadyBy)> on_ready, std::function<void()> on_late);
+
+  /// What workers may say.
+  [[nodiscard]] Result<void> open() { return notify_.open(); }
+  /// The value of NOTIFY_SOCKET for a worker that is about to be started.
+  [[nodiscard]] const std::string& new_notify_socket();
+  /// What that worker alone has in its environment: the probes of its other services have to know it too.
+  [[nodiscard]] const std::string& mark() const { return mark_; }
+  /// `leader`: of the worker's process group. `listener_fd` stays open while a worker is watched. `advertised`: where
+  /// others reach it. `mark`: where a worker that is ready accepts there too, what tells this one's processes from that
+  /// one's; else empty.
+  void worker_started(pid_t leader, int listener_fd, const Endpoint& listener, const IpAddress& advertised,
+                      const std::string& mark);
+  void stop();
+  /// It has ended; `by_itself`: not by a signal.
+  void worker_ended(bool by_itself);
+  /// Of the last watch: connections of ours that were not accepted by the worker that is watched.
+  [[nodiscard]] std::uint32_t taken_by_others() const { return readiness_.taken_by_others(); }
+  /// What the log has said last of the worker that is watched, when it was not ready for some seconds; else empty.
+  [[nodiscard]] const WorkerTrouble& trouble() const { return trouble_; }
+
+ private:
+  template <typename F>
+  void drive(F&& f);
+  template <typename F>
+  void answer(F&& f);
+  void carry_out();
+  void on_result(WorkerProbe::Result result, int status);
+  void read_queue();
+  [[nodiscard]] task::Owner owner() const;
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  Log& log_;
+  const std::size_t service_;
+  task::Readiness readiness_;
+  task::ReadinessOutbox out_;
+  std::optional<task::ReadyBy> ready_by_;
+  std::function<void(task::ReadyBy)> on_ready_;
+  std::function<void()> on_late_;
+  WorkerProbe probe_;
+  reactor::Timer timer_;
+  WorkerNotify notify_;
+  std::string mark_;
+  WatchedWorker worker_;
+  WorkerTrouble trouble_;
+};
+
+}  // namespace shoal::app

@@ -1,0 +1,37 @@
+// What an operator is told of a worker that serves nobody: where it listens instead, and what to change.
+#pragma once
+
+#include <string>
+
+#include "app/worker/worker_notify.h"
+#include "base/endpoint.h"
+#include "base/log.h"
+#include "config/config.h"
+#include "task/readiness.h"
+
+namespace shoal::app {
+
+/// A worker that should serve at `port`.
+struct WatchedWorker {
+  WorkerFamily family;
+  int listener_fd = -1;  // Passed on to it; -1: it binds the port itself.
+  Endpoint port;
+};
+
+/// Why a worker is not ready, and what to change. Without a fix nothing better is known than the worker's own output.
+struct WorkerTrouble {
+  std::string seen;
+  std::string fix;
+};
+
+/// Looks at the worker's sockets.
+[[nodiscard]] task::Doubt doubt_about(const WatchedWorker& worker);
+/// It runs, and is not ready. `accepts`: the last connection that was made to it. Gives back what it has said.
+[[nodiscard]] WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const WatchedWorker& worker,
+                                          const task::NotReadyYet& late, bool accepts);
+/// It is ready, and nobody accepts at this service, which is not its first.
+void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed);
+/// It has ended by itself, and was never ready.
+void say_ended_early(Log& log, const config::Worker& settings);
+
+}  // namespace shoal::app
