@@ -54,3 +54,10 @@ test('sim-conversation', sim_conversation, args: '--test-case-exclude=*seeds mor
 test('sim-conversation-more', sim_conversation, args: '--test-case=*seeds more', timeout: 300, suite: 'sim')
 executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories: false, cpp_args: doctest_args,
   dependencies: sidecar_sim_dep)
+
+# One folder for each further simulator.
+foreach folder : ['config_file', 'drain', 'etcd_outage']
+  if fs.is_dir(folder)
+    subdir(folder)
+  endif
+endforeach
