@@ -70,7 +70,8 @@ void Proxy::on_deadline(Instant now, Outbox& out) {
 }
 
 void Proxy::go_on(Instant now, Outbox& out) {
-  if (std::exchange(gone_, is_gone()) != gone_) shared_.all_standings_changed();
+  const bool was_gone = std::exchange(gone_, is_gone());
+  if (gone_ != was_gone) shared_.all_standings_changed();
   act(now, out);
   watch_old(now);
 }
@@ -459,8 +460,8 @@ void Proxy::take_step_reply(Instant now, const haproxy::SessionEvent& event, Out
 void Proxy::take_refusal(Instant now, Server& server, const haproxy::SessionEvent& event, Outbox& out) {
   ++proxy_counts_.refused;
   // The first refusal of a batch names the cause; those after it follow from it.
-  if (server.refused_in_batch == shared_.counts.batches) return;
-  server.refused_in_batch = shared_.counts.batches;
+  if (server.refused_in_batch == batch_) return;
+  server.refused_in_batch = batch_;
   // It serves on, and others may have gone by the next try: then it is judged anew.
   const bool is_to_leave = server.leaving == Leaving::kLetGo && server.last_step == Step::kTakeOut;
   if (is_to_leave && server.observed.in_rotation()) server.leaving = Leaving::kKept;

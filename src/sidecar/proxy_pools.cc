@@ -136,7 +136,7 @@ void Proxy::ask_for_details() {
     const Server& server = table_[i];
     const Observed& seen = server.observed;
     if (!server.used || server.id == 0 || !seen.present || seen.admin != 0 || seen.weight == 0) continue;
-    if (server.last_step == Step::kTakeOut && server.step_batch == shared_.counts.batches) continue;  // It goes now.
+    if (server.last_step == Step::kTakeOut && server.step_batch == batch_ + 1) continue;  // It goes now.
     if (seen.in_rotation()) {
       const PoolFact* const fact = asks_for_cookies ? pools_.find(server.pool.view()) : nullptr;
       if (fact == nullptr || !fact->has_untried_cookie()) continue;

@@ -251,7 +251,7 @@ bool Proxy::take_static_pool(Server& server, const haproxy::SessionEvent& event,
   PoolNote& note = slots_.pool(server.pool_number);
   if (!std::exchange(note.no_dynamic, true)) shared_.pools_changed = true;
   if (!uses_slots(server.pool_number)) return false;
-  if (!std::exchange(note.fixed_weights, true)) note.fixed_batch = shared_.counts.batches;
+  if (!std::exchange(note.fixed_weights, true)) note.fixed_batch = batch_;
   server.last_step = Step::kNone;
   server.retry_at = kNever;
   dirty_ = true;
@@ -263,7 +263,7 @@ bool Proxy::take_static_pool(Server& server, const haproxy::SessionEvent& event,
 bool Proxy::take_fixed_weights(Server& server) {
   if (!server.bound()) return false;
   PoolNote& note = slots_.pool(server.pool_number);
-  if (!std::exchange(note.fixed_weights, true)) note.fixed_batch = shared_.counts.batches;
+  if (!std::exchange(note.fixed_weights, true)) note.fixed_batch = batch_;
   if (server.step_batch > note.fixed_batch) return false;
   server.last_step = Step::kNone;
   server.retry_at = kNever;

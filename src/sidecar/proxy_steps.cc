@@ -46,7 +46,8 @@ void Proxy::act(Instant now, Outbox& out) {
   const bool all_due = reads_table || now >= std::max(drain_poll_at_, drain_quiet_until_);
   const bool has_polls = (has_steps || all_due) && add_drain_polls(now, all_due);
   if (!has_steps && !reads_table && !has_polls && !has_counts) return;
-  batch_ = ++shared_.counts.batches;
+  ++batch_;
+  ++shared_.counts.batches;
   const std::size_t commands = options_.session.batch_commands_max - session_.batch_room();
   shared_.counts.commands += commands;
   proxy_counts_.commands += commands;
@@ -179,11 +180,11 @@ void Proxy::note_step(Instant now, std::uint32_t index, const Wanted& goal, Step
   // The same step again although HAProxy's row has not moved since: something undoes it or does not take it.
   server.retry_at = server.last_step == step ? now + backoff(server, options_.drain_poll_max) : kNever;
   server.last_step = step;
-  server.step_batch = shared_.counts.batches;
+  server.step_batch = batch_ + 1;
   if (step == Step::kTakeOut) uncounted_.insert(index);
   const bool brings_in = step == Step::kAdd || step == Step::kBringUp || step == Step::kSetWeight;
   server.in_doubt = server.in_doubt || brings_in;
-  if (brings_in) crashes_.comes(shared_.counts.batches + 1, server.pool_number);
+  if (brings_in) crashes_.comes(batch_ + 1, server.pool_number);
   const bool is_enabled = (step == Step::kAdd || step == Step::kBringUp) && !server.bound();
   if (is_enabled) server.has_checks_withheld = !may_check(server);
   if (brings_in) check_poll_ = options_.check_poll_min;
@@ -193,7 +194,7 @@ void Proxy::note_step(Instant now, std::uint32_t index, const Wanted& goal, Step
 }
 
 void Proxy::add_commands(Instant now, Turn turn) {
-  const std::uint64_t batch = shared_.counts.batches + 1;
+  const std::uint64_t batch = batch_ + 1;
   for (const PlannedStep& planned : shared_.planned) {
     std::optional<bool> is_first;  // Of its pool in this batch.
     for (const StepCommand& next : commands_of(planned.server, planned.weight, planned.step)) {
@@ -346,7 +347,7 @@ void Proxy::say_step(Instant now, std::uint32_t index, const Wanted& goal, Step 
 bool Proxy::add_drain_polls(Instant now, bool all_due) {
   if (all_due) drain_poll_at_ = kNever;
   const auto goes_now = [&](const Server& server) {
-    return server.last_step == Step::kTakeOut && server.step_batch == shared_.counts.batches;
+    return server.last_step == Step::kTakeOut && server.step_batch == batch_ + 1;
   };
   uncounted_.erase_if([&](std::uint32_t index) {
     const Server& server = table_[index];
