@@ -30,45 +30,49 @@ bool is_in_force(TaskState said, const announce::Standing& standing) {
 }
 
 /// The member has not confirmed it yet.
-bool is_claim(const Question& asked, const Fact& fact) {
-  return fact.has_claim && asked.start_id == fact.claimed.generation.start_id;
+bool is_claim(const Question& asked, const TaskRecord& record) {
+  return record.confirmation.has_claim_of(asked.start_id);
 }
 
 /// HAProxy shows another start's server: no word of that is true for this one.
-bool is_another_start(const Question& asked, const Fact& fact) {
-  return fact.has_word && asked.start_id != fact.word.generation.start_id;
+bool is_another_start(const Question& asked, const TaskRecord& record) {
+  return record.announcement.exists() && asked.start_id != record.announcement->generation.start_id;
 }
 
 /// A depart came while it waited, or before.
-bool is_overtaken(const Question& asked, const Fact& fact) {
-  return asked.state != TaskState::kDeparting && fact.departs();
+bool is_overtaken(const Question& asked, const TaskRecord& record) {
+  return asked.state != TaskState::kDeparting && record.departs();
 }
 
 }  // namespace
 
-bool is_settled(const Question& asked, const Fact& fact, const announce::Standing& standing) {
+bool is_settled(const Question& asked, const TaskRecord& record, const announce::Standing& standing) {
   if (asked.kind == QueryKind::kDepart) return standing.out || standing.reason != Reason::kNone;
-  if (is_claim(asked, fact)) return false;
-  if (is_another_start(asked, fact) || is_overtaken(asked, fact) || fact.word.state == TaskState::kUnknown) return true;
-  return is_in_force(fact.word.state, standing) || standing.reason != Reason::kNone;
+  if (is_claim(asked, record)) return false;
+  if (is_another_start(asked, record) || is_overtaken(asked, record) ||
+      record.announcement->state == TaskState::kUnknown)
+    return true;
+  return is_in_force(record.announcement->state, standing) || standing.reason != Reason::kNone;
 }
 
-announce::AnnounceAnswer answer_announce(const Question& asked, const Fact& fact, const announce::Standing& standing) {
+announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord& record,
+                                         const announce::Standing& standing) {
   auto answer = begin<announce::AnnounceAnswer>(standing);
   answer.proxies_in_rotation = standing.proxies_in_rotation;
-  if (is_claim(asked, fact)) {
+  if (is_claim(asked, record)) {
     answer.pending = true;
-  } else if (is_another_start(asked, fact)) {
+  } else if (is_another_start(asked, record)) {
     answer.reason = Reason::kRetry;
     answer.reason_text = ReasonText("the sidecar knows another start of this node; ask again");
-  } else if (is_overtaken(asked, fact)) {
-    answer.reason = fact.departed ? Reason::kFix : Reason::kRetry;
-    answer.reason_text = ReasonText(
-        fact.departed ? kHasDeparted : "this start has departed for a while; it returns with a later announce");
-  } else if (fact.word.state == TaskState::kUnknown) {
+  } else if (is_overtaken(asked, record)) {
+    answer.reason = record.announcement.has_departed() ? Reason::kFix : Reason::kRetry;
+    answer.reason_text = ReasonText(record.announcement.has_departed()
+                                        ? kHasDeparted
+                                        : "this start has departed for a while; it returns with a later announce");
+  } else if (record.announcement->state == TaskState::kUnknown) {
     answer.reason = Reason::kRetry;
     answer.reason_text = ReasonText("this state word is not known to the sidecar, which is older: not served");
-  } else if (is_in_force(fact.word.state, standing)) {
+  } else if (is_in_force(record.announcement->state, standing)) {
     answer.accepted = true;
   } else {
     answer.pending = standing.reason == Reason::kNone;
@@ -90,12 +94,13 @@ announce::DepartAnswer answer_depart(const announce::Standing& standing) {
   return answer;
 }
 
-announce::AnnounceAnswer pending_announce(const Question& asked, const Fact& fact, const announce::Standing& standing) {
+announce::AnnounceAnswer pending_announce(const Question& asked, const TaskRecord& record,
+                                          const announce::Standing& standing) {
   auto answer = begin<announce::AnnounceAnswer>(standing);
   answer.proxies_in_rotation = standing.proxies_in_rotation;
   answer.pending = true;
   answer.reason_text = standing.reason_text;
-  if (is_claim(asked, fact)) {
+  if (is_claim(asked, record)) {
     answer.reason_text = ReasonText(
         "the sidecar's solicit to this member's gossip address has not been answered; is its gossip port open?");
   }

@@ -26,15 +26,15 @@ inline constexpr std::string_view kHasDeparted =
     "this start of the node has departed; only another start can be announced";
 
 /// HAProxy is as the task wants it, or will not be without a change: there is nothing to wait for.
-[[nodiscard]] bool is_settled(const Question& asked, const Fact& fact, const announce::Standing& standing);
+[[nodiscard]] bool is_settled(const Question& asked, const TaskRecord& record, const announce::Standing& standing);
 
 /// As it stands now.
-[[nodiscard]] announce::AnnounceAnswer answer_announce(const Question& asked, const Fact& fact,
+[[nodiscard]] announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord& record,
                                                        const announce::Standing& standing);
 [[nodiscard]] announce::DepartAnswer answer_depart(const announce::Standing& standing);
 
 /// To one that has waited as long as it may.
-[[nodiscard]] announce::AnnounceAnswer pending_announce(const Question& asked, const Fact& fact,
+[[nodiscard]] announce::AnnounceAnswer pending_announce(const Question& asked, const TaskRecord& record,
                                                         const announce::Standing& standing);
 [[nodiscard]] announce::DepartAnswer pending_depart(const announce::Standing& standing);
 

@@ -22,7 +22,7 @@ void Core::begin_input(Instant now, const Outbox& out) {
   shared_.now = now;
 }
 
-// ---- facts
+// ---- records
 
 void Core::on_wish(Instant now, std::string_view node, announce::Wish wish, Outbox& out) {
   begin_input(now, out);
@@ -85,10 +85,11 @@ void Core::remember(Instant now, const LastServer& server, Outbox& out) {
 void Core::give_up_remembered(Instant now) {
   has_remembered_ = false;
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
-    const Fact& fact = registry_[i];
-    if (!fact.used || fact.status != MemberStatus::kRemembered) continue;
-    if (fact.by_key && options_.has_keys) continue;  // The store says what became of it.
-    if (!fact.is_further()) registry_.on_member(now, fact.node.view(), fact.addr, MemberStatus::kFailed);
+    const TaskRecord& record = registry_[i];
+    if (!record.used || record.membership.status() != MemberStatus::kRemembered) continue;
+    if (record.by_key && options_.has_keys) continue;  // The store says what became of it.
+    if (!record.is_further())
+      registry_.on_member(now, record.node.view(), record.membership.address(), MemberStatus::kFailed);
   }
 }
 
@@ -96,7 +97,7 @@ void Core::take_changed_facts(Instant now) {
   if (shared_.pools_changed) {
     shared_.pools_changed = false;
     for (std::uint32_t i = 0; i < registry_.size(); ++i) {
-      if (registry_[i].used && registry_[i].has_word) registry_.set_servable(i, is_servable(registry_[i]));
+      if (registry_[i].used && registry_[i].announcement.exists()) registry_.set_servable(i, is_servable(registry_[i]));
     }
   }
   std::uint32_t index = 0;
@@ -104,65 +105,67 @@ void Core::take_changed_facts(Instant now) {
 }
 
 void Core::fact_changed(Instant now, std::uint32_t index) {
-  Fact& fact = registry_[index];
+  TaskRecord& record = registry_[index];
   ++shared_.file_changes;
   shared_.standing_changed(index);
-  const Wanted goal = wanted(fact, options_.policy, now);
-  const bool is_refused = goal.objection == Objection::kMemberNotAllowed && fact.is_there() && !fact.departs();
-  if (!std::exchange(fact.is_refused, is_refused) && is_refused) ++shared_.counts.members_refused;
+  const Wanted goal = wanted(record, options_.policy, now);
+  const bool is_refused = goal.objection == Objection::kMemberNotAllowed && record.is_present() && !record.departs();
+  if (!std::exchange(record.is_refused, is_refused) && is_refused) ++shared_.counts.members_refused;
   facts_at_ = earlier(facts_at_, goal.changes_at);
   if (goal.goal == Goal::kUnverified) ask_place(now, index);
-  if (fact.status == MemberStatus::kReaped && fact.is_member) facts_at_ = earlier(facts_at_, now + 1ms);
-  if (fact.has_word) registry_.set_servable(index, is_servable(fact));
-  const bool left_a_server = std::exchange(fact.server_changed, false);
-  if (!fact.has_word || fact.name_taken) return;
+  if (record.membership.status() == MemberStatus::kReaped && record.membership.is_known())
+    facts_at_ = earlier(facts_at_, now + 1ms);
+  if (record.announcement.exists()) registry_.set_servable(index, is_servable(record));
+  const bool left_a_server = std::exchange(record.server_changed, false);
+  if (!record.announcement.exists() || record.name_taken) return;
   for (Proxy& proxy : proxies_) proxy.fact_changed(now, index, goal, left_a_server);
 }
 
 /// False only when it is sure that no HAProxy will take it as it is.
-bool Core::is_servable(const Fact& fact) const {
-  if (objection(fact, options_.policy) != Objection::kNone) return false;
-  return std::any_of(proxies_.begin(), proxies_.end(), [&](const Proxy& proxy) { return proxy.may_take(fact); });
+bool Core::is_servable(const TaskRecord& record) const {
+  if (objection(record, options_.policy) != Objection::kNone) return false;
+  return std::any_of(proxies_.begin(), proxies_.end(), [&](const Proxy& proxy) { return proxy.may_take(record); });
 }
 
-bool Core::is_in_any_table(const Fact& fact) const {
-  return std::any_of(proxies_.begin(), proxies_.end(), [&fact](const Proxy& proxy) {
-    const Server* const server = proxy.find(fact);
+bool Core::is_in_any_table(const TaskRecord& record) const {
+  return std::any_of(proxies_.begin(), proxies_.end(), [&record](const Proxy& proxy) {
+    const Server* const server = proxy.find(record);
     // A held one is put back when HAProxy restarts.
     return server != nullptr && (server->observed.present || server->leaving == Leaving::kKept);
   });
 }
 
-bool Core::is_kept(const Fact& fact) const {
-  return std::any_of(proxies_.begin(), proxies_.end(), [&fact](const Proxy& proxy) {
-    const Server* const server = proxy.find(fact);
+bool Core::is_kept(const TaskRecord& record) const {
+  return std::any_of(proxies_.begin(), proxies_.end(), [&record](const Proxy& proxy) {
+    const Server* const server = proxy.find(record);
     return server != nullptr && server->leaving == Leaving::kKept;
   });
 }
 
-bool Core::is_for_last_pool(const Fact& fact) const {
-  if (!fact.has_word) return false;
-  const Goal goal = wanted(fact, options_.policy, shared_.now).goal;
+bool Core::is_for_last_pool(const TaskRecord& record) const {
+  if (!record.announcement.exists()) return false;
+  const Goal goal = wanted(record, options_.policy, shared_.now).goal;
   if (goal == Goal::kInRotation || goal == Goal::kUnverified) return true;
-  return fact.word.state == announce::TaskState::kReady && is_kept(fact);
+  return record.announcement->state == announce::TaskState::kReady && is_kept(record);
 }
 
-/// Facts whose wanted state changes by time alone: grace, a place to be asked again, reaped members.
+/// Records whose wanted state changes by time alone: grace, a place to be asked again, reaped members.
 void Core::sweep_facts(Instant now) {
   facts_at_ = kNever;
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
-    Fact& fact = registry_[i];
-    if (!fact.used) continue;
-    if (fact.is_member && fact.status == MemberStatus::kReaped) {
-      if ((fact.has_word && is_in_any_table(fact)) || (!fact.is_further() && fact.next != Registry::kNone)) {
+    TaskRecord& record = registry_[i];
+    if (!record.used) continue;
+    if (record.membership.is_known() && record.membership.status() == MemberStatus::kReaped) {
+      if ((record.announcement.exists() && is_in_any_table(record)) ||
+          (!record.is_further() && record.next != Registry::kNone)) {
         facts_at_ = earlier(facts_at_, now + options_.reconcile_interval);
       } else {
         registry_.forget(now, i);
       }
       continue;
     }
-    if (!fact.has_word) continue;
-    const Wanted goal = wanted(fact, options_.policy, now);
+    if (!record.announcement.exists()) continue;
+    const Wanted goal = wanted(record, options_.policy, now);
     facts_at_ = earlier(facts_at_, goal.changes_at);
     if (goal.goal == Goal::kUnverified) ask_place(now, i);
   }
@@ -255,15 +258,16 @@ void Core::tell_refused(Outbox& out) {
 }
 
 /// Once for each time that it gets ready. What a store or a file tells is told as such.
-void Core::tell_announced(Fact& fact, Outbox& out) {
-  const bool is_said = fact.ready_since != kNever && !fact.by_key && fact.status != MemberStatus::kRemembered;
-  if (!is_said || std::exchange(fact.ready_told, true)) return;
+void Core::tell_announced(TaskRecord& record, Outbox& out) {
+  if (record.by_key || record.membership.status() == MemberStatus::kRemembered ||
+      !record.announcement.take_became_ready())
+    return;
   Event& event = out.events.emplace_back();
   event.kind = EventKind::kTaskAnnounced;
-  event.node = fact.node;
-  event.server = fact.server;
-  if (const auto pool = haproxy::BackendName::parse(fact.word.pool)) event.pool = *pool;
-  event.place = fact.place();
+  event.node = record.node;
+  event.server = record.server;
+  if (const auto pool = haproxy::BackendName::parse(record.announcement->pool)) event.pool = *pool;
+  event.place = record.endpoint();
 }
 
 void Core::emit_standings(Outbox& out) {

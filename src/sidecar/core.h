@@ -1,6 +1,6 @@
 // What a sidecar does about the tasks that it knows, at one or several HAProxies.
 //
-//   registry (facts) -> desired_state (wanted) -> proxy: next step -> a batch of commands -> HAProxy
+//   registry (records) -> desired_state (wanted) -> proxy: next step -> a batch of commands -> HAProxy
 //                          ^                                 ^                                 |
 //                       the time                             +------- its table, its answers --+
 //
@@ -49,7 +49,7 @@ class Core final {
   /// old ones stay. In force as soon as no command is under way.
   void change(Instant now, const Options& options, Outbox& out);
 
-  // Facts. What the queries write into the registry is acted upon with the next input.
+  // Records. What the queries write into the registry is acted upon with the next input.
   /// What an operator wants of the node's server, from its tag.
   void on_wish(Instant now, std::string_view node, announce::Wish wish, Outbox& out);
   /// What a key of a store says: as a node that is there and has announced or departed, or that is gone.
@@ -111,8 +111,8 @@ class Core final {
 
   /// What this sidecar can say of that start of the node's server, over all its HAProxies.
   [[nodiscard]] announce::Standing standing(std::string_view node, const announce::Generation& generation) const;
-  /// The same of one fact: a task has one for each of its backends.
-  [[nodiscard]] announce::Standing standing(const Fact& fact, const announce::Generation& generation) const;
+  /// The same of one record: a task has one for each of its backends.
+  [[nodiscard]] announce::Standing standing(const TaskRecord& record, const announce::Generation& generation) const;
 
   [[nodiscard]] std::size_t proxies() const { return proxies_.size(); }
   [[nodiscard]] bool proxy_up(std::size_t proxy) const { return proxies_[proxy].session().is_up(); }
@@ -147,8 +147,8 @@ class Core final {
   [[nodiscard]] Registry& registry() { return registry_; }  // What is put there is acted upon with the next input.
   [[nodiscard]] const Counts& counts() const { return shared_.counts; }
   [[nodiscard]] const Times& times() const { return shared_.times; }
-  /// The change that took the fact's server out of rotation, in words.
-  [[nodiscard]] std::string_view why_out(const Fact& fact) const;
+  /// The change that took the record's server out of rotation, in words.
+  [[nodiscard]] std::string_view why_out(const TaskRecord& record) const;
   /// Who may join which backend.
   [[nodiscard]] const Admission& admission() const { return options_.policy.members; }
 
@@ -160,27 +160,27 @@ class Core final {
   void fact_changed(Instant now, std::uint32_t index);
   void sweep_facts(Instant now);
   void give_up_remembered(Instant now);
-  [[nodiscard]] bool is_servable(const Fact& fact) const;
-  [[nodiscard]] bool is_in_any_table(const Fact& fact) const;
-  [[nodiscard]] bool is_kept(const Fact& fact) const;
-  [[nodiscard]] bool is_for_last_pool(const Fact& fact) const;
+  [[nodiscard]] bool is_servable(const TaskRecord& record) const;
+  [[nodiscard]] bool is_in_any_table(const TaskRecord& record) const;
+  [[nodiscard]] bool is_kept(const TaskRecord& record) const;
+  [[nodiscard]] bool is_for_last_pool(const TaskRecord& record) const;
   void tell_refused(Outbox& out);
   void emit_standings(Outbox& out);
-  void tell_announced(Fact& fact, Outbox& out);
+  void tell_announced(TaskRecord& record, Outbox& out);
 
   // core_connects.cc
   void ask_place(Instant now, std::uint32_t index);
   [[nodiscard]] bool waits(const Connect& connect, Connects::Asker asker) const;
   void begin_connects(Instant now, Outbox& out);
   void take_result(Instant now, const Connects::Question& asked, ConnectResult result, Outbox& out);
-  void tell_unreachable(const Fact& fact, Outbox& out);
+  void tell_unreachable(const TaskRecord& record, Outbox& out);
 
   // core_file.cc
-  [[nodiscard]] InFile in_file(const Fact& fact) const;
+  [[nodiscard]] InFile in_file(const TaskRecord& record) const;
   [[nodiscard]] InFile in_file(const Proxy& proxy, const Server& stray) const;
 
   // standing.cc
-  void explain(const Fact& fact, announce::Standing& standing) const;
+  void explain(const TaskRecord& record, announce::Standing& standing) const;
 
   Shared shared_;
   // What of it most of this needs, by shorter names.
@@ -188,7 +188,7 @@ class Core final {
   Registry& registry_;
   Rng rng_;
   FixedVector<Proxy> proxies_;
-  Instant facts_at_ = kNever;  // When a fact changes by time alone.
+  Instant facts_at_ = kNever;  // When a record changes by time alone.
   bool has_remembered_ = false;
   std::optional<Options> new_options_;  // They wait.
 };

@@ -1,33 +1,30 @@
 // Who asks tasks' places (connects.h), and what follows from the answers.
 #include <algorithm>
 
-#include "base/backoff.h"
 #include "sidecar/core.h"
 
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kBackoffMin = 1s;
-constexpr Duration kBackoffMax = 30s;
 constexpr Duration kSoon = 10ms;  // Never at once.
 
 }  // namespace
 
 /// Before its server comes. What was reached once is not asked again for the same node, start and place.
 void Core::ask_place(Instant now, std::uint32_t index) {
-  Fact& fact = registry_[index];
-  if (fact.reach == Reach::kUnknown || (fact.reach == Reach::kFailed && now >= fact.reach_retry_at)) {
-    fact.connect = shared_.connects.ask(Connect::Before::kComing, {index, 0}, fact.place());
-    if (fact.connect != 0) fact.reach = Reach::kAsked;
+  TaskRecord& record = registry_[index];
+  Reachability& reach = record.reachability;
+  if (reach.is_probe_due(now)) {
+    const std::uint64_t id = shared_.connects.ask(Connect::Before::kComing, {index, 0}, record.endpoint());
+    if (id != 0) reach.begin_probe(id);
   }
-  if (fact.reach == Reach::kUnknown) facts_at_ = earlier(facts_at_, now + kSoon);
-  if (fact.reach == Reach::kFailed) facts_at_ = earlier(facts_at_, std::max(fact.reach_retry_at, now + kSoon));
+  if (reach.state() == Reachability::State::kUnknown) facts_at_ = earlier(facts_at_, now + kSoon);
+  if (reach.has_failed()) facts_at_ = earlier(facts_at_, std::max(reach.retry_at(), now + kSoon));
 }
 
 bool Core::waits(const Connect& connect, Connects::Asker asker) const {
   if (connect.before == Connect::Before::kLeaving) return proxies_[asker.proxy].waits(asker.row, connect);
-  const Fact& fact = registry_[asker.row];
-  return fact.reach == Reach::kAsked && fact.connect == connect.id;
+  return registry_[asker.row].reachability.waits_for(connect.id);
 }
 
 void Core::begin_connects(Instant now, Outbox& out) {
@@ -52,29 +49,21 @@ void Core::take_result(Instant now, const Connects::Question& asked, ConnectResu
       proxies_[asker.proxy].take_result(now, asker.row, asked.connect, result);
       continue;
     }
-    Fact& fact = registry_[asker.row];
-    fact.reach_result = result;
-    if (result == ConnectResult::kConnected) {
-      fact.reach = Reach::kReached;
-      fact.reach_failures = 0;
-      fact_changed(now, asker.row);
-    } else {
-      fact.reach = Reach::kFailed;
-      fact.reach_retry_at = now + rng_.jittered(wait_after(fact.reach_failures++, kBackoffMin, kBackoffMax));
-      fact_changed(now, asker.row);
-      tell_unreachable(fact, out);
-    }
+    TaskRecord& record = registry_[asker.row];
+    record.reachability.on_result(now, result, rng_);
+    fact_changed(now, asker.row);
+    if (result != ConnectResult::kConnected) tell_unreachable(record, out);
   }
 }
 
-void Core::tell_unreachable(const Fact& fact, Outbox& out) {
-  if (fact.reach_failures != 1 || out.events.full()) return;  // Said once for each start and place.
+void Core::tell_unreachable(const TaskRecord& record, Outbox& out) {
+  if (record.reachability.failures() != 1 || out.events.full()) return;  // Said once for each start and place.
   Event& event = out.events.emplace_back();
   event.kind = EventKind::kServerUnreachable;
-  event.node = fact.node;
-  event.server = fact.server;
-  event.place = fact.place();
-  event.text = standing(fact, fact.word.generation).reason_text;
+  event.node = record.node;
+  event.server = record.server;
+  event.place = record.endpoint();
+  event.text = standing(record, record.announcement->generation).reason_text;
 }
 
 }  // namespace shoal::sidecar

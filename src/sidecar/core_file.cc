@@ -3,13 +3,13 @@
 
 namespace shoal::sidecar {
 
-InFile Core::in_file(const Fact& fact) const {
-  const Wanted goal = wanted(fact, options_.policy, shared_.now);
+InFile Core::in_file(const TaskRecord& record) const {
+  const Wanted goal = wanted(record, options_.policy, shared_.now);
   if (goal.goal == Goal::kInRotation) return InFile::kYes;
   bool stands = false;
   bool is_let_go = false;
   for (const Proxy& proxy : proxies_) {
-    const std::uint32_t row = proxy.table().find(fact.word.pool, fact.server.view());
+    const std::uint32_t row = proxy.table().find(record.announcement->pool, record.server.view());
     if (row == ServerTable::kNone || !proxy.has_read()) continue;
     const Server& server = proxy.table()[row];
     is_let_go = is_let_go || server.leaving == Leaving::kLetGo;
@@ -51,11 +51,11 @@ bool Core::shows(const std::vector<haproxy::FileServer>& servers) const {
 
 void Core::each_for_file(const std::function<void(const haproxy::FileServer&, InFile)>& visit) const {
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
-    const Fact& fact = registry_[i];
-    const auto pool = haproxy::BackendName::parse(fact.word.pool);
-    if (!fact.used || !fact.has_word || fact.name_taken || !pool) continue;
-    if (fact.addr.empty() || fact.word.port == 0) continue;
-    visit({*pool, fact.server, fact.place(), fact.word.weight}, in_file(fact));
+    const TaskRecord& record = registry_[i];
+    const auto pool = haproxy::BackendName::parse(record.announcement->pool);
+    if (!record.used || !record.announcement.exists() || record.name_taken || !pool) continue;
+    if (record.membership.address().empty() || record.announcement->port == 0) continue;
+    visit({*pool, record.server, record.endpoint(), record.announcement->weight}, in_file(record));
   }
   for (const Proxy& proxy : proxies_) {
     if (!proxy.has_read()) continue;

@@ -16,69 +16,72 @@ Wanted out(Goal goal, Ask ask = Ask::kNothing) {
   return result;
 }
 
-Wanted in_rotation(const Fact& fact, const Policy& policy) {
+Wanted in_rotation(const TaskRecord& record, const Policy& policy) {
   Wanted result;
-  const bool reached = fact.reach == Reach::kReached || !policy.verify;
+  const bool reached = record.reachability.is_reached() || !policy.verify;
   result.goal = reached ? Goal::kInRotation : Goal::kUnverified;
-  result.weight = fact.word.weight;
+  result.weight = record.announcement->weight;
   return result;
 }
 
-Wanted of_one_that_failed(const Fact& fact, const Policy& policy, Instant now) {
-  const bool is_out_anyway = fact.shadowed || fact.wish != announce::Wish::kNone;
-  const bool is_doubted = now < fact.doubted_until;
-  const Ask ask = fact.vouched || is_doubted ? Ask::kPlace : Ask::kFloor;
+Wanted of_one_that_failed(const TaskRecord& record, const Policy& policy, Instant now) {
+  const bool is_out_anyway = record.shadowed || record.wish != announce::Wish::kNone;
+  const bool is_doubted = now < record.doubted_until;
+  const Ask ask = record.vouched || is_doubted ? Ask::kPlace : Ask::kFloor;
   Wanted result = out(Goal::kAbsent, is_out_anyway ? Ask::kNothing : ask);
-  if (is_doubted) result.changes_at = fact.doubted_until;
-  if (now >= fact.gone_since + policy.grace) return result;
+  if (is_doubted) result.changes_at = record.doubted_until;
+  if (now >= record.membership.gone_since() + policy.grace) return result;
   result.goal = Goal::kOut;
-  result.changes_at = earlier(result.changes_at, fact.gone_since + policy.grace);
+  result.changes_at = earlier(result.changes_at, record.membership.gone_since() + policy.grace);
   return result;
 }
 
 /// Back from the dead, and has not said anything since: what is out stays out, ready to return.
-Wanted of_one_that_is_back(const Fact& fact, Instant now) {
-  const Instant patient_until = fact.back_since == kNever ? now : fact.back_since + kBackWithoutAWord;
-  Wanted result = out(Goal::kOut, now < patient_until || fact.vouched ? Ask::kPlace : Ask::kFloor);
+Wanted of_one_that_is_back(const TaskRecord& record, Instant now) {
+  const Instant patient_until =
+      record.membership.back_since() == kNever ? now : record.membership.back_since() + kBackWithoutAWord;
+  Wanted result = out(Goal::kOut, now < patient_until || record.vouched ? Ask::kPlace : Ask::kFloor);
   if (now < patient_until) result.changes_at = patient_until;
   return result;
 }
 
-Wanted of_a_member_that_is_there(const Fact& fact, const Policy& policy, Instant now) {
-  if (fact.shadowed || fact.wish == announce::Wish::kMaint) return out(Goal::kOut);
-  if (fact.needs_word) return fact.wish == announce::Wish::kNone ? of_one_that_is_back(fact, now) : out(Goal::kOut);
-  switch (fact.word.state) {
+Wanted of_a_member_that_is_there(const TaskRecord& record, const Policy& policy, Instant now) {
+  if (record.shadowed || record.wish == announce::Wish::kMaint) return out(Goal::kOut);
+  if (record.announcement.is_outdated())
+    return record.wish == announce::Wish::kNone ? of_one_that_is_back(record, now) : out(Goal::kOut);
+  switch (record.announcement->state) {
     case announce::TaskState::kReady:
-      if (fact.wish == announce::Wish::kDrain) return out(Goal::kDrain);
-      if (fact.cut_since != kNever) return out(Goal::kOut, Ask::kPlace);
-      return in_rotation(fact, policy);
+      if (record.wish == announce::Wish::kDrain) return out(Goal::kDrain);
+      if (record.cut_since != kNever) return out(Goal::kOut, Ask::kPlace);
+      return in_rotation(record, policy);
     case announce::TaskState::kUnready:
     case announce::TaskState::kUnknown:
-      return out(Goal::kOut, fact.wish == announce::Wish::kNone ? Ask::kFloor : Ask::kNothing);
+      return out(Goal::kOut, record.wish == announce::Wish::kNone ? Ask::kFloor : Ask::kNothing);
     case announce::TaskState::kDeparting: return out(Goal::kOut);  // For a while: `departed` is the one for good.
   }
   SHOAL_UNREACHABLE();
 }
 
 /// A key of etcd has an address and no tags.
-bool is_admitted(const Fact& fact, const Policy& policy) {
-  return policy.members.admits(fact.word.pool, fact.addr, fact.by_key ? TagMarks{} : fact.tags);
+bool is_admitted(const TaskRecord& record, const Policy& policy) {
+  return policy.members.admits(record.announcement->pool, record.membership.address(),
+                               record.by_key ? TagMarks{} : record.tags);
 }
 
 }  // namespace
 
-Objection objection(const Fact& fact, const Policy& policy) {
-  if (!fact.has_word) return Objection::kNone;
-  if (fact.name_taken) return Objection::kNameTaken;
-  if (fact.word.port == 0) return Objection::kBadPort;
-  const auto pool = haproxy::BackendName::parse(fact.word.pool);
+Objection objection(const TaskRecord& record, const Policy& policy) {
+  if (!record.announcement.exists()) return Objection::kNone;
+  if (record.name_taken) return Objection::kNameTaken;
+  if (record.announcement->port == 0) return Objection::kBadPort;
+  const auto pool = haproxy::BackendName::parse(record.announcement->pool);
   if (!pool) return Objection::kBadPool;
   if (!policy.pools.empty() && std::find(policy.pools.begin(), policy.pools.end(), *pool) == policy.pools.end()) {
     return Objection::kPoolNotAllowed;
   }
-  if (!fact.is_member || fact.addr.empty()) return Objection::kNotAMember;
-  if (!is_admitted(fact, policy)) return Objection::kMemberNotAllowed;
-  return objection(fact.addr, policy.allow_loopback || (fact.by_key && policy.allow_loopback_keys));
+  if (!record.membership.is_known() || record.membership.address().empty()) return Objection::kNotAMember;
+  if (!is_admitted(record, policy)) return Objection::kMemberNotAllowed;
+  return objection(record.membership.address(), policy.allow_loopback || (record.by_key && policy.allow_loopback_keys));
 }
 
 Objection objection(const IpAddress& addr, bool allow_loopback) {
@@ -87,22 +90,22 @@ Objection objection(const IpAddress& addr, bool allow_loopback) {
   return addr.is_loopback() && !allow_loopback ? Objection::kLoopback : Objection::kNone;
 }
 
-Wanted wanted(const Fact& fact, const Policy& policy, Instant now) {
+Wanted wanted(const TaskRecord& record, const Policy& policy, Instant now) {
   Wanted result;
-  result.objection = objection(fact, policy);
-  if (!fact.has_word) return result;
-  if (fact.departed || result.objection == Objection::kMemberNotAllowed) {
+  result.objection = objection(record, policy);
+  if (!record.announcement.exists()) return result;
+  if (record.announcement.has_departed() || result.objection == Objection::kMemberNotAllowed) {
     result.goal = Goal::kAbsent;
     return result;
   }
   if (result.objection != Objection::kNone) return result;
-  switch (fact.status) {
+  switch (record.membership.status()) {
     case MemberStatus::kAlive:
     case MemberStatus::kSuspect:
-    case MemberStatus::kRemembered: return of_a_member_that_is_there(fact, policy, now);
-    case MemberStatus::kFailed: return of_one_that_failed(fact, policy, now);
+    case MemberStatus::kRemembered: return of_a_member_that_is_there(record, policy, now);
+    case MemberStatus::kFailed: return of_one_that_failed(record, policy, now);
     case MemberStatus::kReaped:
-      if (fact.failed_last) return of_one_that_failed(fact, policy, now);
+      if (record.membership.has_failed()) return of_one_that_failed(record, policy, now);
       return out(Goal::kAbsent);
     case MemberStatus::kLeaving:
     case MemberStatus::kLeft: return out(Goal::kAbsent);

@@ -1,6 +1,6 @@
-// From facts to what HAProxy should hold: a pure function of one fact and the time.
+// From records to what HAProxy should hold: a pure function of one record and the time.
 //
-//   fact                                          wanted
+//   record                                          wanted
 //   announced ready, member alive or suspect      in rotation, once its place has answered
 //   announced unready, or a state we do not know  in maintenance, kept; not below the floor
 //   departed, leaving, left, reaped after that    out at once, deleted
@@ -63,8 +63,8 @@ struct Wanted {
   Instant changes_at = kNever;  // When the answer changes by time alone.
 };
 
-[[nodiscard]] Wanted wanted(const Fact& fact, const Policy& policy, Instant now);
-[[nodiscard]] Objection objection(const Fact& fact, const Policy& policy);
+[[nodiscard]] Wanted wanted(const TaskRecord& record, const Policy& policy, Instant now);
+[[nodiscard]] Objection objection(const TaskRecord& record, const Policy& policy);
 /// To an address as a server's, or as a task's that is to be asked. An empty one is nobody's.
 [[nodiscard]] Objection objection(const IpAddress& addr, bool allow_loopback);
 

@@ -45,22 +45,25 @@ FixedString<140> some_of(std::string_view rules) {
 }
 
 /// Where a pool is chosen.
-const char* pool_setting(const Fact& fact) { return fact.by_key ? "\"backend\" in the key's value" : "task.backend"; }
+const char* pool_setting(const TaskRecord& record) {
+  return record.by_key ? "\"backend\" in the key's value" : "task.backend";
+}
 
-void explain_objection(const Fact& fact, const Policy& policy, Objection objection, Standing& standing) {
-  const Printable pool(fact.word.pool);
-  const AddressText addr = to_text(fact.addr);
+void explain_objection(const TaskRecord& record, const Policy& policy, Objection objection, Standing& standing) {
+  const Printable pool(record.announcement->pool);
+  const AddressText addr = to_text(record.membership.address());
   const int size = static_cast<int>(addr.size());
   switch (objection) {
     case Objection::kNone: return;
     case Objection::kNotAMember:
       return because(standing, Reason::kRetry, "the sidecar does not know this node as a member yet");
     case Objection::kBadPort:
-      return because(standing, Reason::kFix, "the announced port is %u; it must be 1 to 65535", fact.word.port);
+      return because(standing, Reason::kFix, "the announced port is %u; it must be 1 to 65535",
+                     record.announcement->port);
     case Objection::kBadPool:
       return because(standing, Reason::kFix,
                      "`%s` cannot be the name of a HAProxy backend: 1 to 64 of A-Z a-z 0-9 _ . : -; set %s", pool.text,
-                     pool_setting(fact));
+                     pool_setting(record));
     case Objection::kPoolNotAllowed: {
       FixedString<200> allowed;
       for (const auto& name : policy.pools) {
@@ -68,10 +71,10 @@ void explain_objection(const Fact& fact, const Policy& policy, Objection objecti
       }
       return because(standing, Reason::kFix,
                      "the backend `%s` is not in the sidecar's haproxy.backends (%.*s ); set %s to one of them",
-                     pool.text, static_cast<int>(allowed.size()), allowed.view().data(), pool_setting(fact));
+                     pool.text, static_cast<int>(allowed.size()), allowed.view().data(), pool_setting(record));
     }
     case Objection::kBadAddress:
-      if (fact.by_key) {
+      if (record.by_key) {
         return because(standing, Reason::kFix,
                        "the address %.*s in etcd cannot be a server's; register one that the proxy reaches", size,
                        addr.view().data());
@@ -81,7 +84,7 @@ void explain_objection(const Fact& fact, const Policy& policy, Objection objecti
           "the member's address %.*s cannot be a server's; set gossip.advertise to one that the proxy reaches", size,
           addr.view().data());
     case Objection::kLoopback:
-      if (fact.by_key) {
+      if (record.by_key) {
         return because(standing, Reason::kFix,
                        "the address %.*s in etcd is loopback, which the proxy would take for itself; register one that "
                        "the proxy reaches",
@@ -96,36 +99,36 @@ void explain_objection(const Fact& fact, const Policy& policy, Objection objecti
       return because(standing, Reason::kFix,
                      "another node's server has the same name in HAProxy; set another node.name");
     case Objection::kMemberNotAllowed: {
-      const auto rules = some_of(policy.members.rules_text(fact.word.pool));
+      const auto rules = some_of(policy.members.rules_text(record.announcement->pool));
       return because(standing, Reason::kFix,
                      "%s %.*s may not join the backend `%s`: the sidecar's haproxy.backend.NAME.members has %.*s%s; "
                      "change that list, or set %s to another",
-                     fact.by_key ? "the address" : "the member at", size, addr.view().data(), pool.text,
+                     record.by_key ? "the address" : "the member at", size, addr.view().data(), pool.text,
                      static_cast<int>(rules.size()), rules.view().data(),
-                     fact.by_key ? ", and a key of etcd has no tags" : "", pool_setting(fact));
+                     record.by_key ? ", and a key of etcd has no tags" : "", pool_setting(record));
     }
   }
 }
 
-std::string_view why_out(const Fact& fact, const Policy& policy) {
-  if (fact.departed) return "its task stops";
-  if (fact.departs()) return "its task has asked for it, for a while";
-  if (!fact.is_there() && fact.by_key) return "its key is gone from etcd";
-  if (fact.status == MemberStatus::kFailed || (!fact.is_there() && fact.failed_last)) return "its member has failed";
-  if (!fact.is_there()) return "its member has left";
-  if (fact.needs_word) return "its member was gone, and has not announced it again";
-  if (fact.cut_since != kNever) return "its task has ended without a word";
-  if (objection(fact, policy) != Objection::kNone) return "it may not be in this backend any more";
-  if (fact.shadowed) return "another task has its address and port";
-  if (fact.wish != announce::Wish::kNone) return "an operator wants it out";
-  if (fact.word.state != announce::TaskState::kReady) return "its worker is not ready";
+std::string_view why_out(const TaskRecord& record, const Policy& policy) {
+  if (record.announcement.has_departed()) return "its task stops";
+  if (record.departs()) return "its task has asked for it, for a while";
+  if (!record.is_present() && record.by_key) return "its key is gone from etcd";
+  if (record.membership.has_failed()) return "its member has failed";
+  if (!record.is_present()) return "its member has left";
+  if (record.announcement.is_outdated()) return "its member was gone, and has not announced it again";
+  if (record.cut_since != kNever) return "its task has ended without a word";
+  if (objection(record, policy) != Objection::kNone) return "it may not be in this backend any more";
+  if (record.shadowed) return "another task has its address and port";
+  if (record.wish != announce::Wish::kNone) return "an operator wants it out";
+  if (record.announcement->state != announce::TaskState::kReady) return "its worker is not ready";
   return "it is set anew";
 }
 
-void explain_reach(const Fact& fact, Standing& standing) {
-  const AddressText place = to_text(fact.place());
+void explain_reach(const TaskRecord& record, Standing& standing) {
+  const AddressText place = to_text(record.endpoint());
   const int size = static_cast<int>(place.size());
-  switch (fact.reach_result) {
+  switch (record.reachability.result()) {
     case ConnectResult::kConnected: return;
     case ConnectResult::kRefused:
       return because(standing, Reason::kFix,

@@ -13,11 +13,12 @@ namespace shoal::sidecar {
 __attribute__((format(printf, 3, 4))) void because(announce::Standing& standing, announce::Reason reason,
                                                    const char* format, ...);
 /// Where a pool is chosen.
-[[nodiscard]] const char* pool_setting(const Fact& fact);
-void explain_objection(const Fact& fact, const Policy& policy, Objection objection, announce::Standing& standing);
-/// The change that took the fact's server out of rotation.
-[[nodiscard]] std::string_view why_out(const Fact& fact, const Policy& policy);
-void explain_reach(const Fact& fact, announce::Standing& standing);
+[[nodiscard]] const char* pool_setting(const TaskRecord& record);
+void explain_objection(const TaskRecord& record, const Policy& policy, Objection objection,
+                       announce::Standing& standing);
+/// The change that took the record's server out of rotation.
+[[nodiscard]] std::string_view why_out(const TaskRecord& record, const Policy& policy);
+void explain_reach(const TaskRecord& record, announce::Standing& standing);
 void explain_refusal(const Server& server, bool has_slots, std::string_view socket, announce::Standing& standing);
 
 }  // namespace shoal::sidecar

@@ -11,8 +11,8 @@ namespace {
 /// Of each backend the key that was told first. A port is in few backends; what is told for more has no place.
 class FirstKeys {
  public:
-  void take(const Fact& key) {
-    const std::uint64_t pool = hash64(key.word.pool.bytes());
+  void take(const TaskRecord& key) {
+    const std::uint64_t pool = hash64(key.announcement->pool.bytes());
     auto* const known = std::find_if(firsts_.begin(), firsts_.end(), [pool](const First& f) { return f.pool == pool; });
     if (known != firsts_.end()) {
       known->order = std::min(known->order, key.order);
@@ -20,7 +20,7 @@ class FirstKeys {
       firsts_.push_back({pool, key.order});
     }
   }
-  [[nodiscard]] bool has(const Fact& key) const {
+  [[nodiscard]] bool has(const TaskRecord& key) const {
     return std::any_of(firsts_.begin(), firsts_.end(), [&key](const First& f) { return f.order == key.order; });
   }
 
@@ -35,12 +35,12 @@ class FirstKeys {
 /// Who serves there. A task's backends have one order.
 class Serving {
  public:
-  void take(const Fact& fact) {
-    least_ = std::min(least_, fact.order);
-    most_ = std::max(most_, fact.order);
+  void take(const TaskRecord& record) {
+    least_ = std::min(least_, record.order);
+    most_ = std::max(most_, record.order);
   }
-  [[nodiscard]] bool has_others_than(const Fact& fact) const {
-    return most_ != 0 && (least_ != fact.order || most_ != fact.order);
+  [[nodiscard]] bool has_others_than(const TaskRecord& record) const {
+    return most_ != 0 && (least_ != record.order || most_ != record.order);
   }
 
  private:
@@ -56,21 +56,27 @@ std::uint64_t Registry::place_key(const Endpoint& place) {
 }
 
 void Registry::set_place_key(std::uint32_t index) {
-  const Fact& fact = facts_[index];
-  place_keys_[index] = fact.has_word && fact.word.port != 0 && !fact.addr.empty() ? place_key(fact.place()) : 0;
+  const TaskRecord& record = records_[index];
+  place_keys_[index] =
+      record.announcement.exists() && record.announcement->port != 0 && !record.membership.address().empty()
+          ? place_key(record.endpoint())
+          : 0;
 }
 
-bool Registry::speaks(const Fact& fact) { return fact.is_there() && fact.servable && !fact.needs_word; }
+bool Registry::speaks(const TaskRecord& record) {
+  return record.is_present() && record.servable && !record.announcement.is_outdated();
+}
 
-bool Registry::wants_its_place(const Fact& fact) {
-  return speaks(fact) && !fact.departed && fact.word.state == announce::TaskState::kReady;
+bool Registry::wants_its_place(const TaskRecord& record) {
+  return speaks(record) && !record.announcement.has_departed() &&
+         record.announcement->state == announce::TaskState::kReady;
 }
 
 bool Registry::is_taken(const Endpoint& place) const {
   if (place.port == 0 || place.addr.empty()) return false;
   const std::uint64_t key = place_key(place);
   for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
-    if (place_keys_[i] == key && speaks(facts_[i])) return true;
+    if (place_keys_[i] == key && speaks(records_[i])) return true;
   }
   return false;
 }
@@ -80,20 +86,20 @@ std::uint32_t Registry::find_place(std::string_view pool, const Endpoint& place)
   const std::uint64_t key = place_key(place);
   std::uint32_t found = kNone;
   for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
-    if (place_keys_[i] != key || facts_[i].word.pool != pool || facts_[i].name_taken) continue;
-    if (wants_its_place(facts_[i]) && !facts_[i].shadowed) return i;
-    if (found == kNone || !facts_[i].departed) found = i;
+    if (place_keys_[i] != key || records_[i].announcement->pool != pool || records_[i].name_taken) continue;
+    if (wants_its_place(records_[i]) && !records_[i].shadowed) return i;
+    if (found == kNone || !records_[i].announcement.has_departed()) found = i;
   }
   return found;
 }
 
 /// The highest order of a key at this task's place that says nothing new beside the task's own word: of one that is
 /// there all keys', of one that failed those that were there before. 0 = none.
-std::uint64_t Registry::keys_overruled(const Fact& fact) {
-  if (fact.by_key || !fact.has_word || !fact.servable) return 0;
-  if (fact.is_there()) return UINT64_MAX;
-  const bool has_failed = fact.status == MemberStatus::kFailed || fact.status == MemberStatus::kReaped;
-  return has_failed && fact.failed_last && !fact.departed ? fact.last_when_gone : 0;
+std::uint64_t Registry::keys_overruled(const TaskRecord& record) {
+  if (record.by_key || !record.announcement.exists() || !record.servable) return 0;
+  if (record.is_present()) return UINT64_MAX;
+  return record.membership.has_failed() && !record.announcement.has_departed() ? record.membership.order_when_gone()
+                                                                               : 0;
 }
 
 /// Among the tasks that are there and want requests at one place, the one that announced last has it; among keys of one
@@ -101,48 +107,50 @@ std::uint64_t Registry::keys_overruled(const Fact& fact) {
 void Registry::settle_places(const Endpoint& place) {
   if (place.port == 0 || place.addr.empty()) return;
   const std::uint64_t key = place_key(place);
-  const auto counts = [](const Fact& fact) { return wants_its_place(fact); };
+  const auto counts = [](const TaskRecord& record) { return wants_its_place(record); };
   // One that departs keeps its place until it has left: who else announced it before is not there any more, whatever
   // answers there now.
-  const auto holds = [&](const Fact& fact) { return counts(fact) || (speaks(fact) && fact.departs()); };
+  const auto holds = [&](const TaskRecord& record) { return counts(record) || (speaks(record) && record.departs()); };
   std::uint64_t last = 0;
   std::uint64_t overruled = 0;
   Serving serving;
   for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
-    if (place_keys_[i] != key || facts_[i].by_key) continue;
-    if (holds(facts_[i])) last = std::max(last, facts_[i].order);
-    overruled = std::max(overruled, keys_overruled(facts_[i]));
-    if (counts(facts_[i])) serving.take(facts_[i]);
+    if (place_keys_[i] != key || records_[i].by_key) continue;
+    if (holds(records_[i])) last = std::max(last, records_[i].order);
+    overruled = std::max(overruled, keys_overruled(records_[i]));
+    if (counts(records_[i])) serving.take(records_[i]);
   }
   FirstKeys first_keys;                   // That have the place.
   std::uint64_t oldest_key = UINT64_MAX;  // That is there at all.
   for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
-    if (place_keys_[i] != key || !facts_[i].by_key || !counts(facts_[i])) continue;
-    oldest_key = std::min(oldest_key, facts_[i].order);
-    if (facts_[i].order <= overruled) continue;
-    first_keys.take(facts_[i]);
-    serving.take(facts_[i]);
+    if (place_keys_[i] != key || !records_[i].by_key || !counts(records_[i])) continue;
+    oldest_key = std::min(oldest_key, records_[i].order);
+    if (records_[i].order <= overruled) continue;
+    first_keys.take(records_[i]);
+    serving.take(records_[i]);
   }
   for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
     if (place_keys_[i] != key) continue;
-    Fact& fact = facts_[i];
-    const bool vouched = oldest_key != UINT64_MAX && oldest_key <= keys_overruled(fact);
-    if (std::exchange(fact.vouched, vouched) != vouched) mark_changed(i);
+    TaskRecord& record = records_[i];
+    const bool vouched = oldest_key != UINT64_MAX && oldest_key <= keys_overruled(record);
+    if (std::exchange(record.vouched, vouched) != vouched) mark_changed(i);
     // Who is gone has no place that another one serves: what answers there is that other one.
-    const bool is_beaten = fact.by_key ? !first_keys.has(fact) : fact.order < last;
-    const bool shadowed = counts(fact) ? is_beaten : serving.has_others_than(fact) && !speaks(fact) && !fact.departed;
-    if (shadowed == fact.shadowed) continue;
-    fact.shadowed = shadowed;
-    fact.reach = Reach::kUnknown;  // Who answers there now is another question than before.
+    const bool is_beaten = record.by_key ? !first_keys.has(record) : record.order < last;
+    const bool shadowed =
+        counts(record) ? is_beaten
+                       : serving.has_others_than(record) && !speaks(record) && !record.announcement.has_departed();
+    if (shadowed == record.shadowed) continue;
+    record.shadowed = shadowed;
+    record.reachability.reset();  // Who answers there now is another question than before.
     mark_changed(i);
   }
 }
 
 void Registry::set_servable(std::uint32_t index, bool servable) {
-  Fact& fact = facts_[index];
-  if (fact.servable == servable) return;
-  fact.servable = servable;
-  settle_places(fact.place());
+  TaskRecord& record = records_[index];
+  if (record.servable == servable) return;
+  record.servable = servable;
+  settle_places(record.endpoint());
 }
 
 }  // namespace shoal::sidecar

@@ -79,8 +79,8 @@ void Proxy::go_on(Instant now, Outbox& out) {
 // ---- facts
 
 void Proxy::fact_changed(Instant now, std::uint32_t index, const Wanted& goal, bool left_a_server) {
-  const Fact& fact = registry_[index];
-  const auto pool = haproxy::BackendName::parse(fact.word.pool);
+  const TaskRecord& fact = registry_[index];
+  const auto pool = haproxy::BackendName::parse(fact.announcement->pool);
   if (!pool) return;
   const bool wants_rotation = goal.goal == Goal::kInRotation || goal.goal == Goal::kUnverified;
   next_old_at_ = now;
@@ -95,7 +95,8 @@ void Proxy::fact_changed(Instant now, std::uint32_t index, const Wanted& goal, b
     if (row == ServerTable::kNone) ++shared_.counts.table_full;
   }
   if (row == ServerTable::kNone) return;
-  if (table_[row].observed.in_rotation()) table_[row].timed_from = fact.ready_since;  // It was there before its word.
+  if (table_[row].observed.in_rotation())
+    table_[row].timed_from = fact.announcement.ready_since();  // It was there before its word.
   if (orphan != SlotTable::kNone) adopt_slot(now, orphan, row);
   if (old_stray != ServerTable::kNone) take_over_old(old_stray, row);
   Server& server = table_[row];
@@ -104,9 +105,9 @@ void Proxy::fact_changed(Instant now, std::uint32_t index, const Wanted& goal, b
   server.stray_since = kNever;
   server.superseded = false;
   server.retry_at = kNever;  // What has changed deserves a try at once.
-  const NextStep next = next_step(goal, fact.place(), server.observed, now);
+  const NextStep next = next_step(goal, fact.endpoint(), server.observed, now);
   const bool is_asked = goal.ask != Ask::kNothing;
-  const bool has_moved = server.observed.present && !same_place(server.observed.address, fact.place());
+  const bool has_moved = server.observed.present && !same_place(server.observed.address, fact.endpoint());
   // What was seen in this absence says nothing of the next one, nor of what its task has left behind.
   if (!is_asked || has_moved) server.answer = PlaceAnswer{};
   if (next.step != Step::kNone || is_asked || server.leaving != Leaving::kNotAsked) touched_.insert(row);
@@ -114,15 +115,15 @@ void Proxy::fact_changed(Instant now, std::uint32_t index, const Wanted& goal, b
   if (server.observed.in_maintenance() && !server.observed.drained) drain_poll_at_ = now;
 }
 
-const Server* Proxy::find(const Fact& fact) const {
-  const std::uint32_t row = table_.find(fact.word.pool, fact.server.view());
+const Server* Proxy::find(const TaskRecord& fact) const {
+  const std::uint32_t row = table_.find(fact.announcement->pool, fact.server.view());
   return row == ServerTable::kNone ? nullptr : &table_[row];
 }
 
-bool Proxy::may_take(const Fact& fact) const {
-  if (!table_.may_have_pool(fact.word.pool)) return false;
+bool Proxy::may_take(const TaskRecord& fact) const {
+  if (!table_.may_have_pool(fact.announcement->pool)) return false;
   if (!has_read_ || options_.reads_only) return true;
-  const PoolNote& note = slots_.pool(table_.find_number(fact.word.pool));
+  const PoolNote& note = slots_.pool(table_.find_number(fact.announcement->pool));
   return note.slots > 0 || (!note.no_dynamic && options_.method != Method::kSlots);
 }
 
@@ -503,7 +504,7 @@ void Proxy::log_event(Outbox& out, EventKind kind, const Server* server, std::st
   event.place = server->observed.address;
   if (!has_task(*server)) return;
   event.node = registry_[server->fact].node;
-  event.place = registry_[server->fact].place();
+  event.place = registry_[server->fact].endpoint();
 }
 
 }  // namespace shoal::sidecar

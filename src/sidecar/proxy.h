@@ -92,9 +92,9 @@ class Proxy final {
   [[nodiscard]] bool has_task(const Server& server) const;
   [[nodiscard]] Wanted wanted_of(Instant now, const Server& server) const;
   /// The fact's server; null when the table has none.
-  [[nodiscard]] const Server* find(const Fact& fact) const;
+  [[nodiscard]] const Server* find(const TaskRecord& fact) const;
   /// False only when it is sure that this HAProxy will not take the fact's server as it is.
-  [[nodiscard]] bool may_take(const Fact& fact) const;
+  [[nodiscard]] bool may_take(const TaskRecord& fact) const;
   /// Why it takes no task into a pool that the settings name; empty = nothing is known to be wrong.
   [[nodiscard]] announce::ReasonText configured_fault() const;
   [[nodiscard]] std::string_view balance_fault() const { return balance_fault_told_; }
@@ -102,9 +102,9 @@ class Proxy final {
 
   // What a task is told (proxy_standing.cc).
   /// Adds what this HAProxy has of the server `name`, of the fact's present start or (`is_current` false) of another.
-  void add_to(announce::Standing& standing, const Fact& fact, std::string_view name, bool is_current) const;
+  void add_to(announce::Standing& standing, const TaskRecord& fact, std::string_view name, bool is_current) const;
   /// The first cause here that keeps the fact's server from where it is wanted.
-  void explain(const Fact& fact, announce::Standing& standing) const;
+  void explain(const TaskRecord& fact, announce::Standing& standing) const;
 
  private:
   // proxy.cc: what HAProxy says.
@@ -148,7 +148,7 @@ class Proxy final {
   void judge_foreign(Instant now, std::uint32_t index, Outbox& out);
   void log_foreign(Outbox& out, EventKind kind, const Server& server, std::string_view text);
   [[nodiscard]] static Wanted wanted_foreign(const Server& server);
-  void count_foreign(const Fact& fact, announce::Standing& standing) const;
+  void count_foreign(const TaskRecord& fact, announce::Standing& standing) const;
 
   // proxy_pools.cc: pools that can take no task.
   void ask_for_pools();
@@ -224,7 +224,7 @@ class Proxy final {
   [[nodiscard]] Endpoint place_of(const Server& server) const;
   [[nodiscard]] bool is_at_home(const Server& server) const;
 
-  [[nodiscard]] const Server* find_server(const Fact& fact, std::string_view name, bool is_current) const;
+  [[nodiscard]] const Server* find_server(const TaskRecord& fact, std::string_view name, bool is_current) const;
   [[nodiscard]] bool may_change_haproxy() const { return shared_.may_change_haproxy(); }
   void take_session_events(Instant now, Outbox& out);
   void act(Instant now, Outbox& out);

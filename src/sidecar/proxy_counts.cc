@@ -46,11 +46,12 @@ void Proxy::take_counts(std::string_view reply) {
 void Proxy::note_times(Server& server) {
   server.out_since = kNever;
   if (!has_task(server)) return;
-  const Fact& fact = registry_[server.fact];
-  const bool is_first = fact.ready_since != kNever && fact.ready_since != server.timed_from;
-  server.timed_from = fact.ready_since;
-  if (is_first && fact.status != MemberStatus::kRemembered) {
-    shared_.times.to_rotation.add(shared_.now - fact.ready_since);
+  const TaskRecord& fact = registry_[server.fact];
+  const bool is_first =
+      fact.announcement.ready_since() != kNever && fact.announcement.ready_since() != server.timed_from;
+  server.timed_from = fact.announcement.ready_since();
+  if (is_first && fact.membership.status() != MemberStatus::kRemembered) {
+    shared_.times.to_rotation.add(shared_.now - fact.announcement.ready_since());
   }
 }
 

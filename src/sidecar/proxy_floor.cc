@@ -34,12 +34,12 @@ void say_share(char (&text)[160], const PoolShare& others, const PoolShare& shar
 /// Where HAProxy sends its requests; its task may have moved since.
 Endpoint Proxy::place_of(const Server& server) const {
   const bool is_to_return = !server.observed.present && has_task(server);
-  return is_to_return ? registry_[server.fact].place() : server.observed.address;
+  return is_to_return ? registry_[server.fact].endpoint() : server.observed.address;
 }
 
 /// Its task is where HAProxy sends the requests.
 bool Proxy::is_at_home(const Server& server) const {
-  return has_task(server) && same_place(server.observed.address, registry_[server.fact].place());
+  return has_task(server) && same_place(server.observed.address, registry_[server.fact].endpoint());
 }
 
 /// What is to be done of `goal`: a server that is asked to leave stays as it is until it may.
@@ -80,7 +80,7 @@ Wanted Proxy::kept_meanwhile(const Server& server) const {
   Wanted kept;
   if (!has_task(server) || (!server.observed.present && !server.answer.connected())) return kept;
   kept.goal = Goal::kInRotation;
-  kept.weight = registry_[server.fact].word.weight;
+  kept.weight = registry_[server.fact].announcement->weight;
   return kept;
 }
 
@@ -143,7 +143,7 @@ Wanted Proxy::weigh_let_go(Instant now, std::uint32_t index, const Wanted& goal)
 }
 
 bool Proxy::is_forgotten(Instant now, const Server& server) const {
-  if (has_task(server)) return registry_[server.fact].status == MemberStatus::kReaped;
+  if (has_task(server)) return registry_[server.fact].membership.status() == MemberStatus::kReaped;
   return server.stray_since != kNever && now >= server.stray_since + options_.policy.forget_after;
 }
 

@@ -83,12 +83,13 @@ Wanted Proxy::wanted_foreign(const Server& server) {
 }
 
 /// HAProxy may send requests to the task by way of these too.
-void Proxy::count_foreign(const Fact& fact, announce::Standing& standing) const {
+void Proxy::count_foreign(const TaskRecord& fact, announce::Standing& standing) const {
   if (!has_foreign_) return;
   for (std::uint32_t i = 0; i < table_.size(); ++i) {
     const Server& server = table_[i];
     const bool is_there = server.used && server.foreign != Foreign::kNo && server.observed.present;
-    if (!is_there || fact.word.pool != server.pool.view() || !same_place(server.observed.address, fact.place()))
+    if (!is_there || fact.announcement->pool != server.pool.view() ||
+        !same_place(server.observed.address, fact.endpoint()))
       continue;
     const bool is_out = server.observed.in_maintenance();
     standing.out = standing.out && is_out;

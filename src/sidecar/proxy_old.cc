@@ -67,7 +67,7 @@ void Proxy::ended_in_old_process(const Server& server, Outbox& out) {
 /// Whether requests are left in a process that was given up is never known: `drained` is not said of them. A task that
 /// stops waits for as long as its drain may take, and who has gone waits no more.
 void Proxy::forget_given_up(Server& server) {
-  const bool is_waited_for = has_task(server) && registry_[server.fact].is_there();
+  const bool is_waited_for = has_task(server) && registry_[server.fact].is_present();
   if (is_waited_for && shared_.now < given_up_until_) return;
   if (std::exchange(server.has_given_up, false) && has_task(server)) shared_.standing_changed(server.fact);
 }

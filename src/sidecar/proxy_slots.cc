@@ -70,7 +70,7 @@ bool Proxy::see_slots(Instant now, Outbox& out) {
     if (!slot.seen) continue;
     if (slot.server != Slot::kNone) {
       Server& server = table_[slot.server];
-      const bool has_address = has_task(server) && same_place(slot.row.address, registry_[server.fact].place());
+      const bool has_address = has_task(server) && same_place(slot.row.address, registry_[server.fact].endpoint());
       // The address was not written: the batch broke off, or it was refused. Or it is on its way.
       if (!server.observed.present && slot.in_maintenance() && !has_address) {
         const bool is_on_its_way = now < slot.address_due;
@@ -142,9 +142,9 @@ void Proxy::unbind(Instant now, Server& server) {
 /// The slot that has the fact's place and is nobody's: a stray's until now, an operator's mark, one of which it is not
 /// known whether it has requests, or that of an earlier start, or of a task whose place the fact has taken.
 std::uint32_t Proxy::find_orphan(std::uint32_t fact) const {
-  const std::uint32_t pool_number = table_.find_number(registry_[fact].word.pool);
+  const std::uint32_t pool_number = table_.find_number(registry_[fact].announcement->pool);
   if (slots_.pool(pool_number).slots == 0) return SlotTable::kNone;
-  const Endpoint place = registry_[fact].place();
+  const Endpoint place = registry_[fact].endpoint();
   const auto is_nobodys = [&](const Server& server) {
     return is_stray(server) || registry_[server.fact].shadowed || (server.fact == fact && !has_task(server));
   };
@@ -161,12 +161,12 @@ std::uint32_t Proxy::find_orphan(std::uint32_t fact) const {
 /// A slot's row that stands for nothing any more but requests in an old process, at the fact's place.
 std::uint32_t Proxy::find_old_stray(std::uint32_t fact) const {
   if (!session_.has_old()) return ServerTable::kNone;
-  const Fact& of = registry_[fact];
+  const TaskRecord& of = registry_[fact];
   for (std::uint32_t i = 0; i < table_.size(); ++i) {
     const Server& server = table_[i];
     if (!server.used || !is_stray(server) || server.observed.present || !server.has_old()) continue;
     if (!slot_number(server.name.view(), options_.registry.server_prefix.view())) continue;
-    if (server.pool == of.word.pool.view() && same_place(server.old_place, of.place())) return i;
+    if (server.pool == of.announcement->pool.view() && same_place(server.old_place, of.endpoint())) return i;
   }
   return ServerTable::kNone;
 }
@@ -206,7 +206,7 @@ bool Proxy::find_slot(Instant now, std::uint32_t row, Outbox& out) {
     adopt_slot(now, orphan, row);
     return false;  // It stands already: what it needs is planned anew.
   }
-  const std::uint32_t index = slots_.find_free(server.pool_number, registry_[server.fact].place());
+  const std::uint32_t index = slots_.find_free(server.pool_number, registry_[server.fact].endpoint());
   if (index != SlotTable::kNone) {
     bind(index, row);
     return true;

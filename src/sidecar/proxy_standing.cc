@@ -13,8 +13,8 @@ constexpr Duration kNobodyFor = 1s;
 using announce::Reason;
 using announce::Standing;
 
-const Server* Proxy::find_server(const Fact& fact, std::string_view name, bool is_current) const {
-  const std::uint32_t index = table_.find(fact.word.pool, name);
+const Server* Proxy::find_server(const TaskRecord& fact, std::string_view name, bool is_current) const {
+  const std::uint32_t index = table_.find(fact.announcement->pool, name);
   if (index != ServerTable::kNone) return &table_[index];
   if (is_current) return nullptr;
   // An earlier start's pool is not remembered.
@@ -36,7 +36,7 @@ bool Proxy::is_gone() const {
   return since != kNever && shared_.now - since >= kNobodyFor;
 }
 
-void Proxy::add_to(Standing& standing, const Fact& fact, std::string_view name, bool is_current) const {
+void Proxy::add_to(Standing& standing, const TaskRecord& fact, std::string_view name, bool is_current) const {
   const Server* const server = name.empty() ? nullptr : find_server(fact, name, is_current);
   if (server != nullptr && server->has_old()) {  // In an old process, also while the new one does not answer yet.
     standing.drained = false;
@@ -51,8 +51,8 @@ void Proxy::add_to(Standing& standing, const Fact& fact, std::string_view name, 
   if (server != nullptr && server->bound()) {
     standing.server = announce::ServerName(name_in_haproxy(*server).view());
   }
-  const bool has_it =
-      has_read_ && is_present && server->observed.in_rotation() && same_place(server->observed.address, fact.place());
+  const bool has_it = has_read_ && is_present && server->observed.in_rotation() &&
+                      same_place(server->observed.address, fact.endpoint());
   standing.in_rotation = standing.in_rotation && has_it;
   standing.proxies_in_rotation += has_it && is_current ? 1 : 0;
   const bool is_in_doubt = server != nullptr && server->in_doubt;
@@ -63,7 +63,7 @@ void Proxy::add_to(Standing& standing, const Fact& fact, std::string_view name, 
   if (is_current) count_foreign(fact, standing);
 }
 
-void Proxy::explain(const Fact& fact, Standing& standing) const {
+void Proxy::explain(const TaskRecord& fact, Standing& standing) const {
   const Server* const server = find(fact);
   const std::string_view socket = options_.sockets[number_];
   const int socket_size = static_cast<int>(socket.size());
@@ -77,7 +77,7 @@ void Proxy::explain(const Fact& fact, Standing& standing) const {
       explain_refusal(*server, has_slots, socket, standing);
     return;
   }
-  const announce::ReasonText fault = pool_fault(fact.word.pool, pool_setting(fact));
+  const announce::ReasonText fault = pool_fault(fact.announcement->pool, pool_setting(fact));
   if (!fault.empty())
     return because(standing, Reason::kFix, "%.*s", static_cast<int>(fault.size()), fault.view().data());
   if (options_.reads_only && (server == nullptr || !server->observed.present)) {
@@ -98,7 +98,7 @@ void Proxy::explain(const Fact& fact, Standing& standing) const {
   }
   if (server->observed.present && server->observed.admin == 0 && server->observed.weight > 0 &&
       !server->observed.in_rotation()) {
-    const AddressText place = to_text(fact.place());
+    const AddressText place = to_text(fact.endpoint());
     if (options_.check_first) {
       return because(standing, Reason::kNone, "HAProxy's own check of %.*s has not passed yet",
                      static_cast<int>(place.size()), place.view().data());
@@ -125,7 +125,7 @@ ServerView Proxy::view_of(Instant now, std::uint32_t index) const {
   if (server.bound()) view.slot = name_in_haproxy(server);
   view.place = server.observed.address;
   view.fact = has_task(server) ? server.fact : Registry::kNone;
-  if (has_task(server)) view.place = registry_[server.fact].place();
+  if (has_task(server)) view.place = registry_[server.fact].endpoint();
   view.wanted = wanted_of(now, server);
   view.observed = server.observed;
   view.in_flight = server.in_flight + server.old_in_flight();

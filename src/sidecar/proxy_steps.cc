@@ -120,8 +120,8 @@ bool Proxy::plan_step(Instant now, std::uint32_t index, Outbox& out) {
   if (server.foreign != Foreign::kNo) judge_foreign(now, index, out);
   const bool claimed = has_task(server);
   if (!claimed && server.fact != Registry::kNone) {  // Its task has another server by now.
-    const Fact& fact = registry_[server.fact];
-    server.superseded = fact.used && fact.has_word && !fact.name_taken;
+    const TaskRecord& fact = registry_[server.fact];
+    server.superseded = fact.used && fact.announcement.exists() && !fact.name_taken;
     if (server.stray_since == kNever) server.stray_since = now;
   }
   const bool waits = waits_for_successor(server);
@@ -132,7 +132,7 @@ bool Proxy::plan_step(Instant now, std::uint32_t index, Outbox& out) {
   fit_weight(server, goal);
   // One that is kept stays where it stands, wherever its task is said to be by now.
   const bool is_kept = server.leaving == Leaving::kKept;
-  const Endpoint place = claimed && !is_kept ? registry_[server.fact].place() : place_of(server);
+  const Endpoint place = claimed && !is_kept ? registry_[server.fact].endpoint() : place_of(server);
   const NextStep next = next_step(goal, place, server.observed, now);
   plan_at_ = earlier(plan_at_, earlier(goal.changes_at, next.not_before));
   if (next.step == Step::kNone) {
@@ -262,7 +262,7 @@ Proxy::StepCommands Proxy::commands_of(std::uint32_t index, std::uint16_t weight
   switch (step) {
     case Step::kNone: break;
     case Step::kAdd:
-      command.address = registry_[server.fact].place();
+      command.address = registry_[server.fact].endpoint();
       if (slot != nullptr) {
         if (slot->row.weight > 0) set_weight(0);
         add(haproxy::CommandKind::kSetAddress);

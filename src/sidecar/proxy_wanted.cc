@@ -15,9 +15,9 @@ constexpr Duration kAskAtOnce = 5ms;
 
 bool Proxy::has_task(const Server& server) const {
   if (server.fact == Registry::kNone) return false;
-  const Fact& fact = registry_[server.fact];
-  return fact.used && fact.has_word && !fact.name_taken && fact.server == server.name &&
-         fact.word.pool == server.pool.view();
+  const TaskRecord& fact = registry_[server.fact];
+  return fact.used && fact.announcement.exists() && !fact.name_taken && fact.server == server.name &&
+         fact.announcement->pool == server.pool.view();
 }
 
 Wanted Proxy::wanted_of(Instant now, const Server& server) const {
@@ -52,23 +52,23 @@ Instant Proxy::may_touch_from(const Server& server) const {
 /// Its successor stands for the very same worker, and is not in rotation yet: so long the old server stays.
 bool Proxy::waits_for_successor(const Server& server) const {
   if (!server.observed.in_rotation() || !has_task(server)) return false;
-  const Fact& fact = registry_[server.fact];
-  if (!fact.shadowed || fact.wish != announce::Wish::kNone || fact.word.state != announce::TaskState::kReady) {
+  const TaskRecord& fact = registry_[server.fact];
+  if (!fact.shadowed || fact.wish != announce::Wish::kNone || fact.announcement->state != announce::TaskState::kReady) {
     return false;
   }
-  const std::uint32_t index = registry_.find_place(fact.word.pool, fact.place());
+  const std::uint32_t index = registry_.find_place(fact.announcement->pool, fact.endpoint());
   if (index == Registry::kNone || index == server.fact) return false;
-  const Fact& successor = registry_[index];
+  const TaskRecord& successor = registry_[index];
   // Of two tasks in a pool of slots the later one takes over the slot itself, once it is free to (find_slot).
-  if (!(fact.by_key || successor.by_key || server.bound()) || successor.shadowed || !successor.is_there() ||
-      successor.word.state != announce::TaskState::kReady) {
+  if (!(fact.by_key || successor.by_key || server.bound()) || successor.shadowed || !successor.is_present() ||
+      successor.announcement->state != announce::TaskState::kReady) {
     return false;
   }
-  if (successor.reach == Reach::kFailed && successor.reach_result == ConnectResult::kRefused) return false;
-  const std::uint32_t row = table_.find(successor.word.pool, successor.server.view());
+  if (successor.reachability.has_failed() && successor.reachability.result() == ConnectResult::kRefused) return false;
+  const std::uint32_t row = table_.find(successor.announcement->pool, successor.server.view());
   if (row == ServerTable::kNone) return true;
   const Observed& its = table_[row].observed;
-  return !its.in_rotation() || !same_place(its.address, fact.place());  // It may have come from elsewhere.
+  return !its.in_rotation() || !same_place(its.address, fact.endpoint());  // It may have come from elsewhere.
 }
 
 /// When to ask a place again whose server is asked to leave, or is out; `usual` for those that gossip tells. A
@@ -80,7 +80,7 @@ Duration Proxy::ask_again_after(Instant now, const Server& server, Duration usua
     return std::clamp<Duration>(server.answer.at - registry_[server.fact].cut_since, kAskAtOnce, usual);
   }
   if (!has_task(server) || !registry_[server.fact].by_key) return usual;
-  const Instant gone_since = registry_[server.fact].gone_since;
+  const Instant gone_since = registry_[server.fact].membership.gone_since();
   if (gone_since == kNever || now >= gone_since + kKeysStopWithin) return usual;
   return std::clamp<Duration>(kAskPace * static_cast<int>(table_.used()), kAskAgainSoon, usual);
 }
@@ -89,7 +89,7 @@ Duration Proxy::ask_again_after(Instant now, const Server& server, Duration usua
 Wanted Proxy::kept_for_successor(const Server& server) const {
   Wanted kept;
   kept.goal = Goal::kInRotation;
-  kept.weight = registry_[server.fact].word.weight;
+  kept.weight = registry_[server.fact].announcement->weight;
   return kept;
 }
 

@@ -33,7 +33,7 @@ Queries::Queries(const TalkOptions& options, Registry& registry, Solicits& solic
 /// kNone for whom gossip does not know, whatever else is known of that name.
 std::uint32_t Queries::find_member(std::string_view node) const {
   const std::uint32_t index = registry_.find(node);
-  return index != Registry::kNone && registry_[index].may_speak ? index : Registry::kNone;
+  return index != Registry::kNone && registry_[index].peer.may_speak ? index : Registry::kNone;
 }
 
 // ---- members
@@ -41,29 +41,27 @@ std::uint32_t Queries::find_member(std::string_view node) const {
 void Queries::on_member(Instant now, const Member& member, TaskOutbox& out) {
   const std::uint32_t known = find_member(member.name);
   if (member.status == MemberStatus::kReaped && known != Registry::kNone) forget(known, out);
-  const bool was_there = known != Registry::kNone && registry_[known].is_there();
-  const bool was_alive = known != Registry::kNone && registry_[known].status == MemberStatus::kAlive;
+  const bool was_there = known != Registry::kNone && registry_[known].is_present();
+  const bool was_alive = known != Registry::kNone && registry_[known].membership.status() == MemberStatus::kAlive;
   const std::uint32_t index = registry_.on_member(now, member.name, member.gossip.addr, member.status);
   if (index == Registry::kNone || member.status == MemberStatus::kReaped) return;
-  Fact& fact = registry_[index];
-  const bool has_moved = fact.gossip != member.gossip;
-  const bool has_other_tags = fact.tags.has_value() && *fact.tags != member.tags;
-  const bool became_task = member.is_task && !fact.is_task;
+  TaskRecord& record = registry_[index];
+  const bool has_moved = record.peer.endpoint != member.gossip;
+  const bool has_other_tags = record.tags.has_value() && *record.tags != member.tags;
+  const bool became_task = member.is_task && !record.peer.is_task;
   // Suspicion breaks the quiet time by which a silent peer is believed.
-  if (!was_alive || has_moved) fact.alive_since = now;
-  if (has_moved) fact.answered_start = 0;
-  fact.may_speak = true;
-  fact.gossip = member.gossip;
-  fact.is_shoal = member.is_shoal;
-  fact.is_task = member.is_task;
-  registry_.each_of_node(index, [&](std::uint32_t i) {
-    registry_[i].tags = member.tags;
-    // With other tags it may be refused, or let in, where it was not: asked, it asks what has become of it.
-    if (has_moved || has_other_tags) registry_[i].confirmed = false;
-  });
-  if (!fact.is_there()) solicits_.stop(index);
+  if (!was_alive || has_moved) record.peer.alive_since = now;
+  if (has_moved) registry_.forget_answer(index);
+  record.peer.may_speak = true;
+  record.peer.endpoint = member.gossip;
+  record.peer.is_shoal = member.is_shoal;
+  record.peer.is_task = member.is_task;
+  registry_.each_of_node(index, [&](std::uint32_t i) { registry_[i].tags = member.tags; });
+  // With other tags it may be refused, or let in, where it was not: asked, it asks what has become of it.
+  if (has_moved || has_other_tags) registry_.revoke_confirmations(index);
+  if (!record.is_present()) solicits_.stop(index);
   const bool is_new = !was_there || has_moved || became_task || has_other_tags;
-  if (fact.is_there() && is_new && fact.is_task) solicits_.want(index, false);
+  if (record.is_present() && is_new && record.peer.is_task) solicits_.want(index, false);
   release_held(now, index, out);
   solicits_.start_wanted(now, out);
 }
@@ -78,7 +76,7 @@ void Queries::forget(std::uint32_t index, TaskOutbox& out) {
         });
   });
   solicits_.forget(index);
-  registry_[index].may_speak = false;
+  registry_[index].peer.may_speak = false;
 }
 
 // ---- queries
@@ -108,14 +106,14 @@ void Queries::on_query(Instant now, const Query& query, TaskOutbox& out) {
 
 void Queries::judge(Instant now, QueryKind kind, std::uint64_t ref, std::uint32_t index, const Endpoint& source,
                     Bytes payload, TaskOutbox& out) {
-  const Fact& fact = registry_[index];
-  if (!same_place(source, fact.gossip)) {
+  const TaskRecord& record = registry_[index];
+  if (!same_place(source, record.peer.endpoint)) {
     ++counters_.refused_source;
     ReasonText text;
     (void)text.append("the query comes from ");
     (void)text.append(to_text(source));
     (void)text.append(", but this member's gossip address is ");
-    (void)text.append(to_text(fact.gossip));
+    (void)text.append(to_text(record.peer.endpoint));
     (void)text.append("; does another node use the same node.name?");
     return refuse(kind, ref, Reason::kRetry, text, out);  // The gossip may be a moment behind a move.
   }
@@ -127,8 +125,8 @@ void Queries::judge(Instant now, QueryKind kind, std::uint64_t ref, std::uint32_
 
 void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t first, Bytes payload, TaskOutbox& out) {
   constexpr QueryKind kKind = QueryKind::kAnnounce;
-  const Fact& node = registry_[first];
-  if (!node.is_there()) {
+  const TaskRecord& node = registry_[first];
+  if (!node.is_present()) {
     ++counters_.refused_not_alive;
     return refuse(kKind, ref, Reason::kRetry, "the proxy's sidecar does not see this node as alive yet", out);
   }
@@ -142,18 +140,18 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
     ++counters_.refused_port;
     return refuse(kKind, ref, Reason::kFix, "the announced port is 0; announce the port that the proxy must use", out);
   }
-  if (objection(node.gossip.addr, options_.allow_loopback) != Objection::kNone) {
+  if (objection(node.peer.endpoint.addr, options_.allow_loopback) != Objection::kNone) {
     ++counters_.refused_address;
     ReasonText text;
-    (void)text.append(to_text(node.gossip.addr));
+    (void)text.append(to_text(node.peer.endpoint.addr));
     (void)text.append(" is not an address that the proxy may be sent to; set gossip.advertise to one that it reaches");
     return refuse(kKind, ref, Reason::kFix, text, out);
   }
   const std::uint32_t index = said->further ? registry_.find_or_add_further(first, said->pool) : first;
   if (index == Registry::kNone) return refuse(kKind, ref, Reason::kRetry, kNoRoom, out);
-  const Fact& fact = registry_[index];
+  const TaskRecord& record = registry_[index];
   const Question asked{kKind, said->state, said->generation.start_id};
-  const Freshness judged = registry_.freshness(now, fact, *said);
+  const Freshness judged = registry_.freshness(now, record, *said);
   switch (judged) {
     case Freshness::kNews:
     case Freshness::kAgain:
@@ -162,15 +160,15 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
       return wait_or_answer(now, asked, ref, index, {}, out);  // What HAProxy shows is from before.
     case Freshness::kRepeat:
       ++counters_.announces_repeated;
-      if (fact.has_claim) solicits_.want(first, true);
-      return wait_or_answer(now, asked, ref, index, standings_.standing(fact), out);
+      if (record.confirmation.has_claim()) solicits_.want(first, true);
+      return wait_or_answer(now, asked, ref, index, standings_.standing(record), out);
     case Freshness::kEarlierStart:
     case Freshness::kStale:
     case Freshness::kDeparted: ++counters_.stale;
   }
-  const bool is_claims = fact.has_claim && asked.start_id == fact.claimed.generation.start_id;
-  if (is_claims || (fact.has_word && asked.start_id == fact.word.generation.start_id)) {
-    return answer(asked, ref, fact, standings_.standing(fact), out);
+  const bool is_claims = record.confirmation.has_claim_of(asked.start_id);
+  if (is_claims || record.announcement.is_of_start(asked.start_id)) {
+    return answer(asked, ref, record, standings_.standing(record), out);
   }
   refuse_stale(ref, first, judged, out);
 }
@@ -181,8 +179,8 @@ void Queries::refuse_stale(std::uint64_t ref, std::uint32_t first, Freshness jud
     return refuse(QueryKind::kAnnounce, ref, Reason::kFix, kHasDeparted, out);
   }
   // Which of the two lives, the member's own address tells.
-  registry_[first].confirmed = false;
-  registry_[first].answered_start = 0;
+  registry_.revoke_first_confirmation(first);
+  registry_.forget_answer(first);
   solicits_.want(first, false);
   refuse(QueryKind::kAnnounce, ref, Reason::kRetry,
          judged == Freshness::kStale ? "a later word of this start is known; it is being asked"
@@ -200,45 +198,45 @@ void Queries::judge_departure(Instant now, std::uint64_t ref, std::uint32_t firs
   }
   const std::uint32_t index = said->further ? registry_.find_or_add_further(first, said->pool) : first;
   if (index == Registry::kNone) return refuse(kAsked.kind, ref, Reason::kRetry, kNoRoom, out);
-  const Fact& fact = registry_[index];
-  switch (registry_.freshness(now, fact, *said)) {
+  const TaskRecord& record = registry_[index];
+  switch (registry_.freshness(now, record, *said)) {
     case Freshness::kNews:
     case Freshness::kAgain:
       ++counters_.departs_taken;
       registry_.take(now, index, *said);
-      if (!said->further) out.add(TaskDeparts{fact.node});
+      if (!said->further) out.add(TaskDeparts{record.node});
       return wait_or_answer(now, kAsked, ref, index, {}, out);
     case Freshness::kRepeat:
       ++counters_.departs_repeated;
-      return wait_or_answer(now, kAsked, ref, index, standings_.standing(fact), out);
+      return wait_or_answer(now, kAsked, ref, index, standings_.standing(record), out);
     case Freshness::kEarlierStart:
     case Freshness::kStale:
-    case Freshness::kDeparted: ++counters_.stale; return answer(kAsked, ref, fact, standings_.standing(fact), out);
+    case Freshness::kDeparted: ++counters_.stale; return answer(kAsked, ref, record, standings_.standing(record), out);
   }
 }
 
 // ---- answers
 
 void Queries::on_standing(std::uint32_t index, const announce::Standing& standing, TaskOutbox& out) {
-  const Fact& fact = registry_[index];
+  const TaskRecord& record = registry_[index];
   waiting_.take(
-      index, [&](const WaitingQuery& query) { return is_settled(query.asked, fact, standing); },
-      [&](const WaitingQuery& query) { answer(query.asked, query.ref, fact, standing, out); });
+      index, [&](const WaitingQuery& query) { return is_settled(query.asked, record, standing); },
+      [&](const WaitingQuery& query) { answer(query.asked, query.ref, record, standing, out); });
 }
 
 void Queries::wait_or_answer(Instant now, const Question& asked, std::uint64_t ref, std::uint32_t index,
                              const announce::Standing& standing, TaskOutbox& out) {
-  const Fact& fact = registry_[index];
-  if (is_settled(asked, fact, standing)) return answer(asked, ref, fact, standing, out);
-  if (waiting_.full()) return answer_pending(asked, ref, fact, out);
+  const TaskRecord& record = registry_[index];
+  if (is_settled(asked, record, standing)) return answer(asked, ref, record, standing, out);
+  if (waiting_.full()) return answer_pending(asked, ref, record, out);
   waiting_.push({ref, index, asked, now + options_.pending_after});
 }
 
-void Queries::answer(const Question& asked, std::uint64_t ref, const Fact& fact, const announce::Standing& standing,
-                     TaskOutbox& out) const {
+void Queries::answer(const Question& asked, std::uint64_t ref, const TaskRecord& record,
+                     const announce::Standing& standing, TaskOutbox& out) const {
   const bool departs = asked.kind == QueryKind::kDepart;
   out.add(Answer{ref, departs ? out.encode(answer_depart(standing))
-                              : out.encode(with_offer(answer_announce(asked, fact, standing)))});
+                              : out.encode(with_offer(answer_announce(asked, record, standing)))});
 }
 
 announce::AnnounceAnswer Queries::with_offer(announce::AnnounceAnswer answer) const {
@@ -246,12 +244,12 @@ announce::AnnounceAnswer Queries::with_offer(announce::AnnounceAnswer answer) co
   return answer;
 }
 
-void Queries::answer_pending(const Question& asked, std::uint64_t ref, const Fact& fact, TaskOutbox& out) {
+void Queries::answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record, TaskOutbox& out) {
   ++counters_.pending_answers;
-  const announce::Standing standing = standings_.standing(fact);
+  const announce::Standing standing = standings_.standing(record);
   const bool departs = asked.kind == QueryKind::kDepart;
   out.add(Answer{ref, departs ? out.encode(pending_depart(standing))
-                              : out.encode(with_offer(pending_announce(asked, fact, standing)))});
+                              : out.encode(with_offer(pending_announce(asked, record, standing)))});
 }
 
 void Queries::refuse(QueryKind kind, std::uint64_t ref, Reason reason, std::string_view text, TaskOutbox& out) {

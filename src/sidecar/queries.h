@@ -56,7 +56,7 @@ struct Query {
 /// Whoever knows what HAProxy shows of a task's server.
 class Standings {
  public:
-  [[nodiscard]] virtual announce::Standing standing(const Fact& fact) const = 0;
+  [[nodiscard]] virtual announce::Standing standing(const TaskRecord& record) const = 0;
 
  protected:
   ~Standings() = default;
@@ -115,7 +115,7 @@ class Queries final {
   void forget(std::uint32_t index, TaskOutbox& out);
   void judge(Instant now, QueryKind kind, std::uint64_t ref, std::uint32_t index, const Endpoint& source, Bytes payload,
              TaskOutbox& out);
-  // `first`: the node's first fact; the word may be of a further one.
+  // `first`: the node's first record; the word may be of a further one.
   void judge_announcement(Instant now, std::uint64_t ref, std::uint32_t first, Bytes payload, TaskOutbox& out);
   void judge_departure(Instant now, std::uint64_t ref, std::uint32_t first, Bytes payload, TaskOutbox& out);
   void refuse_stale(std::uint64_t ref, std::uint32_t first, Freshness judged, TaskOutbox& out);
@@ -125,10 +125,10 @@ class Queries final {
 
   void wait_or_answer(Instant now, const Question& asked, std::uint64_t ref, std::uint32_t index,
                       const announce::Standing& standing, TaskOutbox& out);
-  void answer(const Question& asked, std::uint64_t ref, const Fact& fact, const announce::Standing& standing,
+  void answer(const Question& asked, std::uint64_t ref, const TaskRecord& record, const announce::Standing& standing,
               TaskOutbox& out) const;
   [[nodiscard]] announce::AnnounceAnswer with_offer(announce::AnnounceAnswer answer) const;
-  void answer_pending(const Question& asked, std::uint64_t ref, const Fact& fact, TaskOutbox& out);
+  void answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record, TaskOutbox& out);
   static void refuse(QueryKind kind, std::uint64_t ref, announce::Reason reason, std::string_view text,
                      TaskOutbox& out);
 

@@ -1,5 +1,5 @@
 // What the sidecar knows of each node: the member's address and status as gossip says, the task's last word, and what
-// it claims beside that. Facts only; what to do about them is desired_state.h's, what to answer the task answers.h's.
+// it claims beside that. Records only; what to do about them is desired_state.h's, what to answer the task answers.h's.
 //
 //   start       one life of a task, told apart by start_id (0 = a Go peer)
 //   word        one announce, solicit answer or depart; within a start the highest seq is the last word
@@ -7,12 +7,12 @@
 //   place       address:port; the address is always the member's own
 //   tombstone   what is remembered of a start that departed or was forgotten, so that a late word cannot revive it
 //
-// A task may join several backends. For its first one there is the fact that `find` gives; each further one is a fact
-// of its own, in a chain behind that. The member is the same for all of them, each has its own last word and server.
+// A task may join several backends. For its first one there is the record that `find` gives; each further one is a
+// record of its own, in a chain behind that. The member is the same for all of them, each has its own last word and
+// server.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -23,9 +23,8 @@
 #include "base/member_status.h"
 #include "base/time.h"
 #include "haproxy/runtime_codec.h"
-#include "sidecar/admission.h"
-#include "sidecar/connects.h"
 #include "sidecar/last_pool.h"
+#include "sidecar/task_record.h"
 
 namespace shoal::sidecar {
 
@@ -44,79 +43,8 @@ struct RegistryOptions {
   FixedString<32> server_prefix{"shoal-"};
 };
 
-/// How far the service's place has been shown to answer.
-enum class Reach : std::uint8_t { kUnknown, kAsked, kReached, kFailed };
-
-struct Fact {
-  announce::NodeName node;
-  bool used = false;
-  std::uint32_t first =
-      NameIndex::kNone;                   // Of a further backend: the node's first fact. Its `word.pool` never changes.
-  std::uint32_t next = NameIndex::kNone;  // The next further one of the same node.
-
-  bool is_member = false;
-  MemberStatus status = MemberStatus::kReaped;
-  IpAddress addr;
-  Instant gone_since = kNever;       // When it failed or left; kNever while it is there.
-  Instant back_since = kNever;       // When it was there again after that.
-  bool failed_last = false;          // It failed rather than left; also once it has been reaped.
-  bool by_key = false;               // A key tells of it, not gossip (kKeyNodePrefix).
-  std::optional<TagMarks> tags;      // As gossip tells them; none before it has.
-  bool vouched = false;              // A key that was there before it failed, and still is, has its place.
-  Instant doubted_until{};           // Before that its key's absence is no proof: it leaves only if its place refuses.
-  std::uint64_t last_when_gone = 0;  // The highest `order` of all when it failed or left.
-
-  bool has_word = false;
-  announce::Announcement word;  // `pool` is filled in; a depart fills port, pool and generation.
-  bool departed = false;        // Final for its start; for a while: word.state is kDeparting without this.
-  bool needs_word = false;      // Failed or left since the last word: that word does not count any more.
-  bool shadowed = false;        // Another has its place: among tasks the last one accepted, among keys the first.
-  announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.
-  bool name_taken = false;                      // Another node holds the server's name.
-  bool servable = true;                         // Could be served at all; a word that cannot takes nobody's place.
-  bool is_refused = false;                      // By haproxy.backend.NAME.members, and counted.
-  Instant ready_since = kNever;                 // As which it has announced itself without a break.
-  bool ready_told = false;                      // That it has, as an event.
-  std::uint64_t order = 0;                      // Of the first announcements: who came later has the higher.
-  haproxy::ServerName server;                   // Empty without a word.
-
-  Reach reach = Reach::kUnknown;
-  std::uint64_t connect = 0;  // With kAsked: the one that will tell.
-  ConnectResult reach_result = ConnectResult::kConnected;
-  std::uint32_t reach_failures = 0;
-  Instant reach_retry_at = kNever;
-
-  bool server_changed = false;  // By the last word: what stands under the old name is nobody's. The core clears it.
-
-  // The conversation with the member: queries.h and solicits.h. What is not about a word stands in the first fact
-  // alone.
-  bool may_speak = false;             // Gossip tells of it: it is no key, and not only remembered.
-  bool is_shoal = false;              // Understands shoal's own fields.
-  bool is_task = false;               // Tag role=task: gets solicits.
-  bool solicit_wanted = false;        // In the queue of those to be solicited ...
-  bool solicit_wanted_first = false;  // ... and in that of claims.
-  bool confirmed = false;             // It has said itself, at this address, that the word's start is its own.
-  bool has_claim = false;             // `claimed` waits for that.
-  std::uint64_t answered_start = 0;   // Which start has answered a solicit at this address, ready or not; 0 = none.
-  Endpoint gossip;                    // Its queries come from there, and solicits go there.
-  Instant alive_since{};              // There, and without a suspicion.
-  Instant claimed_at{};
-  announce::Announcement claimed;
-  std::uint64_t lifeline = 0;  // The connection that the task holds to us; 0 = none.
-  Instant cut_since = kNever;  // That one has ended, and the task has not shown yet that it is still there.
-
-  [[nodiscard]] bool is_further() const { return first != NameIndex::kNone; }
-  [[nodiscard]] Endpoint place() const { return Endpoint{addr, word.port}; }
-  /// For good or for a while.
-  [[nodiscard]] bool departs() const { return departed || word.state == announce::TaskState::kDeparting; }
-  [[nodiscard]] bool is_there() const {
-    return is_member &&
-           (status == MemberStatus::kAlive || status == MemberStatus::kSuspect || status == MemberStatus::kRemembered);
-  }
-};
-
 /// As it goes into the last pool's file.
-[[nodiscard]] LastServer to_last_server(const Fact& fact);
+[[nodiscard]] LastServer to_last_server(const TaskRecord& record);
 
 /// What a word is beside those that are known of its node. There is no other rule of what is fresh.
 enum class Freshness : std::uint8_t {
@@ -142,15 +70,15 @@ class Registry {
 
   explicit Registry(const RegistryOptions& options);
 
-  /// The node's first fact, or kNone when there is no room for it.
+  /// The node's first record, or kNone when there is no room for it.
   std::uint32_t on_member(Instant now, std::string_view node, const IpAddress& addr, MemberStatus status);
-  /// The node's fact for a backend beside its first one. kNone: there is no room for it. REQUIRES: `first` is its
+  /// The node's record for a backend beside its first one. kNone: there is no room for it. REQUIRES: `first` is its
   /// first.
   std::uint32_t find_or_add_further(std::uint32_t first, const announce::PoolName& pool);
-  /// Calls `visit(index)` for the node's first fact and for each further one. REQUIRES: `first` is its first.
+  /// Calls `visit(index)` for the node's first record and for each further one. REQUIRES: `first` is its first.
   template <typename Visit>
   void each_of_node(std::uint32_t first, Visit&& visit) const {
-    for (std::uint32_t i = first; i != kNone; i = facts_[i].next) visit(i);
+    for (std::uint32_t i = first; i != kNone; i = records_[i].next) visit(i);
   }
   /// An operator's wish for the node's servers. An unknown node has none.
   void set_wish(std::string_view node, announce::Wish wish);
@@ -160,18 +88,18 @@ class Registry {
   [[nodiscard]] WordVerdict on_announcement(Instant now, std::string_view node, const announce::Announcement& word);
   [[nodiscard]] WordVerdict on_departure(Instant now, std::string_view node, const announce::Departure& word);
 
-  [[nodiscard]] Freshness freshness(Instant now, const Fact& fact, const announce::Announcement& word) const;
-  [[nodiscard]] Freshness freshness(Instant now, const Fact& fact, const announce::Departure& word) const;
+  [[nodiscard]] Freshness freshness(Instant now, const TaskRecord& record, const announce::Announcement& word) const;
+  [[nodiscard]] Freshness freshness(Instant now, const TaskRecord& record, const announce::Departure& word) const;
   /// News that came in the node's name. False: it is a claim until `confirm`, and what was known still counts.
   bool take(Instant now, std::uint32_t index, const announce::Announcement& word);
   void take(Instant now, std::uint32_t index, const announce::Departure& word);
   /// The member has said at its own address that this start is its own, in answer to `nonce` if it is not 0: for all
   /// its backends. False when that was known, or there is nothing to confirm. REQUIRES: `first` is the node's first
-  /// fact.
+  /// record.
   bool confirm(Instant now, std::uint32_t first, std::uint64_t start_id, std::uint64_t nonce);
   /// The connection that the task held to us has ended: until it shows that it is there, its servers leave rotation if
   /// their places refuse. False when that says nothing: it has no server, or is leaving, or gone. REQUIRES: `first` is
-  /// the node's first fact.
+  /// the node's first record.
   bool cut(Instant now, std::uint32_t first);
   /// It is there after all.
   void mend(std::uint32_t first);
@@ -179,19 +107,25 @@ class Registry {
   [[nodiscard]] bool has_claim(std::uint32_t first) const;
   /// The member has named this start as the one that lives: what others have claimed is void.
   void drop_other_claims(std::uint32_t first, std::uint64_t start_id);
-  /// Whether the fact's word could be served: allowed, and its pool exists. The core knows; true until it says
+  /// What the node has confirmed has to be confirmed again. REQUIRES: `first` is its first record.
+  void revoke_confirmations(std::uint32_t first);
+  /// The same for its first backend alone.
+  void revoke_first_confirmation(std::uint32_t first) { records_[first].confirmation.revoke(); }
+  /// That a start has answered a solicit no longer confirms what it announces.
+  void forget_answer(std::uint32_t first) { records_[first].confirmation.set_answered_start(0); }
+  /// Whether the record's word could be served: allowed, and its pool exists. The core knows; true until it says
   /// otherwise.
   void set_servable(std::uint32_t index, bool servable);
-  /// REQUIRES: it is reaped, nothing of it is left in HAProxy, and no further fact is behind it.
+  /// REQUIRES: it is reaped, nothing of it is left in HAProxy, and no further record is behind it.
   void forget(Instant now, std::uint32_t index);
   /// Whether this is the place of a task that is there, whatever it wants: who answers there is that one.
   [[nodiscard]] bool is_taken(const Endpoint& place) const;
 
-  /// The fact that has, or had, this place in this pool: rather one that wants requests there, then one that has not
+  /// The record that has, or had, this place in this pool: rather one that wants requests there, then one that has not
   /// departed.
   [[nodiscard]] std::uint32_t find_place(std::string_view pool, const Endpoint& place) const;
 
-  /// Facts that the last words changed, others' included (a place that went from one task to another): call until
+  /// Records that the last words changed, others' included (a place that went from one task to another): call until
   /// false.
   [[nodiscard]] bool take_changed(std::uint32_t& index);
   /// The last node for which there was no room; once. Empty: none since the last time.
@@ -200,14 +134,14 @@ class Registry {
   [[nodiscard]] bool has_changed() const { return !changed_.empty() || !refused_.empty(); }
 
   [[nodiscard]] std::uint32_t find(std::string_view node) const;
-  /// The fact whose server has this name in this pool.
+  /// The record whose server has this name in this pool.
   [[nodiscard]] std::uint32_t find_server(std::string_view pool, std::string_view server) const;
-  /// The fact's server cannot have its name because the same task has announced this backend already.
-  [[nodiscard]] bool is_announced_twice(const Fact& fact) const;
-  [[nodiscard]] std::size_t size() const { return facts_.size(); }  // Unused records included: look at `used`.
-  [[nodiscard]] std::size_t capacity() const { return facts_.capacity(); }
-  [[nodiscard]] Fact& operator[](std::uint32_t index) { return facts_[index]; }
-  [[nodiscard]] const Fact& operator[](std::uint32_t index) const { return facts_[index]; }
+  /// The record's server cannot have its name because the same task has announced this backend already.
+  [[nodiscard]] bool is_announced_twice(const TaskRecord& record) const;
+  [[nodiscard]] std::size_t size() const { return records_.size(); }  // Unused records included: look at `used`.
+  [[nodiscard]] std::size_t capacity() const { return records_.capacity(); }
+  [[nodiscard]] TaskRecord& operator[](std::uint32_t index) { return records_[index]; }
+  [[nodiscard]] const TaskRecord& operator[](std::uint32_t index) const { return records_[index]; }
   /// Grows with whatever may change what is wanted.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
   [[nodiscard]] std::uint64_t refused_full() const { return refused_full_; }
@@ -229,7 +163,7 @@ class Registry {
 
   /// Of the same node.
   [[nodiscard]] std::uint32_t first_of(std::uint32_t index) const {
-    return facts_[index].is_further() ? facts_[index].first : index;
+    return records_[index].is_further() ? records_[index].first : index;
   }
   std::uint32_t find_or_add(std::string_view node);
   std::uint32_t add_fact(std::string_view node);
@@ -238,7 +172,7 @@ class Registry {
   void end_other_starts(Instant now, std::uint32_t first);
   [[nodiscard]] bool is_confirmed(std::uint32_t index, std::uint64_t start_id) const;
   [[nodiscard]] std::uint64_t order_of(std::uint32_t index, std::uint64_t start_id);
-  [[nodiscard]] Freshness freshness_of_start(Instant now, const Fact& fact,
+  [[nodiscard]] Freshness freshness_of_start(Instant now, const TaskRecord& record,
                                              const announce::Generation& generation) const;
   [[nodiscard]] announce::Announcement filled_in(announce::Announcement word) const;
   void accept(Instant now, std::uint32_t index, const announce::Announcement& word);
@@ -251,18 +185,18 @@ class Registry {
   void set_place_key(std::uint32_t index);
   [[nodiscard]] static std::uint64_t place_key(const Endpoint& place);
   void settle_places(const Endpoint& place);
-  [[nodiscard]] static std::uint64_t keys_overruled(const Fact& fact);
-  [[nodiscard]] static bool speaks(const Fact& fact);
-  [[nodiscard]] static bool wants_its_place(const Fact& fact);
-  void bury(Instant now, const Fact& fact);
-  [[nodiscard]] static std::uint64_t start_key(const Fact& fact, std::uint64_t start_id);
+  [[nodiscard]] static std::uint64_t keys_overruled(const TaskRecord& record);
+  [[nodiscard]] static bool speaks(const TaskRecord& record);
+  [[nodiscard]] static bool wants_its_place(const TaskRecord& record);
+  void bury(Instant now, const TaskRecord& record);
+  [[nodiscard]] static std::uint64_t start_key(const TaskRecord& record, std::uint64_t start_id);
 
   RegistryOptions options_;
-  Pool<Fact> facts_;
-  FixedVector<std::uint64_t> place_keys_;  // Of each fact, side by side: searched on every new word.
+  Pool<TaskRecord> records_;
+  FixedVector<std::uint64_t> place_keys_;  // Of each record, side by side: searched on every new word.
   IndexSet changed_;
   announce::NodeName refused_;  // Not told yet; empty = none.
-  NameIndex by_node_;           // First facts.
+  NameIndex by_node_;           // First records.
   NameIndex by_server_;         // By pool and name.
   Ring<Tombstone> tombstones_;
   std::uint64_t announced_ = 0;

@@ -15,7 +15,7 @@ Instant Shared::may_touch_strays_from() const {
 
 void Shared::all_standings_changed() {
   for (std::uint32_t i = 0; i < registry.size(); ++i) {
-    if (registry[i].used && registry[i].has_word) standing_changed(i);
+    if (registry[i].used && registry[i].announcement.exists()) standing_changed(i);
   }
 }
 

@@ -36,7 +36,7 @@ struct Shared {
   [[nodiscard]] bool may_change_haproxy() const { return !options.dry_run && !options.reads_only; }
   /// From when on a server that no task claims may be touched.
   [[nodiscard]] Instant may_touch_strays_from() const;
-  void standing_changed(std::uint32_t fact) { standings_due.insert(fact); }
+  void standing_changed(std::uint32_t record) { standings_due.insert(record); }
   void all_standings_changed();
 
   Options options;
@@ -49,7 +49,7 @@ struct Shared {
   Connects connects;
   Strangers strangers;
   FixedVector<PlannedStep> planned;  // Of the batch that is being made.
-  IndexSet standings_due;            // Facts.
+  IndexSet standings_due;            // Records.
   bool pools_changed = false;
   std::uint64_t file_changes = 0;  // Grows with whatever may change HAProxy's configuration file.
   Counts counts;

@@ -30,8 +30,9 @@ void Sidecar::on_solicit_answer(Instant now, std::uint64_t token, std::string_vi
 std::uint32_t Sidecar::lifeline_owner(std::string_view node, const Endpoint& source) const {
   const std::uint32_t owner = core_.registry().find(node);
   if (owner == Registry::kNone) return owner;
-  const Fact& fact = core_.registry()[owner];
-  return fact.may_speak && fact.is_there() && same_place(fact.gossip, source) ? owner : Registry::kNone;
+  const TaskRecord& record = core_.registry()[owner];
+  return record.peer.may_speak && record.is_present() && same_place(record.peer.endpoint, source) ? owner
+                                                                                                  : Registry::kNone;
 }
 
 std::uint64_t Sidecar::on_lifeline(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out) {
@@ -67,25 +68,30 @@ void Sidecar::act(Instant now, SidecarOutbox& out) {
   tell_standings(out);
 }
 
-announce::Standing Sidecar::standing(const Fact& fact) const { return core_.standing(fact, fact.word.generation); }
+announce::Standing Sidecar::standing(const TaskRecord& record) const {
+  return core_.standing(record, record.announcement->generation);
+}
 
 void Sidecar::tell_standings(SidecarOutbox& out) {
   for (Event& event : out.haproxy.events) {
     if (event.kind != EventKind::kStandingChanged) continue;
     const std::uint32_t index = event.fact;
-    const Fact& fact = core_.registry()[index];
-    const announce::Standing now_stands = standing(fact);
-    note_refusal(fact, now_stands, event);
+    const TaskRecord& record = core_.registry()[index];
+    const announce::Standing now_stands = standing(record);
+    note_refusal(record, now_stands, event);
     queries_.on_standing(index, now_stands, out.tasks);
   }
 }
 
 /// What the task is told is for the log too, once for each node and reason: in place of the event that is used up.
-void Sidecar::note_refusal(const Fact& fact, const announce::Standing& standing, Event& changed) {
+void Sidecar::note_refusal(const TaskRecord& record, const announce::Standing& standing, Event& changed) {
   // A member that has not announced yet, or has gone, is nobody's trouble.
-  if (standing.reason == announce::Reason::kNone || !fact.has_word || fact.departed || !fact.is_there()) return;
-  if (fact.by_key && fact.shadowed) return;  // Served all the same, under another name.
-  const std::uint64_t of = hash64(fact.node.bytes(), fact.is_further() ? hash64(fact.word.pool.bytes()) : 0);
+  if (standing.reason == announce::Reason::kNone || !record.announcement.exists() ||
+      record.announcement.has_departed() || !record.is_present())
+    return;
+  if (record.by_key && record.shadowed) return;  // Served all the same, under another name.
+  const std::uint64_t of =
+      hash64(record.node.bytes(), record.is_further() ? hash64(record.announcement->pool.bytes()) : 0);
   const std::uint64_t mark = hash64(standing.reason_text.bytes(), of);
   for (std::size_t i = 0; i < refusals_told_.size(); ++i) {
     if (refusals_told_[i] == mark) return;
@@ -94,7 +100,7 @@ void Sidecar::note_refusal(const Fact& fact, const announce::Standing& standing,
   refusals_told_.push(mark);
   changed.kind = standing.reason == announce::Reason::kFix ? EventKind::kTaskNeedsFix : EventKind::kTaskWaits;
   changed.text = standing.reason_text;
-  if (const auto pool = haproxy::BackendName::parse(fact.word.pool)) changed.pool = *pool;
+  if (const auto pool = haproxy::BackendName::parse(record.announcement->pool)) changed.pool = *pool;
 }
 
 }  // namespace shoal::sidecar

@@ -40,7 +40,7 @@ class Sidecar final : private Standings {
   void on_member(Instant now, const Member& member, SidecarOutbox& out);
   void on_query(Instant now, const Query& query, SidecarOutbox& out);
   void on_solicit_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, SidecarOutbox& out);
-  /// Who may have sent the query `lifeline`: the task's first fact. kNone: nobody whose connection is to be kept.
+  /// Who may have sent the query `lifeline`: the task's first record. kNone: nobody whose connection is to be kept.
   [[nodiscard]] std::uint32_t lifeline_owner(std::string_view node, const Endpoint& source) const;
   /// The connection that brought it is kept, and called `id`. Gives that of the one that it replaces; 0 = none.
   std::uint64_t on_lifeline(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
@@ -60,10 +60,10 @@ class Sidecar final : private Standings {
   [[nodiscard]] const Core& core() const { return core_; }
 
  private:
-  [[nodiscard]] announce::Standing standing(const Fact& fact) const override;
+  [[nodiscard]] announce::Standing standing(const TaskRecord& record) const override;
   void act(Instant now, SidecarOutbox& out);
   void tell_standings(SidecarOutbox& out);
-  void note_refusal(const Fact& fact, const announce::Standing& standing, Event& changed);
+  void note_refusal(const TaskRecord& record, const announce::Standing& standing, Event& changed);
 
   Core core_;
   Solicits solicits_;

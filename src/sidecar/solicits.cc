@@ -34,11 +34,12 @@ Solicits::Solicits(const TalkOptions& options, Registry& registry, Rng rng, Inst
       asking_(options.solicits_max),
       wanted_(registry.capacity()),
       wanted_first_(registry.capacity()),
+      queued_(registry.capacity()),
       next_round_(now + rng_.jittered(options.solicit_interval)) {}
 
-bool Solicits::is_known_well(const Fact& fact) {
-  return fact.has_word && !fact.needs_word && !fact.has_claim && (fact.confirmed || fact.departed) &&
-         fact.cut_since == kNever;
+bool Solicits::is_known_well(const TaskRecord& record) {
+  return record.announcement.exists() && !record.announcement.is_outdated() && !record.confirmation.has_claim() &&
+         (record.confirmation.is_confirmed() || record.announcement.has_departed()) && record.cut_since == kNever;
 }
 
 bool Solicits::is_asking(std::uint32_t index) const {
@@ -46,17 +47,17 @@ bool Solicits::is_asking(std::uint32_t index) const {
 }
 
 bool Solicits::has_reason(std::uint32_t index) const {
-  const Fact& fact = registry_[index];
-  if (!fact.may_speak || !fact.is_there()) return false;
-  return registry_.has_claim(index) || (fact.is_task && !is_known_well(fact));
+  const TaskRecord& record = registry_[index];
+  if (!record.peer.may_speak || !record.is_present()) return false;
+  return registry_.has_claim(index) || (record.peer.is_task && !is_known_well(record));
 }
 
 void Solicits::want(std::uint32_t index, bool first) {
   // A claim may be in both queues: the second one to be reached finds it done.
-  bool& is_wanted = first ? registry_[index].solicit_wanted_first : registry_[index].solicit_wanted;
+  bool& is_wanted = first ? queued_[index].in_wanted_first : queued_[index].in_wanted;
   if (is_wanted || is_asking(index)) return;
   is_wanted = true;
-  (first ? wanted_first_ : wanted_).push(index);  // Room for every fact once.
+  (first ? wanted_first_ : wanted_).push(index);  // Room for every record once.
 }
 
 void Solicits::stop(std::uint32_t index) {
@@ -67,9 +68,8 @@ void Solicits::stop(std::uint32_t index) {
 
 void Solicits::forget(std::uint32_t index) {
   stop(index);
-  Fact& fact = registry_[index];
-  if (!fact.solicit_wanted && !fact.solicit_wanted_first) return;
-  fact.solicit_wanted = fact.solicit_wanted_first = false;
+  const Queued was = std::exchange(queued_[index], Queued{});
+  if (!was.in_wanted && !was.in_wanted_first) return;
   for (Ring<std::uint32_t>* const queue : {&wanted_, &wanted_first_}) {
     for (std::size_t left = queue->size(); left > 0; --left) {
       const std::uint32_t wanted = queue->pop();
@@ -85,9 +85,9 @@ void Solicits::start_wanted(Instant now, TaskOutbox& out) {
     const std::size_t room = is_first ? asking_.capacity() : asking_.capacity() / 2;
     if (asking_.size() >= room || (!is_first && wanted_.empty())) return;
     const std::uint32_t index = is_first ? wanted_first_.pop() : wanted_.pop();
-    Fact& fact = registry_[index];
-    (is_first ? fact.solicit_wanted_first : fact.solicit_wanted) = false;
-    const bool may_be_asked = objection(fact.gossip.addr, options_.allow_loopback) == Objection::kNone;
+    const TaskRecord& record = registry_[index];
+    (is_first ? queued_[index].in_wanted_first : queued_[index].in_wanted) = false;
+    const bool may_be_asked = objection(record.peer.endpoint.addr, options_.allow_loopback) == Objection::kNone;
     if (is_asking(index) || !has_reason(index) || !may_be_asked) continue;
     Asking& asking = asking_.emplace_back();
     asking.fact = index;
@@ -98,26 +98,29 @@ void Solicits::start_wanted(Instant now, TaskOutbox& out) {
 
 /// The next try of this solicit.
 void Solicits::ask(Instant now, Asking& asking, TaskOutbox& out) {
-  const Fact& fact = registry_[asking.fact];
+  const TaskRecord& record = registry_[asking.fact];
   const Try& next = kTries[asking.tries];
   ++asking.tries;
   asking.next_try = now + rng_.jittered(next.wait);
   asking.tokens.push_back(next_token_);
-  out.add(Solicit{next_token_++, fact.node, fact.gossip, out.encode(announce::Solicitation{asking.nonce}), next.route});
+  out.add(Solicit{next_token_++, record.node, record.peer.endpoint, out.encode(announce::Solicitation{asking.nonce}),
+                  next.route});
 }
 
 void Solicits::ask_on(Instant now, TaskOutbox& out) {
   for (std::size_t i = asking_.size(); i-- > 0;) {
     if (now < asking_[i].next_try) continue;
     const std::uint32_t index = asking_[i].fact;
-    const Fact& fact = registry_[index];
-    const bool is_quiet_peer = fact.has_claim && !fact.is_shoal && fact.status == MemberStatus::kAlive &&
-                               now - std::max(fact.claimed_at, fact.alive_since) >= options_.quiet_peer_after;
+    const TaskRecord& record = registry_[index];
+    const bool is_quiet_peer =
+        record.confirmation.has_claim() && !record.peer.is_shoal &&
+        record.membership.status() == MemberStatus::kAlive &&
+        now - std::max(record.confirmation.claimed_at(), record.peer.alive_since) >= options_.quiet_peer_after;
     if (is_quiet_peer) {
       ++counters_.claims_by_silence;
       asking_.swap_erase(i);
-      registry_.confirm(now, index, fact.claimed.generation.start_id, 0);
-    } else if (asking_[i].tries < (fact.is_shoal ? kTriesShoal : kTriesOther)) {
+      registry_.confirm(now, index, record.confirmation.claim().generation.start_id, 0);
+    } else if (asking_[i].tries < (record.peer.is_shoal ? kTriesShoal : kTriesOther)) {
       ask(now, asking_[i], out);
     } else {
       asking_.swap_erase(i);
@@ -134,9 +137,9 @@ void Solicits::on_answer(Instant now, std::uint64_t token, std::string_view from
     return;
   }
   const std::uint32_t index = asked->fact;
-  const Fact& fact = registry_[index];
+  const TaskRecord& record = registry_[index];
   const std::optional<announce::Announcement> said = announce::decode_announcement(payload);
-  const bool is_own = fact.node == from && said.has_value() && (!fact.is_shoal || said->nonce == asked->nonce);
+  const bool is_own = record.node == from && said.has_value() && (!record.peer.is_shoal || said->nonce == asked->nonce);
   if (!is_own) {  // Asked on: the right one may still come.
     ++counters_.answers_bad;
     return;
@@ -148,18 +151,21 @@ void Solicits::on_answer(Instant now, std::uint64_t token, std::string_view from
 
 /// The member has answered at its own address, so whatever it says or has said is confirmed.
 void Solicits::take(Instant now, std::uint32_t index, const announce::Announcement& said) {
-  Fact& fact = registry_[index];
+  TaskRecord& record = registry_[index];
   std::uint64_t start_id = said.generation.start_id;
   // With our nonce, from its own address: the start that it names is the one that lives.
   const bool is_shoals = said.nonce != 0;
   if (is_shoals && start_id != 0) registry_.drop_other_claims(index, start_id);
   if (said.port == 0) {
     // It has nothing to announce yet. That says nothing about an announcement that came meanwhile.
-    if (start_id == 0) start_id = (fact.has_claim ? fact.claimed : fact.word).generation.start_id;
+    if (start_id == 0)
+      start_id =
+          (record.confirmation.has_claim() ? record.confirmation.claim() : *record.announcement).generation.start_id;
   } else {
     // Who numbers nothing may have answered before it departed: only an announce of its own brings it back.
-    const bool may_be_old = start_id == 0 && fact.departed && !fact.needs_word && !fact.has_claim;
-    const Freshness judged = registry_.freshness(now, fact, said);
+    const bool may_be_old = start_id == 0 && record.announcement.has_departed() && !record.announcement.is_outdated() &&
+                            !record.confirmation.has_claim();
+    const Freshness judged = registry_.freshness(now, record, said);
     const bool is_news =
         judged == Freshness::kNews || judged == Freshness::kAgain || (judged == Freshness::kEarlierStart && is_shoals);
     if (is_news && !may_be_old) registry_.take(now, index, said);

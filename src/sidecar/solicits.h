@@ -7,7 +7,7 @@
 // never answers (a stock agent whose script only announces) is believed once it has stayed alive for `quiet_peer_after`
 // since: the gossip layer's probes go to that same address and name.
 //
-// One answer is for all backends of a task. An index is that of a node's first fact.
+// One answer is for all backends of a task. An index is that of a node's first record.
 #pragma once
 
 #include <cstddef>
@@ -53,7 +53,7 @@ class Solicits final {
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] const Counters& counters() const { return counters_; }
   /// The task has announced, with a confirmed claim, in its present life.
-  [[nodiscard]] static bool is_known_well(const Fact& fact);
+  [[nodiscard]] static bool is_known_well(const TaskRecord& record);
 
  private:
   /// A solicit under way; several tries of it share one record and one nonce.
@@ -63,6 +63,11 @@ class Solicits final {
     std::uint64_t nonce = 0;
     std::uint32_t tries = 0;
     Instant next_try{};
+  };
+
+  struct Queued {
+    bool in_wanted;
+    bool in_wanted_first;
   };
 
   [[nodiscard]] bool is_asking(std::uint32_t index) const;
@@ -75,8 +80,9 @@ class Solicits final {
   Registry& registry_;
   Rng rng_;
   FixedVector<Asking> asking_;
-  Ring<std::uint32_t> wanted_;        // Facts to be asked, each at most once in each queue.
+  Ring<std::uint32_t> wanted_;        // Records to be asked, each at most once in each queue.
   Ring<std::uint32_t> wanted_first_;  // Claims.
+  ZeroedArray<Queued> queued_;        // By record.
   Instant next_round_;                // To all tasks that are not known well.
   std::uint64_t next_token_ = 1;
   Counters counters_;

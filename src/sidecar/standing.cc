@@ -11,59 +11,59 @@ using announce::Standing;
 
 announce::Standing Core::standing(std::string_view node, const announce::Generation& generation) const {
   const std::uint32_t index = registry_.find(node);
-  return index == Registry::kNone ? standing(Fact(), generation) : standing(registry_[index], generation);
+  return index == Registry::kNone ? standing(TaskRecord(), generation) : standing(registry_[index], generation);
 }
 
-announce::Standing Core::standing(const Fact& fact, const announce::Generation& generation) const {
+announce::Standing Core::standing(const TaskRecord& record, const announce::Generation& generation) const {
   Standing result;
   result.proxies_total = static_cast<std::uint32_t>(proxies_.size());
   for (const Proxy& proxy : proxies_) result.proxies_up += proxy.session().is_up() ? 1 : 0;
-  if (!fact.has_word) {
+  if (!record.announcement.exists()) {
     because(result, Reason::kRetry, "the sidecar has no word of this node");
     return result;
   }
-  const bool is_current = fact.word.generation.start_id == generation.start_id;
+  const bool is_current = record.announcement->generation.start_id == generation.start_id;
   const haproxy::ServerName name =
-      is_current ? fact.server : registry_.server_name(fact.node, generation.start_id, fact.word.port);
+      is_current ? record.server : registry_.server_name(record.node, generation.start_id, record.announcement->port);
   result.server = announce::ServerName(name.view());
-  const bool is_ours = !is_current || !fact.name_taken;
-  const bool departs = fact.departs();
+  const bool is_ours = !is_current || !record.name_taken;
+  const bool departs = record.departs();
   const auto was_up = [](const Proxy& proxy) { return proxy.session().was_up(); };
   result.in_rotation = is_current && is_ours && !departs && result.proxies_up > 0;
   // A sidecar that has never been connected to any cannot know what a stopping one still does.
   result.out = result.drained = result.proxies_up > 0 || std::all_of(proxies_.begin(), proxies_.end(), was_up);
   for (const Proxy& proxy : proxies_)
-    proxy.add_to(result, fact, is_ours ? name.view() : std::string_view(), is_current);
+    proxy.add_to(result, record, is_ours ? name.view() : std::string_view(), is_current);
   if (!is_current) {
-    if (generation.start_id < fact.word.generation.start_id || fact.is_there()) {
+    if (generation.start_id < record.announcement->generation.start_id || record.is_present()) {
       because(result, Reason::kFix, "another start of this node is the present one; give each its own node.name");
     }
     return result;
   }
-  const bool wants_rotation = fact.word.state == announce::TaskState::kReady;
+  const bool wants_rotation = record.announcement->state == announce::TaskState::kReady;
   const bool is_settled = departs ? result.out : wants_rotation && result.in_rotation;
-  if (!is_settled) explain(fact, result);
+  if (!is_settled) explain(record, result);
   return result;
 }
 
-std::string_view Core::why_out(const Fact& fact) const { return sidecar::why_out(fact, options_.policy); }
+std::string_view Core::why_out(const TaskRecord& record) const { return sidecar::why_out(record, options_.policy); }
 
 /// The first cause that keeps the server from where it is wanted.
-void Core::explain(const Fact& fact, Standing& standing) const {
-  const Objection objected = objection(fact, options_.policy);
+void Core::explain(const TaskRecord& record, Standing& standing) const {
+  const Objection objected = objection(record, options_.policy);
   if (options_.dry_run) {
     return because(standing, Reason::kNone,
                    "this sidecar is on a dry run (haproxy.dry_run): HAProxy is asked, and told nothing");
   }
-  if (!fact.departs() && objected == Objection::kNameTaken && registry_.is_announced_twice(fact)) {
-    const std::string_view pool = fact.word.pool;
+  if (!record.departs() && objected == Objection::kNameTaken && registry_.is_announced_twice(record)) {
+    const std::string_view pool = record.announcement->pool;
     return because(standing, Reason::kFix,
                    "the task has announced the backend `%.*s` twice; one that it does not name is the sidecar's "
                    "haproxy.backend",
                    static_cast<int>(pool.size()), pool.data());
   }
-  if (!fact.departs() && objected != Objection::kNone) {
-    return explain_objection(fact, options_.policy, objected, standing);
+  if (!record.departs() && objected != Objection::kNone) {
+    return explain_objection(record, options_.policy, objected, standing);
   }
   if (standing.proxies_up == 0) {
     const std::string_view socket = options_.sockets[0];
@@ -71,37 +71,37 @@ void Core::explain(const Fact& fact, Standing& standing) const {
     return because(standing, Reason::kRetry, "HAProxy is away: %.*s: %.*s", static_cast<int>(socket.size()),
                    socket.data(), static_cast<int>(why.size()), why.data());
   }
-  if (!fact.departs()) {
-    if (!fact.is_there()) {
+  if (!record.departs()) {
+    if (!record.is_present()) {
       return because(standing, Reason::kRetry,
-                     fact.by_key ? "its key is gone from etcd" : "gossip says that this member has failed or left");
+                     record.by_key ? "its key is gone from etcd" : "gossip says that this member has failed or left");
     }
-    if (fact.needs_word) {
+    if (record.announcement.is_outdated()) {
       return because(standing, Reason::kRetry, "this member had failed or left; announce again to return");
     }
-    if (fact.shadowed && fact.servable) {
-      const AddressText place = to_text(fact.place());
+    if (record.shadowed && record.servable) {
+      const AddressText place = to_text(record.endpoint());
       return because(standing, Reason::kFix, "another task announced %.*s later and has it",
                      static_cast<int>(place.size()), place.view().data());
     }
-    if (fact.wish != announce::Wish::kNone) {
-      const std::string_view wish = announce::to_text(fact.wish);
+    if (record.wish != announce::Wish::kNone) {
+      const std::string_view wish = announce::to_text(record.wish);
       return because(standing, Reason::kFix, "an operator wants it out of rotation (%.*s); `shoal ready %.*s` ends it",
-                     static_cast<int>(wish.size()), wish.data(), static_cast<int>(fact.node.size()),
-                     fact.node.view().data());
+                     static_cast<int>(wish.size()), wish.data(), static_cast<int>(record.node.size()),
+                     record.node.view().data());
     }
-    if (fact.word.state != announce::TaskState::kReady) {
+    if (record.announcement->state != announce::TaskState::kReady) {
       if (standing.in_rotation) {
         return because(standing, Reason::kNone,
                        "announced, but not as ready; held in rotation by haproxy.removal_floor");
       }
       return because(standing, Reason::kNone, "announced, but not as ready");
     }
-    if (fact.reach == Reach::kFailed && options_.policy.verify) return explain_reach(fact, standing);
+    if (record.reachability.has_failed() && options_.policy.verify) return explain_reach(record, standing);
   }
   for (std::size_t i = 0; i < proxies_.size() && standing.reason_text.empty(); ++i) {
     if (!proxies_[i].session().is_up()) continue;
-    proxies_[i].explain(fact, standing);
+    proxies_[i].explain(record, standing);
   }
 }
 

@@ -41,9 +41,7 @@ class Storm final : private sidecar::Standings {
 
   void begin() {
     for (std::size_t i = 0; i < kTasks; ++i) {
-      tell_sidecar([&] {
-        queries_.on_member(now_, {name(i), place(i), MemberStatus::kAlive, true, true}, out_);
-      });
+      tell_sidecar([&] { queries_.on_member(now_, {name(i), place(i), MemberStatus::kAlive, true, true}, out_); });
       task(i, [&](Announcer& a) { a.on_sidecar(now_, "proxy", place(kTasks), MemberStatus::kAlive, true, task_out_); });
       Announcement what;
       what.port = 8080;
@@ -82,10 +80,10 @@ class Storm final : private sidecar::Standings {
     return out;
   }
   /// A HAProxy that does at once what is wanted of it.
-  Standing standing(const sidecar::Fact& fact) const override {
+  Standing standing(const sidecar::TaskRecord& fact) const override {
     Standing now_stands;
     now_stands.proxies_up = now_stands.proxies_total = 1;
-    now_stands.in_rotation = fact.has_word && !fact.departs();
+    now_stands.in_rotation = fact.announcement.exists() && !fact.departs();
     now_stands.out = now_stands.drained = fact.departs();
     return now_stands;
   }

@@ -68,8 +68,8 @@ Result<void> EtcdSource::open() { return link_.open(); }
 void EtcdSource::start(const sidecar::Core& core) {
   core_ = &core;
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
-    const sidecar::Fact& fact = core.registry()[i];
-    if (fact.used && fact.by_key) facts_.remember(fact.node, fact.place());
+    const sidecar::TaskRecord& fact = core.registry()[i];
+    if (fact.used && fact.by_key) facts_.remember(fact.node, fact.endpoint());
   }
   watcher_ = std::make_unique<etcd::Watcher>(watcher_options(config_), link_.calls(), rng_.fork(), loop_.now());
   link_.start();

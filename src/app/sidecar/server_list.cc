@@ -28,21 +28,21 @@ struct Shown {
   }
 };
 
-std::string_view state_of(const sidecar::Fact& fact, const announce::Standing& standing, const Shown& shown) {
+std::string_view state_of(const sidecar::TaskRecord& record, const announce::Standing& standing, const Shown& shown) {
   if (shown.is_held) return "held";
   if (shown.in_flight > 0 && shown.in_rotation == 0) return "draining";
-  if (!fact.is_there() || fact.departs()) return shown.in_rotation > 0 ? "serving" : "gone";
+  if (!record.is_present() || record.departs()) return shown.in_rotation > 0 ? "serving" : "gone";
   if (standing.proxies_in_rotation > 0) return "serving";
-  if (fact.wish != announce::Wish::kNone || fact.word.state != announce::TaskState::kReady) return "out";
+  if (record.wish != announce::Wish::kNone || record.announcement->state != announce::TaskState::kReady) return "out";
   return standing.reason == announce::Reason::kFix ? "refused" : "waiting";
 }
 
 }  // namespace
 
-std::string_view source_of(const sidecar::Fact& fact) {
-  if (fact.status == MemberStatus::kRemembered) return "last pool";
-  if (fact.by_key) return "etcd";
-  return fact.vouched ? "gossip and etcd" : "gossip";
+std::string_view source_of(const sidecar::TaskRecord& record) {
+  if (record.membership.status() == MemberStatus::kRemembered) return "last pool";
+  if (record.by_key) return "etcd";
+  return record.vouched ? "gossip and etcd" : "gossip";
 }
 
 std::vector<admin::Server> list_servers(const sidecar::Core& core, Instant now,
@@ -76,24 +76,24 @@ std::vector<admin::Server> list_servers(const sidecar::Core& core, Instant now,
     row.requests = shown.requests;
   };
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
-    const sidecar::Fact& fact = core.registry()[i];
-    const bool is_told_twice = fact.by_key && fact.shadowed;
-    if (!fact.used || !fact.has_word || is_told_twice) continue;
-    if ((!fact.is_there() || fact.departs()) && !of_fact[i].is_there) continue;
-    const announce::Standing standing = core.standing(fact, fact.word.generation);
+    const sidecar::TaskRecord& record = core.registry()[i];
+    const bool is_told_twice = record.by_key && record.shadowed;
+    if (!record.used || !record.announcement.exists() || is_told_twice) continue;
+    if ((!record.is_present() || record.departs()) && !of_fact[i].is_there) continue;
+    const announce::Standing standing = core.standing(record, record.announcement->generation);
     admin::Server& row = out.emplace_back();
-    if (!fact.by_key) row.node = fact.node.view();
-    if (fact.by_key && key_of) row.key = key_of(fact.node);
-    row.pool = fact.word.pool.view();
+    if (!record.by_key) row.node = record.node.view();
+    if (record.by_key && key_of) row.key = key_of(record.node);
+    row.pool = record.announcement->pool.view();
     row.server = standing.server.view();
-    row.address = to_text(fact.place()).view();
-    row.weight = fact.word.weight;
-    row.state = state_of(fact, standing, of_fact[i]);
+    row.address = to_text(record.endpoint()).view();
+    row.weight = record.announcement->weight;
+    row.state = state_of(record, standing, of_fact[i]);
     row.reason = standing.reason_text.view();
     const bool was_taken_out = row.state == "out" || row.state == "draining" || row.state == "gone";
-    if (row.reason.empty() && was_taken_out) row.reason = core.why_out(fact);
-    if (row.state == "held") row.reason = std::string(core.why_out(fact)) + "; haproxy.removal_floor keeps it";
-    row.told_by = source_of(fact);
+    if (row.reason.empty() && was_taken_out) row.reason = core.why_out(record);
+    if (row.state == "held") row.reason = std::string(core.why_out(record)) + "; haproxy.removal_floor keeps it";
+    row.told_by = source_of(record);
     finish(row, of_fact[i]);
   }
   for (auto& [name, found] : of_nobody) {

@@ -12,10 +12,10 @@
 namespace shoal::app {
 
 /// Who has told of it.
-[[nodiscard]] std::string_view source_of(const sidecar::Fact& fact);
+[[nodiscard]] std::string_view source_of(const sidecar::TaskRecord& record);
 
 /// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims. `key_of`: etcd's
-/// key by the name that a fact has for it.
+/// key by the name that a record has for it.
 [[nodiscard]] std::vector<admin::Server> list_servers(const sidecar::Core& core, Instant now,
                                                       const std::function<std::string(std::string_view)>& key_of);
 

@@ -55,11 +55,12 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
          "start `shoal task` with this sidecar's address in gossip.join; `shoal members` shows who is there"});
   }
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
-    const sidecar::Fact& fact = core.registry()[i];
-    if (!fact.used || !fact.has_word || !fact.is_there() || fact.by_key || fact.is_further()) continue;
-    const auto start = static_cast<std::int64_t>(fact.word.generation.start_id);
+    const sidecar::TaskRecord& record = core.registry()[i];
+    if (!record.used || !record.announcement.exists() || !record.is_present() || record.by_key || record.is_further())
+      continue;
+    const auto start = static_cast<std::int64_t>(record.announcement->generation.start_id);
     if (start <= unix_ms + kClockMost) continue;
-    out.push_back({std::string(fact.node.view()),
+    out.push_back({std::string(record.node.view()),
                    "its clock is ahead of this host's by " + std::to_string((start - unix_ms) / 1000) + " s",
                    "a new start of the same node can be taken for an old one",
                    "let both hosts keep time (chrony, NTP)"});

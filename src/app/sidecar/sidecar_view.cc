@@ -79,25 +79,26 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
   std::vector<admin::BackendRow> serving;
   std::uint32_t all = 0;
   for (std::uint32_t i = 0; i < core_->registry().size(); ++i) {
-    const sidecar::Fact& fact = core_->registry()[i];
-    const bool is_told_twice = fact.by_key && fact.shadowed;
-    if (!fact.used || !fact.has_word || !fact.is_there() || fact.departs() || is_told_twice) continue;
+    const sidecar::TaskRecord& record = core_->registry()[i];
+    const bool is_told_twice = record.by_key && record.shadowed;
+    if (!record.used || !record.announcement.exists() || !record.is_present() || record.departs() || is_told_twice)
+      continue;
     ++all;
-    out.tasks += fact.is_further() ? 0 : 1;
+    out.tasks += record.is_further() ? 0 : 1;
     if (out.backends.size() == admin::kRowsMax) continue;
-    const announce::Standing standing = core_->standing(fact, fact.word.generation);
+    const announce::Standing standing = core_->standing(record, record.announcement->generation);
     std::vector<admin::BackendRow>& rows = standing.proxies_in_rotation == 0 ? out.backends : serving;
     if (rows.size() == admin::kRowsMax) continue;
     admin::BackendRow& row = rows.emplace_back();
     row.server = standing.server.view();
-    row.pool = fact.word.pool.view();
-    row.address = to_text(fact.place()).view();
+    row.pool = record.announcement->pool.view();
+    row.address = to_text(record.endpoint()).view();
     row.proxies_in_rotation = standing.proxies_in_rotation;
     row.reason = standing.reason_text.view();
     row.needs_a_fix = standing.reason == announce::Reason::kFix;
-    if (fact.by_key && etcd_ != nullptr) row.key = etcd_->key_of(fact.node);
-    if (!fact.by_key) row.node = fact.node.view();
-    row.source = source_of(fact);
+    if (record.by_key && etcd_ != nullptr) row.key = etcd_->key_of(record.node);
+    if (!record.by_key) row.node = record.node.view();
+    row.source = source_of(record);
   }
   for (admin::BackendRow& row : serving) {
     if (out.backends.size() < admin::kRowsMax) out.backends.push_back(std::move(row));
@@ -156,8 +157,8 @@ void SidecarView::refresh_servers(Instant, Instant since) {
 
 std::vector<admin::Server> SidecarView::servers(Instant now) const {
   if (core_ == nullptr) return {};
-  return list_servers(*core_, now, [this](std::string_view fact) {
-    return etcd_ == nullptr ? std::string() : std::string(etcd_->key_of(fact));
+  return list_servers(*core_, now, [this](std::string_view record) {
+    return etcd_ == nullptr ? std::string() : std::string(etcd_->key_of(record));
   });
 }
 

@@ -13,19 +13,37 @@ namespace {
 
 const Instant kNow = Instant{} + 1h;
 
-Fact ready_fact() {
-  Fact fact;
-  fact.used = fact.is_member = fact.has_word = true;
-  fact.status = MemberStatus::kAlive;
-  fact.addr = IpAddress::v4(10, 0, 0, 1);
-  fact.word.port = 80;
-  fact.word.weight = 7;
-  fact.word.pool = announce::PoolName("shoal");
-  fact.reach = Reach::kReached;
+void set_reach(TaskRecord& fact, ConnectResult result) {
+  Rng rng(1);
+  fact.reachability.on_result(kNow, result, rng);
+}
+
+void set_status(TaskRecord& fact, MemberStatus status, Instant at = kNow) { fact.membership.update(at, {}, status, 0); }
+
+void set_address(TaskRecord& fact, std::string_view address) {
+  fact.membership.update(kNow, *IpAddress::parse(address), MemberStatus::kAlive, 0);
+}
+
+void set_announcement(TaskRecord& fact, announce::TaskState state, std::uint16_t port = 80,
+                      std::string_view backend = "shoal") {
+  announce::Announcement announcement;
+  announcement.port = port;
+  announcement.weight = 7;
+  announcement.pool = announce::PoolName(backend);
+  announcement.state = state;
+  fact.announcement.replace(kNow, announcement, false);
+}
+
+TaskRecord ready_fact() {
+  TaskRecord fact;
+  fact.used = true;
+  set_address(fact, "10.0.0.1");
+  set_announcement(fact, announce::TaskState::kReady);
+  set_reach(fact, ConnectResult::kConnected);
   return fact;
 }
 
-Goal goal_of(const Fact& fact) { return wanted(fact, Policy{}, kNow).goal; }
+Goal goal_of(const TaskRecord& fact) { return wanted(fact, Policy{}, kNow).goal; }
 
 }  // namespace
 
@@ -47,73 +65,72 @@ TEST_CASE("Member status against the announced state") {
   };
   for (const Row& row : rows) {
     for (int i = 0; i < 4; ++i) {
-      Fact fact = ready_fact();
-      fact.status = row.status;
-      fact.gone_since = kNow;
-      fact.word.state = states[i];
+      TaskRecord fact = ready_fact();
+      set_status(fact, row.status);
+      set_announcement(fact, states[i]);
       CHECK(static_cast<int>(goal_of(fact)) == static_cast<int>(row.goals[i]));
     }
   }
 }
 
 TEST_CASE("Failed is kept for grace, to the moment") {
-  Fact fact = ready_fact();
-  fact.status = MemberStatus::kFailed;
-  fact.gone_since = kNow - 30s + 1ms;
+  TaskRecord fact = ready_fact();
+  set_status(fact, MemberStatus::kFailed, kNow - 30s + 1ms);
   CHECK(goal_of(fact) == Goal::kOut);
   CHECK(wanted(fact, Policy{}, kNow).changes_at == kNow + 1ms);
-  fact.gone_since = kNow - 30s;
+  fact = ready_fact();
+  set_status(fact, MemberStatus::kFailed, kNow - 30s);
   CHECK(goal_of(fact) == Goal::kAbsent);
 }
 
 TEST_CASE("What a ready word needs besides") {
-  Fact fact = ready_fact();
+  TaskRecord fact = ready_fact();
   CHECK(wanted(fact, Policy{}, kNow).weight == 7);
-  fact.reach = Reach::kFailed;
+  set_reach(fact, ConnectResult::kRefused);
   CHECK(goal_of(fact) == Goal::kUnverified);
   Policy trusting;
   trusting.verify = false;
   CHECK(wanted(fact, trusting, kNow).goal == Goal::kInRotation);
   fact = ready_fact();
-  fact.needs_word = true;
+  fact.announcement.set_outdated(true);
   CHECK(goal_of(fact) == Goal::kOut);
   fact = ready_fact();
   fact.shadowed = true;
   CHECK(goal_of(fact) == Goal::kOut);
   fact = ready_fact();
-  fact.has_word = false;
+  fact.announcement = {};
   CHECK(goal_of(fact) == Goal::kNone);
   fact = ready_fact();
-  fact.departed = true;
-  fact.is_member = false;  // A depart counts whatever is known of the member.
+  fact.announcement.set_departed(true);
+  fact.membership = {};  // A depart counts whatever is known of the member.
   CHECK(goal_of(fact) == Goal::kAbsent);
 }
 
 TEST_CASE("Objections: what stands is left alone, nothing is added") {
   struct Row {
     Objection expected;
-    void (*spoil)(Fact&);
+    void (*spoil)(TaskRecord&);
   };
   const Row rows[] = {
-      {Objection::kBadPort, [](Fact& f) { f.word.port = 0; }},
-      {Objection::kBadPool, [](Fact& f) { f.word.pool = announce::PoolName("a/b"); }},
-      {Objection::kBadPool, [](Fact& f) { f.word.pool = announce::PoolName(""); }},
-      {Objection::kNotAMember, [](Fact& f) { f.is_member = false; }},
-      {Objection::kBadAddress, [](Fact& f) { f.addr = *IpAddress::parse("0.0.0.0"); }},
-      {Objection::kBadAddress, [](Fact& f) { f.addr = *IpAddress::parse("224.0.0.1"); }},
-      {Objection::kBadAddress, [](Fact& f) { f.addr = *IpAddress::parse("fe80::1"); }},
-      {Objection::kLoopback, [](Fact& f) { f.addr = *IpAddress::parse("::ffff:127.0.0.1"); }},
-      {Objection::kNameTaken, [](Fact& f) { f.name_taken = true; }},
+      {Objection::kBadPort, [](TaskRecord& f) { set_announcement(f, announce::TaskState::kReady, 0); }},
+      {Objection::kBadPool, [](TaskRecord& f) { set_announcement(f, announce::TaskState::kReady, 80, "a/b"); }},
+      {Objection::kBadPool, [](TaskRecord& f) { set_announcement(f, announce::TaskState::kReady, 80, ""); }},
+      {Objection::kNotAMember, [](TaskRecord& f) { f.membership = {}; }},
+      {Objection::kBadAddress, [](TaskRecord& f) { set_address(f, "0.0.0.0"); }},
+      {Objection::kBadAddress, [](TaskRecord& f) { set_address(f, "224.0.0.1"); }},
+      {Objection::kBadAddress, [](TaskRecord& f) { set_address(f, "fe80::1"); }},
+      {Objection::kLoopback, [](TaskRecord& f) { set_address(f, "::ffff:127.0.0.1"); }},
+      {Objection::kNameTaken, [](TaskRecord& f) { f.name_taken = true; }},
   };
   for (const Row& row : rows) {
-    Fact fact = ready_fact();
+    TaskRecord fact = ready_fact();
     row.spoil(fact);
     const Wanted result = wanted(fact, Policy{}, kNow);
     CHECK(static_cast<int>(result.objection) == static_cast<int>(row.expected));
     CHECK(result.goal == Goal::kNone);
   }
-  Fact local = ready_fact();
-  local.addr = *IpAddress::parse("127.0.0.1");
+  TaskRecord local = ready_fact();
+  set_address(local, "127.0.0.1");
   Policy policy;
   policy.allow_loopback = true;
   CHECK(wanted(local, policy, kNow).goal == Goal::kInRotation);

@@ -101,29 +101,29 @@ struct Trace final : private Standings {
     out.clear();
   }
   /// What the core would act upon: a word that counts, and did not before.
-  void look_at(const Fact& fact) {
+  void look_at(const TaskRecord& fact) {
     const std::string node = name_of(fact);
-    const announce::Generation& said = fact.word.generation;
+    const announce::Generation& said = fact.announcement->generation;
     std::string word;
-    if (fact.has_word && !fact.needs_word && !fact.departs()) {
-      word = std::to_string(fact.word.port) + "/" + std::to_string(said.seq);
-      word += " " + std::to_string(said.start_id) + std::string(fact.word.pool.view());
-      word += std::to_string(static_cast<int>(fact.word.state));
+    if (fact.announcement.exists() && !fact.announcement.is_outdated() && !fact.departs()) {
+      word = std::to_string(fact.announcement->port) + "/" + std::to_string(said.seq);
+      word += " " + std::to_string(said.start_id) + std::string(fact.announcement->pool.view());
+      word += std::to_string(static_cast<int>(fact.announcement->state));
     }
     if (std::exchange(heard[node], word) == word) return;
     shown.erase(node);  // HAProxy has not done it yet.
     if (word.empty()) return;
     say("news " + node + " " + word.substr(0, word.find(' ')));
-    last_address = fact.addr;
-    last_taken = fact.word;
+    last_address = fact.membership.address();
+    last_taken = *fact.announcement;
   }
   /// "t", and "t/api" for a further backend.
-  static std::string name_of(const Fact& fact) {
-    return std::string(fact.node.view()) + (fact.is_further() ? "/" + std::string(fact.word.pool.view()) : "");
+  static std::string name_of(const TaskRecord& fact) {
+    return std::string(fact.node.view()) + (fact.is_further() ? "/" + std::string(fact.announcement->pool.view()) : "");
   }
   std::map<std::string, std::string> heard;
   std::map<std::string, announce::Standing> shown;
-  announce::Standing standing(const Fact& fact) const override {
+  announce::Standing standing(const TaskRecord& fact) const override {
     const auto found = shown.find(name_of(fact));
     return found == shown.end() ? announce::Standing{} : found->second;
   }
@@ -782,7 +782,7 @@ TEST_CASE("a statement whose repetition comes before HAProxy has shown anything 
   CHECK(t.take() == "news t 8080/1");
   t.announce("t", web());  // No standing has come since.
   CHECK(t.take() == "");
-  CHECK(t.registry[t.registry.find("t")].word.generation.seq == 1);
+  CHECK(t.registry[t.registry.find("t")].announcement->generation.seq == 1);
   t.standing("t", announce::Standing{});
   t.announce("t", web());
   CHECK(t.take() == "");

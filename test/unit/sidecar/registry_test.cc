@@ -35,6 +35,11 @@ announce::Departure farewell(std::uint64_t start, std::uint64_t seq) {
 
 const IpAddress kAddr = IpAddress::v4(10, 0, 0, 1);
 
+void reach(TaskRecord& record) {
+  Rng rng(1);
+  record.reachability.on_result(Instant{}, ConnectResult::kConnected, rng);
+}
+
 }  // namespace
 
 TEST_CASE("A server's name: node and start in base 36, at most 64 characters of HAProxy's alphabet") {
@@ -71,9 +76,9 @@ TEST_CASE("Within a start the highest seq wins, and a depart is final") {
   CHECK(r.on_departure(now, "a", farewell(1, 6)) == WordVerdict::kTaken);
   CHECK(r.on_departure(now, "a", farewell(1, 7)) == WordVerdict::kTaken);  // Asked again until drained.
   CHECK(r.on_announcement(now, "a", word(1, 99)) == WordVerdict::kStale);
-  CHECK(r[r.find("a")].departed);
+  CHECK(r[r.find("a")].announcement.has_departed());
   CHECK(r.on_announcement(now, "a", word(2, 1)) == WordVerdict::kTaken);
-  CHECK(!r[r.find("a")].departed);
+  CHECK(!r[r.find("a")].announcement.has_departed());
   CHECK(r.on_announcement(now, "a", word(1, 100)) == WordVerdict::kStale);
   CHECK(r.stale_words() == 4);
 }
@@ -85,13 +90,14 @@ TEST_CASE("Of a peer that numbers nothing the last word counts, after a depart t
   for (const std::uint64_t seq : {5, 0, 3}) {  // Whatever it puts there.
     CHECK(r.on_announcement(now, "go", word(0, seq)) == WordVerdict::kTaken);
     CHECK(!r[r.find("go")].departs());
-    r[r.find("go")].reach = Reach::kReached;
+    reach(r[r.find("go")]);
     CHECK(r.on_departure(now, "go", farewell(0, 0)) == WordVerdict::kTaken);
-    CHECK(r[r.find("go")].departed);
+    CHECK(r[r.find("go")].announcement.has_departed());
     CHECK(r.on_departure(now, "go", farewell(0, 0)) == WordVerdict::kTaken);
   }
   CHECK(r.on_announcement(now, "go", word(0, 0)) == WordVerdict::kTaken);
-  CHECK(r[r.find("go")].reach == Reach::kUnknown);  // Another worker, maybe: its place has to answer again.
+  CHECK(r[r.find("go")].reachability.state() ==
+        Reachability::State::kUnknown);  // Another worker, maybe: its place has to answer again.
 }
 
 TEST_CASE("A departure of a start that was never announced still ends it") {
@@ -109,14 +115,14 @@ TEST_CASE("After failed or left only a later word counts, or one that answers a 
     const Instant now{};
     r.on_member(now, "a", kAddr, MemberStatus::kAlive);
     REQUIRE(r.on_announcement(now, "a", word(1, 5)) == WordVerdict::kTaken);
-    r[r.find("a")].reach = Reach::kReached;
+    reach(r[r.find("a")]);
     r.on_member(now, "a", kAddr, gone);
     r.on_member(now, "a", kAddr, MemberStatus::kAlive);
-    CHECK(r[r.find("a")].needs_word);
-    CHECK(r[r.find("a")].reach == Reach::kUnknown);
+    CHECK(r[r.find("a")].announcement.is_outdated());
+    CHECK(r[r.find("a")].reachability.state() == Reachability::State::kUnknown);
     CHECK(r.on_announcement(now, "a", word(1, 5)) == WordVerdict::kStale);
     CHECK(r.on_announcement(now, "a", word(1, 5, 42)) == WordVerdict::kTaken);
-    CHECK(!r[r.find("a")].needs_word);
+    CHECK(!r[r.find("a")].announcement.is_outdated());
   }
 }
 
@@ -125,19 +131,19 @@ TEST_CASE("What comes in a node's name is a claim, and changes nothing, until th
   const Instant now{};
   const std::uint32_t a = r.on_member(now, "a", kAddr, MemberStatus::kAlive);
   CHECK(!r.take(now, a, word(1, 1)));
-  CHECK(!r[a].has_word);
+  CHECK(!r[a].announcement.exists());
   CHECK(r.freshness(now, r[a], word(1, 1)) == Freshness::kRepeat);
   CHECK(!r.confirm(now, a, 2, 42));  // Another start answers.
-  CHECK(!r[a].has_word);
+  CHECK(!r[a].announcement.exists());
   CHECK(r.confirm(now, a, 1, 42));
-  CHECK(r[a].has_word);
+  CHECK(r[a].announcement.exists());
   CHECK(r.take(now, a, word(1, 2)));
   CHECK(!r.take(now, a, word(2, 1)));
-  CHECK(r[a].word.generation.start_id == 1);
+  CHECK(r[a].announcement->generation.start_id == 1);
   CHECK(r.freshness(now, r[a], farewell(1, 3)) == Freshness::kNews);  // The claim does not make it stale.
   r.on_member(now, "a", kAddr, MemberStatus::kFailed);
   CHECK(!r.confirm(now, a, 2, 42));
-  CHECK(r[a].word.generation.start_id == 1);
+  CHECK(r[a].announcement->generation.start_id == 1);
 }
 
 TEST_CASE("Tombstones outlive the member, for 24 h, and are bounded") {
@@ -183,12 +189,12 @@ TEST_CASE("Missing words are filled in: pool and weight") {
   announce::Announcement said = word(1, 1);
   said.weight = 0;
   REQUIRE(r.on_announcement(Instant{}, "a", said) == WordVerdict::kTaken);
-  CHECK(r[r.find("a")].word.pool == "shoal");
-  CHECK(r[r.find("a")].word.weight == 100);
+  CHECK(r[r.find("a")].announcement->pool == "shoal");
+  CHECK(r[r.find("a")].announcement->weight == 100);
   said.weight = 9999;
   said.generation.seq = 2;
   REQUIRE(r.on_announcement(Instant{}, "a", said) == WordVerdict::kTaken);
-  CHECK(r[r.find("a")].word.weight == 256);
+  CHECK(r[r.find("a")].announcement->weight == 256);
 }
 
 TEST_CASE("A place goes to the last one that announced it, and back") {
@@ -249,14 +255,14 @@ TEST_CASE("a further backend is a fact of its own, with its own last word and th
   CHECK(!registry[api].name_taken);
   CHECK(registry.find_server("api", registry[api].server.view()) == api);
   CHECK(registry.find_server("shoal", registry[api].server.view()) == first);
-  CHECK(registry[api].place().port == 81);
-  CHECK(registry[first].place().port == 80);
+  CHECK(registry[api].endpoint().port == 81);
+  CHECK(registry[first].endpoint().port == 80);
   // One departs, the other does not.
   announce::Departure goes = farewell(7, 2);
   goes.pool = announce::PoolName("api");
   registry.take(Instant{}, api, goes);
-  CHECK(registry[api].departed);
-  CHECK(!registry[first].departed);
+  CHECK(registry[api].announcement.has_departed());
+  CHECK(!registry[first].announcement.has_departed());
   CHECK(registry.freshness(Instant{}, registry[api], further("api", 7, 3)) == Freshness::kDeparted);
   CHECK(registry.freshness(Instant{}, registry[first], word(7, 3)) == Freshness::kNews);
 }
@@ -269,13 +275,13 @@ TEST_CASE("a further backend that comes before the first one waits for the same 
   CHECK(registry.has_claim(first));
   SUBCASE("of its start") {
     CHECK(registry.confirm(Instant{}, first, 7, 1));
-    CHECK(registry[api].has_word);
-    CHECK(registry[api].confirmed);
+    CHECK(registry[api].announcement.exists());
+    CHECK(registry[api].confirmation.is_confirmed());
   }
   SUBCASE("not of another one") {
     registry.drop_other_claims(first, 8);
     CHECK(!registry.confirm(Instant{}, first, 8, 1));
-    CHECK(!registry[api].has_word);
+    CHECK(!registry[api].announcement.exists());
   }
   CHECK(!registry.has_claim(first));
 }
@@ -300,13 +306,13 @@ TEST_CASE("a further backend keeps its place while its member is back and only t
   CHECK(registry.take(Instant{}, mobile, further("mobile", 7, 1)));
   for (const MemberStatus status : {MemberStatus::kFailed, MemberStatus::kAlive}) {
     CHECK(registry.on_member(Instant{}, "web-1", kAddr, status) == first);
-    CHECK(registry[mobile].status == status);
+    CHECK(registry[mobile].membership.status() == status);
   }
-  CHECK(registry[mobile].needs_word);
+  CHECK(registry[mobile].announcement.is_outdated());
   static_cast<void>(registry.take(Instant{}, first, word(7, 1)));
   CHECK(registry.confirm(Instant{}, first, 7, 2));
-  CHECK(!registry[first].needs_word);
-  CHECK(registry[mobile].needs_word);
+  CHECK(!registry[first].announcement.is_outdated());
+  CHECK(registry[mobile].announcement.is_outdated());
   CHECK(!registry[mobile].shadowed);
 }
 
@@ -320,9 +326,9 @@ TEST_CASE("another start of the node ends the further backends that it does not 
   static_cast<void>(registry.take(Instant{}, first, word(8, 1)));
   CHECK(!registry.take(Instant{}, api, further("api", 8, 1)));
   CHECK(registry.confirm(Instant{}, first, 8, 1));
-  CHECK(!registry[api].departed);
-  CHECK(registry[api].word.generation.start_id == 8);
-  CHECK(registry[old].departed);
+  CHECK(!registry[api].announcement.has_departed());
+  CHECK(registry[api].announcement->generation.start_id == 8);
+  CHECK(registry[old].announcement.has_departed());
 }
 
 TEST_CASE("a member has room for some further backends, and all of them are forgotten with it") {
@@ -336,7 +342,7 @@ TEST_CASE("a member has room for some further backends, and all of them are forg
   CHECK(registry.find_or_add_further(first, pool(0)) != Registry::kNone);
   CHECK(registry.on_member(Instant{}, "web-1", kAddr, MemberStatus::kReaped) == first);
   while (registry[first].next != Registry::kNone) {
-    CHECK(registry[registry[first].next].status == MemberStatus::kReaped);
+    CHECK(registry[registry[first].next].membership.status() == MemberStatus::kReaped);
     registry.forget(Instant{}, registry[first].next);
   }
   registry.forget(Instant{}, first);
@@ -357,8 +363,8 @@ TEST_CASE("the last pool brings back each backend of a task, in any order") {
   REQUIRE(one != Registry::kNone);
   REQUIRE(two != Registry::kNone);
   const std::uint32_t first = registry.find("web-1");
-  CHECK(registry[first].word.pool == "web");
-  CHECK(registry[registry[first].next].word.pool == "api");
+  CHECK(registry[first].announcement->pool == "web");
+  CHECK(registry[registry[first].next].announcement->pool == "api");
   CHECK(registry.remember(Instant{}, api) == Registry::kNone);
 }
 
