@@ -38,7 +38,9 @@ void Core::change(Instant now, const Options& options, Outbox& out) {
 
 /// Commands under way borrow their server options.
 void Core::take_new_options(Instant now) {
-  const auto is_quiet = [](const Proxy& proxy) { return !proxy.session().is_up() || proxy.session().can_begin(); };
+  const auto is_quiet = [](const HaproxyInstance& proxy) {
+    return !proxy.session().is_up() || proxy.session().can_begin();
+  };
   if (!new_options_ || !std::all_of(proxies_.begin(), proxies_.end(), is_quiet)) return;
   Options& options = shared_.options;
   options.policy.pools = new_options_->policy.pools;
@@ -53,25 +55,26 @@ void Core::take_new_options(Instant now) {
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     if (registry_[i].used) fact_changed(now, i);
   }
-  for (Proxy& proxy : proxies_) proxy.plan_all();
+  for (HaproxyInstance& proxy : proxies_) proxy.plan_all();
 }
 
 void Core::count_requests(Instant now, Outbox& out) {
   begin_input(now, out);
-  for (Proxy& proxy : proxies_) proxy.count_requests();
+  for (HaproxyInstance& proxy : proxies_) proxy.count_requests();
   pump(now, out);
 }
 
 bool Core::has_counted(Instant since) const {
-  return std::all_of(proxies_.begin(), proxies_.end(), [since](const Proxy& proxy) {
-    return !proxy.session().is_up() || (proxy.counted_at() != kNever && proxy.counted_at() >= since);
+  return std::all_of(proxies_.begin(), proxies_.end(), [since](const HaproxyInstance& proxy) {
+    return !proxy.session().is_up() ||
+           (proxy.requests().counted_at() != kNever && proxy.requests().counted_at() >= since);
   });
 }
 
 void Core::on_cluster_ready(Instant now, Outbox& out) {
   begin_input(now, out);
-  shared_.cluster_ready_at = std::min(shared_.cluster_ready_at, now);
-  for (Proxy& proxy : proxies_) proxy.plan_all();
+  shared_.startup.cluster_ready_at = std::min(shared_.startup.cluster_ready_at, now);
+  for (HaproxyInstance& proxy : proxies_) proxy.plan_all();
   pump(now, out);
 }
 
@@ -94,8 +97,8 @@ void Core::give_up_remembered(Instant now) {
 }
 
 void Core::take_changed_facts(Instant now) {
-  if (shared_.pools_changed) {
-    shared_.pools_changed = false;
+  if (shared_.changes.backends) {
+    shared_.changes.backends = false;
     for (std::uint32_t i = 0; i < registry_.size(); ++i) {
       if (registry_[i].used && registry_[i].announcement.exists()) registry_.set_servable(i, is_servable(registry_[i]));
     }
@@ -106,11 +109,11 @@ void Core::take_changed_facts(Instant now) {
 
 void Core::fact_changed(Instant now, std::uint32_t index) {
   TaskRecord& record = registry_[index];
-  ++shared_.file_changes;
-  shared_.standing_changed(index);
+  ++shared_.changes.file;
+  shared_.changes.statuses.insert(index);
   const Wanted goal = wanted(record, options_.policy, now);
   const bool is_refused = goal.objection == Objection::kMemberNotAllowed && record.is_present() && !record.departs();
-  if (!std::exchange(record.is_refused, is_refused) && is_refused) ++shared_.counts.members_refused;
+  if (!std::exchange(record.is_refused, is_refused) && is_refused) ++shared_.changes.counts.members_refused;
   facts_at_ = earlier(facts_at_, goal.changes_at);
   if (goal.goal == Goal::kUnverified) ask_place(now, index);
   if (record.membership.status() == MemberStatus::kReaped && record.membership.is_known())
@@ -118,34 +121,35 @@ void Core::fact_changed(Instant now, std::uint32_t index) {
   if (record.announcement.exists()) registry_.set_servable(index, is_servable(record));
   const bool left_a_server = std::exchange(record.server_changed, false);
   if (!record.announcement.exists() || record.name_taken) return;
-  for (Proxy& proxy : proxies_) proxy.fact_changed(now, index, goal, left_a_server);
+  for (HaproxyInstance& proxy : proxies_) proxy.on_task_changed(now, index, goal, left_a_server);
 }
 
 /// False only when it is sure that no HAProxy will take it as it is.
 bool Core::is_servable(const TaskRecord& record) const {
   if (objection(record, options_.policy) != Objection::kNone) return false;
-  return std::any_of(proxies_.begin(), proxies_.end(), [&](const Proxy& proxy) { return proxy.may_take(record); });
+  return std::any_of(proxies_.begin(), proxies_.end(),
+                     [&](const HaproxyInstance& proxy) { return proxy.may_take(record); });
 }
 
 bool Core::is_in_any_table(const TaskRecord& record) const {
-  return std::any_of(proxies_.begin(), proxies_.end(), [&record](const Proxy& proxy) {
+  return std::any_of(proxies_.begin(), proxies_.end(), [&record](const HaproxyInstance& proxy) {
     const Server* const server = proxy.find(record);
     // A held one is put back when HAProxy restarts.
-    return server != nullptr && (server->observed.present || server->leaving == Leaving::kKept);
+    return server != nullptr && (server->observed().present || server->floor.is_kept());
   });
 }
 
 bool Core::is_kept(const TaskRecord& record) const {
-  return std::any_of(proxies_.begin(), proxies_.end(), [&record](const Proxy& proxy) {
+  return std::any_of(proxies_.begin(), proxies_.end(), [&record](const HaproxyInstance& proxy) {
     const Server* const server = proxy.find(record);
-    return server != nullptr && server->leaving == Leaving::kKept;
+    return server != nullptr && server->floor.is_kept();
   });
 }
 
 bool Core::is_for_last_pool(const TaskRecord& record) const {
   if (!record.announcement.exists()) return false;
   const Goal goal = wanted(record, options_.policy, shared_.now).goal;
-  if (goal == Goal::kInRotation || goal == Goal::kUnverified) return true;
+  if (wants_rotation(goal)) return true;
   return record.announcement->state == announce::TaskState::kReady && is_kept(record);
 }
 
@@ -169,7 +173,7 @@ void Core::sweep_facts(Instant now) {
     facts_at_ = earlier(facts_at_, goal.changes_at);
     if (goal.goal == Goal::kUnverified) ask_place(now, i);
   }
-  for (Proxy& proxy : proxies_) proxy.plan_all();
+  for (HaproxyInstance& proxy : proxies_) proxy.plan_all();
 }
 
 // ---- sockets
@@ -216,28 +220,28 @@ void Core::on_files_touched(Instant now, std::size_t proxy, Outbox& out) {
 void Core::on_deadline(Instant now, Outbox& out) {
   begin_input(now, out);
   while (const auto late = shared_.connects.take_overdue(now)) take_result(now, *late, ConnectResult::kTimedOut, out);
-  for (Proxy& proxy : proxies_) proxy.on_deadline(now, out);
+  for (HaproxyInstance& proxy : proxies_) proxy.on_deadline(now, out);
   pump(now, out);
 }
 
 Instant Core::next_deadline() const {
   Instant next = earlier(facts_at_, shared_.connects.next_deadline());
-  if (!shared_.standings_due.empty()) next = earlier(next, shared_.now + 1ms);
-  if (has_remembered_) next = earlier(next, shared_.may_touch_strays_from());
-  for (const Proxy& proxy : proxies_) next = earlier(next, proxy.next_deadline());
+  if (!shared_.changes.statuses.empty()) next = earlier(next, shared_.now + 1ms);
+  if (has_remembered_) next = earlier(next, shared_.startup.members_known_at(options_));
+  for (const HaproxyInstance& proxy : proxies_) next = earlier(next, proxy.next_deadline());
   return next;
 }
 
 /// The end of every input: what can be done now is done now.
 void Core::pump(Instant now, Outbox& out) {
   take_new_options(now);
-  if (has_remembered_ && now >= shared_.may_touch_strays_from()) give_up_remembered(now);
+  if (has_remembered_ && now >= shared_.startup.members_known_at(options_)) give_up_remembered(now);
   take_changed_facts(now);
   if (now >= facts_at_) {
     sweep_facts(now);
     take_changed_facts(now);
   }
-  for (Proxy& proxy : proxies_) proxy.go_on(now, out);
+  for (HaproxyInstance& proxy : proxies_) proxy.advance(now, out);
   begin_connects(now, out);
   emit_standings(out);
   tell_refused(out);
@@ -249,7 +253,7 @@ void Core::tell_refused(Outbox& out) {
   const announce::NodeName node = registry_.take_refused();
   if (node.empty()) return;
   if (out.events.full()) {
-    ++shared_.counts.events_dropped;
+    ++shared_.changes.counts.events_dropped;
     return;
   }
   Event& event = out.events.emplace_back();
@@ -271,12 +275,12 @@ void Core::tell_announced(TaskRecord& record, Outbox& out) {
 }
 
 void Core::emit_standings(Outbox& out) {
-  while (!shared_.standings_due.empty() && !out.events.full()) {
-    const std::uint32_t index = shared_.standings_due.pop();
+  while (!shared_.changes.statuses.empty() && !out.events.full()) {
+    const std::uint32_t index = shared_.changes.statuses.pop();
     if (!registry_[index].used) continue;  // It was forgotten meanwhile.
     tell_announced(registry_[index], out);
     if (out.events.full()) {
-      shared_.standing_changed(index);
+      shared_.changes.statuses.insert(index);
       return;
     }
     Event& event = out.events.emplace_back();

@@ -21,9 +21,9 @@
 #include "base/rng.h"
 #include "haproxy/config_template.h"
 #include "sidecar/desired_state.h"
+#include "sidecar/haproxy_instance.h"
 #include "sidecar/key_facts.h"
 #include "sidecar/outbox.h"
-#include "sidecar/proxy.h"
 #include "sidecar/shared.h"
 
 namespace shoal::sidecar {
@@ -60,7 +60,7 @@ class Core final {
   void count_requests(Instant now, Outbox& out);
   /// Every HAProxy that answers has told that since.
   [[nodiscard]] bool has_counted(Instant since) const;
-  [[nodiscard]] bool has_counts(std::size_t proxy) const { return proxies_[proxy].has_counts(); }
+  [[nodiscard]] bool has_counts(std::size_t proxy) const { return proxies_[proxy].requests().has_counts(); }
   /// The cluster has been joined and every known task has had time to answer a solicit.
   void on_cluster_ready(Instant now, Outbox& out);
 
@@ -84,15 +84,15 @@ class Core final {
   /// or more for each server; one that is not told is nobody's, if `knows_all`.
   void each_for_file(const std::function<void(const haproxy::FileServer&, InFile)>& visit) const;
   /// Every task has had time to say that it is there: a server that nobody has claimed is nobody's.
-  [[nodiscard]] bool knows_all(Instant now) const { return now >= shared_.may_touch_strays_from(); }
+  [[nodiscard]] bool knows_all(Instant now) const { return now >= shared_.startup.members_known_at(options_); }
   /// Some HAProxy's present table has been read.
   [[nodiscard]] bool has_read_a_table() const {
-    return std::any_of(proxies_.begin(), proxies_.end(), [](const Proxy& p) { return p.has_read(); });
+    return std::any_of(proxies_.begin(), proxies_.end(), [](const HaproxyInstance& p) { return p.has_read(); });
   }
   /// Every HAProxy whose table has been read has just these servers of shoal's.
   [[nodiscard]] bool shows(const std::vector<haproxy::FileServer>& servers) const;
   /// Grows with whatever may change the file; time alone may change it too.
-  [[nodiscard]] std::uint64_t file_changes() const { return shared_.file_changes; }
+  [[nodiscard]] std::uint64_t file_changes() const { return shared_.changes.file; }
 
   // The runtime sockets.
   void on_connected(Instant now, std::size_t proxy, haproxy::Stream stream, Outbox& out);
@@ -129,15 +129,18 @@ class Core final {
     return proxies_[proxy].configured_fault();
   }
   /// What is wrong with the balance of a pool in this HAProxy's release, and what to do; empty = nothing known.
-  [[nodiscard]] std::string_view balance_fault(std::size_t proxy) const { return proxies_[proxy].balance_fault(); }
+  [[nodiscard]] std::string_view balance_fault(std::size_t proxy) const {
+    return proxies_[proxy].backends().balance_fault();
+  }
   /// Calls `visit(const ServerView&)` for each server of ours that is wanted or stands in HAProxy.
   template <typename Visit>
   void each_server(Instant now, Visit&& visit) const {
     for (std::size_t proxy = 0; proxy < proxies_.size(); ++proxy) {
       for (std::uint32_t i = 0; i < proxies_[proxy].table().size(); ++i) {
         const Server& server = proxies_[proxy].table()[i];
-        const bool is_memory = !server.observed.present && server.leaving == Leaving::kLetGo;
-        if (server.used && !is_memory && server.foreign == Foreign::kNo) visit(proxies_[proxy].view_of(now, i));
+        const bool is_memory = !server.observed().present && server.floor.is_released();
+        if (server.used && !is_memory && !server.adoption.is_foreign())
+          visit(view_of(now, static_cast<std::uint8_t>(proxy), server, shared_.goal_inputs()));
       }
     }
   }
@@ -145,8 +148,8 @@ class Core final {
   [[nodiscard]] std::span<const Stranger> strangers() const { return shared_.strangers.all(); }
   [[nodiscard]] const Registry& registry() const { return registry_; }
   [[nodiscard]] Registry& registry() { return registry_; }  // What is put there is acted upon with the next input.
-  [[nodiscard]] const Counts& counts() const { return shared_.counts; }
-  [[nodiscard]] const Times& times() const { return shared_.times; }
+  [[nodiscard]] const Counts& counts() const { return shared_.changes.counts; }
+  [[nodiscard]] const Times& times() const { return shared_.changes.times; }
   /// The change that took the record's server out of rotation, in words.
   [[nodiscard]] std::string_view why_out(const TaskRecord& record) const;
   /// Who may join which backend.
@@ -177,7 +180,7 @@ class Core final {
 
   // core_file.cc
   [[nodiscard]] InFile in_file(const TaskRecord& record) const;
-  [[nodiscard]] InFile in_file(const Proxy& proxy, const Server& stray) const;
+  [[nodiscard]] InFile in_file(const Server& stray) const;
 
   // standing.cc
   void explain(const TaskRecord& record, announce::Standing& standing) const;
@@ -187,7 +190,7 @@ class Core final {
   const Options& options_;
   Registry& registry_;
   Rng rng_;
-  FixedVector<Proxy> proxies_;
+  FixedVector<HaproxyInstance> proxies_;
   Instant facts_at_ = kNever;  // When a record changes by time alone.
   bool has_remembered_ = false;
   std::optional<Options> new_options_;  // They wait.

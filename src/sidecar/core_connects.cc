@@ -23,7 +23,7 @@ void Core::ask_place(Instant now, std::uint32_t index) {
 }
 
 bool Core::waits(const Connect& connect, Connects::Asker asker) const {
-  if (connect.before == Connect::Before::kLeaving) return proxies_[asker.proxy].waits(asker.row, connect);
+  if (connect.before == Connect::Before::kLeaving) return proxies_[asker.proxy].floor().waits_for(asker.row, connect);
   return registry_[asker.row].reachability.waits_for(connect.id);
 }
 
@@ -46,7 +46,7 @@ void Core::take_result(Instant now, const Connects::Question& asked, ConnectResu
   for (const Connects::Asker asker : asked.askers) {
     if (!waits(asked.connect, asker)) continue;
     if (asked.connect.before == Connect::Before::kLeaving) {
-      proxies_[asker.proxy].take_result(now, asker.row, asked.connect, result);
+      proxies_[asker.proxy].floor().on_probe_result(now, asker.row, asked.connect, result);
       continue;
     }
     TaskRecord& record = registry_[asker.row];

@@ -8,13 +8,12 @@ InFile Core::in_file(const TaskRecord& record) const {
   if (goal.goal == Goal::kInRotation) return InFile::kYes;
   bool stands = false;
   bool is_let_go = false;
-  for (const Proxy& proxy : proxies_) {
+  for (const HaproxyInstance& proxy : proxies_) {
     const std::uint32_t row = proxy.table().find(record.announcement->pool, record.server.view());
     if (row == ServerTable::kNone || !proxy.has_read()) continue;
     const Server& server = proxy.table()[row];
-    is_let_go = is_let_go || server.leaving == Leaving::kLetGo;
-    stands = stands || server.leaving == Leaving::kKept ||
-             (server.leaving == Leaving::kNotAsked && server.observed.in_rotation());
+    is_let_go = is_let_go || server.floor.is_released();
+    stands = stands || server.floor.is_kept() || (!server.floor.is_asked() && server.observed().in_rotation());
   }
   if (goal.goal == Goal::kNone) return InFile::kAsItWas;
   if (goal.goal == Goal::kUnverified) return stands ? InFile::kYes : InFile::kAsItWas;
@@ -24,25 +23,26 @@ InFile Core::in_file(const TaskRecord& record) const {
 }
 
 /// One that no task claims serves until the floor lets it go, as at the runtime socket.
-InFile Core::in_file(const Proxy& proxy, const Server& stray) const {
-  const Wanted goal = proxy.wanted_of(shared_.now, stray);
-  const bool goes = goal.goal != Goal::kNone && (goal.ask == Ask::kNothing || stray.leaving == Leaving::kLetGo);
+InFile Core::in_file(const Server& stray) const {
+  const Wanted goal = goal_of(shared_.now, stray, shared_.goal_inputs());
+  const bool goes = goal.goal != Goal::kNone && (goal.ask == Ask::kNothing || stray.floor.is_released());
   if (goes) return InFile::kNo;
-  return stray.observed.in_rotation() ? InFile::kYes : InFile::kAsItWas;
+  return stray.observed().in_rotation() ? InFile::kYes : InFile::kAsItWas;
 }
 
 bool Core::shows(const std::vector<haproxy::FileServer>& servers) const {
-  for (const Proxy& proxy : proxies_) {
+  for (const HaproxyInstance& proxy : proxies_) {
     if (!proxy.has_read()) continue;
     const bool has_all = std::all_of(servers.begin(), servers.end(), [&proxy](const haproxy::FileServer& server) {
       const std::uint32_t row = proxy.table().find(server.pool.view(), server.name.view());
-      return row != ServerTable::kNone && proxy.table()[row].observed.present &&
-             same_place(proxy.table()[row].observed.address, server.address);
+      return row != ServerTable::kNone && proxy.table()[row].observed().present &&
+             same_place(proxy.table()[row].observed().address, server.address);
     });
     std::size_t present = 0;
     for (std::uint32_t i = 0; i < proxy.table().size(); ++i) {
       const Server& server = proxy.table()[i];
-      present += server.used && server.foreign == Foreign::kNo && !server.bound() && server.observed.present ? 1 : 0;
+      present +=
+          server.used && !server.adoption.is_foreign() && !server.slot.exists() && server.observed().present ? 1 : 0;
     }
     if (!has_all || present != servers.size()) return false;
   }
@@ -57,16 +57,17 @@ void Core::each_for_file(const std::function<void(const haproxy::FileServer&, In
     if (record.membership.address().empty() || record.announcement->port == 0) continue;
     visit({*pool, record.server, record.endpoint(), record.announcement->weight}, in_file(record));
   }
-  for (const Proxy& proxy : proxies_) {
+  for (const HaproxyInstance& proxy : proxies_) {
     if (!proxy.has_read()) continue;
     for (std::uint32_t i = 0; i < proxy.table().size(); ++i) {
       const Server& server = proxy.table()[i];
-      const Observed& seen = server.observed;
-      if (!server.used || server.foreign != Foreign::kNo || proxy.has_task(server) || server.bound()) continue;
+      const Observed& seen = server.observed();
+      if (!server.used || server.adoption.is_foreign() || task_of(server, registry_) != nullptr || server.slot.exists())
+        continue;
       const bool has_place = !seen.address.addr.empty() && seen.address.port != 0;
-      const InFile said = in_file(proxy, server);
+      const InFile said = in_file(server);
       if (said == InFile::kYes && !has_place) continue;
-      visit({server.pool, server.name, seen.address, static_cast<std::uint16_t>(seen.weight)}, said);
+      visit({server.backend, server.name, seen.address, static_cast<std::uint16_t>(seen.weight)}, said);
     }
   }
 }

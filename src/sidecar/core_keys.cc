@@ -29,8 +29,8 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
 
 void Core::on_keys_read(Instant now, Outbox& out) {
   begin_input(now, out);
-  shared_.keys_read_at = std::min(shared_.keys_read_at, now);
-  for (Proxy& proxy : proxies_) proxy.plan_all();
+  shared_.startup.keys_read_at = std::min(shared_.startup.keys_read_at, now);
+  for (HaproxyInstance& proxy : proxies_) proxy.plan_all();
   pump(now, out);
 }
 

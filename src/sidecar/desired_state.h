@@ -30,6 +30,11 @@ enum class Goal : std::uint8_t {
   kAbsent,  // Out, then deleted.
 };
 
+[[nodiscard]] constexpr bool wants_rotation(Goal goal) {
+  return goal == Goal::kInRotation || goal == Goal::kUnverified;
+}
+[[nodiscard]] constexpr bool is_leaving(Goal goal) { return goal != Goal::kNone && !wants_rotation(goal); }
+
 /// Why a word cannot be served whatever HAProxy says.
 enum class Objection : std::uint8_t {
   kNone,

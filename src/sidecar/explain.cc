@@ -149,10 +149,10 @@ void explain_reach(const TaskRecord& record, Standing& standing) {
 }
 
 void explain_refusal(const Server& server, bool has_slots, std::string_view socket, Standing& standing) {
-  const int pool_size = static_cast<int>(server.pool.view().size());
-  const int text_size = static_cast<int>(server.refusal.size());
-  const char* pool = server.pool.view().data();
-  switch (server.refused) {
+  const int pool_size = static_cast<int>(server.backend.view().size());
+  const int text_size = static_cast<int>(server.retry.refusal_text().size());
+  const char* pool = server.backend.view().data();
+  switch (server.retry.refusal()) {
     case haproxy::Outcome::kNoSuchBackend:
       return because(standing, Reason::kFix,
                      "HAProxy has no backend `%.*s`; add it to haproxy.cfg or set task.backend to one that exists",
@@ -164,9 +164,9 @@ void explain_refusal(const Server& server, bool has_slots, std::string_view sock
     case haproxy::Outcome::kNoSlot:
       // Another task's end frees one.
       return because(standing, has_slots ? Reason::kRetry : Reason::kFix, "%.*s", text_size,
-                     server.refusal.view().data());
+                     server.retry.refusal_text().data());
     case haproxy::Outcome::kLeftOut:
-      return because(standing, Reason::kRetry, "%.*s", text_size, server.refusal.view().data());
+      return because(standing, Reason::kRetry, "%.*s", text_size, server.retry.refusal_text().data());
     case haproxy::Outcome::kDone:
     case haproxy::Outcome::kAlreadyThere:
     case haproxy::Outcome::kNoSuchServer:
@@ -177,9 +177,9 @@ void explain_refusal(const Server& server, bool has_slots, std::string_view sock
     case haproxy::Outcome::kFixedWeights:
     case haproxy::Outcome::kStaticBalance:
     case haproxy::Outcome::kRefused: {
-      const std::string_view cure = haproxy::cure_of(server.refusal);
+      const std::string_view cure = haproxy::cure_of(server.retry.refusal_text());
       return because(standing, Reason::kFix, "HAProxy refused the server: %.*s; %.*s", text_size,
-                     server.refusal.view().data(), static_cast<int>(cure.size()), cure.data());
+                     server.retry.refusal_text().data(), static_cast<int>(cure.size()), cure.data());
     }
   }
 }

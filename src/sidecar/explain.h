@@ -6,7 +6,7 @@
 #include "announce/messages.h"
 #include "sidecar/desired_state.h"
 #include "sidecar/registry.h"
-#include "sidecar/server_table.h"
+#include "sidecar/server.h"
 
 namespace shoal::sidecar {
 

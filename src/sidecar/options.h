@@ -55,6 +55,14 @@ struct Options {
   Duration check_poll_min = 100ms;  // Doubled up to reconcile_interval.
   Duration refusal_backoff_min = 1s;
   Duration refusal_backoff_max = 30s;
+
+  [[nodiscard]] bool may_change_haproxy() const { return !dry_run && !reads_only; }
+  [[nodiscard]] const haproxy::ServerOptions& server_options_of(std::string_view backend) const {
+    for (const PoolOptions& own : pool_options) {
+      if (own.pool == backend) return own.server_options;
+    }
+    return server_options;
+  }
 };
 
 /// Rows of a HAProxy's server table: one for each task, and as many left over from earlier starts or from before a

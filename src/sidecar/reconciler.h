@@ -33,9 +33,13 @@ struct Observed {
 
   [[nodiscard]] bool in_maintenance() const { return present && (admin & haproxy::kAdminMaintBits) != 0; }
   [[nodiscard]] bool is_operators() const { return present && admin != 0 && weight > 0; }
-  [[nodiscard]] bool in_rotation() const {
-    return present && admin == 0 && weight > 0 && (op_state == 1 || op_state == 2);
-  }
+  /// In maintenance by shoal's doing.
+  [[nodiscard]] bool is_taken_out() const { return in_maintenance() && weight == 0; }
+  [[nodiscard]] bool is_draining() const { return in_maintenance() && !drained; }
+  /// Nobody holds it back; its health check still may.
+  [[nodiscard]] bool is_enabled() const { return present && admin == 0 && weight > 0; }
+  [[nodiscard]] bool in_rotation() const { return is_enabled() && (op_state == 1 || op_state == 2); }
+  [[nodiscard]] bool fails_check() const { return is_enabled() && !in_rotation(); }
 };
 
 enum class Step : std::uint8_t {
@@ -48,6 +52,11 @@ enum class Step : std::uint8_t {
   kDelete,     // Of a slot: it is free for another task.
   kPurgeIdle,  // drain, maintenance: on 2.6 a request that ended after the maintenance left its connection in the pool.
 };
+
+/// The step may bring the server into rotation.
+[[nodiscard]] constexpr bool brings_in(Step step) {
+  return step == Step::kAdd || step == Step::kBringUp || step == Step::kSetWeight;
+}
 
 struct NextStep {
   Step step = Step::kNone;

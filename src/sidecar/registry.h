@@ -147,6 +147,7 @@ class Registry {
   [[nodiscard]] std::uint64_t refused_full() const { return refused_full_; }
   [[nodiscard]] std::uint64_t stale_words() const { return stale_words_; }
 
+  [[nodiscard]] std::string_view server_prefix() const { return options_.server_prefix; }
   /// The name that this start of the node has in each of its backends; `port` names the start of a Go peer.
   [[nodiscard]] haproxy::ServerName server_name(std::string_view node, std::uint64_t start_id,
                                                 std::uint16_t port) const;

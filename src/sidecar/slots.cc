@@ -38,6 +38,22 @@ std::optional<std::uint32_t> slot_number(std::string_view server, std::string_vi
   return number;
 }
 
+haproxy::ServerName slot_name(std::uint32_t number, std::string_view prefix) {
+  char text[64];
+  std::snprintf(text, sizeof text, "%.*s%u", static_cast<int>(prefix.size()), prefix.data(),
+                static_cast<unsigned>(number));
+  return *haproxy::ServerName::parse(text);
+}
+
+FixedString<255> no_slots_text(std::string_view backend, std::string_view prefix) {
+  char text[256];
+  std::snprintf(text, sizeof text,
+                "the backend `%.*s` has no slots for haproxy.method = \"slots\"; add `server-template %.*s 1-50 "
+                "127.0.0.1:1 disabled` to it",
+                static_cast<int>(backend.size()), backend.data(), static_cast<int>(prefix.size()), prefix.data());
+  return FixedString<255>(text);
+}
+
 SlotTable::SlotTable(std::size_t pools_max) : notes_(pools_max + 1) {
   while (!notes_.full()) notes_.emplace_back();
 }
@@ -45,23 +61,21 @@ SlotTable::SlotTable(std::size_t pools_max) : notes_(pools_max + 1) {
 void SlotTable::clear() {
   slots_.clear();
   index_.clear();
-  for (PoolNote& note : notes_) {
-    // The next process has the same configuration, as a rule, and clients that come with the last one's cookies.
-    const bool needs_cookie_key = note.needs_cookie_key;
-    note = PoolNote{};
-    note.needs_cookie_key = needs_cookie_key;
-  }
+  for (PoolNote& note : notes_) note = PoolNote{};
+}
+
+std::uint32_t SlotTable::find(std::uint32_t pool, std::uint32_t number) const {
+  return index_.find(key_of(pool, number).view(), [this](std::uint32_t i) { return slots_[i].key(); });
 }
 
 std::uint32_t SlotTable::find_or_add(std::uint32_t pool, std::uint32_t number) {
-  const FixedString<24> key = key_of(pool, number);
-  const std::uint32_t known = index_.find(key.view(), [this](std::uint32_t i) { return slots_[i].key(); });
+  const std::uint32_t known = find(pool, number);
   if (known != kNone || slots_.full()) return known;
   const std::uint32_t index = size();
   Slot& slot = slots_.emplace_back();
   slot.pool = pool;
   slot.number = number;
-  index_.insert(key.view(), index);
+  index_.insert(slot.key().view(), index);
   return index;
 }
 

@@ -38,19 +38,20 @@ struct Slot {
 
 /// What is known of a pool beside its servers.
 struct PoolNote {
-  std::uint32_t slots = 0;          // In the last table.
-  bool had_slots = false;           // In the table before.
-  bool no_dynamic = false;          // It has refused `add server` because of its algorithm.
-  bool fixed_weights = false;       // It has refused a weight other than 0 and the configured one.
-  std::uint64_t fixed_batch = 0;    // The batch that brought that answer.
-  std::uint64_t cookies_batch = 0;  // The last one that had kEnableCookies for it.
-  bool needs_cookie_key = false;    // Its cookie has no values for servers that are added, unless it is given a key.
-  bool told = false;                // That its slots are filled.
-  bool someone_waits = false;       // For a slot.
+  std::uint32_t slots = 0;        // In the last table.
+  bool had_slots = false;         // In the table before.
+  bool no_dynamic = false;        // It has refused `add server` because of its algorithm.
+  bool fixed_weights = false;     // It has refused a weight other than 0 and the configured one.
+  std::uint64_t fixed_batch = 0;  // The batch that brought that answer.
+  bool told = false;              // That its slots are filled.
+  bool someone_waits = false;     // For a slot.
 };
 
 /// The number of a slot's name; nothing for any other server.
 [[nodiscard]] std::optional<std::uint32_t> slot_number(std::string_view server, std::string_view prefix);
+[[nodiscard]] haproxy::ServerName slot_name(std::uint32_t number, std::string_view prefix);
+/// For a backend that has no slots although haproxy.method asks for them, with the fix.
+[[nodiscard]] FixedString<255> no_slots_text(std::string_view backend, std::string_view prefix);
 
 class SlotTable {
  public:
@@ -62,6 +63,7 @@ class SlotTable {
 
   /// Another process: nothing is known of it.
   void clear();
+  [[nodiscard]] std::uint32_t find(std::uint32_t pool, std::uint32_t number) const;
   /// kNone when full.
   std::uint32_t find_or_add(std::uint32_t pool, std::uint32_t number);
   void free(std::uint32_t index, Instant now);

@@ -17,7 +17,7 @@ announce::Standing Core::standing(std::string_view node, const announce::Generat
 announce::Standing Core::standing(const TaskRecord& record, const announce::Generation& generation) const {
   Standing result;
   result.proxies_total = static_cast<std::uint32_t>(proxies_.size());
-  for (const Proxy& proxy : proxies_) result.proxies_up += proxy.session().is_up() ? 1 : 0;
+  for (const HaproxyInstance& proxy : proxies_) result.proxies_up += proxy.session().is_up() ? 1 : 0;
   if (!record.announcement.exists()) {
     because(result, Reason::kRetry, "the sidecar has no word of this node");
     return result;
@@ -28,20 +28,20 @@ announce::Standing Core::standing(const TaskRecord& record, const announce::Gene
   result.server = announce::ServerName(name.view());
   const bool is_ours = !is_current || !record.name_taken;
   const bool departs = record.departs();
-  const auto was_up = [](const Proxy& proxy) { return proxy.session().was_up(); };
+  const auto was_up = [](const HaproxyInstance& proxy) { return proxy.session().was_up(); };
   result.in_rotation = is_current && is_ours && !departs && result.proxies_up > 0;
   // A sidecar that has never been connected to any cannot know what a stopping one still does.
   result.out = result.drained = result.proxies_up > 0 || std::all_of(proxies_.begin(), proxies_.end(), was_up);
-  for (const Proxy& proxy : proxies_)
-    proxy.add_to(result, record, is_ours ? name.view() : std::string_view(), is_current);
+  for (const HaproxyInstance& proxy : proxies_)
+    proxy.add_to_status(result, record, is_ours ? name.view() : std::string_view(), is_current);
   if (!is_current) {
     if (generation.start_id < record.announcement->generation.start_id || record.is_present()) {
       because(result, Reason::kFix, "another start of this node is the present one; give each its own node.name");
     }
     return result;
   }
-  const bool wants_rotation = record.announcement->state == announce::TaskState::kReady;
-  const bool is_settled = departs ? result.out : wants_rotation && result.in_rotation;
+  const bool is_ready = record.announcement->state == announce::TaskState::kReady;
+  const bool is_settled = departs ? result.out : is_ready && result.in_rotation;
   if (!is_settled) explain(record, result);
   return result;
 }

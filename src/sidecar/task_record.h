@@ -199,6 +199,8 @@ struct TaskRecord {
 
   [[nodiscard]] bool is_further() const { return first != NameIndex::kNone; }
   [[nodiscard]] bool is_present() const { return membership.is_present(); }
+  /// It has announced itself, and holds the name `server`.
+  [[nodiscard]] bool has_server() const { return used && announcement.exists() && !name_taken; }
   [[nodiscard]] Endpoint endpoint() const { return Endpoint{membership.address(), announcement->port}; }
   /// For good or for a while.
   [[nodiscard]] bool departs() const {

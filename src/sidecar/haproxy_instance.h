@@ -1,0 +1,136 @@
+// One HAProxy: the connection to its runtime socket, its server table, and the loop that reconciles them.
+//
+//   replies -> TableReader -> server table -> goal_of -> RemovalFloor -> next_step -> Batch -> replies ...
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "announce/messages.h"
+#include "haproxy/runtime_session.h"
+#include "sidecar/adoption.h"
+#include "sidecar/backend_catalog.h"
+#include "sidecar/batch.h"
+#include "sidecar/crashes.h"
+#include "sidecar/drain_poller.h"
+#include "sidecar/health_checks.h"
+#include "sidecar/old_processes.h"
+#include "sidecar/outbox.h"
+#include "sidecar/plan_schedule.h"
+#include "sidecar/removal_floor.h"
+#include "sidecar/request_counter.h"
+#include "sidecar/server_status.h"
+#include "sidecar/server_table.h"
+#include "sidecar/shared.h"
+#include "sidecar/slot_allocator.h"
+#include "sidecar/table_reader.h"
+
+namespace shoal::sidecar {
+
+class HaproxyInstance final {
+ public:
+  /// `shared` outlives it.
+  HaproxyInstance(Shared& shared, std::size_t number, Rng rng, Instant now);
+  HaproxyInstance(const HaproxyInstance&) = delete;  // Its parts refer to each other.
+  HaproxyInstance& operator=(const HaproxyInstance&) = delete;
+
+  // The runtime socket; see haproxy::RuntimeSession.
+  void on_connected(Instant now, haproxy::Stream stream, Outbox& out);
+  void on_connect_failed(Instant now, haproxy::Stream stream, std::string_view text, bool nobody_listens, Outbox& out);
+  void on_bytes(Instant now, haproxy::Stream stream, Bytes bytes, Outbox& out);
+  void on_closed(Instant now, haproxy::Stream stream, Outbox& out);
+  void on_deadline(Instant now, Outbox& out);
+  void watch_files(Instant now, bool is_watched) { session_.watch_files(now, is_watched); }
+  void on_files_touched(Instant now) { session_.on_files_touched(now); }
+
+  /// A task's record has changed, and wants `goal`. `left_a_server`: its previous server is nobody's now.
+  void on_task_changed(Instant now, std::uint32_t record, const Wanted& goal, bool left_a_server);
+  /// Any server may need another step than before.
+  void plan_all() { schedule_.plan_all(); }
+  /// Asks HAProxy for its servers' request counts, with the next batch.
+  void count_requests() { requests_.set_wanted(session_.is_up()); }
+  /// Ends every input: sends the next batch, if one is due.
+  void advance(Instant now, Outbox& out);
+  [[nodiscard]] Instant next_deadline() const;
+
+  [[nodiscard]] RemovalFloor& floor() { return floor_; }
+  [[nodiscard]] const RemovalFloor& floor() const { return floor_; }
+  [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }
+  [[nodiscard]] const ServerTable& table() const { return table_; }
+  [[nodiscard]] const RequestCounter& requests() const { return requests_; }
+  [[nodiscard]] const BackendCatalog& backends() const { return backends_; }
+  [[nodiscard]] const ProxyCounts& counts() const { return counts_; }
+  /// The table has been read since the session came up.
+  [[nodiscard]] bool has_read() const { return has_read_; }
+  /// When the whole table was last read; kNever = not yet.
+  [[nodiscard]] Instant compared_at() const { return read_at_; }
+  /// The task's server; null if the table has none.
+  [[nodiscard]] const Server* find(const TaskRecord& task) const;
+  /// False only if it is certain that this HAProxy will not take the task's server.
+  [[nodiscard]] bool may_take(const TaskRecord& task) const;
+  /// Why it takes no task into a backend that the settings name; empty = nothing is known to be wrong.
+  [[nodiscard]] announce::ReasonText configured_fault() const;
+  /// Adds what this HAProxy has of the server `name`, which is of the task's present start or of another.
+  void add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name, bool is_current) const;
+  /// Sets the first reason here that keeps the task's server from its goal. REQUIRES: the session is up.
+  void explain(const TaskRecord& task, announce::Standing& status) const;
+
+ private:
+  [[nodiscard]] Reporter reporter(Outbox& out) { return {number_, shared_.registry, shared_.changes, out}; }
+  [[nodiscard]] Visibility visibility() const;
+
+  // What HAProxy says.
+  void handle_session_events(Instant now, Outbox& out);
+  void on_up(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+  void on_replaced(Instant now, Reporter& report);
+  void on_reply(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+  void on_table(Instant now, std::string_view reply, Reporter& report);
+  void on_stat_row(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+  void on_step_reply(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+  void on_refusal(Instant now, Server& server, const haproxy::SessionEvent& event, Reporter& report);
+  void refuse(Instant now, Server& server, haproxy::Outcome why, std::string_view text, Reporter& report);
+
+  // What it is told.
+  void send_batch(Instant now, Outbox& out, Reporter& report);
+  void query_details();
+  [[nodiscard]] bool plan_steps(Instant now, Reporter& report);
+  [[nodiscard]] bool plan_server(Instant now, std::uint32_t row, Reporter& report);
+  [[nodiscard]] PlannedStep choose_step(Instant now, std::uint32_t row, Reporter& report);
+  [[nodiscard]] bool must_wait_after_crash(Instant now, Server& server, Reporter& report);
+  [[nodiscard]] bool assign_slot(Instant now, std::uint32_t row, Reporter& report);
+  void add_step(Instant now, const PlannedStep& planned);
+  [[nodiscard]] StepCommands commands_for(const PlannedStep& planned) const;
+
+  const std::uint8_t number_;
+  Shared& shared_;
+  const Options& options_;
+  const Registry& registry_;
+  const RetryPolicy retry_policy_;
+
+  haproxy::RuntimeSession session_;
+  ServerTable table_;
+  PlanSchedule schedule_;
+  Crashes crashes_;
+  DrainPoller drains_;
+  SlotAllocator slots_;
+  BackendCatalog backends_;
+  RemovalFloor floor_;
+  OldProcesses old_;
+  Adoption adoption_;
+  HealthChecks checks_;
+  RequestCounter requests_;
+  TableReader reader_;
+  Batch batch_;
+
+  bool has_read_ = false;
+  Instant read_at_ = kNever;
+  Instant next_read_at_;
+  Instant next_batch_at_;
+  ProxyCounts counts_;
+  // What has been reported already.
+  bool was_gone_ = false;
+  bool has_reported_level_ = false;
+  std::string_view reported_fault_;
+};
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,46 @@
+// HAProxy's own health checks of shoal's servers: when they may start (crashes.h), how often their result is polled,
+// and why one fails.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/time.h"
+#include "haproxy/runtime_session.h"
+#include "sidecar/crashes.h"
+#include "sidecar/options.h"
+#include "sidecar/plan_schedule.h"
+#include "sidecar/reporter.h"
+#include "sidecar/server_table.h"
+
+namespace shoal::sidecar {
+
+class HealthChecks {
+ public:
+  HealthChecks(const Options& options, ServerTable& table, Crashes& crashes, PlanSchedule& schedule)
+      : options_(options), table_(table), crashes_(crashes), schedule_(schedule), poll_(options.check_poll_min) {}
+
+  /// Whether the check may start as soon as the server is enabled.
+  [[nodiscard]] bool may_start(const Server& server) const;
+  void on_step(Server& server, Step step);
+  /// A command of a step has joined the batch.
+  void on_command(Instant now, Server& server, const haproxy::Command& command);
+  static void on_process_replaced(Server& server);
+  /// After a crash checks are withheld, and started here one backend after the other. True if it added a command.
+  [[nodiscard]] bool start_withheld(Instant now, haproxy::RuntimeSession& session);
+
+  /// With `verify = "check"` only HAProxy's table shows that a server has passed. While one waits for that, this is
+  /// when to read the table again, later each time; else kNever.
+  [[nodiscard]] Instant next_poll(Instant now);
+  /// The `show stat` row of a server that its check keeps out.
+  void on_failing_row(Server& server, std::string_view reply, Reporter& report) const;
+
+ private:
+  const Options& options_;
+  ServerTable& table_;
+  Crashes& crashes_;
+  PlanSchedule& schedule_;
+  Duration poll_;
+};
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,49 @@
+// HAProxy processes from before a reload (haproxy/retired_process.h): which servers may still have requests there.
+// Those that are leaving are polled, because they are drained only when no process has a request for them.
+#pragma once
+
+#include <cstdint>
+
+#include "base/time.h"
+#include "haproxy/runtime_session.h"
+#include "sidecar/backend_catalog.h"
+#include "sidecar/reporter.h"
+#include "sidecar/server_goal.h"
+#include "sidecar/server_table.h"
+
+namespace shoal::sidecar {
+
+class OldProcesses {
+ public:
+  OldProcesses(const GoalInputs& inputs, ServerTable& table) : inputs_(inputs), table_(table) {}
+
+  // The session's events kRetired, kOldCount and kOldGone.
+  void on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, Reporter& report);
+  void on_count(const haproxy::SessionEvent& event, Reporter& report);
+  void on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+  /// Another process answers. REQUIRES: the server is still as the previous one showed it.
+  static void remember_address(Server& server);
+
+  void poll_soon() { poll_at_ = Instant{}; }
+  /// Has the session poll the servers that are leaving, in each old process that may have requests for them.
+  void poll(Instant now, haproxy::RuntimeSession& session);
+  /// Whether an abandoned process has requests is never known, so its servers are not called drained. That ends when
+  /// the task is gone, or after a day.
+  void expire_abandoned(Instant now, Server& server, Reporter& report) const;
+
+  /// The row of an unclaimed slot at the task's endpoint that exists only in old processes; kNone if there is none.
+  [[nodiscard]] std::uint32_t find_unclaimed_slot(const TaskRecord& task) const;
+  /// The task's `row` takes over that one, which is erased.
+  void take_over(std::uint32_t row, std::uint32_t unclaimed);
+  static void inherit(Server& server, const Server& previous);
+
+ private:
+  using State = OldRequests::State;
+
+  GoalInputs inputs_;
+  ServerTable& table_;
+  Instant poll_at_{};
+  Instant abandoned_until_ = kNever;
+};
+
+}  // namespace shoal::sidecar

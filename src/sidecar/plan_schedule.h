@@ -1,0 +1,51 @@
+// Which servers of one HAProxy need their next step worked out, and when. With thousands of servers, a change of one
+// must not cost a pass over all.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include "base/index_set.h"
+#include "base/time.h"
+
+namespace shoal::sidecar {
+
+class PlanSchedule {
+ public:
+  explicit PlanSchedule(std::size_t rows_max) : changed_(rows_max), dependent_(rows_max) {}
+
+  void plan_all() { plans_all_ = true; }
+  void plan_all_at(Instant at) { all_at_ = earlier(all_at_, at); }
+  void plan(std::uint32_t row) { changed_.insert(row); }
+  /// Its next step depends on other servers: it is planned along with any of them, until the next pass over all.
+  void plan_with_others(std::uint32_t row) { dependent_.insert(row); }
+
+  [[nodiscard]] bool has_work() const { return plans_all_ || !changed_.empty(); }
+  [[nodiscard]] bool is_due(Instant now) const { return has_work() || now >= all_at_; }
+  [[nodiscard]] Instant next_deadline() const { return all_at_; }
+
+  /// Calls `plan_server(row)` for the rows that are due, of `rows` in all. When that returns false the batch is full,
+  /// and the rest is planned with the next one.
+  template <typename PlanServer>
+  void run(Instant now, std::uint32_t rows, PlanServer&& plan_server) {
+    bool has_room = true;
+    if (std::exchange(plans_all_, false) || now >= all_at_) {
+      all_at_ = kNever;
+      dependent_.clear();
+      for (std::uint32_t row = 0; row < rows && has_room; ++row) has_room = plan_server(row);
+    } else {
+      for (std::size_t i = 0; i < dependent_.size(); ++i) changed_.insert(dependent_[i]);
+      for (std::size_t i = 0; i < changed_.size() && has_room; ++i) has_room = plan_server(changed_[i]);
+    }
+    changed_.clear();
+    if (!has_room) plan_all();
+  }
+
+ private:
+  bool plans_all_ = true;
+  Instant all_at_ = kNever;
+  IndexSet changed_;
+  IndexSet dependent_;
+};
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,68 @@
+// Applies the rules of floor.h to the servers of one HAProxy: probes the endpoints of those whose task is said to be
+// gone, and keeps them in rotation while too little of their backend would remain.
+//
+//   not asked --in rotation--> probing --no room--> held
+//       |                         |                  |
+//       +-------- else --------> released <----------+   refused, room, or silent for too long
+//
+// From each stage back to "not asked" when the task is back, or has departed.
+#pragma once
+
+#include <cstdint>
+
+#include "base/containers.h"
+#include "base/time.h"
+#include "sidecar/connects.h"
+#include "sidecar/floor.h"
+#include "sidecar/plan_schedule.h"
+#include "sidecar/reporter.h"
+#include "sidecar/server_goal.h"
+#include "sidecar/server_table.h"
+
+namespace shoal::sidecar {
+
+class RemovalFloor {
+ public:
+  RemovalFloor(const GoalInputs& inputs, ServerTable& table, Connects& connects, PlanSchedule& schedule);
+
+  /// A planning pass begins: the backends have to be counted again.
+  void begin_pass() { has_shares_ = false; }
+  /// What is to be done of `goal` now: a server that is asked to leave stays as it is until it may.
+  [[nodiscard]] Wanted apply(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);
+
+  [[nodiscard]] bool waits_for(std::uint32_t row, const Connect& connect) const {
+    return table_[row].floor.probe_.connect == connect.id;
+  }
+  /// REQUIRES: waits_for(row, connect).
+  void on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result);
+  static void forget_probe(Server& server) { server.floor.probe_ = PlaceAnswer{}; }
+  /// HAProxy has refused a command. A server that still serves is judged again, since others may leave meanwhile.
+  static void on_refusal(Server& server);
+
+  /// Whether a server that HAProxy does not have, and that is not wanted, keeps its row: to be put back, or to count as
+  /// missing from its backend.
+  [[nodiscard]] bool needs_row(Instant now, const Server& server, const Wanted& goal) const;
+
+ private:
+  using Stage = FloorState::Stage;
+
+  static void reset(Server& server, Reporter& report);
+  [[nodiscard]] Wanted apply_to_kept(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);
+  [[nodiscard]] Wanted apply_to_released(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);
+  [[nodiscard]] Wanted goal_while_kept(const Server& server) const;
+  void probe(Instant now, std::uint32_t row, Duration usual_interval, Reporter& report);
+  [[nodiscard]] Duration probe_interval(Instant now, const Server& server, Duration usual) const;
+  [[nodiscard]] PoolShare& share_of(Instant now, const Server& server);
+  void count(Instant now, const Server& server, PoolShare& share) const;
+  [[nodiscard]] bool is_missing(Instant now, const Server& server, const Wanted& goal) const;
+  [[nodiscard]] bool is_forgotten(Instant now, const Server& server) const;
+
+  GoalInputs inputs_;
+  ServerTable& table_;
+  Connects& connects_;
+  PlanSchedule& schedule_;
+  FixedVector<PoolShare> shares_;  // By backend number; counted when a pass first needs them.
+  bool has_shares_ = false;
+};
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,209 @@
+// One row of the server table. Each group of fields has one writer: the class itself, or the one that it befriends.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "base/containers.h"
+#include "base/time.h"
+#include "haproxy/runtime_session.h"
+#include "sidecar/floor.h"
+#include "sidecar/foreign.h"
+#include "sidecar/reconciler.h"
+#include "sidecar/server_retry.h"
+
+namespace shoal::sidecar {
+
+/// Which task claims the server. The record may have moved on since: ask `task_of` (server_goal.h).
+class TaskLink {
+ public:
+  void claim(std::uint32_t record);
+  /// No task claims it.
+  void release(Instant now);
+  /// Its record does not claim it any more. `is_superseded`: that task has another server now.
+  void abandon(Instant now, bool is_superseded);
+  /// True the first time for each moment at which its task became ready: for the time-to-rotation metric.
+  bool count_once(Instant ready_since) {
+    return std::exchange(counted_ready_since_, ready_since) != ready_since && ready_since != kNever;
+  }
+
+  [[nodiscard]] std::uint32_t record() const { return record_; }
+  [[nodiscard]] bool has_record() const { return record_ != NameIndex::kNone; }
+  [[nodiscard]] bool is_superseded() const { return is_superseded_; }
+  [[nodiscard]] Instant unclaimed_since() const { return unclaimed_since_; }
+
+ private:
+  std::uint32_t record_ = NameIndex::kNone;
+  bool is_superseded_ = false;
+  Instant unclaimed_since_ = kNever;
+  Instant counted_ready_since_ = kNever;
+};
+
+/// The `server-template` slot that stands for the server, if any.
+class SlotBinding {
+ public:
+  [[nodiscard]] bool exists() const { return index_ != NameIndex::kNone; }
+  [[nodiscard]] std::uint32_t index() const { return index_; }    // In the SlotTable.
+  [[nodiscard]] std::uint32_t number() const { return number_; }  // In its name.
+
+ private:
+  friend class SlotAllocator;
+  std::uint32_t index_ = NameIndex::kNone;
+  std::uint32_t number_ = 0;
+};
+
+class DrainState {
+ public:
+  /// Queued requests and sessions at the last poll.
+  [[nodiscard]] std::uint64_t in_flight() const { return in_flight_; }
+
+ private:
+  friend class DrainPoller;
+  std::uint64_t in_flight_ = 0;
+  Instant out_since_ = kNever;  // Out of rotation, and not yet seen without requests.
+};
+
+/// As of the last time that somebody asked.
+class RequestCounts {
+ public:
+  [[nodiscard]] std::uint64_t current() const { return current_; }
+  [[nodiscard]] std::uint64_t total() const { return total_; }
+
+ private:
+  friend class RequestCounter;
+  std::uint64_t current_ = 0;
+  std::uint64_t total_ = 0;
+};
+
+class FloorState {
+ public:
+  enum class Stage : std::uint8_t {
+    kNotAsked,  // Nobody says that its task is gone.
+    kProbing,   // In rotation until its endpoint's answer decides.
+    kHeld,      // In rotation because the floor has no room; this has been logged.
+    kReleased,  // It may leave. Final until its task is back.
+  };
+  [[nodiscard]] Stage stage() const { return stage_; }
+  [[nodiscard]] bool is_asked() const { return stage_ != Stage::kNotAsked; }
+  [[nodiscard]] bool is_kept() const { return stage_ == Stage::kProbing || stage_ == Stage::kHeld; }
+  [[nodiscard]] bool is_released() const { return stage_ == Stage::kReleased; }
+  [[nodiscard]] const PlaceAnswer& probe() const { return probe_; }
+
+ private:
+  friend class RemovalFloor;
+  Stage stage_ = Stage::kNotAsked;
+  PlaceAnswer probe_;
+};
+
+/// Requests that HAProxy processes from before a reload may still have for the server.
+class OldRequests {
+ public:
+  [[nodiscard]] bool may_exist() const;
+  /// In all old processes that have been polled.
+  [[nodiscard]] std::uint32_t in_flight() const;
+
+ private:
+  friend class OldProcesses;
+  enum class State : std::uint8_t {
+    kNone,      // That process never had the server, or has no requests for it any more.
+    kUnpolled,  // Its task has not said that it leaves.
+    kPolled,
+  };
+  static constexpr std::uint32_t kNoSlot = 0xffffffff;
+  struct InProcess {
+    std::uint32_t id = 0;
+    std::uint32_t backend_id = 0;
+    std::uint32_t slot_number = kNoSlot;
+    std::uint16_t in_flight = 0;  // Saturates.
+    State state = State::kNone;
+  };
+  std::array<InProcess, haproxy::kOldMax> processes_;
+  bool in_abandoned_process_ = false;  // One that is not polled any more.
+  Endpoint address_;                   // In the previous process.
+};
+
+/// HAProxy's own health check of the server.
+class CheckState {
+ public:
+  /// Why it fails, while it keeps the server out.
+  [[nodiscard]] std::string_view result() const { return result_; }
+  /// Added with `init-state down`: after each maintenance one good check brings it up, not `rise` of them.
+  [[nodiscard]] bool has_init_state() const { return has_init_state_; }
+
+ private:
+  friend class HealthChecks;
+  bool is_withheld_ = false;  // It has a check that HAProxy was not told to start (crashes.h).
+  bool has_init_state_ = false;
+  FixedString<79> result_;
+};
+
+class AdoptionState {
+ public:
+  /// It does not have shoal's prefix.
+  [[nodiscard]] bool is_foreign() const { return stage_ != Foreign::kNo; }
+  [[nodiscard]] Foreign stage() const { return stage_; }
+
+ private:
+  friend class Adoption;
+  Foreign stage_ = Foreign::kNo;
+};
+
+class Server {
+ public:
+  bool used = false;
+  haproxy::BackendName backend;
+  haproxy::ServerName name;          // The task's server name, also when a slot stands for it.
+  std::uint32_t backend_number = 0;  // See ServerTable::backend_number.
+
+  TaskLink task;
+  SlotBinding slot;
+  AdoptionState adoption;
+  ServerRetry retry;
+  FloorState floor;
+  DrainState drain;
+  OldRequests old;
+  CheckState check;
+  RequestCounts requests;
+  std::uint64_t dry_run_hash = 0;  // Of the commands that a dry run logged last; 0 = none.
+
+  // What HAProxy shows.
+  void observe(Instant now, const haproxy::ServerRow& row);
+  /// The row of a slot that it has just been bound to.
+  void observe_slot(Instant now, const haproxy::ServerRow& row);
+  void observe_absence() { observed_ = Observed{}; }
+  void observe_drained() { observed_.drained = true; }
+  void count_delete_refusal() { ++observed_.delete_refusals; }
+  /// What was seen of `other` holds for this one: they are the same slot.
+  void inherit_observation(const Server& other);
+  void set_id(std::uint32_t id) { id_ = id; }
+  /// Whether the table that is being read has it.
+  void set_listed(bool is_listed) { is_listed_ = is_listed; }
+
+  [[nodiscard]] const Observed& observed() const { return observed_; }
+  /// HAProxy shows it, or a slot is reserved for it.
+  [[nodiscard]] bool is_in_haproxy() const { return observed_.present || slot.exists(); }
+  [[nodiscard]] bool is_listed() const { return is_listed_; }
+  /// HAProxy's id of it; 0 = not known.
+  [[nodiscard]] std::uint32_t id() const { return id_; }
+  /// The id that shoal gives it: the same in every HAProxy, so that consistent hashing agrees.
+  [[nodiscard]] std::uint32_t preferred_id() const { return haproxy::server_id(name, retry.id_attempt()); }
+  // When it was last seen, in this or an earlier process.
+  [[nodiscard]] bool was_in_rotation() const { return was_in_rotation_; }
+  [[nodiscard]] bool was_enabled() const { return was_enabled_; }
+
+ private:
+  void copy_row(const haproxy::ServerRow& row);
+
+  Observed observed_;
+  std::uint32_t id_ = 0;
+  bool is_listed_ = false;
+  bool was_in_rotation_ = false;
+  bool was_enabled_ = false;
+};
+
+/// What HAProxy calls the server: its own name, or its slot's.
+[[nodiscard]] haproxy::ServerName name_in_haproxy(const Server& server, std::string_view prefix);
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,43 @@
+// What is wanted of a server: what its task wants (desired_state.h), or what becomes of one that no task claims. Pure.
+#pragma once
+
+#include "base/time.h"
+#include "sidecar/desired_state.h"
+#include "sidecar/options.h"
+#include "sidecar/registry.h"
+#include "sidecar/server_table.h"
+
+namespace shoal::sidecar {
+
+/// A sidecar that has just started does not know all tasks yet, so it leaves unclaimed servers alone for a while.
+struct Startup {
+  Instant started;
+  Instant cluster_ready_at = kNever;  // When the cluster was joined.
+  Instant keys_read_at = kNever;      // When all of etcd's keys had been read once.
+
+  /// From then on every member has had time to claim its server.
+  [[nodiscard]] Instant members_known_at(const Options& options) const;
+};
+
+/// What goals follow from. The same for all HAProxies.
+struct GoalInputs {
+  const Options& options;
+  const Registry& registry;
+  const Startup& startup;
+};
+
+/// The task that claims the server; null if none does.
+[[nodiscard]] const TaskRecord* task_of(const Server& server, const Registry& registry);
+
+[[nodiscard]] Wanted goal_of(Instant now, const Server& server, const GoalInputs& inputs);
+
+/// The goal of a server that stays in rotation although its task's goal is another.
+[[nodiscard]] Wanted stay_in_rotation(const TaskRecord& task);
+
+/// Another record stands for the same worker now, and its server is not in rotation yet: until then this one stays.
+[[nodiscard]] bool waits_for_successor(const Server& server, const ServerTable& table, const Registry& registry);
+
+/// Where HAProxy sends the server's requests, or will once it has the server again. Its task may have moved since.
+[[nodiscard]] Endpoint endpoint_of(const Server& server, const Registry& registry);
+
+}  // namespace shoal::sidecar

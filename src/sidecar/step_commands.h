@@ -1,0 +1,55 @@
+// The runtime commands that make up one step of a server (reconciler.h). Pure.
+#pragma once
+
+#include <cstdint>
+
+#include "base/containers.h"
+#include "haproxy/runtime_codec.h"
+#include "haproxy/versions.h"
+#include "sidecar/outbox.h"
+#include "sidecar/pool_facts.h"
+#include "sidecar/server.h"
+#include "sidecar/slots.h"
+
+namespace shoal::sidecar {
+
+struct PlannedStep {
+  std::uint32_t row = 0;  // Of the server table.
+  std::uint16_t weight = 0;
+  Step step = Step::kNone;
+};
+
+/// A batch sends its steps' commands in this order. All new servers are added, with weight 0, before the first gets its
+/// weight: that one gets the requests that packaging/hold.lua has kept waiting, and a request whose cookie names a
+/// server that is not there yet would go to another. Servers leave last, when their successors serve.
+enum class Phase : std::uint8_t { kAdd, kCookies, kServe, kRemove };
+
+struct StepCommand {
+  haproxy::Command command;
+  Phase phase = Phase::kAdd;
+};
+inline constexpr std::size_t kStepCommandsMax = 10;
+using StepCommands = InlineVector<StepCommand, kStepCommandsMax>;
+
+/// What the commands depend on beside the server.
+struct StepContext {
+  const haproxy::Traits& traits;
+  const haproxy::ServerOptions& server_options;  // Borrowed until HAProxy has replied.
+  haproxy::ServerName name;                      // In HAProxy.
+  Endpoint endpoint;                             // The task's; needed for Step::kAdd.
+  const PoolFact* backend = nullptr;             // Null = not known.
+  const Slot* slot = nullptr;
+  bool check_first = false;  // No request before HAProxy's own check has passed.
+  bool may_check = true;     // HAProxy may start its check now.
+  bool omits_check = false;  // HAProxy has crashed of this backend's checks; 3.0 can of the keyword alone.
+  bool needs_cookie_key = false;
+};
+
+[[nodiscard]] StepCommands commands_of(const PlannedStep& planned, const Server& server, const StepContext& context);
+
+/// For haproxy.dry_run: appends the commands to `lines`, unless they are the ones that `last_hash` stands for. False if
+/// there is no room.
+[[nodiscard]] bool log_dry_run(const StepCommands& commands, std::uint8_t instance, std::uint64_t& last_hash,
+                               FixedVector<WouldSend>& lines);
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,126 @@
+#include "sidecar/table_reader.h"
+
+#include "sidecar/explain.h"
+
+namespace shoal::sidecar {
+
+TableReader::Result TableReader::read_table(Instant now, std::string_view reply, Reporter& report) {
+  haproxy::ServerStateReader reader(reply);
+  if (!reader.is_table()) return Result::kMalformed;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].set_listed(false);
+  slots_.begin_table();
+  adoption_.begin_table(report);
+  for (haproxy::ServerRow shown; reader.next(shown);) {
+    const std::uint32_t row = find_or_add_row(shown, report);
+    if (row != ServerTable::kNone) on_present(now, row, shown, report);
+  }
+  adoption_.end_table(report);
+  slots_.end_table(report);
+  report.counts().malformed_rows += reader.malformed();
+
+  Result result = Result::kRead;
+  for (std::uint32_t slot = 0; slot < slots_.slots().size(); ++slot) {
+    const SlotAllocator::Match match = slots_.match(now, slot);
+    if (match.is_address_pending) result = Result::kAddressPending;
+    if (match.row != ServerTable::kNone) on_present(now, match.row, slots_.slots()[slot].row, report);
+  }
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    old_.expire_abandoned(now, server, report);
+    if (server.used && !server.is_listed()) on_absent(now, row, report);
+  }
+  return result;
+}
+
+std::uint32_t TableReader::find_or_add_row(const haproxy::ServerRow& shown, Reporter& report) {
+  if (!shown.server.starts_with(inputs_.registry.server_prefix())) return adoption_.on_row(shown, report);
+  const auto backend = haproxy::BackendName::parse(shown.backend);
+  const auto name = haproxy::ServerName::parse(shown.server);
+  if (!backend || !name || slots_.on_row(*backend, shown, report)) return ServerTable::kNone;
+  const std::uint32_t row = table_.find_or_add(*backend, *name);
+  if (row == ServerTable::kNone) ++report.counts().table_full;
+  return row;
+}
+
+bool TableReader::read_row(Instant now, std::uint32_t row, std::string_view reply, Reporter& report) {
+  const Server& server = table_[row];
+  auto shown = haproxy::parse_server(reply, server.backend.view(), server.name.view());
+  if (!shown) return false;
+  if (!shown->is_there) {
+    on_absent(now, row, report);
+    return true;
+  }
+  // `show stat` does not say whether a server was added with `check`.
+  shown->row.has_check = server.observed().present
+                             ? server.observed().has_check
+                             : inputs_.options.server_options_of(server.backend.view()).has_check();
+  on_present(now, row, shown->row, report);
+  return true;
+}
+
+void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::ServerRow& shown, Reporter& report) {
+  Server& server = table_[row];
+  if (task_of(server, inputs_.registry) == nullptr) {
+    const std::uint32_t record = inputs_.registry.find_server(server.backend.view(), server.name.view());
+    if (record == Registry::kNone) server.task.release(now);
+    if (record != Registry::kNone) table_.claim(row, record);
+  }
+  if (server.retry.on_observed()) report.status_changed(server);
+  const Observed before = server.observed();
+  server.observe(now, shown);
+  drains_.on_observed(now, row, before.in_maintenance());
+  const Observed& after = server.observed();
+  const bool has_changed = !before.present || before.admin != after.admin || before.weight != after.weight;
+  if (has_changed) {
+    report.file_changed();
+    server.retry.on_progress();
+  }
+  // The refusal stays for one that is to leave and still serves: that is what HAProxy has refused.
+  if (server.retry.is_refused() && after.in_rotation() && !is_leaving(goal_of(now, server, inputs_).goal)) {
+    server.retry.clear_refusal();
+  }
+  if (has_changed || before.op_state != after.op_state) on_transition(now, server, before, report);
+}
+
+void TableReader::on_transition(Instant now, Server& server, const Observed& before, Reporter& report) {
+  const Observed& after = server.observed();
+  report.status_changed(server);
+  if (after.in_rotation() && !before.in_rotation()) {
+    DrainPoller::on_entered_rotation(server);
+    const TaskRecord* const task = task_of(server, inputs_.registry);
+    const bool is_first = task != nullptr && server.task.count_once(task->announcement.ready_since());
+    if (is_first && task->membership.status() != MemberStatus::kRemembered) {
+      report.times().to_rotation.add(now - task->announcement.ready_since());
+    }
+    report.log(EventKind::kServerInRotation, server);
+  }
+  if (after.is_operators() && !before.is_operators()) report.log(EventKind::kServerHeldByOperator, server);
+  if (after.is_taken_out() && before.present && !before.is_taken_out()) {
+    drains_.on_left_rotation(now, server);
+    report.log(EventKind::kServerOut, server, why_out(server));
+  }
+}
+
+std::string_view TableReader::why_out(const Server& server) const {
+  const TaskRecord* const task = task_of(server, inputs_.registry);
+  if (task != nullptr) return sidecar::why_out(*task, inputs_.options.policy);
+  return server.task.is_superseded() ? "its task has another server now" : "no task claims it";
+}
+
+void TableReader::on_absent(Instant now, std::uint32_t row, Reporter& report) {
+  Server& server = table_[row];
+  if (server.retry.on_observed()) report.status_changed(server);
+  if (server.slot.exists() && inputs_.options.may_change_haproxy()) slots_.release(now, server);
+  if (server.observed().present) {
+    server.observe_absence();
+    DrainPoller::on_deleted(server);
+    server.retry.on_progress();
+    report.file_changed();
+    report.status_changed(server);
+  }
+  // A wanted server keeps its row even while it cannot be added: the row holds the reason.
+  const Wanted goal = goal_of(now, server, inputs_);
+  if (!wants_rotation(goal.goal) && !floor_.needs_row(now, server, goal) && !server.old.may_exist()) table_.erase(row);
+}
+
+}  // namespace shoal::sidecar

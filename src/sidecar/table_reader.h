@@ -1,0 +1,55 @@
+// Brings the server table up to date with what HAProxy shows, and reports each server's transitions. Nothing counts as
+// done before it has been seen here.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/time.h"
+#include "haproxy/runtime_codec.h"
+#include "sidecar/adoption.h"
+#include "sidecar/drain_poller.h"
+#include "sidecar/old_processes.h"
+#include "sidecar/removal_floor.h"
+#include "sidecar/reporter.h"
+#include "sidecar/server_goal.h"
+#include "sidecar/server_table.h"
+#include "sidecar/slot_allocator.h"
+
+namespace shoal::sidecar {
+
+class TableReader {
+ public:
+  TableReader(const GoalInputs& inputs, ServerTable& table, SlotAllocator& slots, Adoption& adoption,
+              DrainPoller& drains, const RemovalFloor& floor, const OldProcesses& old)
+      : inputs_(inputs), table_(table), slots_(slots), adoption_(adoption), drains_(drains), floor_(floor), old_(old) {}
+
+  enum class Result : std::uint8_t {
+    kMalformed,  // Nothing has changed.
+    kRead,
+    kAddressPending,  // Read, but HAProxy does not show a slot's new address yet.
+  };
+  /// The reply to `show servers state`.
+  [[nodiscard]] Result read_table(Instant now, std::string_view reply, Reporter& report);
+  /// The reply to `show stat` for one server. False if it is malformed.
+  [[nodiscard]] bool read_row(Instant now, std::uint32_t row, std::string_view reply, Reporter& report);
+  /// HAProxy does not have the server, or its slot is given up. The row is erased unless somebody needs it.
+  void on_absent(Instant now, std::uint32_t row, Reporter& report);
+
+ private:
+  /// The row that this line of the table describes; kNone for slots, which are matched later, and for others' servers.
+  [[nodiscard]] std::uint32_t find_or_add_row(const haproxy::ServerRow& shown, Reporter& report);
+  void on_present(Instant now, std::uint32_t row, const haproxy::ServerRow& shown, Reporter& report);
+  void on_transition(Instant now, Server& server, const Observed& before, Reporter& report);
+  [[nodiscard]] std::string_view why_out(const Server& server) const;
+
+  GoalInputs inputs_;
+  ServerTable& table_;
+  SlotAllocator& slots_;
+  Adoption& adoption_;
+  DrainPoller& drains_;
+  const RemovalFloor& floor_;
+  const OldProcesses& old_;
+};
+
+}  // namespace shoal::sidecar
