@@ -96,7 +96,8 @@ using AnnouncerEffect = std::variant<SendQuery, AnswerSolicit, Accepted, Refused
 class AnnouncerOutbox final : public MessageOutbox<AnnouncerEffect> {
  public:
   /// A call makes for each sidecar at most one query and two events, and besides at most one answer and two events.
-  explicit AnnouncerOutbox(std::size_t sidecars_max) : MessageOutbox(sidecars_max + 1, 3 * sidecars_max + 3) {}
+  static constexpr std::size_t effects_max(std::size_t sidecars_max) { return 3 * sidecars_max + 3; }
+  explicit AnnouncerOutbox(std::size_t sidecars_max) : MessageOutbox(sidecars_max + 1, effects_max(sidecars_max)) {}
 };
 
 }  // namespace shoal::announce

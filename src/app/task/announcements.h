@@ -1,15 +1,12 @@
-// What this task says to the sidecars: an announcer (announce/announcer.h) for each of its backends, their words sent
-// as gossip's queries and their news told to the log.
+// announce::AnnouncerSet on the event loop: sends its queries by gossip and logs its events.
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
 
-#include "announce/announcer.h"
+#include "announce/announcer_set.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/task/held_lifelines.h"
 #include "app/task/task_backends.h"
@@ -21,62 +18,47 @@ namespace shoal::app {
 class Announcements {
  public:
   using Announcer = announce::Announcer;
+  using Backend = announce::AnnouncerSet::Backend;
 
   /// `gossip` may not be started yet.
   Announcements(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, Rng rng);
 
-  // Gossip's news. `version`: of the sidecar's query fields, its tag `shoal`; 0 = it is none.
   void on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status, std::uint32_t version);
-  void on_solicit(std::uint64_t ref, std::string_view from, Bytes payload);
-  void on_response(std::uint64_t token, std::string_view from, Bytes payload);
-  void on_ask_failed(std::uint64_t token);
-  /// This node has got another name.
-  void repeat();
+  void on_solicit(std::uint64_t ref, std::string_view from, Bytes payload) {
+    apply(set_.on_solicit(loop_.now(), ref, from, payload));
+  }
+  void on_response(std::uint64_t token, std::string_view from, Bytes payload) {
+    apply(set_.on_response(loop_.now(), token, from, payload));
+  }
+  void on_ask_failed(std::uint64_t token) { apply(set_.on_send_failed(loop_.now(), token)); }
+  void repeat() { apply(set_.repeat(loop_.now())); }
+  /// `service` is an index into config::Task::services.
+  void set_ready(std::size_t service, std::uint16_t port, std::uint16_t weight) {
+    apply(set_.set_ready(loop_.now(), service, port, weight));
+  }
+  void set_unready(std::optional<std::size_t> service = {}) { apply(set_.set_unready(loop_.now(), service)); }
+  void depart(Duration timeout, bool returns) { apply(set_.depart(loop_.now(), timeout, returns)); }
+  void confirm(Instant since) { apply(set_.confirm(loop_.now(), since)); }
 
-  // What is so. `service`: its place in config::Task::services.
-  void set_ready(std::size_t service, std::uint16_t port, std::uint16_t weight);
-  void set_unready(std::size_t service);
-  void set_unready();
-  void depart(Duration timeout, bool returns);
-  void confirm(Instant since);
-
-  /// "unready" is in force with every sidecar that is here.
-  [[nodiscard]] bool is_aside() const;
-  /// Since the last depart no backend is left to wait for: once, with AllDrained's `confirmed` of all of them.
-  [[nodiscard]] std::optional<bool> take_drained();
-  [[nodiscard]] Announcer::InFlight in_flight() const;
-  [[nodiscard]] Announcer::Drain drain() const;
-
-  [[nodiscard]] std::size_t sidecars_here() const { return all_.front().announcer->sidecars_here(); }
-  [[nodiscard]] bool is_confirmed(Instant since) const;
-  /// HAProxy processes that have the task in rotation in each of its backends. See Announcer::proxies_in_rotation.
-  [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since = Instant{}) const;
-
-  struct Backend {
-    TaskBackend of;
-    std::unique_ptr<Announcer> announcer;
-    std::optional<bool> drained;  // AllDrained's `confirmed`, since the last depart.
-  };
+  [[nodiscard]] bool is_aside() const { return set_.is_accepted_everywhere(); }
+  [[nodiscard]] std::optional<bool> take_drained() { return set_.take_drained(); }
+  [[nodiscard]] Announcer::InFlight in_flight() const { return set_.in_flight(); }
+  [[nodiscard]] Announcer::Drain drain() const { return set_.drain(); }
+  [[nodiscard]] std::size_t sidecars_here() const { return set_.sidecars_here(); }
+  [[nodiscard]] bool is_confirmed(Instant since) const { return set_.is_confirmed(since); }
+  [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since = {}) const { return set_.proxies_in_rotation(since); }
   /// In the order of backends_of.
-  [[nodiscard]] const std::vector<Backend>& backends() const { return all_; }
+  [[nodiscard]] const std::vector<Backend>& backends() const { return set_.backends(); }
 
  private:
-  /// `f(announcer, now)`
-  template <typename F>
-  void drive(std::size_t backend, F&& f);
-  template <typename F>
-  void drive_all(F&& f);
-  template <typename F>
-  void drive_service(std::size_t service, F&& f);
-  void carry_out(std::size_t backend, const announce::AnnouncerEffect& effect);
-  void tell(std::string_view pool, const announce::AnnouncerEffect& effect);
+  void apply(announce::AnnouncerSet::Effects effects);
+  void log_event(std::string_view pool, const announce::AnnouncerEffect& effect);
 
   reactor::Loop& loop_;
   const config::Config& config_;
   Log& log_;
   GossipDriver& gossip_;
-  std::vector<Backend> all_;
-  announce::AnnouncerOutbox out_;
+  announce::AnnouncerSet set_;
   HeldLifelines lifelines_;
   reactor::Timer timer_;
 };
