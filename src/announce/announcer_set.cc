@@ -103,9 +103,12 @@ AnnouncerSet::Effects AnnouncerSet::set_unready(Instant now, std::optional<std::
 }
 
 AnnouncerSet::Effects AnnouncerSet::depart(Instant now, Duration timeout, bool returns) {
+  awaits_drain_ = true;
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
-    outputs_[i].drained.reset();
+    const Generation before = announcer.generation();
     announcer.depart(now, timeout, out, returns);
+    // A backend that has not been ready since its last depart ignores this one, so its last result still holds.
+    if (announcer.generation() != before) outputs_[i].drained.reset();
   });
 }
 
@@ -119,12 +122,13 @@ AnnouncerSet::Effects AnnouncerSet::confirm(Instant now, Instant since) {
 }
 
 std::optional<bool> AnnouncerSet::take_drained() {
+  if (!awaits_drain_) return std::nullopt;
   bool confirmed = true;
   for (const Output& output : outputs_) {
     if (!output.drained) return std::nullopt;
     confirmed = confirmed && output.drained->confirmed;
   }
-  for (Output& output : outputs_) output.drained.reset();
+  awaits_drain_ = false;
   return confirmed;
 }
 
@@ -149,7 +153,8 @@ Announcer::InFlight AnnouncerSet::in_flight() const {
 bool AnnouncerSet::is_accepted_everywhere() const {
   return std::all_of(backends_.begin(), backends_.end(), [](const Backend& backend) {
     const Announcer& announcer = *backend.announcer;
-    return announcer.generation().seq == 0 || announcer.sidecars_accepted() == announcer.sidecars_here();
+    const bool is_in_no_rotation = announcer.generation().seq == 0 || announcer.drain() == Announcer::Drain::kDone;
+    return is_in_no_rotation || announcer.sidecars_accepted() == announcer.sidecars_here();
   });
 }
 

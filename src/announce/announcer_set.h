@@ -56,7 +56,7 @@ class AnnouncerSet {
   [[nodiscard]] std::optional<bool> take_drained();
   [[nodiscard]] Announcer::Drain drain() const;
   [[nodiscard]] Announcer::InFlight in_flight() const;
-  /// Every sidecar has accepted the last announcement of each backend that has made one.
+  /// Every sidecar has accepted the last announcement of each backend that has made one and is not drained.
   [[nodiscard]] bool is_accepted_everywhere() const;
   [[nodiscard]] bool is_confirmed(Instant since) const;
   /// The lowest count of any backend.
@@ -80,6 +80,7 @@ class AnnouncerSet {
   std::vector<Backend> backends_;
   FixedVector<Output> outputs_;  // One for each backend.
   FixedVector<Effect> effects_;
+  bool awaits_drain_ = false;
 };
 
 }  // namespace shoal::announce

@@ -194,6 +194,25 @@ TEST_CASE_FIXTURE(Task, "the result of an earlier drain does not count for the n
   CHECK_FALSE(set.take_drained().has_value());
 }
 
+TEST_CASE_FIXTURE(Task, "a backend that stays withdrawn does not hold up later renewals") {
+  sidecar("a");
+  SUBCASE("never announced") {}
+  SUBCASE("announced once") {
+    serve();
+    depart(true);
+    report_in_flight("admin", 0);
+  }
+  for (int renewal = 0; renewal < 2; ++renewal) {
+    ready(0);
+    lines(set.set_unready(now, std::nullopt));
+    for (const char* backend : {"web", "mobile"}) accept(backend);
+    CHECK(set.is_accepted_everywhere());
+    CHECK(depart(true) == Lines{"depart a web", "depart a mobile"});
+    for (const char* backend : {"web", "mobile"}) report_in_flight(backend, 0);
+    CHECK(set.take_drained() == true);
+  }
+}
+
 TEST_CASE_FIXTURE(Task, "the drain is unconfirmed if that of one backend is") {
   sidecar("go", 0);
   ready(0);

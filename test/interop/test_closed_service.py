@@ -1,0 +1,24 @@
+"""A task with a second service at which the worker never accepts."""
+import signal
+
+from harness import POOL, check, test, wait_until
+from test_services import POOLS, task_of
+
+RENEWAL_DRAIN_TIMEOUT = 5
+
+
+@test(seconds=60)
+def test_a_closed_service_neither_skips_nor_stalls_the_drain_of_a_second_renewal(scene):
+    haproxy = scene.haproxy(pools=POOLS)
+    proxy = scene.sidecar(haproxy)
+    task = task_of(scene, proxy, "t", worker=())
+    task_of(scene, proxy, "other", worker=())  # The last server of a backend would not be drained.
+    for count in (1, 2):
+        for pool in (POOL, "mobile"):
+            haproxy.wait_in_rotation("t", "other", pool=pool)
+        mark = task.log.mark()
+        task.signal(signal.SIGHUP)
+        wait_until(lambda n=count: len(task.worker.lines("end")) == n, 20, "the old generation's end")
+        check(task.log.find("sidecar confirms the drain", mark), f"renewal {count} did not drain the old worker")
+    waited = task.worker.lines("sigterm")[1]["t"] - task.worker.lines("start")[2]["t"]
+    check(waited < RENEWAL_DRAIN_TIMEOUT, f"the second drain ran into its timeout: {waited:.1f} s")
