@@ -117,8 +117,8 @@ void ServersAsker::begin(const serf::Member& sidecar, Done done) {
 
 void ServersAsker::ask() {
   const Instant again_at = loop_.now() + kWaits[tries_];
+  if (tries_ == 0) token_ = kTokenMark | ++last_;  // A late response to an earlier try counts.
   const bool is_last = ++tries_ == kWaits.size();
-  token_ = kTokenMark | ++last_;
   std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
   gossip_.ask({token_, is_last ? announce::Route::kDirectTcp : announce::Route::kDirectUdp, to_, node_,
                announce::kServersQuery, announce::encode_servers_request(next_, memory)});
