@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -20,6 +21,9 @@ constexpr std::size_t kEventBytesOfTask = 64 * 1024;
 constexpr std::size_t kEventBytesOfSidecar = 1024 * 1024;
 /// From this version of the tag `shoal` on a sidecar answers the query `servers`.
 constexpr std::uint32_t kTellsServers = 2;
+constexpr std::array<Duration, 3> kSteerWaits = {1s, 1s, 3s};
+constexpr std::size_t kSteersPendingMax = 8;
+static_assert(kSteersPendingMax + 1 + ServersSurvey::kSidecarsMax <= announce::DirectQueries::kPendingMax);
 
 admin::Member told(const serf::Node& node, const serf::Member& member) {
   admin::Member out;
@@ -80,10 +84,10 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
                for (admin::Finding& finding : found) finding.node = gossip_.name();
                server_.answer(ref, found);
              }}),
-      steering_(loop, gossip),
+      queries_(loop, gossip),
       servers_teller_(loop, gossip, view_),
-      servers_asker_(loop, gossip),
-      servers_survey_(loop, gossip),
+      list_survey_(loop, queries_),
+      name_survey_(loop, queries_),
       steer_self_(std::move(steer_self)) {
   log.set_keeper([](void* self, std::string_view json) { static_cast<GossipControl*>(self)->events_.add(json); }, this);
 }
@@ -111,8 +115,8 @@ void GossipControl::on_control(const ControlRequest& request) {
   }
   if (!gossip_.started())
     return server_.fail(request.ref, 503, "this node has not begun to gossip; try again in a moment");
-  const bool is_for_others = request.operation != admin::Operation::kMembers &&
-                             request.operation != admin::Operation::kSteer;
+  const bool is_for_others =
+      request.operation != admin::Operation::kMembers && request.operation != admin::Operation::kSteer;
   if (is_for_others && !gossip_.is_on()) return server_.fail(request.ref, 409, GossipDriver::kOffText);
   switch (request.operation) {
     case admin::Operation::kHealth:
@@ -155,7 +159,8 @@ void GossipControl::steer(const ControlRequest& request) {
   // A node's name works without any sidecar.
   if (gossip_.node().members().get(request.name) != nullptr) return steer_node(ref, request.name, wish);
   const std::string name(request.name);
-  servers_survey_.begin(sidecars_to_ask(), [this, ref, wish, name](std::vector<admin::Server> servers) {
+  name_survey_.begin(sidecars_to_ask(), [this, ref, wish, name](const ServersSurvey::Servers& of_sidecars) {
+    std::vector<admin::Server> servers = of_sidecars.value_or(std::vector<admin::Server>());
     for (admin::Server& own : view_.servers(loop_.now())) {
       if (config_.role == config::Role::kTask) own.node = gossip_.node().name();
       servers.push_back(std::move(own));
@@ -180,10 +185,25 @@ void GossipControl::steer_node(std::uint64_t ref, std::string_view node, const a
     const std::string wrong = steer_self_(wish);
     return wrong.empty() ? server_.done(ref) : server_.fail(ref, 409, wrong);
   }
-  const bool begun = steering_.begin(*member, wish, [this, ref](int http_status, std::string_view message) {
-    http_status == 200 ? server_.done(ref) : server_.fail(ref, http_status, message);
-  });
-  if (!begun) server_.fail(ref, 503, "too many wishes are under way; try again in some seconds");
+  std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
+  const announce::DirectQueries::Request request{member->name.view(), member->endpoint(), announce::kSteerQuery,
+                                                 announce::encode(wish, memory), kSteerWaits};
+  const auto done = [this, ref](std::optional<Bytes> payload) { on_steer_response(ref, payload); };
+  if (steers_pending_ == kSteersPendingMax || !queries_.start(request, done)) {
+    return server_.fail(ref, 503, "too many pending commands; try again in some seconds");
+  }
+  ++steers_pending_;
+}
+
+void GossipControl::on_steer_response(std::uint64_t ref, std::optional<Bytes> payload) {
+  --steers_pending_;
+  if (!payload) {
+    return server_.fail(ref, 504,
+                        "the task does not answer; is it alive (`shoal members`), and a shoal of this version?");
+  }
+  const auto answer = announce::decode_steering_answer(*payload);
+  if (!answer) return server_.fail(ref, 409, "the task's answer cannot be read; is it a shoal of another version?");
+  answer->accepted ? server_.done(ref) : server_.fail(ref, 409, answer->reason_text.view());
 }
 
 void GossipControl::change_keys(const ControlRequest& request, serf::KeyOperation operation) {
@@ -234,7 +254,7 @@ std::vector<const serf::Member*> GossipControl::sidecars_to_ask() const {
 void GossipControl::ask_for_servers(std::uint64_t ref) {
   const std::vector<const serf::Member*> sidecars = sidecars_to_ask();
   if (sidecars.empty()) return desk_.ask(ref, admin::Operation::kServers);
-  servers_asker_.begin(*sidecars.back(), [this, ref](const std::optional<std::vector<admin::Server>>& servers) {
+  list_survey_.begin({sidecars.back()}, [this, ref](const ServersSurvey::Servers& servers) {
     servers ? server_.answer(ref, *servers) : desk_.ask(ref, admin::Operation::kServers);
   });
 }

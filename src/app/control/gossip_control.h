@@ -2,16 +2,17 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "admin/event_ring.h"
 #include "app/control/control_server.h"
+#include "app/control/query_client.h"
 #include "app/control/reachable_view.h"
 #include "app/control/role_view.h"
 #include "app/control/server_queries.h"
 #include "app/control/status_desk.h"
-#include "app/control/steering.h"
 #include "app/gossip/gossip_driver.h"
 
 namespace shoal::app {
@@ -34,8 +35,7 @@ class GossipControl final : private ControlHandler {
   void close() { server_.close(); }
   /// As GossipHandler::on_response; false when the answer is not to a question of this class.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
-    servers_survey_.on_response(token, from, payload);
-    return steering_.on_response(token, from, payload) || servers_asker_.on_response(token, from, payload);
+    return queries_.on_response(token, from, payload);
   }
   /// As GossipHandler::on_query; false when the query is the role's own.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
@@ -50,6 +50,7 @@ class GossipControl final : private ControlHandler {
   void change_keys(const ControlRequest& request, serf::KeyOperation operation);
   void steer(const ControlRequest& request);
   void steer_node(std::uint64_t ref, std::string_view node, const announce::Steering& wish);
+  void on_steer_response(std::uint64_t ref, std::optional<Bytes> payload);
   /// The other living sidecars that answer the query `servers`.
   [[nodiscard]] std::vector<const serf::Member*> sidecars_to_ask() const;
 
@@ -63,10 +64,11 @@ class GossipControl final : private ControlHandler {
   ControlServer server_;
   ReachableView view_;
   StatusDesk desk_;
-  Steering steering_;
+  QueryClient queries_;
+  std::size_t steers_pending_ = 0;
   ServersTeller servers_teller_;
-  ServersAsker servers_asker_;
-  ServersSurvey servers_survey_;
+  ServersSurvey list_survey_;  // Of one sidecar, for `shoal servers`.
+  ServersSurvey name_survey_;  // Of all, to resolve a server's name.
   SteerSelf steer_self_;
 };
 

@@ -7,11 +7,9 @@
 namespace shoal::app {
 namespace {
 
-/// Tells our tokens from those of the role's own questions and of wishes (steering.cc).
-constexpr std::uint64_t kTokenMark = std::uint64_t{1} << 62;
-constexpr std::uint64_t kWishMark = std::uint64_t{1} << 63;
-constexpr std::array<Duration, 3> kWaits = {400ms, 600ms, 1s};  // After each try of one piece; the last is over TCP.
-constexpr std::size_t kReasonCut = 200;                         // So that one server always fits.
+constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
+constexpr Duration kSurveyTimeout = 4s;
+constexpr std::size_t kReasonCut = 200;  // So that one server always fits.
 
 announce::ServerNote note_of(const admin::Server& server) {
   announce::ServerNote out;
@@ -101,86 +99,42 @@ void ServersTeller::answer(const Waiting& waiting) {
   gossip_.answer(waiting.ref, payload);
 }
 
-ServersAsker::ServersAsker(reactor::Loop& loop, GossipDriver& gossip, std::size_t number)
-    : loop_(loop), gossip_(gossip), last_(std::uint64_t{number} << 48), timer_(loop, [this] { on_deadline(); }) {}
-
-void ServersAsker::begin(const serf::Member& sidecar, Done done) {
-  done_.push_back(std::move(done));
-  if (done_.size() > 1) return;
-  to_ = sidecar.endpoint();
-  node_ = sidecar.name.view();
-  servers_.clear();
-  next_ = tries_ = 0;
-  until_ = loop_.now() + kMost;
-  ask();
-}
-
-void ServersAsker::ask() {
-  const Instant again_at = loop_.now() + kWaits[tries_];
-  if (tries_ == 0) token_ = kTokenMark | ++last_;  // A late response to an earlier try counts.
-  const bool is_last = ++tries_ == kWaits.size();
-  std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
-  gossip_.ask({token_, is_last ? announce::Route::kDirectTcp : announce::Route::kDirectUdp, to_, node_,
-               announce::kServersQuery, announce::encode_servers_request(next_, memory)});
-  timer_.at(earlier(again_at, until_));
-}
-
-void ServersAsker::on_deadline() {
-  if (done_.empty()) return;
-  if (loop_.now() >= until_ || tries_ == kWaits.size()) return finish(false);
-  ask();
-}
-
-bool ServersAsker::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
-  if ((token & kWishMark) != 0 || (token & kTokenMark) == 0) return false;
-  if (done_.empty() || token != token_ || from != node_) return true;  // Too late, or somebody else's word.
-  const auto answer = announce::decode_servers_answer(payload);
-  const bool goes_on = answer && answer->next > next_;
-  if (!answer || (answer->next != 0 && !goes_on)) {
-    finish(false);
-    return true;
-  }
-  for (const announce::ServerNote& note : answer->servers) servers_.push_back(server_of(note));
-  if (!goes_on) {
-    finish(true);
-    return true;
-  }
-  next_ = answer->next;
-  tries_ = 0;
-  ask();
-  return true;
-}
-
-void ServersAsker::finish(bool is_whole) {
-  timer_.stop();
-  const std::vector<Done> done = std::exchange(done_, {});
-  const std::vector<admin::Server> servers = std::exchange(servers_, {});
-  for (const Done& told : done) told(is_whole ? std::optional(servers) : std::nullopt);
-}
-
 void ServersSurvey::begin(const std::vector<const serf::Member*>& sidecars, Done done) {
   done_.push_back(std::move(done));
   if (done_.size() > 1) return;
-  const std::size_t count = std::min(sidecars.size(), kSidecarsMax);
-  while (askers_.size() < count) askers_.emplace_back(loop_, gossip_, askers_.size() + 1);
-  pending_ = count + 1;  // One for this call.
-  auto asker = askers_.begin();
-  for (std::size_t i = 0; i < count; ++i, ++asker) {
-    asker->begin(*sidecars[i], [this](const std::optional<std::vector<admin::Server>>& servers) {
-      if (servers) servers_.insert(servers_.end(), servers->begin(), servers->end());
-      count_answer();
-    });
+  for (const serf::Member* sidecar : sidecars) {
+    if (fetches_.size() < kSidecarsMax)
+      fetches_.push_back({std::string(sidecar->name.view()), sidecar->endpoint(), 0, {}});
   }
-  count_answer();
+  deadline_ = loop_.now() + kSurveyTimeout;
+  pending_ = fetches_.size() + 1;  // One for this call.
+  for (Fetch& fetch : fetches_) request_page(fetch);
+  end_fetch();
 }
 
-void ServersSurvey::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
-  for (ServersAsker& asker : askers_) static_cast<void>(asker.on_response(token, from, payload));
+void ServersSurvey::request_page(Fetch& fetch) {
+  std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
+  const Bytes request = announce::encode_servers_request(fetch.offset, memory);
+  const bool started = client_.start({fetch.node, fetch.to, announce::kServersQuery, request, kPageWaits, deadline_},
+                                     [this, &fetch](std::optional<Bytes> payload) { on_page(fetch, payload); });
+  if (!started) end_fetch();
 }
 
-void ServersSurvey::count_answer() {
+void ServersSurvey::on_page(Fetch& fetch, std::optional<Bytes> payload) {
+  const auto page = payload ? announce::decode_servers_answer(*payload) : std::nullopt;
+  if (!page || (page->next != 0 && page->next <= fetch.offset)) return end_fetch();
+  for (const announce::ServerNote& note : page->servers) fetch.servers.push_back(server_of(note));
+  fetch.offset = page->next;
+  if (page->next != 0) return request_page(fetch);
+  if (!servers_) servers_.emplace();
+  servers_->insert(servers_->end(), fetch.servers.begin(), fetch.servers.end());
+  end_fetch();
+}
+
+void ServersSurvey::end_fetch() {
   if (--pending_ > 0) return;
-  const std::vector<admin::Server> servers = std::exchange(servers_, {});
+  fetches_.clear();
+  const Servers servers = std::exchange(servers_, std::nullopt);
   for (const Done& done : std::exchange(done_, {})) done(servers);
 }
 

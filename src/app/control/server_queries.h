@@ -4,13 +4,13 @@
 
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "admin/servers.h"
+#include "app/control/query_client.h"
 #include "app/control/role_view.h"
 #include "app/gossip/gossip_driver.h"
 #include "base/containers.h"
@@ -46,61 +46,37 @@ class ServersTeller {
   reactor::Timer timer_;
 };
 
-/// At any other member.
-class ServersAsker {
- public:
-  /// Nothing: the sidecar did not answer, or not all of it in time.
-  using Done = std::function<void(std::optional<std::vector<admin::Server>>)>;
-  static constexpr Duration kMost = 4s;
-
-  /// `number` keeps the queries of several askers apart.
-  ServersAsker(reactor::Loop& loop, GossipDriver& gossip, std::size_t number = 0);
-
-  /// Where one question is under way already, its answer is for this one too. `done` comes later, once.
-  void begin(const serf::Member& sidecar, Done done);
-  [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
-
- private:
-  void ask();
-  void on_deadline();
-  void finish(bool is_whole);
-
-  reactor::Loop& loop_;
-  GossipDriver& gossip_;
-  std::vector<Done> done_;  // Empty: none is under way.
-  Endpoint to_;
-  std::string node_;
-  std::vector<admin::Server> servers_;
-  std::uint32_t next_ = 0;
-  std::uint32_t tries_ = 0;
-  std::uint64_t token_ = 0;
-  std::uint64_t last_ = 0;
-  Instant until_ = kNever;
-  reactor::Timer timer_;
-};
-
-/// Asks several sidecars at once: they may differ in their backends, prefixes and slots.
+/// At any other member. Asks several sidecars at once: they may differ in their backends, prefixes and slots.
 class ServersSurvey {
  public:
-  /// The servers of all sidecars that answered.
-  using Done = std::function<void(const std::vector<admin::Server>&)>;
+  /// The servers of all sidecars that sent their whole list in time; nothing if none did.
+  using Servers = std::optional<std::vector<admin::Server>>;
+  using Done = std::function<void(const Servers&)>;
   static constexpr std::size_t kSidecarsMax = 32;
 
-  ServersSurvey(reactor::Loop& loop, GossipDriver& gossip) : loop_(loop), gossip_(gossip) {}
+  ServersSurvey(reactor::Loop& loop, QueryClient& client) : loop_(loop), client_(client) {}
 
   /// Joins the survey that is under way, if there is one. `done` is called once; without sidecars, at once.
   void begin(const std::vector<const serf::Member*>& sidecars, Done done);
-  void on_response(std::uint64_t token, std::string_view from, Bytes payload);
 
  private:
-  void count_answer();
+  struct Fetch {
+    std::string node;
+    Endpoint to;
+    std::uint32_t offset = 0;  // Of the page that is asked for.
+    std::vector<admin::Server> servers;
+  };
+  void request_page(Fetch& fetch);
+  void on_page(Fetch& fetch, std::optional<Bytes> payload);
+  void end_fetch();
 
   reactor::Loop& loop_;
-  GossipDriver& gossip_;
-  std::list<ServersAsker> askers_;
-  std::vector<Done> done_;
-  std::vector<admin::Server> servers_;
+  QueryClient& client_;
+  std::vector<Done> done_;  // Empty: no survey is under way.
+  std::vector<Fetch> fetches_;
   std::size_t pending_ = 0;
+  Instant deadline_ = kNever;
+  Servers servers_;
 };
 
 }  // namespace shoal::app

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "announce/announcer_effects.h"
 #include "announce/codec.h"
 #include "announce/member.h"
 #include "app/gossip/gossip_sockets.h"
@@ -122,6 +123,7 @@ class GossipDriver final : private reactor::StreamHandler {
 
   void set_tags(const Tags& tags);
   void ask(const Question& question);
+  void ask(const announce::SendQuery& q) { ask({q.token, q.route, q.to, q.sidecar, q.query, q.payload, q.timeout}); }
   /// False: too large, too late, or answered before.
   bool answer(std::uint64_t ref, Bytes payload);
   /// A connection that stays open when gossip has said its one word on it (announce/lifelines.h). `done` gets it, or

@@ -33,8 +33,7 @@ void Announcements::on_sidecar(std::string_view name, const Endpoint& where, Mem
 void Announcements::apply(announce::AnnouncerSet::Effects effects) {
   for (const announce::AnnouncerSet::Effect& effect : effects) {
     if (const auto* query = std::get_if<announce::SendQuery>(&effect.what)) {
-      gossip_.ask(
-          {query->token, query->route, query->to, query->sidecar.view(), query->query, query->payload, query->timeout});
+      gossip_.ask(*query);
     } else if (const auto* answer = std::get_if<announce::AnswerSolicit>(&effect.what)) {
       gossip_.answer(answer->query_ref, answer->payload);
     } else if (const auto* offer = std::get_if<announce::LifelineOffered>(&effect.what)) {

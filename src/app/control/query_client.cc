@@ -1,0 +1,37 @@
+#include "app/control/query_client.h"
+
+#include <utility>
+
+#include "reactor/system.h"
+
+namespace shoal::app {
+
+QueryClient::QueryClient(reactor::Loop& loop, GossipDriver& gossip)
+    : loop_(loop), gossip_(gossip), queries_(Rng(reactor::entropy_u64())), timer_(loop, [this] { on_deadline(); }) {}
+
+bool QueryClient::start(const announce::DirectQueries::Request& request, Done done) {
+  const auto token = queries_.start(loop_.now(), request);
+  if (!token) return false;
+  callbacks_.emplace(*token, std::move(done));
+  send_due();
+  return true;
+}
+
+bool QueryClient::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
+  if (!announce::DirectQueries::owns(token)) return false;
+  if (queries_.on_response(token, from)) callbacks_.extract(token).mapped()(payload);
+  send_due();
+  return true;
+}
+
+void QueryClient::on_deadline() {
+  while (const auto token = queries_.poll_timeout(loop_.now())) callbacks_.extract(*token).mapped()(std::nullopt);
+  send_due();
+}
+
+void QueryClient::send_due() {
+  while (const auto query = queries_.poll_send(loop_.now())) gossip_.ask(*query);
+  timer_.at(queries_.next_deadline());
+}
+
+}  // namespace shoal::app
