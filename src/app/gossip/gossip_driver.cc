@@ -111,6 +111,7 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
       log_(log),
       handler_(handler),
       operator_tags_(config.node.tags),
+      address_(loop, config, log, [this] { check_address(); }),
       outbox_(members_max(config)),
       news_(members_max(config)),
       snapshot_(loop, log),
@@ -137,7 +138,6 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
                      seeds_->on_deadline(loop_.now(), effects);
                      run_seeds(effects);
                    }),
-      address_timer_(loop, [this] { node_ == nullptr ? settle_address({}) : look_at_address(); }),
       keys_timer_(loop, [this] { finish_keys(); }),
       events_timer_(loop, [this] { give_user_events(); }) {
   loop_.at_end_of_turn([this] { give_news(); });
@@ -164,7 +164,7 @@ Result<void> GossipDriver::bind() {
   const config::Advertise& told = config_.gossip.advertise;
   const bool by_interface =
       told.kind == config::Advertise::Kind::kNetwork || told.kind == config::Advertise::Kind::kInterface;
-  if (by_interface && interface_address().empty()) {
+  if (by_interface && address_.interface_address().empty()) {
     return Error{0,
                  "gossip.advertise: no interface that is up has such an address in a family of gossip.bind (and of "
                  "task.listen); give one of this host's addresses, networks or interfaces, or leave it out"};
@@ -194,11 +194,27 @@ Result<void> GossipDriver::bind() {
   return Error{last.code, "gossip.bind: " + last.message};
 }
 
+void GossipDriver::find_address(std::function<void()> ready) {
+  if (address_.find(bound_, std::move(ready))) return;
+  if (!is_on()) return resolve_etcd();
+  serf::Seeds::Effects effects;
+  for (std::size_t i = 0; i < config_.gossip.join.size(); ++i) {
+    effects.push_back({serf::SeedEffect::Kind::kResolve, i, {}});
+  }
+  run_seeds(effects);
+}
+
+void GossipDriver::check_address() {
+  if (node_->leaving() || !address_.check(*node_, seeds_->contact())) return;
+  if (!is_on()) return move_alone();
+  drive([&](Instant now) { node_->move(now, advertise(), outbox_); });
+}
+
 void GossipDriver::start(const Tags& tags) {
   if (!is_on()) return start_alone(tags);
   serf::NodeOptions options;
   SHOAL_ASSERT(options.swim.name.assign(config_.node.name));
-  options.swim.advertise = advertise_;
+  options.swim.advertise = advertise();
   options.swim.timing = timing_of(config_.gossip);
   options.swim.members_max = config_.gossip.members_max;
   options.swim.inbound_streams_max = kInboundStreams;
@@ -220,7 +236,7 @@ void GossipDriver::start(const Tags& tags) {
   texts_ = std::make_unique<TextStore>(swim::texts_max(options.swim.members_max), reactor::entropy_u64());
   node_ = std::make_unique<serf::Node>(options, *texts_, rng, loop_.now());
   for (const Endpoint& known : snapshot_.known()) {
-    if (!same_place(known, advertise_)) rejoin_.push_back(known);
+    if (!same_place(known, advertise())) rejoin_.push_back(known);
   }
   rng.shuffle(std::span<Endpoint>(rejoin_));
   joined_ = config_.gossip.join.empty() && rejoin_.empty();
@@ -232,7 +248,7 @@ void GossipDriver::start(const Tags& tags) {
   rejoin_next();
   seeds_->start(loop_.now());
   seeds_timer_.at(seeds_->next_deadline());
-  watch_address();
+  address_.start();
 }
 
 void GossipDriver::settings_changed() {
@@ -405,7 +421,7 @@ void GossipDriver::update_contact() {
     if (member.status != serf::Status::kAlive || member.name == node_->name()) continue;
     known = known || sidecar || wire::tag_value(member.meta(), "role") == "sidecar";
   }
-  if (known && address_from_ == AddressFrom::kLocalSeed) address_timer_.at(loop_.now());
+  if (known) address_.on_contact();
   seeds_->on_contact(loop_.now(), known);
   seeds_timer_.at(seeds_->next_deadline());
 }
@@ -440,7 +456,8 @@ void GossipDriver::run_seeds(serf::Seeds::Effects& effects) {
 }
 
 void GossipDriver::on_resolved(const reactor::Resolved& answer) {
-  if (!is_on()) return on_etcd_resolved(answer);
+  const std::span<const Endpoint> endpoints(answer.endpoints.begin(), answer.endpoints.size());
+  if (!is_on()) return endpoints.empty() ? void() : address_.on_resolved(endpoints);  // etcd's client logs a failure.
   if (answer.token >= config_.gossip.join.size()) return;  // The seeds have changed meanwhile.
   const config::Seed& seed = config_.gossip.join[answer.token];
   if (answer.endpoints.empty()) {
@@ -455,10 +472,9 @@ void GossipDriver::on_resolved(const reactor::Resolved& answer) {
     }
     return;
   }
-  if (node_ == nullptr) return settle_address({answer.endpoints.begin(), answer.endpoints.size()});
+  if (node_ == nullptr) return address_.on_resolved(endpoints);
   serf::Seeds::Effects joins;
-  seeds_->on_resolved(loop_.now(), answer.token, {answer.endpoints.begin(), answer.endpoints.size()}, *node_, joins,
-                      answer.preferred);
+  seeds_->on_resolved(loop_.now(), answer.token, endpoints, *node_, joins, answer.preferred);
   run_seeds(joins);
 }
 

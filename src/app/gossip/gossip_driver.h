@@ -19,6 +19,7 @@
 #include "announce/announcer_effects.h"
 #include "announce/codec.h"
 #include "announce/member.h"
+#include "app/gossip/gossip_address.h"
 #include "app/gossip/gossip_sockets.h"
 #include "app/gossip/gossip_troubles.h"
 #include "app/gossip/refused_networks.h"
@@ -183,9 +184,9 @@ class GossipDriver final : private reactor::StreamHandler {
   /// 0 where gossip is off.
   [[nodiscard]] std::uint16_t bound_port() const { return bound_.port; }
   /// Port 0 where gossip is off.
-  [[nodiscard]] const Endpoint& advertise() const { return advertise_; }
+  [[nodiscard]] const Endpoint& advertise() const { return address_.advertised(); }
   /// Why the others cannot reach this node at the address that they are told; empty when nothing is known against it.
-  [[nodiscard]] const std::string& unreachable() const { return unreachable_; }
+  [[nodiscard]] const std::string& unreachable() const { return address_.unreachable(); }
   [[nodiscard]] bool started() const { return node_ != nullptr; }
   /// This node's, as the cluster knows it: it may have got another one than the settings say.
   [[nodiscard]] std::string_view name() const { return started() ? node_->name() : config_.node.name; }
@@ -250,33 +251,13 @@ class GossipDriver final : private reactor::StreamHandler {
   void run_seeds(serf::Seeds::Effects& effects);
   void on_resolved(const reactor::Resolved& answer);
   void update_contact();
+  void check_address();
 
   // gossip_alone.cc
   void start_alone(const Tags& tags);
   void become_alone(Bytes meta);
   void move_alone();
-  void find_way_to_etcd();
-  void on_etcd_resolved(const reactor::Resolved& answer);
-
-  // gossip_address.cc
-  /// What made us tell this address.
-  enum class AddressFrom : std::uint8_t {
-    kSettings,   // It is named there, or gossip is bound to it alone.
-    kInterface,  // An interface or network that the settings name.
-    kRoute,      // The way to a seed, or the default route.
-    kLocalSeed,  // All seeds are on this machine: one of its addresses, until a sidecar here tells a better one.
-    kNothing,    // There was none but loopback.
-  };
-  void settle_address(std::span<const Endpoint> seeds);
-  [[nodiscard]] IpAddress bound_address() const;
-  [[nodiscard]] IpAddress interface_address() const;
-  [[nodiscard]] IpAddress route_address(std::span<const Endpoint> towards, bool seeds_hide) const;
-  void watch_address();
-  void look_at_address();
-  [[nodiscard]] IpAddress other_address() const;
-  [[nodiscard]] IpAddress better_address() const;
-  void move_to(const IpAddress& addr);
-  void tell_address_gone();
+  void resolve_etcd();
 
   [[nodiscard]] Result<void> bind_port(std::uint16_t port);
   [[nodiscard]] reactor::TcpStream* stream_of(swim::StreamId id);
@@ -288,12 +269,7 @@ class GossipDriver final : private reactor::StreamHandler {
   GossipListener* listener_ = nullptr;
   std::vector<config::Tag> operator_tags_;
   Endpoint bound_;
-  Endpoint advertise_;
-  std::function<void()> address_ready_;
-  AddressFrom address_from_ = AddressFrom::kRoute;
-  bool address_missed_ = false;  // At the last look this host did not have it.
-  std::string unreachable_;
-  std::vector<Endpoint> etcd_places_;  // Where gossip is off: the way to the others is that to etcd.
+  GossipAddress address_;
 
   std::unique_ptr<TextStore> texts_;  // Of the node.
   std::unique_ptr<serf::Node> node_;
@@ -347,7 +323,6 @@ class GossipDriver final : private reactor::StreamHandler {
   reactor::Resolver resolver_;
   reactor::Timer node_timer_;
   reactor::Timer seeds_timer_;
-  reactor::Timer address_timer_;
   reactor::Timer keys_timer_;
   reactor::Timer events_timer_;
 };

@@ -165,7 +165,7 @@ void GossipDriver::tell_conflict(const serf::ConflictEvent& conflict) {
 void GossipDriver::tell_rename(const serf::RenameEvent& rename) {
   if (rename.moved) {
     log_.warn("another address of this host is told from now on, under a new name",
-              {{"name", rename.old_name}, {"new_name", rename.new_name}, {"advertise", to_text(advertise_)}});
+              {{"name", rename.old_name}, {"new_name", rename.new_name}, {"advertise", to_text(advertise())}});
     return handler_.on_renamed();
   }
   if (rename.other.addr.empty()) {
@@ -186,7 +186,7 @@ void GossipDriver::tell_blocked(const serf::BlockedEvent& blocked) {
   troubles_.note(loop_.now(), blocked.name.view(),
                  {std::string(blocked.name.view()),
                   "it answers over TCP and not over UDP, at " + std::string(to_text(blocked.endpoint).view()) +
-                      "; this node tells " + std::string(to_text(advertise_).view()),
+                      "; this node tells " + std::string(to_text(advertise()).view()),
                   "news travels slowly, and members are called failed that live",
                   "open UDP as well, both ways; behind NAT set gossip.advertise"});
   if (loop_.now() < blocked_after_) {
@@ -200,7 +200,7 @@ void GossipDriver::tell_blocked(const serf::BlockedEvent& blocked) {
       {{"node", blocked.name},
        {"addr", to_text(blocked.endpoint)},
        {"port", blocked.endpoint.port},
-       {"own_addr", to_text(advertise_)}});
+       {"own_addr", to_text(advertise())}});
 }
 
 void GossipDriver::tell_not_allowed(const IpAddress& address) {
@@ -371,7 +371,7 @@ void GossipDriver::each_refusal(const std::function<void(std::string_view, std::
 }
 
 void GossipDriver::find_trouble(std::vector<admin::Finding>& out) const {
-  if (!unreachable_.empty()) out.push_back({"gossip.advertise", unreachable_, "nobody reaches this node", ""});
+  if (!unreachable().empty()) out.push_back({"gossip.advertise", unreachable(), "nobody reaches this node", ""});
   troubles_.tell(loop_.now(), out);
 }
 

@@ -1,0 +1,79 @@
+#include "serf/address_tracker.h"
+
+#include <algorithm>
+
+namespace shoal::serf {
+namespace {
+
+constexpr Duration kAddressCheckInterval = 1s;
+/// An address that moves from one interface to another is missing for a moment.
+constexpr Duration kAddressGrace = 300ms;
+
+}  // namespace
+
+AddressTracker::Source AddressTracker::source_of(const IpAddress& addr, std::span<const Endpoint> seeds,
+                                                 bool seeds_hidden) {
+  if (addr.empty() || (addr.is_loopback() && !seeds_hidden)) return Source::kFallback;
+  const auto is_local = [](const Endpoint& seed) { return seed.addr.is_loopback(); };
+  return !seeds.empty() && std::all_of(seeds.begin(), seeds.end(), is_local) ? Source::kLocalSeed : Source::kRoute;
+}
+
+void AddressTracker::start(Instant now, bool present) {
+  // A configured address that the host never had is that of a NAT, which cannot be checked from here.
+  if (present || source_ != Source::kSettings) schedule(now + kAddressCheckInterval, kAddressCheckInterval);
+}
+
+void AddressTracker::on_contact(Instant now) {
+  if (source_ == Source::kLocalSeed) schedule(now, {});
+}
+
+AddressTracker::Lookup AddressTracker::lookup(const Check& check) const {
+  if (!check.present) {
+    if (state_ == State::kPresent || source_ == Source::kSettings) return Lookup::kNone;
+    return source_ == Source::kInterface ? Lookup::kInterface : Lookup::kRoute;
+  }
+  // The node started before its host's network. A task that has found a sidecar all the same is served where it is.
+  if (source_ == Source::kFallback) return is_task_ && check.has_sidecar ? Lookup::kNone : Lookup::kRoute;
+  // Other hosts reach the local sidecar at its address, so they can reach this task there too.
+  return source_ == Source::kLocalSeed && is_task_ ? Lookup::kLocalSidecars : Lookup::kNone;
+}
+
+AddressTracker::Changes AddressTracker::on_check(Instant now, const Check& check,
+                                                 std::span<const IpAddress> candidates) {
+  const IpAddress replacement = choose(lookup(check), candidates);
+  Changes changes{.regained = check.present && is_lost(), .moved = !replacement.empty()};
+  schedule(now + kAddressCheckInterval, kAddressCheckInterval);
+  if (changes.moved) {
+    advertised_.addr = replacement.unmapped();
+    if (source_ == Source::kFallback) source_ = Source::kRoute;
+  }
+  if (check.present || changes.moved) {
+    state_ = State::kPresent;
+  } else if (state_ == State::kPresent) {
+    state_ = State::kMissedOnce;
+    schedule(now + kAddressGrace, {});
+  } else {
+    changes.lost = !is_lost();
+    state_ = State::kLost;
+  }
+  return changes;
+}
+
+/// Empty: the address stays.
+IpAddress AddressTracker::choose(Lookup lookup, std::span<const IpAddress> candidates) const {
+  IpAddress chosen;
+  if (lookup == Lookup::kNone) return chosen;
+  for (const IpAddress& addr : candidates) {
+    if (addr.empty() || (addr.is_loopback() && lookup != Lookup::kInterface)) continue;
+    if (lookup == Lookup::kLocalSidecars && same_host(addr, advertised_.addr)) return {};
+    chosen = addr;
+  }
+  return chosen;
+}
+
+void AddressTracker::schedule(Instant at, Duration slack) {
+  next_check_ = at;
+  slack_ = slack;
+}
+
+}  // namespace shoal::serf
