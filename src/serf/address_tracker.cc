@@ -40,14 +40,15 @@ AddressTracker::Lookup AddressTracker::lookup(const Check& check) const {
 
 AddressTracker::Changes AddressTracker::on_check(Instant now, const Check& check,
                                                  std::span<const IpAddress> candidates) {
-  const IpAddress replacement = choose(lookup(check), candidates);
-  Changes changes{.regained = check.present && is_lost(), .moved = !replacement.empty()};
+  const IpAddress chosen = choose(lookup(check), candidates);
+  const bool present = check.present || same_host(chosen, advertised_.addr);
+  Changes changes{.regained = present && is_lost(), .moved = !chosen.empty() && !same_host(chosen, advertised_.addr)};
   schedule(now + kAddressCheckInterval, kAddressCheckInterval);
   if (changes.moved) {
-    advertised_.addr = replacement.unmapped();
+    advertised_.addr = chosen.unmapped();
     if (source_ == Source::kFallback) source_ = Source::kRoute;
   }
-  if (check.present || changes.moved) {
+  if (present || changes.moved) {
     state_ = State::kPresent;
   } else if (state_ == State::kPresent) {
     state_ = State::kMissedOnce;
@@ -59,13 +60,13 @@ AddressTracker::Changes AddressTracker::on_check(Instant now, const Check& check
   return changes;
 }
 
-/// Empty: the address stays.
+/// The advertised address if it is among the candidates; empty if none is usable.
 IpAddress AddressTracker::choose(Lookup lookup, std::span<const IpAddress> candidates) const {
   IpAddress chosen;
   if (lookup == Lookup::kNone) return chosen;
   for (const IpAddress& addr : candidates) {
     if (addr.empty() || (addr.is_loopback() && lookup != Lookup::kInterface)) continue;
-    if (lookup == Lookup::kLocalSidecars && same_host(addr, advertised_.addr)) return {};
+    if (same_host(addr, advertised_.addr)) return addr;
     chosen = addr;
   }
   return chosen;

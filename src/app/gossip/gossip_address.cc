@@ -1,6 +1,8 @@
 #include "app/gossip/gossip_address.h"
 
+#include <algorithm>
 #include <cerrno>
+#include <optional>
 #include <utility>
 
 #include "app/gossip/own_address.h"
@@ -18,14 +20,26 @@ std::vector<reactor::Interface> interfaces_here() {
   return all.ok() ? std::move(all.value()) : std::vector<reactor::Interface>();
 }
 
-/// The kernel answers an address of its own by that address.
-bool is_of_this_host(const IpAddress& addr) {
-  const auto local = reactor::local_address_towards({addr, 0});
-  if (local.ok()) return same_host(local.value(), addr);
-  const int code = local.error().code;
-  // It could not be asked, which says nothing about the address.
-  return code == EMFILE || code == ENFILE || code == ENOBUFS || code == ENOMEM;
-}
+/// Lists the interfaces only where the routes do not tell, and only once: that costs much more.
+class HostAddresses {
+ public:
+  bool contains(const IpAddress& addr) {
+    const auto source = reactor::local_address_towards({addr, 0});
+    if (!source.ok()) {
+      const int code = source.error().code;  // A lack of resources says nothing about the address.
+      return code == EMFILE || code == ENFILE || code == ENOBUFS || code == ENOMEM;
+    }
+    // The source towards a local address is that address, but towards a secondary IPv4 address it is the primary one.
+    if (same_host(source.value(), addr)) return true;
+    if (!addr.is_v4()) return false;
+    if (!interfaces_) interfaces_ = interfaces_here();
+    return std::any_of(interfaces_->begin(), interfaces_->end(),
+                       [&addr](const reactor::Interface& one) { return one.up && same_host(one.addr, addr); });
+  }
+
+ private:
+  std::optional<std::vector<reactor::Interface>> interfaces_;
+};
 
 std::vector<Endpoint> listeners_here() {
   std::vector<Endpoint> out;
@@ -152,7 +166,7 @@ IpAddress GossipAddress::route_address(std::span<const Endpoint> towards, bool s
 }
 
 void GossipAddress::start() {
-  tracker_.start(loop_.now(), is_of_this_host(advertised().addr));
+  tracker_.start(loop_.now(), HostAddresses().contains(advertised().addr));
   arm();
 }
 
@@ -163,7 +177,7 @@ void GossipAddress::on_contact() {
 
 bool GossipAddress::check(const serf::Node& node, bool has_sidecar) {
   const Endpoint before = advertised();
-  const Tracker::Check seen{is_of_this_host(before.addr), has_sidecar};
+  const Tracker::Check seen{HostAddresses().contains(before.addr), has_sidecar};
   const Tracker::Changes changes = tracker_.on_check(loop_.now(), seen, candidates(tracker_.lookup(seen), node));
   arm();
   if (changes.regained) log_.info("this host has its gossip address again", {{"advertise", to_text(before)}});
@@ -181,8 +195,11 @@ std::vector<IpAddress> GossipAddress::candidates(Tracker::Lookup lookup, const s
     const serf::Member& member = node.members()[slot];
     if (member.status != serf::Status::kAlive || wire::tag_value(member.meta(), "role") != "sidecar") continue;
     const IpAddress addr = member.endpoint().addr;
-    if (reach_of(config_).takes(addr) && is_of_this_host(addr)) found.push_back(addr);
+    if (same_host(addr, advertised().addr)) return {addr};  // The usual case, without a system call.
+    if (reach_of(config_).takes(addr)) found.push_back(addr);
   }
+  HostAddresses host;
+  std::erase_if(found, [&host](const IpAddress& addr) { return !host.contains(addr); });
   return found;
 }
 

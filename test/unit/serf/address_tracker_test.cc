@@ -118,6 +118,13 @@ TEST_CASE("a loss is reported once, and ends when the address returns or another
   CHECK(host.check(kPresent).empty());
 }
 
+TEST_CASE("an address that the lookup finds again is neither lost nor replaced by itself") {
+  for (const Source source : {Source::kInterface, Source::kRoute}) {
+    Host host(source);
+    for (int i = 0; i < 4; ++i) CHECK(host.check(kMissing, {ip("10.0.0.1")}).empty());
+  }
+}
+
 TEST_CASE("a configured address is never replaced, and a configured interface may be loopback") {
   for (const Source source : {Source::kSettings, Source::kInterface}) {
     Host host(source);
