@@ -24,7 +24,7 @@ void AddressTracker::start(Instant now, bool present) {
 }
 
 void AddressTracker::on_contact(Instant now) {
-  if (source_ == Source::kLocalSeed) schedule(now, {});
+  if (source_ == Source::kLocalSeed && state_ != State::kMissedOnce) schedule(now, {});
 }
 
 AddressTracker::Lookup AddressTracker::lookup(const Check& check) const {

@@ -105,6 +105,13 @@ TEST_CASE("an address is replaced when it is missing twice in a row") {
   CHECK(host.check(kMissing, {ip("10.0.0.3")}).empty());
 }
 
+TEST_CASE("news of a member does not shorten the grace for a missing address") {
+  Host host(Source::kLocalSeed);
+  host.check(kMissing);
+  host.tracker.on_contact(host.now);
+  CHECK(host.tracker.next_deadline() == host.now + 300ms);
+}
+
 TEST_CASE("a loss is reported once, and ends when the address returns or another appears") {
   Host host(Source::kRoute);
   host.check(kMissing);
