@@ -31,6 +31,9 @@ ResolvedTask resolve_in_example(std::string_view name) {
       named_server("web", "both", "shoal-3", 2),
       named_server("web", "other", "shoal-4"),
       named_server("", "other", "shoal-5", 1, "registered"),
+      named_server("", "left", "shoal-6", 1, "registered"),
+      named_server("web", "right", "shoal-6"),
+      named_server("web", "", "lone-7"),
   };
   return resolve_task(name, {"api", "web", "web one", "shoal-4"}, servers);
 }
@@ -47,6 +50,8 @@ TEST_CASE("the exact name of a node or a server resolves to its task") {
       {"shoal-2", "web"},
       {"shoal-4", "shoal-4"},
       {"other/shoal-4", "web"},
+      {"right/shoal-6", "web"},
+      {"lone-7", "web"},
   };
   for (const auto& [name, node] : cases) CHECK(resolve_in_example(name).node == node);
 }
@@ -72,6 +77,8 @@ TEST_CASE("any other name resolves to no task and says what may be meant") {
       {"shoal-1", 409, "use a node name (api, web)"},
       {"both/shoal-3", 409, "use a node name (web)"},
       {"shoal-5", 404, "by its node name"},
+      {"shoal-6", 409, "use a node name (web)"},
+      {"/lone-7", 404, "did you mean lone-7?"},
   };
   for (const Case& one : cases) {
     const ResolvedTask task = resolve_in_example(one.name);
