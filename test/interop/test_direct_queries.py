@@ -1,4 +1,4 @@
-"""A sidecar whose responses take longer than a task waits before it repeats its query."""
+"""An operator's query to a node that responds late, or never."""
 import concurrent.futures
 import contextlib
 import json
@@ -6,6 +6,7 @@ import json
 from gossip_peer import Peer
 from gossip_wire import SERF_QUERY, SERF_RESPONSE, USER, field, pack
 from harness import check, free_port, test, wait_until
+from test_look import with_warning
 
 
 @test(seconds=60)
@@ -25,3 +26,14 @@ def test_a_server_list_that_arrives_after_the_query_was_repeated_is_used(scene):
             sidecar.send(bytes([USER, SERF_RESPONSE]) + pack(response), task.port)
             rows = json.loads(listing.result())["servers"]
         check([row["node"] for row in rows] == ["elsewhere"], f"not the sidecar's list: {rows}")
+
+
+@test(seconds=60)
+def test_a_command_to_a_silent_task_is_repeated_and_then_fails(scene):
+    with contextlib.closing(Peer("silent", free_port(), {"role": "task", "shoal": "2"})) as silent:
+        task = scene.task([f"127.0.0.1:{silent.port}"], "task")
+        task.wait_status("silent", "alive", 20)
+        code, said = with_warning(task, "drain", "silent")
+        check(code == 75 and "the task does not answer" in said, f"{code}: {said}")
+        datagrams = silent.all(serf=SERF_QUERY, where=lambda heard: heard.body["Name"] == b"steer")
+        check(len(datagrams) == 2, f"{len(datagrams)} attempts by UDP")
