@@ -114,24 +114,24 @@ void Supervisor::renew(Instant now, SupervisorOutbox& out) {
   happen(now, Event::kRenew, out);
 }
 
-void Supervisor::on_aside(Instant now, SupervisorOutbox& out) {
-  tick(now, out);
-  happen(now, Event::kAside, out);
-}
-
 void Supervisor::on_stop_signal(Instant now, bool fast, SupervisorOutbox& out) {
   tick(now, out);
   happen(now, fast ? Event::kStopFast : Event::kStop, out);
 }
 
-void Supervisor::on_drained(Instant now, bool confirmed, SupervisorOutbox& out) {
-  tick(now, out);
-  happen(now, confirmed ? Event::kDrained : Event::kDrainedUnconfirmed, out);
+void Supervisor::request_stop(Instant now, SupervisorOutbox& out) {
+  if (!is_stopping()) on_stop_signal(now, false, out);
 }
 
-void Supervisor::on_left(Instant now, SupervisorOutbox& out) {
+void Supervisor::on_verdict(Instant now, Drain::Verdict verdict, SupervisorOutbox& out) {
   tick(now, out);
-  happen(now, Event::kLeft, out);
+  switch (verdict) {
+    case Drain::Verdict::kAside: return happen(now, Event::kAside, out);
+    case Drain::Verdict::kDrained:
+    case Drain::Verdict::kPortsIdle: return happen(now, Event::kDrained, out);
+    case Drain::Verdict::kUnconfirmed: return happen(now, Event::kDrainedUnconfirmed, out);
+    case Drain::Verdict::kLeft: return happen(now, Event::kLeft, out);
+  }
 }
 
 void Supervisor::on_forward_signal(Instant now, std::int32_t signal, SupervisorOutbox& out) {
@@ -160,6 +160,14 @@ void Supervisor::on_deadline(Instant now, SupervisorOutbox& out) {
 
 Instant Supervisor::next_deadline() const {
   return earlier(*std::min_element(deadlines_.begin(), deadlines_.end()), renewal_.next_deadline());
+}
+
+Drain::Phase Supervisor::drain_phase() const {
+  if (state_ == State::kDraining) return Drain::Phase::kDepart;
+  if (state_ == State::kLeavingFirst) return Drain::Phase::kLeaveFirst;
+  if (is_stopping()) return Drain::Phase::kNone;
+  if (state_ == State::kChanging && said_ == Said::kUnready) return Drain::Phase::kStepAside;
+  return said_ == Said::kWithdrawn ? Drain::Phase::kWithdraw : Drain::Phase::kNone;
 }
 
 // The worker, and those who are told of our leave, stood still like we did, or had no way to reach us.

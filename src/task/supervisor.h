@@ -55,6 +55,7 @@
 #include "base/backoff.h"
 #include "base/rng.h"
 #include "base/time.h"
+#include "task/drain.h"
 #include "task/renewal.h"
 #include "task/supervisor_effects.h"
 
@@ -166,15 +167,12 @@ class Supervisor final {
   /// soon as one does, or at once where one is waited for. While one is under way it is remembered, once.
   void renew(Instant now, SupervisorOutbox& out);
 
-  /// "unready" is in force with every sidecar that is here, or none is. Only in Changing; again changes nothing.
-  void on_aside(Instant now, SupervisorOutbox& out);
-
-  /// SIGTERM, SIGINT, `drain --stop`; `fast`: SIGQUIT.
+  /// SIGTERM, SIGINT; `fast`: SIGQUIT.
   void on_stop_signal(Instant now, bool fast, SupervisorOutbox& out);
-  /// The announcer's AllDrained, since the last Withdraw or Depart.
-  void on_drained(Instant now, bool confirmed, SupervisorOutbox& out);
-  /// The gossip layer has finished its leave.
-  void on_left(Instant now, SupervisorOutbox& out);
+  /// An operator's command. Unlike a second signal, it does not hurry a stop that has begun.
+  void request_stop(Instant now, SupervisorOutbox& out);
+  /// From Drain::poll.
+  void on_verdict(Instant now, Drain::Verdict verdict, SupervisorOutbox& out);
   /// SIGUSR1, SIGUSR2, SIGWINCH: passed on while there is a worker, to both generations.
   void on_forward_signal(Instant now, std::int32_t signal, SupervisorOutbox& out);
   void on_deadline(Instant now, SupervisorOutbox& out);
@@ -190,8 +188,9 @@ class Supervisor final {
   [[nodiscard]] bool has_ready_worker() const { return state_ >= State::kReady && state_ <= State::kChanging; }
   /// The generation that serves or is to serve next; 0 = none. Changes with a restart and a renewal.
   [[nodiscard]] std::uint32_t generation() const { return worker_.generation; }
-  /// on_aside is waited for.
-  [[nodiscard]] bool waits_to_be_aside() const { return state_ == State::kChanging && said_ == Said::kUnready; }
+  [[nodiscard]] bool is_stopping() const { return stop_began_ != kNever; }
+  /// What the drain is to judge now.
+  [[nodiscard]] Drain::Phase drain_phase() const;
   [[nodiscard]] std::uint32_t restarts() const { return restarts_; }
   /// A new generation is on its way, or is to be.
   [[nodiscard]] bool is_renewing() const { return renewal_wanted_ || renewal_.is_coming(); }
@@ -306,7 +305,6 @@ class Supervisor final {
   void give_time_after_standstill(Instant now);
   void done(SupervisorOutbox& out);
   [[nodiscard]] bool is_restarted_after(WorkerExit exit) const;
-  [[nodiscard]] bool is_stopping() const { return stop_began_ != kNever; }
   [[nodiscard]] Duration since_stop(Instant now) const { return now - (is_stopping() ? stop_began_ : started_); }
   [[nodiscard]] std::int32_t exit_code() const;
   Instant& deadline(Timer t) { return deadlines_[static_cast<std::size_t>(t)]; }

@@ -29,7 +29,7 @@ struct AnnounceReady {};
 /// returns.
 struct SayUnready {};
 /// Out of rotation in every HAProxy, for a while: there is nobody who serves, or not for long. AnnounceReady returns.
-/// Answered by on_drained.
+/// Answered by on_verdict.
 struct Withdraw {
   Duration timeout{};  // The longest that anybody waits for the drain.
 };

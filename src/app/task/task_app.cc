@@ -4,6 +4,7 @@
 #include <array>
 #include <csignal>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "app/common/process.h"
@@ -17,10 +18,10 @@
 #include "app/task/supervisor_log.h"
 #include "app/task/task_services.h"
 #include "app/task/task_view.h"
-#include "app/worker/quiet_port.h"
 #include "app/worker/worker_processes.h"
 #include "config/cli.h"
 #include "reactor/signals.h"
+#include "task/drain.h"
 #include "task/supervisor.h"
 
 namespace shoal::app {
@@ -81,10 +82,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         supervisor_timer_(
             loop_,
             [this] { drive_supervisor([this](Instant now) { supervisor_.on_deadline(now, supervisor_out_); }); }),
-        quiet_port_(loop_, [this] {
-          log_.info("nobody is connected to the service port any more", {{"port", services_.first().bound().port}});
-          drive_supervisor([this](Instant now) { supervisor_.on_drained(now, true, supervisor_out_); });
-        }) {}
+        port_check_timer_(loop_, [this] { drain_.on_port_check(loop_.now(), services_.are_idle()); }) {}
 
   int run() {
     for (const std::string& warning : config_.warnings) log_.warn(warning);
@@ -161,10 +159,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   /// What an operator wants, from whichever member. Empty when it is done, else why not.
   std::string steer(const announce::Steering& wanted, std::string_view from) {
-    if (is_stopping()) return "the task is stopping";
+    if (supervisor_.is_stopping()) return "the task is stopping";
     if (wanted.stop) {
       log_.info("an operator wants this task to stop", {{"asked_by", from}});
-      drive_supervisor([this](Instant now) { supervisor_.on_stop_signal(now, false, supervisor_out_); });
+      request_stop();
       return {};
     }
     if (wanted.wish == wish_) return {};
@@ -214,14 +212,17 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   RpcServer::Role rpc_role() {
     return {.tags_changed =
                 [this] {
-                  if (!is_stopping()) gossip_.set_tags(tags(state_tag_));
+                  if (!supervisor_.is_stopping()) gossip_.set_tags(tags(state_tag_));
                 },
             .stop =
                 [this] {
-                  if (is_stopping()) return std::string();  // Asked again, it must not be in more of a hurry.
-                  drive_supervisor([this](Instant now) { supervisor_.on_stop_signal(now, false, supervisor_out_); });
+                  request_stop();
                   return std::string();
                 }};
+  }
+
+  void request_stop() {
+    drive_supervisor([this](Instant now) { supervisor_.request_stop(now, supervisor_out_); });
   }
 
   void on_signal(int signal, int sender) {
@@ -306,6 +307,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     }
     supervisor_out_.clear();
     supervisor_timer_.at(supervisor_.next_deadline());
+    drain_.set_phase(loop_.now(), supervisor_.drain_phase());
     // Before the effects: an announcement of a new worker has the weight that it begins with.
     follow_worker();
     if (std::exchange(carrying_out_, true)) return;
@@ -334,10 +336,12 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       announcements_.set_unready();
       etcd_.step_aside();
     } else if (const auto* withdraw = std::get_if<task::Withdraw>(&effect)) {
-      depart(withdraw->timeout, true);
+      // Not just "unready": a sidecar acts on a depart at once, without connecting to our listener, which stays open.
+      depart(withdraw->timeout, EtcdRegistrar::Depart::kForAWhile);
     } else if (const auto* depart_for_good = std::get_if<task::Depart>(&effect)) {
       workers_.stop_watching();
-      depart(depart_for_good->timeout, false);
+      const Duration timeout = depart_for_good->timeout;
+      depart(timeout, timeout == Duration{} ? EtcdRegistrar::Depart::kAtOnce : EtcdRegistrar::Depart::kForGood);
     } else if (std::holds_alternative<task::StartLeave>(effect)) {
       etcd_.leave();
       if (gossip_.started()) gossip_.leave();
@@ -346,12 +350,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       loop_.stop();
     } else if (const auto* note = std::get_if<task::Note>(&effect)) {
       stop_requested_ = stop_requested_ || note->kind == task::Note::Kind::kStopRequested;
-      if (is_stopping()) service_manager_.stopping();
+      if (supervisor_.is_stopping()) service_manager_.stopping();
       announce::Announcer::InFlight left = announcements_.in_flight();
       if (etcd_.is_on() && note->kind == task::Note::Kind::kDrainCutShort) {
-        std::uint64_t requests = 0;
-        for (const std::uint16_t port : services_.bound_ports()) requests += WorkerRequests::count(port);
-        left.requests = std::max(left.requests, requests);
+        left.requests = std::max(left.requests, services_.requests_in_flight());
       }
       log_note(log_, *note,
                {.stopping = stop_requested_,
@@ -433,26 +435,14 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     return is_bound ? bound : gossip_.advertise().addr;
   }
 
-  // Depart, not "unready", for a while too where nobody serves: the sidecar acts on it at once, without a look at our
-  // listener, which still takes connections.
-  void depart(Duration timeout, bool returns) {
-    drained_.reset();  // What was found out about an earlier one says nothing of this.
-    using Depart = EtcdRegistrar::Depart;
-    const Depart how = timeout == Duration{} ? Depart::kAtOnce : returns ? Depart::kForAWhile : Depart::kForGood;
+  void depart(Duration timeout, EtcdRegistrar::Depart how) {
     etcd_.depart([this](std::size_t service) { return services_.sockets()[service].bound().port; }, how);
-    announcements_.depart(timeout, returns);
+    announcements_.depart(timeout, how == EtcdRegistrar::Depart::kForAWhile);
   }
-
-  [[nodiscard]] bool is_stopping() const { return supervisor_.state() >= task::Supervisor::State::kDraining; }
 
   /// The tag that everybody sees. What it said last stays when a stop begins: the leave says the rest.
   void tell_state() {
-    if (supervisor_.state() == task::Supervisor::State::kLeavingFirst) {
-      quiet_port_.watch(services_.bound_ports());
-    } else {
-      quiet_port_.stop();
-    }
-    if (is_stopping() || !gossip_.started()) return;
+    if (supervisor_.is_stopping() || !gossip_.started()) return;
     const std::string_view state = word_of(supervisor_.state());
     if (state != state_tag_) gossip_.set_tags(tags(state));
   }
@@ -465,7 +455,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     supervisor_.restart_worker(now, supervisor_out_);
   }
 
-  /// At the end of each turn: what the announcer found out, told to the supervisor.
+  /// At the end of each turn: gives the supervisor what the turn has brought.
   void settle() {
     service_manager_.status(view_.take_line());
     if (!supervisor_.is_renewing()) service_manager_.reload_ends();
@@ -473,18 +463,21 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
     }
-    if (supervisor_.waits_to_be_aside() && announcements_.is_aside() && etcd_.is_aside()) {
-      drive_supervisor([this](Instant now) { supervisor_.on_aside(now, supervisor_out_); });
+    while (const auto verdict = poll_drain()) {
+      if (*verdict == task::Drain::Verdict::kPortsIdle) {
+        log_.info("nobody is connected to the service port any more", {{"port", services_.first().bound().port}});
+      }
+      drive_supervisor([&](Instant now) { supervisor_.on_verdict(now, *verdict, supervisor_out_); });
     }
-    if (left_ && etcd_.is_over()) {
-      left_ = false;
-      drive_supervisor([this](Instant now) { supervisor_.on_left(now, supervisor_out_); });
-    }
-    if (const auto drained = announcements_.take_drained()) drained_ = drained;
-    // A sidecar that has to hear of the leave first hears nothing while the readers of etcd are waited for.
-    if (!drained_ || (*drained_ && !etcd_.is_drained())) return;
-    const bool is_confirmed = *std::exchange(drained_, std::nullopt);
-    drive_supervisor([&](Instant now) { supervisor_.on_drained(now, is_confirmed, supervisor_out_); });
+    port_check_timer_.at(drain_.next_port_check());
+  }
+
+  std::optional<task::Drain::Verdict> poll_drain() {
+    if (const auto confirmed = announcements_.take_drained()) drain_.on_sidecars_drained(*confirmed);
+    return drain_.poll({.sidecars_aside = announcements_.is_aside(),
+                        .etcd_aside = etcd_.is_aside(),
+                        .etcd_drained = etcd_.is_drained(),
+                        .etcd_left = etcd_.is_over()});
   }
 
   // GossipHandler
@@ -521,7 +514,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     etcd_.move_to(told_address());
   }
 
-  void on_left() override { left_ = true; }
+  void on_left() override { drain_.on_gossip_left(); }
 
   SettingsFile& settings_;
   const config::Config& config_;  // Of these; some values change with a SIGHUP.
@@ -543,7 +536,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   task::SupervisorOutbox supervisor_out_;
   Ring<task::SupervisorEffect> effects_{2 * task::SupervisorOutbox::kEffectsMax};
   reactor::Timer supervisor_timer_;
-  QuietPort quiet_port_;
+  task::Drain drain_;
+  reactor::Timer port_check_timer_;
   announce::Wish wish_ = announce::Wish::kNone;
   std::string_view state_tag_ = "starting";
   struct HealthNews {
@@ -551,8 +545,6 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     bool healthy = true;
   } health_news_;
   bool carrying_out_ = false;
-  std::optional<bool> drained_;  // As far as the sidecars know; false: not every one of them has confirmed it.
-  bool left_ = false;  // Gossip.
   bool stop_requested_ = false;
   int exit_code_ = kExitOk;
 };

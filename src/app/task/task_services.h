@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "admin/status.h"
-#include "app/worker/quiet_port.h"
 #include "app/worker/service_socket.h"
 #include "app/worker/worker_watch.h"
 #include "base/result.h"
@@ -31,8 +30,10 @@ class TaskServices {
   [[nodiscard]] const ServiceSocket& first() const { return sockets_.front(); }
   /// That HAProxy is to use.
   [[nodiscard]] std::uint16_t port(std::size_t service) const;
-  /// Those that are bound.
-  [[nodiscard]] QuietPort::Ports bound_ports() const;
+  /// Nobody is connected to any of their ports. False where the kernel does not say. REQUIRES: they are listened on.
+  [[nodiscard]] bool are_idle() const;
+  /// By the kernel's view of the connections (task/in_flight.h).
+  [[nodiscard]] std::uint64_t requests_in_flight() const;
 
   void advertised_at(const IpAddress& address);
   /// See WorkerWatch::follow. `accepts`: a bit for each service at which this generation was seen to accept.
