@@ -41,6 +41,8 @@ std::optional<Drain::Verdict> Drain::poll(const Witnesses& witnesses) {
     return Verdict::kLeft;
   }
   if (verdict_) return std::nullopt;
+  // Idle ports stand in for a sidecar that cannot confirm, not for others whose HAProxy may still send requests.
+  if (!witnesses.etcd_drained || witnesses.sidecar_silent) idle_checks_ = 0;
   verdict_ = judge(witnesses);
   return verdict_;
 }
@@ -53,6 +55,8 @@ std::optional<Drain::Verdict> Drain::judge(const Witnesses& witnesses) const {
       if (witnesses.sidecars_aside && witnesses.etcd_aside) return Verdict::kAside;
       return std::nullopt;
     case Phase::kWithdraw:
+      if (sidecars_ == Sidecars::kWaiting || !witnesses.etcd_drained) return std::nullopt;
+      return all_drained ? Verdict::kDrained : Verdict::kUnconfirmed;
     case Phase::kDepart:
       if (all_drained) return Verdict::kDrained;
       // Without waiting for etcd: such a sidecar goes on sending requests until it hears the leave.

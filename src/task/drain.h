@@ -5,11 +5,12 @@
 //   phase        the task                          verdict       when
 //   StepAside    says `unready` for a renewal      Aside         the sidecars and etcd have it out of rotation
 //   Withdraw     departs until a worker is ready   Drained       the sidecars and etcd report no request in flight
-//                                                  Unconfirmed   a sidecar cannot confirm a drain
+//                                                  Unconfirmed   etcd does, and a sidecar cannot confirm a drain
 //   Depart       departs for good                  Drained       as in Withdraw
-//                                                  Unconfirmed   as in Withdraw; LeaveFirst follows
+//                                                  Unconfirmed   a sidecar cannot confirm a drain; LeaveFirst follows
 //   LeaveFirst   leaves the cluster while the      Drained       as in Withdraw
-//                worker serves on                  PortsIdle     the service ports have had no connection for 2 s
+//                worker serves on                  PortsIdle     for 2 s the service ports have had no connection,
+//                                                                etcd has been drained, and no sidecar was silent
 //
 // In any phase, the verdict Left says once that the task has left the cluster and etcd.
 //
@@ -31,6 +32,7 @@ class Drain final {
   /// What the witnesses report now.
   struct Witnesses {
     bool sidecars_aside = false;  // Every live sidecar has put `unready` into force.
+    bool sidecar_silent = false;  // One that the departure waits for has not answered it.
     bool etcd_aside = false;      // The readers of etcd have had time to send requests elsewhere.
     bool etcd_drained = false;    // That, and afterwards the worker had no request in flight.
     bool etcd_left = false;       // The keys are deleted, or etcd has had its time.

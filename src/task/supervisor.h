@@ -87,7 +87,7 @@ class Supervisor final {
     std::int32_t stop_signal = kSigTerm;
     bool signals_leader_only = false;  // The stop and forwarded signals; SIGKILL always goes to the whole group.
     Restart restart = Restart::kNever;
-    Duration backlog_wait{};  // How long a crashed worker stays announced.
+    Duration backlog_wait{};   // How long a crashed worker stays announced.
     Duration aside_most = 1s;  // For all who send requests to hear that a renewal's change is about to be made.
   };
   enum class State : std::uint8_t {

@@ -475,6 +475,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   std::optional<task::Drain::Verdict> poll_drain() {
     if (const auto confirmed = announcements_.take_drained()) drain_.on_sidecars_drained(*confirmed);
     return drain_.poll({.sidecars_aside = announcements_.is_aside(),
+                        .sidecar_silent = announcements_.in_flight().sidecars_silent > 0,
                         .etcd_aside = etcd_.is_aside(),
                         .etcd_drained = etcd_.is_drained(),
                         .etcd_left = etcd_.is_over()});

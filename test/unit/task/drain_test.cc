@@ -88,6 +88,25 @@ TEST_CASE("in a stop, a sidecar that cannot confirm gets the leave without waiti
   CHECK_FALSE(drain.poll(kAllAgree));
 }
 
+TEST_CASE("in a withdrawal, a sidecar that cannot confirm does not end the wait for etcd") {
+  Drain drain = in_phase(Phase::kWithdraw);
+  drain.on_sidecars_drained(false);
+  CHECK_FALSE(drain.poll(kEtcdWaits));
+  CHECK(drain.poll(kAllAgree) == Verdict::kUnconfirmed);
+}
+
+TEST_CASE("idle ports count only while etcd is drained and no sidecar is silent") {
+  for (const Drain::Witnesses& objection : {kEtcdWaits, {.sidecar_silent = true, .etcd_drained = true}}) {
+    Drain drain = in_phase(Phase::kLeaveFirst);
+    check_ports(drain, 5, true);
+    CHECK_FALSE(drain.poll(objection));
+    check_ports(drain, 4, true);
+    CHECK_FALSE(drain.poll(kAllAgree));
+    check_ports(drain, 1, true);
+    CHECK(drain.poll(kAllAgree) == Verdict::kPortsIdle);
+  }
+}
+
 TEST_CASE("after the leave, two seconds without a connection end the drain") {
   Drain drain = in_phase(Phase::kLeaveFirst);
   CHECK(drain.next_port_check() == Instant{});

@@ -1,0 +1,74 @@
+"""A worker is stopped only when all witnesses of its drain agree: the sidecars, etcd, and its open connections."""
+import json
+import signal
+import socket
+import time
+
+import etcd
+from go_prototype import GoSidecar, wait_served_by_go
+from harness import check, test
+from test_worker_health import QUICK, write_status
+
+RESTART_UNHEALTHY = {**QUICK, "health": "http:/status", "health_action": "restart"}
+
+
+def begin_request(task):
+    """A request to the worker that stays in flight until the socket is closed."""
+    port = json.loads(task.log.wait_for('"event":"task started"', 10))["port"]
+    connection = socket.create_connection(("127.0.0.1", port), 10)
+    connection.sendall(b"POST / HTTP/1.1\r\nHost: test\r\nContent-Length: 20\r\n\r\n0123456789")
+    return connection
+
+
+def seconds_until_signalled(task, since):
+    return task.worker.wait_for("sigterm", 30)["t"] - since
+
+
+def behind_prototype_and_etcd(scene, worker=(), more=None):
+    cluster = etcd.Cluster(scene)
+    haproxy = scene.haproxy(bare=True)
+    prototype = GoSidecar(haproxy)
+    task = scene.task([prototype.gossip], "web", worker=worker, more={**cluster.settings(gossip=True), **(more or {})})
+    wait_served_by_go(haproxy, task)
+    task.log.wait_for("registered in etcd", 15)
+    return cluster, prototype, task
+
+
+@test(seconds=60)
+def test_an_idle_port_does_not_end_a_drain_while_etcd_still_has_the_key(scene):
+    cluster, prototype, task = behind_prototype_and_etcd(scene)
+    cluster.nodes[0].freeze()
+    began = time.time()
+    task.signal(signal.SIGTERM)
+    waited = seconds_until_signalled(task, began)
+    check(waited >= 4.9, f"etcd has 5 s to remove the key; the worker was stopped after {waited:.1f} s")
+    check(task.wait(20) == 0, "not 0")
+    prototype.close()
+
+
+@test(seconds=60)
+def test_an_idle_port_does_not_end_a_drain_while_a_sidecar_is_silent(scene):
+    haproxies = [scene.haproxy(name=name, bare=True) for name in ("old", "new")]
+    prototype, sidecar = GoSidecar(haproxies[0]), scene.sidecar(haproxies[1])
+    task = scene.task([prototype.gossip, sidecar.gossip], "web", more={"task": {"drain_timeout": "9s"}})
+    wait_served_by_go(haproxies[0], task)
+    task.log.wait_for('"event":"accepted","sidecar":"proxy"', 15)
+    sidecar.signal(signal.SIGSTOP)
+    began = time.time()
+    task.signal(signal.SIGTERM)
+    waited = seconds_until_signalled(task, began)
+    check(waited >= 5.3, f"the drain has 5.4 s; the worker was stopped after {waited:.1f} s, still in rotation")
+    check(task.wait(20) == 0, "not 0")
+    prototype.close()
+
+
+@test(seconds=60)
+def test_a_restart_waits_for_etcds_requests_although_a_sidecar_cannot_confirm_the_drain(scene):
+    _, prototype, task = behind_prototype_and_etcd(scene, ["--status-file", write_status(scene, 200)],
+                                                   {"worker": RESTART_UNHEALTHY})
+    with begin_request(task):
+        began = time.time()
+        write_status(scene, 503)
+        waited = seconds_until_signalled(task, began)
+    check(waited >= 4.9, f"a request in flight has 5 s; the worker was stopped after {waited:.1f} s")
+    prototype.close()
