@@ -227,7 +227,7 @@ void Supervisor::give_up_starting(Instant now, SupervisorOutbox& out) {
   out.note(Kind::kNotReadyInTime, now - worker_.since);
   if (options_.restart != Restart::kNever) return end_worker_by_force(now, out);
   own_code_ = kExitTemporary;
-  begin_stop(now, out);
+  begin_stop(now);
   depart_at_once(out);
   send_stop_signal(now, out);
 }
@@ -270,11 +270,11 @@ void Supervisor::not_started(Instant now, SupervisorOutbox& out) {
   out.note(Kind::kWorkerNotStarted, now - worker_.since, input_.number);
   deadline(Timer::kReady) = kNever;
   if (has_run_ && options_.restart != Restart::kNever) return back_off(now, out);
-  begin_stop(now, out);
+  begin_stop(now);
   worker_is_gone();
   worker_code_ = input_.number;
   depart_at_once(out);
-  close_listener(out);
+  stop_serving(now, out);
   finish_or_leave(now, out);
 }
 

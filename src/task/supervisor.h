@@ -193,7 +193,7 @@ class Supervisor final {
   [[nodiscard]] Drain::Phase drain_phase() const;
   [[nodiscard]] std::uint32_t restarts() const { return restarts_; }
   /// A new generation is on its way, or is to be.
-  [[nodiscard]] bool is_renewing() const { return renewal_wanted_ || renewal_.is_coming(); }
+  [[nodiscard]] bool is_renewing() const { return !is_stopping() && (renewal_wanted_ || renewal_.is_coming()); }
 
  private:
   using Action = void (Supervisor::*)(Instant now, SupervisorOutbox& out);
@@ -290,12 +290,12 @@ class Supervisor final {
   void change(Instant now, bool old_has_exited, SupervisorOutbox& out);
   void end_worker_by_force(Instant now, SupervisorOutbox& out);
   void end_task_with_worker(Instant now, SupervisorOutbox& out);
-  void begin_stop(Instant now, SupervisorOutbox& out);
+  void begin_stop(Instant now);
   void begin_requested_stop(Instant now, SupervisorOutbox& out);
   void depart_at_once(SupervisorOutbox& out);
   void leave_first(Instant now, SupervisorOutbox& out);
   void start_leave(Instant now, SupervisorOutbox& out);
-  void close_listener(SupervisorOutbox& out);
+  void stop_serving(Instant now, SupervisorOutbox& out);
   void signal_worker(std::int32_t signal, SupervisorOutbox& out);
   void kill_group(SupervisorOutbox& out);
   void take_exit(Instant now, SupervisorOutbox& out);

@@ -30,7 +30,7 @@ StopBudget stop_budget(Duration drain_timeout, Duration stop_timeout) {
 void Supervisor::exit_unstarted(Instant now, SupervisorOutbox& out) {
   started_ = now;
   begin_requested_stop(now, out);
-  close_listener(out);
+  stop_serving(now, out);
   finish_or_leave(now, out);
 }
 
@@ -64,13 +64,13 @@ void Supervisor::stop_ending(Instant now, SupervisorOutbox& out) {
 void Supervisor::stop_without_worker(Instant now, SupervisorOutbox& out) {
   begin_requested_stop(now, out);
   depart_at_once(out);
-  close_listener(out);
+  stop_serving(now, out);
   finish_or_leave(now, out);
 }
 
 /// The worker's end is the task's. What it left in its group ends with it.
 void Supervisor::end_task_with_worker(Instant now, SupervisorOutbox& out) {
-  begin_stop(now, out);
+  begin_stop(now);
   depart_at_once(out);
   died_in_stop(now, out);
 }
@@ -105,7 +105,7 @@ void Supervisor::send_stop_signal(Instant now, SupervisorOutbox& out) {
   deadline(Timer::kDrainShare) = kNever;
   deadline(Timer::kHeadStart) = kNever;
   state_ = State::kStopping;
-  close_listener(out);
+  stop_serving(now, out);
   if (worker_.life == Life::kRuns && !std::exchange(worker_.told, true)) {
     signal_worker(options_.stop_signal, out);
     out.note(Kind::kStopSignalSent, since_stop(now), options_.stop_signal);
@@ -130,7 +130,7 @@ void Supervisor::kill(Instant now, SupervisorOutbox& out) {
   deadline(Timer::kDrainShare) = kNever;
   deadline(Timer::kHeadStart) = kNever;
   state_ = State::kKilling;
-  close_listener(out);
+  stop_serving(now, out);
   if (worker_.life == Life::kRuns || worker_.life == Life::kExited) {
     kill_group(out);
     out.note(Kind::kWorkerKilled, since_stop(now), kSigKill);
@@ -144,7 +144,7 @@ void Supervisor::died_in_stop(Instant now, SupervisorOutbox& out) {
   deadline(Timer::kHeadStart) = kNever;
   state_ = State::kKilling;
   take_exit(now, out);
-  close_listener(out);
+  stop_serving(now, out);
   kill_group(out);
   start_leave(now, out);
 }
@@ -203,20 +203,21 @@ void Supervisor::cut_leave_last(Instant now, SupervisorOutbox& out) {
 
 // --- what the cells are made of ----------------------------------------------------------------------------------
 
-void Supervisor::begin_stop(Instant now, SupervisorOutbox& out) {
+void Supervisor::begin_stop(Instant now) {
   if (is_stopping()) return;
   stop_began_ = now;
   deadlines_.fill(kNever);
   deadline(Timer::kKill) = now + budget_.kill_at;
   deadline(Timer::kBudget) = now + budget_.total;
   renewal_wanted_ = false;
-  renewal_.stop(now, now + budget_.kill_at, out);
+  // A renewal's new generation may have requests too: it is stopped with the serving one.
+  if (renewal_.is_coming()) renewal_.on_ready();
 }
 
 void Supervisor::begin_requested_stop(Instant now, SupervisorOutbox& out) {
   stop_requested_ = true;
   out.note(Kind::kStopRequested, now - started_, input_.event == Event::kStopFast ? 1 : 0);
-  begin_stop(now, out);
+  begin_stop(now);
 }
 
 void Supervisor::depart_at_once(SupervisorOutbox& out) {
@@ -241,10 +242,12 @@ void Supervisor::start_leave(Instant now, SupervisorOutbox& out) {
   out.add(StartLeave{});
 }
 
-void Supervisor::close_listener(SupervisorOutbox& out) {
+/// The drain is over, or there is none.
+void Supervisor::stop_serving(Instant now, SupervisorOutbox& out) {
   if (listener_closed_) return;
   listener_closed_ = true;
   out.add(CloseListener{});
+  renewal_.stop(now, stop_began_ + budget_.kill_at, out);
 }
 
 void Supervisor::finish_or_leave(Instant now, SupervisorOutbox& out) {

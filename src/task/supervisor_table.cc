@@ -78,7 +78,7 @@ struct Supervisor::Table {
      kNo, kNo, kNo, kNo, kNo, kNo},
     // Draining
     {kNo, kNo, kNo, kOk, &S::died_in_stop, kNo,
-     kOk, kNo, kNo,
+     kOk, kOk, kNo,
      kOk, kOk, kOk, kOk,
      &S::cut_drain, &S::cut_drain,
      &S::drained, &S::drained_unconfirmed, kNo, &S::pass_signal_on,
@@ -86,7 +86,7 @@ struct Supervisor::Table {
      &S::cut_drain_leave_first, kNo, kNo, kNo, &S::kill, &S::abandon},
     // LeavingFirst
     {kNo, kNo, kNo, kOk, &S::died_in_stop, kNo,
-     kOk, kNo, kNo,
+     kOk, kOk, kNo,
      kOk, kOk, kOk, kOk,
      &S::send_stop_signal, &S::send_stop_signal,
      &S::send_stop_signal, kOk, &S::note_left, &S::pass_signal_on,

@@ -6,7 +6,7 @@ import time
 
 import etcd
 from go_prototype import GoSidecar, wait_served_by_go
-from harness import check, test
+from harness import check, is_running, test, wait_until
 from test_worker_health import QUICK, write_status
 
 RESTART_UNHEALTHY = {**QUICK, "health": "http:/status", "health_action": "restart"}
@@ -72,3 +72,25 @@ def test_a_restart_waits_for_etcds_requests_although_a_sidecar_cannot_confirm_th
         waited = seconds_until_signalled(task, began)
     check(waited >= 4.9, f"a request in flight has 5 s; the worker was stopped after {waited:.1f} s")
     prototype.close()
+
+
+@test(seconds=60)
+def test_a_stop_during_a_renewal_drains_the_new_generation_too(scene):
+    haproxy = scene.haproxy()
+    sidecar = scene.sidecar(haproxy)
+    task = scene.task(sidecar, "web", worker=["--status-file", write_status(scene, 200)],
+                      more={"worker": {"ready": "http:/status", "health": "off"}})
+    haproxy.wait_in_rotation("web")
+    write_status(scene, 503)  # The new generation accepts connections, and never becomes ready.
+    task.signal(signal.SIGHUP)
+    wait_until(lambda: len(task.worker.lines("start")) == 2, 15, "the new generation")
+    sidecar.signal(signal.SIGSTOP)
+    task.signal(signal.SIGTERM)
+    task.log.wait_for('"event":"stop requested"', 10)
+    time.sleep(0.5)
+    thawed = time.time()
+    sidecar.signal(signal.SIGCONT)
+    check(task.wait(30) == 0, "not 0")
+    signalled = [line["t"] for line in task.worker.lines("sigterm")]
+    check(signalled and min(signalled) >= thawed, "a generation was stopped while HAProxy had the task in rotation")
+    check(not any(is_running(line["pid"]) for line in task.worker.lines("start")), "a generation lives on")

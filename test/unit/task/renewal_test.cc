@@ -106,7 +106,9 @@ TEST_CASE("what ends during the change") {
     Trace t = renewing();
     t.started(2).ready(2).take();
     t.stop();
-    CHECK(t.take() == "signal 15 of 2, depart 20000");
+    CHECK(t.take() == "depart 20000");
+    t.all_drained();
+    CHECK(t.take() == "close, signal 15 of 2, signal 15, leave");
   }
   SUBCASE("the new one, after the change and before the return") {
     Trace t = renewing({.restart = Restart::kAlways});
@@ -226,7 +228,7 @@ TEST_CASE("the serving worker's end during a renewal") {
   SUBCASE("is the task's where nothing is restarted; both generations end") {
     Trace t = renewing();
     t.started(2).exited(3);
-    CHECK(t.take() == "signal 15 of 2, depart 0, close, signal 9, leave");
+    CHECK(t.take() == "depart 0, close, signal 15 of 2, signal 9, leave");
     t.left();
     CHECK(t.take() == "");
     t.exited(0, 2);
@@ -269,12 +271,14 @@ TEST_CASE("a new generation brings an unhealthy task back") {
 }
 
 TEST_CASE("a stop during a renewal stops both generations inside the budget") {
-  SUBCASE("while the new one starts: it is told at once, the serving one when it is drained") {
-    Trace t = renewing();
-    t.started(2).stop();
-    CHECK(t.take() == "signal 15 of 2, depart 20000");
-    t.after(1s).all_drained();
-    CHECK(t.take() == "close, signal 15, leave");
+  SUBCASE("while the new one starts: it may accept already, so both are told when they are drained") {
+    Trace t = renewing({.ready_timeout = 2s});
+    t.started(2).after(1500ms).stop();
+    CHECK(t.take() == "depart 20000");
+    CHECK_FALSE(t.supervisor.is_renewing());
+    t.after(1s).ready(2).all_drained();
+    CHECK(t.take() == "close, signal 15 of 2, signal 15, leave");
+    CHECK_FALSE(t.has_note(Note::Kind::kUnexpected));
     t.exited(0).left();
     CHECK(t.take() == "");
     t.after(24s - 1ms);
