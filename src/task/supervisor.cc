@@ -331,7 +331,7 @@ void Supervisor::note_empty(Instant /*now*/, SupervisorOutbox& /*out*/) { is_emp
 void Supervisor::replace(Instant now, SupervisorOutbox& out) {
   out.note(Kind::kRestartWanted, now - worker_.since);
   withdraw(now, out);
-  if (renewal_.is_coming()) {  // A replacement is on its way; should it fail, health will ask again.
+  if (renewal_.is_coming()) {  // A replacement is on its way; should it fail, `other_gone` returns here.
     state_ = State::kUnhealthy;
     return;
   }
@@ -399,6 +399,8 @@ void Supervisor::hand_over(Instant now, SupervisorOutbox& out) {
   deadline(Timer::kAside) = kNever;
   if (renewal_.is_coming()) return change(now, false, out);
   state_ = State::kReady;  // It has exited meanwhile.
+  // Health reports each change once, and the worker that it is about stays.
+  if (input_.event == Event::kUnhealthy || input_.event == Event::kReplace) return happen(now, input_.event, out);
   return_to_ready(now, out);
 }
 
@@ -421,6 +423,8 @@ void Supervisor::other_gone(Instant now, SupervisorOutbox& out) {
     return;
   }
   begin_remembered(now, out);
+  const bool awaits_restart = state_ == State::kUnhealthy && said_ == Said::kWithdrawn;
+  if (awaits_restart && !renewal_.is_coming()) replace(now, out);
 }
 
 void Supervisor::return_to_ready(Instant now, SupervisorOutbox& out) {

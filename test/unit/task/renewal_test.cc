@@ -118,6 +118,15 @@ TEST_CASE("what ends during the change") {
     t.exited(0).after(100ms);
     CHECK(t.take() == "spawn of 3");
   }
+  SUBCASE("the new one, and then the old one's health") {
+    Trace withdrawn = renewing();
+    withdrawn.started(2).ready(2).leader_exited(3, 2).unhealthy().gone(2);
+    CHECK(withdrawn.supervisor.state() == State::kUnhealthy);
+    Trace restarted = renewing();
+    restarted.started(2).ready(2).leader_exited(3, 2).take();
+    restarted.replace().all_drained();
+    CHECK(restarted.take() == "withdraw, signal 15");
+  }
   SUBCASE("the old one's health: it is replaced at once") {
     Trace t = renewing();
     t.started(2).ready(2).take();

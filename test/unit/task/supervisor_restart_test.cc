@@ -261,8 +261,13 @@ TEST_CASE(
   SUBCASE("at once when it is empty already") {
     Trace t = serving();
     t.renew().started(2).replace().all_drained().exited(1, 2);  // The renewal that was to replace it failed.
-    CHECK(t.take() == "spawn of 2, withdraw, signal 9 of 2");
-    t.replace();
+    CHECK(t.take() == "spawn of 2, withdraw, signal 9 of 2, signal 15");
+  }
+  SUBCASE("when the last of the renewals that were to replace it has failed") {
+    Trace t = serving();
+    t.renew().started(2).renew().replace().exited(1, 2).started(3).exited(1, 3);
+    CHECK(t.take() == "spawn of 2, withdraw, signal 9 of 2, spawn of 3, signal 9 of 3");
+    t.all_drained();
     CHECK(t.take() == "signal 15");
   }
   SUBCASE("when its leader goes first, the rest has the rest of the time") {
