@@ -125,6 +125,7 @@ void Supervisor::request_stop(Instant now, SupervisorOutbox& out) {
 
 void Supervisor::on_verdict(Instant now, Drain::Verdict verdict, SupervisorOutbox& out) {
   tick(now, out);
+  if (verdict == Drain::Verdict::kDrained || verdict == Drain::Verdict::kUnconfirmed) is_empty_ = true;
   switch (verdict) {
     case Drain::Verdict::kAside: return happen(now, Event::kAside, out);
     case Drain::Verdict::kDrained:
@@ -325,8 +326,6 @@ void Supervisor::become_healthy(Instant /*now*/, SupervisorOutbox& out) {
   state_ = State::kReady;
   say_ready(out);
 }
-
-void Supervisor::note_empty(Instant /*now*/, SupervisorOutbox& /*out*/) { is_empty_ = true; }
 
 void Supervisor::replace(Instant now, SupervisorOutbox& out) {
   out.note(Kind::kRestartWanted, now - worker_.since);

@@ -241,7 +241,6 @@ class Supervisor final {
   void withdraw_overdue(Instant now, SupervisorOutbox& out);
   void become_unhealthy(Instant now, SupervisorOutbox& out);
   void become_healthy(Instant now, SupervisorOutbox& out);
-  void note_empty(Instant now, SupervisorOutbox& out);
   void replace(Instant now, SupervisorOutbox& out);
   void tell_ending(Instant now, SupervisorOutbox& out);
   void ending_exited(Instant now, SupervisorOutbox& out);

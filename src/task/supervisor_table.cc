@@ -49,7 +49,7 @@ struct Supervisor::Table {
      &S::other_gone, &S::step_aside, kNo,
      kOk, &S::become_healthy, &S::replace, &S::begin_renewal,
      &S::begin_drain, &S::begin_drain,
-     &S::note_empty, &S::note_empty, kNo, &S::pass_signal_on,
+     kOk, kOk, kNo, &S::pass_signal_on,
      kNo, kNo, kNo, kNo, kNo,
      kNo, kNo, kNo, kNo, kNo, kNo},
     // Changing

@@ -108,3 +108,18 @@ def test_an_unhealthy_worker_is_restarted_although_the_renewal_that_was_to_repla
     wait_until(lambda: not is_running(unhealthy), 15, "the unhealthy worker's end")
     write_status(scene, 200)
     wait_until(lambda: task.log.count('"event":"worker ready"') == 2, 20, "a new worker")
+
+
+@test(seconds=60)
+def test_a_restart_right_after_a_renewal_does_not_wait_for_a_drain_that_is_over(scene):
+    settings = {**RESTART_UNHEALTHY, "health_interval": "100ms", "health_fall": 1, "health_timeout": "10s"}
+    # The old generation lingers, so the task stays withdrawn for a second after the change.
+    task = scene.task([f"127.0.0.1:{free_port()}"], "web", more={"worker": settings},
+                      worker=["--status-file", write_status(scene, 200), "--ignore-term"])
+    task.log.wait_for('"event":"worker ready"', 20)
+    task.signal(signal.SIGHUP)
+    task.log.wait_for("the new generation serves", 20)
+    write_status(scene, 503)
+    wanted, told = (json.loads(task.log.wait_for(event, 20))["elapsed_ms"]
+                    for event in ("the unhealthy worker is replaced", "worker told to stop; a new one follows"))
+    check(told - wanted < 5000, "it waited as long as for a request in flight")

@@ -263,6 +263,12 @@ TEST_CASE(
     t.renew().started(2).replace().all_drained().exited(1, 2);  // The renewal that was to replace it failed.
     CHECK(t.take() == "spawn of 2, withdraw, signal 9 of 2, signal 15");
   }
+  SUBCASE("at once when the drain of a renewal has just emptied it") {
+    Trace t = serving();
+    t.renew().started(2).ready(2).aside().all_drained().take();
+    t.replace();
+    CHECK(t.take() == "signal 15 of 2");
+  }
   SUBCASE("when the last of the renewals that were to replace it has failed") {
     Trace t = serving();
     t.renew().started(2).renew().replace().exited(1, 2).started(3).exited(1, 3);
