@@ -6,7 +6,8 @@ import time
 
 import etcd
 from go_prototype import GoSidecar, wait_served_by_go
-from harness import check, free_port, is_running, test, wait_until
+from harness import accepts_tcp, check, free_port, is_running, test, wait_until
+from test_seeds import network_with_names
 from test_worker_health import QUICK, write_status
 
 RESTART_UNHEALTHY = {**QUICK, "health": "http:/status", "health_action": "restart"}
@@ -123,3 +124,13 @@ def test_a_restart_right_after_a_renewal_does_not_wait_for_a_drain_that_is_over(
     wanted, told = (json.loads(task.log.wait_for(event, 20))["elapsed_ms"]
                     for event in ("the unhealthy worker is replaced", "worker told to stop; a new one follows"))
     check(told - wanted < 5000, "it waited as long as for a request in flight")
+
+
+@test(seconds=60)
+def test_a_task_that_is_stopped_before_it_has_joined_waits_for_no_leave(scene):
+    network_with_names(scene).program.signal(signal.SIGSTOP)
+    # Its own address is that on the route to the seed, so it starts only when the name is resolved, or after 1 s.
+    task = scene.task(["seed.test:7946"], "web", more={"gossip": {"bind": f"0.0.0.0:{free_port()}"}})
+    wait_until(lambda: accepts_tcp(f"127.0.0.1:{task.port}"), 10, "the gossip port")
+    check(task.stop() == 0, "not 0")
+    check(not task.log.find("leave cut short"), "it waited for a leave that it never began")

@@ -344,7 +344,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       depart(timeout, timeout == Duration{} ? EtcdRegistrar::Depart::kAtOnce : EtcdRegistrar::Depart::kForGood);
     } else if (std::holds_alternative<task::StartLeave>(effect)) {
       etcd_.leave();
-      if (gossip_.started()) gossip_.leave();
+      if (!gossip_.started()) return drain_.on_gossip_left();
+      gossip_.leave();
     } else if (const auto* exit = std::get_if<task::Exit>(&effect)) {
       exit_code_ = exit->code;
       loop_.stop();
@@ -363,7 +364,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                 .taken_by_others = workers_.taken_by_others(),
                 .in_flight = left.requests,
                 .sidecars_silent = left.sidecars_silent,
-                .left_alone = gossip_.left_alone()});
+                .left_alone = !gossip_.started() || gossip_.left_alone()});
     }
   }
 
