@@ -62,6 +62,7 @@ void Supervisor::stop_ending(Instant now, SupervisorOutbox& out) {
 }
 
 void Supervisor::stop_without_worker(Instant now, SupervisorOutbox& out) {
+  if (!renewal_.is_over()) return stop_without_drain(now, out);  // An old generation is still to be waited for.
   begin_requested_stop(now, out);
   depart_at_once(out);
   stop_serving(now, out);

@@ -1,5 +1,6 @@
 """A worker is stopped only when all witnesses of its drain agree: the sidecars, etcd, and its open connections."""
 import json
+import os
 import signal
 import socket
 import time
@@ -134,3 +135,23 @@ def test_a_task_that_is_stopped_before_it_has_joined_waits_for_no_leave(scene):
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{task.port}"), 10, "the gossip port")
     check(task.stop() == 0, "not 0")
     check(not task.log.find("leave cut short"), "it waited for a leave that it never began")
+
+
+@test(seconds=60)
+def test_a_stop_ends_while_a_restart_is_pending_and_an_old_generation_lingers(scene):
+    task = scene.task([f"127.0.0.1:{free_port()}"], "web", worker=["--ignore-term"],
+                      more={"worker": {"restart": "always"}})
+    task.log.wait_for('"event":"worker ready"', 20)
+    task.signal(signal.SIGHUP)
+    task.log.wait_for("the new generation serves", 20)
+    for crashes in (1, 2):  # The first restart is immediate.
+        started = wait_until(lambda n=crashes: task.worker.lines("start")[n:], 20, "a worker")
+        os.kill(started[0]["pid"], signal.SIGKILL)
+        wait_until(lambda n=crashes: task.log.count("the worker is started anew") == n, 10, "a pending restart")
+    task.signal(signal.SIGTERM)
+    task.log.wait_for('"event":"stop requested"', 10)
+    for line in task.worker.lines("start"):
+        if is_running(line["pid"]):
+            os.kill(line["pid"], signal.SIGKILL)
+    task.wait(25)
+    check(not task.log.find("bug:"), "the log reports a bug")

@@ -313,6 +313,15 @@ TEST_CASE("a stop during a renewal stops both generations inside the budget") {
     t.exited(0);
     CHECK(t.take() == "exit 0");
   }
+  SUBCASE("while the old one ends and the new one waits for its restart") {
+    Trace t = renewing({.restart = Restart::kAlways});
+    t.started(2).ready(2).aside().all_drained().exited(1, 2).take();
+    REQUIRE(t.supervisor.state() == State::kBackingOff);
+    t.stop().left();
+    CHECK(t.take() == "depart 0, close, leave");
+    t.exited(0);
+    CHECK(t.take() == "exit 0");
+  }
   SUBCASE("nothing is renewed any more") {
     Trace t = renewing();
     t.renew().started(2).stop().renew().exited(0, 2).take();
