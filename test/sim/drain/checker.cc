@@ -1,0 +1,184 @@
+#include "sim/drain/checker.h"
+
+#include <algorithm>
+
+namespace shoal::test::drain {
+namespace {
+
+constexpr Duration kWithdrawalTimeout = 5s;
+constexpr Duration kLeaveHeadStart = 1s;
+constexpr Duration kAsideDelayMax = 200ms;    // A round trip, or one poll of the key.
+constexpr Duration kDrainedDelayMax = 700ms;  // One poll of a sidecar, with jitter and a round trip.
+constexpr Duration kPrototypeTries = 1900ms;  // Three departs without an answer.
+constexpr Duration kPortsIdleMax = 2500ms;
+
+}  // namespace
+
+Checker::Checker(const Scenario& scenario, World& world, Timeline& timeline)
+    : scenario_(scenario),
+      world_(world),
+      timeline_(timeline),
+      budget_(task::stop_budget(scenario.supervisor.drain_timeout, scenario.supervisor.stop_timeout)) {}
+
+void Checker::fail(std::string_view what) {
+  if (failure_.empty())
+    failure_ = std::string(what) + ", at " + std::to_string(to_ms(timeline_.now() - Instant{})) + " ms";
+}
+
+void Checker::on_stop_signal(bool fast) {
+  const Worker* const serving = world_.serving_worker();
+  stop_drains_ = !is_stopping() && !fast && serving != nullptr && serving->ready;
+  begin_stop();
+}
+
+void Checker::begin_stop() {
+  if (is_stopping()) return;
+  stop_began_ = timeline_.now();
+  timeline_.after(budget_.drain_share + kLeaveHeadStart + 1ms, [this] {
+    if (world_.serving_worker() != nullptr) fail("never: the drain of a stop has outlasted its share");
+  });
+  timeline_.after(budget_.total + 1ms, [this] { fail("never: the stop has outlasted its budget"); });
+}
+
+void Checker::on_worker_ready(std::uint32_t generation) {
+  const Worker* const serving = world_.serving_worker();
+  if (serving->generation == generation) return;
+  replacement_wanted_ = timeline_.now();
+  renewal_steps_aside_ = announced_ == Announced::kReady;
+  const Duration limit = scenario_.supervisor.aside_most + kWithdrawalTimeout;
+  timeline_.after(limit + 1ms, [this, generation, old = serving->generation] {
+    if (!is_stopping() && world_.worker(old).in_service() && world_.worker(generation).alive) {
+      fail("never: a renewal has not replaced the old worker");
+    }
+  });
+}
+
+void Checker::on_restart_wanted(std::uint32_t generation) {
+  replacement_wanted_ = timeline_.now();
+  expect_restart(generation);
+}
+
+void Checker::expect_restart(std::uint32_t generation) {
+  timeline_.after(kWithdrawalTimeout + 1ms, [this, generation] {
+    if (is_stopping() || !world_.worker(generation).in_service()) return;
+    const Worker& newest = world_.workers().back();
+    const bool is_being_renewed = newest.generation != generation && newest.alive;
+    if (is_being_renewed || timeline_.now() - replacement_wanted_ <= kWithdrawalTimeout)
+      return expect_restart(generation);
+    fail("never: an unhealthy worker is not restarted");
+  });
+}
+
+void Checker::on_worker_exit(std::uint32_t generation) {
+  last_worker_exit_ = timeline_.now();
+  const Worker& worker = world_.worker(generation);
+  if (world_.serving_worker() == &worker) {
+    serving_worker_died_ = timeline_.now();
+  } else if (worker.in_service()) {
+    replacement_wanted_ = timeline_.now();
+  }
+}
+
+void Checker::announce(Announced what) {
+  announced_ = what;
+  announced_at_ = timeline_.now();
+}
+
+void Checker::on_effect(const task::SupervisorEffect& effect) {
+  if (std::holds_alternative<task::AnnounceReady>(effect)) {
+    announce(Announced::kReady);
+  } else if (std::holds_alternative<task::SayUnready>(effect)) {
+    announce(Announced::kUnready);
+  } else if (std::holds_alternative<task::Withdraw>(effect)) {
+    check_withdrawal();
+    announce(Announced::kWithdrawn);
+  } else if (const auto* signal = std::get_if<task::SignalWorker>(&effect)) {
+    check_signal(world_.worker(signal->generation));
+  } else if (std::holds_alternative<task::StartLeave>(effect)) {
+    if (serving_worker_died_ == timeline_.now()) begin_stop();  // The task ends with its worker.
+    leave_began_ = timeline_.now();
+  } else if (std::holds_alternative<task::Exit>(effect)) {
+    check_exit();
+  } else if (const auto* note = std::get_if<task::Note>(&effect)) {
+    if (note->kind == task::Note::Kind::kUnexpected) fail("unexpected event " + std::to_string(note->number));
+  }
+}
+
+bool Checker::may_still_send(const Proxy& proxy) const {
+  if (proxy.source == Source::kPrototype) return !is_stopping();
+  return proxy.source == Source::kEtcd && world_.key().removal_timed_out(timeline_.now());
+}
+
+/// From when on neither gossip nor etcd explains a delay of something that `began` then.
+Instant Checker::witnesses_settled(Instant began) const {
+  const Instant gossip = std::max(began, world_.gossip_disturbed_until());
+  return scenario_.has_etcd ? std::max(gossip, world_.key().aside_at()) : gossip;
+}
+
+// A depart overrides the removal floor: a renewal must not use it to empty a backend.
+void Checker::check_withdrawal() {
+  const Worker* const serving = world_.serving_worker();
+  if (serving == nullptr || !serving->healthy || serving_worker_died_ == timeline_.now() || !serving->ready) return;
+  for (const Proxy& proxy : world_.proxies()) {
+    if (proxy.in_rotation && !may_still_send(proxy)) fail("too early: a renewal withdraws a task that is in rotation");
+  }
+  if (timeline_.now() > witnesses_settled(announced_at_) + kAsideDelayMax) fail("too late: the renewal's withdrawal");
+}
+
+void Checker::check_signal(const Worker& worker) {
+  const Instant now = timeline_.now();
+  if (!worker.in_service() || serving_worker_died_ == now) return;
+  if (is_stopping()) {
+    if (stop_drains_ && worker.accepts) check_drain(worker, stop_began_, stop_began_ + budget_.drain_share);
+    return;
+  }
+  const Worker& newest = world_.workers().back();
+  const bool is_renewal = &newest != &worker && newest.in_service();
+  if (is_renewal && (!worker.healthy || !renewal_steps_aside_)) return;
+  if (announced_ == Announced::kWithdrawn) {
+    const Duration limit = is_renewal ? kWithdrawalTimeout : std::min(kWithdrawalTimeout, budget_.drain_share);
+    return check_drain(worker, std::max(announced_at_, replacement_wanted_), announced_at_ + limit);
+  }
+  const bool is_held = scenario_.is_alone_in_backend && scenario_.has(Source::kSidecar);
+  const bool could_not_step_aside = is_held || now <= witnesses_settled(announced_at_) + kAsideDelayMax;
+  if (!is_renewal || now < announced_at_ + scenario_.supervisor.aside_most || !could_not_step_aside) {
+    fail("too early: a worker is signalled without a drain");
+  }
+}
+
+void Checker::check_drain(const Worker& worker, Instant began, Instant time_up) {
+  const Instant now = timeline_.now();
+  Instant agreed = std::max(witnesses_settled(began), world_.busy_until());
+  if (scenario_.has(Source::kPrototype)) {
+    agreed = std::max(agreed, began + kPrototypeTries);
+    if (is_stopping()) agreed = std::max(agreed + kDrainedDelayMax, world_.connected_until()) + kPortsIdleMax;
+  }
+  if (now > agreed + kDrainedDelayMax) fail("too late: the worker is signalled long after it was drained");
+  if (now >= time_up) return;
+
+  for (const Proxy& proxy : world_.proxies()) {
+    if (proxy.in_rotation && !may_still_send(proxy)) fail("too early: a worker is signalled while in rotation");
+  }
+  for (const Request& request : world_.requests()) {
+    if (request.generation != worker.generation || request.ends <= now) continue;
+    const Proxy& proxy = world_.proxies()[request.proxy];
+    const bool came_in_time =
+        proxy.source == Source::kEtcd && request.began < world_.key().removal_asked + Key::kRemovalTimeout;
+    if (came_in_time || !may_still_send(proxy)) fail("too early: a worker is signalled with a request in flight");
+  }
+}
+
+void Checker::check_exit() {
+  if (!is_stopping() || leave_began_ == kNever) return fail("too early: the task exits without a stop or a leave");
+  const Instant now = timeline_.now();
+  if (now == stop_began_ + budget_.total) return;
+  const Key& key = world_.key();
+  const Instant time_up = leave_began_ + scenario_.supervisor.leave_timeout;
+  const Instant key_settled = key.wanted ? kNever : earlier(key.removed, key.removal_asked + Key::kRemovalTimeout);
+  if (now < earlier(time_up, std::max(gossip_left_, key_settled))) fail("too early: the task exits before it has left");
+  if (now > std::max(last_worker_exit_, earlier(time_up, std::max(gossip_left_, key.removed)))) {
+    fail("too late: the task exits long after it has left");
+  }
+}
+
+}  // namespace shoal::test::drain
