@@ -146,15 +146,17 @@ def test_an_unhealthy_worker_leaves_rotation_lives_on_and_returns(scene):
 @test(seconds=40)
 def test_a_worker_that_stops_accepting_leaves_rotation_and_returns(scene):
     haproxy = scene.haproxy()
-    proxy = scene.sidecar(haproxy)
+    # Without HAProxy's check, whose connection would wait in the queue at a time of its own choosing.
+    proxy = scene.sidecar(haproxy, more={"haproxy": {"server_options": "maxconn 100"}})
     stuck = scene.task(proxy, "stuck", more={"task": {"listen": "[::]:0"}, "worker": {"health": "queue", **QUICK}})
     well = scene.task(proxy, "well")
     haproxy.wait_in_rotation("stuck", "well")
+    port = stuck.worker.first("start")["port"]
+    check(http_get(port)[0] == 200, "no answer")  # So it has accepted the sidecar's earlier connection, too.
     os.kill(stuck.worker.pid, signal.SIGSTOP)
     begun = time.monotonic()
-    # HAProxy's own check goes on succeeding: the kernel takes its connections.
     hold_true(lambda: haproxy.in_rotation("stuck"), 1, "in rotation while nobody waits")
-    client = socket.create_connection(("127.0.0.1", stuck.worker.first("start")["port"]))
+    client = socket.create_connection(("127.0.0.1", port))
     haproxy.wait_out_of_rotation("stuck", timeout=8)
     scene.say(f"out of rotation {time.monotonic() - begun:.1f} s after it had stopped accepting")
     check(stuck.log.find(UNHEALTHY + ".*a connection waits to be accepted"), "the log does not say why")
