@@ -1,8 +1,8 @@
 // What a sidecar does about the tasks that it knows, at one or several HAProxies.
 //
-//   registry (records) -> desired_state (wanted) -> proxy: next step -> a batch of commands -> HAProxy
-//                          ^                                 ^                                 |
-//                       the time                             +------- its table, its answers --+
+//   registry (records) -> desired_state (goals) -> each HaproxyInstance -> commands -> HAProxy
+//                                 ^                          ^                            |
+//                             the time                       +-- its table, its replies --+
 //
 // The first change of a quiet period acts at once. While a batch is under way changes gather for the next one, so a
 // storm batches itself. After each batch that changes something the whole table is read or, where that is long, the
