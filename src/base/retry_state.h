@@ -1,0 +1,33 @@
+// The back-off of one operation that keeps failing, and the reason that was last reported for it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/backoff.h"
+
+namespace shoal {
+
+class RetryState {
+ public:
+  static constexpr Duration kFirstWait = 5s;
+  static constexpr Duration kMaxWait = 60s;
+
+  /// Doubles the wait. True if the reason is new, and so worth a log line.
+  [[nodiscard]] bool fail(Instant now, const std::string& reason, Rng& rng) {
+    not_before_ = now + rng.jittered(wait_after(failures_++, kFirstWait, kMaxWait));
+    return std::exchange(reason_, reason) != reason;
+  }
+  void reset() { *this = {}; }
+
+  [[nodiscard]] bool has_failed() const { return failures_ > 0; }
+  [[nodiscard]] Instant not_before() const { return not_before_; }
+
+ private:
+  std::uint32_t failures_ = 0;
+  Instant not_before_{};
+  std::string reason_;
+};
+
+}  // namespace shoal
