@@ -1,6 +1,8 @@
 """HAProxy's configuration file, written by the sidecar (haproxy.template, haproxy.config_file, haproxy.mode)."""
+import json
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -12,6 +14,11 @@ from load import Load
 
 CHANGES = int(os.environ.get("SHOAL_TEST_CHANGES", "10"))  # 50 for docs/benchmarks.md.
 MARKER = "    # shoal: servers\n"
+WRITTEN = '"event":"HAProxy.s configuration file is written"'
+REFUSED = '"event":"HAProxy refuses the configuration file'
+LOADED = '"event":"HAProxy has loaded its configuration file"'
+NOT_RELOADED = '"event":"HAProxy is not reloaded'
+OUT_OF_REACH = '"event":"shoal cannot reload this HAProxy'
 
 
 class Written:
@@ -325,3 +332,180 @@ def test_keys_in_etcd_stand_in_the_file_and_haproxy_is_reloaded_for_them(scene):
     etcd.wait_served(haproxy, *backends[1:], timeout=30)  # By HAProxy's own check, long before its lease is over.
     wait_until(lambda: len(written.nodes()) == 2 and len(haproxy.servers() or []) == 2, 60, "one server less")
     check(not proxy.log.find('"event":"server added"'), "HAProxy was told by its socket")
+
+
+class Servers:
+    """Keys in etcd for ports that listen: the quickest way to change the file."""
+
+    def __init__(self, scene):
+        self.cluster, self.listeners = etcd.Cluster(scene), {}
+
+    def put(self, name, weight=100):
+        if name not in self.listeners:
+            self.listeners[name] = socket.create_server(("127.0.0.1", 0), backlog=1000)
+        address = f"127.0.0.1:{self.listeners[name].getsockname()[1]}"
+        self.cluster.put(etcd.PREFIX + name, json.dumps({"address": address, "weight": weight}))
+
+
+def script(scene, name, text):
+    path = scene.path(name)
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(f"#!/bin/sh\n{text}\n")
+    os.chmod(path, 0o755)
+    return path
+
+
+def times_in(path):
+    """What a script has noted with `date +%s.%N`."""
+    try:
+        with open(path, encoding="ascii") as f:
+            return [float(line) for line in f]
+    except FileNotFoundError:
+        return []
+
+
+def check_only_the_first_is_reloaded(scene, first, proxy, other):
+    """`other` is a second HAProxy of the sidecar, which it has no way to reload."""
+    for haproxy in (first, other):
+        proxy.log.wait_for(f'"event":"HAProxy connected.*{haproxy.socket}', 20)
+    scene.task(proxy, "one")
+    first.wait_in_rotation("one", timeout=30)
+    proxy.log.wait_for(LOADED, 40)
+    pid = wait_until(lambda: first.info().get("Pid"), 10, "HAProxy")
+    # Longer than the first back-off, and than the time between two comparisons with the file.
+    hold_true(lambda: first.info().get("Pid", pid) == pid, 7, "no reload without a change", every=0.2)
+    check(not proxy.log.find(NOT_RELOADED), "a reload that has worked is called a failure")
+    check(proxy.log.count(OUT_OF_REACH) == 1 and other.socket in proxy.log.find(OUT_OF_REACH),
+          "the log does not name the other HAProxy exactly once")
+
+
+@test(seconds=90)
+def test_a_supervised_haproxy_is_reloaded_once_although_a_second_one_stays(scene):
+    written, other = Written(scene), HAProxy(scene, name="other").start()
+    settings = written.settings("reload", command=["haproxy", "-W", "-db", "-f", written.file],
+                                socket=[written.haproxy.socket, other.socket])
+    proxy = scene.sidecar(written.haproxy, more=merged(settings, {"node": {"name": None}}))
+    check_only_the_first_is_reloaded(scene, written.haproxy, proxy, other)
+
+
+@test(seconds=90)
+def test_a_reload_command_for_one_of_two_haproxies_is_not_repeated(scene):
+    written = Reloading(scene)
+    shutil.copy(written.template, written.file)  # The first reload is the task's.
+    haproxy, other = written.start(), HAProxy(scene, name="other").start()
+    proxy = scene.sidecar(haproxy, more=written.settings("reload", socket=[haproxy.socket, other.socket],
+                                                         reload_command=["sh", "-c", f"kill -USR2 {haproxy.pid}"]))
+    check_only_the_first_is_reloaded(scene, haproxy, proxy, other)
+
+
+@test(seconds=90)
+def test_a_master_that_is_away_costs_the_other_haproxy_no_reloads(scene):
+    written = Reloading(scene)
+    haproxy = written.start()
+    away = scene.path("away.sock")
+    proxy = written.sidecar(haproxy={"socket": [f"master@{away}", f"master@{written.master}"]})
+    scene.task(proxy, "one")
+    haproxy.wait_in_rotation("one", timeout=20)
+    proxy.log.wait_for(LOADED, 10)
+    pid = wait_until(lambda: haproxy.info().get("Pid"), 10, "HAProxy")
+    hold_true(lambda: haproxy.info().get("Pid", pid) == pid, 7, "no reload without a change", every=0.2)
+    check(away in proxy.log.wait_for(NOT_RELOADED, 10), "the log does not name the master that is away")
+
+
+@test(seconds=60)
+def test_the_next_reload_waits_for_a_reload_command_that_outlasts_its_reload(scene):
+    written, servers = Reloading(scene), Servers(scene)
+    shutil.copy(written.template, written.file)  # The first reload is the first server's.
+    haproxy, gate = written.start(), scene.path("gate")
+    command = script(scene, "reload", f"kill -USR2 {haproxy.pid}; until [ -e {gate} ]; do sleep 0.1; done")
+    proxy = scene.sidecar(haproxy, more=merged(written.settings("reload", reload_command=[command]),
+                                               servers.cluster.settings()))
+    try:
+        servers.put("one")
+        wait_until(haproxy.servers, 20, "the first server")
+        servers.put("two")
+        wait_until(lambda: len(written.nodes()) == 2, 20, "the second server in the file")
+        hold_true(proxy.running, 1, "the sidecar runs")
+    finally:
+        open(gate, "w", encoding="ascii").close()
+    wait_until(lambda: len(haproxy.servers() or []) == 2, 20, "the second server")
+
+
+@test(seconds=60)
+def test_a_template_whose_acl_file_comes_later_takes_effect_then(scene):
+    written = Written(scene)
+    haproxy = written.haproxy.start()
+    proxy = scene.sidecar(haproxy, more=written.settings())
+    scene.task(proxy, "one")
+    written.wait_nodes("one")
+    acl = scene.path("denied.acl")
+    written.write_template(written.original + f"    http-request deny if {{ src -f {acl} }}\n")
+    proxy.log.wait_for(REFUSED, 10)
+    mark = proxy.log.mark()
+    scene.task(proxy, "two")
+    written.wait_nodes("one", "two")
+    proxy.log.wait_for('"event":"servers are written into the last good template', 10, mark)
+    check(not proxy.log.find(WRITTEN, mark), "the log calls a fallback the template's file")
+    with open(acl, "w", encoding="ascii") as f:
+        f.write("192.0.2.1\n")
+    wait_until(lambda: acl in written.text(), 40, "the deny rule in the file")
+    proxy.log.wait_for('"event":"haproxy.template is accepted again', 10, mark)
+    check(written.nodes() == {"one", "two"}, "the file has lost servers")
+    check(proxy.log.count(REFUSED) == 1, "one fault was said more than once")
+
+
+def check_backs_off(path, disturb):
+    """The second wait is 7.5 s at least, whatever `disturb` changes meanwhile."""
+    wait_until(lambda: len(times_in(path)) >= 2, 30, "a second attempt")
+    end = time.monotonic() + 6.5
+    while time.monotonic() < end:
+        disturb()
+        time.sleep(1)
+    times = times_in(path)
+    waits = [later - earlier for earlier, later in zip(times, times[1:])]
+    check(all(wait > least for wait, least in zip(waits, (3.5, 7, 14))), f"seconds between the attempts: {waits}")
+
+
+@test(seconds=60)
+def test_checks_of_a_broken_template_back_off_while_servers_change(scene):
+    written, servers = Written(scene), Servers(scene)
+    haproxy, noted = written.haproxy.start(), scene.path("checks")
+    written.file = scene.path("written.cfg")  # There is none yet, and so no template to fall back to.
+    written.write_template(written.original + "    balanse random\n")
+    os.mkdir(scene.path("bin"))
+    script(scene, "bin/haproxy", f'date +%s.%N >> {noted}; exec {shutil.which("haproxy")} "$@"')
+    proxy = scene.sidecar(haproxy, more=merged(written.settings(), servers.cluster.settings()), start=False)
+    proxy.env = {"PATH": f"{scene.path('bin')}:/usr/bin:/bin"}
+    proxy.start()
+
+    def disturb():
+        servers.put(f"web-{len(servers.listeners)}")
+        os.utime(written.template)
+    check_backs_off(noted, disturb)
+    written.write_template(written.original)
+    wait_until(lambda: len(written.nodes()) == len(servers.listeners), 10, "the repaired template's file")
+
+
+@test(seconds=60)
+def test_reloads_that_fail_back_off_while_servers_change(scene):
+    written, servers = Reloading(scene), Servers(scene)
+    shutil.copy(written.template, written.file)  # The first reload is the first server's.
+    haproxy, noted, gate = written.start(), scene.path("reloads"), scene.path("gate")
+    command = script(scene, "reload", f"date +%s.%N >> {noted}; [ -e {gate} ] && kill -USR2 {haproxy.pid}")
+    proxy = scene.sidecar(haproxy, more=merged(written.settings("reload", reload_command=[command]),
+                                               servers.cluster.settings()))
+    proxy.log.wait_for('"event":"HAProxy connected', 20)
+    servers.put("first")
+    check_backs_off(noted, lambda: servers.put(f"web-{len(servers.listeners)}"))
+    open(gate, "w", encoding="ascii").close()
+    proxy.signal(signal.SIGHUP)
+    wait_until(lambda: len(haproxy.servers() or []) == len(servers.listeners), 20, "all servers in HAProxy")
+
+
+@test(seconds=60)
+def test_a_changed_weight_reaches_the_file_like_any_change(scene):
+    written, servers = Written(scene), Servers(scene)
+    scene.sidecar(written.haproxy.start(), more=merged(written.settings(), servers.cluster.settings()))
+    for weight in (100, 50, 70):
+        servers.put("one", weight)
+        wait_until(lambda: f" weight {weight} " in written.text(), 15, f"weight {weight} in the file")

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <csignal>
-#include <utility>
+#include <string>
 
 #include "reactor/client_stream.h"
 #include "reactor/process.h"
@@ -12,14 +12,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kConfirmMost = 20s;  // 10,000 servers on a busy machine: 2 s.
-constexpr Duration kCommandMost = 60s;
-constexpr Duration kBetween = 200ms;  // After another process has answered its master may still be busy.
-constexpr Duration kCrowdedMost = 10s;
-constexpr Duration kCrowdedLook = 250ms;
-constexpr Duration kReloadAgainFirst = 5s;
-constexpr Duration kReloadAgainMost = 60s;
-constexpr std::size_t kSaidMost = 4096;
+constexpr Duration kCommandTimeout = 60s;
+constexpr std::size_t kMasterReplyMax = 4096;
 
 std::string first_line(std::string_view text) {
   std::string out(text.substr(0, std::min(text.find('\n'), std::size_t{300})));
@@ -27,171 +21,134 @@ std::string first_line(std::string_view text) {
   return out;
 }
 
+haproxy::Reloader::Options reloader_options(const config::Haproxy& settings) {
+  haproxy::Reloader::Options options{{}, !settings.reload_command.empty(), !settings.command.empty()};
+  for (const config::RuntimeSocket& socket : settings.sockets) options.is_master.push_back(socket.is_master);
+  return options;
+}
+
 }  // namespace
 
-/// One `reload` to one master. It answers by its result (3.x), or hangs up (2.6).
-class HaproxyReload::MasterLine final : private reactor::ClientStreamHandler {
+/// One `reload` to one master. It answers with the result (3.x), or hangs up (2.6).
+class HaproxyReload::MasterConnection final : private reactor::ClientStreamHandler {
  public:
-  MasterLine(HaproxyReload& owner, const config::RuntimeSocket& socket)
+  MasterConnection(HaproxyReload& owner, std::size_t index)
       : owner_(owner),
-        socket_(socket),
+        index_(index),
         stream_(owner.loop_, *this, {.write_buffer_bytes = 64, .read_buffer_bytes = 4096}) {}
 
   [[nodiscard]] Result<void> reload() {
     using Kind = config::RuntimeSocket::Kind;
-    said_.clear();
+    const config::RuntimeSocket& socket = owner_.settings_.sockets[index_];
+    reply_.clear();
     stream_.close();
-    Result<void> begun = socket_.kind == Kind::kTcp ? stream_.connect(socket_.place)
-                                                    : stream_.connect(socket_.name, socket_.kind == Kind::kAbstract);
-    if (begun.ok() && socket_.kind != Kind::kTcp) on_opened();
+    Result<void> begun = socket.kind == Kind::kTcp ? stream_.connect(socket.place)
+                                                   : stream_.connect(socket.name, socket.kind == Kind::kAbstract);
+    if (begun.ok() && socket.kind != Kind::kTcp) on_opened();
     return begun;
   }
 
  private:
   void on_opened() override { static_cast<void>(stream_.write(as_bytes(std::string_view("reload\n")))); }
-  void on_bytes(Bytes bytes) override { said_ += as_text(bytes).substr(0, kSaidMost - said_.size()); }
+  void on_bytes(Bytes bytes) override { reply_ += as_text(bytes).substr(0, kMasterReplyMax - reply_.size()); }
   void on_closed(const Error&) override {
-    if (said_.substr(0, 9) != "Success=0") return;  // What has become of it the other process shows.
-    // Behind it stand HAProxy's own words.
-    const std::size_t alert = said_.find("[ALERT]");
-    owner_.failed(first_line(std::string_view(said_).substr(alert == std::string::npos ? 0 : alert)));
+    if (reply_.substr(0, 9) != "Success=0") return;  // Only a new process proves a success.
+    const std::size_t alert = reply_.find("[ALERT]");
+    owner_.report(index_,
+                  Error{0, first_line(std::string_view(reply_).substr(alert == std::string::npos ? 0 : alert))});
   }
 
   HaproxyReload& owner_;
-  const config::RuntimeSocket& socket_;
+  std::size_t index_;
   reactor::ClientStream stream_;
-  std::string said_;
+  std::string reply_;
 };
 
-HaproxyReload::HaproxyReload(reactor::Loop& loop, const config::Config& config, Log& log)
+HaproxyReload::HaproxyReload(reactor::Loop& loop, const config::Haproxy& settings, Log& log, const sidecar::Core& core)
     : loop_(loop),
-      haproxy_(config.haproxy),
+      settings_(settings),
       log_(log),
-      rng_(reactor::entropy_u64()),
+      core_(core),
+      reloader_(reloader_options(settings), Rng(reactor::entropy_u64())),
       command_(loop),
-      signal_(loop,
-              [this](pid_t master) {
-                const Result<void> sent = reactor::signal_process(master, SIGUSR2);
-                if (!sent.ok()) failed(sent.error().message);
-              }),
-      timer_(loop, [this] { on_timer(); }) {
-  if (haproxy_.mode != config::Mode::kReload || !haproxy_.reload_command.empty()) return;
-  for (const config::RuntimeSocket& socket : haproxy_.sockets) {
-    if (socket.is_master) masters_.push_back(std::make_unique<MasterLine>(*this, socket));
+      signal_(loop, [this](pid_t master) { report(0, reactor::signal_process(master, SIGUSR2)); }),
+      timer_(loop, [this] { poll(); }) {
+  for (std::size_t i = 0; i < settings.sockets.size(); ++i) {
+    masters_.push_back(settings.sockets[i].is_master ? std::make_unique<MasterConnection>(*this, i) : nullptr);
   }
 }
 
 HaproxyReload::~HaproxyReload() = default;
 
-void HaproxyReload::close() {
-  core_ = nullptr;
-  command_.stop();
-  signal_.cancel();
-  timer_.stop();
-}
-
-HaproxyReload::Process HaproxyReload::process(std::size_t proxy) const {
-  if (!core_->proxy_up(proxy)) return {};
-  const haproxy::Info& info = core_->session(proxy).info();
-  return {info.pid, info.start_time_sec};
-}
-
-void HaproxyReload::want() {
-  wanted_ = true;
-  if (under_way_) return;
-  not_before_ = std::min(not_before_, loop_.now() + kBetween);
-  timer_.at(not_before_);
-}
-
-/// Each HAProxy that answered before has another process now, or the command was for one that we do not see.
-bool HaproxyReload::is_replaced() const {
-  bool any = false;
-  for (std::size_t i = 0; i < core_->proxies(); ++i) {
-    if (before_[i].pid == 0) continue;
-    const Process now = process(i);
-    if (now.pid == 0 || now == before_[i]) return false;
-    any = true;
+void HaproxyReload::poll() {
+  for (std::size_t i = 0; i < core_.proxies(); ++i) {
+    const haproxy::RuntimeSession& session = core_.session(i);
+    bool is_crowded = true;
+    for (std::size_t slot = 0; slot < haproxy::kOldMax; ++slot) is_crowded = is_crowded && session.has_old(slot);
+    const haproxy::Reloader::Process process{session.info().pid, session.info().start_time_sec};
+    reloader_.observe(loop_.now(), i, session.is_up() ? process : haproxy::Reloader::Process{}, is_crowded);
   }
-  return any || is_command_done_;
+  reloader_.on_deadline(loop_.now());
+  for (auto effects = reloader_.take_effects(); !effects.empty(); effects = reloader_.take_effects()) {
+    for (const haproxy::Reloader::Effect& effect : effects) carry_out(effect);
+  }
+  timer_.at(reloader_.next_deadline());
 }
 
-void HaproxyReload::look() {
-  if (!under_way_ || core_ == nullptr || !is_replaced()) return;
-  under_way_ = false;
-  retry_after_ = {};
-  fault_told_.clear();
-  log_.info("HAProxy has loaded its configuration file", {{"elapsed_ms", loop_.now() - begun_}});
-  not_before_ = loop_.now() + kBetween;
-  timer_.at(wanted_ ? not_before_ : kNever);
-}
-
-void HaproxyReload::on_timer() {
-  if (core_ == nullptr) return;
-  if (under_way_) {
-    if (!command_.is_running()) failed("the same process still answers on the runtime socket");
-  } else if (wanted_) {
-    if (crowded_since_ == kNever) crowded_since_ = loop_.now();
-    if (!has_room_for_old() && loop_.now() < crowded_since_ + kCrowdedMost)
-      return timer_.at(loop_.now() + kCrowdedLook);
-    crowded_since_ = kNever;
-    begin();
+void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
+  using Kind = haproxy::Reloader::Effect::Kind;
+  const bool has_command = !settings_.reload_command.empty();
+  const std::string& socket = settings_.sockets[effect.socket].text;
+  const auto log = [&](LogLevel level, std::string_view event, const Field& field) {
+    if (has_command) return log_.write(level, event, {field});  // That one is for all sockets.
+    log_.write(level, event, {field, {"socket", socket}});
+  };
+  switch (effect.kind) {
+    case Kind::kRunCommand:
+      return command_.start(settings_.reload_command, kCommandTimeout, [this](const auto& a) { on_command_exit(a); });
+    case Kind::kAskMaster: return report(effect.socket, masters_[effect.socket]->reload());
+    case Kind::kSignalMaster: return signal_master();
+    case Kind::kLoaded:
+      return log(LogLevel::kInfo, "HAProxy has loaded its configuration file", {"elapsed_ms", effect.elapsed});
+    case Kind::kFailed:
+      return log(LogLevel::kError, "HAProxy is not reloaded and serves as before; tried again",
+                 {"reason", effect.reason});
+    case Kind::kOutOfReach:
+      return log_.error(
+          "shoal cannot reload this HAProxy and does not wait for it",
+          {{"socket", socket},
+           {"fix", has_command ? "make haproxy.reload_command reload it too, and check its own log"
+                               : "name its master@ socket in haproxy.socket, or set haproxy.reload_command"}});
+    case Kind::kOtherFile:
+      return log(LogLevel::kError,
+                 "HAProxy has been reloaded and does not have what its configuration file says; does it load that one?",
+                 {"file", settings_.config_file});
   }
 }
 
-bool HaproxyReload::has_room_for_old() const {
-  for (std::size_t i = 0; i < core_->proxies(); ++i) {
-    std::size_t old = 0;
-    for (std::size_t slot = 0; slot < haproxy::kOldMax; ++slot) old += core_->session(i).has_old(slot) ? 1 : 0;
-    if (old == haproxy::kOldMax) return false;
+void HaproxyReload::on_command_exit(const ShortCommand::Answer& answer) {
+  std::string error;
+  if (answer.timed_out) {
+    error = "haproxy.reload_command has not ended within 60 s";
+  } else if (answer.status != 0) {
+    error = "haproxy.reload_command ends with status " + std::to_string(answer.status) + ": " + first_line(answer.said);
   }
-  return true;
+  reloader_.on_command_exit(loop_.now(), error);
 }
 
-void HaproxyReload::begin() {
-  for (std::size_t i = 0; i < core_->proxies(); ++i) before_[i] = process(i);
-  wanted_ = is_command_done_ = false;
-  under_way_ = true;
-  begun_ = loop_.now();
-  timer_.at(begun_ + kConfirmMost);
-  if (haproxy_.reload_command.empty()) return masters_.empty() ? signal_master() : ask_master();
-  command_.start(haproxy_.reload_command, kCommandMost, [this](const ShortCommand::Answer& answer) {
-    if (answer.timed_out) return failed("haproxy.reload_command has not ended within 60 s");
-    if (answer.status != 0) {
-      return failed("haproxy.reload_command ends with status " + std::to_string(answer.status) + ": " +
-                    first_line(answer.said));
-    }
-    is_command_done_ = true;
-    timer_.at(loop_.now() + kConfirmMost);
-    look();
-  });
-}
-
-void HaproxyReload::ask_master() {
-  for (const auto& master : masters_) {
-    const Result<void> asked = master->reload();
-    if (!asked.ok()) return failed(asked.error().message);
-  }
-}
-
-/// The worker that answers is its child.
+/// The master is the parent of the worker that answers on the first socket.
 void HaproxyReload::signal_master() {
-  const auto worker = static_cast<pid_t>(before_[0].pid);
-  if (worker == 0) return failed("no HAProxy answers on its runtime socket");
+  if (!core_.proxy_up(0)) return report(0, Error{0, "no HAProxy answers on its runtime socket"});
+  const auto worker = static_cast<pid_t>(core_.session(0).info().pid);
   const pid_t master = reactor::parent_of(worker);
   if (master <= 1 || !reactor::same_program(master, worker)) {
-    return failed("HAProxy has no master process; write -W in haproxy.command");
+    return report(0, Error{0, "HAProxy has no master process; write -W in haproxy.command"});
   }
-  signal_.request(master, kConfirmMost);
+  signal_.request(master, haproxy::Reloader::kConfirmTimeout);
 }
 
-void HaproxyReload::failed(std::string_view why) {
-  if (!std::exchange(under_way_, false)) return;
-  retry_after_ = std::clamp(retry_after_ * 2, kReloadAgainFirst, kReloadAgainMost);
-  not_before_ = loop_.now() + rng_.jittered(retry_after_);
-  wanted_ = true;
-  timer_.at(not_before_);
-  if (std::exchange(fault_told_, std::string(why)) == why) return;
-  log_.error("HAProxy is not reloaded and serves as before; tried again", {{"reason", why}});
+void HaproxyReload::report(std::size_t socket, const Result<void>& result) {
+  if (!result.ok()) reloader_.on_request_failed(loop_.now(), socket, result.error().message);
 }
 
 }  // namespace shoal::app

@@ -368,7 +368,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
     service_manager_.status(view_.take_line());
     if (!gossip_.started()) return;
     if (etcd_ != nullptr) follow_etcd();
-    config_writer_.look();
+    config_writer_.poll();
     reload_hints_.follow(*core_, [this](std::size_t proxy) { return streams_.sees_process(proxy); });
     if (!ready_armed_ && (gossip_.joined() || met_somebody_)) {
       ready_armed_ = true;
