@@ -18,7 +18,7 @@ WRITTEN = '"event":"HAProxy.s configuration file is written"'
 REFUSED = '"event":"HAProxy refuses the configuration file'
 LOADED = '"event":"HAProxy has loaded its configuration file"'
 NOT_RELOADED = '"event":"HAProxy is not reloaded'
-OUT_OF_REACH = '"event":"shoal cannot reload this HAProxy'
+OUT_OF_REACH = '"event":"cannot reload this HAProxy'
 
 
 class Written:

@@ -115,7 +115,7 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
                  {"reason", effect.reason});
     case Kind::kOutOfReach:
       return log_.error(
-          "shoal cannot reload this HAProxy and does not wait for it",
+          "cannot reload this HAProxy; not waiting for it",
           {{"socket", socket},
            {"fix", has_command ? "make haproxy.reload_command reload it too, and check its own log"
                                : "name its master@ socket in haproxy.socket, or set haproxy.reload_command"}});
