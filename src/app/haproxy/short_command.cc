@@ -1,5 +1,7 @@
 #include "app/haproxy/short_command.h"
 
+#include <sysexits.h>
+
 #include <array>
 #include <csignal>
 #include <utility>
@@ -37,7 +39,8 @@ void ShortCommand::start(const std::vector<std::string>& argv, Duration most, Do
     pid_ = spawned.value();
     return timer_.at(loop_.now() + most);
   }
-  answer_.status = reactor::exec_exit_code(spawned.error());
+  // A lack of descriptors, processes or memory passes: it must not look like a missing program.
+  answer_.status = reactor::is_resource_error(spawned.error()) ? EX_OSERR : reactor::exec_exit_code(spawned.error());
   answer_.said = spawned.error().message;
   timer_.at(loop_.now());
 }
