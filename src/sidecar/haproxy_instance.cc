@@ -122,6 +122,7 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
   }
   const NextStep next = next_step(goal, task.endpoint(), observed, now);
   if (next.step != Step::kNone || is_asked || server.floor.is_asked()) schedule_.plan(row);
+  if (slots_.has_left_inherited_mark(server)) schedule_.plan(row);
   schedule_.plan_all_at(earlier(next.not_before, goal.changes_at));
   if (observed.is_draining()) drains_.poll_soon(now);
 }
@@ -419,6 +420,11 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   if (waits || goal.ask != Ask::kNothing || server.adoption.is_foreign()) schedule_.plan_with_others(row);
   goal = floor_.apply(now, row, goal, report);
   goal.weight = slots_.allowed_weight(server, goal.weight);
+  if (goal.goal == Goal::kInRotation && slots_.has_left_inherited_mark(server) && options_.may_change_haproxy()) {
+    reader_.on_absent(now, row, report);  // The slot keeps its mark and is nobody's; the task gets another one.
+    schedule_.plan_all();
+    return {};
+  }
   // One that the floor keeps stays at its address, wherever its task is said to be by now.
   const Endpoint endpoint =
       task != nullptr && !server.floor.is_kept() ? task->endpoint() : endpoint_of(server, registry_);

@@ -52,6 +52,7 @@ class SlotBinding {
   friend class SlotAllocator;
   std::uint32_t index_ = NameIndex::kNone;
   std::uint32_t number_ = 0;
+  bool may_inherit_mark_ = false;  // The slot has not been seen without an operator's mark since the server got it.
 };
 
 class DrainState {

@@ -79,6 +79,8 @@ SlotAllocator::Match SlotAllocator::match(Instant now, std::uint32_t index) {
     const std::uint32_t row = find_row_by_address(slot);
     if (row != ServerTable::kNone) bind(index, row);
   }
+  const bool is_marked = slot.row.admin != 0 && slot.row.weight > 0;
+  if (slot.server != Slot::kNone && !is_marked) table_[slot.server].slot.may_inherit_mark_ = false;
   return {slot.server, false};
 }
 
@@ -105,6 +107,7 @@ void SlotAllocator::bind(std::uint32_t index, std::uint32_t row) {
   Server& server = table_[row];
   server.slot.index_ = index;
   server.slot.number_ = slot.number;
+  server.slot.may_inherit_mark_ = true;
   server.set_id(slot.row.id);
   if (previous == Slot::kNone || previous == row) return;
   server.inherit_observation(table_[previous]);
@@ -156,6 +159,12 @@ void SlotAllocator::adopt(Instant now, std::uint32_t index, std::uint32_t row) {
     drains_.poll_soon(now);
   }
   schedule_.plan_all();
+}
+
+bool SlotAllocator::has_left_inherited_mark(const Server& server) const {
+  if (!server.slot.may_inherit_mark_ || !server.observed().is_operators()) return false;
+  const TaskRecord* const task = task_of(server, registry_);
+  return task != nullptr && !same_place(server.observed().address, task->endpoint());
 }
 
 SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) {

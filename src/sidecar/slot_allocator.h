@@ -44,6 +44,10 @@ class SlotAllocator {
   /// or left by an earlier start or a displaced task. SlotTable::kNone if there is none.
   [[nodiscard]] std::uint32_t find_orphan(std::uint32_t record) const;
   void adopt(Instant now, std::uint32_t slot, std::uint32_t row);
+  /// An operator's mark that the slot had before the task got it holds for that address alone, and the task has left
+  /// it. The mark may have been meant for an earlier start, since the next one can announce itself before gossip says
+  /// that the member has moved.
+  [[nodiscard]] bool has_left_inherited_mark(const Server& server) const;
 
   enum class Assignment : std::uint8_t { kAssigned, kLater, kNoSlot };
   /// For a server whose address is about to be written.
