@@ -517,6 +517,10 @@ void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord
   }
   sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix());
   if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
+  // No event says when this ends: the task repeats its departure until it is drained.
+  if (status.drained && task.departs()) {
+    status.drained = !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
+  }
 }
 
 void HaproxyInstance::explain(const TaskRecord& task, announce::Standing& status) const {

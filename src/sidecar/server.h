@@ -104,6 +104,8 @@ class OldRequests {
   [[nodiscard]] bool may_exist() const;
   /// In all old processes that have been polled.
   [[nodiscard]] std::uint32_t in_flight() const;
+  /// The server's address in the previous process.
+  [[nodiscard]] const Endpoint& address() const { return address_; }
 
  private:
   friend class OldProcesses;
@@ -122,7 +124,7 @@ class OldRequests {
   };
   std::array<InProcess, haproxy::kOldMax> processes_;
   bool in_abandoned_process_ = false;  // One that is not polled any more.
-  Endpoint address_;                   // In the previous process.
+  Endpoint address_;
 };
 
 /// HAProxy's own health check of the server.

@@ -167,6 +167,24 @@ bool SlotAllocator::has_left_inherited_mark(const Server& server) const {
   return task != nullptr && !same_place(server.observed().address, task->endpoint());
 }
 
+bool SlotAllocator::may_be_in_unclaimed_slot(const TaskRecord& task, bool is_running) const {
+  const std::uint32_t backend_number = table_.backend_number(task.announcement->pool);
+  if (slots_.pool(backend_number).slots == 0) return false;
+  const std::uint16_t port = task.announcement->port;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    const Server& server = table_[row];
+    if (!server.used || server.backend_number != backend_number || server.task.has_record()) continue;
+    // A row has the slot's name until a task is seen at its address. Any other name says whose it was.
+    if (!slot_number(server.name.view(), registry_.server_prefix())) continue;
+    if (server.old.may_exist() && server.old.address().port == port) return true;
+    // One with an operator's mark gets no new requests, and would keep tasks waiting until it is forgotten.
+    const Observed& observed = server.observed();
+    const bool is_in_use = is_running && observed.present && !observed.drained && !observed.is_operators();
+    if (is_in_use && observed.address.port == port) return true;
+  }
+  return false;
+}
+
 SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) {
   const Server& server = table_[row];
   if (server.slot.exists()) return Assignment::kAssigned;

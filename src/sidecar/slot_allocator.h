@@ -49,6 +49,10 @@ class SlotAllocator {
   /// that the member has moved.
   [[nodiscard]] bool has_left_inherited_mark(const Server& server) const;
 
+  /// A task that moved before this sidecar heard of it is not matched to the slot that it had then. So any unclaimed
+  /// slot of its backend with its port may have requests for it. `is_running`: HAProxy's present process is.
+  [[nodiscard]] bool may_be_in_unclaimed_slot(const TaskRecord& task, bool is_running) const;
+
   enum class Assignment : std::uint8_t { kAssigned, kLater, kNoSlot };
   /// For a server whose address is about to be written.
   [[nodiscard]] Assignment assign(Instant now, std::uint32_t row);
