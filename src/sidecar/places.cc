@@ -136,9 +136,10 @@ void Registry::settle_places(const Endpoint& place) {
     if (std::exchange(record.vouched, vouched) != vouched) mark_changed(i);
     // Who is gone has no place that another one serves: what answers there is that other one.
     const bool is_beaten = record.by_key ? !first_keys.has(record) : record.order < last;
+    // Nor one that a later task departs from: held by the floor, its server would send requests to that task.
+    const bool is_anothers = serving.has_others_than(record) || (!record.by_key && record.order < last);
     const bool shadowed =
-        counts(record) ? is_beaten
-                       : serving.has_others_than(record) && !speaks(record) && !record.announcement.has_departed();
+        counts(record) ? is_beaten : is_anothers && !speaks(record) && !record.announcement.has_departed();
     if (shadowed == record.shadowed) continue;
     record.shadowed = shadowed;
     record.reachability.reset();  // Who answers there now is another question than before.
