@@ -522,6 +522,20 @@ TEST_CASE("A failed member whose place another task has by now is not held for t
   CHECK(h.haproxy().count("shoal") == 1);
 }
 
+TEST_CASE("Nor when that task departs: it would get requests after it was drained") {
+  Harness h;
+  h.leaving_result = kConnected;
+  serve(h, 1);
+  fail(h, 1);
+  h.run(1s);
+  REQUIRE(serves(h, 1));
+  h.member("new-1", 1);
+  h.depart("new-1", 9, 2);
+  h.run(20ms);
+  CHECK(!serves(h, 1));
+  CHECK(h.standing("new-1", 9).drained);
+}
+
 TEST_CASE("A held server whose member is said to be elsewhere stays until the place where it stands refuses") {
   Harness h;
   h.leaving_result = kConnected;

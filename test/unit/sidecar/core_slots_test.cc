@@ -19,12 +19,27 @@ test::FakeHaproxy::Server& put_slot(Harness& h, int number) {
   return h.haproxy().put("shoal", slot);
 }
 
+/// One that has served that address before, and is free.
+void put_free_slot(Harness& h, int number) {
+  test::FakeHaproxy::Server& slot = put_slot(h, number);
+  slot.weight = 0;
+  slot.admin = 1;
+}
+
+Options with_slots() {
+  Options options = Harness::default_options();
+  options.method = Method::kSlots;
+  return options;
+}
+
+test::FakeHaproxy::Server& slot_at(Harness& h, int number) {
+  return *h.haproxy().find("shoal", "shoal-" + std::to_string(number));
+}
+
 }  // namespace
 
 TEST_CASE("Requests of a slot that nobody claims keep drained away through two reloads") {
-  Options options = Harness::default_options();
-  options.method = Method::kSlots;
-  Harness h(options);
+  Harness h(with_slots());
   put_slot(h, 1).sessions = 1;
   h.run(100ms);  // As after a restart of the sidecar.
   for (int i = 0; i < 2; ++i) {
@@ -39,9 +54,7 @@ TEST_CASE("Requests of a slot that nobody claims keep drained away through two r
 }
 
 TEST_CASE("A task that moves to another one's place takes over its slot, which serves until then") {
-  Options options = Harness::default_options();
-  options.method = Method::kSlots;
-  Harness h(options);
+  Harness h(with_slots());
   put_slot(h, 1);
   put_slot(h, 2);
   h.serve("a", 1);
@@ -60,6 +73,100 @@ TEST_CASE("A task that moves to another one's place takes over its slot, which s
   CHECK(serves("shoal-1"));
   CHECK(h.standing("b").in_rotation);
   CHECK(h.standing("b").server.view() == "shoal-1");
+}
+
+TEST_CASE("The mark on an earlier start's slot does not keep out the next start at another address") {
+  for (const unsigned admin : {1u, 8u}) {
+    for (const bool restarts : {false, true}) {
+      CAPTURE(admin);
+      CAPTURE(restarts);
+      Harness h(with_slots());
+      put_slot(h, 1);
+      put_free_slot(h, 2);
+      h.serve("a", 1);
+      slot_at(h, 1).admin = admin;
+      h.run(6s);
+      if (restarts) {
+        h.start_sidecar();
+        h.run(100ms);
+        h.member("a", 1);
+      }
+      h.announce("a", Harness::word(2, 1));  // Before gossip tells where it is.
+      h.run(6s);
+      CHECK(!h.standing("a", 2).in_rotation);
+      h.member("a", 2);
+      h.run(1s);
+      CHECK(h.standing("a", 2).server.view() == "shoal-2");
+      h.run(10s);  // The fake refuses to set an address; the slot has it already.
+      CHECK(h.standing("a", 2).in_rotation);
+      CHECK(slot_at(h, 1).admin == admin);
+      CHECK(slot_at(h, 1).weight > 0);
+    }
+  }
+}
+
+TEST_CASE("The mark on a task's own slot keeps it out when it moves") {
+  Harness h(with_slots());
+  put_slot(h, 1);
+  put_free_slot(h, 2);
+  h.serve("a", 1);
+  h.run(6s);
+  slot_at(h, 1).admin = 1;
+  h.run(6s);
+  h.member("a", 2);
+  h.run(1min);
+  CHECK(h.haproxy().serving("shoal") == 0);
+}
+
+TEST_CASE("A task that moved while no sidecar ran is not drained before the slot at its last address is") {
+  for (const bool has_second_slot : {false, true}) {  // From a sidecar in between.
+    CAPTURE(has_second_slot);
+    Harness h(with_slots());
+    put_slot(h, 1).sessions = 1;
+    if (has_second_slot) put_slot(h, 2);
+    h.run(100ms);
+    h.cluster_ready();
+    h.member("a", 2);
+    h.depart("a", 1, 2);
+    h.run(2min);
+    CHECK(h.haproxy().serving("shoal") == 0);
+    CHECK(h.standing("a").out);
+    CHECK(!h.standing("a").drained);
+    slot_at(h, 1).sessions = 0;
+    h.run(6s);
+    CHECK(h.standing("a").drained);
+  }
+}
+
+TEST_CASE("Nor before an old process has ended that slot's requests") {
+  Harness h(with_slots());
+  put_slot(h, 1).sessions = 1;
+  h.run(100ms);
+  h.haproxy().reload();
+  put_free_slot(h, 1);
+  h.run(1s);
+  h.member("a", 2);
+  h.depart("a", 1, 2);
+  h.run(1s);
+  CHECK(!h.standing("a").drained);
+  h.haproxy().find_old("shoal", "shoal-1")->sessions = 0;
+  h.run(6s);
+  CHECK(h.standing("a").drained);
+}
+
+TEST_CASE("A departing task waits for no slot that is claimed, is marked, or has another port") {
+  Harness h(with_slots());
+  put_slot(h, 1).sessions = 1;
+  put_slot(h, 2).admin = 8;
+  put_slot(h, 3).port = 9090;
+  put_slot(h, 4);
+  h.run(100ms);
+  h.member("a", 4);
+  h.depart("a", 1, 2);
+  h.run(1s);
+  CHECK(!h.standing("a").drained);
+  h.serve("b", 1);
+  CHECK(h.standing("a").drained);
 }
 
 }  // namespace core_slots_test
