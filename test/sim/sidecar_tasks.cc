@@ -125,11 +125,15 @@ void World::end_lifeline(std::size_t which) {
   timeline_.after(rng_.below(Duration(1ms)), [this, which, life = life_] {
     if (life != life_ || !core_ || told_[starts_[which].node].start != which) return;
     hear_lifeline(which, true);
-    if (!starts_[which].task_lives) return;
-    timeline_.after(word_delay(), [this, which, life] {  // The answer to a solicit.
-      const bool is_it = life == life_ && core_ && told_[starts_[which].node].start == which;
-      if (is_it && starts_[which].task_lives) hear_lifeline(which, false);
-    });
+    if (starts_[which].task_lives) answer_solicit(which, word_delay());
+  });
+}
+
+/// The sidecar solicits a node whose lifeline has ended.
+void World::answer_solicit(std::size_t which, Duration delay) {
+  timeline_.after(delay, [this, which, life = life_] {
+    const bool is_it = life == life_ && core_ && told_[starts_[which].node].start == which;
+    if (is_it && starts_[which].task_lives) hear_lifeline(which, false);
   });
 }
 
@@ -238,10 +242,13 @@ void World::repeat_word(std::size_t which, std::uint64_t seq, TaskState state) {
 
 void World::hear_lifeline(std::size_t which, bool ends) {
   const std::size_t node = starts_[which].node;
-  give({[this, node, ends] {
+  give({[this, which, node, ends] {
           told_[node].is_cut = ends;
           note_told(node);
           note(ends ? 42 : 43, nodes_[node].name);
+          // A paused sidecar may have read the next start's announcement first. Then that start answers the solicit.
+          const std::size_t next = told_[node].start;
+          if (ends && next != which && next != Node::kNoStart) answer_solicit(next, options_.word_delay_max);
         },
         [this, node, ends](sidecar::Core& core, Instant at, sidecar::Outbox& out) {
           const std::uint32_t fact = core.registry().find(nodes_[node].name);

@@ -60,10 +60,10 @@ void World::run_for(Duration span) {
     drive({nullptr, [](sidecar::Core& core, Instant at, sidecar::Outbox& out) { core.on_deadline(at, out); }});
     if (core_ && core_->next_deadline() <= now()) {
       // An input at this very instant may follow; a second deadline at once may not.
-      if (timeline_.next() > now()) timeline_.pass_to(now() + 1us);
+      if (timeline_.next() > now()) timeline_.pass_to(earlier(timeline_.next(), now() + 1us));
     }
   }
-  if (!failed()) timeline_.pass_to(end);
+  if (!failed()) timeline_.pass_to(std::max(now(), end));
 }
 
 void World::every_second() {

@@ -36,7 +36,7 @@ struct WorldOptions {
   Duration promised_watch{};
   Duration pause_max{};          // The sidecar's longest.
   Duration drain_timeout = 25s;  // A task stops waiting then.
-  bool has_lifelines = false;  // Tasks hold connections to the sidecar.
+  bool has_lifelines = false;    // Tasks hold connections to the sidecar.
   std::uint32_t verify_lost_ppm = 0;
   std::uint32_t verify_wrong_ppm = 0;  // Refused or timed out although somebody listens.
 };
@@ -249,6 +249,7 @@ class World {
   void look_at_standing(std::size_t node);
   void tell_member(std::size_t node, Duration delay);
   void tell_word(std::size_t start, Duration delay, bool solicited);
+  void answer_solicit(std::size_t start, Duration delay);
   void hear_lifeline(std::size_t start, bool ends);
   void hear_word(std::size_t start, std::uint64_t seq, announce::TaskState state, std::uint16_t weight, bool solicited);
   void note_word(std::size_t start, std::uint64_t seq, announce::TaskState state, bool solicited);
