@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace shoal::test {
 namespace {
@@ -77,12 +78,34 @@ const ModelServer* server_of(HaproxyProcess& process, const Start& start) {
   return first;
 }
 
+/// A slot of the pool is in rotation at that place, whoever it was filled for.
+bool has_slot_in_rotation(const ModelPool* pool, const Endpoint& place) {
+  return pool != nullptr && std::any_of(pool->servers.begin(), pool->servers.end(), [&](const ModelServer& server) {
+           return server.is_slot && server.admin == 0 && server.weight > 0 && stands_at(server, place);
+         });
+}
+
 /// As HAProxy should have it: a static algorithm has the configured one alone.
 std::uint32_t weight_of(HaproxyProcess& process, const Start& start) {
   const ModelPool* pool = process.find_pool(start.pool);
   const ModelServer* server = server_of(process, start);
   const bool is_fixed = pool != nullptr && !pool->takes_dynamic_servers && server != nullptr;
   return is_fixed ? server->initial_weight : start.weight;
+}
+
+/// The start is not ready, so it has not taken its place from a task that gossip calls failed. The slot there is still
+/// that task's, and the floor may hold it like a server of its own.
+bool is_place_of_a_failed_task(World& world, std::size_t which) {
+  const Start& start = world.starts()[which];
+  if (start.says == TaskState::kReady) return false;
+  for (std::size_t node = 0; node < world.nodes().size(); ++node) {
+    const Told& told = world.told(node);
+    if (node == start.node || told.start == Node::kNoStart || told.status != MemberStatus::kFailed) continue;
+    const Start& other = world.starts()[told.start];
+    const bool was_ready = told.state == TaskState::kReady && told.wish == announce::Wish::kNone;
+    if (was_ready && other.pool == start.pool && other.place == start.place) return true;
+  }
+  return false;
 }
 
 std::string host_text(std::size_t host) { return "HAProxy " + std::to_string(host); }
@@ -120,6 +143,10 @@ void LineChecker::on_line(World& world, std::size_t host, haproxy::Stream, std::
   // Who is gone or unready may have been held until now.
   const std::size_t which = world.start_of(host, line.pool(), line.server());
   if (which == Node::kNoStart || !world.is_wanted(which)) return;
+  // So may the slot that an operator has marked for an earlier task at this place; the present one has its own.
+  const ModelServer* server = live == nullptr ? nullptr : live->find(line.pool(), line.server());
+  const bool is_marked_slot = server != nullptr && server->is_slot && server->admin != 0 && server->weight > 0;
+  if (is_marked_slot && line.takes_out() && has_slot_in_rotation(pool, world.starts()[which].place)) return;
   world.fail("a change although everything is as it should be: " + quoted(text));
 }
 
@@ -153,6 +180,20 @@ bool is_slot_of_another(World& world, std::size_t host, std::string_view pool, s
   return false;
 }
 
+/// The same where one of the two has moved since: the sidecar knows another start at the address where the slot stands.
+bool is_slot_of_a_known_start(World& world, std::size_t host, std::string_view pool, std::string_view name) {
+  HaproxyProcess* live = world.host(host).live();
+  const ModelServer* server = live == nullptr ? nullptr : live->find(pool, name);
+  if (server == nullptr || !server->is_slot) return false;
+  for (std::size_t node = 0; node < world.nodes().size(); ++node) {
+    const Told& told = world.told(node);
+    if (told.start == Node::kNoStart) continue;
+    const Start& known = world.starts()[told.start];
+    if (known.pool == pool && stands_at(*server, Endpoint{told.addr, known.place.port})) return true;
+  }
+  return false;
+}
+
 // ---- rotation
 
 bool MomentOfWeight::ends_with(std::size_t host, haproxy::Stream stream, std::string_view line) {
@@ -181,13 +222,61 @@ bool RotationChecker::is_served_by_another_slot(World& world, std::size_t host, 
   return is_served;
 }
 
+/// Notes the slots that a task leaves behind when the sidecar learns that it departs or has another address.
+void RotationChecker::on_told(World& world, std::size_t node) {
+  const Told& told = world.told(node);
+  const Told before = std::exchange(told_before_[node], told);
+  if (told.start == Node::kNoStart) return;
+  const bool is_same_start = told.start == before.start;
+  const bool departs = told.state == TaskState::kDeparting && !(is_same_start && before.state == told.state);
+  const bool has_moved = is_same_start && !(told.addr == before.addr);
+  if (!departs && !has_moved) return;
+  const Start& start = world.starts()[told.start];
+  const Endpoint place{has_moved ? before.addr : told.addr, start.place.port};
+  for (std::size_t host = 0; host < world.hosts(); ++host) {
+    HaproxyProcess* live = world.host(host).live();
+    const ModelPool* pool = live == nullptr ? nullptr : live->find_pool(start.pool);
+    if (pool == nullptr) continue;
+    for (const ModelServer& server : pool->servers) {
+      if (server.is_slot && stands_at(server, place)) left_behind_[{host, server.name}] = world.now();
+    }
+  }
+}
+
+void RotationChecker::on_change(World&, std::size_t host, HaproxyProcess&, Hand, const ModelPool&, const ModelServer*,
+                                const ModelServer* after) {
+  if (after != nullptr && after->in_maintenance() && after->weight == 0) left_behind_.erase({host, after->name});
+}
+
+void RotationChecker::on_process_end(World&, std::size_t host, HaproxyProcess& process) {
+  if (process.pid() == last_pid_[host]) last_table_[host] = process.pools();
+  std::erase_if(left_behind_, [host](const auto& entry) { return entry.first.first == host; });
+}
+
+/// The sidecar has not noticed yet that its process has ended, where the server stood at another place.
+bool RotationChecker::was_elsewhere(World& world, std::size_t host, std::string_view pool, std::string_view name,
+                                    const Start& start) {
+  HaproxyProcess* live = world.host(host).live();
+  if (live != nullptr && world.is_connected_to(host, *live)) return false;
+  for (ModelPool& last : last_table_[host]) {
+    const ModelServer* server = last.name == pool ? last.find(name) : nullptr;
+    if (server != nullptr) return !stands_at(*server, start.place) || pool != start.pool;
+  }
+  return false;
+}
+
 void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view text) {
+  HaproxyProcess* live = world.host(host).live();
+  if (live != nullptr && world.is_connected_to(host, *live)) last_pid_[host] = live->pid();
   const Line line(text);
   if (moment_.ends_with(host, stream, text) || !line.takes_out()) return;
   const std::size_t which = world.start_of(host, line.pool(), line.server());
   if (which == Node::kNoStart) return;
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);
+  // Such a slot goes as a server of its own would, also when this task has come to its place: it gets another.
+  const auto left = left_behind_.find({host, std::string(line.server())});
+  const bool is_left = left != left_behind_.end() && left->second >= world.sidecar_started();
   if (world.good_since(which) != kNever) {
     if (world.good_since(which) >= world.batch_began()) return;  // The line is older than the word that speaks for it.
     // The same name at another place than the member's has to go; an old process shows it longer.
@@ -199,13 +288,16 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
       is_elsewhere = is_elsewhere || !stands_at(*server, start.place) || line.pool() != start.pool;
     });
     if (is_elsewhere || (!is_there_at_all && line.is("del", "server"))) return;
+    if (was_elsewhere(world, host, line.pool(), line.server(), start)) return;
     if (is_served_by_another_slot(world, host, line.pool(), line.server())) return;
+    if (is_left && left->second <= world.good_since(which)) return;
     return world.fail("a ready task's server is taken out: " + quoted(text));
   }
   if (told.start != Node::kNoStart || told.is_forgotten || !start.task_lives || start.says != TaskState::kReady) return;
   // One that has been replaced has left its slot behind, whoever is there by now.
   const auto was_told_of = [&](std::size_t other) { return world.was_told_of(other); };
   if (is_slot_of_another(world, host, line.pool(), line.server(), which, was_told_of)) return;
+  if (is_left || is_slot_of_a_known_start(world, host, line.pool(), line.server())) return;
   const Instant from = world.sidecar_started() + bounds_.hold;
   if (world.batch_began() < from || world.ready_told() == kNever ||
       world.batch_began() < world.ready_told() + bounds_.say_most) {
@@ -322,12 +414,17 @@ void OperatorChecker::on_process_end(World&, std::size_t host, HaproxyProcess&) 
 
 // ---- truth
 
-void TruthChecker::on_change(World& world, std::size_t host, HaproxyProcess& process, Hand, const ModelPool&,
+void TruthChecker::on_change(World& world, std::size_t host, HaproxyProcess& process, Hand, const ModelPool& pool,
                              const ModelServer* before, const ModelServer* after) {
   if (&process != world.host(host).live() || before == nullptr) return;
   const bool was = before->admin == 0 && before->weight > 0;
   const bool is = after != nullptr && after->admin == 0 && after->weight > 0;
-  if (was && !is) lost_at_[{host, before->who()}] = world.now();
+  if (was && !is) note_loss(host, pool, *before, world.now());
+}
+
+void TruthChecker::note_loss(std::size_t host, const ModelPool& pool, const ModelServer& server, Instant at) {
+  lost_at_[{host, server.who()}] = at;
+  if (server.is_slot) slot_lost_at_[{host, pool.name, server.address, server.port}] = at;
 }
 
 void TruthChecker::on_process_end(World& world, std::size_t host, HaproxyProcess& process) {
@@ -336,7 +433,7 @@ void TruthChecker::on_process_end(World& world, std::size_t host, HaproxyProcess
   const Instant seen = world.now() + (is_silent ? bounds_.silence : Duration{});
   for (const ModelPool& pool : process.pools()) {
     for (const ModelServer& server : pool.servers) {
-      if (server.admin == 0 && server.weight > 0) lost_at_[{host, server.who()}] = seen;
+      if (server.admin == 0 && server.weight > 0) note_loss(host, pool, server, seen);
     }
   }
 }
@@ -346,8 +443,12 @@ bool TruthChecker::was_in_rotation(World& world, std::size_t host, const Start& 
     const ModelServer* server = server_of(*live, start);
     const bool is_at_place = server != nullptr && stands_at(*server, start.place);
     if (is_at_place && server->admin == 0 && server->weight > 0) return true;
+    if (has_slot_in_rotation(live->find_pool(start.pool), start.place)) return true;
   }
   // A slot is told by its place alone: whose ever it was.
+  const auto slot =
+      slot_lost_at_.find({host, start.pool, std::string(to_text(start.place.addr).view()), start.place.port});
+  if (slot != slot_lost_at_.end() && world.now() - slot->second <= within) return true;
   const auto& starts = world.starts();
   return std::any_of(starts.begin(), starts.end(), [&](const Start& other) {
     if (other.pool != start.pool || !(other.place == start.place)) return false;
@@ -476,6 +577,7 @@ std::string SidecarCheckers::wrong_server(World& world, std::size_t host, const 
     if (in_rotation) return name + " is in rotation, its task is gone";
     return leftovers ? name + " is still there, its task is gone" : "";
   }
+  if (server.is_slot && is_place_of_a_failed_task(world, which)) return "";
   if (node->wish != announce::Wish::kNone)
     return in_rotation ? name + " is in rotation against an operator's wish" : "";
   if (start->says != TaskState::kReady) {

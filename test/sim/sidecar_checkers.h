@@ -10,9 +10,11 @@
 //   convergence  after the faults HAProxy holds what the tasks say, and then it is quiet
 #pragma once
 
+#include <deque>
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 
 #include "sim/sidecar_world.h"
 
@@ -61,13 +63,24 @@ class RotationChecker final : public WorldObserver {
  public:
   explicit RotationChecker(const SidecarBounds& bounds) : bounds_(bounds) {}
   void on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view line) override;
+  void on_told(World& world, std::size_t node) override;
+  void on_change(World& world, std::size_t host, HaproxyProcess& process, Hand hand, const ModelPool& pool,
+                 const ModelServer* before, const ModelServer* after) override;
+  void on_process_end(World& world, std::size_t host, HaproxyProcess& process) override;
 
  private:
+  [[nodiscard]] bool was_elsewhere(World& world, std::size_t host, std::string_view pool, std::string_view name,
+                                   const Start& start);
   [[nodiscard]] bool is_served_by_another_slot(World& world, std::size_t host, std::string_view pool,
                                                std::string_view name);
   SidecarBounds bounds_;
   MomentOfWeight moment_;
   std::map<std::pair<std::size_t, std::string>, Instant> going_;  // Slots beside others, by a line on its way.
+  std::map<std::size_t, Told> told_before_;                       // By node.
+  /// Slots whose task has departed or moved, as far as the sidecar knows, and since when; until they are out.
+  std::map<std::pair<std::size_t, std::string>, Instant> left_behind_;
+  std::map<std::size_t, std::uint64_t> last_pid_;            // By host: the process that the sidecar wrote to last,
+  std::map<std::size_t, std::deque<ModelPool>> last_table_;  // and its table when it ended.
 };
 
 class FloorChecker final : public WorldObserver {
@@ -133,8 +146,11 @@ class TruthChecker final : public WorldObserver {
  private:
   /// The live process had the start's server in rotation at some moment of the last `within`.
   [[nodiscard]] bool was_in_rotation(World& world, std::size_t host, const Start& start, Duration within) const;
+  void note_loss(std::size_t host, const ModelPool& pool, const ModelServer& server, Instant at);
   SidecarBounds bounds_;
   std::map<std::pair<std::size_t, std::string>, Instant> lost_at_;
+  /// By host, pool, address and port.
+  std::map<std::tuple<std::size_t, std::string, std::string, std::uint16_t>, Instant> slot_lost_at_;
 };
 
 /// All of them, on one world.

@@ -40,6 +40,7 @@ class Tracer final : public WorldObserver {
     text += after == nullptr ? " deleted"
                              : " admin " + std::to_string(server.admin) + " weight " + std::to_string(server.weight) +
                                    " in flight " + std::to_string(server.in_flight());
+    if (!server.label.empty()) text += " of " + server.label;
     say(world, text + (hand == Hand::kShoal ? "" : " by another hand"));
   }
   void on_process_end(World& world, std::size_t host, HaproxyProcess& process) override {
