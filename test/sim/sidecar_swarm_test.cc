@@ -32,6 +32,29 @@ TEST_CASE("sidecar seeds, second hundred") { check(101, 200); }
 TEST_CASE("sidecar seeds, third hundred") { check(201, 300); }
 TEST_CASE("sidecar seeds, fourth hundred") { check(301, 400); }
 
+TEST_CASE("sidecar seeds that failed when they were first run") {
+  // clang-format off
+  constexpr std::uint64_t kSeeds[] = {
+      // Faults of the core.
+      9546, 34982,         // A new start was kept out by the mark on a slot at its node's last address.
+      2452, 26320, 61435,  // A task that moved while no sidecar ran was drained before its first slot.
+      65953,               // The floor held a failed task's server at the place of one that departed.
+      // Faults of the simulator.
+      13406,               // Time went back.
+      17132, 45470,        // The next start did not answer the solicit after the last one's lifeline had ended.
+      16537,               // A line to a process that had ended was judged by the next one's table.
+      9869, 37736, 81156,  // A slot that its task had left was taken for that of the next task at its place,
+      47141,               // a slot for that of a task that had passed through its place,
+      18741, 32604,        // and a failed task's slot for that of the next task at its place.
+      31802, 69459,        // A slot at a task's place was not taken for that task's.
+  };
+  // clang-format on
+  for (const std::uint64_t seed : kSeeds) {
+    CAPTURE("again: sim-sidecar swarm --seeds " + std::to_string(seed));
+    CHECK(run_sidecar_swarm(seed).failure == "");
+  }
+}
+
 TEST_CASE("the sidecar's swarm draws every fault and every HAProxy within its first hundred seeds") {
   std::array<int, static_cast<std::size_t>(SidecarFault::kCount)> drawn{};
   std::array<int, kHaproxyVersions.size()> versions{};
