@@ -386,6 +386,14 @@ bool OperatorChecker::may_go(const World& world, std::size_t which) {
   return told.state == TaskState::kDeparting || !is_there(told.status);
 }
 
+/// A line is judged by what the sidecar knew when it wrote it: the member may be back before HAProxy has read it.
+void OperatorChecker::on_line(World& world, std::size_t host, haproxy::Stream, std::string_view text) {
+  if (marks_.empty()) return;
+  const Line line(text);
+  const auto mark = line.changes() ? marks_.find({host, std::string(line.server())}) : marks_.end();
+  if (mark != marks_.end()) mark->second.could_go = may_go(world, world.start_of(mark->second.who));
+}
+
 void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& process, Hand hand,
                                 const ModelPool& pool, const ModelServer* before, const ModelServer* after) {
   if (&process != world.host(host).live() || before == nullptr || !world.is_ours(before->name)) return;
@@ -399,10 +407,11 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   if (mark == marks_.end()) return;
   const Instant since = mark->second.since;
   const std::string who = mark->second.who;
+  const bool could_go = mark->second.could_go;
   const bool is_held = after != nullptr && after->admin != 0 && after->weight > 0;
   if (is_held) return;
   marks_.erase(mark);
-  if (hand != Hand::kShoal || may_go(world, world.start_of(who))) return;
+  if (hand != Hand::kShoal || could_go || may_go(world, world.start_of(who))) return;
   if (world.now() - since < bounds_.seen) return;
   world.fail("an operator's mark is overwritten after " + std::to_string(to_ms(world.now() - since)) +
              " ms: " + pool.name + "/" + before->name);

@@ -106,6 +106,7 @@ class DeletionChecker final : public WorldObserver {
 class OperatorChecker final : public WorldObserver {
  public:
   explicit OperatorChecker(const SidecarBounds& bounds) : bounds_(bounds) {}
+  void on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view line) override;
   void on_change(World& world, std::size_t host, HaproxyProcess& process, Hand hand, const ModelPool& pool,
                  const ModelServer* before, const ModelServer* after) override;
   void on_process_end(World& world, std::size_t host, HaproxyProcess& process) override;
@@ -125,6 +126,7 @@ class OperatorChecker final : public WorldObserver {
   struct Mark {
     Instant since{};
     std::string who;
+    bool could_go = false;  // When the last line that names it was written.
   };
   SidecarBounds bounds_;
   std::map<std::pair<std::size_t, std::string>, Mark> marks_;

@@ -43,6 +43,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       13406,               // Time went back.
       17132, 45470,        // The next start did not answer the solicit after the last one's lifeline had ended.
       16537,               // A line to a process that had ended was judged by the next one's table.
+      74640,               // A line was judged by what the sidecar learned after it.
       9869, 37736, 81156,  // A slot that its task had left was taken for that of the next task at its place,
       47141,               // a slot for that of a task that had passed through its place,
       18741, 32604,        // and a failed task's slot for that of the next task at its place.
