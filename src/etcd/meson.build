@@ -6,6 +6,8 @@ etcd_sources = files(
   'grpc_status.cc',
   'key_table.cc',
   'messages.cc',
+  'outage.cc',
+  'quorum_probe.cc',
   'registration.cc',
   'watcher.cc',
 )

@@ -9,9 +9,6 @@
 namespace shoal::app {
 namespace {
 
-/// Leases that ended while etcd was away, or are not in the copy that it was restored from: so long those who live have
-/// to register again.
-constexpr Duration kDoubtFor = 8s;
 constexpr Duration kTellAgainEvery = 5s;       // Where the core had no room.
 constexpr std::uint32_t kUnreadableMost = 20;  // Lines about unreadable values...
 constexpr Duration kUnreadableEvery = 10s;     // ...in this time.
@@ -58,7 +55,6 @@ EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& l
       log_(log),
       tell_(std::move(tell)),
       link_(loop, config, log, rng.fork()),
-      pulse_(loop, config.etcd.prefix),
       rng_(rng.fork()),
       facts_(facts_options(config)),
       timer_(loop, [this] { wake(); }) {}
@@ -74,18 +70,18 @@ void EtcdSource::start(const sidecar::Core& core) {
   watcher_ = std::make_unique<etcd::Watcher>(watcher_options(config_), link_.calls(), rng_.fork(), loop_.now());
   link_.start();
   watcher_->start(loop_.now());
-  away_since_ = loop_.now();
+  outage_ = std::make_unique<etcd::Outage>(config_.etcd.prefix, link_.calls(), loop_.now());
 }
 
 void EtcdSource::close() {
   timer_.stop();
-  pulse_.close();
   link_.close();
   core_ = nullptr;
 }
 
 void EtcdSource::wake() {
   watcher_->on_deadline(loop_.now());
+  outage_->on_deadline(loop_.now());
   facts_.on_deadline(loop_.now());
   if (loop_.now() >= tell_again_at_) {
     tell_again_at_ = kNever;
@@ -94,22 +90,9 @@ void EtcdSource::wake() {
   }
 }
 
-/// What was known before etcd's last trouble ended, and is missing since, may be on its way back. Whoever has
-/// registered after that and is gone has stopped: so has everybody at a start, when nothing is known yet.
-void EtcdSource::doubt_absence_of(std::string_view key) {
-  const auto put = put_at_.find(hash64(as_bytes(key)));
-  const bool was_there = put != put_at_.end() && put->second <= trouble_until_;
-  facts_.doubt(was_there ? trouble_until_ + kDoubtFor : Instant{});
-}
-
 void EtcdSource::settle(Instant tell_from) {
   if (core_ == nullptr) return;
-  const bool is_away = away_since_ != kNever || !watcher_->is_current();
-  if (was_followed_ || watcher_->has_old_copy()) {
-    trouble_until_ = is_away ? loop_.now() : std::max(trouble_until_, pulse_.silent_until());
-  }
-  if (has_told_ && !is_away && !std::exchange(was_followed_, true)) pulse_.start(link_.calls());
-  note_away();
+  update_outage();
   const bool may_tell = has_told_ || loop_.now() >= tell_from;
   if ((watcher_->has_read() || watcher_->has_old_copy()) && may_tell) {
     for (etcd::Watcher::Change change; watcher_->take_change(change);) {
@@ -117,7 +100,7 @@ void EtcdSource::settle(Instant tell_from) {
       drain();
     }
     if (watcher_->has_read() && !std::exchange(has_told_, true)) {
-      facts_.doubt(loop_.now() + kDoubtFor);  // Those of the last pool.
+      facts_.doubt(etcd::Outage::on_first_read(loop_.now()));
       facts_.settle(loop_.now());
       log_.info("etcd read; its keys are followed", {{"prefix", config_.etcd.prefix}, {"keys", watcher_->keys()}});
     }
@@ -133,7 +116,7 @@ void EtcdSource::settle(Instant tell_from) {
     tell_again_at_ = earlier(tell_again_at_, loop_.now() + kTellAgainEvery);
   }
   const Instant own = earlier(facts_.next_deadline(), earlier(tell_again_at_, may_tell ? kNever : tell_from));
-  timer_.at(earlier(watcher_->next_deadline(), own));
+  timer_.at(std::min({watcher_->next_deadline(), outage_->next_deadline(), own}));
 }
 
 void EtcdSource::drain() {
@@ -143,8 +126,7 @@ void EtcdSource::drain() {
 void EtcdSource::take(const etcd::Watcher::Change& change) {
   if (change.removed) {
     unreadable_.erase(hash64(as_bytes(change.key)));
-    doubt_absence_of(change.key);
-    put_at_.erase(hash64(as_bytes(change.key)));
+    facts_.doubt(outage_->on_removed(change.key));
     if (facts_.remove(loop_.now(), change.key)) log_.info("backend gone from etcd", {{"key", shown(change.key)}});
     return;
   }
@@ -159,7 +141,7 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
 void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value) {
   const bool is_new = facts_.find(key) == nullptr;
   facts_.doubt(Instant{});  // A key that moves has left its old place.
-  put_at_[hash64(as_bytes(key))] = loop_.now();
+  outage_->on_put(loop_.now(), key);
   if (!facts_.put(loop_.now(), key, value)) return;
   log_.info(is_new ? "backend found in etcd" : "backend changed in etcd",
             {{"key", shown(key)},
@@ -187,16 +169,13 @@ void EtcdSource::tell_unreadable(std::string_view key, std::string_view value, s
             {{"key", shown(key)}, {"value", shown(value)}, {"reason", why}, {"so", then}});
 }
 
-void EtcdSource::note_away() {
-  if (watcher_->is_current()) {
-    if (std::exchange(is_away_told_, false)) {
-      log_.info("etcd is followed again", {{"away_ms", loop_.now() - away_since_}, {"keys", watcher_->keys()}});
-    }
-    away_since_ = kNever;
-  } else if (away_since_ == kNever) {
-    away_since_ = loop_.now();
-    is_away_told_ = true;
+void EtcdSource::update_outage() {
+  const Duration away = outage_->away_for(loop_.now());
+  const etcd::Outage::Event event = outage_->on_watcher(loop_.now(), watcher_->is_current(), watcher_->has_old_copy());
+  if (event == etcd::Outage::Event::kWatchLost) {
     log_.warn("etcd is not followed; its backends stay as they are", {{"reason", trouble()}});
+  } else if (event == etcd::Outage::Event::kWatchResumed) {
+    log_.info("etcd is followed again", {{"away_ms", away}, {"keys", watcher_->keys()}});
   }
 }
 
@@ -212,7 +191,7 @@ admin::EtcdStatus EtcdSource::status(Instant now) const {
   out.followed = watcher_->is_current();
   if (!out.followed) {
     out.reason = trouble();
-    out.away_ms = away_since_ == kNever ? 0 : to_ms(now - away_since_);
+    out.away_ms = to_ms(outage_->away_for(now));
   }
   out.keys = static_cast<std::uint32_t>(watcher_->keys());
   out.left_out = static_cast<std::uint32_t>(watcher_->left_out());

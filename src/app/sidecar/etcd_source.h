@@ -11,11 +11,11 @@
 
 #include "admin/status.h"
 #include "app/etcd/etcd_link.h"
-#include "app/sidecar/etcd_pulse.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "base/rng.h"
 #include "config/config.h"
+#include "etcd/outage.h"
 #include "etcd/watcher.h"
 #include "reactor/loop.h"
 #include "sidecar/core.h"
@@ -50,9 +50,8 @@ class EtcdSource {
   void take(const etcd::Watcher::Change& change);
   void tell_value(std::string_view key, const sidecar::KeyValue& value);
   void tell_unreadable(std::string_view key, std::string_view value, std::string_view why);
-  void doubt_absence_of(std::string_view key);
   void drain();
-  void note_away();
+  void update_outage();
   void wake();
   [[nodiscard]] std::string_view trouble() const;
 
@@ -61,17 +60,12 @@ class EtcdSource {
   Log& log_;
   Tell tell_;
   EtcdLink link_;
-  EtcdPulse pulse_;
   Rng rng_;
   std::unique_ptr<etcd::Watcher> watcher_;  // From `start` on.
+  std::unique_ptr<etcd::Outage> outage_;    // Likewise.
   sidecar::KeyFacts facts_;
   const sidecar::Core* core_ = nullptr;
   bool has_told_ = false;
-  Instant away_since_ = kNever;
-  bool was_followed_ = false;
-  bool is_away_told_ = false;
-  Instant trouble_until_{};                            // Etcd was away, or without a quorum.
-  std::unordered_map<std::uint64_t, Instant> put_at_;  // By the key's hash.
   bool is_left_out_told_ = false;
   std::unordered_map<std::uint64_t, std::uint64_t> unreadable_;  // Hash of the key -> of the value that was told.
   Instant told_since_{};                                         // How many such lines since then.

@@ -10,6 +10,8 @@ unit_etcd_sources = files(
   'grpc_connection_test.cc',
   'key_table_test.cc',
   'messages_test.cc',
+  'outage_test.cc',
+  'quorum_probe_test.cc',
   'recorded_connection_test.cc',
   'registration_test.cc',
   'registration_weather_test.cc',

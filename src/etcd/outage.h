@@ -1,0 +1,55 @@
+// When etcd was out of service, and how long a key that is missing afterwards is tolerated.
+//
+// Leases expire while their owners cannot reach etcd, and a restored store lacks the keys that are newer than its
+// snapshot. So a key from before the end of the last outage has kGrace from that end to come back. A key that was put
+// after it and is gone was deleted on purpose, or its owner is dead.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <unordered_map>
+
+#include "base/time.h"
+#include "etcd/calls.h"
+#include "etcd/quorum_probe.h"
+
+namespace shoal::etcd {
+
+class Outage {
+ public:
+  static constexpr Duration kGrace = 8s;
+
+  /// `prefix`: the one that is watched. `calls` outlives this.
+  Outage(std::string_view prefix, Calls& calls, Instant now) : probe_(prefix, calls), away_since_(now) {}
+
+  enum class Event : std::uint8_t { kNone, kWatchLost, kWatchResumed };
+  /// What the Watcher says of itself, after each input and before its changes are handled.
+  Event on_watcher(Instant now, bool is_current, bool has_old_copy);
+  void on_deadline(Instant now) { probe_.on_deadline(now); }
+  [[nodiscard]] Instant next_deadline() const { return probe_.next_deadline(); }
+
+  void on_put(Instant now, std::string_view key);
+  /// Returns until when the key's absence is tolerated; a time in the past if it is not.
+  [[nodiscard]] Instant on_removed(std::string_view key);
+  /// The same for the servers from the state file that the first complete read lacks.
+  [[nodiscard]] static Instant on_first_read(Instant now) { return now + kGrace; }
+
+  /// How long there has been no watch; zero while there is one.
+  [[nodiscard]] Duration away_for(Instant now) const { return state_ == State::kWatching ? 0s : now - away_since_; }
+
+ private:
+  enum class State : std::uint8_t {
+    kStarting,  // Not an outage: no key is known that could go missing.
+    kOldCopy,   // Keys were read from a member without a quorum.
+    kWatching,
+    kAway,
+  };
+
+  QuorumProbe probe_;
+  State state_ = State::kStarting;
+  Instant away_since_;
+  Instant ended_at_{};                                 // Of the last outage; advances while one lasts.
+  std::unordered_map<std::uint64_t, Instant> put_at_;  // By the key's hash. The Watcher limits the number of keys.
+};
+
+}  // namespace shoal::etcd
