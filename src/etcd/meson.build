@@ -9,6 +9,7 @@ etcd_sources = files(
   'outage.cc',
   'quorum_probe.cc',
   'registration.cc',
+  'service_key.cc',
   'watcher.cc',
 )
 etcd_lib = static_library('etcd', etcd_sources, implicit_include_directories: false, cpp_args: etcd_root, dependencies: [base_dep, nghttp2])

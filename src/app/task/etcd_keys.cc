@@ -17,9 +17,12 @@ Result<void> EtcdKeys::open() {
   auto opened = link_->open();
   if (!opened.ok()) return opened;
   for (const TaskBackend& backend : backends_) {
-    std::string key = config_.etcd.prefix + config_.node.name;
-    if (!keys_.empty()) key += "." + (backend.pool.empty() ? std::string("default") : backend.pool);
-    keys_.push_back(std::make_unique<EtcdRegistrar>(loop_, config_, log_, *link_, std::move(key), rng_.fork()));
+    etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,
+                                      .ttl = config_.etcd.ttl,
+                                      .is_json = config_.etcd.value == config::EtcdValue::kJson,
+                                      .backend = FixedString<64>(backend.pool)};
+    if (!keys_.empty()) options.key += "." + (backend.pool.empty() ? std::string("default") : backend.pool);
+    keys_.push_back(std::make_unique<EtcdRegistrar>(loop_, log_, *link_, options, rng_.fork()));
   }
   return {};
 }
@@ -33,52 +36,50 @@ void EtcdKeys::close() {
 }
 
 template <typename F>
-void EtcdKeys::each_of(std::size_t service, F&& f) {
+void EtcdKeys::drive(std::size_t service, F&& f) {
   for (std::size_t i = 0; i < keys_.size(); ++i) {
-    if (backends_[i].service == service) f(*keys_[i], backends_[i]);
+    if (service != kAllServices && backends_[i].service != service) continue;
+    f(keys_[i]->key(), loop_.now());
+    keys_[i]->settle();
   }
 }
 
 void EtcdKeys::say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight) {
-  each_of(service, [&](EtcdRegistrar& key, const TaskBackend& backend) {
-    key.say_ready({.place = place, .pool = FixedString<64>(backend.pool), .weight = weight});
-  });
+  drive(service, [&](etcd::ServiceKey& key, Instant now) { key.set_ready(now, place.addr, place.port, weight); });
 }
 
 void EtcdKeys::step_aside(std::size_t service) {
-  each_of(service, [](EtcdRegistrar& key, const TaskBackend&) { key.step_aside(); });
-}
-
-void EtcdKeys::step_aside() {
-  for (const auto& key : keys_) key->step_aside();
+  drive(service, [](etcd::ServiceKey& key, Instant now) { key.set_unready(now); });
 }
 
 void EtcdKeys::move_to(const IpAddress& addr) {
-  for (const auto& key : keys_) key->move_to(addr);
+  drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.set_host(now, addr); });
 }
 
 void EtcdKeys::depart(const std::function<std::uint16_t(std::size_t)>& port_of, EtcdRegistrar::Depart how) {
-  for (std::size_t i = 0; i < keys_.size(); ++i) keys_[i]->depart(port_of(backends_[i].service), how);
+  for (std::size_t i = 0; i < keys_.size(); ++i) keys_[i]->set_port(port_of(backends_[i].service));
+  drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.depart(now, how); });
 }
 
 void EtcdKeys::set_wish(bool is_out) {
-  for (const auto& key : keys_) key->set_wish(is_out);
+  drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.set_held_out(now, is_out); });
 }
 
 void EtcdKeys::leave() {
-  for (const auto& key : keys_) key->leave();
+  drive(kAllServices, [](etcd::ServiceKey& key, Instant now) { key.leave(now); });
 }
 
 bool EtcdKeys::is_aside() const {
-  return std::all_of(keys_.begin(), keys_.end(), [](const auto& key) { return key->is_aside(); });
+  return std::all_of(keys_.begin(), keys_.end(),
+                     [&](const auto& one) { return one->key().is_out_of_rotation(loop_.now()); });
 }
 
 bool EtcdKeys::is_drained() const {
-  return std::all_of(keys_.begin(), keys_.end(), [](const auto& key) { return key->is_drained(); });
+  return std::all_of(keys_.begin(), keys_.end(), [](const auto& one) { return one->key().is_drained(); });
 }
 
 bool EtcdKeys::is_over() const {
-  return std::all_of(keys_.begin(), keys_.end(), [](const auto& key) { return key->is_over(); });
+  return std::all_of(keys_.begin(), keys_.end(), [&](const auto& one) { return one->key().may_exit(loop_.now()); });
 }
 
 admin::Registered EtcdKeys::registered() const {

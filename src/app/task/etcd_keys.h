@@ -2,7 +2,7 @@
 // for each further one. Without etcd.endpoints all of this does nothing, and keeps nobody waiting.
 #pragma once
 
-#include <array>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string_view>
@@ -24,10 +24,10 @@ class EtcdKeys {
   void start();
   void close();
 
-  // `service`: its place in config::Task::services. The rest as EtcdRegistrar has it.
+  // `service`: its place in config::Task::services. The rest as etcd::ServiceKey has it.
   void say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight);
   void step_aside(std::size_t service);
-  void step_aside();
+  void step_aside() { step_aside(kAllServices); }
   void move_to(const IpAddress& addr);
   /// `port_of(service)`: where its last requests are waited for.
   void depart(const std::function<std::uint16_t(std::size_t service)>& port_of, EtcdRegistrar::Depart how);
@@ -46,8 +46,11 @@ class EtcdKeys {
   [[nodiscard]] std::vector<admin::EtcdKey> status() const;
 
  private:
+  static constexpr std::size_t kAllServices = SIZE_MAX;
+
+  /// `f(key, now)` for each key of the service.
   template <typename F>
-  void each_of(std::size_t service, F&& f);
+  void drive(std::size_t service, F&& f);
 
   reactor::Loop& loop_;
   const config::Config& config_;

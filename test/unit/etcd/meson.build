@@ -15,6 +15,7 @@ unit_etcd_sources = files(
   'recorded_connection_test.cc',
   'registration_test.cc',
   'registration_weather_test.cc',
+  'service_key_test.cc',
   'watcher_test.cc',
   'watcher_weather_test.cc',
 )

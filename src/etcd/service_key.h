@@ -1,0 +1,95 @@
+// A task's key for one of its backends: whether it is ready, draining or deleted, and the address in it.
+//
+//   the service is           value = "address"    value = "json"
+//   ready                    IP:PORT              with backend and weight
+//   unready (unhealthy, or   deleted              deleted: a sidecar applies haproxy.removal_floor
+//     about to be renewed)
+//   held out by an operator  deleted              state "draining": a sidecar obeys, whatever the floor says
+//   departing for a while    deleted              "draining", unless it was unready
+//   departing for good       deleted              "draining" for kDrainingFor, then deleted
+//
+// Readers of etcd do not confirm anything. A controller sees the change, writes its file, checks it and reloads in 0.1
+// to 0.6 s; requests may come until then, and once more on each connection of its old HAProxy. So a drain is over when
+// the key has been deleted or draining for kControllersAct, and then no request is in flight. If etcd does not confirm
+// the change within kRemovalTimeout, the requests in flight alone decide.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/endpoint.h"
+#include "base/rng.h"
+#include "base/time.h"
+#include "etcd/backend_value.h"
+#include "etcd/calls.h"
+#include "etcd/registration.h"
+
+namespace shoal::etcd {
+
+class ServiceKey {
+ public:
+  static constexpr Duration kControllersAct = 1s;
+  static constexpr Duration kDrainingFor = 500ms;
+  static constexpr Duration kRemovalTimeout = 5s;
+  static constexpr Duration kPollInterval = 100ms;
+
+  struct Options {
+    std::string key;  // With the prefix.
+    Duration ttl{};
+    bool is_json = false;
+    FixedString<64> backend{};  // Empty: the reader's default.
+  };
+  /// `calls` outlives this.
+  ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now);
+
+  /// `host`: the address that the task advertises.
+  void set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight);
+  void set_host(Instant now, const IpAddress& host);
+  void set_unready(Instant now);
+  /// An operator wants the task out of rotation, or no longer.
+  void set_held_out(Instant now, bool is_held_out);
+  enum class Depart : std::uint8_t { kForAWhile, kForGood, kAtOnce };  // kAtOnce: for good, and nobody waits.
+  void depart(Instant now, Depart how);
+  /// The program is about to exit: a key that is draining is deleted now.
+  void leave(Instant now);
+
+  /// After `calls` may have delivered something.
+  void on_answers(Instant now);
+  /// True: a drain is under way, and `on_requests` is to be called.
+  [[nodiscard]] bool on_deadline(Instant now);
+  void on_requests(Instant now, bool any_in_flight);
+  [[nodiscard]] Instant next_deadline() const { return earlier(registration_.next_deadline(), poll_at_); }
+
+  /// Readers of etcd have had time to send requests elsewhere.
+  [[nodiscard]] bool is_out_of_rotation(Instant now) const;
+  /// Since the last `depart`: that, and no request is left.
+  [[nodiscard]] bool is_drained() const { return is_drained_; }
+  /// The key is deleted, or that is no longer waited for.
+  [[nodiscard]] bool may_exit(Instant now) const { return registration_.is_gone() || has_timed_out(now); }
+  /// The key is meant to say "ready".
+  [[nodiscard]] bool wants_requests() const { return state_ == State::kReady && !is_held_out_; }
+  /// What etcd should have; empty: no key.
+  [[nodiscard]] std::string_view value() const { return text_; }
+  [[nodiscard]] const Registration& registration() const { return registration_; }
+
+ private:
+  enum class State : std::uint8_t { kUnready, kReady, kDeparting };
+
+  void write(Instant now);
+  [[nodiscard]] bool has_timed_out(Instant now) const { return now - kRemovalTimeout >= withdrawn_at_; }
+
+  const bool is_json_;
+  Registration registration_;
+  State state_ = State::kUnready;
+  bool is_held_out_ = false;
+  BackendValue value_;
+  std::string text_;
+  Instant draining_until_{};       // With kDeparting.
+  Instant withdrawn_at_ = kNever;  // Since when the key is meant to be deleted or draining.
+  Instant confirmed_at_{};         // Since when etcd has it so, as it has from the start; kNever: it has not.
+  Instant poll_at_ = kNever;
+  bool is_drained_ = false;
+};
+
+}  // namespace shoal::etcd

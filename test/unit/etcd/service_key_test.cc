@@ -1,0 +1,178 @@
+#include "etcd/service_key.h"
+
+#include "doctest/doctest.h"
+#include "support/etcd_store.h"
+
+namespace shoal::etcd::service_key_test {
+namespace {
+
+using Depart = ServiceKey::Depart;
+constexpr bool kJson = true, kPlain = false;
+
+IpAddress ip(std::string_view text) { return IpAddress::parse(text).value_or(IpAddress{}); }
+
+/// A key that is ready in a store. Time advances from deadline to deadline, so a missing deadline shows.
+struct Task {
+  explicit Task(bool is_json)
+      : key({.key = "/web/a", .ttl = 10s, .is_json = is_json, .backend = FixedString<64>("web")}, calls, Rng(1), now) {
+    ready();
+  }
+  void ready() {
+    key.set_ready(now, ip("10.1.0.5"), 9001, 50);
+    pass(0s);
+  }
+  void pass(Duration time) {
+    for (const Instant end = now + time;;) {
+      calls.run(now);
+      key.on_answers(now);
+      const Instant next = earlier(key.next_deadline(), calls.next_deadline());
+      if (next > end) return void(now = end);
+      now = std::max(now, next);
+      if (key.on_deadline(now)) key.on_requests(now, has_requests);
+    }
+  }
+  /// What the store has.
+  std::string stored() {
+    pass(0s);
+    return store.below("/web/")["a"];
+  }
+  /// "ADDRESS ready", "ADDRESS draining" or "deleted".
+  std::string state() {
+    BackendValue value;
+    if (!read_backend_value(stored(), value).empty()) return "deleted";
+    return address_text(value) + (value.draining ? " draining" : " ready");
+  }
+
+  Instant now = Instant{} + 1h;
+  bool has_requests = false;
+  test::EtcdStore store;
+  test::EtcdCalls calls{store};
+  ServiceKey key;
+};
+
+TEST_CASE("a ready service has a key, with backend and weight if it is JSON") {
+  CHECK(Task(kPlain).stored() == "10.1.0.5:9001");
+  Task t(kJson);
+  BackendValue value;
+  REQUIRE(read_backend_value(t.stored(), value).empty());
+  CHECK(value.pool.view() == "web");
+  CHECK(value.weight == 50);
+  t.pass(1min);
+  CHECK(t.key.value() == t.stored());
+  CHECK(t.key.registration().is_there());
+  CHECK(t.key.wants_requests());
+  CHECK_FALSE(t.key.is_out_of_rotation(t.now));
+  CHECK_FALSE(t.key.may_exit(t.now));
+}
+
+TEST_CASE("what each input makes of the key, in both formats") {
+  const struct {
+    const char* name;
+    void (*input)(ServiceKey&, Instant);
+    bool drains_first, drains_on;  // If it is JSON.
+  } rows[] = {
+      {"unready", [](ServiceKey& k, Instant now) { k.set_unready(now); }, false, false},
+      {"held out", [](ServiceKey& k, Instant now) { k.set_held_out(now, true); }, true, true},
+      {"for a while", [](ServiceKey& k, Instant now) { k.depart(now, Depart::kForAWhile); }, true, true},
+      {"for good", [](ServiceKey& k, Instant now) { k.depart(now, Depart::kForGood); }, true, false},
+      {"at once", [](ServiceKey& k, Instant now) { k.depart(now, Depart::kAtOnce); }, false, false},
+  };
+  for (const auto& row : rows) {
+    for (const bool is_json : {kPlain, kJson}) {
+      INFO(std::string(row.name), " ", is_json);
+      Task t(is_json);
+      row.input(t.key, t.now);
+      CHECK_FALSE(t.key.wants_requests());
+      CHECK(t.state() == (is_json && row.drains_first ? "10.1.0.5:9001 draining" : "deleted"));
+      t.pass(ServiceKey::kDrainingFor);
+      CHECK(t.state() == (is_json && row.drains_on ? "10.1.0.5:9001 draining" : "deleted"));
+      t.key.set_held_out(t.now, false);
+      t.ready();
+      CHECK(t.state() == "10.1.0.5:9001 ready");
+    }
+  }
+}
+
+TEST_CASE("a deleted key is not put again to say that it is draining") {
+  Task t(kJson);
+  t.key.set_unready(t.now);
+  t.key.set_held_out(t.now, true);
+  CHECK(t.state() == "deleted");
+  t.key.depart(t.now, Depart::kForAWhile);
+  CHECK(t.state() == "deleted");
+}
+
+TEST_CASE("an operator's hold outlasts a new worker") {
+  Task t(kPlain);
+  t.key.set_held_out(t.now, true);
+  t.key.depart(t.now, Depart::kForAWhile);
+  t.ready();
+  CHECK(t.state() == "deleted");
+}
+
+TEST_CASE("an unready key is out of rotation a second after etcd confirms it, and wakes its owner until then") {
+  Task t(kPlain);
+  t.calls.freeze(true);
+  t.key.set_unready(t.now);
+  t.pass(2s);
+  t.calls.freeze(false);
+  t.pass(900ms);
+  CHECK_FALSE(t.key.is_out_of_rotation(t.now));
+  CHECK(t.key.next_deadline() == t.now + 100ms);
+  t.pass(100ms);
+  CHECK(t.key.is_out_of_rotation(t.now));
+  CHECK(t.key.next_deadline() == kNever);
+  CHECK_FALSE(t.key.is_drained());
+}
+
+TEST_CASE("a drain waits for the readers of etcd and for the last request") {
+  for (const bool is_json : {kPlain, kJson}) {
+    Task t(is_json);
+    t.key.depart(t.now, Depart::kForAWhile);
+    t.pass(900ms);
+    CHECK_FALSE(t.key.is_drained());
+    t.has_requests = true;
+    t.pass(1min);
+    CHECK_FALSE(t.key.is_drained());
+    t.has_requests = false;
+    t.pass(100ms);
+    CHECK(t.key.is_drained());
+    t.ready();
+    t.key.depart(t.now, Depart::kForGood);
+    CHECK_FALSE(t.key.is_drained());
+  }
+}
+
+TEST_CASE("an etcd that does not answer delays a drain and the exit for 5 s") {
+  Task t(kPlain);
+  t.calls.connect(false);
+  t.key.depart(t.now, Depart::kForGood);
+  t.pass(4900ms);
+  CHECK_FALSE(t.key.is_drained());
+  CHECK_FALSE(t.key.may_exit(t.now));
+  t.pass(100ms);
+  CHECK(t.key.is_drained());
+  CHECK(t.key.may_exit(t.now));
+}
+
+TEST_CASE("a draining key is deleted before the program exits") {
+  Task t(kJson);
+  t.key.depart(t.now, Depart::kForAWhile);
+  t.pass(2s);
+  CHECK_FALSE(t.key.may_exit(t.now));
+  for (int i = 0; i < 2; ++i) t.key.leave(t.now);
+  CHECK(t.state() == "deleted");
+  CHECK(t.key.may_exit(t.now));
+}
+
+TEST_CASE("a key follows the host's address, and a deleted one stays deleted") {
+  Task t(kPlain);
+  t.key.set_host(t.now, ip("10.1.0.6"));
+  CHECK(t.state() == "10.1.0.6:9001 ready");
+  t.key.set_unready(t.now);
+  t.key.set_host(t.now, ip("10.1.0.7"));
+  CHECK(t.state() == "deleted");
+}
+
+}  // namespace
+}  // namespace shoal::etcd::service_key_test
