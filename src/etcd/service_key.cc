@@ -4,8 +4,16 @@
 
 namespace shoal::etcd {
 
+IpAddress Binding::address(const IpAddress& host) const {
+  if (route == Route::kForwarded) return host;
+  if (!bound.is_unspecified()) return bound;
+  return route == Route::kDirect && bound.is_v4() && !host.is_v4() ? IpAddress{} : host;  // [::] takes both families.
+}
+
 ServiceKey::ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now)
-    : is_json_(options.is_json), registration_({.key = options.key, .ttl = options.ttl}, calls, rng, now) {
+    : is_json_(options.is_json),
+      binding_(options.binding),
+      registration_({.key = options.key, .ttl = options.ttl}, calls, rng, now) {
   value_.pool = options.backend;
 }
 
@@ -17,9 +25,8 @@ void ServiceKey::set_ready(Instant now, const IpAddress& host, std::uint16_t por
 }
 
 void ServiceKey::set_host(Instant now, const IpAddress& host) {
-  if (state_ != State::kReady) return;
-  value_.place.addr = host;
-  write(now);
+  value_.place.addr = binding_.address(host);
+  if (state_ == State::kReady || !text_.empty()) write(now);
 }
 
 void ServiceKey::set_unready(Instant now) {
@@ -49,7 +56,7 @@ void ServiceKey::leave(Instant now) {
 
 void ServiceKey::write(Instant now) {
   value_.draining = state_ == State::kReady ? is_held_out_ : state_ == State::kDeparting && now < draining_until_;
-  if (wants_requests() || (is_json_ && value_.draining)) {
+  if (!value_.place.addr.empty() && (wants_requests() || (is_json_ && value_.draining))) {
     text_ = is_json_ ? json_text(value_) : address_text(value_);
     registration_.put(now, text_);
   } else {
@@ -78,6 +85,11 @@ bool ServiceKey::on_deadline(Instant now) {
 
 void ServiceKey::on_requests(Instant now, bool any_in_flight) {
   is_drained_ = !any_in_flight && is_out_of_rotation(now);
+}
+
+std::string_view ServiceKey::trouble() const {
+  if (!wants_requests() || !text_.empty()) return registration_.trouble();
+  return "a service listens on IPv4 only, and the advertised address is IPv6: listen on [::], or set gossip.advertise";
 }
 
 bool ServiceKey::is_out_of_rotation(Instant now) const {

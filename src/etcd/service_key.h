@@ -27,6 +27,20 @@
 
 namespace shoal::etcd {
 
+/// How a service listens, and what the settings say about the way there.
+struct Binding {
+  enum class Route : std::uint8_t {
+    kDirect,     // Proxies connect to the socket as it is bound here.
+    kUnknown,    // The worker binds the port itself, or another port is advertised.
+    kForwarded,  // An advertised address was set that may lead here although it is not the bound one.
+  };
+  IpAddress bound;
+  Route route = Route::kDirect;
+
+  /// Where proxies reach the service while the task advertises `host`. Empty: nowhere.
+  [[nodiscard]] IpAddress address(const IpAddress& host) const;
+};
+
 class ServiceKey {
  public:
   static constexpr Duration kControllersAct = 1s;
@@ -39,11 +53,12 @@ class ServiceKey {
     Duration ttl{};
     bool is_json = false;
     FixedString<64> backend{};  // Empty: the reader's default.
+    Binding binding{};
   };
   /// `calls` outlives this.
   ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now);
 
-  /// `host`: the address that the task advertises.
+  /// `host`: the address that the task advertises. The key has the one that Binding makes of it.
   void set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight);
   void set_host(Instant now, const IpAddress& host);
   void set_unready(Instant now);
@@ -69,6 +84,8 @@ class ServiceKey {
   [[nodiscard]] bool may_exit(Instant now) const { return registration_.is_gone() || has_timed_out(now); }
   /// The key is meant to say "ready".
   [[nodiscard]] bool wants_requests() const { return state_ == State::kReady && !is_held_out_; }
+  /// Why it does not, for people; empty when nothing is known to be wrong.
+  [[nodiscard]] std::string_view trouble() const;
   /// What etcd should have; empty: no key.
   [[nodiscard]] std::string_view value() const { return text_; }
   [[nodiscard]] const Registration& registration() const { return registration_; }
@@ -80,6 +97,7 @@ class ServiceKey {
   [[nodiscard]] bool has_timed_out(Instant now) const { return now - kRemovalTimeout >= withdrawn_at_; }
 
   const bool is_json_;
+  const Binding binding_;
   Registration registration_;
   State state_ = State::kUnready;
   bool is_held_out_ = false;

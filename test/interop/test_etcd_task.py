@@ -3,11 +3,12 @@ import json
 import os
 import signal
 import socket
+import subprocess
 import threading
 import time
 
 import etcd
-from harness import Failure, check, hold_true, http_get, is_running, test, wait_until
+from harness import Failure, check, hold_true, http_get, is_running, own_network, test, wait_until
 from load import Load
 from websocket import GOING_AWAY, TEXT, close_frame, frame, new_key
 
@@ -419,3 +420,51 @@ def test_a_worker_that_dies_is_out_of_etcd_at_once_and_back_with_the_next(scene)
     once = task_of(scene, cluster, "once", worker=["--exit-after", "3", "--status", "7"], ttl="60s")
     check(once.wait(20) == 7, "not the worker's status")
     check(cluster.get() == {}, f"left behind: {cluster.get()}")
+
+
+def ip(commands):
+    subprocess.run(["ip", "-batch", "-"], input=commands, text=True, check=True)
+
+
+def addresses_in(cluster):
+    return {key.removeprefix(etcd.PREFIX): json.loads(value)["address"].rsplit(":", 1)[0]
+            for key, value in cluster.get().items()}
+
+
+def wait_addresses(cluster, wanted):
+    try:
+        wait_until(lambda: addresses_in(cluster) == wanted, 15, f"etcd has {wanted}", every=0.1)
+    except Failure as failure:
+        raise Failure(f"etcd has {addresses_in(cluster)}, not {wanted}") from failure
+
+
+@test(seconds=60)
+def test_each_service_keeps_its_own_address_in_etcd_when_the_host_gets_another(scene):
+    own_network(["10.2.0.5/32", "fd02::5/128"])
+    ip("""link add eth0 type veth peer name nowhere
+          link set nowhere up
+          link set eth0 up
+          address add 10.1.0.5/32 dev eth0
+          route add default dev eth0""")
+    cluster = etcd.Cluster(scene)
+
+    def start(name, gossip, **binds):
+        services = [{"name": key, "backend": key, "listen": f"{bind}:0"} for key, bind in binds.items()]
+        return scene.task([], name, worker=("--further", len(binds) - 1), more={
+            **cluster.settings(value="json"), "gossip": {"enabled": False, **gossip},
+            "task": {"backend": None, "listen": None, "service": services}})
+    start("auto", {}, any="0.0.0.0", four="10.2.0.5", six="[fd02::5]")
+    named = start("named", {"advertise": "eth0"}, both="[::]", any="0.0.0.0", four="10.2.0.5")
+    start("nat", {"advertise": "10.9.0.1"}, any="0.0.0.0", four="10.2.0.5")
+    fixed = {"auto.four": "10.2.0.5", "auto.six": "[fd02::5]", "named.four": "10.2.0.5",
+             "nat": "10.9.0.1", "nat.four": "10.9.0.1"}
+    following = ("auto", "named", "named.any")
+    wait_addresses(cluster, fixed | dict.fromkeys(following, "10.1.0.5"))
+    ip("address add 10.1.0.6/32 dev eth0\naddress del 10.1.0.5/32 dev eth0")
+    wait_addresses(cluster, fixed | dict.fromkeys(following, "10.1.0.6"))
+
+    # With IPv6 alone, a socket on 0.0.0.0 has no address.
+    ip("address add fd01::6/128 dev eth0 nodad\naddress del 10.1.0.6/32 dev eth0")
+    wait_until(lambda: addresses_in(cluster).get("named") == "[fd01::6]", 15, "the key has the IPv6 address", every=0.1)
+    wait_until(lambda: "named.any" not in addresses_in(cluster), 15, "the IPv4 service has no key", every=0.1)
+    wait_until(lambda: "IPv4" in health_of(named)[1], 15, "health says why", every=0.1)

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "app/task/task_services.h"
+
 namespace shoal::app {
 
 EtcdKeys::EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng)
@@ -20,7 +22,8 @@ Result<void> EtcdKeys::open() {
     etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,
                                       .ttl = config_.etcd.ttl,
                                       .is_json = config_.etcd.value == config::EtcdValue::kJson,
-                                      .backend = FixedString<64>(backend.pool)};
+                                      .backend = FixedString<64>(backend.pool),
+                                      .binding = binding_of(config_, backend.service)};
     if (!keys_.empty()) options.key += "." + (backend.pool.empty() ? std::string("default") : backend.pool);
     keys_.push_back(std::make_unique<EtcdRegistrar>(loop_, log_, *link_, options, rng_.fork()));
   }

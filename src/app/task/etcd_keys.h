@@ -28,6 +28,7 @@ class EtcdKeys {
   void say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight);
   void step_aside(std::size_t service);
   void step_aside() { step_aside(kAllServices); }
+  /// The task advertises this address now. A service that is bound to one address keeps that.
   void move_to(const IpAddress& addr);
   /// `port_of(service)`: where its last requests are waited for.
   void depart(const std::function<std::uint16_t(std::size_t service)>& port_of, EtcdRegistrar::Depart how);

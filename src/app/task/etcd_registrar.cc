@@ -57,7 +57,7 @@ admin::Registered EtcdRegistrar::registered() const {
 
 std::string_view EtcdRegistrar::trouble() const {
   const std::string_view of_link = link_.is_up() ? std::string_view() : link_.trouble();
-  return of_link.empty() ? key_.registration().trouble() : of_link;
+  return of_link.empty() ? key_.trouble() : of_link;
 }
 
 admin::EtcdKey EtcdRegistrar::status() const {

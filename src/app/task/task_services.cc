@@ -8,6 +8,17 @@
 
 namespace shoal::app {
 
+etcd::Binding binding_of(const config::Config& config, std::size_t service) {
+  using Kind = config::Advertise::Kind;
+  using Route = etcd::Binding::Route;
+  const config::Service& its = config.task.services[service];
+  const Kind advertise = config.gossip.advertise.kind;
+  if (advertise == Kind::kAddress) return {its.listen.addr, Route::kForwarded};  // Perhaps a NAT's.
+  if (config.worker.socket == config::WorkerSocket::kPass && !its.advertise_port)
+    return {its.listen.addr, Route::kDirect};
+  return {its.listen.addr, advertise == Kind::kAuto ? Route::kUnknown : Route::kForwarded};
+}
+
 TaskServices::TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng,
                            WorkerWatchHandler& handler)
     : config_(config) {

@@ -13,8 +13,12 @@
 #include "app/worker/worker_watch.h"
 #include "base/result.h"
 #include "config/config.h"
+#include "etcd/service_key.h"
 
 namespace shoal::app {
+
+/// For the address of that service in etcd.
+[[nodiscard]] etcd::Binding binding_of(const config::Config& config, std::size_t service);
 
 class TaskServices {
  public:

@@ -13,8 +13,8 @@ IpAddress ip(std::string_view text) { return IpAddress::parse(text).value_or(IpA
 
 /// A key that is ready in a store. Time advances from deadline to deadline, so a missing deadline shows.
 struct Task {
-  explicit Task(bool is_json)
-      : key({.key = "/web/a", .ttl = 10s, .is_json = is_json, .backend = FixedString<64>("web")}, calls, Rng(1), now) {
+  explicit Task(bool is_json, std::string_view bound = "0.0.0.0")
+      : key({"/web/a", 10s, is_json, FixedString<64>("web"), {ip(bound)}}, calls, Rng(1), now) {
     ready();
   }
   void ready() {
@@ -172,6 +172,50 @@ TEST_CASE("a key follows the host's address, and a deleted one stays deleted") {
   t.key.set_unready(t.now);
   t.key.set_host(t.now, ip("10.1.0.7"));
   CHECK(t.state() == "deleted");
+}
+
+TEST_CASE("a service's address, for each kind of bind and route") {
+  using Route = Binding::Route;
+  const struct {
+    const char *bound, *host, *direct, *unknown;
+  } rows[] = {
+      {"0.0.0.0", "10.1.0.5", "10.1.0.5", "10.1.0.5"},  {"0.0.0.0", "fd01::5", "", "fd01::5"},
+      {"::", "10.1.0.5", "10.1.0.5", "10.1.0.5"},       {"::", "fd01::5", "fd01::5", "fd01::5"},
+      {"10.2.0.5", "10.1.0.5", "10.2.0.5", "10.2.0.5"}, {"10.2.0.5", "fd01::5", "10.2.0.5", "10.2.0.5"},
+      {"fd02::5", "10.1.0.5", "fd02::5", "fd02::5"},    {"127.0.0.1", "10.1.0.5", "127.0.0.1", "127.0.0.1"},
+  };
+  for (const auto& row : rows) {
+    INFO(std::string(row.bound), " on ", std::string(row.host));
+    const auto address = [&](Route route) { return Binding{ip(row.bound), route}.address(ip(row.host)); };
+    CHECK(address(Route::kDirect) == ip(row.direct));
+    CHECK(address(Route::kUnknown) == ip(row.unknown));
+    CHECK(address(Route::kForwarded) == ip(row.host));
+  }
+}
+
+TEST_CASE("a service that is bound to one address keeps it when the host's changes") {
+  Task t(kPlain, "10.2.0.5");
+  CHECK(t.state() == "10.2.0.5:9001 ready");
+  t.key.set_host(t.now, ip("10.1.0.6"));
+  CHECK(t.state() == "10.2.0.5:9001 ready");
+  CHECK(t.calls.started(Method::kPut) == 1);
+}
+
+TEST_CASE("a draining key does not keep an address that the host has lost") {
+  Task t(kJson);
+  t.key.depart(t.now, Depart::kForAWhile);
+  t.key.set_host(t.now, ip("10.1.0.6"));
+  CHECK(t.state() == "10.1.0.6:9001 draining");
+}
+
+TEST_CASE("an IPv4 service has no key while the host advertises IPv6, and says why") {
+  Task t(kPlain);
+  t.key.set_host(t.now, ip("fd01::5"));
+  CHECK(t.stored().empty());
+  CHECK(t.key.trouble().find("[::]") != std::string_view::npos);
+  t.key.set_host(t.now, ip("10.1.0.6"));
+  CHECK(t.state() == "10.1.0.6:9001 ready");
+  CHECK(t.key.trouble().empty());
 }
 
 }  // namespace
