@@ -1,6 +1,7 @@
 // One key under a lease that is kept alive: there while its owner is, gone soon after it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -14,6 +15,8 @@ namespace shoal::etcd {
 
 class Registration final : private CallHandler {
  public:
+  static constexpr std::size_t kCallsMax = 3;  // Open at once: keep-alives, a watch and one request.
+
   struct Options {
     std::string key;  // Whole, the prefix included.
     Duration ttl{};   // Whole seconds; the cluster may grant more.

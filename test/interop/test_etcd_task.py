@@ -468,3 +468,21 @@ def test_each_service_keeps_its_own_address_in_etcd_when_the_host_gets_another(s
     wait_until(lambda: addresses_in(cluster).get("named") == "[fd01::6]", 15, "the key has the IPv6 address", every=0.1)
     wait_until(lambda: "named.any" not in addresses_in(cluster), 15, "the IPv4 service has no key", every=0.1)
     wait_until(lambda: "IPv4" in health_of(named)[1], 15, "health says why", every=0.1)
+
+
+@test(seconds=60)
+def test_a_task_with_sixteen_backends_keeps_all_its_keys(scene):
+    """As many as the settings allow. Each key needs calls of its own on the one connection."""
+    cluster = etcd.Cluster(scene)
+    services = [{"name": "http", "backend": [f"b{number}" for number in range(16)]}]
+    task = task_of(scene, cluster, "many", wait=False, value="json", ttl="10s",
+                   task={"backend": None, "listen": None, "service": services})
+
+    def states():
+        check(task.running(), "the task has ended")
+        return [json.loads(value)["state"] for value in cluster.get().values()]
+    wait_until(lambda: states() == ["ready"] * 16, 15, "all keys are ready", every=0.1)
+    task.command("drain", task.name)
+    wait_until(lambda: states() == ["draining"] * 16, 15, "all keys are draining", every=0.1)
+    check(task.stop() == 0, "not 0")
+    check(not cluster.get(), f"keys are left: {cluster.get()}")

@@ -52,8 +52,9 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
         timer_(loop, [this] { on_timer(); }),
         address_timer_(loop, [this] { on_address_late(); }) {}
 
-  Result<void> open() {
+  Result<void> open(std::size_t more_calls) {
     etcd::Client::Options options;
+    options.calls_max += more_calls;
     for (const config::EtcdEndpoint& endpoint : config_.endpoints) {
       options.endpoints.push_back(authority_of(endpoint));
       options.tls.push_back(endpoint.tls);
@@ -320,7 +321,7 @@ EtcdLink::EtcdLink(reactor::Loop& loop, const config::Config& config, Log& log, 
     : impl_(std::make_unique<Impl>(loop, config, log, rng)) {}
 EtcdLink::~EtcdLink() = default;
 
-Result<void> EtcdLink::open() { return impl_->open(); }
+Result<void> EtcdLink::open(std::size_t more_calls) { return impl_->open(more_calls); }
 void EtcdLink::start() { impl_->start(); }
 void EtcdLink::close() { impl_->close(); }
 etcd::Calls& EtcdLink::calls() { return *impl_; }

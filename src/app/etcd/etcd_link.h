@@ -1,6 +1,7 @@
 // A client of the cluster that [etcd] names, on the loop: names resolved, TCP and TLS, connections made anew for ever.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <string_view>
 
@@ -19,7 +20,8 @@ class EtcdLink {
   ~EtcdLink();
 
   /// Reads the password and the certificates. The error names setting, file and fix: the program ends with it.
-  [[nodiscard]] Result<void> open();
+  /// `more_calls`: room for so many open calls beyond the client's default.
+  [[nodiscard]] Result<void> open(std::size_t more_calls = 0);
   /// Connects from now on.
   void start();
   /// No callback follows.

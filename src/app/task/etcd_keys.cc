@@ -16,7 +16,7 @@ EtcdKeys::EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, 
 
 Result<void> EtcdKeys::open() {
   if (!is_on()) return {};
-  auto opened = link_->open();
+  auto opened = link_->open(backends_.size() * etcd::Registration::kCallsMax);
   if (!opened.ok()) return opened;
   for (const TaskBackend& backend : backends_) {
     etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,
@@ -27,6 +27,9 @@ Result<void> EtcdKeys::open() {
     if (!keys_.empty()) options.key += "." + (backend.pool.empty() ? std::string("default") : backend.pool);
     keys_.push_back(std::make_unique<EtcdRegistrar>(loop_, log_, *link_, options, rng_.fork()));
   }
+  loop_.at_end_of_turn([this] {
+    for (const auto& key : keys_) key->settle();
+  });
   return {};
 }
 

@@ -8,9 +8,7 @@ EtcdRegistrar::EtcdRegistrar(reactor::Loop& loop, Log& log, EtcdLink& link, cons
                              Rng rng)
     : loop_(loop), log_(log), link_(link), key_(options, link.calls(), rng, loop.now()), timer_(loop, [this] {
         on_timer();
-      }) {
-  loop_.at_end_of_turn([this] { settle(); });
-}
+      }) {}
 
 void EtcdRegistrar::on_timer() {
   if (key_.on_deadline(loop_.now())) key_.on_requests(loop_.now(), requests_.any(loop_.now(), port_));

@@ -22,7 +22,7 @@ class EtcdRegistrar {
   /// `link` is opened, and outlives this.
   EtcdRegistrar(reactor::Loop& loop, Log& log, EtcdLink& link, const etcd::ServiceKey::Options& options, Rng rng);
 
-  /// Call `settle` after an input.
+  /// Call `settle` after an input, and at the end of each turn.
   [[nodiscard]] etcd::ServiceKey& key() { return key_; }
   /// The port of this host at which a drain waits for requests.
   void set_port(std::uint16_t port) { port_ = port; }
