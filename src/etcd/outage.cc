@@ -5,6 +5,13 @@
 #include "base/hash.h"
 
 namespace shoal::etcd {
+namespace {
+
+// A server's time is extended shortly before it ends, so once in several seconds of an outage.
+constexpr Duration kExtendAhead = 2s;
+constexpr Duration kExtendInterval = 100ms;
+
+}  // namespace
 
 Outage::Event Outage::on_watcher(Instant now, bool is_current, bool has_old_copy) {
   const State before = state_;
@@ -32,6 +39,28 @@ void Outage::on_put(Instant now, std::string_view key) { put_at_[hash64(as_bytes
 Instant Outage::on_removed(std::string_view key) {
   const auto put = put_at_.extract(hash64(as_bytes(key)));
   return !put.empty() && put.mapped() <= ended_at_ ? ended_at_ + kGrace : Instant{};
+}
+
+void Outage::on_server(Instant now, std::string_view server, const Tolerated& tolerated) {
+  if (tolerated.until > now) {
+    tolerated_[std::string(server)] = tolerated;
+    check_at_ = earlier(check_at_, tolerated.until - kExtendAhead);
+  } else if (const auto known = tolerated_.find(server); known != tolerated_.end()) {
+    tolerated_.erase(known);
+  }
+}
+
+void Outage::extend(Instant now, const std::function<void(std::string_view, const Tolerated&)>& extended) {
+  if (now < check_at_) return;
+  check_at_ = kNever;
+  for (auto& [server, tolerated] : tolerated_) {
+    if (tolerated.until < ended_at_ + kGrace) {
+      tolerated.until = ended_at_ + kGrace;
+      extended(server, tolerated);
+    }
+    check_at_ = earlier(check_at_, std::max(tolerated.until - kExtendAhead, now + kExtendInterval));
+  }
+  std::erase_if(tolerated_, [now](const auto& entry) { return entry.second.until <= now; });
 }
 
 }  // namespace shoal::etcd

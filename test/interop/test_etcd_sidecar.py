@@ -214,6 +214,21 @@ def test_an_emptied_prefix_leaves_the_floor_and_an_older_snapshot_takes_nobody_w
     stage.serves(*places)
 
 
+@test(seconds=90)
+def test_a_key_that_an_outage_took_is_waited_for_through_the_next_outage(scene):
+    """Its owner cannot put it again while etcd is away."""
+    stage = Stage(scene)
+    places = stage.fill(2)
+    snapshot = stage.cluster.snapshot()
+    late = Place()
+    stage.put("late", late)
+    stage.serves(*places, late)
+    stage.cluster.restore(snapshot)
+    stage.says("backend gone from etcd", timeout=40)
+    stage.cluster.nodes[0].kill()
+    stage.holds(9, *places, late)
+
+
 @test(seconds=150)
 def test_a_sidecar_that_starts_while_etcd_is_away_serves_what_was(scene):
     stage = Stage(scene, more={"haproxy": {"state_file": scene.path("pool.json")}})

@@ -120,7 +120,11 @@ void EtcdSource::settle(Instant tell_from) {
 }
 
 void EtcdSource::drain() {
-  for (sidecar::KeyFact said; facts_.next(said);) tell_(said);
+  for (sidecar::KeyFact said; facts_.next(said);) {
+    const bool is_missing = said.status == MemberStatus::kFailed;
+    outage_->on_server(loop_.now(), said.node, {said.value.place, is_missing ? said.doubted_until : Instant{}});
+    tell_(said);
+  }
 }
 
 void EtcdSource::take(const etcd::Watcher::Change& change) {
@@ -177,6 +181,9 @@ void EtcdSource::update_outage() {
   } else if (event == etcd::Outage::Event::kWatchResumed) {
     log_.info("etcd is followed again", {{"away_ms", away}, {"keys", watcher_->keys()}});
   }
+  outage_->extend(loop_.now(), [this](std::string_view node, const etcd::Outage::Tolerated& tolerated) {
+    tell_({announce::NodeName(node), MemberStatus::kFailed, {.place = tolerated.address}, tolerated.until});
+  });
 }
 
 std::string_view EtcdSource::trouble() const {

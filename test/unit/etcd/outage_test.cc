@@ -19,7 +19,17 @@ struct Sidecar {
       if (now >= outage.next_deadline()) outage.on_deadline(now);
       calls.run(now);
       watch(is_current);
+      outage.extend(now, [this](std::string_view server, const Outage::Tolerated& tolerated) {
+        Instant& known = until[std::string(server)];
+        CHECK(now < known);
+        known = tolerated.until;
+        ++extensions;
+      });
     }
+  }
+  void tolerate(const std::string& server, Instant time) {
+    until[server] = time;
+    outage.on_server(now, server, {{}, time});
   }
   /// Returns when it ended.
   Instant lose_watch_for(Duration time) {
@@ -32,6 +42,8 @@ struct Sidecar {
   Instant now = Instant{} + 1h;
   bool is_current = false;
   bool has_old_copy = false;
+  std::map<std::string, Instant> until;
+  int extensions = 0;
   test::EtcdStore store;
   test::EtcdCalls calls{store};
   Outage outage{"/web/", calls, now};
@@ -93,6 +105,31 @@ TEST_CASE("keys from a member without a quorum are from before the end of an out
   s.pass(1s);
   CHECK(s.watch(true) == Event::kNone);
   CHECK(s.outage.on_removed("a") == s.now + 8s);
+}
+
+TEST_CASE("a second outage extends the time of the servers that are still tolerated, and of no others") {
+  Sidecar s;
+  s.watch(true);
+  const Instant first = s.lose_watch_for(1s);
+  for (const char* server : {"missing", "back"}) s.tolerate(server, first + 8s);
+  s.pass(5s);
+  s.tolerate("back", Instant{});
+  const Instant second = s.lose_watch_for(1min);
+  s.pass(10s);
+  CHECK(s.until["missing"] == second + 8s);
+  CHECK(s.until["back"] == Instant{});
+  CHECK(s.extensions <= 12);
+  s.lose_watch_for(10s);
+  CHECK(s.until["missing"] == second + 8s);
+}
+
+TEST_CASE("the sidecar is woken before a tolerated server's time ends") {
+  Sidecar s;
+  s.tolerate("a", Outage::on_first_read(s.now));
+  CHECK(s.outage.next_deadline() < s.until["a"]);
+  s.pass(9s);
+  CHECK(s.extensions == 0);
+  CHECK(s.outage.next_deadline() == kNever);
 }
 
 }  // namespace
