@@ -1,0 +1,49 @@
+#include <malloc.h>
+
+#include <string_view>
+
+#include "doctest/doctest.h"
+#include "sim/etcd_outage/world.h"
+#include "support/seed_range.h"
+
+namespace shoal::test::etcd_outage {
+namespace {
+
+TEST_CASE("outages of etcd remove no living task's server and keep no ended one's for long") {
+  // Each run allocates a sidecar's tables. Returning them to the kernel each time would cost a quarter of the time.
+  mallopt(M_TRIM_THRESHOLD, 64 << 20);
+  mallopt(M_MMAP_THRESHOLD, 16 << 20);
+  const SeedRange seeds = seed_range(1000);
+  for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
+    CAPTURE(seed);
+    const std::string failure = run(seed);
+    CHECK_MESSAGE(failure.empty(), failure);
+  }
+}
+
+TEST_CASE("each planted fault is found") {
+  constexpr std::string_view kRemoved = "a living task's server was removed";
+  constexpr std::string_view kStayed = "an ended task's server stayed";
+  const struct {
+    std::string name;
+    Plant plant;
+    std::string_view found_as;
+  } plants[] = {
+      {"no grace", Plant::kNoGrace, kRemoved},
+      {"no probe", Plant::kNoProbe, kRemoved},
+      {"no extension", Plant::kNoExtension, kRemoved},
+      {"no grace at the start", Plant::kNoGraceAtStart, kRemoved},
+      {"an old copy is current", Plant::kOldCopyIsCurrent, kRemoved},
+      {"grace for all", Plant::kGraceForAll, kStayed},
+      {"grace too long", Plant::kGraceTooLong, kStayed},
+  };
+  for (const auto& planted : plants) {
+    CAPTURE(planted.name);
+    std::uint64_t seed = 1;
+    while (seed <= 1000 && !run(seed, planted.plant).starts_with(planted.found_as)) ++seed;
+    CHECK(seed <= 1000);
+  }
+}
+
+}  // namespace
+}  // namespace shoal::test::etcd_outage
