@@ -48,6 +48,9 @@ class Outage {
   /// After `on_watcher`: calls `extended` for each server whose time would end too soon after an outage.
   void extend(Instant now, const std::function<void(std::string_view server, const Tolerated&)>& extended);
 
+  /// Then the keys are to be read again when the watch resumes: on a restored store it can miss a key's return.
+  [[nodiscard]] bool awaits_keys() const { return !tolerated_.empty(); }
+
   /// How long there has been no watch; zero while there is one.
   [[nodiscard]] Duration away_for(Instant now) const { return state_ == State::kWatching ? 0s : now - away_since_; }
 

@@ -302,6 +302,8 @@ void Watcher::start(Instant now) {
   if (impl_->state == Impl::State::kOff) impl_->read(now);
 }
 
+void Watcher::read_again(Instant now) { impl_->read_again_at = now; }
+
 void Watcher::on_deadline(Instant now) {
   Impl& self = *impl_;
   if (self.state == Impl::State::kPausing && now >= self.next_at) return self.go_on(now);

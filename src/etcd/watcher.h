@@ -32,6 +32,8 @@ class Watcher final : private CallHandler {
   ~Watcher();
 
   void start(Instant now);
+  /// Makes the next complete read due now.
+  void read_again(Instant now);
   void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 

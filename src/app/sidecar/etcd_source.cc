@@ -179,6 +179,7 @@ void EtcdSource::update_outage() {
   if (event == etcd::Outage::Event::kWatchLost) {
     log_.warn("etcd is not followed; its backends stay as they are", {{"reason", trouble()}});
   } else if (event == etcd::Outage::Event::kWatchResumed) {
+    if (outage_->awaits_keys()) watcher_->read_again(loop_.now());
     log_.info("etcd is followed again", {{"away_ms", away}, {"keys", watcher_->keys()}});
   }
   outage_->extend(loop_.now(), [this](std::string_view node, const etcd::Outage::Tolerated& tolerated) {

@@ -1,5 +1,3 @@
-#include <malloc.h>
-
 #include <string_view>
 
 #include "doctest/doctest.h"
@@ -10,14 +8,19 @@ namespace shoal::test::etcd_outage {
 namespace {
 
 TEST_CASE("outages of etcd remove no living task's server and keep no ended one's for long") {
-  // Each run allocates a sidecar's tables. Returning them to the kernel each time would cost a quarter of the time.
-  mallopt(M_TRIM_THRESHOLD, 64 << 20);
-  mallopt(M_MMAP_THRESHOLD, 16 << 20);
   const SeedRange seeds = seed_range(1000);
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
     CAPTURE(seed);
     const std::string failure = run(seed);
     CHECK_MESSAGE(failure.empty(), failure);
+  }
+}
+
+TEST_CASE("a restored store that hides a key's return from the watch is read again in time") {
+  for (const std::uint64_t seed : {34703, 39010, 67588}) {  // One run in 20,000 is of this kind.
+    CAPTURE(seed);
+    CHECK(run(seed) == "");
+    CHECK(run(seed, Plant::kNoSecondRead) != "");
   }
 }
 

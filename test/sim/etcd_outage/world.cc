@@ -70,7 +70,10 @@ class Source {
     watcher_.on_deadline(now);
     if (plant_ != Plant::kNoProbe) outage_.on_deadline(now);
     link.run(now, incident);
-    outage_.on_watcher(now, watcher_.is_current(), watcher_.has_old_copy() && plant_ != Plant::kOldCopyIsCurrent);
+    const bool has_old_copy = watcher_.has_old_copy() && plant_ != Plant::kOldCopyIsCurrent;
+    const bool resumed =
+        outage_.on_watcher(now, watcher_.is_current(), has_old_copy) == etcd::Outage::Event::kWatchResumed;
+    if (resumed && outage_.awaits_keys() && plant_ != Plant::kNoSecondRead) watcher_.read_again(now);
     outage_.extend(now, [this](std::string_view node, const etcd::Outage::Tolerated& tolerated) {
       if (plant_ == Plant::kNoExtension) return;
       proxy_.key({announce::NodeName(node), MemberStatus::kFailed, {.place = tolerated.address}, tolerated.until});

@@ -20,6 +20,7 @@ enum class Plant : std::uint8_t {
   kOldCopyIsCurrent,  // What a member without a quorum says is believed.
   kGraceForAll,       // Also for keys that were put after the outage.
   kGraceTooLong,
+  kNoSecondRead,  // A resumed watch is trusted to show that a missing key is back.
 };
 
 /// What the checkers found, with the scenario; empty if nothing.

@@ -127,8 +127,10 @@ TEST_CASE("the sidecar is woken before a tolerated server's time ends") {
   Sidecar s;
   s.tolerate("a", Outage::on_first_read(s.now));
   CHECK(s.outage.next_deadline() < s.until["a"]);
+  CHECK(s.outage.awaits_keys());
   s.pass(9s);
   CHECK(s.extensions == 0);
+  CHECK_FALSE(s.outage.awaits_keys());
   CHECK(s.outage.next_deadline() == kNever);
 }
 
