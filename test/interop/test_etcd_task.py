@@ -456,9 +456,10 @@ def test_each_service_keeps_its_own_address_in_etcd_when_the_host_gets_another(s
     start("auto", {}, any="0.0.0.0", four="10.2.0.5", six="[fd02::5]")
     named = start("named", {"advertise": "eth0"}, both="[::]", any="0.0.0.0", four="10.2.0.5")
     start("nat", {"advertise": "10.9.0.1"}, any="0.0.0.0", four="10.2.0.5")
-    fixed = {"auto.four": "10.2.0.5", "auto.six": "[fd02::5]", "named.four": "10.2.0.5",
+    start("local", {"enabled": True, "bind": "0.0.0.0:7950"}, first="127.0.0.1", any="0.0.0.0")
+    fixed = {"local": "127.0.0.1", "auto.four": "10.2.0.5", "auto.six": "[fd02::5]", "named.four": "10.2.0.5",
              "nat": "10.9.0.1", "nat.four": "10.9.0.1"}
-    following = ("auto", "named", "named.any")
+    following = ("local.any", "auto", "named", "named.any")
     wait_addresses(cluster, fixed | dict.fromkeys(following, "10.1.0.5"))
     ip("address add 10.1.0.6/32 dev eth0\naddress del 10.1.0.5/32 dev eth0")
     wait_addresses(cluster, fixed | dict.fromkeys(following, "10.1.0.6"))

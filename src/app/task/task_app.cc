@@ -404,7 +404,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     row.pool = backend.pool;
     row.listen = to_text(services_.sockets()[backend.service].bound()).view();
     row.port = services_.port(backend.service);
-    row.address = to_text(Endpoint{told_address(backend.service), row.port}).view();
+    const IpAddress address = binding_of(config_, backend.service).address(gossip_.advertise().addr);
+    row.address = to_text(Endpoint{address, row.port}).view();
     row.weight = services_.weight(backend.service);
     row.state = !accepts_at(backend.service) ? "closed" : services_.is_healthy(backend.service) ? "ready" : "unhealthy";
     row.accept_queue = services_.accept_queue(backend.service);
@@ -421,19 +422,12 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (service > 0 && !accepts_at(service)) return;
     if (!services_.is_healthy(service)) return say_unready(service);
     announcements_.set_ready(service, services_.port(service), services_.weight(service));
-    etcd_.say_ready(service, {told_address(service), services_.port(service)}, services_.weight(service));
+    etcd_.say_ready(service, {gossip_.advertise().addr, services_.port(service)}, services_.weight(service));
   }
 
   void say_unready(std::size_t service) {
     announcements_.set_unready(service);
     etcd_.step_aside(service);
-  }
-
-  /// Who reads etcd does not try whether anybody listens there, as a sidecar does.
-  [[nodiscard]] IpAddress told_address(std::size_t service = 0) const {
-    const IpAddress& bound = config_.task.services[service].listen.addr;
-    const bool is_bound = config_.gossip.advertise.kind == config::Advertise::Kind::kAuto && !bound.is_unspecified();
-    return is_bound ? bound : gossip_.advertise().addr;
   }
 
   void depart(Duration timeout, EtcdRegistrar::Depart how) {
@@ -513,7 +507,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void on_renamed() override {
     services_.advertised_at(gossip_.advertise().addr);
     announcements_.repeat();
-    etcd_.move_to(told_address());
+    etcd_.move_to(gossip_.advertise().addr);
   }
 
   void on_left() override { drain_.on_gossip_left(); }
