@@ -7,9 +7,11 @@ cross=packaging/aarch64-linux-gnu.cross
 # What looks at the gossip cores besides the simulator, which reaches much and checks little of each line.
 gossip_units=(wire swim serf)
 gossip_decoders=(compound coordinates keys lzw messages msgpack node packet serf_state snapshot stream tags user_events)
-# For arm64 those, and who else sees the processor or the kernel; on Debian 13, who else sees a library.
+# The cores of the two roles.
+role_units=(announce etcd haproxy sidecar task)
+# For arm64 the gossip's, and who else sees the processor or the kernel; on Debian 13 both, and who else sees a library.
 arm64_units=("${gossip_units[@]}" base reactor)
-debian13_units=("${gossip_units[@]}" config etcd reactor tls)
+debian13_units=("${gossip_units[@]}" "${role_units[@]}" config reactor tls)
 
 # Whoever comes while a build is under way waits for it. Its output is in $base/done/NAME.log.
 need() {

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Line coverage of the gossip cores, out of a build tree with -Db_coverage=true whose tests have run.
+"""Line coverage of the cores, out of a build tree with -Db_coverage=true whose tests have run.
 
     coverage.py BUILD-DIRECTORY [--missing] [--least PERCENT] [FOLDER...]
 
@@ -92,7 +92,7 @@ def main():
             hit += sum(1 for count in of_file.values() if count)
             not_reached = [line for line, count in of_file.items() if not count]
             if not_reached:
-                missing.append(f"  {path}: {ranges(not_reached)}")
+                missing.append(f"  {path}, {100 - 100 * len(not_reached) / len(of_file):.0f} %: {ranges(not_reached)}")
         percent = 100 * hit / lines if lines else 0
         print(f"coverage src/{folder}: {percent:.1f} % ({hit} of {lines} lines)")
         if arguments.missing:

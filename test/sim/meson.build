@@ -57,7 +57,5 @@ executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories
 
 # One folder for each further simulator.
 foreach folder : ['config_file', 'drain', 'etcd_outage']
-  if fs.is_dir(folder)
-    subdir(folder)
-  endif
+  subdir(folder)
 endforeach
