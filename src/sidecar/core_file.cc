@@ -9,11 +9,10 @@ InFile Core::in_file(const TaskRecord& record) const {
   bool stands = false;
   bool is_let_go = false;
   for (const HaproxyInstance& proxy : proxies_) {
-    const std::uint32_t row = proxy.table().find(record.announcement->pool, record.server.view());
-    if (row == ServerTable::kNone || !proxy.has_read()) continue;
-    const Server& server = proxy.table()[row];
-    is_let_go = is_let_go || server.floor.is_released();
-    stands = stands || server.floor.is_kept() || (!server.floor.is_asked() && server.observed().in_rotation());
+    const Server* const server = proxy.find(record);
+    if (server == nullptr || !proxy.has_read()) continue;
+    is_let_go = is_let_go || server->floor.is_released();
+    stands = stands || server->floor.is_kept() || (!server->floor.is_asked() && server->observed().in_rotation());
   }
   if (goal.goal == Goal::kNone) return InFile::kAsItWas;
   if (goal.goal == Goal::kUnverified) return stands ? InFile::kYes : InFile::kAsItWas;
@@ -34,9 +33,8 @@ bool Core::shows(const std::vector<haproxy::FileServer>& servers) const {
   for (const HaproxyInstance& proxy : proxies_) {
     if (!proxy.has_read()) continue;
     const bool has_all = std::all_of(servers.begin(), servers.end(), [&proxy](const haproxy::FileServer& server) {
-      const std::uint32_t row = proxy.table().find(server.pool.view(), server.name.view());
-      return row != ServerTable::kNone && proxy.table()[row].observed().present &&
-             same_place(proxy.table()[row].observed().address, server.address);
+      const Server* const shown = proxy.table().find_server(server.pool.view(), server.name.view());
+      return shown != nullptr && shown->observed().present && same_place(shown->observed().address, server.address);
     });
     std::size_t present = 0;
     for (std::uint32_t i = 0; i < proxy.table().size(); ++i) {
