@@ -105,6 +105,8 @@ def test_a_crash_loop_backs_off_and_a_stop_is_honoured_while_it_waits(scene):
     scene.say("starts after " + ", ".join(f"{w:.2f} s" for w in waits))
     check(waits[0] < 0.7 and 0.7 < waits[1] < 2.2 and 1.4 < waits[2] < 4, f"waits between starts: {waits}")
     check(haproxy.servers() == [], "a server for a worker that never was ready")
+    # The fourth worker may still run, and then a stop ends with its status.
+    task.log.wait_for('"event":"the worker is started anew".*"restarts":4', 5)
     begun = time.monotonic()
     check(task.stop() == 0, "stopped as asked: not 0")
     scene.say(f"a stop while a restart is waited for took {time.monotonic() - begun:.2f} s")
