@@ -220,12 +220,17 @@ def is_running(pid):
         return False
 
 
-def resident_kib(pid):
+def resident_kib(pid, field="VmRSS"):
     with open(f"/proc/{pid}/status", encoding="ascii", errors="replace") as f:
         for line in f:
-            if line.startswith("VmRSS:"):
+            if line.startswith(f"{field}:"):
                 return int(line.split()[1])
-    raise Failure(f"no VmRSS for process {pid}")
+    raise Failure(f"no {field} for process {pid}")
+
+
+def private_kib(pid):
+    """Resident memory without the program's file, for differences: Linux may map a megabyte of that at one touch."""
+    return resident_kib(pid, "RssAnon")
 
 
 def threads_of(pid):

@@ -4,7 +4,7 @@ import subprocess
 import time
 
 from gossip_swarm import Swarm
-from harness import GRACE_SECONDS, Skip, check, free_port, hold_true, resident_kib, test, wait_until
+from harness import GRACE_SECONDS, Skip, check, free_port, hold_true, private_kib, test, wait_until
 from load import Load
 from test_look import http, sample, with_http
 
@@ -95,13 +95,13 @@ def test_a_thousand_killed_at_once_are_out_before_gossip_misses_them(scene):
     swarm.join()
     swarm.announce(swarm.members)
     swarm.wait_accepted(swarm.members, 60)
-    before = resident_kib(proxy.pid)
+    before = private_kib(proxy.pid)
 
     def all_are_held():
         swarm.hold_lifelines()
         return held(port) == 1000
     wait_until(all_are_held, 20, "a connection of each", every=0.1)
-    cost = resident_kib(proxy.pid) - before
+    cost = private_kib(proxy.pid) - before
     began = time.monotonic()
     swarm.die()
     wait_until(lambda: not any(row.in_rotation for row in haproxy.servers()), 20, "all out of rotation", every=0.02)

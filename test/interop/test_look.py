@@ -11,7 +11,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from harness import HERE, POOL, SHOAL, check, free_port, hold_true, resident_kib, test, wait_until
+from harness import HERE, POOL, SHOAL, check, free_port, hold_true, private_kib, test, wait_until
 from load import Load
 
 
@@ -174,7 +174,7 @@ def test_a_hundred_slow_clients_delay_nobody(scene):
     proxy = scene.sidecar(haproxy, more=with_http(port))
     scene.task(proxy, "a")
     haproxy.wait_in_rotation("a")
-    before = resident_kib(proxy.pid)
+    before = private_kib(proxy.pid)
     slow = []
     try:
         for i in range(100):
@@ -188,7 +188,7 @@ def test_a_hundred_slow_clients_delay_nobody(scene):
         scene.task(proxy, "b")
         haproxy.wait_in_rotation("b")
         scene.say(f"100 slow clients: /metrics in {served_in * 1000:.0f} ms, a new task in rotation in "
-                  f"{(time.monotonic() - began) * 1000:.0f} ms, {resident_kib(proxy.pid) - before} KiB more")
+                  f"{(time.monotonic() - began) * 1000:.0f} ms, {private_kib(proxy.pid) - before} KiB more")
         hold_true(lambda: haproxy.in_rotation("a") and haproxy.in_rotation("b"), 3, "both tasks serve")
         check(proxy.log.count("member failed") == 0, "gossip suffered")
         # Whoever does not end its request in time is closed.
@@ -207,11 +207,11 @@ def test_http_costs_a_task_nothing_while_it_is_off(scene):
     haproxy.wait_in_rotation("off", "on")
     for _ in range(20):
         check(http(port, "/metrics")[0] == 200 and http(port, "/v1/status")[0] == 200, "it does not answer")
-    scene.say(f"a task's memory: {resident_kib(off.pid)} KiB, {resident_kib(on.pid)} KiB with HTTP after 40 answers")
+    scene.say(f"private memory: {private_kib(off.pid)} KiB, {private_kib(on.pid)} KiB with HTTP after 40 answers")
     listening = subprocess.run(["ss", "-Hltnp"], capture_output=True, text=True, check=True, timeout=10).stdout
     ports = [line for line in listening.splitlines() if f"pid={off.pid}," in line]
     check(len(ports) == 2, f"more than gossip and the service listen: {ports}")
-    check(resident_kib(on.pid) - resident_kib(off.pid) < 1024, "HTTP costs more than a megabyte")
+    check(private_kib(on.pid) - private_kib(off.pid) < 256, "HTTP costs more than 256 KiB")
 
 
 def is_closed(client):
