@@ -43,19 +43,19 @@ def test_a_worker_that_binds_for_itself_serves_on_a_port_that_nobody_else_gets(s
 @test(seconds=60)
 def test_a_reserved_port_is_kept_from_everybody_else_to_the_end(scene):
     nobody, ports = [f"127.0.0.1:{free_port()}"], [free_port(), free_port()]
-    wait = ["/bin/sh", "-c", "trap 'read _ <>go; exit 0' TERM; mkfifo go; while :; do sleep 0.02; done"]
-    tasks = [scene.task(nobody, how, more={"worker": {"socket": how, "command": wait},
+    # After SIGTERM it stays until the file `go` exists.
+    wait = ["/bin/sh", "-c", """trap 'until [ -e go ]; do sleep 0.02; done; exit 0' TERM
+                                : >"$0.trapped"; while :; do sleep 0.02; done"""]
+    tasks = [scene.task(nobody, how, more={"worker": {"socket": how, "command": [*wait, how]},
                                            "task": {"listen": f"127.0.0.1:{port}"}})
              for how, port in zip(("reserve", "reserve-close"), ports)]
-    for task in tasks:
-        task.log.wait_for('"event":"worker started"', 10)
+    wait_until(lambda: all(os.path.exists(scene.path(f"{task.name}.trapped")) for task in tasks), 10, "their traps")
     kept, free = ports
     check(not can_bind(kept) and can_bind(kept, reuse=True), "not kept for a worker with SO_REUSEADDR alone")
     check(can_bind(free), "reserve-close did not close")
     tasks[0].signal(signal.SIGTERM)
     tasks[0].log.wait_for('"event":"worker told to stop"', 5)
     check(not can_bind(kept), "somebody else may bind the port while the worker ends")
-    wait_until(lambda: os.path.exists(scene.path("go")), 5, "the worker's pipe")
     with open(scene.path("go"), "w", encoding="ascii") as f:
         f.write("\n")
     check(tasks[0].wait(10) == 0 and can_bind(kept), "not free after the task's end")
