@@ -16,7 +16,7 @@ import time
 import both
 from both import event
 from gossip_wire import ALIVE, DEAD, SERF_EVENT, SERF_LEAVE, USER, pack
-from harness import KEY_TEXT, Failure, accepts_tcp, check, free_port, hold_true, private_kib, serf, test
+from harness import KEY_TEXT, Failure, accepts_tcp, check, free_port, hold_true, resident_kib, serf, test
 from harness import wait_until
 from rpc import Closed, Rpc, Silence
 from rpc import pack as rpc_pack
@@ -130,7 +130,7 @@ class Subject(both.Subject):
         """It has not grown by more. A sanitized program keeps what it has freed."""
         if self.is_agent or "ASAN_OPTIONS" in os.environ:
             return
-        grown = private_kib(self.program.pid) - before
+        grown = resident_kib(self.program.pid) - before
         check(grown < mib << 10, f"it has grown by {grown} KiB")
 
     def check_alive(self, peer):
@@ -712,7 +712,7 @@ def test_rpc_takes_text_and_bytes_in_every_form(subject):
 @on_each_kind(agents_may_say="agent.ipc")
 def test_rpc_closes_what_it_cannot_understand(subject):
     peer = subject.peer("peer")
-    before = private_kib(subject.program.pid)
+    before = resident_kib(subject.program.pid)
     with subject.client() as rpc:
         rpc.send("nonsense")
         rpc.send("members")
@@ -997,7 +997,7 @@ def test_an_rpc_monitor_brings_the_log(subject):
 @on_each_kind()
 def test_a_slow_reader_of_an_rpc_stream_loses_records_and_nobody_else_anything(subject):
     peer = subject.peer("peer")
-    before = private_kib(subject.program.pid)
+    before = resident_kib(subject.program.pid)
     events, streams = 1500, 12
     with subject.client(receive_buffer=4096) as slow, subject.client() as quick, subject.client() as sender:
         for n in range(streams):
