@@ -10,7 +10,7 @@ import time
 
 from harness import (POOL, SHOAL, HAProxy, check, children_of, free_port, http_get, is_running, merged, need_namespaces,
                      runtime)
-from harness import Skip, test, wait_until
+from harness import Skip, private_kib, test, threads_of, wait_until
 from load import Load
 
 KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
@@ -595,9 +595,7 @@ def test_as_process_1_it_reaps_everything_and_leaves_nothing(scene):
 @test(seconds=60, alone=True)
 def test_the_parent_is_small_and_its_settings_are_checked_and_shown(scene):
     s = Supervised(scene)
-    with open(f"/proc/{s.shoal.pid}/status", encoding="ascii") as f:
-        text = f.read()
-    resident, threads = (int(re.search(rf"(?m)^{key}:\s+(\d+)", text).group(1)) for key in ("RssAnon", "Threads"))
+    resident, threads = private_kib(s.shoal.pid), threads_of(s.shoal.pid)
     scene.say(f"the parent: {resident} KiB of its own, {threads} thread")
     check(resident < 2048 and threads == 1, "not small")
     printed = subprocess.run([SHOAL, "config", "print", "-c", s.shoal.config], capture_output=True, text=True,
