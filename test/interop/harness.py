@@ -212,12 +212,24 @@ def children_of(pid):
     return found
 
 
-def is_running(pid):
+def state_of(pid):
+    """The letter in /proc/PID/stat, of a process or a thread; X when it is gone."""
     try:
         with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as f:
-            return f.read().rsplit(")", 1)[1].split()[0] not in "ZX"
+            return f.read().rsplit(")", 1)[1].split()[0]
     except OSError:
-        return False
+        return "X"
+
+
+def is_running(pid):
+    return state_of(pid) not in "ZX"
+
+
+def freeze(pid):
+    """SIGSTOP, and stopped when this returns. Until one thread has taken the signal, the others go on answering."""
+    os.kill(pid, signal.SIGSTOP)
+    wait_until(lambda: all(state_of(thread) in "TZX" for thread in os.listdir(f"/proc/{pid}/task")), 10,
+               f"all threads of {pid} stopped", every=0.001)
 
 
 def resident_kib(pid, field="VmRSS"):
@@ -305,7 +317,11 @@ class Program:
         return self.process.poll() is None
 
     def signal(self, number):
-        if self.running():
+        if not self.running():
+            return
+        if number == signal.SIGSTOP:
+            freeze(self.pid)
+        else:
             os.kill(self.pid, number)
 
     def kill(self):

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import time
 
-from harness import (POOL, PYTHON, SHOAL, HAProxy, Skip, check, children_of, free_port, hold_true, own_network,
+from harness import (POOL, PYTHON, SHOAL, HAProxy, Skip, check, children_of, free_port, freeze, hold_true, own_network,
                      own_tmpfs, test, toml_text, wait_until)
 from test_supervised import in_flight
 
@@ -223,7 +223,7 @@ def test_health_of_a_container_that_runs_haproxy_is_red_until_haproxy_has_answer
     os.rename(haproxy.config + ".away", haproxy.config)
     wait_green(parent, "--ready")
     worker = int(haproxy.info()["Pid"])
-    os.kill(worker, signal.SIGSTOP)
+    freeze(worker)
     sidecar = next(pid for pid in children_of(parent.pid) if comm_of(pid) == "shoal")
     os.kill(sidecar, signal.SIGKILL)  # The next one finds no HAProxy that answers.
     wait_red(parent, because=f"HAProxy has not answered on {haproxy.socket} since the sidecar's start")

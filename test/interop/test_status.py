@@ -6,7 +6,7 @@ import signal
 import socket
 import subprocess
 
-from harness import POOL, SHOAL, HAProxy, check, test, wait_until
+from harness import POOL, SHOAL, HAProxy, check, freeze, test, wait_until
 from test_supervised import in_flight
 
 
@@ -76,7 +76,7 @@ def test_the_status_of_a_task_shows_its_drain_and_its_accept_queue(scene):
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "task", worker=["--slow", "1500"])
     wait_until(lambda: status(task)["ready"]["healthy"], 10, "ready")
-    os.kill(task.worker.pid, signal.SIGSTOP)  # It accepts nothing more.
+    freeze(task.worker.pid)  # It accepts nothing more.
     waiting = [socket.create_connection(("127.0.0.1", status(task)["task"]["port"])) for _ in range(3)]
     queue = status(task)["task"]["accept_queue"]
     check(queue["depth"] >= 3 and queue["limit"] >= 128, queue)
@@ -123,7 +123,7 @@ def test_the_status_of_a_sidecar_is_haproxys_own_table(scene):
     check(len(text.splitlines()) <= 24, text)
 
     for task in tasks[1:]:  # Their workers live on: nobody but gossip calls them gone.
-        os.kill(task.pid, signal.SIGSTOP)
+        freeze(task.pid)
     held = wait_until(lambda: status(proxy)["sidecar"]["held"], 45, "a server that the floor holds", every=0.1)
     check({row["node"] for row in held} <= {"two", "three"} and {row["pool"] for row in held} == {POOL}, held)
     check(all(row["server"] in {s.name for s in first.servers() if s.in_rotation} for row in held

@@ -7,7 +7,7 @@ import signal
 import socket
 import time
 
-from harness import Say, check, free_port, hold_true, http_get, is_running, test, wait_until
+from harness import Say, check, free_port, freeze, hold_true, http_get, is_running, test, wait_until
 from load import Load
 
 UNHEALTHY = r'"event":"the worker is unhealthy"'
@@ -153,7 +153,7 @@ def test_a_worker_that_stops_accepting_leaves_rotation_and_returns(scene):
     haproxy.wait_in_rotation("stuck", "well")
     port = stuck.worker.first("start")["port"]
     check(http_get(port)[0] == 200, "no answer")  # So it has accepted the sidecar's earlier connection, too.
-    os.kill(stuck.worker.pid, signal.SIGSTOP)
+    freeze(stuck.worker.pid)
     begun = time.monotonic()
     hold_true(lambda: haproxy.in_rotation("stuck"), 1, "in rotation while nobody waits")
     client = socket.create_connection(("127.0.0.1", port))
