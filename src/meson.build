@@ -1,3 +1,3 @@
-foreach folder : ['base', 'config', 'wire', 'swim', 'serf', 'rpc', 'announce', 'haproxy', 'sidecar', 'task', 'keeper', 'etcd', 'tls', 'admin', 'reactor', 'app']
+foreach folder : ['base', 'haproxy', 'config', 'wire', 'swim', 'serf', 'rpc', 'announce', 'sidecar', 'task', 'keeper', 'etcd', 'tls', 'admin', 'reactor', 'app']
   subdir(folder)
 endforeach

@@ -56,7 +56,7 @@ class Loader {
     check_timing();
     check_pools();
     check_members();
-    check_verify();
+    check_options_in_use();
     check_advertise();
     check_services();
     check_task();
@@ -412,19 +412,15 @@ class Loader {
     }
   }
 
-  /// HAProxy's own check can pass only where there is one.
-  void check_verify() {
-    if (out_.config.haproxy.verify != Verify::kCheck) return;
-    const auto has_check = [](const std::string& options) {
-      return (" " + options + " ").find(" check ") != std::string::npos;
+  void check_options_in_use() {
+    const Haproxy& haproxy = out_.config.haproxy;
+    const auto check = [&](const Given& value, const std::string& options) {
+      if (const std::string wrong = check_server_options_for(haproxy, options); !wrong.empty()) error(value, wrong);
     };
-    constexpr std::string_view kWhat =
-        "has no `check`, which haproxy.verify = \"check\" waits for; add it, or set haproxy.verify = \"connect\"";
-    if (!has_check(out_.config.haproxy.server_options)) error(*value_of("haproxy.server_options"), kWhat);
-    auto next = out_.config.haproxy.pools.begin();  // In the order of the values.
+    check(*value_of("haproxy.server_options"), haproxy.server_options);
+    auto next = haproxy.pools.begin();  // In the order of the values.
     for (const Given& value : out_.values) {
-      if (!is_of_one_backend(*value.setting) || is_members(value)) continue;
-      if (!has_check((next++)->server_options)) error(value, kWhat);
+      if (is_of_one_backend(*value.setting) && !is_members(value)) check(value, (next++)->server_options);
     }
   }
 

@@ -7,15 +7,17 @@
 #include <vector>
 
 #include "config/text.h"
+#include "haproxy/server_keywords.h"
 
 namespace shoal::config {
 namespace {
 
 // HAProxy 2.6 cuts a command after 64 words without a word of its own and still says "New server registered."; shoal
-// puts up to 9 of its own beside these.
+// puts up to 13 of its own beside these.
 constexpr std::size_t kWordsMax = 48;
+constexpr std::size_t kBytesMax = 1024;
 
-enum class Takes : std::uint8_t { kNothing, kTime, kNumber, kOneOf, kWord };
+enum class Takes : std::uint8_t { kTime, kNumber, kOneOf, kWord };
 
 struct Option {
   std::string_view name;
@@ -28,20 +30,17 @@ struct Option {
 constexpr std::int64_t kCountMax = 1'000'000;
 constexpr std::int64_t kTimeMaxMs = 24 * 3'600'000;
 
-// Keywords that both HAProxy 2.6 and 3.x take on `add server` and that leave shoal's own procedure alone.
+// Keywords whose value is more than any word.
 constexpr std::array kOptions = {
-    Option{"check", Takes::kNothing},
     Option{"inter", Takes::kTime, 1, kTimeMaxMs},
     Option{"fastinter", Takes::kTime, 1, kTimeMaxMs},
     Option{"downinter", Takes::kTime, 1, kTimeMaxMs},
     Option{"rise", Takes::kNumber, 1, 1000},
     Option{"fall", Takes::kNumber, 1, 1000},
     Option{"port", Takes::kNumber, 1, 65535},
-    Option{"check-ssl", Takes::kNothing},
-    Option{"check-send-proxy", Takes::kNothing},
-    Option{"check-proto", Takes::kOneOf, 0, 0, "h1|h2"},
-    Option{"check-sni", Takes::kWord},
-    Option{"check-alpn", Takes::kWord},
+    Option{"agent-inter", Takes::kTime, 1, kTimeMaxMs},
+    Option{"agent-port", Takes::kNumber, 1, 65535},
+    Option{"check-proto", Takes::kOneOf, 0, 0, "h1|h2|fcgi|spop|none"},
     Option{"observe", Takes::kOneOf, 0, 0, "layer4|layer7"},
     Option{"error-limit", Takes::kNumber, 1, kCountMax},
     Option{"on-error", Takes::kOneOf, 0, 0, "fastinter|fail-check|sudden-death|mark-down"},
@@ -53,24 +52,16 @@ constexpr std::array kOptions = {
     Option{"pool-low-conn", Takes::kNumber, 0, kCountMax},
     Option{"pool-max-conn", Takes::kNumber, -1, kCountMax},
     Option{"pool-purge-delay", Takes::kTime, 0, kTimeMaxMs},
-    Option{"proto", Takes::kOneOf, 0, 0, "h1|h2|fcgi"},
+    Option{"proto", Takes::kOneOf, 0, 0, "h1|h2|fcgi|spop|none"},
+    Option{"max-reuse", Takes::kNumber, -1, kCountMax},
+    Option{"shard", Takes::kNumber, 0, kCountMax},
+    Option{"idle-ping", Takes::kTime, 0, kTimeMaxMs},
+    Option{"tcp-ut", Takes::kTime, 0, kTimeMaxMs},
+    Option{"hash-key", Takes::kOneOf, 0, 0, "id|id32|guid|addr|addr-port"},
     Option{"ws", Takes::kOneOf, 0, 0, "auto|h1|h2"},
-    Option{"alpn", Takes::kWord},
-    Option{"send-proxy", Takes::kNothing},
-    Option{"send-proxy-v2", Takes::kNothing},
-    Option{"tfo", Takes::kNothing},
-    Option{"backup", Takes::kNothing},
-    Option{"ssl", Takes::kNothing},
-    Option{"sni", Takes::kWord},
     Option{"verify", Takes::kOneOf, 0, 0, "none|required"},
-    Option{"verifyhost", Takes::kWord},
-    Option{"ca-file", Takes::kWord},
-    Option{"crl-file", Takes::kWord},
-    Option{"crt", Takes::kWord},
-    Option{"ciphers", Takes::kWord},
-    Option{"ciphersuites", Takes::kWord},
-    Option{"ssl-min-ver", Takes::kOneOf, 0, 0, "TLSv1.0|TLSv1.1|TLSv1.2|TLSv1.3"},
-    Option{"ssl-max-ver", Takes::kOneOf, 0, 0, "TLSv1.0|TLSv1.1|TLSv1.2|TLSv1.3"},
+    Option{"ssl-min-ver", Takes::kOneOf, 0, 0, "SSLv3|TLSv1.0|TLSv1.1|TLSv1.2|TLSv1.3"},
+    Option{"ssl-max-ver", Takes::kOneOf, 0, 0, "SSLv3|TLSv1.0|TLSv1.1|TLSv1.2|TLSv1.3"},
 };
 
 struct Refused {
@@ -92,6 +83,7 @@ constexpr std::array kRefused = {
         "takes any; a stick table or `balance hash` with `hash-type consistent` keeps clients too"},
     Refused{"track", "each server is judged by its own health"},
     Refused{"addr", "checks go to the announced address"},
+    Refused{"guid", "no two servers may have the same"},
 };
 
 /// HAProxy's way: a number, bare for milliseconds, or with us, ms, s, m, h, d.
@@ -100,27 +92,34 @@ bool read_time_ms(std::string_view text, std::int64_t& out) {
   if (error != std::errc{} || out < 0 || out > kTimeMaxMs) return false;
   const std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
   if (unit.empty() || unit == "ms") return true;
+  if (unit == "us") {
+    out = (out + 999) / 1000;
+    return true;
+  }
   std::int64_t factor = 0;
   if (unit == "s") factor = 1000;
   if (unit == "m") factor = 60'000;
   if (unit == "h") factor = 3'600'000;
+  if (unit == "d") factor = kTimeMaxMs;
   out *= factor;
   return factor != 0;
 }
 
 /// Nothing that separates commands, quotes, escapes, or begins a payload on the runtime socket.
 bool is_plain_word(std::string_view text) {
-  constexpr std::string_view kMarks = "._:/@,=+()!*%-";
+  constexpr std::string_view kMarks = "._:/@,=+()[]!*%-";
   return !text.empty() && std::all_of(text.begin(), text.end(), [&](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
            kMarks.find(c) != std::string_view::npos;
   });
 }
 
-std::string check_value(const Option& option, std::string_view value) {
+std::string check_value(std::string_view name, std::string_view value) {
+  const auto* const found =
+      std::find_if(kOptions.begin(), kOptions.end(), [name](const Option& o) { return o.name == name; });
+  const Option option = found == kOptions.end() ? Option{name, Takes::kWord} : *found;
   const std::string where = "option " + in_quotes(option.name) + ": value " + in_quotes(value) + " ";
   switch (option.takes) {
-    case Takes::kNothing: return {};
     case Takes::kTime: {
       std::int64_t ms = 0;
       if (read_time_ms(value, ms) && ms >= option.least && ms <= option.most) return {};
@@ -148,13 +147,12 @@ std::string check_value(const Option& option, std::string_view value) {
 }
 
 std::string refuse_name(std::string_view name) {
+  if (name == "usesrc" || name == "interface") return "option " + in_quotes(name) + " must follow `source ADDRESS`";
   for (const Refused& refused : kRefused) {
     if (refused.name == name) return "option " + in_quotes(name) + " is not allowed: " + std::string(refused.why);
   }
-  std::vector<std::string_view> names;
-  for (const Option& option : kOptions) names.push_back(option.name);
-  return "option " + in_quotes(name) + " is not on the list of allowed server options" +
-         did_you_mean(nearest(name, names));
+  return "option " + in_quotes(name) + " is not on the list of HAProxy's server options" +
+         did_you_mean(nearest(name, haproxy::server_keyword_names()));
 }
 
 }  // namespace
@@ -176,17 +174,38 @@ std::string check_server_options(std::string_view said, std::string& clean) {
     return "has " + std::to_string(words.size()) + " words; HAProxy takes at most " + std::to_string(kWordsMax) +
            " besides shoal's own";
   }
+  bool follows_source = false;
   for (std::size_t i = 0; i < words.size(); ++i) {
-    const auto* option =
-        std::find_if(kOptions.begin(), kOptions.end(), [&](const Option& o) { return o.name == words[i]; });
-    if (option == kOptions.end()) return refuse_name(words[i]);
+    const std::string_view name = words[i];
+    const bool is_of_source = follows_source && (name == "usesrc" || name == "interface");
+    follows_source = is_of_source || name == "source";
+    const auto keyword = haproxy::find_server_keyword(is_of_source ? "source" : name);
+    if (!keyword || keyword->use == haproxy::ServerKeyword::Use::kReserved || !is_plain_word(name)) {
+      return refuse_name(name);
+    }
     if (!clean.empty()) clean += ' ';
-    clean += option->name;
-    if (option->takes == Takes::kNothing) continue;
-    if (++i == words.size()) return "option " + in_quotes(option->name) + " needs a value after it";
-    if (std::string wrong = check_value(*option, words[i]); !wrong.empty()) return wrong;
+    clean += name;
+    if (!keyword->has_value) continue;
+    if (++i == words.size()) return "option " + in_quotes(name) + " needs a value after it";
+    if (std::string wrong = check_value(name, words[i]); !wrong.empty()) return wrong;
     clean += ' ';
     clean += words[i];
+  }
+  if (clean.size() > kBytesMax) return "has " + std::to_string(clean.size()) + " bytes; at most 1024 are allowed";
+  return {};
+}
+
+std::string check_server_options_for(const Haproxy& settings, std::string_view clean) {
+  const haproxy::ServerWords words(clean);
+  if (settings.verify == Verify::kCheck && !words.has("check")) {
+    return "has no `check`, which haproxy.verify = \"check\" waits for; add it, or set haproxy.verify = \"connect\"";
+  }
+  if (settings.mode != Mode::kRuntime || settings.method == Method::kSlots) return {};
+  for (const haproxy::ServerWord& word : words.all()) {
+    if (word.use() != haproxy::ServerKeyword::Use::kFileOnly) continue;
+    return "has " + in_quotes(word.keyword) +
+           ", which HAProxy refuses for a server that is added at run time; write it on a `server-template` line and "
+           "set haproxy.method = \"slots\", or set haproxy.mode = \"reload\"";
   }
   return {};
 }

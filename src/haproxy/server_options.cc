@@ -1,15 +1,18 @@
 #include "haproxy/server_options.h"
 
 #include <charconv>
+#include <utility>
+#include <vector>
 
 namespace shoal::haproxy {
 namespace {
 
 constexpr std::size_t kWordsMax = 48;
+constexpr std::size_t kBytesMax = 1024;
 
 bool is_harmless(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view("_.:-/@,=+()!*%").find(c) != std::string_view::npos;
+         std::string_view("_.:-/@,=+()[]!*%").find(c) != std::string_view::npos;
 }
 
 /// 0 for what is no number.
@@ -32,29 +35,82 @@ Duration time_of(std::string_view word) {
   return std::chrono::milliseconds(value);
 }
 
+/// Empty if the text may go onto the socket.
+std::string_view objection_to(std::string_view text) {
+  std::size_t words = 0;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == ' ') continue;
+    if (!is_harmless(text[i])) return "server options have a character that may not reach HAProxy's socket";
+    const bool begins_word = i == 0 || text[i - 1] == ' ';
+    bytes += begins_word && words > 0 ? 2 : 1;
+    words += begins_word ? 1 : 0;
+  }
+  return words > kWordsMax || bytes > kBytesMax ? "server options are longer than 1024 bytes or 48 words" : "";
+}
+
+/// The check of a `server` line connects as its requests do, unless it has a port or address of its own. That of an
+/// added server has to be told to.
+void make_check_connect_like_requests(ServerWords& words) {
+  if (!words.has("check") || words.has("port") || words.has("addr")) return;
+  if (words.has("ssl") && words.find_setting("check-ssl") == nullptr) words.set({"check-ssl", {}});
+  const auto sends_proxy = [](const ServerWord& word) { return word.keyword.starts_with("send-proxy"); };
+  if (std::any_of(words.all().begin(), words.all().end(), sends_proxy)) words.set({"check-send-proxy", {}});
+}
+
+bool can_be_inherited(const ServerWord& word) {
+  const auto keyword = find_server_keyword(word.keyword);
+  if (!keyword || keyword->use == ServerKeyword::Use::kFileOnly || keyword->use == ServerKeyword::Use::kReserved) {
+    return false;
+  }
+  // A quoted value with a space in it would be read as further keywords.
+  return keyword->has_value != word.value.empty() && ServerWords(word.text()).all() == std::vector{word};
+}
+
 }  // namespace
 
-Result<ServerOptions> ServerOptions::parse(std::string_view text) {
-  ServerOptions out;
-  std::size_t words = 0;
-  std::string_view before;
-  while (true) {
-    while (!text.empty() && text.front() == ' ') text.remove_prefix(1);
-    if (text.empty()) return out;
-    const std::string_view word = text.substr(0, text.find(' '));
-    text.remove_prefix(word.size());
-    for (const char c : word) {
-      if (!is_harmless(c)) return Error{0, "server options have a character that may not reach HAProxy's socket"};
-    }
-    const bool fits = (out.text_.empty() || out.text_.append(" ")) && out.text_.append(word);
-    if (!fits || ++words > kWordsMax) return Error{0, "server options are longer than 1024 bytes or 48 words"};
-    if (word == "check") out.has_check_ = true;
-    if (before == "inter") out.inter_ = time_of(word);
-    if (before == "downinter") out.downinter_ = time_of(word);
-    if (before == "maxconn") out.maxconn_ = number_of(word);
-    if (before == "minconn") out.minconn_ = number_of(word);
-    before = word;
+ServerOptions::ServerOptions(const ServerWords& words, bool are_built_in)
+    : line_text_(words.text()), are_built_in_(are_built_in), has_check_(words.has("check")) {
+  ServerWords added = words;
+  make_check_connect_like_requests(added);
+  for (const ServerWord& word : added.all()) {
+    if (word.use() == ServerKeyword::Use::kNotNeeded) continue;
+    SHOAL_ASSERT((text_.empty() || text_.append(" ")) && text_.append(word.text()));
+    if (word.keyword == "inter") inter_ = time_of(word.value);
+    if (word.keyword == "downinter") downinter_ = time_of(word.value);
+    if (word.keyword == "maxconn") maxconn_ = number_of(word.value);
+    if (word.keyword == "minconn") minconn_ = number_of(word.value);
   }
+}
+
+Result<ServerOptions> ServerOptions::parse(std::string_view text, bool are_built_in) {
+  if (const std::string_view objection = objection_to(text); !objection.empty()) {
+    return Error{0, std::string(objection)};
+  }
+  return ServerOptions(ServerWords(text), are_built_in);
+}
+
+ServerOptions ServerOptions::inheriting(const ServerWords& default_server) const {
+  const ServerWords own(line_text_);
+  ServerWords inherited;
+  ServerWords result = own;
+  for (const ServerWord& word : default_server.all()) {
+    if (!can_be_inherited(word)) continue;
+    ServerWords more = inherited;
+    more.set(word);
+    ServerWords merged = are_built_in_ ? own : more;
+    merged.append(are_built_in_ ? more : own);
+    if (!objection_to(merged.text()).empty()) continue;
+    inherited = std::move(more);
+    result = std::move(merged);
+  }
+  return {result, are_built_in_};
+}
+
+ServerOptions ServerOptions::hashed_by_address() const {
+  ServerWords words(line_text_);
+  if (!words.has("hash-key")) words.set({"hash-key", "addr-port"});
+  return {words, are_built_in_};
 }
 
 }  // namespace shoal::haproxy

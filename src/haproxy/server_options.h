@@ -1,26 +1,38 @@
 // The operator's words behind `add server`. Which keywords and values make sense is settled where the operator is told
 // (config/server_options.h); here is the last line of defence: nothing that separates, quotes or escapes on the runtime
-// socket gets into a command, whoever made the text.
+// socket gets into a command, whoever made the text. The words are rewritten so that an added server behaves like a
+// `server` line that has them.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "base/containers.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "haproxy/server_keywords.h"
 
 namespace shoal::haproxy {
 
 class ServerOptions {
  public:
   ServerOptions() = default;  // No options, no check.
-  /// Refuses any byte but letters, digits, spaces and `_.:-/@,=+()!*%`, more than 1,024 bytes, and more than 48 words:
-  /// 2.6 cuts a command after 64 words without saying so, and shoal puts up to 8 of its own in front.
-  [[nodiscard]] static Result<ServerOptions> parse(std::string_view text);
+  /// Refuses any byte but letters, digits, spaces and `_.:-/@,=+()[]!*%`, more than 1,024 bytes, and more than 48
+  /// words: 2.6 cuts a command after 64 words without saying so, and shoal adds up to 13 of its own. `are_built_in`:
+  /// they are shoal's default, not the operator's choice.
+  [[nodiscard]] static Result<ServerOptions> parse(std::string_view text, bool are_built_in = false);
 
-  /// Single spaces between words, none at the ends.
+  /// With those words of `default-server` that an added server can have, and that fit. They override built-in options
+  /// and are overridden by the operator's.
+  [[nodiscard]] ServerOptions inheriting(const ServerWords& default_server) const;
+  /// With `hash-key addr-port`, unless there is a `hash-key` already.
+  [[nodiscard]] ServerOptions hashed_by_address() const;
+
+  /// For a `server` line in a file.
+  [[nodiscard]] const std::string& line_text() const { return line_text_; }
+  /// For `add server`. Single spaces between words, none at the ends.
   [[nodiscard]] std::string_view text() const { return text_.view(); }
   /// One of the words is `check`: such a server needs `enable health`.
   [[nodiscard]] bool has_check() const { return has_check_; }
@@ -30,7 +42,11 @@ class ServerOptions {
   [[nodiscard]] std::uint32_t connections_max() const { return maxconn_ == 0 ? 0 : std::max(maxconn_, minconn_); }
 
  private:
-  FixedString<1024> text_;
+  ServerOptions(const ServerWords& words, bool are_built_in);
+
+  std::string line_text_;
+  FixedString<1088> text_;  // With room for what is added to the longest options.
+  bool are_built_in_ = false;
   bool has_check_ = false;
   Duration inter_ = 2s;  // HAProxy's default.
   Duration downinter_{};

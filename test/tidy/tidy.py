@@ -12,7 +12,7 @@ import sys
 
 LAYERS = {
     "base": set(),
-    "config": {"base"},
+    "config": {"base", "haproxy"},
     "wire": {"base"},
     "swim": {"base", "wire"},
     "serf": {"base", "wire", "swim"},

@@ -63,11 +63,39 @@ TEST_CASE("keywords that are shoal's own, harmful or unknown are refused with th
   CHECK(names("2s", "not on the list"));
 }
 
+TEST_CASE("what some HAProxy accepts for an added server is accepted") {
+  for (const char* text :
+       {"hash-key addr-port", "source 10.0.0.1", "source [::1]:0 usesrc clientip interface eth0 check", "no-ssl",
+        "send-proxy-v2 proxy-v2-options authority,unique-id", "ssl allow-0rtt no-tls-tickets force-tlsv13",
+        "set-proxy-v2-tlv-fmt(0x20) %[src]", "strict-maxconn idle-ping 1d", "inter 500000us", "resolvers dns"}) {
+    CAPTURE(text);
+    std::string clean;
+    CHECK(check_server_options(text, clean).empty());
+    CHECK(clean == text);
+    CHECK(check_server_options_for(Haproxy{}, clean).empty());
+  }
+  CHECK(names("hash-key adr", "did you mean addr"));
+  CHECK(names("check usesrc clientip", "must follow `source"));
+  CHECK(names("source 10.0.0.1 usesrc", "needs a value"));
+  CHECK(names("guid a", "no two servers"));
+  CHECK(names("set-proxy-v2-tlv-fmt(<<) a", "not on the list"));
+  CHECK(names("sni " + std::string(1100, 'x'), "at most 1024"));
+}
+
+TEST_CASE("a keyword that only a line in a file can have is refused where servers are added at run time") {
+  Haproxy settings;
+  CHECK(check_server_options_for(settings, "check tcp-ut 5s").find("tcp-ut") != std::string::npos);
+  settings.mode = Mode::kReload;
+  CHECK(check_server_options_for(settings, "check tcp-ut 5s").empty());
+  settings.verify = Verify::kCheck;
+  CHECK(check_server_options_for(settings, "check no-check").find("has no `check`") != std::string::npos);
+}
+
 TEST_CASE("nothing that means something to the runtime socket gets through") {
   for (int byte = 0; byte < 256; ++byte) {
     const char c = static_cast<char>(byte);
     const bool word = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (word || std::string_view("._:/@,=+()!*%- \t\r\n").find(c) != std::string_view::npos) continue;
+    if (word || std::string_view("._:/@,=+()[]!*%- \t\r\n").find(c) != std::string_view::npos) continue;
     CAPTURE(byte);
     CHECK_FALSE(wrong_with(std::string("check sni a") + c + "show").empty());
     CHECK_FALSE(wrong_with(std::string("check") + c + "check").empty());

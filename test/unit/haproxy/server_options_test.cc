@@ -23,12 +23,52 @@ TEST_CASE("The limit of connections is what HAProxy makes of `maxconn` and `minc
   CHECK(limit("minconn 7") == 0);
 }
 
+TEST_CASE("The check connects as requests do, unless it has a port of its own") {
+  const auto added = [](const char* text) { return std::string(ServerOptions::parse(text).value().text()); };
+  CHECK(added("ssl verify none check") == "ssl verify none check check-ssl");
+  CHECK(added("check send-proxy-v2-ssl ssl") == "check send-proxy-v2-ssl ssl check-ssl check-send-proxy");
+  CHECK(added("check ssl send-proxy port 81") == "check ssl send-proxy port 81");
+  CHECK(added("check ssl no-check-ssl") == "check ssl");
+  CHECK(added("check check-ssl ssl") == "check check-ssl ssl");
+  CHECK(added("ssl send-proxy") == "ssl send-proxy");
+  CHECK(added("ssl check no-ssl resolvers dns") == "check");
+  CHECK(ServerOptions::parse("ssl check no-ssl").value().line_text() == "check no-ssl");
+}
+
+TEST_CASE("`default-server` overrides the built-in options, and is overridden by the operator's") {
+  const ServerWords defaults("inter 9s ssl verify none maxconn 7 weight 3 non-stick init-addr none made-up");
+  const auto merged = [&](const char* own, bool are_built_in) {
+    return ServerOptions::parse(own, are_built_in).value().inheriting(defaults);
+  };
+  CHECK(merged("check inter 2s", true).text() == "check inter 9s ssl verify none maxconn 7 check-ssl");
+  CHECK(merged("check inter 2s", true).connections_max() == 7);
+  CHECK(merged("check inter 2s no-ssl", false).text() == "verify none maxconn 7 check inter 2s");
+}
+
+TEST_CASE("A word of `default-server` that is unsafe on the socket or does not fit is left out") {
+  const auto inherit = [](const std::vector<std::string>& words) {
+    ServerWords defaults;
+    defaults.append(words);
+    return std::string(ServerOptions::parse("maxconn 5").value().inheriting(defaults).text());
+  };
+  CHECK(inherit({"sni", "a;disable", "tfo"}) == "tfo maxconn 5");
+  CHECK(inherit({"sni", "a backup", "tfo"}) == "tfo maxconn 5");
+  CHECK(inherit({"ciphers", std::string(1020, 'x'), "tfo"}) == "tfo maxconn 5");
+  CHECK(inherit({"tfo", "inter"}) == "tfo maxconn 5");
+  CHECK(inherit({"source", "::", "usesrc", "client"}) == "source :: usesrc client maxconn 5");
+}
+
+TEST_CASE("The operator's `hash-key` stays") {
+  CHECK(ServerOptions::parse("check").value().hashed_by_address().text() == "check hash-key addr-port");
+  CHECK(ServerOptions::parse("hash-key id").value().hashed_by_address().text() == "hash-key id");
+}
+
 TEST_CASE("No separator, quote, escape or control byte of the socket gets through") {
   for (int byte = 0; byte < 256; ++byte) {
     const char c = static_cast<char>(byte);
     const std::string text = std::string("sni a") + c + "b";
     const bool letter_or_digit = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-    const bool harmless = letter_or_digit || std::string(" _.:-/@,=+()!*%").find(c) != std::string::npos;
+    const bool harmless = letter_or_digit || std::string(" _.:-/@,=+()[]!*%").find(c) != std::string::npos;
     INFO("byte " << byte);
     CHECK(ServerOptions::parse(text).ok() == (harmless && byte != 0));
   }
