@@ -4,10 +4,12 @@
 #include <array>
 #include <charconv>
 #include <optional>
-#include <unordered_set>
+#include <unordered_map>
 #include <utility>
 
 #include "base/saved_text.h"
+
+#include "haproxy/server_id.h"
 
 namespace shoal::haproxy {
 namespace {
@@ -201,16 +203,17 @@ RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const Opt
     copy(from, marker.end);
     from = marker.resume;
     const std::string_view words = options(marker.pool.view());
-    std::unordered_set<std::uint32_t> ids;
+    std::unordered_map<std::uint32_t, Endpoint> ids;
     const auto first =
         std::find_if(servers.begin(), servers.end(), [&marker](const FileServer& s) { return s.pool == marker.pool; });
     for (auto server = first; server != servers.end() && server->pool == marker.pool; ++server) {
       if (server != first && server->name == std::prev(server)->name) continue;
       // HAProxy refuses a file in which two have the same.
-      std::uint32_t id = 0;
-      for (std::uint32_t attempt = 0; id == 0 || !ids.insert(id).second; ++attempt) {
-        id = server_id(server->name, attempt);
+      ServerId free_id(server->address);
+      while (!ids.emplace(free_id.value(), server->address).second) {
+        free_id.on_taken(same_place(ids[free_id.value()], server->address));
       }
+      const std::uint32_t id = free_id.value();
       out.text += marker.indent + "server ";
       out.text += server->name.view();
       out.text += ' ';

@@ -57,4 +57,10 @@ std::string_view fault_of_balance(std::string_view version, std::string_view alg
   return found == kFaults.end() ? std::string_view() : found->text;
 }
 
+// "BUG/MAJOR: lb-chash: fix key calculation when using default hash-key id". Late releases of 3.0 and 3.1 have it too.
+bool hashes_ids_twice(std::string_view version) {
+  const auto release = parse_release(version);
+  return release && *release >= Release{3, 0, 0} && *release < Release{3, 2, 7};
+}
+
 }  // namespace shoal::haproxy

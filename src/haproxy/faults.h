@@ -7,5 +7,8 @@ namespace shoal::haproxy {
 
 /// What is wrong with `balance ALGORITHM` in the release of this `Version:`, and what to do. Empty: nothing known.
 [[nodiscard]] std::string_view fault_of_balance(std::string_view version, std::string_view algorithm);
+/// This release may place servers on the ring of a consistent hash otherwise than ServerId expects, so that a restarted
+/// task gets other keys. `hash-key addr-port` avoids that.
+[[nodiscard]] bool hashes_ids_twice(std::string_view version);
 
 }  // namespace shoal::haproxy

@@ -307,10 +307,6 @@ Level parse_level(std::string_view reply) {
   return text == "admin" ? Level::kAdmin : Level::kUnknown;
 }
 
-std::uint32_t server_id(const ServerName& name, std::uint32_t attempt) {
-  return static_cast<std::uint32_t>(hash64(as_bytes(name.view()), attempt) % 0x7fffffff) + 1;
-}
-
 bool is_name(std::string_view text, std::size_t size_max) {
   if (text.empty() || text.size() > size_max) return false;
   return std::all_of(text.begin(), text.end(), [](char c) {

@@ -82,10 +82,6 @@ class CheckedName {
 using BackendName = CheckedName<64>;
 using ServerName = CheckedName<128>;
 
-/// The id that shoal gives a server: 1 to 2^31-1, the same in every HAProxy, so that consistent hashing agrees. The
-/// next attempt is for one whose id another server of the pool has.
-[[nodiscard]] std::uint32_t server_id(const ServerName& name, std::uint32_t attempt);
-
 enum class CommandKind : std::uint8_t {
   kShowInfo,
   kShowBackend,       // The names of all pools.

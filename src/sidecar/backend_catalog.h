@@ -7,6 +7,7 @@
 
 #include "announce/messages.h"
 #include "haproxy/runtime_session.h"
+#include "sidecar/backend_options.h"
 #include "sidecar/options.h"
 #include "sidecar/pool_facts.h"
 #include "sidecar/reporter.h"
@@ -37,6 +38,9 @@ class BackendCatalog {
   /// HAProxy's id of it; 0 = not known.
   [[nodiscard]] std::uint32_t id_of(std::string_view backend) const { return facts_.id_of(backend); }
   [[nodiscard]] const FixedVector<PoolFact>& all() const { return facts_.all(); }
+  /// With which a server is added to it.
+  [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const;
+  [[nodiscard]] BackendOptions& options() { return backend_options_; }
 
   // Faults, each with its fix; empty = none is known. REQUIRES: this connection's table has been read.
   /// `setting` is the one that names the backend.
@@ -68,6 +72,8 @@ class BackendCatalog {
   bool has_more_names_ = false;
   std::uint64_t names_hash_ = 0;
   PoolFacts facts_;
+  BackendOptions backend_options_{options_};
+  bool needs_hash_key_ = false;  // In backends that hash.
   // Outlives a reload: the next process has the same configuration, as a rule, and clients keep their cookies.
   ZeroedArray<bool> needs_cookie_key_{ServerTable::kBackendsMax + 1};
   std::uint64_t reported_fault_hash_ = 0;

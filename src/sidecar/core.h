@@ -48,6 +48,10 @@ class Core final {
   /// Other settings for who may join which backend, new servers, the floor, grace and the interval; of all others the
   /// old ones stay. In force as soon as no command is under way.
   void change(Instant now, const Options& options, Outbox& out);
+  /// What the servers that are added to this HAProxy from now on inherit (haproxy.inherit_default_server).
+  void set_default_servers(std::size_t proxy, DefaultServers servers) {
+    proxies_[proxy].backend_options().set_default_servers(std::move(servers));
+  }
 
   // Records. What the queries write into the registry is acted upon with the next input.
   /// What an operator wants of the node's server, from its tag.

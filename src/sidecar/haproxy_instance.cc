@@ -51,9 +51,9 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       floor_(shared.goal_inputs(), table_, shared.connects, schedule_),
       old_(shared.goal_inputs(), table_),
       adoption_(shared.goal_inputs(), table_, shared.strangers),
-      checks_(options_, table_, crashes_, schedule_),
+      checks_(options_, backends_, table_, crashes_, schedule_),
       requests_(table_, slots_.slots(), registry_.server_prefix()),
-      reader_(shared.goal_inputs(), table_, slots_, adoption_, drains_, floor_, old_),
+      reader_(shared.goal_inputs(), table_, backends_, slots_, adoption_, drains_, floor_, old_),
       batch_(options_, session_, table_, backends_),
       next_read_at_(now),
       next_batch_at_(now) {}
@@ -289,7 +289,7 @@ void HaproxyInstance::on_step_reply(Instant now, const haproxy::SessionEvent& ev
     case Outcome::kAlreadyThere:
     case Outcome::kNoSuchServer:
     case Outcome::kNotInMaintenance: return;  // The table will show what is there.
-    case Outcome::kIdTaken: return server.retry.on_id_taken();
+    case Outcome::kIdTaken: return server.retry.on_id_taken(is_id_taken_at_same_endpoint(server, table_, registry_));
     case Outcome::kStillUsed: server.count_delete_refusal(); return server.retry.on_still_in_use(now, retry_policy_);
     case Outcome::kFixedWeights:
       if (slots_.on_fixed_weights(server, batch_.last_sent())) return;
@@ -325,6 +325,7 @@ void HaproxyInstance::refuse(Instant now, Server& server, haproxy::Outcome why, 
 
 void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   batch_.clear();
+  backends_.options().begin_batch();
   const bool has_steps = has_read_ && schedule_.is_due(now) && plan_steps(now, report);
   const bool reads_table = !has_read_ || now >= next_read_at_;
   if (reads_table) backends_.query_names();
@@ -395,6 +396,7 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
   const bool needs_slot = planned.step == Step::kAdd && slots_.uses_slots(server.backend_number, session_.traits());
   if (needs_slot && !assign_slot(now, row, report)) return true;
   planned.weight = slots_.allowed_weight(server, planned.weight);
+  if (planned.step == Step::kAdd) server.retry.choose_id(endpoint_of(server, registry_));
   if (options_.dry_run) {
     const bool is_logged = log_dry_run(commands_for(planned), number_, server.dry_run_hash, report.dry_run_lines());
     if (!is_logged) schedule_.plan_all_at(now + options_.batch_gap);
@@ -474,7 +476,7 @@ StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {
   const Server& server = table_[planned.row];
   const StepContext context{
       .traits = session_.traits(),
-      .server_options = options_.server_options_of(server.backend.view()),
+      .server_options = backends_.server_options(server.backend.view()),
       .name = name_in_haproxy(server, registry_.server_prefix()),
       .endpoint = planned.step == Step::kAdd ? registry_[server.task.record()].endpoint() : Endpoint{},
       .backend = backends_.find(server.backend.view()),

@@ -53,6 +53,7 @@ class HaproxyInstance final {
   void advance(Instant now, Outbox& out);
   [[nodiscard]] Instant next_deadline() const;
 
+  [[nodiscard]] BackendOptions& backend_options() { return backends_.options(); }
   [[nodiscard]] RemovalFloor& floor() { return floor_; }
   [[nodiscard]] const RemovalFloor& floor() const { return floor_; }
   [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }

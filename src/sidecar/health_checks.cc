@@ -22,7 +22,7 @@ void HealthChecks::on_step(Server& server, Step step) {
 void HealthChecks::on_command(Instant now, Server& server, const haproxy::Command& command) {
   if (command.kind == haproxy::CommandKind::kAddServer) server.check.has_init_state_ = command.init_down;
   if (command.kind != haproxy::CommandKind::kEnableHealth) return;
-  crashes_.checks_begin(now, server.backend_number, options_.server_options_of(server.backend.view()).check_interval());
+  crashes_.checks_begin(now, server.backend_number, backends_.server_options(server.backend.view()).check_interval());
 }
 
 void HealthChecks::on_process_replaced(Server& server) {

@@ -7,6 +7,7 @@
 
 #include "base/time.h"
 #include "haproxy/runtime_session.h"
+#include "sidecar/backend_catalog.h"
 #include "sidecar/crashes.h"
 #include "sidecar/options.h"
 #include "sidecar/plan_schedule.h"
@@ -17,8 +18,14 @@ namespace shoal::sidecar {
 
 class HealthChecks {
  public:
-  HealthChecks(const Options& options, ServerTable& table, Crashes& crashes, PlanSchedule& schedule)
-      : options_(options), table_(table), crashes_(crashes), schedule_(schedule), poll_(options.check_poll_min) {}
+  HealthChecks(const Options& options, const BackendCatalog& backends, ServerTable& table, Crashes& crashes,
+               PlanSchedule& schedule)
+      : options_(options),
+        backends_(backends),
+        table_(table),
+        crashes_(crashes),
+        schedule_(schedule),
+        poll_(options.check_poll_min) {}
 
   /// Whether the check may start as soon as the server is enabled.
   [[nodiscard]] bool may_start(const Server& server) const;
@@ -37,6 +44,7 @@ class HealthChecks {
 
  private:
   const Options& options_;
+  const BackendCatalog& backends_;
   ServerTable& table_;
   Crashes& crashes_;
   PlanSchedule& schedule_;

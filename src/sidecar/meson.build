@@ -1,4 +1,4 @@
-sidecar_sources = files('admission.cc', 'adoption.cc', 'answers.cc', 'backend_catalog.cc', 'batch.cc', 'config_sync.cc',
+sidecar_sources = files('admission.cc', 'adoption.cc', 'answers.cc', 'backend_catalog.cc', 'backend_options.cc', 'batch.cc', 'config_sync.cc',
   'connects.cc', 'core.cc', 'core_connects.cc', 'core_file.cc', 'core_keys.cc', 'crashes.cc', 'desired_state.cc',
   'drain_poller.cc', 'explain.cc', 'file_servers.cc', 'floor.cc', 'foreign.cc', 'haproxy_instance.cc',
   'health_checks.cc', 'key_facts.cc', 'last_pool.cc', 'old_processes.cc', 'outbox.cc', 'places.cc', 'pool_facts.cc',

@@ -190,8 +190,8 @@ class Server {
   [[nodiscard]] bool is_listed() const { return is_listed_; }
   /// HAProxy's id of it; 0 = not known.
   [[nodiscard]] std::uint32_t id() const { return id_; }
-  /// The id that shoal gives it: the same in every HAProxy, so that consistent hashing agrees.
-  [[nodiscard]] std::uint32_t preferred_id() const { return haproxy::server_id(name, retry.id_attempt()); }
+  /// The id that shoal gives it: see haproxy::ServerId. 0 until it is added.
+  [[nodiscard]] std::uint32_t preferred_id() const { return retry.id(); }
   // When it was last seen, in this or an earlier process.
   [[nodiscard]] bool was_in_rotation() const { return was_in_rotation_; }
   [[nodiscard]] bool was_enabled() const { return was_enabled_; }

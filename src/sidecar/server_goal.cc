@@ -89,6 +89,16 @@ bool waits_for_successor(const Server& server, const ServerTable& table, const R
   return next == nullptr || !next->observed().in_rotation() || !same_place(next->observed().address, task->endpoint());
 }
 
+bool is_id_taken_at_same_endpoint(const Server& server, const ServerTable& table, const Registry& registry) {
+  for (std::uint32_t row = 0; row < table.size(); ++row) {
+    const Server& other = table[row];
+    const std::uint32_t id = other.observed().present ? other.id() : other.preferred_id();
+    if (id != server.preferred_id() || &other == &server || !other.used || other.backend != server.backend) continue;
+    if (same_place(endpoint_of(other, registry), endpoint_of(server, registry))) return true;
+  }
+  return false;
+}
+
 Endpoint endpoint_of(const Server& server, const Registry& registry) {
   const TaskRecord* const task = server.observed().present ? nullptr : task_of(server, registry);
   return task != nullptr ? task->endpoint() : server.observed().address;

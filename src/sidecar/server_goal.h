@@ -39,5 +39,8 @@ struct GoalInputs {
 
 /// Where HAProxy sends the server's requests, or will once it has the server again. Its task may have moved since.
 [[nodiscard]] Endpoint endpoint_of(const Server& server, const Registry& registry);
+/// The id that it was to get belongs to another server at its endpoint, as a rule that of its task's last start.
+[[nodiscard]] bool is_id_taken_at_same_endpoint(const Server& server, const ServerTable& table,
+                                                const Registry& registry);
 
 }  // namespace shoal::sidecar

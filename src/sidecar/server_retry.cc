@@ -24,8 +24,8 @@ void ServerRetry::on_reconnect() {
   clear_refusal();
 }
 
-void ServerRetry::on_id_taken() {
-  ++id_attempt_;
+void ServerRetry::on_id_taken(bool by_same_endpoint) {
+  id_.on_taken(by_same_endpoint);
   on_progress();
 }
 

@@ -9,6 +9,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "haproxy/runtime_codec.h"
+#include "haproxy/server_id.h"
 #include "sidecar/reconciler.h"
 
 namespace shoal::sidecar {
@@ -34,8 +35,10 @@ class ServerRetry {
   /// A new connection starts without waits and refusals.
   void on_reconnect();
 
+  /// The server is about to be added at this endpoint.
+  void choose_id(const Endpoint& endpoint) { id_.set_endpoint(endpoint); }
   /// `add server` found the id taken: the next id is tried at once.
-  void on_id_taken();
+  void on_id_taken(bool by_same_endpoint);
   /// `del server` found connections attached.
   void on_still_in_use(Instant now, const RetryPolicy& policy) { back_off(now, policy.repeat_min, policy); }
   /// HAProxy refused a command of batch `batch`. False if it had already refused one of that batch: the first reply
@@ -65,7 +68,7 @@ class ServerRetry {
   [[nodiscard]] bool is_refused() const { return refusal_ != haproxy::Outcome::kDone; }
   [[nodiscard]] haproxy::Outcome refusal() const { return refusal_; }
   [[nodiscard]] std::string_view refusal_text() const { return refusal_text_; }
-  [[nodiscard]] std::uint32_t id_attempt() const { return id_attempt_; }
+  [[nodiscard]] std::uint32_t id() const { return id_.value(); }
 
  private:
   void back_off(Instant now, Duration first, const RetryPolicy& policy);
@@ -74,7 +77,7 @@ class ServerRetry {
   std::uint64_t last_batch_ = 0;
   std::uint64_t refused_in_batch_ = 0;
   std::uint32_t failures_ = 0;  // In a row.
-  std::uint32_t id_attempt_ = 0;
+  haproxy::ServerId id_;
   Step last_step_ = Step::kNone;  // Since HAProxy's row last changed.
   haproxy::Outcome refusal_ = haproxy::Outcome::kDone;
   bool in_doubt_ = false;

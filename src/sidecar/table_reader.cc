@@ -51,9 +51,8 @@ bool TableReader::read_row(Instant now, std::uint32_t row, std::string_view repl
     return true;
   }
   // `show stat` does not say whether a server was added with `check`.
-  shown->row.has_check = server.observed().present
-                             ? server.observed().has_check
-                             : inputs_.options.server_options_of(server.backend.view()).has_check();
+  shown->row.has_check = server.observed().present ? server.observed().has_check
+                                                   : backends_.server_options(server.backend.view()).has_check();
   on_present(now, row, shown->row, report);
   return true;
 }

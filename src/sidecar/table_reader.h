@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "haproxy/runtime_codec.h"
 #include "sidecar/adoption.h"
+#include "sidecar/backend_catalog.h"
 #include "sidecar/drain_poller.h"
 #include "sidecar/old_processes.h"
 #include "sidecar/removal_floor.h"
@@ -20,9 +21,16 @@ namespace shoal::sidecar {
 
 class TableReader {
  public:
-  TableReader(const GoalInputs& inputs, ServerTable& table, SlotAllocator& slots, Adoption& adoption,
-              DrainPoller& drains, const RemovalFloor& floor, const OldProcesses& old)
-      : inputs_(inputs), table_(table), slots_(slots), adoption_(adoption), drains_(drains), floor_(floor), old_(old) {}
+  TableReader(const GoalInputs& inputs, ServerTable& table, const BackendCatalog& backends, SlotAllocator& slots,
+              Adoption& adoption, DrainPoller& drains, const RemovalFloor& floor, const OldProcesses& old)
+      : inputs_(inputs),
+        table_(table),
+        backends_(backends),
+        slots_(slots),
+        adoption_(adoption),
+        drains_(drains),
+        floor_(floor),
+        old_(old) {}
 
   enum class Result : std::uint8_t {
     kMalformed,  // Nothing has changed.
@@ -45,6 +53,7 @@ class TableReader {
 
   GoalInputs inputs_;
   ServerTable& table_;
+  const BackendCatalog& backends_;
   SlotAllocator& slots_;
   Adoption& adoption_;
   DrainPoller& drains_;

@@ -288,7 +288,7 @@ class SidecarSwarm {
   /// A foreign server gets the id that shoal derives for this one.
   void take_id(std::size_t task) {
     const Start& start = start_at(task);
-    const std::uint64_t id = hash64(as_bytes(start.server), 0) % 0x7fffffff + 1;
+    const std::uint64_t id = haproxy::ServerId(start.place).value();
     any_host().by_hand(Hand::kForeign, "add server " + start.pool + "/squatter" + std::to_string(++ids_) +
                                            " 10.9.9.9:80 weight 1 id " + std::to_string(id));
   }

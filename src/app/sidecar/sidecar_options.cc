@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "config/settings.h"
+
 namespace shoal::app {
 namespace {
 
@@ -34,6 +36,7 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   options.reads_only = config.haproxy.mode != config::Mode::kRuntime;
   const bool is_checked = config.haproxy.verify == config::Verify::kCheck;
   options.policy.verify = config.haproxy.verify == config::Verify::kConnect || (is_checked && options.reads_only);
+  options.writes_file = !config.haproxy.config_file.empty();
   options.dry_run = config.haproxy.dry_run;
   options.method = method_of(config.haproxy.method);
   options.needs_default_pool = config.haproxy.is_backend_given;
@@ -43,7 +46,8 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
     if (name && !options.policy.pools.full()) options.policy.pools.push_back(*name);
   }
   // config has checked the words.
-  options.server_options = *haproxy::ServerOptions::parse(config.haproxy.server_options);
+  const bool are_built_in = config.haproxy.server_options == config::find_setting("haproxy.server_options")->fallback;
+  options.server_options = *haproxy::ServerOptions::parse(config.haproxy.server_options, are_built_in);
   for (const config::PoolOptions& of_pool : config.haproxy.pools) {
     options.pool_options.push_back(
         {*haproxy::BackendName::parse(of_pool.pool), *haproxy::ServerOptions::parse(of_pool.server_options)});

@@ -8,6 +8,8 @@
 
 #include "base/rng.h"
 
+#include "haproxy/server_id.h"
+
 namespace shoal::haproxy::config_template_test {
 namespace {
 
@@ -53,9 +55,9 @@ TEST_CASE("Servers stand below their backend's marker, by name, and everything e
       parsed(kPlain).render({server("web", "shoal-b-1", "10.0.0.8:8080", 7),
                              server("api", "shoal-c-1", "[fd00::1]:9000"), server("web", "shoal-a-1", "10.0.0.7:8080")},
                             some_options);
-  const std::string a = std::to_string(server_id(*ServerName::parse("shoal-a-1"), 0));
-  const std::string b = std::to_string(server_id(*ServerName::parse("shoal-b-1"), 0));
-  const std::string c = std::to_string(server_id(*ServerName::parse("shoal-c-1"), 0));
+  const std::string a = std::to_string(ServerId(*Endpoint::parse("10.0.0.7:8080")).value());
+  const std::string b = std::to_string(ServerId(*Endpoint::parse("10.0.0.8:8080")).value());
+  const std::string c = std::to_string(ServerId(*Endpoint::parse("[fd00::1]:9000")).value());
   CHECK(rendered.text ==
         "defaults\n  mode http\n"
         "backend web\n"

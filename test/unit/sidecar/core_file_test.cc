@@ -31,7 +31,7 @@ struct File {
     h.haproxy().reload();
     for (const haproxy::FileServer& s : servers) {
       h.haproxy().put("shoal", {std::string(s.name.view()), std::string(to_text(s.address.addr).view()), s.address.port,
-                                haproxy::server_id(s.name, 0), 0, false, s.weight, true});
+                                haproxy::ServerId(s.address).value(), 0, false, s.weight, true});
     }
   }
 

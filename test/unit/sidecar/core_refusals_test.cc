@@ -154,7 +154,21 @@ TEST_CASE("A taken id is no obstacle") {
   Harness other;
   other.haproxy().put("shoal", {"static", "10.9.9.9", 80, id, 0, false, 1});
   other.serve("web-1", 1);
-  CHECK(other.haproxy().find("shoal", "shoal-web-1-1")->id != id);
+  CHECK(other.haproxy().find("shoal", "shoal-web-1-1")->id % (1U << 20U) != id);  // Or they share all keys.
+}
+
+TEST_CASE("A task that is restarted at its endpoint keeps its position in a consistent hash") {
+  Harness h;
+  h.serve("web-1", 1);
+  const auto id = h.haproxy().only("shoal")->id;
+  for (const std::uint64_t start : {2U, 3U}) {
+    h.depart("web-1", start - 1, 2);
+    h.run(100ms);
+    h.announce("web-1", Harness::word(start, 1));
+    h.run(100ms);
+    REQUIRE(h.standing("web-1", start).in_rotation);
+    CHECK(h.haproxy().find("shoal", "shoal-web-1-" + std::to_string(start))->id == id + ((start - 1) << 20U));
+  }
 }
 
 TEST_CASE("Hostile names, pools and addresses put no byte of theirs on the socket") {

@@ -11,7 +11,7 @@ using namespace shoal::sidecar;
 
 struct Fixture : ConnectedParts {
   Crashes crashes{ServerTable::kBackendsMax + 1};
-  HealthChecks checks{options, table, crashes, schedule};
+  HealthChecks checks{options, backends, table, crashes, schedule};
 };
 
 TEST_CASE_FIXTURE(Fixture, "After a crash checks are withheld, then started for one backend at a time") {

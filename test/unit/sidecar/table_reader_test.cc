@@ -23,7 +23,7 @@ struct Fixture : ConnectedParts {
   Adoption adoption{inputs, table, strangers};
   RemovalFloor floor{inputs, table, connects, schedule};
   OldProcesses old{inputs, table};
-  TableReader reader{inputs, table, allocator, adoption, drains, floor, old};
+  TableReader reader{inputs, table, backends, allocator, adoption, drains, floor, old};
 };
 
 TEST_CASE_FIXTURE(Fixture, "A server's row follows HAProxy's table, and each transition is logged once") {

@@ -1,0 +1,27 @@
+#include "haproxy/server_id.h"
+
+#include "base/hash.h"
+
+namespace shoal::haproxy {
+namespace {
+
+constexpr std::uint32_t kRingPositions = 1U << 20U;  // HAProxy multiplies the id by 4,096 in 32 bits.
+constexpr std::uint32_t kIdMax = 0x7fffffff;
+
+}  // namespace
+
+ServerId::ServerId(const Endpoint& endpoint)
+    : endpoint_hash_(static_cast<std::uint32_t>(hash64(as_bytes(to_text(endpoint).view())))),
+      value_(endpoint_hash_ % (kRingPositions - 1) + 1) {}
+
+void ServerId::set_endpoint(const Endpoint& endpoint) {
+  const ServerId fresh(endpoint);
+  if (value_ == 0 || fresh.endpoint_hash_ != endpoint_hash_) *this = fresh;
+}
+
+void ServerId::on_taken(bool by_same_endpoint) {
+  const bool keeps_position = by_same_endpoint && value_ <= kIdMax - kRingPositions;
+  value_ = keeps_position ? value_ + kRingPositions : value_ % kRingPositions % (kRingPositions - 1) + 1;
+}
+
+}  // namespace shoal::haproxy

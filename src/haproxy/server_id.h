@@ -1,0 +1,30 @@
+// The ids that shoal gives its servers. HAProxy derives a server's points on the ring of a consistent hash from the low
+// 20 bits of its id. Those come from the server's address and port, so every HAProxy agrees on the ring, and a task
+// that is restarted there gets its keys back. The high bits tell it from its predecessor, which may still have the id.
+#pragma once
+
+#include <cstdint>
+
+#include "base/endpoint.h"
+
+namespace shoal::haproxy {
+
+class ServerId {
+ public:
+  ServerId() = default;
+  explicit ServerId(const Endpoint& endpoint);
+
+  /// 1 to 2^31-1; 0 without an endpoint.
+  [[nodiscard]] std::uint32_t value() const { return value_; }
+  /// Starts afresh if the endpoint is another one.
+  void set_endpoint(const Endpoint& endpoint);
+  /// Another server of the backend has the id. If that has the same endpoint, the next id has the same points on the
+  /// ring; otherwise other points, or one of the two would get no requests.
+  void on_taken(bool by_same_endpoint);
+
+ private:
+  std::uint32_t endpoint_hash_ = 0;
+  std::uint32_t value_ = 0;
+};
+
+}  // namespace shoal::haproxy

@@ -1,0 +1,109 @@
+"""An added server behaves like a `server` line with the same words."""
+import subprocess
+
+from harness import HAProxy, check, free_port, http_get, test, wait_until
+
+CONFIG = """global
+    stats socket {socket} mode 600 level admin
+defaults
+    mode http
+    timeout connect 1s
+    timeout client 10s
+    timeout server 10s
+    {defaults}
+frontend www
+    bind 127.0.0.1:{port}
+    default_backend web
+backend web
+    {backend}
+"""
+# HAProxy is the worker too: it speaks TLS and the PROXY protocol, and says what it saw of the connection.
+WORKER = """defaults
+    mode http
+    timeout client 10s
+frontend worker
+    bind fd@3 {bind}
+    http-request return status 200 content-type text/plain lf-string "%[src] tls=%[ssl_fc] proxy=%[fc_rcvd_proxy]"
+"""
+
+
+def configured(scene, backend, defaults=""):
+    haproxy = HAProxy(scene)
+    with open(haproxy.config, "w", encoding="utf-8") as f:
+        f.write(CONFIG.format(socket=haproxy.socket, port=haproxy.http_port, backend=backend, defaults=defaults))
+    return haproxy.start()
+
+
+def certificate(scene):
+    path = scene.path("worker.pem")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days",
+                    "2", "-subj", "/CN=worker", "-keyout", path + ".key", "-out", path], check=True, capture_output=True)
+    return path
+
+
+def start_worker(scene, sidecar, bind):
+    with open(scene.path("worker.cfg"), "w", encoding="utf-8") as f:
+        f.write(WORKER.format(bind=bind))
+    worker = {"command": ["haproxy", "-db", "-f", scene.path("worker.cfg")]}
+    return scene.task(sidecar, "one", more={"worker": worker})
+
+
+def stat_of(haproxy, node):
+    """Its row of `show stat`, by column; {} while it has none."""
+    head, *rows = [line.split(",") for line in haproxy.tell("show stat web 4 -1").lstrip("# ").splitlines()]
+    return next((dict(zip(head, row)) for row in rows if row[1].startswith(f"shoal-{node}-")), {})
+
+
+def wait_for_passed_check(haproxy):
+    wait_until(lambda: stat_of(haproxy, "one").get("check_status") == "L7OK", 15, "a check that the worker passes")
+
+
+@test()
+def test_the_check_of_an_added_server_uses_tls_and_the_proxy_protocol_as_its_requests_do(scene):
+    haproxy = configured(scene, "option httpchk")
+    options = "check inter 200 ssl verify none allow-0rtt send-proxy-v2 proxy-v2-options crc32c source 127.0.0.9"
+    sidecar = scene.sidecar(haproxy, more={"haproxy": {"server_options": options}})
+    start_worker(scene, sidecar, f"accept-proxy ssl crt {certificate(scene)}")
+    wait_for_passed_check(haproxy)
+    haproxy.wait_in_rotation("one")
+    answer = http_get(haproxy.http_port)
+    check(answer[0] == 200 and answer[2].endswith("tls=1 proxy=1"), f"the worker saw {answer}")
+
+
+@test()
+def test_source_and_an_option_that_only_undoes_another_are_accepted(scene):
+    haproxy = configured(scene, "option httpchk")
+    options = "ssl check inter 200 source 127.0.0.9 no-ssl no-send-proxy-v2-ssl init-addr none"
+    start_worker(scene, scene.sidecar(haproxy, more={"haproxy": {"server_options": options}}), "")
+    wait_for_passed_check(haproxy)
+    haproxy.wait_in_rotation("one")
+    answer = http_get(haproxy.http_port)
+    check(answer[2] == "127.0.0.9 tls=0 proxy=0", f"the worker saw {answer}")
+
+
+def keys_stay_when_a_task_is_restarted(scene, haproxy, sidecar):
+    def owners():
+        return [http_get(haproxy.http_port, f"/key-{key}")[2].split()[0] for key in range(150)]
+
+    def start(name):
+        return scene.task(sidecar, name, more={"task": {"listen": f"127.0.0.1:{ports[name]}"}})
+
+    ports = {name: free_port() for name in ("one", "two", "three")}
+    tasks = {name: start(name) for name in ports}
+    haproxy.wait_in_rotation(*ports)
+    before = owners()
+    check(len(set(before)) == 3, f"the keys are at {set(before)}")
+    seen = set()
+    for _ in range(2):  # The servers of its earlier starts are still there, and have their ids.
+        seen |= {s.name for s in haproxy.servers()}
+        tasks["two"].stop()
+        tasks["two"] = start("two")
+        wait_until(lambda: any(s.in_rotation and s.name not in seen for s in haproxy.servers()), 15, "its new server")
+        moved = sum(a != b for a, b in zip(before, owners()))
+        check(moved == 0, f"{moved} of {len(before)} keys have moved")
+
+
+@test()
+def test_a_restarted_task_gets_its_keys_of_a_consistent_hash_back(scene):
+    haproxy = configured(scene, "balance uri\n    hash-type consistent")
+    keys_stay_when_a_task_is_restarted(scene, haproxy, scene.sidecar(haproxy))

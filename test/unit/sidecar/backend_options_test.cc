@@ -1,0 +1,55 @@
+#include "sidecar/backend_options.h"
+
+#include <doctest/doctest.h>
+
+#include "harness.h"
+
+namespace shoal::sidecar::backend_options_test {
+
+TEST_CASE("Each HAProxy's servers inherit from its own `default-server`, and follow changed settings") {
+  Options options = Harness::default_options(2);
+  Harness h(options);
+  h.core->set_default_servers(1, {{"shoal", haproxy::ServerWords("send-proxy")}, {"other", {}}});
+  h.serve("web-1", 1);
+  CHECK(h.sent("send-proxy", 0) == 0);
+  CHECK(h.sent(" send-proxy check inter 2s ", 1) == 1);
+
+  options.server_options = *haproxy::ServerOptions::parse("maxconn 9");
+  Outbox out(2, options.session, false);
+  h.core->change(h.now, options, out);
+  h.serve("web-2", 2);
+  CHECK(h.sent(" send-proxy maxconn 9", 1) == 1);
+}
+
+TEST_CASE("What commands under way have borrowed stays until the next batch") {
+  const Options options = Harness::default_options();
+  BackendOptions backends(options);
+  backends.set_default_servers({{"web", haproxy::ServerWords("tfo")}});
+  backends.begin_batch();
+  const haproxy::ServerOptions& borrowed = backends.of("web", false);
+  backends.set_default_servers({});
+  CHECK(&backends.of("web", false) == &borrowed);
+  CHECK(borrowed.text().starts_with("tfo "));
+  backends.begin_batch();
+  CHECK(backends.of("web", false).text() == options.server_options.text());
+}
+
+TEST_CASE("`hash-key` is added only where the release needs it, the backend hashes and no file is written") {
+  const auto has_key = [](const char* version, const char* algorithm, bool writes_file) {
+    Options options = Harness::default_options();
+    options.writes_file = writes_file;
+    Harness h(options);
+    h.haproxy().set_version(version);
+    h.haproxy().backend("shoal").algorithm = algorithm;
+    h.serve("web-1", 1);
+    return h.sent("hash-key addr-port") == 1;
+  };
+  CHECK(has_key("3.0.11-1", "uri", false));
+  CHECK(has_key("3.2.6", "source", false));
+  CHECK(!has_key("3.2.7", "uri", false));
+  CHECK(!has_key("2.6.12", "uri", false));
+  CHECK(!has_key("3.0.11-1", "roundrobin", false));
+  CHECK(!has_key("3.0.11-1", "uri", true));
+}
+
+}  // namespace shoal::sidecar::backend_options_test
