@@ -451,34 +451,29 @@ class HAProxy:
         for pattern, line in lines:
             text, found = re.subn(rf"(?m)^( *){pattern}", rf"\g<1>{line}", text)
             check(found == 1, f"packaging/haproxy.cfg has {found} lines with /{pattern}/")
-        head, name, pool_lines = text.partition("\nbackend shoal ")
+        text = text.replace("/var/run/haproxy/handover", self.scene.path(f"{self.name}-next"))
+        head, name, rest = text.partition("\nbackend shoal ")
         check(name, "packaging/haproxy.cfg has no backend shoal")
-        head, name, next_lines = head.partition("\nfrontend next\n")
-        check(name, "packaging/haproxy.cfg has no frontend next")
+        pool_lines, name, tcp_lines = rest.partition("#listen db\n")
+        check(name, "packaging/haproxy.cfg has no example for TCP")
         head = head.replace("default_backend shoal", "\n    ".join([f"default_backend {pools[0]}"] + [
             f"use_backend {pool} if {{ req.hdr(host) {pool} }}" for pool in pools[1:]]))
         if balance:
-            pool_lines, found = re.subn(r"(?m)^( *)balance \S+", rf"\g<1>balance {balance}", pool_lines)
+            head, found = re.subn(r"(?m)^( *)balance \S+", rf"\g<1>balance {balance}", head)
             check(found == 1, f"packaging/haproxy.cfg has {found} lines with balance")
+        if bare or not hold:
+            head = re.sub(r"(?m)^frontend next\n( .*\n)+", "", head)
         if self.slots:
             pool_lines += f"    server-template shoal- 1-{self.slots} 127.0.0.1:1 disabled check inter 500ms\n"
-        hold_line = re.search(r"(?m)^ *http-request (lua\.shoal_hold .*)$", pool_lines)
-        way_on = re.search(r"(?m)^( *use-server next .*\n(?: *#.*\n)* *server next .*\n)", pool_lines)
-        next_bind = re.search(r"(?m)^ *bind .*\n", next_lines)
         for pool in pools:
-            if hold and not bare:
-                own = f"\nfrontend {pool}-next\n{next_bind.group()}    default_backend {pool}\n"
-                head += self._with_own_way_on(pool, own)
-            head += self._with_own_way_on(pool, f"\nbackend {pool}\n    {pool_lines.lstrip()}")
+            head += f"\nbackend {pool} {pool_lines}"
         for pool, port in self.tcp_ports.items():
-            own = (f"\nlisten {pool}\n    mode tcp\n    no option idle-close-on-response\n"
-                   f"    bind 127.0.0.1:{port}\n{next_bind.group()}    balance roundrobin\n"
-                   f"    tcp-request inspect-delay 6s\n    tcp-request content {hold_line.group(1)}\n{way_on.group()}")
-            head += self._with_own_way_on(pool, own)
+            head += f"\nlisten {pool}\n" + re.sub(r"(?m)^#", "", tcp_lines).replace(":5432", f"127.0.0.1:{port}")
         text = head + extra_backends
         without = ["option redispatch", "retry-on", "http-request disable-l7-retry"] if bare else []
         if bare or not hold:
-            without += ["lua-load", r"\S+-request (content )?lua\.shoal_hold", "(use-)?server next"]
+            without += ["lua-load", r"\S+-request (content )?lua\.shoal_hold", "(use-)?server next",
+                        r"http-request .*txn\.shoal_next"]
         for line in without:
             text = re.sub(rf"(?m)^ *{line}.*\n", "", text)
         with open(self.config, "w", encoding="utf-8") as f:
@@ -490,10 +485,6 @@ class HAProxy:
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(text.replace("global\n", "global\n" + "".join(f"    {line}\n" for line in lines), 1))
         return self
-
-    def _with_own_way_on(self, pool, text):
-        """Each pool of each HAProxy has a socket of its own to HAProxy's next process."""
-        return re.sub(r"unix@\S+", f"unix@{self.scene.path(f'{self.name}-{pool}.next')}", text)
 
     def start(self, wait=True):
         check(self.program is None or not self.program.running(), "HAProxy runs already")

@@ -29,7 +29,7 @@ class Written:
         self.scene, self.haproxy = scene, HAProxy(scene, **options)
         self.file, self.template = self.haproxy.config, scene.path("haproxy.template")
         with open(self.file, encoding="utf-8") as f:
-            self.original = re.sub(r"(?m)^(backend \S+\n)", rf"\1{MARKER}", f.read())
+            self.original = re.sub(r"(?m)^(backend .+\n)", rf"\1{MARKER}", f.read())
         self.write_template(self.original)
 
     def write_template(self, text):
@@ -50,7 +50,7 @@ class Written:
 
     def nodes(self, pool=POOL):
         """The nodes whose servers the file has in this pool."""
-        below = self.text().partition(f"\nbackend {pool}\n")[2].partition("\nbackend ")[0]
+        below = self.text().partition(f"\nbackend {pool} ")[2].partition("\nbackend ")[0]
         return set(re.findall(r"(?m)^ *server shoal-(\S+)-\w+ \S+ id \d+ weight \d+ ", below))
 
     def wait_nodes(self, *nodes, timeout=20):

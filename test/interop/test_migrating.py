@@ -133,7 +133,7 @@ def test_a_server_of_the_configuration_is_taken_over_and_kept_out_where_it_canno
     with open(haproxy.config, "w", encoding="utf-8") as f:
         refers = "    http-response set-header x-up %[srv_is_up(web/c1)]\n"
         servers = "".join(f"    server {name} 127.0.0.1:{port}\n" for name in ("c1", "c2"))
-        f.write(text.replace("\nbackend web\n", f"\nbackend web\n{refers}{servers}"))
+        f.write(text + refers + servers)
     haproxy.start()
     sidecar = scene.sidecar(haproxy, more={"haproxy": {"adopt": ["c1", "c2"]}})
     task = scene.task(sidecar, "web", more={"task": {"listen": f"127.0.0.1:{port}"}})

@@ -150,7 +150,7 @@ def test_slots_that_haproxy_restores_from_its_state_file_are_taken_as_they_stand
     with open(haproxy.config, encoding="utf-8") as f:
         text = f.read()
     text, found = re.subn(r"(?m)^global\b.*$", f"\\g<0>\n    server-state-file {state}", text)
-    text, also = re.subn(r"(?m)^defaults\b.*$", "\\g<0>\n    load-server-state-from-file global", text)
+    text, also = re.subn(r"(?m)^defaults common$", "\\g<0>\n    load-server-state-from-file global", text)
     check(found == 1 and also == 1, "packaging/haproxy.cfg has another form than this test knows")
     with open(haproxy.config, "w", encoding="utf-8") as f:
         f.write(text)
