@@ -138,18 +138,18 @@ void advise_on_process(const Config& config, std::vector<ConfigAdvice>& out) {
     return begins(text, "stats socket") && text.find("expose-fd listeners") != std::string::npos;
   };
   if (!config.any_says({"global"}, passes_sockets)) {
-    out.push_back({"no `stats socket` line has `expose-fd listeners`",
+    out.push_back({Severity::kWarning, "", "", "no `stats socket` line has `expose-fd listeners`",
                    "a reload can reset connections that wait to be accepted", "write it behind `level admin`"});
   }
   if (!config.any_says({"global"}, line("hard-stop-after"))) {
-    out.push_back({"`global` has no `hard-stop-after`",
+    out.push_back({Severity::kWarning, "", "", "`global` has no `hard-stop-after`",
                    "after a reload an old process stays for as long as a client keeps its connection",
                    "write `hard-stop-after 60s` there, or as long as your longest request"});
   }
   const auto closes_idle = line("option idle-close-on-response");
   if (config.any_says({"frontend", "listen"}, line("mode http")) &&
       !config.any_says({"frontend", "listen"}, closes_idle)) {
-    out.push_back({"no frontend has `option idle-close-on-response`",
+    out.push_back({Severity::kWarning, "", "", "no frontend has `option idle-close-on-response`",
                    "a reload closes connections that clients keep under the request that is on its way",
                    "write it into `defaults`"});
   }
@@ -194,7 +194,8 @@ void advise_on_retries(const Config& config, const Section& backend, std::vector
     if (!is_never_retried(config, backend, method)) methods.append(methods.empty() ? "" : ", ").append(method);
   }
   if (methods.empty()) return;
-  out.push_back({"the backend " + backend.name + " has an unguarded `retry-on`: it repeats " + methods,
+  out.push_back({Severity::kWarning, "", "",
+                 "the backend " + backend.name + " has an unguarded `retry-on`: it repeats " + methods,
                  "a request that is not idempotent can run several times when a server is slow or dies",
                  "write `" + std::string(kRetryGuard) + "` as the backend's first `http-request` rule"});
 }
@@ -203,22 +204,24 @@ void advise_on_pool(const Config& config, const Section& pool, std::vector<Confi
   const std::string name = "the backend " + pool.name;
   const bool is_http = config.value(pool, "mode") == "http";
   if (!config.says(pool, line("option redispatch"))) {
-    out.push_back({name + " has no `option redispatch`",
+    out.push_back({Severity::kWarning, "", "", name + " has no `option redispatch`",
                    "a request to a worker that has just died is tried there again and again, and can fail",
                    "write `option redispatch 1` into `defaults`"});
   }
   if (!config.says(pool, line("timeout connect"))) {
-    out.push_back({name + " has no `timeout connect`", "an address that does not answer holds its requests for ever",
+    out.push_back({Severity::kWarning, "", "", name + " has no `timeout connect`",
+                   "an address that does not answer holds its requests for ever",
                    "write `timeout connect 1s` into `defaults`"});
   }
   if (config.says(pool, line("option httpchk"))) {
-    out.push_back({name + " has `option httpchk`",
+    out.push_back({Severity::kWarning, "", "", name + " has `option httpchk`",
                    "shoal's servers inherit it, and a busy worker that answers late is taken out with all the others",
                    "take it out, and set `worker.health` at the tasks"});
   }
   if (!is_http) return;
   if (!config.says(pool, line("retry-on"))) {
-    out.push_back({name + " has no `retry-on`", "a request that a killed worker had begun fails",
+    out.push_back({Severity::kWarning, "", "", name + " has no `retry-on`",
+                   "a request that a killed worker had begun fails",
                    "write `retry-on conn-failure empty-response response-timeout` into the backend, and with it `" +
                        std::string(kRetryGuard) + "`"});
   }
@@ -227,7 +230,7 @@ void advise_on_pool(const Config& config, const Section& pool, std::vector<Confi
            (begins(text, "http-request pause") && text.find("nbsrv") != std::string::npos);
   };
   if (!config.says(pool, holds)) {
-    out.push_back({name + " has no hold",
+    out.push_back({Severity::kWarning, "", "", name + " has no hold",
                    "for some milliseconds after each start and reload HAProxy has no servers, and answers 503",
                    "take `hold.lua` and its line from packaging/haproxy.cfg (docs/haproxy.md, \"The hold\")"});
   }
@@ -249,6 +252,17 @@ std::vector<ConfigAdvice> advise_on_config(std::string_view text, std::span<cons
     if (has_tasks || forwards_requests(config, section)) advise_on_retries(config, section, out);
   }
   return out;
+}
+
+std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar) {
+  std::string text;
+  for (const ConfigSection& section : config.sections()) {
+    text += section.header.text() + "\n";
+    for (const ConfigLine& one : section.lines) text += one.text() + "\n";
+  }
+  std::vector<std::string> names;
+  for (const BackendUse& backend : sidecar.backends) names.push_back(backend.name);
+  return advise_on_config(text, names);
 }
 
 }  // namespace shoal::haproxy

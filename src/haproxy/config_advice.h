@@ -1,21 +1,53 @@
-// What HAProxy's own configuration lacks for servers that come and go (docs/haproxy.md, "What HAProxy needs"). Text in,
-// sentences out. It reads as much of the format as that takes: sections, their `defaults`, and which lines are there.
+// Findings about haproxy.cfg: what it lacks for servers that come and go, and where a server that shoal adds behaves
+// differently from a `server` line. No I/O. Time and memory are linear in the size of the configuration.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "haproxy/config_reader.h"
+
 namespace shoal::haproxy {
 
+enum class Severity : std::uint8_t { kInfo, kWarning, kError };
+
 struct ConfigAdvice {
+  Severity severity = Severity::kWarning;
+  std::string location;  // FILE:LINE
+  std::string backend;   // Empty if it is about no single backend.
   std::string seen;
   std::string_view matters;
   std::string fix;
 };
 
-/// `text`: all files in their order. `pools`: the backends that tasks are in; one that is not there is passed over.
+/// A backend that has tasks, or that the settings name.
+struct BackendUse {
+  std::string name;
+  std::string server_options;  // In force for added servers, those inherited from `default-server` included.
+  bool uses_slots = false;
+  std::uint32_t tasks = 0;
+  std::uint16_t weight_min = 0;  // Of its tasks.
+  std::uint16_t weight_max = 0;
+};
+
+struct SidecarUse {
+  std::string version;  // Of HAProxy; empty = not known.
+  std::string server_prefix = "shoal-";
+  bool check_first = false;  // verify = "check"
+  bool inherits_default_server = false;
+  bool writes_file = false;
+  bool reloads_for_changes = false;  // The mode is reload or render.
+  std::vector<std::string> adopt;
+  std::vector<BackendUse> backends;
+};
+
+/// A backend of `sidecar` that the configuration lacks is skipped.
+[[nodiscard]] std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar);
+
+/// For callers that have only the text of all files and the backends' names.
 [[nodiscard]] std::vector<ConfigAdvice> advise_on_config(std::string_view text, std::span<const std::string> pools);
 
 }  // namespace shoal::haproxy
