@@ -31,6 +31,7 @@ struct BackendUse {
   std::uint32_t tasks = 0;
   std::uint16_t weight_min = 0;  // Of its tasks.
   std::uint16_t weight_max = 0;
+  bool options_are_built_in = true;  // Nobody has set server_options, so they override nothing on purpose.
 };
 
 struct SidecarUse {

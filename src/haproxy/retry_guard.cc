@@ -4,29 +4,17 @@
 #include <cctype>
 #include <cstdint>
 #include <map>
-#include <vector>
 
 namespace shoal::haproxy {
 namespace {
 
 /// Ordered so that AND is the minimum and OR the maximum.
 enum class Truth : std::uint8_t { kNo, kMaybe, kYes };
-using RuleWords = std::span<const std::string_view>;
+using RuleWords = std::span<const std::string>;
 using AclValues = std::map<std::string_view, Truth>;
 
 Truth truth_of(bool value) { return value ? Truth::kYes : Truth::kNo; }
 Truth negated(Truth value) { return value == Truth::kMaybe ? value : truth_of(value == Truth::kNo); }
-
-std::vector<std::string_view> split_rule(std::string_view line) {
-  std::vector<std::string_view> out;
-  while (!line.empty()) {
-    const std::string_view word = line.substr(0, line.find(' '));
-    line.remove_prefix(std::min(word.size() + 1, line.size()));
-    const bool is_quoted = word.size() > 1 && word.front() == word.back() && (word[0] == '"' || word[0] == '\'');
-    out.push_back(is_quoted ? word.substr(1, word.size() - 2) : word);
-  }
-  return out;
-}
 
 /// `method -i get head`
 Truth match_acl(RuleWords words, std::string_view method) {
@@ -82,24 +70,23 @@ Truth match_condition(RuleWords words, const AclValues& acls, std::string_view m
 
 }  // namespace
 
-bool repeats_sent_requests(std::string_view arguments) {
-  const auto words = split_rule(arguments);
-  return std::any_of(words.begin(), words.end(), [](std::string_view word) {
+bool repeats_sent_requests(const ConfigLine& retry_on) {
+  return std::any_of(retry_on.words.begin() + 1, retry_on.words.end(), [](std::string_view word) {
     return word != "none" && word != "conn-failure" && word != "0rtt-rejected";
   });
 }
 
-bool disables_retry(std::span<const std::string> lines, std::string_view method) {
+bool disables_retry(std::span<const ConfigLine* const> lines, std::string_view method) {
   AclValues acls;
-  for (const std::string& line : lines) {
-    const auto words = split_rule(line);
+  for (const ConfigLine* line : lines) {
+    const RuleWords words = line->words;
     if (words.size() < 3 || words[0] != "acl") continue;
-    acls[words[1]] = std::max(acls[words[1]], match_acl(RuleWords(words).subspan(2), method));
+    acls[words[1]] = std::max(acls[words[1]], match_acl(words.subspan(2), method));
   }
-  for (const std::string& line : lines) {
-    const auto words = split_rule(line);
+  for (const ConfigLine* line : lines) {
+    const RuleWords words = line->words;
     if (words.size() < 2 || words[0] != "http-request") continue;
-    const auto applies = [&] { return match_condition(RuleWords(words).subspan(2), acls, method); };
+    const auto applies = [&] { return match_condition(words.subspan(2), acls, method); };
     if (words[1] == "allow" && applies() != Truth::kNo) return false;  // It skips the rules below.
     if (words[1] == "disable-l7-retry" && applies() == Truth::kYes) return true;
   }

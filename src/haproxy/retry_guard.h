@@ -2,8 +2,9 @@
 #pragma once
 
 #include <span>
-#include <string>
 #include <string_view>
+
+#include "haproxy/config_reader.h"
 
 namespace shoal::haproxy {
 
@@ -11,11 +12,11 @@ namespace shoal::haproxy {
 inline constexpr std::string_view kRetryGuard =
     "http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }";
 
-/// Whether `retry-on` with these arguments repeats requests that a server may have acted on.
-[[nodiscard]] bool repeats_sent_requests(std::string_view arguments);
+/// Whether this `retry-on` line repeats requests that a server may have acted on.
+[[nodiscard]] bool repeats_sent_requests(const ConfigLine& retry_on);
 
-/// Whether every request with this method reaches `http-request disable-l7-retry`. `lines`: of one section, without
-/// comments, with single spaces. A condition on anything but the method may go either way.
-[[nodiscard]] bool disables_retry(std::span<const std::string> lines, std::string_view method);
+/// Whether every request with this method reaches `http-request disable-l7-retry`. `lines`: of one section.
+/// A condition on anything but the method may go either way.
+[[nodiscard]] bool disables_retry(std::span<const ConfigLine* const> lines, std::string_view method);
 
 }  // namespace shoal::haproxy

@@ -23,8 +23,95 @@ std::string packaged() {
   return text;
 }
 
+/// One task of weight 100 in each of these backends, with a check.
+SidecarUse sidecar_with(const std::vector<std::string>& backends) {
+  SidecarUse sidecar;
+  sidecar.version = "2.6.12";
+  for (const std::string& name : backends)
+    sidecar.backends.push_back({name, "check inter 2s rise 1", false, 1, 100, 100});
+  return sidecar;
+}
+
+std::vector<ConfigAdvice> advise_for(const std::string& text, const SidecarUse& sidecar) {
+  const ConfigFile file{"haproxy.cfg", text};
+  return advise_on_config(Configuration::read({&file, 1}, {sidecar.version, {}}), sidecar);
+}
+
 std::vector<ConfigAdvice> advise(const std::string& text, const std::vector<std::string>& pools = {"shoal"}) {
-  return advise_on_config(text, pools);
+  return advise_for(text, sidecar_with(pools));
+}
+
+std::string replaced(std::string text, const std::string& from, const std::string& to) {
+  const std::size_t at = text.find(from);
+  REQUIRE(at != std::string::npos);
+  return text.replace(at, from.size(), to);
+}
+
+using Change = void (*)(SidecarUse&);
+
+struct Case {
+  std::string text;
+  std::string expected;  // Words of the only finding, as `check_cases` prints it; empty if there is none.
+  Change change = nullptr;
+};
+
+void check_cases(const std::vector<Case>& cases, const std::vector<std::string>& backends = {"shoal"}) {
+  for (std::size_t number = 0; number < cases.size(); ++number) {
+    const Case& one = cases[number];
+    SidecarUse sidecar = sidecar_with(backends);
+    if (one.change != nullptr) one.change(sidecar);
+    const auto found = advise_for(one.text, sidecar);
+    std::string printed;
+    for (const ConfigAdvice& advice : found) {
+      printed +=
+          (advice.severity == Severity::kError ? "error: " : "warning: ") + advice.seen + "; " + advice.fix + "\n";
+    }
+    CAPTURE(number);
+    CAPTURE(one.expected);
+    CAPTURE(printed);
+    CHECK(found.size() == (one.expected.empty() ? 0U : 1U));
+    CHECK(printed.find(one.expected) != std::string::npos);
+  }
+}
+
+/// The packaged file with more lines in its backend, or more sections.
+std::string with(const std::string& lines) { return packaged() + lines + "\n"; }
+std::string with_global(const std::string& lines, const std::string& text = packaged()) {
+  return replaced(text, "global\n", "global\n" + lines + "\n");
+}
+std::string with_frontend(const std::string& lines, const std::string& text = packaged()) {
+  return replaced(text, "frontend www\n", "frontend www\n" + lines + "\n");
+}
+
+void checks_first(SidecarUse& sidecar) { sidecar.check_first = true; }
+void uses_slots(SidecarUse& sidecar) { sidecar.backends[0].uses_slots = true; }
+void writes_file(SidecarUse& sidecar) { sidecar.writes_file = true; }
+void reloads(SidecarUse& sidecar) { sidecar.writes_file = sidecar.reloads_for_changes = true; }
+void adopts(SidecarUse& sidecar) { sidecar.adopt = {"none", "x*", "o*l*-*"}; }
+void weights_differ(SidecarUse& sidecar) { sidecar.backends[0].weight_min = 50; }
+void set_options(SidecarUse& sidecar, const char* options) {
+  sidecar.backends[0].server_options = options;
+  sidecar.backends[0].options_are_built_in = false;
+}
+
+const std::string kSlots = "server-template shoal- 1-4 127.0.0.1:1 disabled check\n";
+const std::string kHold = " lua.shoal_hold if { nbsrv le 1 }\n";
+const std::string kTcpHold = "tcp-request inspect-delay 6s\ntcp-request content" + kHold;
+const std::string kHoldAtStart = " lua.shoal_hold_at_start shoal if { nbsrv(shoal) lt 1 }\n";
+const std::string kToApi = "use_backend api if { path /api }";
+const std::string kOldRule = "use-server next if { stopping } { be_conn_free eq 0 }\n";
+const std::string kNewRule = "use-server next if { var(txn.shoal_next) -m found }\n";
+
+std::string next_server(const std::string& address) { return "server next " + address + " send-proxy-v2 weight 0\n"; }
+
+/// The backend api as earlier releases had it, with a hand-over to `address`.
+std::string with_old_api(const std::string& address, const std::string& more) {
+  return with_frontend(kToApi, with("backend api\nretry-on conn-failure\nhttp-request" + kHold + kOldRule +
+                                    next_server(address) + more));
+}
+
+std::string next_frontend(const std::string& name, const std::string& address, const std::string& backend) {
+  return "frontend " + name + "\nbind " + address + " accept-proxy\ndefault_backend " + backend + "\n";
 }
 
 /// The packaged file without the lines that begin with `words`, or with `more` in `defaults`.
@@ -37,7 +124,7 @@ std::string changed(const std::string& words, const std::string& more = "") {
     const std::size_t first = line.find_first_not_of(' ');
     const bool is_out = !words.empty() && first != std::string::npos && line.compare(first, words.size(), words) == 0;
     if (!is_out) out += line + "\n";
-    if (line == "defaults") out += more;
+    if (line == "defaults common") out += more;
     at = end + 1;
   }
   return out;
@@ -80,8 +167,8 @@ TEST_CASE("sections, their defaults and comments are read as HAProxy does") {
       "global\n stats socket /s expose-fd listeners # x\n hard-stop-after 60s\n"
       "defaults a\n mode tcp\n timeout connect 1s\n option redispatch 1\n"
       "defaults b\n mode tcp\n timeout connect 1s\n #option redispatch 1\n"
-      "frontend f\n bind :1\nbackend one from a\n balance roundrobin\nbackend two\n"
-      " server \"a # b\" 10.0.0.1:1\n";
+      "frontend f\n bind :1\n use_backend %[src]\nbackend one from a\n balance roundrobin\n" +
+      kTcpHold + "backend two\n server \"a # b\" 10.0.0.1:1 weight 100\n";
   CHECK(advise(text, {"one"}).empty());
   const auto found = advise(text, {"two", "none"});
   REQUIRE(found.size() == 1);
@@ -148,6 +235,228 @@ TEST_CASE("a retry-on is reported with the methods that its rules leave unguarde
     CAPTURE(one.first);
     CHECK(methods == one.second);
   }
+}
+
+TEST_CASE("a finding has the file and line of its cause, and its backend") {
+  const std::string text = packaged();
+  const auto found = advise(text + "default-server ssl\n");
+  REQUIRE(found.size() == 1);
+  CHECK(found[0].location == "haproxy.cfg:" + std::to_string(std::count(text.begin(), text.end(), '\n') + 1));
+  CHECK(found[0].backend == "shoal");
+  CHECK(advise("").empty());
+}
+
+TEST_CASE("the examples in the packaged configuration have no finding") {
+  std::string text = packaged();
+  for (const char* start : {"#http-request", "#use_backend sorry", "#use_backend api", "#backend", "#listen"}) {
+    text = replaced(text, start, start + 1);
+  }
+  while (text.find("\n#    ") != std::string::npos) text = replaced(text, "\n#    ", "\n    ");
+  text += "backend api from shoal-http\n" + kNewRule + next_server("/run/haproxy/handover.sock");
+  check_cases({{text, ""}}, {"shoal", "api", "db"});
+}
+
+TEST_CASE("the words of default-server that added servers lack are named") {
+  const Change own_options = [](SidecarUse& sidecar) { set_options(sidecar, "check inter 1s no-ssl"); };
+  check_cases({
+      {with("default-server ssl verify none"),
+       "error: shoal's servers in the backend shoal do not get `ssl`, `verify` from `default-server`; write "
+       "`server_options = \"check inter 2s rise 1 ssl verify none\"` under [haproxy.backend.shoal]"},
+      {changed("", "default-server send-proxy-v2\n"), "error: shoal's servers in the backend shoal do not get `send-"},
+      {changed("", "default-server send-proxy\n") + "default-server no-send-proxy\n", ""},
+      {with("default-server maxconn 9"), "warning: shoal's servers in the backend shoal do not get `maxconn`"},
+      {with("default-server inter 3s"), "\"check rise 1 inter 3s\""},
+      {with("default-server no-check"), "`no-check`"},
+      {with("default-server check inter 2000 fall 3 weight 5 init-addr none no-ssl verify none"), ""},
+      {with("default-server ssl inter 3s"), "", own_options},
+      {with("default-server inter 3s"), "", [](SidecarUse& sidecar) { set_options(sidecar, "maxconn 5"); }},
+      {with("default-server tcp-ut 5s on-marked-down shutdown-sessions"), "cannot have `tcp-ut`, `on-marked-down`"},
+      {with("default-server socks4 10.0.0.1:1"), "error: shoal's servers in the backend shoal cannot have `socks4`"},
+      {with("default-server ssl\n" + kSlots), "", uses_slots},
+      {with("default-server ssl"), "", reloads},
+      {with("default-server ssl"), "until a reload", writes_file},
+      {with(".if feature(SOMETHING) || !feature(SOMETHING)\ndefault-server ssl\n.endif"), "warning: shoal's servers"},
+      {with("server a 10.0.0.1:1 weight 100 ssl verify none\nserver b 10.0.0.2:1 weight 100 ssl verify none"),
+       "has `ssl`, and shoal's servers do not; write `server_options = \"check inter 2s rise 1 ssl verify none\"`"},
+      {with("server a 10.0.0.1:1 weight 100 ssl\nserver b 10.0.0.2:1 weight 100"), ""},
+      {with(""), "error: the server options of the backend shoal have `hash-key`",
+       [](SidecarUse& sidecar) { set_options(sidecar, "hash-key addr"); }},
+  });
+}
+
+TEST_CASE("a check that decides who serves is kept, and has to pass first") {
+  const std::string advice = "; set `haproxy.verify = \"check\"`";
+  const Change no_check = [](SidecarUse& sidecar) { set_options(sidecar, "maxconn 5"); };
+  check_cases({
+      {with("option httpchk GET /primary"), advice},
+      {with("option httpchk GET /primary"), "", checks_first},
+      {with("option pgsql-check user a"), "`option pgsql-check` decides"},
+      {with("option redis-check\n" + kSlots), advice, uses_slots},
+      {with("option httpchk\noption tcp-check\ntcp-check connect"), ""},
+      {with("option tcp-check\ntcp-check expect string master"), "`option tcp-check` decides"},
+      {with("tcp-check expect string master\noption tcp-check"), "`option tcp-check` decides"},
+      {with(""), "`port` decides", [](SidecarUse& sidecar) { set_options(sidecar, "check port 9000"); }},
+      {with("option httpchk"), "have no `check`; add `check` to server_options", no_check},
+      {with("option external-check"), "error: the backend shoal has `option external-check`"},
+      {with("option external-check"), "warning: the backend shoal has `option external-check`", no_check},
+  });
+}
+
+TEST_CASE("weights that give other shares than expected are reported") {
+  const std::string three = "server old-a 10.0.0.1:1\nserver old-b 10.0.0.2:1\nserver old-c 10.0.0.3:1\n";
+  check_cases({
+      {with(three), "97 % of the requests go to 1 of 4 servers; add `weight 100`"},
+      {with(three), "97 %",
+       [](SidecarUse& sidecar) {
+         sidecar.backends[0] = {"shoal", "check"};
+       }},
+      {with(three), "", [](SidecarUse& sidecar) { sidecar.backends[0] = {"shoal", "check", false, 2, 1, 1}; }},
+      {with(three), "1 of 3 servers", adopts},
+      {with("server old-a 10.0.0.1:1"), "", adopts},
+      {with("server-template a 3-7 a.test:1\nserver-template b 5 b.test:1"), "1 of 11 servers"},
+      {with("default-server weight 100\n" + three), ""},
+      {with("server a 10.0.0.1:1 weight 50\nserver b 10.0.0.1:1 disabled"), ""},
+      {with("server shoal-a-1 10.0.0.1:1 weight 1"), "", writes_file},
+      {with("balance first\n" + three), ""},
+      {with("balance first"), "`balance first` ignores", weights_differ},
+      {with("balance hdr(host)"), "`balance hdr(host)` ignores", weights_differ},
+      {with("balance uri\nhash-type consistent"), "", weights_differ},
+      {with("balance random(3)"), "", weights_differ},
+  });
+}
+
+TEST_CASE("persistence that does not work with shoal's servers is reported") {
+  const std::string table = kSlots + "stick on src\nstick-table type ip size 1k peers all";
+  check_cases({
+      {with("cookie S insert indirect"), ""},  // The sidecar makes it dynamic.
+      {with("cookie S"), "write `cookie S insert"},
+      {with("cookie S insert\nserver shoal-a-1 10.0.0.1:1 cookie a"), "the written `cookie` values", writes_file},
+      {with("cookie S insert\nserver shoal-a-1 10.0.0.1:1 cookie a"), "", reloads},
+      {with("cookie S insert\nserver shoal-a-1 10.0.0.1:1"), "no `cookie` value", reloads},
+      {with("cookie S insert dynamic\ndynamic-cookie-key k\nserver shoal-a-1 10.0.0.1:1"), "", reloads},
+      {with(table), "add `srvkey addr`", uses_slots},
+      {with(table + " srvkey addr"), "", uses_slots},
+      {with(table), ""},
+  });
+}
+
+TEST_CASE("lines that name a server of shoal's are reported") {
+  const std::string old = "server old-a 10.0.0.1:1 weight 100\n";
+  check_cases({
+      {with(old + "use-server old-a if TRUE"), ""},
+      {with(old + "use-server old-a if TRUE"), "`use-server` names the server old-a, which shoal takes over", adopts},
+      {with(old + "http-request deny if { srv_is_up(old-a) }"), "`srv_is_up` names the server old-a", adopts},
+      {with_frontend("http-request set-header a %[srv_conn(shoal/shoal-1)]", with(kSlots)), "`srv_conn`", uses_slots},
+      {with(old + "backend b\nserver a 10.0.0.1:2 track shoal/old-a"), "`track` names the server shoal/old-a", adopts},
+      {with("use-server %[req.hdr(a)] if TRUE"), "computes a server's name"},
+      {with(old + "use-server %[req.hdr(a)] if TRUE"), ""},
+  });
+}
+
+TEST_CASE("whatever sees the empty backend after a reload is reported") {
+  const std::string no_hold = changed("http-request lua.shoal_hold ");
+  const std::string sorry = "use_backend sorry if { nbsrv(shoal) lt 1 }\n";
+  const std::string monitor = "acl dead nbsrv(shoal) lt 1\nmonitor fail if dead\n";
+  const std::string deny = "http-request deny unless { connslots(shoal) gt 0 }\n";
+  check_cases({
+      {no_hold, "error: the backend shoal has no hold"},
+      {no_hold, "", writes_file},
+      {no_hold + "server a 10.0.0.1:1 weight 100\n", ""},
+      {no_hold + "http-request pause 50ms if { nbsrv eq 0 }\n", ""},
+      {with_frontend("http-request" + kHoldAtStart, no_hold), ""},
+      {with("server a 10.0.0.1:1 backup"), "error: the backend shoal has the `backup` server a"},
+      {with("server a 10.0.0.1:1 backup"), "", writes_file},
+      {with_frontend(sorry), "error: `use_backend` in www depends on `nbsrv` of the backend shoal"},
+      {with_frontend(sorry + "http-request" + kHoldAtStart), ""},
+      {with_frontend("use_backend sorry if { nbsrv(other) lt 1 }\nacl unused nbsrv(shoal) lt 1"), ""},
+      {with_frontend("http-request" + kHoldAtStart + monitor), "and `tcp-request content lua.shoal_hold_at_start"},
+      {with_frontend("tcp-request inspect-delay 6s\ntcp-request content" + kHoldAtStart + monitor), ""},
+      {with_frontend(deny + "http-request" + kHoldAtStart), "`connslots`"},
+      {with_frontend("http-request" + kHoldAtStart + deny), ""},
+      {with("http-request return status 503 if { nbsrv eq 0 }"), ""},
+  });
+  const std::string db = "listen db\nmode tcp\nbind :5432\n";
+  check_cases({{with(db), "`tcp-request inspect-delay 6s` and `tcp-request content lua.shoal_hold if"},
+               {with(db + "http-request" + kHold), "has no hold"},
+               {with(db + "tcp-request content" + kHold), "error: the hold in db cannot wait"},
+               {with(db + kTcpHold), ""}},
+              {"db"});
+}
+
+TEST_CASE("a hand-over that does not lead back to its backend is reported") {
+  const std::string own = next_frontend("api-next", "unix@/run/api.sock", "api");
+  const std::string shared = "unix@/var/run/haproxy/handover.sock";
+  const std::string new_api = "backend api from shoal-http\n";
+  const std::string open = "frontend api-next\nbind /run/api.sock";
+  check_cases(
+      {
+          {with_old_api("/var/run//api.sock", own), ""},
+          {with_old_api("127.0.0.1:81", next_frontend("n", ":80,:81", "api")), ""},
+          {with_old_api("abns@a", next_frontend("n", "abns@a", "api")), ""},
+          {with_old_api("10.0.0.9:81", ""), ""},
+          {with_old_api("/run/api.sock", next_frontend("n", "/run/api.sock", "shoal")),
+           "error: `server next` of the backend api leads through /run/api.sock and the frontend n to the backend "
+           "shoal"},
+          {with_old_api("/run/api.sock", own + "use_backend shoal"), "to the backend shoal"},
+          {with_old_api("/run/api.sock", own + next_frontend("n", "/run/api.sock", "shoal")), "both api-next and n"},
+          {with_old_api("/run/other.sock", own), "which no `bind` has"},
+          {with_old_api("/run/api.sock", open + " accept-proxy"), "no way back"},
+          {with_old_api("/run/api.sock", open + "\ndefault_backend api"), "add `accept-proxy`"},
+          {with_old_api("/run/api.sock ssl", own), "add `no-ssl`"},
+          {with_old_api(shared, ""), "error: `server next` of the backend api leads to the frontend next without"},
+          {with_frontend(kToApi, with(new_api + kOldRule + next_server(shared))), "without setting Shoal-Backend"},
+          {with_frontend(kToApi, with(new_api + kNewRule + next_server(shared))), ""},
+          {with_frontend(kToApi, with(new_api + "option httpchk\n" + kNewRule + next_server(shared + " check"))),
+           "add `no-check`", checks_first},
+          {with_frontend(kToApi, with(new_api)), "warning: the backend api has the rules of the hand-over"},
+          {replaced(packaged(), "frontend next\n", "frontend next\nbind :81\n"), "has the `bind` :81"},
+      },
+      {"shoal", "api"});
+}
+
+TEST_CASE("a hand-over socket that HAProxy cannot reach is reported") {
+  const std::string server = "server next unix@/var/run/haproxy/";
+  check_cases({
+      {with_global("chroot /var/lib/haproxy"), "error: `server next` of the backend shoal cannot reach"},
+      {with_global("chroot /run/haproxy/", replaced(packaged(), server, "server next unix@/")), ""},
+      {with_global("user haproxy"), "add `user haproxy` to the `bind` at haproxy.cfg:"},
+      {with_global("uid 99\nunix-bind uid 99"), ""},
+      {with_global("user root"), ""},
+      {with_global("user haproxy", replaced(packaged(), "mode 600", "mode 660 group haproxy")), ""},
+      {with_global("user haproxy", replaced(packaged(), "mode 600", "mode 666")), ""},
+  });
+}
+
+TEST_CASE("a backend with tasks that nothing leads to is reported") {
+  const std::string text = replaced(packaged(), "default_backend shoal", "");
+  const std::string expected = "warning: the backend shoal has tasks, but no `use_backend`";
+  check_cases({
+      {text, expected},
+      {text, "", [](SidecarUse& sidecar) { sidecar.backends[0].tasks = 0; }},
+      {with_frontend("disabled"), expected},
+      {with_frontend("use_backend be-%[req.hdr(host)]", text), expected},
+      {with_frontend("use_backend sh%[req.hdr(host)]", text), ""},
+      {with_frontend("use_backend %[req.hdr(host),map(/hosts)]", text), ""},
+      {replaced(text, "defaults from common\n", "defaults from common\ndefault_backend shoal\n"), ""},
+      {with_global("lua-load /etc/auth.lua", text), ""},
+      {with_frontend("filter spoe config /a", text), ""},
+  });
+}
+
+TEST_CASE("ten thousand backends are reviewed") {
+  std::string routes, backends;
+  std::vector<std::string> names;
+  for (int i = 0; i < 10'000; ++i) {
+    const std::string& name = names.emplace_back("b" + std::to_string(i));
+    routes.append("acl ").append(name).append(" path /a\nuse_backend ").append(name).append(" if ").append(name) +=
+        '\n';
+    backends.append("backend ").append(name).append(" from shoal-http\n").append(kNewRule);
+    backends += next_server("/run/haproxy/handover.sock");
+  }
+  CHECK(advise(with_frontend(routes, with(backends)), names).empty());
+  const auto found = advise(replaced(with(backends), "defaults common\n", "defaults common\n" + routes), names);
+  REQUIRE(found.size() == 1);
+  CHECK(found[0].severity == Severity::kInfo);
 }
 
 }  // namespace config_advice_test

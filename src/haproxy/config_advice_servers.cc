@@ -1,0 +1,329 @@
+// Findings about the ways in which shoal's servers differ from the `server` lines of the same backend.
+#include <algorithm>
+
+#include "haproxy/config_review.h"
+
+namespace shoal::haproxy {
+namespace {
+
+constexpr const char* kWriteOptions =
+    "write `server_options = \"%2\"` under [haproxy.backend.%0], or set `haproxy.inherit_default_server = true`";
+constexpr const char* kLacksDefaults = "shoal's servers in the backend %0 do not get %1 from `default-server`%3";
+constexpr const char* kConnectsOtherwise = "workers that expect what a `server` line sends fail every request";
+constexpr const char* kBehavesOtherwise = "`default-server` does not apply to servers that are added at run time";
+constexpr const char* kUseSlots =
+    "write `server-template %2 1-50 127.0.0.1:1 disabled` into the backend and set `haproxy.method = \"slots\"`, or "
+    "move these words to the `server` lines";
+constexpr const char* kCannotHave = "shoal's servers in the backend %0 cannot have %1 of `default-server`%3";
+
+constexpr AdviceText kLacksWords = {Severity::kWarning, kLacksDefaults, kBehavesOtherwise, kWriteOptions};
+constexpr AdviceText kLacksVitalWords = {Severity::kError, kLacksDefaults, kConnectsOtherwise, kWriteOptions};
+constexpr AdviceText kFileOnlyWords = {Severity::kWarning, kCannotHave, kBehavesOtherwise, kUseSlots};
+constexpr AdviceText kVitalFileOnlyWords = {Severity::kError, kCannotHave, kConnectsOtherwise, kUseSlots};
+constexpr AdviceText kUnlikeStaticServers = {
+    Severity::kWarning, "every `server` line of the backend %0 has %1, and shoal's servers do not", kConnectsOtherwise,
+    "write `server_options = \"%2\"` under [haproxy.backend.%0]"};
+constexpr AdviceText kOptionTooNew = {Severity::kError,
+                                      "the server options of the backend %0 have `%1`, which HAProxy %2 does not know",
+                                      "HAProxy refuses every task", "remove it from server_options, or update HAProxy"};
+constexpr AdviceText kCheckComesLate = {
+    Severity::kWarning,
+    "in the backend %0 `%1` decides who serves, but a new task gets requests before its first check",
+    "a worker that fails the check, a replica for example, serves until HAProxy notices",
+    "set `haproxy.verify = \"check\"`"};
+constexpr AdviceText kCheckNotRun = {Severity::kWarning, "the backend %0 has `%1`, but shoal's servers have no `check`",
+                                     "a worker that would fail the check gets requests",
+                                     "add `check` to %2, and set `haproxy.verify = \"check\"`"};
+constexpr AdviceText kExternalCheck = {
+    Severity::kError, "the backend %0 has `option external-check`, which a server added at run time cannot run",
+    "HAProxy crashes when it checks such a server",
+    "write `server-template %1 1-50 127.0.0.1:1 disabled check` into the backend and set `haproxy.method = \"slots\"`"};
+constexpr AdviceText kUnevenWeights = {Severity::kWarning,
+                                       "in the backend %0 a task has `weight` %1 and a `server` line at most %2: %3 % "
+                                       "of the requests go to %4 of %5 servers",
+                                       "the tasks are overloaded while the other servers idle",
+                                       "add `weight %1` to those lines, or set `task.weight = %2`"};
+constexpr AdviceText kWeightsIgnored = {
+    Severity::kWarning, "the tasks of the backend %0 differ in `weight`, which `balance %1` ignores%2",
+    "a task's share of the requests is not the one that it asks for",
+    "write `balance roundrobin` or, with a hash, `hash-type consistent`; or give all tasks the same task.weight"};
+constexpr AdviceText kPassiveCookie = {
+    Severity::kWarning, "`cookie` in the backend %0 leaves it to the workers to set the value",
+    "they do not know the values of shoal's servers, so no client stays with its server",
+    "write `cookie %1 insert indirect nocache dynamic` and a `dynamic-cookie-key`"};
+constexpr AdviceText kCookieChanges = {
+    Severity::kWarning, "in the backend %0 the written `cookie` values are not those of servers added at run time",
+    "clients lose their server at the next reload",
+    "remove `cookie` behind the template's marker, and write `dynamic` on the `cookie` line and a "
+    "`dynamic-cookie-key`"};
+constexpr AdviceText kNoCookieValues = {
+    Severity::kWarning, "the servers that shoal writes into the backend %0 have no `cookie` value",
+    "no client stays with its server", "write `dynamic` on the `cookie` line and a `dynamic-cookie-key`"};
+constexpr AdviceText kSticksToSlots = {
+    Severity::kWarning, "the `stick-table` of the backend %0 shares the names of slots with its `peers`",
+    "another HAProxy may have another task in that slot, so clients change their server",
+    "add `srvkey addr` to that line"};
+constexpr AdviceText kNamesServer = {Severity::kWarning, "`%1` names the server %2, which shoal %3",
+                                     "the line stops working, or applies to another worker, when tasks come and go",
+                                     "give those tasks a backend of their own, and use `use_backend` or `nbsrv`"};
+constexpr AdviceText kComputesServerName = {Severity::kWarning,
+                                            "`use-server` in the backend %0 computes a server's name",
+                                            "shoal's servers get a new name at each start of their task",
+                                            "give those tasks a backend of their own, and use `use_backend`"};
+
+// Without these a worker does not understand the connection, or is not reached.
+constexpr std::string_view kProtocolKeywords =
+    "ssl proto send-proxy send-proxy-v2 send-proxy-v2-ssl send-proxy-v2-ssl-cn";
+constexpr std::string_view kOtherVitalKeywords = "sni crt verify ca-file proxy-v2-options namespace socks4";
+constexpr std::string_view kTlsKeywords =
+    "verify verifyhost ca-file crl-file crt sni alpn npn ciphers ciphersuites ssl-min-ver ssl-max-ver";
+constexpr std::string_view kTimeKeywords = "inter fastinter downinter slowstart pool-purge-delay";
+constexpr std::string_view kCheckOptions =
+    "httpchk tcp-check pgsql-check mysql-check redis-check ldap-check smtpchk spop-check ssl-hello-chk external-check";
+
+void add_keyword(std::string& list, std::string_view keyword) {
+  add_to_list(list, "`");
+  list.append(keyword).append("`");
+}
+
+/// One spelling for equal values.
+std::string plain_value(const ServerWord& word) {
+  if (!is_one_of(word.keyword, kTimeKeywords)) return word.value;
+  const std::string_view unit =
+      std::string_view(word.value).substr(std::min(word.value.find_first_not_of("0123456789"), word.value.size()));
+  const std::uint64_t milliseconds = unit == "m" ? 60'000 : unit == "s" ? 1000 : unit.empty() || unit == "ms" ? 1 : 0;
+  return milliseconds == 0 ? word.value : std::to_string(milliseconds * leading_number(word.value));
+}
+
+/// Whether a server without this word of `default-server` behaves like one with it.
+bool makes_no_difference(const ServerWord& word, const ServerWords& defaults, const ServerWords& own) {
+  constexpr std::string_view kBuiltIn =
+      "inter=2000 rise=2 fall=3 maxconn=0 minconn=0 maxqueue=0 slowstart=0 pool-purge-delay=5000 enabled= no-backup= "
+      "no-send-proxy= no-send-proxy-v2= no-tfo= tls-tickets=";
+  const auto either_has = [&](std::string_view keyword) { return defaults.has(keyword) || own.has(keyword); };
+  if (word.use() == ServerKeyword::Use::kNotNeeded || word.keyword == "weight") return true;
+  if (is_one_of(word.keyword + '=' + plain_value(word), kBuiltIn)) return true;
+  if (is_one_of(word.keyword, kTlsKeywords)) return !either_has("ssl") && !either_has("check-ssl");
+  return is_one_of(word.keyword, "inter fastinter downinter rise fall") && !either_has("check");
+}
+
+void review_default_server(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own) {
+  const ConfigSection& section = *backend.section;
+  ServerWords advised = own;
+  std::string lacking, file_only;
+  bool lacks_vital = false, is_vital_file_only = false;
+  for (const ServerWord& word : backend.default_server.all()) {
+    const ServerWord* const other = own.find_setting(word.keyword);
+    if (other == nullptr && makes_no_difference(word, backend.default_server, own)) continue;
+    // The operator's options override `default-server`, as the words of a `server` line do.
+    if (other != nullptr && !backend.use->options_are_built_in) continue;
+    if (other != nullptr && other->keyword == word.keyword && plain_value(*other) == plain_value(word)) continue;
+    const bool is_vital = other == nullptr &&
+                          (is_one_of(word.keyword, kProtocolKeywords) || is_one_of(word.keyword, kOtherVitalKeywords));
+    if (word.use() == ServerKeyword::Use::kFileOnly || word.use() == ServerKeyword::Use::kReserved) {
+      add_keyword(file_only, word.keyword);
+      is_vital_file_only |= is_vital;
+    } else {
+      add_keyword(lacking, word.keyword);
+      lacks_vital |= is_vital;
+      advised.set(word);
+    }
+  }
+  const ConfigLine* const line = review.config.find(section, "default-server");
+  const std::string_view until = review.sidecar.writes_file ? " until a reload reads them from the written file" : "";
+  if (!lacking.empty()) {
+    review.report(lacks_vital ? kLacksVitalWords : kLacksWords, section, *line, {lacking, advised.text(), until});
+  }
+  if (!file_only.empty()) {
+    review.report(is_vital_file_only ? kVitalFileOnlyWords : kFileOnlyWords, section, *line,
+                  {file_only, review.sidecar.server_prefix, until});
+  }
+}
+
+/// How the `server` lines beside shoal's connect, where they all agree.
+void review_static_protocol(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own) {
+  std::vector<const ServerLine*> others;
+  for (const ServerLine& server : backend.servers) {
+    if (server.shares_load()) others.push_back(&server);
+  }
+  if (others.empty()) return;
+  ServerWords advised = own;
+  std::string lacking;
+  for (const ServerWord& word : others.front()->words.all()) {
+    if (own.find_setting(word.keyword) != nullptr || backend.default_server.has(word.keyword)) continue;
+    const bool is_protocol = is_one_of(word.keyword, kProtocolKeywords);
+    if (!is_protocol && !is_one_of(word.keyword, kTlsKeywords)) continue;
+    const auto has_it = [&](const ServerLine* server) { return server->words.has(word.keyword); };
+    if (!std::all_of(others.begin(), others.end(), has_it)) continue;
+    advised.set(word);
+    if (is_protocol) add_keyword(lacking, word.keyword);
+  }
+  if (lacking.empty()) return;
+  review.report(kUnlikeStaticServers, *backend.section, *others.front()->line, {lacking, advised.text()});
+}
+
+void review_option_versions(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own) {
+  const std::optional<Version> version = parse_version(review.sidecar.version);
+  if (!version || review.sidecar.version.find("-dev") != std::string::npos) return;
+  for (const ServerWord& word : own.all()) {
+    const std::optional<ServerKeyword> keyword = find_server_keyword(word.keyword);
+    if (!keyword || keyword->use == ServerKeyword::Use::kNotNeeded || !(*version < keyword->since)) continue;
+    review.report(kOptionTooNew, *backend.section, backend.section->header, {word.keyword, review.sidecar.version});
+  }
+}
+
+/// The `option` of a check that does more than the sidecar's own connection to a worker, or null.
+const ConfigLine* deciding_check(const ConfigReview& review, const ConfigSection& section) {
+  const ConfigLine* check = nullptr;
+  bool tcp_check_decides = false;
+  for (const ConfigLine* line : review.lines_of(section)) {
+    if (line->word(0) == "option" && is_one_of(line->word(1), kCheckOptions)) check = line;  // The last one counts.
+    tcp_check_decides |= line->word(0) == "tcp-check" && (line->word(1) == "expect" || mentions(*line, "port"));
+  }
+  return check != nullptr && (check->word(1) != "tcp-check" || tcp_check_decides) ? check : nullptr;
+}
+
+/// `own`: the words of shoal's servers. `is_added`: at run time.
+void review_checks(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own, bool is_added) {
+  const ConfigSection& section = *backend.section;
+  const ConfigLine* const check = deciding_check(review, section);
+  const bool checks_first = review.sidecar.check_first;
+  if (check == nullptr) {
+    if (own.has("check") && own.has("port") && !checks_first) {
+      review.report(kCheckComesLate, section, section.header, {"port"});
+    }
+    return;
+  }
+  const std::string keyword = "option " + check->words[1];
+  if (is_added && check->word(1) == "external-check") {
+    AdviceText text = kExternalCheck;
+    if (!own.has("check")) text = {Severity::kWarning, text.seen, kCheckNotRun.matters, text.fix};
+    review.report(text, section, *check, {review.sidecar.server_prefix});
+  } else if (!own.has("check")) {
+    review.report(kCheckNotRun, section, *check, {keyword, backend.use->uses_slots ? "the slots" : "server_options"});
+  } else if (!checks_first) {
+    review.report(kCheckComesLate, section, *check, {keyword});
+  }
+}
+
+void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
+  constexpr std::uint32_t kDefaultTaskWeight = 100;
+  const ConfigSection& section = *backend.section;
+  const BackendUse& use = *backend.use;
+  const ConfigLine* const balance = review.config.find(section, "balance");
+  const std::string_view algorithm = balance == nullptr ? "roundrobin" : balance->word(1);
+  const bool is_dynamic = is_one_of(algorithm.substr(0, algorithm.find('(')), "roundrobin leastconn random first") ||
+                          (algorithm != "static-rr" && review.value(section, "hash-type").starts_with("consistent"));
+  if (algorithm == "first" || (!is_dynamic && !review.sidecar.reloads_for_changes)) {
+    if (use.weight_min == use.weight_max || use.weight_min == 0) return;
+    return review.report(kWeightsIgnored, section, *balance, {algorithm, use.uses_slots ? " with slots" : ""});
+  }
+  const std::uint64_t tasks = std::max<std::uint32_t>(use.tasks, 1);  // Or the first one that will come.
+  const std::uint32_t task_weight = use.tasks == 0 ? kDefaultTaskWeight : use.weight_max;
+  const ServerLine* heaviest = nullptr;
+  std::uint64_t count = 0, weight_sum = 0, adopted = 0;
+  for (const ServerLine& server : backend.servers) {
+    if (!server.shares_load() || (server.kind == ServerLine::Kind::kAdopted && ++adopted <= use.tasks)) continue;
+    if (heaviest == nullptr || server.weight > heaviest->weight) heaviest = &server;
+    count += server.count;
+    weight_sum += std::uint64_t{server.count} * server.weight;
+  }
+  // A weight that somebody has chosen is taken as meant, unless it is on another scale.
+  if (heaviest == nullptr || task_weight / (task_weight == kDefaultTaskWeight ? 3 : 10) < heaviest->weight) return;
+  const std::uint64_t task_sum = tasks * (use.tasks == 0 ? task_weight : (use.weight_min + use.weight_max) / 2);
+  review.report(
+      kUnevenWeights, section, *heaviest->line,
+      {std::to_string(task_weight), std::to_string(heaviest->weight),
+       std::to_string(100 * task_sum / (task_sum + weight_sum)), std::to_string(tasks), std::to_string(tasks + count)});
+}
+
+/// `in_file`: a slot or a written server, or null.
+void review_persistence(ConfigReview& review, const ReviewedBackend& backend, const ServerLine* in_file) {
+  const ConfigSection& section = *backend.section;
+  const ConfigLine* const cookie = review.config.find(section, "cookie");
+  if (cookie != nullptr && backend.is_http) {
+    const std::string modes = cookie->text(2);
+    const bool has_value = in_file != nullptr && in_file->words.has("cookie");
+    if (review.sidecar.reloads_for_changes) {
+      const bool is_dynamic =
+          is_one_of("dynamic", modes) && review.config.find(section, "dynamic-cookie-key") != nullptr;
+      if (in_file != nullptr && !has_value && !is_dynamic) review.report(kNoCookieValues, section, *cookie);
+    } else if (!is_one_of("insert", modes) && !is_one_of("prefix", modes) && !is_one_of("rewrite", modes)) {
+      review.report(kPassiveCookie, section, *cookie, {cookie->word(1)});
+    } else if (has_value && !backend.use->uses_slots) {
+      review.report(kCookieChanges, section, *in_file->line);
+    }
+  }
+  const ConfigLine* const table = review.config.find(section, "stick-table");
+  if (backend.use->uses_slots && table != nullptr && review.config.find(section, "stick") != nullptr &&
+      !word_after(*table, "peers").empty() && word_after(*table, "srvkey") != "addr") {
+    review.report(kSticksToSlots, section, *table);
+  }
+}
+
+/// `reference`: SERVER or BACKEND/SERVER.
+void review_reference(ConfigReview& review, const ConfigSection& section, const ConfigLine& line,
+                      std::string_view keyword, std::string_view reference) {
+  const std::size_t slash = reference.find('/');
+  const ReviewedBackend* const backend =
+      review.backend(slash == std::string_view::npos ? std::string_view(section.name) : reference.substr(0, slash));
+  if (reference.empty() || backend == nullptr || backend->use == nullptr) return;
+  const ServerLine::Kind kind = review.kind_of(reference.substr(slash + 1));
+  if (kind == ServerLine::Kind::kStatic || reference.find('%') != std::string_view::npos) return;
+  review.report(kNamesServer, section, line,
+                {keyword, reference, kind == ServerLine::Kind::kAdopted ? "takes over (haproxy.adopt)" : "manages"});
+}
+
+void review_references(ConfigReview& review, const ConfigSection& section, const ConfigLine& line) {
+  if (line.word(0) == "use-server" && line.word(1) != "next") {
+    review_reference(review, section, line, "use-server", line.word(1));
+  } else if (is_one_of(line.word(0), "server server-template default-server")) {
+    review_reference(review, section, line, "track", word_after(line, "track"));
+  }
+  for (const std::string_view word : line.words) {
+    const std::size_t fetch = word.find("srv_");
+    const std::size_t open = word.find('(', fetch);
+    if (open == std::string_view::npos || (fetch > 0 && word[fetch - 1] != '[')) continue;
+    review_reference(review, section, line, word.substr(fetch, open - fetch),
+                     word.substr(open + 1, word.find(')', open) - open - 1));
+  }
+}
+
+void review_backend_servers(ConfigReview& review, const ReviewedBackend& backend) {
+  const ServerLine* in_file = nullptr;
+  bool has_static = false;
+  for (const ServerLine& server : backend.servers) {
+    if (server.kind == ServerLine::Kind::kShoal) in_file = &server;
+    has_static |= server.kind == ServerLine::Kind::kStatic;
+  }
+  if (!backend.use->uses_slots && !review.sidecar.reloads_for_changes) {
+    const ServerWords own(backend.use->server_options);
+    review_option_versions(review, backend, own);
+    review_default_server(review, backend, own);
+    review_static_protocol(review, backend, own);
+    review_checks(review, backend, own, true);
+  } else if (in_file != nullptr) {
+    if (!backend.use->uses_slots) review_static_protocol(review, backend, in_file->words);
+    review_checks(review, backend, in_file->words, false);
+  }
+  review_weights(review, backend);
+  review_persistence(review, backend, in_file);
+  for (const ConfigLine* rule : review.config.find_all(*backend.section, "use-server")) {
+    if (has_static || rule->word(1).find('%') == std::string_view::npos) continue;
+    review.report(kComputesServerName, *backend.section, *rule);
+  }
+}
+
+}  // namespace
+
+void review_servers(ConfigReview& review) {
+  for (const ReviewedBackend& backend : review.backends) {
+    if (backend.use != nullptr) review_backend_servers(review, backend);
+  }
+  for (const ConfigSection& section : review.config.sections()) {
+    if (!section.is_frontend() && !section.is_backend()) continue;
+    for (const ConfigLine& line : section.lines) review_references(review, section, line);
+  }
+}
+
+}  // namespace shoal::haproxy
