@@ -1,16 +1,15 @@
 #include "admin/findings.h"
 
+#include <algorithm>
+
 #include "admin/json_fields.h"
 
 namespace shoal::admin {
 
-template <typename V>
-void visit(V& v, Finding& x) {
-  v("about", x.about);
-  v("seen", x.seen);
-  v("matters", x.matters);
-  v("fix", x.fix);
-  v("node", x.node);
+bool has_finding(const std::vector<Finding>& findings, const Finding& finding) {
+  return std::any_of(findings.begin(), findings.end(), [&](const Finding& other) {
+    return other.about == finding.about && other.seen == finding.seen && other.backend == finding.backend;
+  });
 }
 
 std::string to_json(const std::vector<Finding>& findings) { return rows_json("findings", findings); }

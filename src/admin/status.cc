@@ -105,6 +105,7 @@ void visit(V& v, ProxyRow& x) {
   v("reconnects", x.reconnects);
   v("replacements", x.replacements);
   v("old_processes", x.old_processes);
+  v("config_files", x.config_files);
 }
 
 template <typename V>
@@ -152,6 +153,8 @@ void visit(V& v, SidecarStatus& x) {
   v("foreign", x.foreign);
   v("backends", x.backends);
   v("backends_left_out", x.backends_left_out);
+  v("findings", x.findings);
+  v("findings_left_out", x.findings_left_out);
   v("etcd", x.etcd);
 }
 

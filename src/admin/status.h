@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/findings.h"
 #include "admin/health.h"
 
 namespace shoal::admin {
@@ -82,7 +83,7 @@ struct TaskStatus {
   std::uint32_t weight = 0;
   std::string wish;  // An operator's: drain, maint.
   std::optional<AcceptQueue> accept_queue;
-  std::string drain;  // Empty until asked; waiting, unreachable, done.
+  std::string drain;                      // Empty until asked; waiting, unreachable, done.
   std::uint32_t proxies_in_rotation = 0;  // HAProxies that have the task in each of its backends.
   std::vector<ServiceRow> services;       // One for each backend.
   std::vector<SidecarRow> sidecars;
@@ -110,6 +111,7 @@ struct ProxyRow {
   std::uint64_t reconnects = 0;
   std::uint64_t replacements = 0;  // Another process answered.
   std::uint32_t old_processes = 0;
+  std::vector<std::string> config_files;  // That the sidecar has read; none if it cannot.
 };
 
 /// A server that people should know of.
@@ -122,7 +124,7 @@ struct ServerRow {
 
 /// A task that this sidecar serves, or is to serve.
 struct BackendRow {
-  std::string server;   // Its name in HAProxy.
+  std::string server;  // Its name in HAProxy.
   std::string pool;
   std::string address;  // "host:port"
   std::string source;   // Who tells it: gossip; etcd; gossip and etcd; last pool, until one of them has.
@@ -136,8 +138,8 @@ struct BackendRow {
 /// etcd as a source of backends.
 struct EtcdStatus {
   std::string prefix;
-  bool followed = false;  // What is known of its keys is as they are now.
-  std::string reason;     // Why not.
+  bool followed = false;                // What is known of its keys is as they are now.
+  std::string reason;                   // Why not.
   std::optional<std::int64_t> away_ms;  // Since it was followed last, or since the start.
   bool has_read = false;                // Once at least since the start.
   std::uint32_t keys = 0;
@@ -147,16 +149,18 @@ struct EtcdStatus {
 
 struct SidecarStatus {
   bool dry_run = false;
-  bool supervises = false;  // HAProxy is shoal's own.
-  std::uint32_t tasks = 0;  // Known, and there.
+  bool supervises = false;            // HAProxy is shoal's own.
+  std::uint32_t tasks = 0;            // Known, and there.
   std::uint64_t members_refused = 0;  // How often haproxy.backend.NAME.members has kept a task out since the start.
   std::vector<ProxyRow> proxies;
   std::vector<ServerRow> held;  // In rotation by the floor, although their tasks are called gone.
   std::uint32_t held_left_out = 0;
-  std::vector<ServerRow> foreign;  // Not shoal's, and get requests for a task beside its own (haproxy.adopt).
+  std::vector<ServerRow> foreign;    // Not shoal's, and get requests for a task beside its own (haproxy.adopt).
   std::vector<BackendRow> backends;  // Those that serve nowhere first.
   std::uint32_t backends_left_out = 0;
-  std::optional<EtcdStatus> etcd;  // Where it is a source.
+  std::optional<EtcdStatus> etcd;                // Where it is a source.
+  std::optional<std::vector<Finding>> findings;  // The errors in HAProxy's configuration. An older shoal has no list.
+  std::uint32_t findings_left_out = 0;
 };
 
 struct Status {

@@ -212,6 +212,8 @@ struct Haproxy {
   Mode mode = Mode::kRuntime;
   std::string template_file;  // Both, or neither; both where the mode is not kRuntime.
   std::string config_file;
+  std::vector<std::string> config_paths;  // HAProxy's files and directories; empty: shoal finds them.
+  bool inherit_default_server = false;
   std::vector<std::string> reload_command;  // argv; empty: shoal tells HAProxy's master.
   Method method = Method::kAuto;
   Verify verify = Verify::kConnect;

@@ -106,6 +106,11 @@ std::string set_list(const Setting& setting, const Words& words, Config& config)
   return {};
 }
 
+std::string read_file_path(std::string_view text, std::string& out) {
+  out = text;
+  return check_file_path(text);
+}
+
 std::string read_pool_name(std::string_view text, std::string& out) {
   out = text;
   return check_pool_name(text);
@@ -353,6 +358,10 @@ constexpr std::array kSettings = {
     Setting{"haproxy.config_file", "", Type::kText, Concerns::kSidecar, false, "FILE", "", "no file is written",
             "\"/etc/haproxy/haproxy.cfg\"", "The file that is written from haproxy.template with the servers in it.", 0,
             0, &set_text<&check_file_path, &Config::haproxy, &Haproxy::config_file>},
+    Setting{"haproxy.config_paths", "", Type::kList, Concerns::kSidecar, false, "PATH", "", "those that HAProxy names",
+            "[\"/etc/haproxy/haproxy.cfg\", \"/etc/haproxy/conf.d\"]",
+            "HAProxy's files and directories in the order of its -f, by the paths that the sidecar can read.", 0, 64,
+            &set_list<&read_file_path, &Config::haproxy, &Haproxy::config_paths>},
     Setting{"haproxy.reload_command", "-", Type::kCommand, Concerns::kSidecar, false, "COMMAND ARGS...", "",
             "HAProxy's master is told", "[\"systemctl\", \"reload\", \"haproxy\"]",
             "What reloads HAProxy with mode = \"reload\", where shoal cannot reach its master.", 0, 0,
@@ -374,6 +383,9 @@ constexpr std::array kSettings = {
     Setting{"haproxy.server_options", "", Type::kText, Concerns::kSidecar, false, "OPTIONS", kServerOptions, "",
             "\"check inter 2s rise 1 fall 3\"", "Appended to add server; keywords from a list, values checked.", 0, 0,
             &set_read<&check_server_options, &Config::haproxy, &Haproxy::server_options>},
+    Setting{"haproxy.inherit_default_server", "", Type::kChoice, Concerns::kSidecar, false, kFalseOrTrue, "false", "",
+            "true", "Added servers also get the options of their backend's default-server lines.", 0, 0,
+            &set_read<&read_bool, &Config::haproxy, &Haproxy::inherit_default_server>},
     Setting{"haproxy.backend.NAME.server_options", "-", Type::kText, Concerns::kSidecar, false, "OPTIONS", "",
             "haproxy.server_options", "\"check inter 1s maxconn 100\"",
             "The same for the backend NAME alone; only in the file.", 0, 0, &check_backend_options},

@@ -9,10 +9,6 @@ namespace {
 
 bool separates_words(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
-bool is_in_variable_name(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-}
-
 class LineSplitter {
  public:
   LineSplitter(std::string_view line, ConfigVariables& variables) : rest_(line), variables_(variables) {}

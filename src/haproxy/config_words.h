@@ -11,6 +11,10 @@
 
 namespace shoal::haproxy {
 
+[[nodiscard]] constexpr bool is_in_variable_name(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+}
+
 struct ConfigVariable {
   std::optional<std::string> value;  // Nothing: not set.
   bool is_certain = true;

@@ -7,10 +7,10 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <cstdlib>
 #include <utility>
 
 #include "base/check.h"
+#include "reactor/directory.h"
 #include "reactor/socket_address.h"
 #include "reactor/system.h"
 
@@ -71,14 +71,6 @@ bool write_all(int fd, Bytes bytes) {
 }
 
 /// The file that a symbolic link leads to, so that the link stays one. A link to nothing is left as it stands.
-std::string resolved(const std::string& path) {
-  char* real = ::realpath(path.c_str(), nullptr);
-  if (real == nullptr) return path;
-  std::string out(real);
-  std::free(real);
-  return out;
-}
-
 }  // namespace
 
 Result<void> read_file_pieces(const std::string& path, std::uint64_t size_max_bytes,
@@ -121,7 +113,7 @@ FileMark mark_of(const std::string& path) {
 }
 
 Result<void> replace_file(const std::string& path, std::string_view content, mode_t mode) {
-  const std::string target = resolved(path);
+  const std::string target = real_path(path);
   char random[24];
   std::snprintf(random, sizeof random, ".%016llx", static_cast<unsigned long long>(entropy_u64()));
   const std::string temporary = target + random;
@@ -155,7 +147,7 @@ bool give_owner(int fd, const struct stat& like) {
 
 Result<void> StagedFile::write(const std::string& path, std::string_view content, const std::string& like) {
   drop();
-  const std::string target = resolved(path);
+  const std::string target = real_path(path);
   const std::string directory = directory_of(target);
   const std::string name = directory + "/." + target.substr(target.rfind('/') + 1) + ".new";
   struct stat old {};

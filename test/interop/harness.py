@@ -674,6 +674,7 @@ _ADDRESS = r"(\d{1,3}\.){3}\d{1,3}:\d{1,5}|\[[0-9a-f:.]{2,45}\]:\d{1,5}"
 _ITS_SERVER = rf"{_NAME}/shoal-{_NAME}"
 RUNTIME_WHITELIST = re.compile(
     r"prompt|show cli level|show info(;show env HAPROXY_CFGFILES)?|show backend|show fd 0"
+    r"|show info;show env;show backend"
     rf"|show servers (state|conn)( {_NAME})?"
     rf"|show stat {_NAME} 4 -?\d+|show stat -1 2 -1|show ssl (ca-file|crl-file|cert)"
     rf"|add server {_ITS_SERVER} ({_ADDRESS})( [a-z0-9.-]+)*"

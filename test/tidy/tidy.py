@@ -34,10 +34,12 @@ APP_LAYERS = {  # Each may also include base, config, reactor and app/common.
     "app/etcd": {"etcd", "tls"},
     "app/worker": {"task", "admin"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "task", "announce", "etcd", "admin"},
-    "app/haproxy": {"haproxy", "sidecar", "task"},
-    "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "sidecar", "etcd", "admin"},
+    "app/inspect": {"haproxy", "admin"},
+    "app/haproxy": {"app/inspect", "haproxy", "sidecar", "task"},
+    "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "app/inspect", "sidecar", "etcd",
+                    "admin"},
     "app/keeper": {"app/haproxy", "keeper", "task"},
-    "app/cli": {"app/control", "admin", "haproxy"},
+    "app/cli": {"app/control", "app/inspect", "admin", "haproxy"},
 }
 LAYERS |= {folder: more | {"base", "config", "reactor", "app/common"} for folder, more in APP_LAYERS.items()}
 LAYERS["app"] = set(LAYERS)

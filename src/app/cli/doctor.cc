@@ -2,20 +2,14 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <set>
 #include <utility>
 
 #include "admin/findings.h"
-#include "admin/servers.h"
-#include "admin/status.h"
 #include "app/cli/control_text.h"
+#include "app/cli/doctor_config.h"
 #include "app/common/haproxy_look.h"
 #include "config/config.h"
-#include "haproxy/config_advice.h"
-#include "haproxy/versions.h"
 #include "reactor/connect_probe.h"
-#include "reactor/file.h"
-#include "reactor/process_info.h"
 #include "reactor/resolver.h"
 #include "reactor/system.h"
 
@@ -27,7 +21,6 @@ using Findings = std::vector<Finding>;
 
 constexpr Duration kSeedWait = 2s;
 constexpr Duration kStopMostOnEcs = 120s;  // Of a container on Fargate.
-constexpr std::size_t kConfigBytesMax = std::size_t{4} * 1024 * 1024;
 
 /// A text that may begin with the place, which stands in front of it here.
 std::string without_place(const std::string& text, const std::string& place) {
@@ -35,14 +28,15 @@ std::string without_place(const std::string& text, const std::string& place) {
   return text.rfind(start, 0) == 0 ? text.substr(start.size()) : text;
 }
 
-Finding told(const config::Problem& problem, std::string matters) {
+Finding told(const config::Problem& problem, std::string matters, const char* severity) {
   const std::string text = problem.place.empty() ? problem.text : without_place(problem.text, problem.place);
-  return {text == problem.text ? "settings" : problem.place, text, std::move(matters), ""};
+  return {text == problem.text ? "settings" : problem.place, text, std::move(matters), "", severity};
 }
 
 void look_at_settings(const config::Loaded& loaded, Findings& out) {
-  for (const config::Problem& error : loaded.errors) out.push_back(told(error, "shoal does not start"));
-  for (const config::Problem& warning : loaded.warnings) out.push_back(told(warning, "it may not do what you mean"));
+  for (const config::Problem& error : loaded.errors) out.push_back(told(error, "shoal does not start", admin::kError));
+  for (const config::Problem& warning : loaded.warnings)
+    out.push_back(told(warning, "it may not do what you mean", admin::kWarning));
   // What the platform gives a stop is seldom to be seen from inside; ECS has a limit of its own.
   const bool is_ecs = reactor::environment_variable("ECS_CONTAINER_METADATA_URI_V4").has_value();
   if (loaded.errors.empty() && is_ecs && loaded.config.task.stop_timeout > kStopMostOnEcs) {
@@ -142,75 +136,10 @@ void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
                    found == HaproxyLook::Answer::kNobody ? "nobody listens on HAProxy's socket"
                                                          : "HAProxy's socket does not answer, or may not be opened",
                    "the sidecar can change nothing there",
-                   "is HAProxy up, does its `stats socket` line name this socket, and may this user write to it?"});
+                   "is HAProxy up, does its `stats socket` line name this socket, and may this user write to it?",
+                   admin::kError});
   }
-}
-
-struct ConfigFile {
-  std::string name;  // As its command line has it.
-  std::string path;  // As we see it.
-};
-
-/// Empty where its command line cannot be seen from here.
-std::vector<ConfigFile> config_files_of(pid_t haproxy) {
-  std::vector<ConfigFile> out;
-  const std::string root = "/proc/" + std::to_string(haproxy);
-  const std::string words = reactor::text_of(haproxy, "cmdline");
-  std::string_view rest = words, before;
-  while (!rest.empty()) {
-    const std::string_view word = rest.substr(0, rest.find('\0'));
-    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
-    if (std::exchange(before, word) != "-f" || word.empty()) continue;
-    std::string path = root;
-    path += word[0] == '/' ? "/root" : "/cwd/";
-    path += word;
-    out.push_back({std::string(word), std::move(path)});
-  }
-  return out;
-}
-
-/// HAProxy's own configuration, where the file can be read from here.
-void look_at_config(const admin::SidecarStatus& sidecar, const std::vector<admin::Server>& rows, Findings& out) {
-  std::set<std::string> pools;
-  for (const admin::Server& row : rows) pools.insert(row.pool);
-  const std::vector<std::string> names(pools.begin(), pools.end());
-  for (const admin::ProxyRow& proxy : sidecar.proxies) {
-    std::string text, files;
-    for (const ConfigFile& file : config_files_of(static_cast<pid_t>(proxy.pid))) {
-      const Result<std::string> bytes = reactor::read_file(file.path, kConfigBytesMax);
-      if (!bytes.ok()) continue;  // Another user's, or another container's.
-      text += bytes.value();
-      text += '\n';
-      if (!files.empty()) files += ' ';
-      files += file.name;
-    }
-    if (text.empty()) continue;
-    for (const haproxy::ConfigAdvice& advice : haproxy::advise_on_config(text, names)) {
-      out.push_back({files, advice.seen, std::string(advice.matters), advice.fix});
-      // What this release does wrong without that line.
-      const std::string_view fault = haproxy::traits_of(proxy.version).fault;
-      if (fault.empty() || advice.seen.find("option redispatch") == std::string::npos) continue;
-      out.push_back({"HAProxy " + proxy.version, std::string(fault), "HAProxy itself can crash", ""});
-    }
-  }
-}
-
-/// Of the shoals at these sockets, which have just answered, the sidecars.
-void look_at_configs(const std::vector<std::string>& sockets, Findings& out) {
-  const auto answers = ask_each_for(sockets, admin::Operation::kStatus);
-  std::vector<std::string> places;
-  std::vector<admin::SidecarStatus> sidecars;
-  for (std::size_t i = 0; i < sockets.size(); ++i) {
-    admin::Status told;
-    if (!answers[i].ok() || !from_json(answers[i].value(), told) || !told.sidecar) continue;
-    places.push_back(sockets[i]);
-    sidecars.push_back(std::move(*told.sidecar));
-  }
-  const auto servers = ask_each_for(places, admin::Operation::kServers);
-  for (std::size_t i = 0; i < places.size(); ++i) {
-    std::vector<admin::Server> rows;
-    if (servers[i].ok() && from_json(servers[i].value(), rows)) look_at_config(sidecars[i], rows, out);
-  }
+  check_configs_by_settings(loaded.config.haproxy, out);
 }
 
 struct Asked {
@@ -219,17 +148,18 @@ struct Asked {
 };
 
 /// What each shoal here says of itself.
-Asked look_at_shoals(const std::vector<std::string>& sockets, Findings& out) {
+Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Haproxy& settings, Findings& out) {
   const auto answers = ask_each_for(sockets, admin::Operation::kFindings);
   Asked asked;
   std::vector<std::string> answering;
+  std::vector<Findings> of_each;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
     const Result<std::string>& body = answers[i];
     if (!body.ok() && (body.error().code == ENOENT || body.error().code == ECONNREFUSED)) continue;
     Findings of_one;
     if (body.ok() && admin::from_json(body.value(), of_one)) {
       answering.push_back(sockets[i]);
-      out.insert(out.end(), of_one.begin(), of_one.end());
+      of_each.push_back(std::move(of_one));
       continue;
     }
     ++asked.silent;
@@ -240,15 +170,29 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, Findings& out) {
                    "it cannot be asked what is wrong",
                    hangs ? "see what its process does: it may be stopped (SIGSTOP), or get no processor time" : ""});
   }
-  look_at_configs(answering, out);
+  const auto statuses = ask_each_for(answering, admin::Operation::kStatus);
+  for (std::size_t i = 0; i < answering.size(); ++i) {
+    complete_config_findings(answering[i], statuses[i].ok() ? statuses[i].value() : "", settings, of_each[i]);
+    out.insert(out.end(), of_each[i].begin(), of_each[i].end());
+  }
   asked.answered = answering.size();
   return asked;
+}
+
+bool has_only_info(const Findings& findings) {
+  return std::all_of(findings.begin(), findings.end(), [](const Finding& f) { return f.severity == admin::kInfo; });
+}
+
+Tone tone_of(const Finding& finding) {
+  if (finding.severity == admin::kError) return Tone::kBad;
+  return finding.severity == admin::kInfo ? Tone::kQuiet : Tone::kWarn;
 }
 
 std::string text_of(const Findings& findings, std::size_t shoals, bool has_colours) {
   std::string out;
   for (const Finding& finding : findings) {
-    out += toned(plain_text(finding.about), Tone::kWarn, has_colours) + ": " + plain_text(finding.seen) + "\n";
+    out += toned(plain_text(finding.about), tone_of(finding), has_colours) + ": " + plain_text(finding.seen) + " [" +
+           plain_text(finding.severity) + "]\n";
     if (!finding.matters.empty()) out += "  so   " + plain_text(finding.matters) + "\n";
     if (!finding.fix.empty()) out += "  fix  " + plain_text(finding.fix) + "\n";
     // Of several shoals it has to be seen whose seeds or worker are meant.
@@ -257,6 +201,7 @@ std::string text_of(const Findings& findings, std::size_t shoals, bool has_colou
   }
   const std::string asked = std::to_string(shoals) + (shoals == 1 ? " shoal asked\n" : " shoals asked\n");
   if (findings.empty()) return toned("nothing is wrong", Tone::kGood, has_colours) + "; " + asked;
+  if (has_only_info(findings)) return out + "\nno fault was found, but not everything was checked; " + asked;
   return out + "\n" + std::to_string(findings.size()) + (findings.size() == 1 ? " finding; " : " findings; ") + asked;
 }
 
@@ -267,10 +212,10 @@ ControlOutcome run_doctor(const config::Command& command, const config::Loaded& 
   Asked asked;
   look_at_settings(loaded, found);
   if (loaded.errors.empty()) {
-    asked = look_at_shoals(control_sockets_here(loaded), found);
+    asked = look_at_shoals(control_sockets_here(loaded), loaded.config.haproxy, found);
     if (asked.answered + asked.silent == 0) look_without_a_shoal(loaded, found);
   }
-  return {found.empty() ? 0 : 1,
+  return {has_only_info(found) ? 0 : 1,
           command.json ? admin::to_json(found) + "\n" : text_of(found, asked.answered, command.has_colours),
           {}};
 }

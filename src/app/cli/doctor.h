@@ -7,7 +7,7 @@
 
 namespace shoal::app {
 
-/// The exit code is 0 when nothing was found, else 1. `loaded` may have errors: they are findings.
+/// The exit code is 1 when there is an error or a warning, else 0. `loaded` may have errors: they are findings.
 [[nodiscard]] ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded);
 
 }  // namespace shoal::app

@@ -142,6 +142,17 @@ std::string servers_text(const char* heading, const std::vector<admin::ServerRow
   return "\n" + columns(rows) + more(shown, servers.size(), left_out);
 }
 
+std::string config_errors_text(const admin::SidecarStatus& s) {
+  if (!s.findings || s.findings->empty()) return {};
+  std::string out = "\nERRORS IN HAPROXY'S CONFIGURATION\n";
+  const std::size_t shown = std::min(s.findings->size(), kRowsShown);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const admin::Finding& finding = (*s.findings)[i];
+    out += plain_text(finding.about) + ": " + plain_text(finding.seen) + "\n  fix  " + plain_text(finding.fix) + "\n";
+  }
+  return out + more(shown, s.findings->size(), s.findings_left_out);
+}
+
 std::string etcd_text(const admin::EtcdStatus& e) {
   std::string out = e.followed ? "followed" : "AWAY";
   if (!e.followed && e.away_ms) out += " for " + age_text(*e.away_ms);
@@ -216,7 +227,7 @@ std::string status_text(const admin::Status& status, bool has_colours) {
     const admin::SidecarStatus& sidecar = *status.sidecar;
     out += proxies_text(sidecar) + (sidecar.etcd || has_several_of_one(sidecar) ? backends_text(sidecar) : "") +
            refused_text(sidecar) + servers_text("HELD IN ROTATION", sidecar.held, sidecar.held_left_out) +
-           servers_text("NOT SHOAL'S, BUT AT A TASK'S ADDRESS", sidecar.foreign, 0);
+           servers_text("NOT SHOAL'S, BUT AT A TASK'S ADDRESS", sidecar.foreign, 0) + config_errors_text(sidecar);
   }
   return out;
 }

@@ -155,7 +155,7 @@ void GossipDriver::tell_conflict(const serf::ConflictEvent& conflict) {
                  {std::string(conflict.name.view()),
                   "two members have this name, at " + std::string(to_text(conflict.existing).view()) + " and " +
                       std::string(to_text(conflict.other).view()),
-                  "one of them is not seen by the others", "give each its own node.name, or none"});
+                  "one of them is not seen by the others", "give each its own node.name, or none", admin::kError});
   if (loop_.now() < conflict_after_) return;  // It comes again with every alive message of the other one.
   conflict_after_ = loop_.now() + kConflictPause;
   log_.warn("name conflict: another node uses a member's name; give each node its own node.name",
@@ -371,7 +371,8 @@ void GossipDriver::each_refusal(const std::function<void(std::string_view, std::
 }
 
 void GossipDriver::find_trouble(std::vector<admin::Finding>& out) const {
-  if (!unreachable().empty()) out.push_back({"gossip.advertise", unreachable(), "nobody reaches this node", ""});
+  if (!unreachable().empty())
+    out.push_back({"gossip.advertise", unreachable(), "nobody reaches this node", "", admin::kError});
   troubles_.tell(loop_.now(), out);
 }
 

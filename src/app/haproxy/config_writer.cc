@@ -16,16 +16,14 @@ using sidecar::ConfigSync;
 
 constexpr Duration kFilePollInterval = 1s;
 constexpr Duration kCompareInterval = 5s;
-constexpr Duration kCheckTimeout = 30s;  // 10,000 servers take a second; names that HAProxy resolves may take longer.
+constexpr Duration kMaxWaitForConfig = 1s;
 constexpr std::size_t kFileSizeMax = std::size_t{16} << 20;
 constexpr const char* kLastGood = ".last";
-
-std::string_view name_in(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
 }  // namespace
 
 ConfigWriter::ConfigWriter(reactor::Loop& loop, const config::Config& config, Log& log)
-    : loop_(loop), haproxy_(config.haproxy), config_(config), log_(log), check_(loop), timer_(loop, [this] {
+    : loop_(loop), haproxy_(config.haproxy), config_(config), log_(log), check_(loop, haproxy_), timer_(loop, [this] {
         on_timer();
       }) {}
 
@@ -36,6 +34,7 @@ void ConfigWriter::follow(const sidecar::Core& core) {
   reaper_ = std::make_unique<reactor::Reaper>(
       loop_, [this](pid_t pid, const reactor::ExitStatus& status) { static_cast<void>(on_child_exit(pid, status)); });
   compare_at_ = loop_.now() + kCompareInterval;
+  start_at_ = loop_.now() + kMaxWaitForConfig;
   prepare(nullptr);
 }
 
@@ -63,6 +62,13 @@ void ConfigWriter::reread() {
   timer_.at(poll_at_ = loop_.now());
 }
 
+void ConfigWriter::on_config_read(const LocatedConfig& config) {
+  if (core_ == nullptr) return;
+  const bool has_changed = check_.on_config_read(config);
+  if (has_changed) sync_->reset_backoff(loop_.now());
+  if (std::exchange(start_at_, Instant{}) > loop_.now() || has_changed) timer_.at(loop_.now());
+}
+
 void ConfigWriter::close() {
   core_ = nullptr;
   reload_.reset();
@@ -73,12 +79,13 @@ void ConfigWriter::close() {
 
 void ConfigWriter::on_timer() {
   const Instant now = loop_.now();
+  if (now < start_at_) return timer_.at(start_at_);
   poll_at_ = now + kFilePollInterval;
   if (!sync_->is_writing()) read_changed_files();
   if (now >= sync_->next_deadline() && sync_->begin(now, wanted_servers())) {
     const auto staged = staged_.write(haproxy_.config_file, sync_->rendered().text, haproxy_.template_file);
     if (staged.ok()) {
-      check_.start(check_command(), kCheckTimeout, [this](const ShortCommand::Answer& answer) { on_checked(answer); });
+      check_.start(staged_.name(), [this](const ShortCommand::Answer& answer) { on_checked(answer); });
     } else {
       sync_->on_write_failed(now, staged.error().message);
     }
@@ -107,6 +114,9 @@ void ConfigWriter::on_checked(const ShortCommand::Answer& answer) {
   std::string reason = haproxy::retell_faults(answer.said, staged_.name(), haproxy_.template_file, sync_->rendered());
   if (reason.empty()) reason = "`haproxy -c` ends with status " + std::to_string(answer.status);
   if (answer.timed_out) reason = "`haproxy -c` has not ended within 30 s";
+  if (answer.status != 0 && check_.loads_template()) {
+    reason = "HAProxy loads haproxy.template too; give it a name that does not end in .cfg, or move it: " + reason;
+  }
   if (answer.is_missing()) {
     result = ConfigSync::Check::kNoProgram;
     reason = answer.said;
@@ -205,39 +215,30 @@ std::string_view ConfigWriter::options_of(std::string_view pool) const {
   return haproxy_.server_options;
 }
 
-/// As HAProxy is started, where shoal starts it: its other files belong to the whole.
-std::vector<std::string> ConfigWriter::check_command() const {
-  const std::vector<std::string>& command = haproxy_.command;
-  const auto program = std::find_if(command.begin(), command.end(), [](const std::string& word) {
-    return name_in(word).substr(0, 7) == "haproxy" && word.find('=') == std::string::npos;
-  });
-  std::vector<std::string> out = {program == command.end() ? "haproxy" : *program, "-c"};
-  const std::size_t bare = out.size();
-  bool is_named = false;
-  for (auto word = program; word != command.end() && word + 1 != command.end(); ++word) {
-    if (*word != "-f" && *word != "-C") continue;
-    const bool is_ours = word[1] == haproxy_.config_file;
-    is_named = is_named || is_ours;
-    out.push_back(*word);
-    out.push_back(is_ours ? staged_.name() : word[1]);
-  }
-  if (is_named) return out;
-  out.resize(bare);
-  out.insert(out.end(), {"-f", staged_.name()});
-  return out;
-}
-
-/// What a reload without a failed request needs, as far as the template shows it.
+/// What a reload without a failed request needs, as far as the template and HAProxy's other files show it.
 void ConfigWriter::advise() const {
-  if (!sync_->last_good()->says("option idle-close-on-response")) {
+  const haproxy::Configuration config =
+      check_.configuration_with(sync_->last_good()->render({}, [](auto) { return std::string_view(); }).text);
+  bool has_http = false, closes_idle = false, passes_sockets = false;
+  for (const haproxy::ConfigSection& section : config.sections()) {
+    if (section.is_frontend()) {
+      const haproxy::ConfigLine* const mode = config.find(section, "mode");
+      has_http = has_http || (mode != nullptr && mode->word(1) == "http");
+      closes_idle = closes_idle || config.find(section, "option idle-close-on-response") != nullptr;
+    }
+    for (const haproxy::ConfigLine* const line : config.find_all(section, "stats socket")) {
+      passes_sockets = passes_sockets || line->text().find(" expose-fd listeners") != std::string::npos;
+    }
+  }
+  if (has_http && !closes_idle) {
     log_.warn("a reload may cost requests on connections that clients keep",
               {{"fix", "write `option idle-close-on-response` into the template's `defaults`"}});
   }
-  if (!sync_->last_good()->says("hard-stop-after")) {
+  if (config.find_global("hard-stop-after") == nullptr) {
     log_.warn("an old process of HAProxy may stay for as long as a client keeps its connection",
               {{"fix", "write `hard-stop-after 60s` into the template's `global`"}});
   }
-  if (!haproxy_.reload_command.empty() && !sync_->last_good()->says("expose-fd listeners")) {
+  if (!haproxy_.reload_command.empty() && !passes_sockets) {
     log_.warn("a reload by a new process with -sf costs connections unless it takes the listening sockets over",
               {{"fix", "write `expose-fd listeners` behind the template's `stats socket`, and start with -x SOCKET"}});
   }

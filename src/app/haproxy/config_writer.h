@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "app/haproxy/file_check.h"
 #include "app/haproxy/haproxy_reload.h"
-#include "app/haproxy/short_command.h"
 #include "base/log.h"
 #include "config/config.h"
 #include "reactor/file.h"
@@ -30,6 +30,8 @@ class ConfigWriter {
   void poll();
   /// SIGHUP: reads the template again, and retries at once whatever has failed.
   void reread();
+  /// What a HAProxy loads, or that this is not known. The first write waits for it, for a second at most.
+  void on_config_read(const LocatedConfig& config);
   void close();
 
   /// For the parent of HAProxy, before its first start, instead of `follow`: the file as the present template has it,
@@ -51,7 +53,6 @@ class ConfigWriter {
   [[nodiscard]] std::vector<haproxy::FileServer> wanted_servers() const;
   [[nodiscard]] std::vector<haproxy::FileServer> last_pool() const;
   [[nodiscard]] std::string_view options_of(std::string_view pool) const;
-  [[nodiscard]] std::vector<std::string> check_command() const;
 
   reactor::Loop& loop_;
   const config::Haproxy& haproxy_;
@@ -62,7 +63,7 @@ class ConfigWriter {
   std::optional<sidecar::ConfigSync> sync_;  // From `follow` or `prepare` on.
   std::optional<HaproxyReload> reload_;      // Only while following in mode "reload".
   std::unique_ptr<reactor::Reaper> reaper_;
-  ShortCommand check_;
+  FileCheck check_;
   reactor::StagedFile staged_;
   reactor::Timer timer_;
 
@@ -70,6 +71,7 @@ class ConfigWriter {
   std::uint64_t seen_changes_ = 0;
   Instant poll_at_{};
   Instant compare_at_{};
+  Instant start_at_{};  // Nothing is written before.
   bool advised_ = false;
 };
 

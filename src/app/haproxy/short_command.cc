@@ -25,13 +25,19 @@ ShortCommand::ShortCommand(reactor::Loop& loop)
         static_cast<void>(reactor::signal_group(pid_, SIGKILL));
       }) {}
 
-void ShortCommand::start(const std::vector<std::string>& argv, Duration most, Done done) {
+void ShortCommand::start(const std::vector<std::string>& argv, Duration most, Done done,
+                         const std::vector<std::string>& variables) {
   SHOAL_ASSERT(!is_running());
   done_ = std::move(done);
   answer_ = Answer{};
   reactor::SpawnOptions options;
   options.argv = argv;
   options.env = task::inherited_environment(reactor::environment());
+  for (const std::string& variable : variables) {
+    const std::string name = variable.substr(0, variable.find('=') + 1);
+    std::erase_if(options.env, [&](const std::string& ours) { return ours.starts_with(name); });
+    options.env.push_back(variable);
+  }
   auto pipe = output_.open();
   if (pipe.ok()) options.stdout_fd = options.stderr_fd = pipe.value().get();
   const auto spawned = reactor::spawn(options);

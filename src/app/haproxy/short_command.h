@@ -29,7 +29,9 @@ class ShortCommand {
   ShortCommand& operator=(const ShortCommand&) = delete;
 
   /// `done` is called once, never inside this call. REQUIRES: not running.
-  void start(const std::vector<std::string>& argv, Duration most, Done done);
+  /// `variables`: NAME=VALUE, in place of ours of the same names.
+  void start(const std::vector<std::string>& argv, Duration most, Done done,
+             const std::vector<std::string>& variables = {});
   [[nodiscard]] bool is_running() const { return done_ != nullptr; }
   /// False when the process is none of ours.
   [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status);

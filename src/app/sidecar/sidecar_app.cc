@@ -18,6 +18,7 @@
 #include "app/haproxy/pool_file.h"
 #include "app/haproxy/reload_hints.h"
 #include "app/haproxy/runtime_streams.h"
+#include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
 #include "app/sidecar/sidecar_log.h"
 #include "app/sidecar/sidecar_options.h"
@@ -69,7 +70,7 @@ std::size_t lifelines_max(const config::Config& config, Log& log) {
   return std::min<std::size_t>(config.gossip.members_max, room);
 }
 
-class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
+class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, private ConfigMonitorHandler {
  public:
   SidecarApp(SettingsFile& settings, const config::Config& config)
       : settings_(settings),
@@ -83,7 +84,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
                   ? nullptr
                   : std::make_unique<EtcdSource>(loop_, config, log_, rng_.fork(),
                                                  [this](const sidecar::KeyFact& said) { tell_key(said); })),
-        view_(config, core_, etcd_, stop_,
+        configs_(loop_, config.haproxy, log_, rng_.fork(), core_, *this),
+        view_(config, core_, etcd_, stop_, configs_,
               [this] { tell_core([](auto& core, Instant now, auto& out) { core.count_requests(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
@@ -198,6 +200,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
         if (has_changed) settings_changed();
         if (!settings_.has_file() || !config_.gossip.keyring_file.empty()) gossip_.reload_keys();
         config_writer_.reread();
+        configs_.on_settings_changed();
       });
     }
     service_manager_.stopping();
@@ -257,14 +260,22 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
     loop_.stop();
   }
 
+  // ConfigMonitorHandler
+  void on_config_read(std::size_t, const LocatedConfig& config) override { config_writer_.on_config_read(config); }
+  void on_connection_released(std::size_t proxy) override {
+    tell_core([&](auto& core, Instant now, auto& out) { core.on_connected(now, proxy, haproxy::Stream::kMain, out); });
+  }
+
   // RuntimeStreamsHandler
   void on_runtime_connected(std::size_t proxy, haproxy::Stream stream) override {
+    if (stream == haproxy::Stream::kMain) return configs_.on_connected(proxy);
     tell_core([&](auto& core, Instant now, auto& out) { core.on_connected(now, proxy, stream, out); });
   }
   void on_runtime_failed(std::size_t proxy, haproxy::Stream stream, const std::string& why,
                          RuntimeFailure failure) override {
     // First, since the core says it too, in words that know nothing of another sidecar.
     if (stream == haproxy::Stream::kMain) tell_haproxy_away(proxy, why, failure == RuntimeFailure::kTaken);
+    if (proxy == 0) config_writer_.on_config_read({});
     // What another sidecar drives is none of ours: that one answers for it.
     const bool nobody_listens = failure != RuntimeFailure::kOther;
     tell_core([&](auto& core, Instant now, auto& out) {
@@ -272,9 +283,11 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
     });
   }
   void on_runtime_bytes(std::size_t proxy, haproxy::Stream stream, Bytes bytes) override {
+    if (stream == haproxy::Stream::kMain) configs_.release(proxy);
     tell_core([&](auto& core, Instant now, auto& out) { core.on_bytes(now, proxy, stream, bytes, out); });
   }
   void on_runtime_closed(std::size_t proxy, haproxy::Stream stream) override {
+    if (stream == haproxy::Stream::kMain) configs_.release(proxy);
     tell_core([&](auto& core, Instant now, auto& out) { core.on_closed(now, proxy, stream, out); });
   }
 
@@ -369,6 +382,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
     if (!gossip_.started()) return;
     if (etcd_ != nullptr) follow_etcd();
     config_writer_.poll();
+    configs_.poll();
     reload_hints_.follow(*core_, [this](std::size_t proxy) { return streams_.sees_process(proxy); });
     if (!ready_armed_ && (gossip_.joined() || met_somebody_)) {
       ready_armed_ = true;
@@ -407,7 +421,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
   }
 
   void talk_to_haproxy(sidecar::Outbox& out) {
-    for (std::size_t i = 0; i < out.proxies(); ++i) streams_.carry_out(i, out.session(i));
+    for (std::size_t i = 0; i < out.proxies(); ++i) {
+      if (out.session(i).wants_close(haproxy::Stream::kMain)) configs_.release(i, false);
+      streams_.carry_out(i, out.session(i));
+    }
     for (const sidecar::Connect& connect : out.connects) {
       // One that finds no free slot (after a freeze both deadlines can be over) counts as timed out by the core's own.
       static_cast<void>(probes_.start(connect.id, connect.place, loop_.now() + connect.kDeadline));
@@ -463,6 +480,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler {
   const sidecar::Core* core_ = nullptr;
   std::unique_ptr<EtcdSource> etcd_;  // None unless etcd.endpoints is set.
   Stop stop_;
+  ConfigMonitor configs_;
   SidecarView view_;
   ServiceManager service_manager_;
   GossipControl control_;

@@ -18,13 +18,15 @@ void find_in_haproxy(const sidecar::Core& core, std::size_t i, const std::string
                    "if HAProxy has ended, no request is served; if it runs, it keeps the servers that it has, and no "
                    "task comes or goes",
                    "start HAProxy if it has ended; if it runs, does its `stats socket` line name this socket, and may "
-                   "shoal's user write to it?"});
+                   "shoal's user write to it?",
+                   admin::kError});
     return;
   }
   const announce::ReasonText fault = core.configured_fault(i);
-  if (!fault.empty()) out.push_back({socket, std::string(fault.view()), "tasks for this backend are refused", ""});
+  if (!fault.empty())
+    out.push_back({socket, std::string(fault.view()), "tasks for this backend are refused", "", admin::kError});
   const std::string_view balance = core.balance_fault(i);
-  if (!balance.empty()) out.push_back({socket, std::string(balance), "HAProxy itself can break", ""});
+  if (!balance.empty()) out.push_back({socket, std::string(balance), "HAProxy itself can break", "", admin::kError});
 }
 
 }  // namespace
@@ -33,10 +35,10 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
                      std::vector<admin::Finding>& out) {
   for (std::size_t i = 0; i < core.proxies(); ++i) find_in_haproxy(core, i, haproxy.sockets[i].text, out);
   for (const sidecar::Stranger& s : core.strangers()) {
-    out.push_back({std::string(s.server.view()),
-                   "a server that is not shoal's has the address of " + std::string(s.node.view()),
-                   "HAProxy sends requests there when the task has ended, too",
-                   "delete it from haproxy.cfg, or name it in haproxy.adopt"});
+    out.push_back(
+        {std::string(s.server.view()), "a server that is not shoal's has the address of " + std::string(s.node.view()),
+         "HAProxy sends requests there when the task has ended, too",
+         "delete it from haproxy.cfg, or name it in haproxy.adopt", admin::kError, std::string(s.pool.view())});
   }
   std::size_t tasks = 0, told = 0;
   for (const admin::Server& server : list_servers(core, now, nullptr)) {
@@ -47,12 +49,13 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
     out.push_back({about, server.reason,
                    server.state == "held" ? "its requests go to a task that may be gone"
                                           : "it gets no requests from the backend " + server.pool,
-                   server.state == "held" ? "can this sidecar and the task reach each other by UDP?" : ""});
+                   server.state == "held" ? "can this sidecar and the task reach each other by UDP?" : "",
+                   server.state == "refused" ? admin::kError : admin::kWarning, server.pool});
   }
   if (tasks == 0) {
-    out.push_back(
-        {"tasks", "no task is known here", "HAProxy has nobody to send requests to",
-         "start `shoal task` with this sidecar's address in gossip.join; `shoal members` shows who is there"});
+    out.push_back({"tasks", "no task is known here", "HAProxy has nobody to send requests to",
+                   "start `shoal task` with this sidecar's address in gossip.join; `shoal members` shows who is there",
+                   admin::kError});
   }
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];

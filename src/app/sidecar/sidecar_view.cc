@@ -149,6 +149,7 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
     status.foreign.push_back({std::string(s.server.view()), std::string(s.pool.view()), std::string(s.node.view()),
                               status.proxies[s.proxy].socket});
   }
+  configs_.fill(status);
 }
 
 void SidecarView::refresh_servers(Instant, Instant since) {
@@ -165,6 +166,7 @@ std::vector<admin::Server> SidecarView::servers(Instant now) const {
 void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>& out) const {
   if (core_ == nullptr) return;
   find_in_sidecar(*core_, config_.haproxy, now, reactor::wall_clock_ms(), out);
+  configs_.add_findings(out);
   const admin::EtcdStatus etcd = etcd_status(now);
   if (etcd_ != nullptr && !etcd.followed) {
     out.push_back(

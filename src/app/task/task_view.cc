@@ -282,8 +282,9 @@ std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, b
 
 /// `seen`: in the words of `shoal health`.
 admin::Finding TaskView::worker_finding(const Facts& facts, const std::string& seen) const {
-  admin::Finding out{source_.name(), seen, "it gets no requests", "see in the worker's own output why"};
+  admin::Finding out{source_.name(), seen, "it gets no requests", "see in the worker's own output why", admin::kError};
   if (facts.stopping) {
+    out.severity = admin::kWarning;
     out.fix.clear();
   } else if (facts.worker == admin::WorkerPhase::kUnhealthy) {
     out.fix = "see in the worker's own output why it does not answer as worker.health asks";
@@ -317,6 +318,7 @@ admin::Finding TaskView::rotation_finding(Instant now, Instant since, const Fact
   out.seen = "no sidecar is here";
   out.matters = was_served ? "HAProxy goes on with the servers that it has; no task comes or goes until one appears"
                            : "HAProxy has not been told of this task, and sends it no requests";
+  if (!was_served) out.severity = admin::kError;
   out.fix = "start `shoal sidecar` beside HAProxy; `shoal members` shows who is there";
   return out;
 }
@@ -335,12 +337,14 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
     // What the first line says already is not said again.
     const bool is_known = found.reason.find(row.reason) != std::string::npos;
     if (row.proxies_in_rotation > 0 || row.reason.empty() || is_known) continue;
-    out.push_back({"the sidecar " + row.told_by, row.reason, "its HAProxy sends this task no requests", ""});
+    out.push_back({"the sidecar " + row.told_by, row.reason, "its HAProxy sends this task no requests", "",
+                   row.state == "refused" ? admin::kError : admin::kWarning});
   }
   for (const admin::ServiceRow& service : task.services) {
     if (!service.accept_queue || service.accept_queue->depth * 2 < std::max(service.accept_queue->limit, 2U)) continue;
     out.push_back({"the worker", std::to_string(service.accept_queue->depth) + " connections wait to be accepted",
-                   "requests wait, and the next ones are refused", "more tasks, or a worker with more threads"});
+                   "requests wait, and the next ones are refused", "more tasks, or a worker with more threads",
+                   admin::kError});
   }
 }
 
@@ -397,8 +401,8 @@ std::string_view TaskView::take_line() {
   }
   char text[decltype(line_)::capacity()];
   const char* const etcd = facts.registered == admin::Registered::kUnasked ? ""
-                           : facts.registered == admin::Registered::kYes    ? "; registered in etcd"
-                                                                            : "; not registered in etcd";
+                           : facts.registered == admin::Registered::kYes   ? "; registered in etcd"
+                                                                           : "; not registered in etcd";
   int size = 0;
   if (facts.stopping) {
     size = std::snprintf(text, sizeof text, "stopping; %s", state);

@@ -1,0 +1,106 @@
+#include "app/cli/doctor_config.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "admin/servers.h"
+#include "admin/status.h"
+#include "app/cli/control_exchange.h"
+#include "app/inspect/config_findings.h"
+#include "config/runtime_socket.h"
+
+namespace shoal::app {
+namespace {
+
+std::optional<RunningHaproxy> ask_haproxy(const config::RuntimeSocket& socket) {
+  reactor::Loop loop;
+  std::optional<RunningHaproxy> out;
+  ReportQuery query(loop, socket, [&](std::optional<RunningHaproxy> running) {
+    out = std::move(running);
+    loop.stop();
+  });
+  query.start();
+  loop.run();
+  return out;
+}
+
+/// The socket may be closed to this user, or its path may lead to another HAProxy from here.
+LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Haproxy& settings) {
+  config::RuntimeSocket socket;
+  std::optional<RunningHaproxy> running;
+  if (config::read_runtime_socket(proxy.socket, socket).empty()) running = ask_haproxy(socket);
+  if (!running || running->report.info.pid != static_cast<std::uint64_t>(proxy.pid)) {
+    haproxy::Info& info = running.emplace().report.info;
+    info.pid = static_cast<std::uint64_t>(proxy.pid);
+    info.version.assign_cut(proxy.version);
+  }
+  LocatedConfig out = locate_config(*running, settings);
+  // Without HAProxy's own word, a process with its number is only likely to be it.
+  if (!running->report.backends && settings.config_paths.empty()) out.is_guess = true;
+  return out;
+}
+
+std::vector<admin::Finding> all_findings(const LocatedConfig& config, const admin::SidecarSetup& setup) {
+  std::vector<admin::Finding> out = check_config_on_disk(config, setup, check_loaded_config(config, setup));
+  for (admin::Finding& finding : out) finding.setup.reset();
+  return out;
+}
+
+/// It tells neither its settings nor findings about the files.
+void check_for_older_sidecar(const std::string& control_socket, const admin::SidecarStatus& sidecar,
+                             const config::Haproxy& settings, std::vector<admin::Finding>& out) {
+  std::vector<admin::Server> servers;
+  const Result<std::string> body = ask_for(control_socket, admin::Operation::kServers);
+  if (!body.ok() || !from_json(body.value(), servers)) servers.clear();
+  for (const admin::ProxyRow& proxy : sidecar.proxies) {
+    if (!proxy.connected) continue;
+    admin::SidecarSetup setup = setup_of(settings, proxy.socket);
+    setup.inherits_default_server = false;
+    for (const admin::Server& server : servers) {
+      admin::BackendSetup& backend = backend_in(setup, settings, server.pool);
+      backend.uses_slots = !proxy.method.empty();
+      if (server.state != "gone") count_task(backend, static_cast<std::uint16_t>(server.weight));
+    }
+    const LocatedConfig config = locate_config_of(proxy, settings);
+    std::vector<admin::Finding> found = all_findings(config, setup);
+    if (config.is_found() && !found.empty()) {
+      found.push_back({control_socket, "this sidecar is an older shoal, which does not tell its settings",
+                       "the findings about HAProxy's configuration assume those that doctor was given",
+                       "give doctor the sidecar's settings with -c", admin::kInfo});
+    }
+    add_new_findings(found, out);
+  }
+}
+
+}  // namespace
+
+void complete_config_findings(const std::string& control_socket, const std::string& status_json,
+                              const config::Haproxy& settings, std::vector<admin::Finding>& findings) {
+  admin::Status status;
+  const bool is_sidecar = from_json(status_json, status) && status.sidecar;
+  const admin::SidecarStatus sidecar = is_sidecar ? std::move(*status.sidecar) : admin::SidecarStatus();
+  if (!sidecar.findings && is_sidecar) return check_for_older_sidecar(control_socket, sidecar, settings, findings);
+  std::vector<admin::Finding> own;
+  std::erase_if(findings, [&](admin::Finding& finding) {
+    const std::optional<admin::SidecarSetup> setup = std::exchange(finding.setup, std::nullopt);
+    for (const admin::ProxyRow& proxy : sidecar.proxies) {
+      if (!setup || proxy.socket != setup->socket) continue;
+      const LocatedConfig config = locate_config_of(proxy, settings);
+      if (config.is_found()) add_new_findings(all_findings(config, *setup), own);
+      // A setting that names the wrong files is still to be corrected.
+      return config.is_found() && finding.seen.find("haproxy.config_paths") == std::string::npos;
+    }
+    return false;
+  });
+  add_new_findings(own, findings);
+}
+
+void check_configs_by_settings(const config::Haproxy& settings, std::vector<admin::Finding>& out) {
+  for (const config::RuntimeSocket& socket : settings.sockets) {
+    const std::optional<RunningHaproxy> running = ask_haproxy(socket);
+    const LocatedConfig config = running ? locate_config(*running, settings) : locate_config(settings);
+    add_new_findings(all_findings(config, setup_of(settings, socket.text)), out);
+  }
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,175 @@
+#include "app/haproxy/file_check.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "haproxy/config_source.h"
+#include "reactor/client_stream.h"
+#include "reactor/directory.h"
+
+namespace shoal::app {
+namespace {
+
+std::string base_name(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+std::string parent_directory(const std::string& path) {
+  const std::size_t slash = path.rfind('/');
+  return slash == std::string::npos ? "." : path.substr(0, std::max<std::size_t>(slash, 1));
+}
+
+/// Also of a file that does not exist yet.
+std::string absolute_path(const std::string& path) {
+  return path.starts_with('/') ? path : reactor::real_path(".") + "/" + path;
+}
+
+bool has_passed(const ShortCommand::Answer& answer) { return answer.status == 0 && !answer.timed_out; }
+
+/// Whether another set of files may get another answer.
+bool is_refusal(const ShortCommand::Answer& answer) {
+  return answer.status != 0 && !answer.timed_out && !answer.is_missing();
+}
+
+}  // namespace
+
+FileCheck::FileSet FileCheck::file_set_of(const ConfigPaths& paths) const {
+  const std::string& written = settings_.config_file;
+  const std::string name = base_name(written);
+  const auto is_its_directory = [&](const std::string& path) {
+    return reactor::is_same_file(path, parent_directory(written));
+  };
+  const auto is_written = [&](const std::string& path) {
+    return reactor::is_same_file(path, written) ||
+           (base_name(path) == name && is_its_directory(parent_directory(path)));
+  };
+  FileSet out{.paths = {}, .written = 0, .directory = paths.directory};
+  for (const std::string& entry : paths.names) {
+    const std::string path = absolute_path(paths.path_of(entry));
+    Result<std::vector<std::string>> files = ConfigPaths{{path}}.file_names();
+    if (!files.ok()) return {};
+    if (is_its_directory(path) && haproxy::is_loaded_from_directory(name) && !reactor::owner_of(written)) {
+      std::string future = path;
+      future.append("/").append(name);
+      files->insert(std::lower_bound(files->begin(), files->end(), future), future);
+    }
+    out.paths.insert(out.paths.end(), files->begin(), files->end());
+  }
+  const auto found = std::find_if(out.paths.begin(), out.paths.end(), is_written);
+  out.written = static_cast<std::size_t>(found - out.paths.begin());
+  return found == out.paths.end() ? FileSet() : out;
+}
+
+FileCheck::FileSet FileCheck::own_command_files() const {
+  haproxy::CommandLine command = haproxy::parse_command_line(haproxy::haproxy_in_command(settings_.command));
+  return file_set_of({std::move(command.paths), "", std::move(command.directory)});
+}
+
+/// `haproxy -c` runs the Lua that a file names. What a running HAProxy tells must not make us run its code as our user.
+bool FileCheck::is_trusted(const FileSet& files) const {
+  const std::optional<uid_t> author = reactor::owner_of(settings_.template_file);
+  const auto is_ours = [&](const std::string& path) {
+    const std::optional<uid_t> owner = reactor::owner_of(path);
+    return !owner || owner == author || reactor::is_trusted_uid(*owner);
+  };
+  return is_ours(files.directory) && std::all_of(files.paths.begin(), files.paths.end(), is_ours);
+}
+
+FileCheck::FileSet FileCheck::known_files() const {
+  if (FileSet files = own_command_files(); !files.paths.empty()) return files;
+  FileSet running = file_set_of(running_);
+  if (FileSet named = file_set_of({settings_.config_paths}); !named.paths.empty()) return named;
+  if (!is_trusted(running)) running.directory.clear();
+  return is_trusted(running) ? running : FileSet();
+}
+
+bool FileCheck::on_config_read(const LocatedConfig& config) {
+  // Files of another container may name certificates and scripts that are not here.
+  ConfigPaths here{config.paths.names, "", reactor::real_path(config.paths.directory)};
+  const auto is_here = [&](const std::string& name) {
+    return reactor::is_same_file(config.paths.path_of(name), here.path_of(name));
+  };
+  if (!std::all_of(here.names.begin(), here.names.end(), is_here) || file_set_of(here).paths.empty()) return false;
+  if (!reactor::is_same_file(here.directory, config.paths.directory)) here.directory.clear();
+  const bool has_changed = here.names != running_.names || here.directory != running_.directory;
+  running_ = std::move(here);
+  environment_ = config.environment;
+  return has_changed;
+}
+
+void FileCheck::start(const std::string& staged, ShortCommand::Done done) {
+  staged_ = absolute_path(staged);
+  done_ = std::move(done);
+  if (const FileSet own = own_command_files(); !own.paths.empty()) {
+    return run(own, staged_, [this](const ShortCommand::Answer& answer) { finish(answer); });
+  }
+  const FileSet files = known_files();
+  files.paths.empty() ? check_alone() : check_together(files);
+}
+
+/// The other files may fail for the sidecar alone: it lacks the right to read a certificate, say. If they fail without
+/// the new file too, it is enough that the new file passes by itself.
+void FileCheck::check_together(const FileSet& files) {
+  run(files, staged_, [this, files](const ShortCommand::Answer& refusal) {
+    if (!is_refusal(refusal) || loads_template()) return finish(refusal);
+    const std::string present = reactor::owner_of(settings_.config_file) ? files.paths[files.written] : "";
+    run(files, present, [this, refusal](const ShortCommand::Answer& before) {
+      if (!is_refusal(before)) return finish(refusal);
+      run({{""}, 0, ""}, staged_, [this, refusal](const auto& alone) { finish(has_passed(alone) ? alone : refusal); });
+    });
+  });
+}
+
+/// Nothing says what HAProxy loads; it may not have started yet. A file that fails alone may be one of a directory.
+void FileCheck::check_alone() {
+  run({{""}, 0, ""}, staged_, [this](const ShortCommand::Answer& alone) {
+    const FileSet files = is_refusal(alone) ? file_set_of({{parent_directory(settings_.config_file)}}) : FileSet();
+    if (files.paths.size() < 2 || !is_trusted(files)) return finish(alone);
+    run(files, staged_, [this, alone](const auto& together) { finish(has_passed(together) ? together : alone); });
+  });
+}
+
+/// `written` stands for haproxy.config_file; empty: that one is left out.
+void FileCheck::run(const FileSet& files, const std::string& written, ShortCommand::Done done) {
+  const std::span<const std::string> own = haproxy::haproxy_in_command(settings_.command);
+  std::vector<std::string> command = {own.empty() ? "haproxy" : own.front(), "-c"};
+  if (!files.directory.empty()) command.insert(command.end(), {"-C", files.directory});
+  ConfigPaths checked;
+  for (std::size_t i = 0; i < files.paths.size(); ++i) {
+    const std::string& path = i == files.written ? written : files.paths[i];
+    if (path.empty()) continue;
+    command.insert(command.end(), {"-f", path});
+    checked.names.push_back(path);
+  }
+  std::vector<std::string> variables;
+  if (const Result<ConfigFiles> read = ConfigFiles::read(checked); read.ok()) {
+    variables = haproxy::variables_named_in(read.value().files, environment_.variables);
+  }
+  // HAProxy's own variables, and those that say which code a process runs, stay as we have them.
+  std::erase_if(variables, [](std::string_view text) {
+    constexpr std::array<std::string_view, 7> kOurs = {
+        "HAPROXY_MWORKER", "HAPROXY_PROCESSES", "PATH=", "LD_", "LUA_", "OPENSSL_", "GCONV_"};
+    return std::any_of(kOurs.begin(), kOurs.end(), [text](std::string_view start) { return text.starts_with(start); });
+  });
+  command_.start(command, kTimeout, std::move(done), variables);
+}
+
+haproxy::Configuration FileCheck::configuration_with(const std::string& text) const {
+  const FileSet known = known_files();
+  std::vector<haproxy::ConfigFile> files;
+  for (std::size_t i = 0; i < std::max<std::size_t>(known.paths.size(), 1); ++i) {
+    if (i == known.written) {
+      files.push_back({settings_.template_file, text});
+    } else if (Result<ConfigFiles> read = ConfigFiles::read({{known.paths[i]}}); read.ok()) {
+      files.push_back(std::move(read->files.front()));
+    }
+  }
+  return haproxy::Configuration::read(files, environment_);
+}
+
+bool FileCheck::loads_template() const {
+  const FileSet known = known_files();
+  return std::any_of(known.paths.begin(), known.paths.end(),
+                     [this](const std::string& path) { return reactor::is_same_file(path, settings_.template_file); });
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,60 @@
+// Runs `haproxy -c` on the staged file, together with the other files that HAProxy loads beside haproxy.config_file.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "app/haproxy/short_command.h"
+#include "app/inspect/config_locator.h"
+#include "config/config.h"
+#include "haproxy/config_reader.h"
+
+namespace shoal::app {
+
+class FileCheck {
+ public:
+  static constexpr Duration kTimeout = 30s;  // 10,000 servers take a second; names to resolve may take longer.
+
+  FileCheck(reactor::Loop& loop, const config::Haproxy& settings) : settings_(settings), command_(loop) {}
+
+  /// What a running HAProxy loads. True if that includes haproxy.config_file and changes the check.
+  [[nodiscard]] bool on_config_read(const LocatedConfig& config);
+  /// `done` is called once, never inside this call. REQUIRES: no check is under way.
+  void start(const std::string& staged, ShortCommand::Done done);
+  void stop() { command_.stop(); }
+  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
+    return command_.on_child_exit(pid, status);
+  }
+
+  /// All of HAProxy's configuration, with `text` for haproxy.config_file.
+  [[nodiscard]] haproxy::Configuration configuration_with(const std::string& text) const;
+  /// HAProxy would load haproxy.template beside the file that is made from it.
+  [[nodiscard]] bool loads_template() const;
+
+ private:
+  /// Files in HAProxy's order, by paths that are good here.
+  struct FileSet {
+    std::vector<std::string> paths;
+    std::size_t written = 0;  // Which of them is haproxy.config_file.
+    std::string directory;    // HAProxy's working directory; empty: ours.
+  };
+  /// No paths if haproxy.config_file is not among them.
+  [[nodiscard]] FileSet file_set_of(const ConfigPaths& paths) const;
+  [[nodiscard]] FileSet own_command_files() const;
+  [[nodiscard]] FileSet known_files() const;
+  [[nodiscard]] bool is_trusted(const FileSet& files) const;
+  void run(const FileSet& files, const std::string& written, ShortCommand::Done done);
+  void check_together(const FileSet& files);
+  void check_alone();
+  void finish(const ShortCommand::Answer& answer) { std::exchange(done_, nullptr)(answer); }
+
+  const config::Haproxy& settings_;
+  ShortCommand command_;
+  ConfigPaths running_;  // Of the HAProxy that was last seen to load the file.
+  haproxy::ConfigEnvironment environment_{.version = {}, .variables = {}, .is_known = false};
+  std::string staged_;
+  ShortCommand::Done done_;
+};
+
+}  // namespace shoal::app

@@ -1,0 +1,180 @@
+#include "app/inspect/config_findings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "haproxy/config_advice.h"
+#include "haproxy/config_source.h"
+#include "haproxy/versions.h"
+
+namespace shoal::app {
+namespace {
+
+using admin::Finding;
+
+constexpr std::size_t kMaxFindings = 200;
+constexpr const char* kNameTheFiles =
+    "name HAProxy's files in haproxy.config_paths, as the sidecar can read them (in a container: mount them there)";
+
+const char* severity_name(haproxy::Severity severity) {
+  if (severity == haproxy::Severity::kError) return admin::kError;
+  return severity == haproxy::Severity::kWarning ? admin::kWarning : admin::kInfo;
+}
+
+haproxy::SidecarUse use_of(const admin::SidecarSetup& setup, const std::string& version) {
+  haproxy::SidecarUse use;
+  use.version = version;
+  use.server_prefix = setup.server_prefix;
+  use.check_first = setup.check_first;
+  use.inherits_default_server = setup.inherits_default_server;
+  use.writes_file = setup.writes_file;
+  use.reloads_for_changes = setup.reloads_for_changes;
+  use.adopt = setup.adopt;
+  for (const admin::BackendSetup& row : setup.backends) {
+    use.backends.push_back({row.name, row.server_options, row.uses_slots, row.tasks, row.weight_min, row.weight_max});
+  }
+  return use;
+}
+
+/// Errors first, so that the limit drops none of them for a warning.
+std::vector<Finding> advise(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
+                            const std::string& version) {
+  const std::vector<haproxy::ConfigAdvice> all = haproxy::advise_on_config(config, use_of(setup, version));
+  std::vector<Finding> out;
+  bool lacks_redispatch = false;
+  for (const auto severity : {haproxy::Severity::kError, haproxy::Severity::kWarning, haproxy::Severity::kInfo}) {
+    for (const haproxy::ConfigAdvice& advice : all) {
+      if (advice.severity != severity || out.size() == kMaxFindings) continue;
+      out.push_back({advice.location.empty() ? setup.socket : advice.location, advice.seen, std::string(advice.matters),
+                     advice.fix, severity_name(severity), advice.backend});
+      lacks_redispatch = lacks_redispatch || advice.seen.find("option redispatch") != std::string::npos;
+    }
+  }
+  if (all.size() > kMaxFindings) {
+    out.push_back({setup.socket, std::to_string(all.size() - kMaxFindings) + " more findings are not listed", "",
+                   "correct the listed ones first", admin::kInfo});
+  }
+  // What this release does wrong without that line.
+  if (const std::string_view fault = haproxy::traits_of(version).fault; lacks_redispatch && !fault.empty()) {
+    out.push_back({"HAProxy " + version, std::string(fault), "HAProxy itself can crash", ""});
+  }
+  if (!config.unresolved().empty()) {
+    std::string lines;
+    for (const std::string& location : config.unresolved()) lines.append(lines.empty() ? "" : ", ").append(location);
+    out.push_back({config.unresolved().front(), "a condition or variable cannot be resolved from here: " + lines,
+                   "what depends on it is checked by a guess, or not at all", "", admin::kInfo});
+  }
+  return out;
+}
+
+void add_doubts(const LocatedConfig& config, const admin::SidecarSetup& setup, std::vector<Finding>& out) {
+  if (!config.problem.empty()) {
+    out.push_back({setup.socket, config.problem, "HAProxy's own " + config.loaded.summary() + " is checked instead",
+                   "correct the setting, or leave it out"});
+  }
+  if (config.is_guess) {
+    out.push_back({config.loaded.summary(),
+                   "HAProxy's process cannot be seen from here, so its own copy is not checked",
+                   "the file of that name here is checked instead: it has the same backends, but may differ otherwise",
+                   kNameTheFiles, admin::kInfo});
+  }
+}
+
+}  // namespace
+
+admin::SidecarSetup setup_of(const config::Haproxy& settings, const std::string& socket) {
+  admin::SidecarSetup out;
+  out.socket = socket;
+  out.server_prefix = settings.server_prefix;
+  out.check_first = settings.verify == config::Verify::kCheck;
+  out.inherits_default_server = settings.inherit_default_server;
+  out.writes_file = !settings.config_file.empty();
+  out.reloads_for_changes = settings.mode != config::Mode::kRuntime;
+  out.adopt = settings.adopt;
+  const std::vector<std::string>& allowed = settings.backends;
+  if (allowed.empty()) backend_in(out, settings, settings.backend);
+  for (const std::string& name : allowed) backend_in(out, settings, name);
+  for (const config::PoolOptions& of_backend : settings.pools) backend_in(out, settings, of_backend.pool);
+  for (const config::PoolMembers& of_backend : settings.members) backend_in(out, settings, of_backend.pool);
+  return out;
+}
+
+admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haproxy& settings, std::string_view name) {
+  const auto at = std::partition_point(setup.backends.begin(), setup.backends.end(),
+                                       [name](const admin::BackendSetup& row) { return row.name < name; });
+  if (at != setup.backends.end() && at->name == name) return *at;
+  admin::BackendSetup row{std::string(name), settings.server_options, settings.method == config::Method::kSlots};
+  for (const config::PoolOptions& of_backend : settings.pools) {
+    if (of_backend.pool == name) row.server_options = of_backend.server_options;
+  }
+  return *setup.backends.insert(at, std::move(row));
+}
+
+void count_task(admin::BackendSetup& backend, std::uint16_t weight) {
+  backend.weight_min = backend.tasks++ == 0 ? weight : std::min(backend.weight_min, weight);
+  backend.weight_max = std::max(backend.weight_max, weight);
+}
+
+std::vector<Finding> check_loaded_config(const LocatedConfig& config, const admin::SidecarSetup& setup) {
+  std::vector<Finding> out;
+  if (!config.is_found()) {
+    if (config.problem.empty()) return out;
+    out.push_back({setup.socket, "HAProxy's configuration is not checked: " + config.problem,
+                   "what it lacks for shoal's servers goes unnoticed: retries, the hold, checks, `default-server`",
+                   kNameTheFiles, admin::kInfo});
+    out.back().setup = setup;
+    out.back().setup->inherits_default_server = false;  // It has nothing to inherit from.
+    if (setup.inherits_default_server) {
+      out.push_back({"haproxy.inherit_default_server", "it has no effect: the sidecar cannot read HAProxy's files",
+                     "servers are added without the words of `default-server`, such as `ssl`", kNameTheFiles,
+                     admin::kError});
+    }
+    return out;
+  }
+  out = advise(config.parse(), setup, config.environment.version);
+  add_doubts(config, setup, out);
+  if (!config.edited_file.empty()) {
+    out.push_back({config.edited_file, "it was changed after HAProxy started, so what HAProxy runs is not checked",
+                   "the findings are about the file as it is now", "reload HAProxy", admin::kInfo});
+  }
+  return out;
+}
+
+std::vector<Finding> check_config_on_disk(const LocatedConfig& config, const admin::SidecarSetup& setup,
+                                          std::vector<Finding> loaded) {
+  if (!config.is_found()) return loaded;
+  const Result<std::vector<std::string>> names = config.paths.file_names();
+  const auto is_unchanged = [&](const std::string& name, const reactor::FileMark& mark) {
+    return reactor::mark_of(config.paths.path_of(name)) == mark;
+  };
+  const std::vector<reactor::FileMark>& marks = config.loaded.marks;
+  if (!names.ok() || std::equal(names.value().begin(), names.value().end(), marks.begin(), marks.end(), is_unchanged)) {
+    return loaded;
+  }
+  const Result<ConfigFiles> now = ConfigFiles::read(config.paths);
+  if (!now.ok()) return loaded;
+  haproxy::ConfigEnvironment environment = config.environment;
+  environment.is_known = false;  // The edit may name a variable that was not kept.
+  const haproxy::Configuration edited = haproxy::Configuration::read(now.value().files, environment);
+  const haproxy::Configuration running = haproxy::Configuration::read(config.loaded.files, environment);
+  if (haproxy::has_same_settings(running, edited, setup.server_prefix)) return loaded;
+  std::vector<Finding> out = advise(edited, setup, config.environment.version);
+  add_doubts(config, setup, out);
+  for (Finding& finding : loaded) {
+    const auto is_same = [&](const Finding& other) { return other.seen == finding.seen; };
+    if (finding.severity != admin::kError || std::any_of(out.begin(), out.end(), is_same)) continue;
+    finding.fix = "reload HAProxy: the file has been corrected";
+    if (config.edited_file.empty()) out.push_back(std::move(finding));
+  }
+  out.push_back({now.value().summary(), "it has been changed, and HAProxy still runs what it said before",
+                 "the findings are about the file as it is now", "reload HAProxy"});
+  return out;
+}
+
+void add_new_findings(const std::vector<Finding>& findings, std::vector<Finding>& out) {
+  for (const Finding& finding : findings) {
+    if (!admin::has_finding(out, finding)) out.push_back(finding);
+  }
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,266 @@
+#include "app/inspect/config_locator.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "haproxy/config_source.h"
+#include "reactor/directory.h"
+#include "reactor/process_info.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr std::size_t kMaxConfigBytes = std::size_t{32} << 20U;
+constexpr std::size_t kMaxDirectoryEntries = 65536;
+constexpr int kMaxChrootDepth = 16;
+
+std::string proc_path(pid_t pid, const char* name) { return "/proc/" + std::to_string(pid) + "/" + name; }
+
+/// A process's number in each pid namespace from ours down to its own. Empty if it cannot be seen.
+std::vector<std::string> namespace_pids(pid_t pid) {
+  constexpr std::string_view kKey = "\nNSpid:";
+  const std::string status = reactor::text_of(pid, "status");
+  if (status.empty()) return {};
+  const std::size_t key = status.find(kKey);
+  if (key == std::string::npos) return {std::to_string(pid)};
+  const std::string_view rest = std::string_view(status).substr(key + kKey.size());
+  return haproxy::split_list(rest.substr(0, rest.find('\n')), '\t');
+}
+
+/// What a process was started with, if it may be a HAProxy that has loaded `files`; else no paths.
+haproxy::CommandLine command_line_of(pid_t pid, std::span<const std::string> files) {
+  const std::vector<std::string> words = haproxy::split_list(reactor::text_of(pid, "cmdline"), '\0');
+  if (words.empty() || (files.empty() && haproxy::haproxy_in_command(words).empty())) return {};
+  haproxy::CommandLine out = haproxy::parse_command_line(std::span(words).subspan(1));
+  const auto is_named = [&](const std::string& file) { return haproxy::is_among_paths(file, out.paths); };
+  return std::all_of(files.begin(), files.end(), is_named) ? out : haproxy::CommandLine();
+}
+
+struct VisibleProcess {
+  pid_t pid = 0;  // 0: it cannot be seen from here.
+  pid_t master = 0;
+  haproxy::CommandLine command;
+  bool shares_our_pids = false;  // Known even where /proc hides it. Then it is hardly in another container.
+};
+
+/// The pid of `show info` is that of HAProxy's own namespace: here it may be any other process.
+VisibleProcess find_process(const RunningHaproxy& running, std::span<const std::string> files) {
+  VisibleProcess out;
+  if (running.listener == 0) return out;
+  const bool is_nested = running.listener && namespace_pids(*running.listener).size() > 1;
+  std::vector<pid_t> candidates = {static_cast<pid_t>(running.report.info.pid)};
+  if (is_nested) {
+    candidates = reactor::children_of(*running.listener);
+    candidates.push_back(*running.listener);
+  }
+  for (const pid_t pid : candidates) {
+    const std::vector<std::string> pids = namespace_pids(pid);
+    if (pids.empty() || pids.back() != std::to_string(running.report.info.pid)) continue;
+    out.command = command_line_of(pid, files);
+    if (out.command.paths.empty()) continue;
+    out.pid = pid;
+    const pid_t parent = reactor::parent_of(pid);
+    if (reactor::text_of(parent, "comm") == reactor::text_of(pid, "comm")) out.master = parent;
+    break;
+  }
+  const bool is_hidden = out.pid == 0 && running.listener && namespace_pids(candidates.front()).empty();
+  out.shares_our_pids = !is_nested && (out.pid != 0 || is_hidden);
+  return out;
+}
+
+/// The top of the process's file system, above its own `chroot`. Empty if we may not go there.
+std::string root_of(const VisibleProcess& process) {
+  if (process.pid == 0) return {};
+  if (std::string root = proc_path(process.master, "root"); reactor::owner_of(root)) return root;
+  std::string root = proc_path(process.pid, "root");
+  for (int i = 0; i < kMaxChrootDepth && reactor::owner_of(root); ++i) {
+    if (reactor::is_same_file(root, root + "/..")) return root;
+    root += "/..";
+  }
+  return {};
+}
+
+/// Where HAProxy was when it read its files. Empty if that is not known.
+std::string directory_of(const VisibleProcess& process, const std::string& root, const haproxy::ProcessReport& report) {
+  if (std::string cwd = proc_path(process.master, "cwd"); reactor::owner_of(cwd)) return cwd;
+  // `chroot` has moved the process.
+  if (reactor::is_same_file(root, proc_path(process.pid, "root"))) return proc_path(process.pid, "cwd");
+  const std::string& change = process.command.directory;
+  if (change.starts_with('/')) return root + change;
+  const std::string started_in(report.variable("PWD"));
+  return started_in.starts_with('/') ? root + started_in + "/" + change : "";
+}
+
+/// shoal starts HAProxy in its own working directory.
+ConfigPaths paths_of_own_command(const config::Haproxy& settings) {
+  const std::span<const std::string> command = haproxy::haproxy_in_command(settings.command);
+  haproxy::CommandLine parsed = haproxy::parse_command_line(command);
+  return {std::move(parsed.paths), "", std::move(parsed.directory)};
+}
+
+class Locator {
+ public:
+  Locator(const RunningHaproxy& running, const config::Haproxy& settings)
+      : report_(running.report),
+        settings_(settings),
+        files_(haproxy::split_list(report_.variable("HAPROXY_CFGFILES"), ';')),
+        process_(find_process(running, files_)) {}
+
+  LocatedConfig locate() {
+    std::string wrong_setting;
+    if (!settings_.config_paths.empty()) {
+      if (try_paths({settings_.config_paths}, false)) return std::move(out_);
+      wrong_setting = "haproxy.config_paths: " + std::exchange(out_.problem, {});
+    }
+    discover();
+    // With several HAProxies the setting may be meant for another one.
+    if (out_.is_found()) out_.problem = settings_.sockets.size() > 1 ? "" : wrong_setting;
+    if (!out_.is_found() && !wrong_setting.empty()) out_.problem = wrong_setting;
+    return std::move(out_);
+  }
+
+ private:
+  void discover() {
+    const std::string root = root_of(process_);
+    const std::vector<std::string>& named = process_.pid == 0 ? files_ : process_.command.paths;
+    ConfigPaths paths{files_.empty() ? named : files_, root, directory_of(process_, root, report_)};
+    const bool is_relative = std::any_of(named.begin(), named.end(), [](const auto& name) { return name[0] != '/'; });
+    if (named.empty()) {
+      out_.problem = "HAProxy's process cannot be seen from here, and its socket does not name its files";
+    } else if (is_relative && paths.directory.empty()) {
+      out_.problem = "HAProxy names its files by relative paths, and its working directory cannot be seen from here";
+    } else if (try_paths(paths, !root.empty() && !(is_relative && !paths.directory.ends_with("/cwd")))) {
+      out_.paths.names = named;
+      const auto is_written = [&](const std::string& name) {
+        return reactor::is_same_file(name, settings_.config_file);
+      };
+      out_.is_guess =
+          root.empty() && !process_.shares_our_pids && std::none_of(files_.begin(), files_.end(), is_written);
+      return;
+    }
+    const std::string problem = out_.problem;
+    const ConfigPaths own = paths_of_own_command(settings_);
+    if (!own.names.empty() && try_paths(own, false)) return;
+    // The written file, which HAProxy may know by another path.
+    if (!settings_.config_file.empty() && files_.size() == 1 && try_paths({{settings_.config_file}}, false)) return;
+    out_.problem = problem;
+  }
+
+  /// `is_certain`: these are the very files that HAProxy has opened.
+  bool try_paths(const ConfigPaths& paths, bool is_certain) {
+    Result<ConfigFiles> read = ConfigFiles::read(paths);
+    if (!read.ok()) {
+      out_.problem = read.error().message;
+      return false;
+    }
+    LocatedConfig found{paths, std::move(read.value()), {}, {}, false, {}};
+    found.environment = environment_for(found.loaded);
+    for (std::size_t i = 0; i < found.loaded.files.size(); ++i) {
+      const std::string& name = found.loaded.files[i].name;
+      const auto changed_sec = static_cast<std::uint64_t>(found.loaded.marks[i].changed_ns / 1'000'000'000);
+      const bool is_younger = report_.info.start_time_sec != 0 && changed_sec > report_.info.start_time_sec;
+      if (is_younger && !reactor::is_same_file(paths.path_of(name), settings_.config_file)) found.edited_file = name;
+    }
+    const std::string mismatch =
+        is_certain || !report_.backends ? "" : haproxy::backend_mismatch(found.parse(), *report_.backends);
+    if (!mismatch.empty()) {
+      out_.problem = found.loaded.summary() + " is not what HAProxy runs" +
+                     (found.edited_file.empty() ? ": " : ", perhaps because it was edited since: ") + mismatch;
+      return false;
+    }
+    out_ = std::move(found);
+    return true;
+  }
+
+  [[nodiscard]] haproxy::ConfigEnvironment environment_for(const ConfigFiles& loaded) const {
+    std::vector<std::string> variables;
+    if (process_.pid != 0) variables = haproxy::split_list(reactor::text_of(process_.pid, "environ"), '\0');
+    const bool is_from_socket = variables.empty();
+    if (is_from_socket) variables = report_.variables;
+    if (const std::string_view peer = report_.variable("HAPROXY_LOCALPEER"); !peer.empty()) {
+      variables.insert(variables.begin(), "HAPROXY_LOCALPEER=" + std::string(peer));
+    }
+    const bool is_known = !variables.empty();
+    // The next template may name any of them.
+    if (settings_.config_file.empty()) variables = haproxy::variables_named_in(loaded.files, variables);
+    return {std::string(report_.info.version.view()), std::move(variables), is_known, is_from_socket};
+  }
+
+  const haproxy::ProcessReport& report_;
+  const config::Haproxy& settings_;
+  const std::vector<std::string> files_;  // Those that HAProxy has loaded; empty if it does not say.
+  const VisibleProcess process_;
+  LocatedConfig out_;
+};
+
+}  // namespace
+
+std::string ConfigPaths::path_of(const std::string& name) const {
+  if (name.starts_with('/')) return root + name;
+  return directory.empty() ? name : directory + "/" + name;
+}
+
+Result<std::vector<std::string>> ConfigPaths::file_names() const {
+  std::vector<std::string> out;
+  for (const std::string& name : names) {
+    Result<std::vector<std::string>> entries = reactor::regular_files_in(path_of(name), kMaxDirectoryEntries);
+    if (!entries.ok()) {
+      if (entries.error().code != ENOTDIR && reactor::owner_of(path_of(name))) return entries.error();
+      out.push_back(name);  // Reading it tells what is wrong with one that is missing.
+      continue;
+    }
+    std::sort(entries->begin(), entries->end());
+    const std::string prefix = name + "/";
+    for (const std::string& entry : entries.value()) {
+      if (haproxy::is_loaded_from_directory(entry)) out.push_back(prefix + entry);
+    }
+  }
+  return out;
+}
+
+Result<ConfigFiles> ConfigFiles::read(const ConfigPaths& paths) {
+  const Result<std::vector<std::string>> names = paths.file_names();
+  if (!names.ok()) return names.error();
+  if (names.value().empty())
+    return Error{ENOENT, "there is no *.cfg" + (paths.names.empty() ? "" : " in " + paths.names.front())};
+  ConfigFiles out;
+  std::size_t bytes_left = kMaxConfigBytes;
+  for (const std::string& name : names.value()) {
+    // They would be ours, not HAProxy's.
+    if (name == "/dev/stdin" || name.starts_with("/dev/fd/") || name.starts_with("/proc/self/")) {
+      return Error{EINVAL, "HAProxy has read its configuration from the descriptor " + name};
+    }
+    out.marks.push_back(reactor::mark_of(paths.path_of(name)));
+    Result<std::string> text = reactor::read_file(paths.path_of(name), bytes_left);
+    if (!text.ok()) return text.error();
+    bytes_left -= text->size();
+    text->shrink_to_fit();
+    out.files.push_back({name, std::move(text.value())});
+  }
+  return out;
+}
+
+std::string ConfigFiles::summary() const {
+  return files.front().name + (files.size() == 1 ? "" : " and " + std::to_string(files.size() - 1) + " more");
+}
+
+LocatedConfig locate_config(const RunningHaproxy& running, const config::Haproxy& settings) {
+  return Locator(running, settings).locate();
+}
+
+LocatedConfig locate_config(const config::Haproxy& settings) {
+  LocatedConfig out;
+  out.paths = settings.config_paths.empty() ? paths_of_own_command(settings) : ConfigPaths{settings.config_paths};
+  out.environment.is_known = false;
+  if (out.paths.names.empty()) return out;
+  Result<ConfigFiles> read = ConfigFiles::read(out.paths);
+  if (read.ok()) {
+    out.loaded = std::move(read.value());
+  } else {
+    out.problem = read.error().message;
+  }
+  return out;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,200 @@
+#include "app/sidecar/config_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "app/inspect/config_findings.h"
+#include "base/backoff.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kMaxConnectionHold = 500ms;
+constexpr Duration kCheckAfterRead = 100ms;  // The servers come first.
+constexpr Duration kCheckInterval = 500ms;   // And a second more for each kBytesPerSecond of configuration.
+constexpr std::size_t kBytesPerSecond = 200'000;
+constexpr Duration kFirstRetry = 2s;
+constexpr Duration kMaxRetry = 5min;
+
+}  // namespace
+
+struct ConfigMonitor::Instance {
+  Instance(ConfigMonitor& owner, std::size_t proxy)
+      : query(owner.loop_, owner.settings_.sockets[proxy],
+              [&owner, proxy](const std::optional<RunningHaproxy>& running) { owner.on_report(proxy, running); }),
+        hold_timer(owner.loop_, [&owner, proxy] { owner.release(proxy); }),
+        retry_timer(owner.loop_, [this] { query.start(); }) {}
+
+  ReportQuery query;
+  reactor::Timer hold_timer;
+  reactor::Timer retry_timer;
+  bool is_holding = false;
+  std::uint32_t failures = 0;
+
+  haproxy::Info process;  // Whose configuration this is.
+  LocatedConfig config;
+  std::optional<admin::SidecarSetup> checked_with;  // Nothing: `findings` are out of date.
+  std::vector<admin::Finding> findings;
+};
+
+ConfigMonitor::ConfigMonitor(reactor::Loop& loop, const config::Haproxy& settings, Log& log, Rng rng,
+                             const sidecar::Core* const& core, ConfigMonitorHandler& handler)
+    : loop_(loop),
+      settings_(settings),
+      log_(log),
+      rng_(rng),
+      core_(core),
+      handler_(handler),
+      check_timer_(loop, [this] { check(); }) {
+  for (std::size_t i = 0; i < settings.sockets.size(); ++i) instances_.push_back(std::make_unique<Instance>(*this, i));
+}
+
+ConfigMonitor::~ConfigMonitor() = default;
+
+const LocatedConfig& ConfigMonitor::config(std::size_t proxy) const { return instances_[proxy]->config; }
+
+void ConfigMonitor::on_connected(std::size_t proxy) {
+  Instance& instance = *instances_[proxy];
+  instance.is_holding = true;
+  instance.hold_timer.at(loop_.now() + kMaxConnectionHold);
+  instance.query.start();
+}
+
+void ConfigMonitor::release(std::size_t proxy, bool is_wanted) {
+  Instance& instance = *instances_[proxy];
+  if (!std::exchange(instance.is_holding, false)) return;
+  instance.hold_timer.stop();
+  if (is_wanted) handler_.on_connection_released(proxy);
+}
+
+void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHaproxy>& running) {
+  Instance& instance = *instances_[proxy];
+  const haproxy::Info* const process = running ? &running->report.info : nullptr;
+  const bool is_same = process != nullptr && process->pid == instance.process.pid &&
+                       process->start_time_sec == instance.process.start_time_sec;
+  // What was read when the process was new is truer than what the files say now.
+  if (process != nullptr && !(is_same && instance.config.is_found() && instance.config.problem.empty())) {
+    instance.process = *process;
+    instance.config = locate_config(*running, settings_);
+    instance.checked_with.reset();
+    handler_.on_config_read(proxy, instance.config);
+    check_soon(kCheckAfterRead);
+  } else if (process == nullptr && !instance.config.is_found()) {
+    instance.config.problem = "HAProxy has not answered `show info` on a second connection";
+    instance.checked_with.reset();
+    check_soon(kCheckAfterRead);
+  }
+  // A file that the settings name may come later.
+  const bool is_missing = !instance.config.problem.empty() && !settings_.config_paths.empty();
+  if (process == nullptr || is_missing) {
+    instance.retry_timer.at(loop_.now() + rng_.jittered(wait_after(instance.failures++, kFirstRetry, kMaxRetry)));
+  } else {
+    instance.failures = 0;
+    instance.retry_timer.stop();
+  }
+  release(proxy);
+}
+
+void ConfigMonitor::poll() {
+  if (std::exchange(seen_changes_, core_->file_changes()) != seen_changes_)
+    check_soon(kCheckInterval + check_interval_);
+}
+
+void ConfigMonitor::on_settings_changed() {
+  if (core_ == nullptr) return;
+  for (const std::unique_ptr<Instance>& instance : instances_) {
+    if (!instance->config.problem.empty()) instance->query.start();
+  }
+  check_soon(kCheckAfterRead);
+}
+
+void ConfigMonitor::check_soon(Duration delay) {
+  if (loop_.now() + delay >= check_at_) return;
+  check_at_ = loop_.now() + delay;
+  check_timer_.at(check_at_);
+}
+
+admin::SidecarSetup ConfigMonitor::setup_now(std::size_t proxy) const {
+  admin::SidecarSetup setup = setup_of(settings_, settings_.sockets[proxy].text);
+  const sidecar::Registry& registry = core_->registry();
+  const std::vector<std::string>& allowed = settings_.backends;
+  for (std::uint32_t i = 0; i < registry.size(); ++i) {
+    const sidecar::TaskRecord& record = registry[i];
+    if (!record.used || !record.announcement.exists() || !record.is_present() || record.departs()) continue;
+    const std::string_view name = record.announcement->pool.view();
+    const bool is_allowed = allowed.empty() || std::find(allowed.begin(), allowed.end(), name) != allowed.end();
+    if (!is_allowed || (record.by_key && record.shadowed)) continue;
+    count_task(backend_in(setup, settings_, name), record.announcement->weight);
+  }
+  core_->each_server(loop_.now(), [&](const sidecar::ServerView& server) {
+    if (server.proxy != proxy || !server.observed.present) return;
+    admin::BackendSetup& backend = backend_in(setup, settings_, server.pool);
+    backend.uses_slots = backend.uses_slots || !server.slot.empty();
+  });
+  return setup;
+}
+
+void ConfigMonitor::check() {
+  check_at_ = kNever;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < instances_.size(); ++i) {
+    Instance& instance = *instances_[i];
+    for (const haproxy::ConfigFile& file : instance.config.loaded.files) bytes += file.text.size();
+    admin::SidecarSetup setup = setup_now(i);
+    if (instance.checked_with == setup) continue;
+    std::vector<admin::Finding> findings = check_loaded_config(instance.config, setup);
+    if (core_->proxy_up(i) || instance.config.is_found()) log_news(instance, findings);
+    instance.findings = std::move(findings);
+    instance.checked_with = std::move(setup);
+  }
+  check_interval_ = std::chrono::seconds(bytes / kBytesPerSecond);
+}
+
+void ConfigMonitor::log_news(const Instance& instance, const std::vector<admin::Finding>& findings) {
+  std::size_t logged = 0;
+  for (const admin::Finding& finding : findings) {
+    const auto has_it = [&](const auto& other) { return admin::has_finding(other->findings, finding); };
+    const bool is_error = finding.severity == admin::kError;
+    if (!(is_error || finding.setup) || std::any_of(instances_.begin(), instances_.end(), has_it)) continue;
+    if (++logged > admin::kRowsMax) break;
+    if (is_error) {
+      log_.error("HAProxy's configuration can lose requests", {{"file", finding.about},
+                                                               {"backend", finding.backend},
+                                                               {"reason", finding.seen + ": " + finding.matters},
+                                                               {"fix", finding.fix}});
+    } else {
+      log_.info("HAProxy's configuration is not checked",
+                {{"socket", finding.about}, {"reason", instance.config.problem}, {"fix", finding.fix}});
+    }
+  }
+}
+
+void ConfigMonitor::add_findings(std::vector<admin::Finding>& out) const {
+  for (std::size_t i = 0; i < instances_.size(); ++i) {
+    const Instance& instance = *instances_[i];
+    if (!core_->proxy_up(i) && !instance.config.is_found()) continue;  // That it does not answer is a finding already.
+    const admin::SidecarSetup setup = setup_now(i);
+    std::vector<admin::Finding> loaded =
+        instance.checked_with == setup ? instance.findings : check_loaded_config(instance.config, setup);
+    add_new_findings(check_config_on_disk(instance.config, setup, std::move(loaded)), out);
+  }
+}
+
+void ConfigMonitor::fill(admin::SidecarStatus& out) const {
+  std::vector<admin::Finding>& errors = out.findings.emplace();
+  for (std::size_t i = 0; i < out.proxies.size(); ++i) {
+    for (const haproxy::ConfigFile& file : instances_[i]->config.loaded.files) {
+      if (out.proxies[i].config_files.size() < admin::kRowsMax) out.proxies[i].config_files.push_back(file.name);
+    }
+    for (const admin::Finding& finding : instances_[i]->findings) {
+      if (finding.severity != admin::kError || admin::has_finding(errors, finding)) continue;
+      if (errors.size() < admin::kRowsMax) {
+        errors.push_back(finding);
+      } else {
+        ++out.findings_left_out;
+      }
+    }
+  }
+}
+
+}  // namespace shoal::app
