@@ -13,7 +13,7 @@ namespace shoal::config {
 namespace {
 
 // HAProxy 2.6 cuts a command after 64 words without a word of its own and still says "New server registered."; shoal
-// puts up to 13 of its own beside these.
+// puts up to 15 of its own beside these.
 constexpr std::size_t kWordsMax = 48;
 constexpr std::size_t kBytesMax = 1024;
 

@@ -107,9 +107,12 @@ ServerOptions ServerOptions::inheriting(const ServerWords& default_server) const
   return {result, are_built_in_};
 }
 
-ServerOptions ServerOptions::hashed_by_address() const {
+ServerOptions ServerOptions::with_defaults(std::string_view defaults) const {
   ServerWords words(line_text_);
-  if (!words.has("hash-key")) words.set({"hash-key", "addr-port"});
+  const ServerWords more(defaults);
+  for (const ServerWord& word : more.all()) {
+    if (!words.has(word.keyword)) words.set(word);
+  }
   return {words, are_built_in_};
 }
 

@@ -20,15 +20,15 @@ class ServerOptions {
  public:
   ServerOptions() = default;  // No options, no check.
   /// Refuses any byte but letters, digits, spaces and `_.:-/@,=+()[]!*%`, more than 1,024 bytes, and more than 48
-  /// words: 2.6 cuts a command after 64 words without saying so, and shoal adds up to 13 of its own. `are_built_in`:
+  /// words: 2.6 cuts a command after 64 words without saying so, and shoal adds up to 15 of its own. `are_built_in`:
   /// they are shoal's default, not the operator's choice.
   [[nodiscard]] static Result<ServerOptions> parse(std::string_view text, bool are_built_in = false);
 
   /// With those words of `default-server` that an added server can have, and that fit. They override built-in options
   /// and are overridden by the operator's.
   [[nodiscard]] ServerOptions inheriting(const ServerWords& default_server) const;
-  /// With `hash-key addr-port`, unless there is a `hash-key` already.
-  [[nodiscard]] ServerOptions hashed_by_address() const;
+  /// With those of `defaults` whose keyword they do not have. REQUIRES: at most 4 words and 64 bytes.
+  [[nodiscard]] ServerOptions with_defaults(std::string_view defaults) const;
 
   /// For a `server` line in a file.
   [[nodiscard]] const std::string& line_text() const { return line_text_; }
@@ -45,7 +45,7 @@ class ServerOptions {
   ServerOptions(const ServerWords& words, bool are_built_in);
 
   std::string line_text_;
-  FixedString<1088> text_;  // With room for what is added to the longest options.
+  FixedString<1120> text_;  // With room for what is added to the longest options.
   bool are_built_in_ = false;
   bool has_check_ = false;
   Duration inter_ = 2s;  // HAProxy's default.

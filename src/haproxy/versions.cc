@@ -15,6 +15,7 @@ constexpr Traits row(Version since, Gate gate, std::string_view fault) {
   traits.sets_cookie = !(since < Version{3, 0});
   traits.serves_first = since < Version{3, 2};
   traits.worker_session = !(since < Version{3, 2});
+  if (since < Version{3, 0}) traits.server_defaults = "pool-max-conn -1 pool-purge-delay 5s";
   traits.fault = fault;
   return traits;
 }

@@ -91,7 +91,7 @@ const haproxy::ServerOptions& BackendCatalog::server_options(std::string_view ba
   const PoolFact* const fact = needs_hash_key_ ? facts_.find(backend) : nullptr;
   const bool hashes =
       fact != nullptr && std::find(kHashes.begin(), kHashes.end(), fact->algorithm.view()) != kHashes.end();
-  return backend_options_.of(backend, hashes);
+  return backend_options_.of(backend, hashes ? "hash-key addr-port" : session_.traits().server_defaults);
 }
 
 void BackendCatalog::on_tls_files(haproxy::TlsFiles files, std::string_view reply) {

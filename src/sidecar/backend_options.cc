@@ -11,15 +11,15 @@ void BackendOptions::begin_batch() {
   forget();
 }
 
-const haproxy::ServerOptions& BackendOptions::of(std::string_view backend, bool hashes_by_address) const {
+const haproxy::ServerOptions& BackendOptions::of(std::string_view backend, std::string_view defaults) const {
   const haproxy::ServerOptions& own = options_.server_options_of(backend);
   const auto inherited = default_servers_.find(backend);
   const bool inherits = inherited != default_servers_.end();
-  if (!inherits && !hashes_by_address) return own;
+  // shoal's default options have all that is needed.
+  if (!inherits && (defaults.empty() || own.text().find(defaults) != std::string_view::npos)) return own;
   if (const auto known = derived_.find(backend); known != derived_.end()) return known->second;
-  haproxy::ServerOptions derived = inherits ? own.inheriting(inherited->second) : own;
-  if (hashes_by_address) derived = derived.hashed_by_address();
-  return derived_.emplace(backend, std::move(derived)).first->second;
+  const haproxy::ServerOptions derived = inherits ? own.inheriting(inherited->second) : own;
+  return derived_.emplace(backend, derived.with_defaults(defaults)).first->second;
 }
 
 }  // namespace shoal::sidecar

@@ -27,8 +27,8 @@ class BackendOptions {
   /// The settings or the HAProxy process have changed. REQUIRES: no command is under way.
   void forget() { derived_.clear(); }
 
-  /// Valid until one of the two above. `hashes_by_address`: see haproxy::hashes_ids_twice.
-  [[nodiscard]] const haproxy::ServerOptions& of(std::string_view backend, bool hashes_by_address) const;
+  /// Valid until one of the two above. `defaults`: what this release needs, unless the options say otherwise.
+  [[nodiscard]] const haproxy::ServerOptions& of(std::string_view backend, std::string_view defaults) const;
 
  private:
   const Options& options_;

@@ -59,8 +59,8 @@ TEST_CASE("A word of `default-server` that is unsafe on the socket or does not f
 }
 
 TEST_CASE("The operator's `hash-key` stays") {
-  CHECK(ServerOptions::parse("check").value().hashed_by_address().text() == "check hash-key addr-port");
-  CHECK(ServerOptions::parse("hash-key id").value().hashed_by_address().text() == "hash-key id");
+  CHECK(ServerOptions::parse("check").value().with_defaults("hash-key addr-port").text() == "check hash-key addr-port");
+  CHECK(ServerOptions::parse("hash-key id").value().with_defaults("hash-key addr-port").text() == "hash-key id");
 }
 
 TEST_CASE("No separator, quote, escape or control byte of the socket gets through") {

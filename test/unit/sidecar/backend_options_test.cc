@@ -26,12 +26,26 @@ TEST_CASE("What commands under way have borrowed stays until the next batch") {
   BackendOptions backends(options);
   backends.set_default_servers({{"web", haproxy::ServerWords("tfo")}});
   backends.begin_batch();
-  const haproxy::ServerOptions& borrowed = backends.of("web", false);
+  const haproxy::ServerOptions& borrowed = backends.of("web", "");
   backends.set_default_servers({});
-  CHECK(&backends.of("web", false) == &borrowed);
+  CHECK(&backends.of("web", "") == &borrowed);
   CHECK(borrowed.text().starts_with("tfo "));
   backends.begin_batch();
-  CHECK(backends.of("web", false).text() == options.server_options.text());
+  CHECK(backends.of("web", "").text() == options.server_options.text());
+}
+
+TEST_CASE("Before 3.0 a server gets the idle pool that a `server` line has, unless its options choose another") {
+  const auto sent_with = [](const char* version, const char* text, const char* expected) {
+    Options options = Harness::default_options();
+    options.server_options = *haproxy::ServerOptions::parse(text);
+    Harness h(options);
+    h.haproxy().set_version(version);
+    h.serve("web-1", 1);
+    return h.sent(expected);
+  };
+  CHECK(sent_with("2.6.12", "check", "check pool-max-conn -1 pool-purge-delay 5s") == 1);
+  CHECK(sent_with("2.6.12", "pool-max-conn 0", "pool-max-conn 0 pool-purge-delay 5s") == 1);
+  CHECK(sent_with("3.0.11", "check", "pool-") == 0);
 }
 
 TEST_CASE("`hash-key` is added only where the release needs it, the backend hashes and no file is written") {
