@@ -138,8 +138,10 @@ _shoal() {
         '--haproxy-backend[The backend for a task that names none.]:value:_files' \
         '--haproxy-backends[Backends that tasks may join.]:value:_files' \
         '--haproxy-config-file[The file that is written from haproxy.template with the servers in it.]:value:_files' \
+        '--haproxy-config-paths[HAProxy'\''s files and directories in the order of its -f, by the paths that the sidecar can read.]:value:_files' \
         '--haproxy-dry-run[Logs the commands that HAProxy would get, and sends none.]:value:(false true)' \
         '--haproxy-grace[How long a failed task'\''s server stays in maintenance before it is deleted.]:value:_files' \
+        '--haproxy-inherit-default-server[Added servers also get the options of their backend'\''s default-server lines.]:value:(false true)' \
         '--haproxy-method[Servers are added, or slots of server-template filled; auto\: where none can be added.]:value:(auto dynamic slots)' \
         '--haproxy-mode[Servers are set through the socket; by a written file and a reload; or only written.]:value:(runtime reload render)' \
         '--haproxy-reconcile-interval[Time between two full comparisons with HAProxy'\''s table.]:value:_files' \

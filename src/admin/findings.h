@@ -22,6 +22,7 @@ struct BackendSetup {
   std::uint32_t tasks = 0;
   std::uint16_t weight_min = 0;
   std::uint16_t weight_max = 0;
+  bool options_are_built_in = true;
   friend bool operator==(const BackendSetup&, const BackendSetup&) = default;
 };
 
@@ -59,6 +60,7 @@ void visit(V& v, BackendSetup& x) {
   v("tasks", x.tasks);
   v("weight_min", x.weight_min);
   v("weight_max", x.weight_max);
+  v("options_are_built_in", x.options_are_built_in);
 }
 
 template <typename V>

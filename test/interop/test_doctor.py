@@ -10,11 +10,12 @@ CLEAN = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 
 
 def doctor(*words, env=None, inside=()):
-    """The findings. Its exit code says whether there are some."""
+    """The findings. Its exit code says whether there is an error or a warning among them."""
     done = subprocess.run([*inside, SHOAL, "doctor", "-o", "json", *words], capture_output=True, text=True, timeout=30,
                           check=False, env=env or CLEAN)
     found = json.loads(done.stdout)["findings"]
-    check(done.returncode == (1 if found else 0), f"exit code {done.returncode} with {found}")
+    check(all(f["severity"] in ("error", "warning", "info") for f in found), f"no severity: {found}")
+    check(done.returncode == any(f["severity"] != "info" for f in found), f"exit code {done.returncode} with {found}")
     check(all(f["about"] and f["seen"] for f in found), f"an empty finding: {found}")
     return found
 

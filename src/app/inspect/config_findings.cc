@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/settings.h"
 #include "haproxy/config_advice.h"
 #include "haproxy/config_source.h"
+#include "haproxy/server_options.h"
 #include "haproxy/versions.h"
 
 namespace shoal::app {
@@ -21,7 +23,8 @@ const char* severity_name(haproxy::Severity severity) {
   return severity == haproxy::Severity::kWarning ? admin::kWarning : admin::kInfo;
 }
 
-haproxy::SidecarUse use_of(const admin::SidecarSetup& setup, const std::string& version) {
+haproxy::SidecarUse use_of(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
+                           const std::string& version) {
   haproxy::SidecarUse use;
   use.version = version;
   use.server_prefix = setup.server_prefix;
@@ -31,7 +34,13 @@ haproxy::SidecarUse use_of(const admin::SidecarSetup& setup, const std::string& 
   use.reloads_for_changes = setup.reloads_for_changes;
   use.adopt = setup.adopt;
   for (const admin::BackendSetup& row : setup.backends) {
-    use.backends.push_back({row.name, row.server_options, row.uses_slots, row.tasks, row.weight_min, row.weight_max});
+    use.backends.push_back({row.name, row.server_options, row.uses_slots, row.tasks, row.weight_min, row.weight_max,
+                            row.options_are_built_in});
+    const haproxy::ConfigSection* const section = setup.inherits_default_server ? config.backend(row.name) : nullptr;
+    if (section == nullptr) continue;
+    const auto own = haproxy::ServerOptions::parse(row.server_options, row.options_are_built_in);
+    if (own.ok())
+      use.backends.back().server_options = own.value().inheriting(default_server_of(config, *section)).line_text();
   }
   return use;
 }
@@ -39,7 +48,7 @@ haproxy::SidecarUse use_of(const admin::SidecarSetup& setup, const std::string& 
 /// Errors first, so that the limit drops none of them for a warning.
 std::vector<Finding> advise(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
                             const std::string& version) {
-  const std::vector<haproxy::ConfigAdvice> all = haproxy::advise_on_config(config, use_of(setup, version));
+  const std::vector<haproxy::ConfigAdvice> all = haproxy::advise_on_config(config, use_of(config, setup, version));
   std::vector<Finding> out;
   bool lacks_redispatch = false;
   for (const auto severity : {haproxy::Severity::kError, haproxy::Severity::kWarning, haproxy::Severity::kInfo}) {
@@ -104,8 +113,11 @@ admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haprox
                                        [name](const admin::BackendSetup& row) { return row.name < name; });
   if (at != setup.backends.end() && at->name == name) return *at;
   admin::BackendSetup row{std::string(name), settings.server_options, settings.method == config::Method::kSlots};
+  row.options_are_built_in = settings.server_options == config::find_setting("haproxy.server_options")->fallback;
   for (const config::PoolOptions& of_backend : settings.pools) {
-    if (of_backend.pool == name) row.server_options = of_backend.server_options;
+    if (of_backend.pool != name) continue;
+    row.server_options = of_backend.server_options;
+    row.options_are_built_in = false;
   }
   return *setup.backends.insert(at, std::move(row));
 }
@@ -113,6 +125,14 @@ admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haprox
 void count_task(admin::BackendSetup& backend, std::uint16_t weight) {
   backend.weight_min = backend.tasks++ == 0 ? weight : std::min(backend.weight_min, weight);
   backend.weight_max = std::max(backend.weight_max, weight);
+}
+
+haproxy::ServerWords default_server_of(const haproxy::Configuration& config, const haproxy::ConfigSection& backend) {
+  haproxy::ServerWords out;
+  for (const haproxy::ConfigLine* const line : config.find_all(backend, "default-server")) {
+    out.append(std::span(line->words).subspan(1));
+  }
+  return out;
 }
 
 std::vector<Finding> check_loaded_config(const LocatedConfig& config, const admin::SidecarSetup& setup) {

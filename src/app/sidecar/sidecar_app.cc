@@ -18,6 +18,7 @@
 #include "app/haproxy/pool_file.h"
 #include "app/haproxy/reload_hints.h"
 #include "app/haproxy/runtime_streams.h"
+#include "app/inspect/config_findings.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
 #include "app/sidecar/sidecar_log.h"
@@ -55,6 +56,16 @@ sidecar::TalkOptions talk_options(const config::Config& config, const Endpoint& 
   options.allow_loopback = advertise.addr.is_loopback();
   options.takes_lifelines = config.gossip.enabled;
   return options;
+}
+
+sidecar::DefaultServers default_servers_in(const haproxy::Configuration& config) {
+  sidecar::DefaultServers out;
+  for (const haproxy::ConfigSection& section : config.sections()) {
+    if (section.is_backend() && config.find(section, "default-server") != nullptr) {
+      out.try_emplace(section.name, default_server_of(config, section));
+    }
+  }
+  return out;
 }
 
 /// One for each member, as far as this process may have descriptors for them.
@@ -261,7 +272,15 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   }
 
   // ConfigMonitorHandler
-  void on_config_read(std::size_t, const LocatedConfig& config) override { config_writer_.on_config_read(config); }
+  void on_config_read(std::size_t proxy, const LocatedConfig& located) override {
+    config_writer_.on_config_read(located);
+    // If the new process's files cannot be read, what the last one's said is the best that is known.
+    if (!located.is_found()) return;
+    const haproxy::Configuration config = located.parse();
+    if (config_.haproxy.inherit_default_server) {
+      tell_core([&](auto& core, Instant, auto&) { core.set_default_servers(proxy, default_servers_in(config)); });
+    }
+  }
   void on_connection_released(std::size_t proxy) override {
     tell_core([&](auto& core, Instant now, auto& out) { core.on_connected(now, proxy, haproxy::Stream::kMain, out); });
   }

@@ -1,0 +1,427 @@
+"""shoal finds and reads the configuration that HAProxy runs: for the sidecar, `doctor` and the written file's check."""
+import json
+import os
+import pathlib
+import random
+import re
+import shutil
+import signal
+import subprocess
+import time
+
+from harness import (POOL, SHOAL, HAProxy, Skip, check, free_port, hold_true, need_namespaces, runtime, test,
+                     toml_text, wait_until)
+from test_config_file import MARKER, REFUSED
+from test_doctor import CLEAN, doctor, of, wait_for
+
+NOT_CHECKED = "configuration is not checked"
+FAULT = "default-server ssl verify none"  # Every request to an added server fails: an error.
+ERROR_LINE = '"event":"HAProxy.s configuration can lose requests"'
+NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
+CONTAINER = ["unshare", "--pid", "--mount", "--fork", "--kill-child", "--mount-proc"]
+
+
+class Setup(HAProxy):
+    """The packaged configuration in two files of a directory, and a HAProxy that is started in any way."""
+
+    def __init__(self, scene, name="haproxy", fault=FAULT, **options):
+        super().__init__(scene, name=name, **options)
+        self.folder = pathlib.Path(scene.path(f"{name}.d"))
+        self.folder.mkdir()
+        head, start, rest = pathlib.Path(self.config).read_text().partition(f"\nbackend {POOL}")
+        os.unlink(self.config)
+        self.first, self.second = self.folder / "B-main.cfg", self.folder / "a-backend.cfg"  # Capitals come first.
+        self.first.write_text(head.replace("mode 600 level", "mode 666 level") + "\n")
+        self.healthy = start.lstrip() + rest
+        self.second.write_text(f"{self.healthy}    {fault}\n")
+        self.fault_at = f"a-backend.cfg:{len(self.healthy.splitlines()) + 1}"
+        for ignored in (".hidden.cfg", "old.cfg.bak", "two.cfg.cfg", "notes.txt"):
+            (self.folder / ignored).write_text("backend ignored\n    nonsense\n")
+
+    def add_global(self, *lines):
+        text = self.first.read_text()
+        self.first.write_text(text.replace("global\n", "global\n" + "".join(f"    {x}\n" for x in lines), 1))
+
+    def jail(self):
+        need_root(self.scene)
+        os.mkdir(self.scene.path("jail"))
+        self.add_global(f"chroot {self.scene.path('jail')}", "user daemon", "group daemon")
+        address = f"127.0.0.1:{free_port()}"  # HAProxy could not reach its own socket from in there.
+        self.healthy = re.sub(r"unix@\S+", address, self.healthy)
+        for path in (self.first, self.second):
+            path.write_text(re.sub(r"unix@\S+( mode 600)?", address, path.read_text()))
+
+    def run(self, *words, inside=(), env=None, folder=None):
+        argv = [*inside, shutil.which("haproxy"), *(words or ("-db", "-f", self.folder))]
+        self.program = self.scene.run(self.name, argv, env=env, folder=folder)
+        wait_until(self.info, 15, "HAProxy's runtime socket")
+        return self
+
+
+def need_root(scene):
+    if os.geteuid() != 0:
+        raise Skip("only root can be other users")
+    os.chmod(scene.dir, 0o777)
+
+
+def as_nobody(scene, sidecar):
+    """With a copy of the program, whose own folder may be closed to others."""
+    need_root(scene)
+    sidecar.binary, sidecar.inside = shutil.copy(SHOAL, scene.path("shoal")), NOBODY
+    sidecar.start().inside = ()
+    return sidecar
+
+
+def started(sidecar):
+    sidecar.wait_for_control_socket()
+    wait_until(lambda: status_of(sidecar)["proxies"][:1] and status_of(sidecar)["proxies"][0]["connected"], 15,
+               "the sidecar's connection")
+    return sidecar
+
+
+def status_of(sidecar):
+    return json.loads(sidecar.command("status", "-o", "json"))["sidecar"]
+
+
+def about_files(findings):
+    """Without the one about the missing tasks."""
+    return [f for f in findings if f["about"] != "tasks"]
+
+
+def check_fault_is_reported(haproxy, sidecar):
+    """By the log, `status` and `doctor`: once, with file and line, before any task has come."""
+    line = json.loads(sidecar.log.wait_for(ERROR_LINE + ".*default-server", 15))
+    check(line["file"].endswith(haproxy.fault_at) and line["backend"] == POOL and line["fix"], f"the log has {line}")
+    errors = status_of(sidecar)["findings"]
+    check([f["about"] for f in errors] == [line["file"]], f"status has {errors}")
+    check(haproxy.fault_at in sidecar.command("status"), "the text of status does not have it")
+    found = about_files(of(sidecar))
+    check([(f["about"], f["severity"]) for f in found] == [(line["file"], "error")], f"doctor has {found}")
+
+
+def way_to_start(name, prepare):
+    def run(scene):
+        haproxy = Setup(scene)
+        prepare(haproxy)
+        check_fault_is_reported(haproxy, scene.sidecar(haproxy))
+    run.__name__ = f"test_the_files_are_found_{name}"
+    globals()[run.__name__] = test()(run)
+
+
+def relative(haproxy, *words):
+    return haproxy.run(*words, "-C", haproxy.folder.name, "-f", haproxy.first.name, "-f", haproxy.second.name,
+                       env={"PWD": haproxy.scene.dir})
+
+
+way_to_start("in_a_directory", lambda h: h.run())
+way_to_start("behind_two_dashes", lambda h: h.run("-db", "--", h.first, h.second))
+way_to_start("by_relative_paths", lambda h: relative(h, "-db"))
+way_to_start("outside_a_chroot", lambda h: (h.jail(), h.run()))
+way_to_start("outside_a_chroot_by_relative_paths", lambda h: (h.jail(), relative(h, "-db")))
+way_to_start("outside_a_chroot_with_a_master", lambda h: (h.jail(), h.run("-W", "-db", "-f", h.folder.name)))
+
+
+@test()
+def test_the_files_of_a_daemon_in_a_chroot_are_found(scene):
+    haproxy = Setup(scene)
+    haproxy.jail()
+    haproxy.run("-D", "-f", haproxy.folder)
+    pid = int(haproxy.info()["Pid"])
+    try:
+        check_fault_is_reported(haproxy, scene.sidecar(haproxy))
+    finally:
+        os.kill(pid, signal.SIGKILL)
+
+
+@test()
+def test_each_reload_is_read_through_the_masters_socket_and_an_edit_is_not_taken_for_what_runs(scene):
+    haproxy, master = Setup(scene, fault=""), scene.path("master.sock")
+    haproxy.run("-W", "-db", "-S", master, "-f", haproxy.folder)
+    sidecar = started(scene.sidecar(socket_path=f"master@{master}"))
+    scene.task(sidecar, "a")
+    haproxy.wait_in_rotation("a")
+    check(not of(sidecar), f"a healthy set-up has {of(sidecar)}")
+    haproxy.second.write_text(haproxy.healthy + "    # Only a comment.\n")
+    check(not of(sidecar), f"a comment gives {of(sidecar)}")
+
+    haproxy.second.write_text(f"{haproxy.healthy}    {FAULT}\n")
+    wait_for(sidecar, "still runs what it said before")
+    check(not status_of(sidecar)["findings"] and not sidecar.log.find(ERROR_LINE), "an error that does not run yet")
+    haproxy.program.signal(signal.SIGUSR2)
+    check_fault_is_reported(haproxy, sidecar)
+
+    haproxy.second.write_text(haproxy.healthy)
+    finding, _ = wait_for(sidecar, "default-server")
+    check("reload" in finding["fix"] and status_of(sidecar)["findings"], f"it still runs, but: {finding}")
+    haproxy.program.signal(signal.SIGUSR2)
+    wait_until(lambda: not of(sidecar) and not status_of(sidecar)["findings"], 15, "no finding", every=0.2)
+    check(sidecar.log.count(ERROR_LINE) == 1, "the error is not logged once")
+
+
+@test()
+def test_a_file_that_is_younger_than_haproxy_is_not_said_to_be_right(scene):
+    haproxy = Setup(scene).run()
+    haproxy.second.write_text(haproxy.healthy)
+    os.utime(haproxy.second, (time.time() + 5,) * 2)
+    finding, _ = wait_for(started(scene.sidecar(haproxy)), "changed after HAProxy started")
+    check(finding["severity"] == "info", f"{finding}")
+
+
+@test()
+def test_a_backend_is_checked_when_its_first_task_comes(scene):
+    haproxy = Setup(scene, pools=(POOL, "api")).run()
+    sidecar = started(scene.sidecar(haproxy))
+    check(not about_files(of(sidecar)), f"a backend without tasks gives {of(sidecar)}")
+    scene.task(sidecar, "a", more={"task": {"backend": "api"}})
+    sidecar.log.wait_for(ERROR_LINE + '.*"backend":"api"', 15)
+
+
+@test()
+def test_a_sidecar_that_is_not_root_reads_them_with_the_environment_from_the_socket(scene):
+    haproxy = Setup(scene, fault='default-server "${SERVER_WORDS[*]}"')
+    haproxy.jail()
+    haproxy.run("-W", "-db", "-f", haproxy.folder, env={"SERVER_WORDS": "ssl verify none", "TOKEN": "hush-hush"})
+    sidecar = as_nobody(scene, scene.sidecar(haproxy, start=False))
+    check_fault_is_reported(haproxy, sidecar)
+    check("hush-hush" not in sidecar.log.text() + json.dumps([of(sidecar), status_of(sidecar)]), "a secret is shown")
+
+
+@test()
+def test_doctor_reads_what_only_root_may_with_the_sidecars_settings(scene):
+    haproxy = Setup(scene, fault=FAULT + " send-proxy-v2")
+    haproxy.folder.chmod(0o700)
+    haproxy.run()
+    more = {"haproxy": {"server_options": "ssl verify none"}}
+    sidecar = started(as_nobody(scene, scene.sidecar(haproxy, more=more, start=False)))
+    sidecar.log.wait_for(NOT_CHECKED + ".*Permission denied", 15)
+    found = about_files(of(sidecar))
+    errors = [f for f in found if f["severity"] == "error"]
+    check(len(errors) == 1 and "send-proxy-v2" in errors[0]["seen"], f"root finds {found}")
+    check("`ssl" not in errors[0]["seen"] and NOT_CHECKED not in json.dumps(found), f"root finds {found}")
+    said = subprocess.run([*NOBODY, sidecar.binary, "doctor", "--control-socket", sidecar.settings["control"]["socket"]],
+                          capture_output=True, text=True, timeout=30, check=False, env=CLEAN).stdout
+    check(NOT_CHECKED in said and "haproxy.config_paths" in said, f"the sidecar's user is told: {said}")
+
+
+def in_container(scene, haproxy):
+    """HAProxy has its own process numbers, and its own files under the directory's path. Returns where those are."""
+    need_namespaces("--pid", "--mount", "--fork")
+    own = shutil.copytree(haproxy.folder, scene.path("volume"))
+    haproxy.run(inside=[*CONTAINER, "sh", "-c", f'mount --bind {own} {haproxy.folder} && exec "$@"', "sh"])
+    return own
+
+
+def contained_sidecar(scene, haproxy, name, **settings):
+    sidecar = scene.sidecar(haproxy, name=name, more={"haproxy": settings}, start=False)
+    sidecar.inside = CONTAINER
+    sidecar.start().inside = ()
+    return started(sidecar)
+
+
+def doctor_in_container(sidecar, *words):
+    return subprocess.run([*CONTAINER, SHOAL, "doctor", "--control-socket", sidecar.settings["control"]["socket"],
+                           *words], capture_output=True, text=True, timeout=30, check=False, env=CLEAN)
+
+
+@test()
+def test_the_files_of_a_haproxy_in_a_container_are_found_from_its_host(scene):
+    haproxy = Setup(scene)
+    haproxy.jail()
+    in_container(scene, haproxy)
+    haproxy.second.write_text(haproxy.healthy)
+    os.utime(haproxy.second, (0, 0))
+    check_fault_is_reported(haproxy, scene.sidecar(haproxy))
+
+
+@test()
+def test_files_in_another_container_are_not_checked_until_the_setting_names_them(scene):
+    haproxy = Setup(scene)
+    own = in_container(scene, haproxy)
+    haproxy.second.write_text(f"backend other\n    {FAULT}\n")  # Under the same path, and not HAProxy's.
+    sidecar = contained_sidecar(scene, haproxy, "first")
+    scene.task(sidecar, "a")
+    haproxy.wait_in_rotation("a")
+    said = doctor_in_container(sidecar)
+    check(said.returncode == 0 and "nothing is wrong" not in said.stdout, f"{said.returncode}: {said.stdout}")
+    found = json.loads(doctor_in_container(sidecar, "-o", "json").stdout)["findings"]
+    check([f["severity"] for f in found] == ["info"] and "haproxy.config_paths" in found[0]["fix"], f"{found}")
+    check("setup" not in found[0], "doctor prints what is meant for itself")
+    sidecar.kill()
+
+    haproxy.second.write_text(haproxy.healthy)  # Nothing tells this one from HAProxy's.
+    sidecar = contained_sidecar(scene, haproxy, "second")
+    check("its own copy is not checked" in doctor_in_container(sidecar).stdout, "a guess is taken for a fact")
+    sidecar.kill()
+
+    later = scene.path("later")
+    sidecar = contained_sidecar(scene, haproxy, "third", config_paths=[later])
+    check("haproxy.config_paths" in doctor_in_container(sidecar).stdout, "a missing path is not reported")
+    os.symlink(own, later)
+    check_fault_is_reported(haproxy, sidecar)
+
+
+@test()
+def test_doctor_checks_the_files_without_a_sidecar_and_without_haproxy(scene):
+    haproxy, settings = Setup(scene), pathlib.Path(scene.path("doctor.toml"))
+
+    def errors(**more):
+        settings.write_text(toml_text({"role": "sidecar", "control": {"socket": scene.path("nobody")},
+                                       "haproxy": {"socket": [haproxy.socket], "backend": POOL, **more}}))
+        return [f for f in doctor("-c", str(settings)) if f["about"].endswith(haproxy.fault_at)]
+    check(len(errors(config_paths=[str(haproxy.folder)])) == 1, "not found by the setting")
+    haproxy.run()
+    check(len(errors()) == 1, "not found by the process")
+
+
+@test()
+def test_what_is_no_regular_file_holds_nothing_up(scene):
+    haproxy = Setup(scene, fault="").run()
+    os.mkfifo(scene.path("fifo"))
+    with open(scene.path("huge"), "wb") as f:
+        f.truncate(1 << 30)
+    for number, path in enumerate((scene.path("fifo"), scene.path("huge"), "/dev/zero", "/dev/stdin", str(haproxy.first))):
+        sidecar = started(scene.sidecar(haproxy, name=f"proxy{number}", more={"haproxy": {"config_paths": [path]}}))
+        finding, _ = wait_for(sidecar, "haproxy.config_paths: ")
+        check("is checked instead" in finding["matters"], f"{path}: {finding}")
+        sidecar.kill()
+
+
+# --- The reader against HAProxy's own reading
+
+def tricky_lines(rng, depth=0):
+    """Conditional blocks around `backend` lines whose names are made of quotes, escapes and variables."""
+    def condition(level=0):
+        kind = rng.randrange(8 if level < 3 else 4)
+        if kind >= 4:
+            return ["!{}", "( {} )", "{} && {}", "{} || {}"][kind - 4].format(condition(level + 1), condition(level + 1))
+        name, version = rng.choice("ABEUSP"), rng.choice(["2.4", "2.6.12", "2.6.13", "2.7-dev1", "3.0", "3.1", "9"])
+        return rng.choice([f"defined({name})", f'streq("${name}",a)', f'strneq("${{{name}-a}}",a)', "0", "1", "0x10",
+                           f"version_atleast({version})", f"version_before({version})", "streq(\\'a,b\\',a)",
+                           'streq("${.SECTION}",global)', "defined(HAPROXY_HTTP_LOG_FMT)"])
+    parts = ["x", "'y'", '"z"', '"$A"', '"${B}"', '"${U-u}"', '"${E-e}"', '"$S"', '"$P"', '"${.LINE}"', "\\x41", '""', "''"]
+    lines = []
+    for _ in range(rng.randrange(2, 5)):
+        kind = rng.randrange(6)
+        if kind < 2 and depth < 3:
+            lines += [f".if {condition()}", *tricky_lines(rng, depth + 1)]
+            for _ in range(rng.randrange(2)):
+                lines += [f"  .elif {condition()} # .endif", *tricky_lines(rng, depth + 1)]
+            lines += [".else", *tricky_lines(rng, depth + 1), ".endif"] if rng.randrange(2) else [".endif"]
+        elif kind == 2:
+            lines += ["global", rng.choice(["setenv S a", 'setenv S "s$A"', "presetenv P p", "presetenv A p",
+                                            "unsetenv B S", "unsetenv P"])]
+        else:
+            name = f"b{rng.randrange(10 ** 9)}" + "".join(rng.choices(parts, k=3))
+            lines.append(rng.choice(["backend {}", "\t'backend'  {}#x", '"back"end {} # "', '"${{L[*]}}"{}',
+                                     "backend {}\r", "# backend {}"]).format(name))
+    return lines
+
+
+@test(seconds=120)
+def test_the_reader_sees_the_backends_that_haproxy_sees_in_tricky_files(scene):
+    """shoal takes the files of haproxy.config_paths only if they have exactly the backends that HAProxy has."""
+    seed = int(os.environ.get("SHOAL_TEST_SEED", random.randrange(1 << 30)))
+    scene.say(f"seed {seed}")
+    rng, seen = random.Random(seed), 0
+    for number in range(12):
+        path, sock = pathlib.Path(scene.path(f"{number}.cfg")), scene.path(f"{number}.sock")
+        lines = ["global", f"stats socket {sock} level admin", "defaults", "timeout client 1s", "timeout server 1s",
+                 "timeout connect 1s", "frontend f", f"bind 127.0.0.1:{free_port()}"]
+        path.write_text("\n".join(lines + [line for _ in range(10) for line in tricky_lines(rng)]) + "\n")
+        haproxy = scene.run(f"haproxy{number}", [shutil.which("haproxy"), "-db", "-f", path],
+                            env={"A": "a", "B": "b-", "E": "", "L": "backend  l"})
+        wait_until(lambda s=sock, h=haproxy: os.path.exists(s) or not h.running(), 15, "HAProxy's socket")
+        check(haproxy.running(), f"HAProxy refuses the file: {haproxy.log.tail()}")
+        settings = pathlib.Path(scene.path("doctor.toml"))
+        settings.write_text(toml_text({"role": "sidecar", "control": {"socket": scene.path("nobody")},
+                                       "haproxy": {"socket": [sock], "config_paths": [str(path)]}}))
+        seen += len(runtime(sock, "show backend", timeout=15).split()) - 2
+        wrong = [f for f in doctor("-c", str(settings)) if re.search("config_paths|cannot be resolved", f["seen"])]
+        check(not wrong, f"{path.name}: {wrong}")
+        haproxy.kill()
+    check(seen > 50, f"only {seen} backends were compared")
+
+
+# --- The written file among others
+
+def written(scene, haproxy, config_file=None, **more):
+    template = pathlib.Path(scene.path("backend.template"))
+    template.write_text(haproxy.healthy + MARKER)
+    settings = {"template": str(template), "config_file": str(config_file or haproxy.second), **more}
+    return template, {"haproxy": settings}
+
+
+def wait_written(haproxy, sidecar, node="a"):
+    haproxy.scene.task(sidecar, node)
+    wait_until(lambda: haproxy.second.exists() and f"server shoal-{node}-" in haproxy.second.read_text(), 20,
+               "the server in the file")
+
+
+@test()
+def test_a_file_in_a_directory_is_checked_with_the_others_and_written(scene):
+    haproxy = Setup(scene, fault="")
+    haproxy.add_global('maxconn "$LIMIT"')
+    haproxy.run("-W", "-db", "-f", haproxy.folder, env={"LIMIT": "100"})
+    template, settings = written(scene, haproxy, mode="reload", reload_command=["kill", "-USR2", str(haproxy.pid)])
+    sidecar = scene.sidecar(haproxy, more=settings)
+    wait_written(haproxy, sidecar)
+    haproxy.wait_in_rotation("a")
+    wait_until(lambda: not of(sidecar), 10, f"no finding: {of(sidecar)}", every=0.2)
+    check(not sidecar.log.find(REFUSED), "the file was refused at first")
+    check(not sidecar.log.find("a reload may cost|an old process of HAProxy may stay|-sf costs"),
+          "lines are missed that another file has")
+    # Good alone, and not beside the others.
+    template.write_text(f"frontend alone\n    bind 127.0.0.1:{free_port()}\nbackend renamed\n{MARKER}")
+    sidecar.log.wait_for(REFUSED, 15)
+    check("renamed" not in haproxy.second.read_text(), "HAProxy could not start with the file")
+
+
+@test()
+def test_a_file_that_haproxy_names_by_another_path_is_checked_with_the_others(scene):
+    haproxy = relative(Setup(scene, fault=""), "-db")
+    haproxy.second.with_name("unused.cfg").write_text("nonsense\n")
+    os.symlink(haproxy.second, scene.path("link"))
+    sidecar = scene.sidecar(haproxy, more=written(scene, haproxy, scene.path("link"))[1])
+    wait_written(haproxy, sidecar)
+
+
+@test()
+def test_a_file_in_a_directory_is_written_before_haproxy_has_started(scene):
+    haproxy = Setup(scene)
+    haproxy.second.unlink()
+    wait_written(haproxy, scene.sidecar(haproxy, more=written(scene, haproxy)[1]))
+    haproxy.run().wait_in_rotation("a")
+
+
+@test()
+def test_a_file_in_the_directory_of_a_supervised_haproxy_is_written(scene):
+    haproxy = Setup(scene)
+    haproxy.second.unlink()
+    command = ["haproxy", "-W", "-db", "-C", scene.dir, "-f", haproxy.folder.name]
+    sidecar = scene.sidecar(haproxy, more=written(scene, haproxy, command=command)[1])
+    wait_written(haproxy, sidecar)
+    haproxy.wait_in_rotation("a")
+    wait_until(lambda: not of(sidecar), 10, f"no finding: {of(sidecar)}", every=0.2)
+    sidecar.stop()
+
+
+@test()
+def test_a_template_that_haproxy_loads_too_is_refused(scene):
+    haproxy = Setup(scene, fault=MARKER).run()
+    target = haproxy.folder / "written.cfg"
+    sidecar = scene.sidecar(haproxy, more={"haproxy": {"template": str(haproxy.second), "config_file": str(target)}})
+    sidecar.log.wait_for(REFUSED + ".*loads haproxy.template too", 15)
+    hold_true(lambda: not target.exists(), 0.5, "no second copy of the backend")
+
+
+@test()
+def test_a_file_is_still_written_where_only_the_sidecar_fails_to_check_the_others(scene):
+    haproxy = Setup(scene, fault="")
+    haproxy.first.write_text(haproxy.first.read_text() + haproxy.healthy)
+    page, other = pathlib.Path(scene.path("page.http")), pathlib.Path(scene.path("other.cfg"))
+    page.write_text("HTTP/1.0 503 No\r\nContent-Length: 0\r\n\r\n")
+    other.write_text(f"http-errors pages\n    errorfile 503 {page}\n")
+    haproxy.run("-db", "-f", haproxy.first, "-f", other)
+    page.unlink()
+    haproxy.healthy, haproxy.second = haproxy.first.read_text(), haproxy.first
+    wait_written(haproxy, scene.sidecar(haproxy, more=written(scene, haproxy)[1]))
