@@ -114,6 +114,7 @@ class ConfigParser {
     return std::move(out_);
   }
 
+  [[nodiscard]] const ConfigVariables& variables() const { return variables_; }
   /// Those that a line depended on before the file changed them.
   [[nodiscard]] const std::vector<std::string>& changed_after_use() const { return changed_after_use_; }
 
@@ -274,9 +275,15 @@ Configuration Configuration::read(std::span<const ConfigFile> files, const Confi
   {
     ConfigParser parser(environment, variables);
     Configuration out = parser.parse(files);
-    if (!environment.is_after_parsing || parser.changed_after_use().empty()) return out;
-    // What these were when HAProxy started cannot be seen any more.
-    for (const std::string& name : parser.changed_after_use()) variables.entry(name).is_certain = false;
+    if (parser.changed_after_use().empty()) return out;
+    if (environment.is_after_parsing) {
+      // What these were when HAProxy started cannot be seen any more.
+      for (const std::string& name : parser.changed_after_use()) variables.entry(name).is_certain = false;
+    } else if (!environment.has_master && !(parse_version(environment.version).value_or(Version()) < Version{3, 1})) {
+      variables = parser.variables();  // HAProxy's first pass, in which it looks for `master-worker`, leaves them so.
+    } else {
+      return out;
+    }
   }
   return ConfigParser(environment, std::move(variables)).parse(files);
 }

@@ -24,6 +24,7 @@ struct ConfigEnvironment {
   std::vector<std::string> variables;  // NAME=VALUE
   bool is_known = true;                // False: a variable that is not listed may be set all the same.
   bool is_after_parsing = false;       // As `show env` has them: the file's own `setenv` lines have had their effect.
+  bool has_master = true;              // Without one, 3.1 and later carry out the `setenv` lines twice.
 };
 
 /// A variable whose value is not known stays in its word as `$NAME`. Passwords and keys are replaced by `***`.

@@ -23,7 +23,7 @@ struct ConfigVariable {
 
 /// The environment while the files are read.
 struct ConfigVariables {
-  static constexpr std::size_t kMaxExpandedBytes = std::size_t{16} << 20U;
+  static constexpr std::size_t kMaxExpandedBytes = std::size_t{4} << 20U;
 
   std::map<std::string, ConfigVariable, std::less<>> by_name;
   bool others_are_unset = true;                // False: nothing is known of those that are not listed.

@@ -262,6 +262,7 @@ def main(root: pathlib.Path, out: pathlib.Path) -> None:
     seeds.add("lines", "some", bytes(range(0, 250, 3)) * 6)
     seeds.add("user_events", "some", bytes(range(0, 250, 7)) * 8)
     example = (root / "shoal.toml.example").read_text(encoding="utf-8")
+    seeds.add("config_reader", "packaged", (root / "packaging" / "haproxy.cfg").read_bytes())
     seeds.add("settings", "example", uncommented(example).encode())
     task = (root / "test" / "fuzz" / "seeds" / "settings" / "task.toml").read_text(encoding="utf-8")
     seeds.add("settings", "utf16", task.split("#environment")[0].encode("utf-16"))

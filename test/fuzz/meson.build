@@ -23,6 +23,7 @@ fuzz_targets = {
   'command_line': [config_dep, 'settings'],
   'compound': [wire_dep, 'gossip'],
   'config_file': [haproxy_dep, 'haproxy'],
+  'config_reader': [haproxy_dep, 'haproxy'],
   'coordinates': [serf_dep, ''],
   'etcd_client': [etcd_dep, 'etcd'],
   'etcd_messages': [etcd_dep, 'etcd'],

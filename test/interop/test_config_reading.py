@@ -9,8 +9,8 @@ import signal
 import subprocess
 import time
 
-from harness import (POOL, SHOAL, HAProxy, Skip, check, free_port, hold_true, need_namespaces, runtime, test,
-                     toml_text, wait_until)
+from harness import (POOL, SHOAL, HAProxy, Skip, check, children_of, free_port, hold_true, need_namespaces, runtime,
+                     test, toml_text, wait_until)
 from test_config_file import MARKER, REFUSED
 from test_doctor import CLEAN, doctor, of, wait_for
 
@@ -261,6 +261,28 @@ def test_files_in_another_container_are_not_checked_until_the_setting_names_them
 
 
 @test()
+def test_a_process_that_only_has_haproxys_number_is_not_taken_for_it(scene):
+    """Each of the two is process 1 of its own namespace, and a TCP socket does not say who is behind it."""
+    need_namespaces("--pid", "--mount", "--fork")
+    haproxy, other, port = Setup(scene), Setup(scene, name="other", fault=""), free_port()
+    haproxy.add_global(f"stats socket ipv4@127.0.0.1:{port} level admin")
+    haproxy.run(inside=CONTAINER)
+    other.run(inside=CONTAINER)
+    sidecar = scene.sidecar(socket_path=f"ipv4@127.0.0.1:{port}", start=False)
+    sidecar.inside = ["nsenter", "--pid", "--mount", "--target", str(children_of(other.pid)[0])]
+    sidecar.start().inside = ()
+    sidecar.log.wait_for(ERROR_LINE + ".*haproxy.d/a-backend.cfg", 15)
+    wait_for(sidecar, "its own copy is not checked")
+
+
+@test()
+def test_ten_thousand_backends_are_read(scene):
+    haproxy = Setup(scene)
+    (haproxy.folder / "many.cfg").write_text("".join(f"backend b{i}\n    balance first\n" for i in range(10000)))
+    check_fault_is_reported(haproxy.run(), scene.sidecar(haproxy))
+
+
+@test()
 def test_doctor_checks_the_files_without_a_sidecar_and_without_haproxy(scene):
     haproxy, settings = Setup(scene), pathlib.Path(scene.path("doctor.toml"))
 
@@ -328,7 +350,7 @@ def test_the_reader_sees_the_backends_that_haproxy_sees_in_tricky_files(scene):
         lines = ["global", f"stats socket {sock} level admin", "defaults", "timeout client 1s", "timeout server 1s",
                  "timeout connect 1s", "frontend f", f"bind 127.0.0.1:{free_port()}"]
         path.write_text("\n".join(lines + [line for _ in range(10) for line in tricky_lines(rng)]) + "\n")
-        haproxy = scene.run(f"haproxy{number}", [shutil.which("haproxy"), "-db", "-f", path],
+        haproxy = scene.run(f"haproxy{number}", [shutil.which("haproxy"), *["-W"][:number % 2], "-db", "-f", path],
                             env={"A": "a", "B": "b-", "E": "", "L": "backend  l"})
         wait_until(lambda s=sock, h=haproxy: os.path.exists(s) or not h.running(), 15, "HAProxy's socket")
         check(haproxy.running(), f"HAProxy refuses the file: {haproxy.log.tail()}")

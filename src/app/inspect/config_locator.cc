@@ -184,7 +184,8 @@ class Locator {
     const bool is_known = !variables.empty();
     // The next template may name any of them.
     if (settings_.config_file.empty()) variables = haproxy::variables_named_in(loaded.files, variables);
-    return {std::string(report_.info.version.view()), std::move(variables), is_known, is_from_socket};
+    return {std::string(report_.info.version.view()), std::move(variables), is_known, is_from_socket,
+            process_.master != 0 || !report_.variable("HAPROXY_MWORKER").empty()};
   }
 
   const haproxy::ProcessReport& report_;

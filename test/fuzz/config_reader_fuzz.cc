@@ -1,0 +1,66 @@
+// haproxy.cfg, and what HAProxy says about itself. Whatever they hold, the reader keeps its promises, the findings can
+// be made, and the words that it has read are read again when they are written out.
+#include <array>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "haproxy/config_advice.h"
+#include "haproxy/config_reader.h"
+#include "haproxy/config_source.h"
+#include "input.h"
+#include "target.h"
+
+namespace {
+
+using namespace shoal::haproxy;
+
+void write_line(const ConfigLine& line, std::string& out) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  SHOAL_ASSERT(!line.words.empty() && line.number > 0);
+  for (const std::string& word : line.words) {
+    SHOAL_ASSERT(!word.empty());
+    for (const char c : word) {
+      const auto byte = static_cast<unsigned char>(c);
+      out += {'\\', 'x', kHex[byte / 16], kHex[byte % 16]};
+    }
+    out += ' ';
+  }
+  out += '\n';
+}
+
+void read(const std::string& text) {
+  const std::size_t cut = std::min(text.find('\f'), text.size());
+  const std::array files = {ConfigFile{"1.cfg", text.substr(0, cut)}, ConfigFile{"2.cfg", text.substr(cut)}};
+  const std::vector<std::string> variables = {"A=a", "EMPTY=", "LIST=ssl  verify none"};
+  const ConfigEnvironment environment{"2.8.1", variables_named_in(files, variables), text.size() % 2 == 0,
+                                      text.size() % 3 == 0};
+  const Configuration config = Configuration::read(files, environment);
+  ConfigFile written;
+  SidecarUse use;
+  for (std::size_t i = 0; i < config.sections().size(); ++i) {
+    const ConfigSection& section = config.sections()[i];
+    SHOAL_ASSERT(section.defaults == ConfigSection::kNone || section.defaults < i);
+    if (section.is_backend()) {
+      SHOAL_ASSERT(config.backend(section.name) != nullptr);
+      use.backends.push_back({section.name, "check inter 2s"});
+    }
+    write_line(section.header, written.text);
+    for (const ConfigLine& line : section.lines) write_line(line, written.text);
+  }
+  SHOAL_ASSERT(has_same_settings(config, Configuration::read({&written, 1}, {}), "shoal-"));
+  for (const ConfigAdvice& advice : advise_on_config(config, use)) SHOAL_ASSERT(!advice.seen.empty());
+
+  static_cast<void>(parse_command_line(split_list(text, ' ')));
+  if (const auto report = parse_report(text); report && report->backends) {
+    SHOAL_ASSERT(is_report_complete(text));
+    static_cast<void>(backend_mismatch(config, *report->backends));
+  }
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  read(shoal::fuzz::copy_of({data, size}));
+  return 0;
+}
