@@ -1,18 +1,18 @@
--- Lets a request wait while its backend has no usable server: right after a reload or restart HAProxy has lost its dynamic
--- servers, and `shoal sidecar` needs 50 to 300 ms to put them back. Without this each request of that moment gets a 503.
+-- Lets a request wait while its backend has no usable server. After a reload or restart HAProxy has lost its dynamic
+-- servers, and `shoal sidecar` needs 50 to 300 ms to add them again. Without this, requests get a 503 meanwhile.
 --
 --   global:   lua-load /etc/haproxy/hold.lua
 --   backend:  http-request lua.shoal_hold if { nbsrv le 1 } { be_conn_free eq 0 } !{ stopping } { be_conn lt 1000 }
 --
--- Where requests go to another backend while this one is empty (a sorry page), the frontend asks before it chooses:
+-- The rule may also stand in a named `defaults` section for backends. HAProxy evaluates the condition, so Lua does not
+-- run while a server is free. What a frontend answers itself (monitor-uri, stats, a redirect) is not held.
+--
+-- A frontend that sends requests elsewhere while the backend is empty (a sorry page) waits before it chooses:
 --
 --   frontend: http-request lua.shoal_hold_at_start BACKEND if { nbsrv(BACKEND) lt 1 } !{ stopping }
 --             use_backend sorry if { nbsrv(BACKEND) lt 1 } !{ stopping }
 --
--- That holds while HAProxy has just started, and never later: one that is really empty answers with the page at once.
---
--- The condition belongs to HAProxy, so a backend with a free server never comes here. It stands in the backend, so a
--- page of the frontend's own (monitor-uri, stats, a redirect) is never held.
+-- That holds only right after HAProxy's start. Later an empty backend shows the page at once.
 
 local LONGEST_MS = 5000 -- Then the request goes on, to the 503 it would have got at once.
 
@@ -37,10 +37,14 @@ end
 
 local function wait_for_server(txn, pool, begun)
   local waited = now_ms() - begun
+  local has_slept = false
   while waited < LONGEST_MS and has_to_wait(txn, pool) do
     core.msleep(waited < 500 and 10 or 50) -- Looks often as long as a rebuild takes, then seldom.
     waited = now_ms() - begun
+    has_slept = true
   end
+  -- The servers get their weights one by one. Otherwise the first could get all the requests that have waited.
+  if has_slept then core.msleep(10) end
 end
 
 local started_ms = 0
