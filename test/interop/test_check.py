@@ -12,7 +12,7 @@ def checked_haproxy(scene):
     haproxy.kill()
     with open(haproxy.config, encoding="ascii") as f:
         text = f.read()
-    check(text.count(f"\nbackend {POOL}\n") == 1, "the configuration has no such pool")
+    check(text.count(f"\nbackend {POOL} ") == 1, "the configuration has no such pool")
     with open(haproxy.config, "w", encoding="ascii") as f:
         text, count = re.subn(rf"(?m)^(backend {POOL}\b.*)$", r"\1\n    option httpchk GET /check", text)
         check(count == 1, f"{count} backends are called {POOL}")
