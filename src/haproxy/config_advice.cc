@@ -74,11 +74,4 @@ std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const Si
   return std::move(review.findings);
 }
 
-std::vector<ConfigAdvice> advise_on_config(std::string_view text, std::span<const std::string> pools) {
-  const ConfigFile file{"haproxy.cfg", std::string(text)};
-  SidecarUse sidecar;
-  for (const std::string& name : pools) sidecar.backends.push_back({name, "check"});
-  return advise_on_config(Configuration::read({&file, 1}, {}), sidecar);
-}
-
 }  // namespace shoal::haproxy

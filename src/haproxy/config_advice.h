@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,8 +46,5 @@ struct SidecarUse {
 
 /// A backend of `sidecar` that the configuration lacks is skipped.
 [[nodiscard]] std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar);
-
-/// For callers that have only the text of all files and the backends' names.
-[[nodiscard]] std::vector<ConfigAdvice> advise_on_config(std::string_view text, std::span<const std::string> pools);
 
 }  // namespace shoal::haproxy

@@ -16,15 +16,17 @@ constexpr const char* kOwnSocket =
 constexpr AdviceText kNoHandOverServer = {
     Severity::kWarning, "the backend %0 has the rules of the hand-over, but no `use-server next` and `server next`",
     kLostAtReloads, "copy these two lines from the backend in packaging/haproxy.cfg"};
+constexpr AdviceText kHandOverHasWeight = {Severity::kError, "`server %1` of the backend %0 has a `weight`",
+                                           "ordinary requests go in circles through the hand-over", "add `weight 0`"};
 constexpr AdviceText kNobodyListens = {Severity::kError,
                                        "`server %1` of the backend %0 leads to %2, which no `bind` has", kLostAtReloads,
                                        "write a frontend with `bind %2 accept-proxy` and `default_backend %0`"};
 constexpr AdviceText kOutsideChroot = {
     Severity::kError, "`server %1` of the backend %0 cannot reach %2 from within the `chroot`", kLostAtReloads,
     "write `bind unix@%3/next-%0.sock user haproxy mode 600 accept-proxy` in %4, and `unix@/next-%0.sock` here"};
-constexpr AdviceText kNotPermitted = {Severity::kWarning,
-                                      "`server %1` of the backend %0 may not connect to %2 as the `user` of `global`",
-                                      kLostAtReloads, "add `%3` to the `bind` at %4"};
+constexpr AdviceText kNotPermitted = {
+    Severity::kWarning, "`server %1` of the backend %0 may not connect to %2 as the `user` of `global`", kLostAtReloads,
+    "add `%3` to the `bind` at %4, and restart HAProxy: a reload keeps the socket as it is"};
 constexpr AdviceText kSharedSocket = {Severity::kError,
                                       "`server %1` of the backend %0 leads to %2, which both %3 and %4 `bind`",
                                       kMisroutedAtReloads, kOwnSocket};
@@ -77,6 +79,13 @@ std::string socket_key(std::string_view address, std::string_view root = {}) {
   return path.starts_with("/var/run/") ? path.substr(4) : path;
 }
 
+/// On a UNIX socket or on loopback.
+bool is_private(const ConfigLine& bind) {
+  const std::string_view address = bind.word(1);
+  const auto has = [&](std::string_view text) { return address.find(text) != std::string_view::npos; };
+  return !has(":") || has("127.") || has("::1:") || has("[::1]") || has("localhost");
+}
+
 class HandOverReview {
  public:
   explicit HandOverReview(ConfigReview& review)
@@ -97,6 +106,7 @@ class HandOverReview {
     const std::string_view address = server.line->word(2);
     const std::string key = socket_key(address, chroot_ == nullptr ? "" : chroot_->word(1));
     is_certain_ = true;
+    if (server.weight > 0) report(kHandOverHasWeight, backend, server, {name});
     auto found = listeners_.find(key);
     const bool is_reachable = found != listeners_.end();
     if (!is_reachable) found = listeners_.find(socket_key(address));
@@ -108,7 +118,7 @@ class HandOverReview {
     const Listener& listener = found->second;
     const ConfigSection& frontend = *listener.frontend;
     backend.hand_over_frontend = &frontend;
-    review_.hand_over_binds.insert(listener.bind);
+    if (is_private(*listener.bind)) review_.hand_over_binds.insert(listener.bind);
     is_certain_ = frontend.is_certain && listener.bind->is_certain;
     if (!is_reachable) {
       is_certain_ &= chroot_->is_certain;
@@ -172,11 +182,8 @@ class HandOverReview {
     if (!is_decided && fallback != nullptr) routes.backends.insert(fallback->word(1));
     if (!is_decided && fallback == nullptr && frontend.is_backend()) routes.backends.insert(frontend.name);
     for (const ConfigLine* bind : review_.config.find_all(frontend, "bind")) {
-      const std::string_view address = bind->word(1);
-      const bool is_private =
-          bind == &hand_over_bind && (socket_key(address).find(':') == std::string::npos || mentions(*bind, "127.") ||
-                                      mentions(*bind, "::1") || mentions(*bind, "localhost"));
-      if (routes.reads_header && !is_private) review_.report(kOpenToClients, frontend, *bind, {address});
+      if (!routes.reads_header || (bind == &hand_over_bind && is_private(*bind))) continue;
+      review_.report(kOpenToClients, frontend, *bind, {bind->word(1)});
     }
     return routes;
   }

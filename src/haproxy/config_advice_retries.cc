@@ -49,6 +49,8 @@ void review_missing_retries(ConfigReview& review, const ReviewedBackend& backend
     if (review.config.find(section, keyword) == nullptr) review.report(text, section, section.header, {kRetryGuard});
   };
   require("option redispatch", kNoRedispatch);
+  const ConfigLine* const redispatch = review.config.find(section, "option redispatch");
+  if (redispatch != nullptr && redispatch->word(2) == "0") review.report(kNoRedispatch, section, *redispatch);
   require("timeout connect", kNoConnectTimeout);
   if (backend.is_http) require("retry-on", kNoRetryOn);
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "haproxy/config_review.h"
+#include "haproxy/faults.h"
 
 namespace shoal::haproxy {
 namespace {
@@ -27,10 +28,29 @@ constexpr AdviceText kOptionTooNew = {Severity::kError,
                                       "the server options of the backend %0 have `%1`, which HAProxy %2 does not know",
                                       "HAProxy refuses every task", "remove it from server_options, or update HAProxy"};
 constexpr AdviceText kCheckComesLate = {
-    Severity::kWarning,
-    "in the backend %0 `%1` decides who serves, but a new task gets requests before its first check",
-    "a worker that fails the check, a replica for example, serves until HAProxy notices",
+    Severity::kWarning, "in the backend %0 `%1` decides who serves, but haproxy.verify asks only for a connection",
+    "whenever the sidecar cannot read this file, a worker that fails the check, such as a replica, can get requests",
     "set `haproxy.verify = \"check\"`"};
+constexpr AdviceText kCheckForgotten = {
+    Severity::kWarning, "in the backend %0 `%1` decides who serves, but each reload starts with all servers up",
+    "a worker that fails the check, such as a replica, gets requests after each change of the servers",
+    "set `haproxy.mode = \"runtime\"` and `haproxy.verify = \"check\"`, or use `load-server-state-from-file`"};
+constexpr AdviceText kSlotsLoseAddress = {
+    Severity::kError, "`load-server-state-from-file` enables the slots of the backend %0 at the template's address",
+    "after a reload requests go to that address until shoal has corrected it",
+    "write `%1 slot.invalid:1 init-addr last,127.0.0.1` in place of `%1 %2`"};
+constexpr AdviceText kSlotsRampAgain = {
+    Severity::kWarning, "the slots of the backend %0 have `slowstart`, and no `load-server-state-from-file`",
+    "after each reload all of them start slowly again, and with `maxconn` requests wait or fail",
+    "remove `slowstart`, or save the servers' state before each reload and load it"};
+constexpr AdviceText kStaticServerRebinds = {
+    Severity::kWarning,
+    "the backend %0 keeps clients with their server by `%1`, and has the `server` %2 beside shoal's",
+    "right after a reload only that server is there, and clients that come then move to it",
+    "run that server as a task too, or set haproxy.template and haproxy.config_file"};
+constexpr AdviceText kKeysMove = {
+    Severity::kWarning, "the backend %0 has `hash-type consistent` without `hash-key`, on HAProxy %1",
+    "keys move to other servers when a task restarts", "add `hash-key addr-port` to server_options"};
 constexpr AdviceText kCheckNotRun = {Severity::kWarning, "the backend %0 has `%1`, but shoal's servers have no `check`",
                                      "a worker that would fail the check gets requests",
                                      "add `check` to %2, and set `haproxy.verify = \"check\"`"};
@@ -159,7 +179,9 @@ void review_static_protocol(ConfigReview& review, const ReviewedBackend& backend
     if (is_protocol) add_keyword(lacking, word.keyword);
   }
   if (lacking.empty()) return;
-  review.report(kUnlikeStaticServers, *backend.section, *others.front()->line, {lacking, advised.text()});
+  AdviceText text = kUnlikeStaticServers;
+  if (backend.use->uses_slots) text.fix = "add %1 to the `server-template` line";
+  review.report(text, *backend.section, *others.front()->line, {lacking, advised.text()});
 }
 
 void review_option_versions(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own) {
@@ -170,6 +192,24 @@ void review_option_versions(ConfigReview& review, const ReviewedBackend& backend
     if (!keyword || keyword->use == ServerKeyword::Use::kNotNeeded || !(*version < keyword->since)) continue;
     review.report(kOptionTooNew, *backend.section, backend.section->header, {word.keyword, review.sidecar.version});
   }
+}
+
+bool loads_state(const ConfigReview& review, const ConfigSection& section) {
+  return is_one_of(review.value(section, "load-server-state-from-file"), "global local");
+}
+
+void review_slots(ConfigReview& review, const ConfigSection& section, const ServerLine& slots) {
+  if (!loads_state(review, section)) {
+    const ServerWord* const slowstart = slots.words.find("slowstart");
+    if (slowstart != nullptr && leading_number(slowstart->value) > 0)
+      review.report(kSlotsRampAgain, section, *slots.line);
+    return;
+  }
+  // HAProxy restores the address only of a server that has a host name.
+  const std::size_t at = slots.line->word(0) == "server" ? 2 : 3;
+  const std::string_view address = slots.line->word(at);
+  if (address.substr(address.find('@') + 1).find_first_not_of("0123456789.:[]") != std::string_view::npos) return;
+  review.report(kSlotsLoseAddress, section, *slots.line, {slots.line->word(at - 1), address});
 }
 
 /// The `option` of a check that does more than the sidecar's own connection to a worker, or null.
@@ -187,10 +227,10 @@ const ConfigLine* deciding_check(const ConfigReview& review, const ConfigSection
 void review_checks(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own, bool is_added) {
   const ConfigSection& section = *backend.section;
   const ConfigLine* const check = deciding_check(review, section);
-  const bool checks_first = review.sidecar.check_first;
+  const bool forgets_results = review.sidecar.reloads_for_changes && !loads_state(review, section);
   if (check == nullptr) {
-    if (own.has("check") && own.has("port") && !checks_first) {
-      review.report(kCheckComesLate, section, section.header, {"port"});
+    if (forgets_results && own.has("check") && own.has("port")) {
+      review.report(kCheckForgotten, section, section.header, {"port"});
     }
     return;
   }
@@ -201,7 +241,9 @@ void review_checks(ConfigReview& review, const ReviewedBackend& backend, const S
     review.report(text, section, *check, {review.sidecar.server_prefix});
   } else if (!own.has("check")) {
     review.report(kCheckNotRun, section, *check, {keyword, backend.use->uses_slots ? "the slots" : "server_options"});
-  } else if (!checks_first) {
+  } else if (forgets_results) {
+    review.report(kCheckForgotten, section, *check, {keyword});
+  } else if (!review.sidecar.check_first && !review.sidecar.reloads_for_changes) {
     review.report(kCheckComesLate, section, *check, {keyword});
   }
 }
@@ -241,7 +283,8 @@ void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
 void review_persistence(ConfigReview& review, const ReviewedBackend& backend, const ServerLine* in_file) {
   const ConfigSection& section = *backend.section;
   const ConfigLine* const cookie = review.config.find(section, "cookie");
-  if (cookie != nullptr && backend.is_http) {
+  const bool has_cookie = cookie != nullptr && backend.is_http;
+  if (has_cookie) {
     const std::string modes = cookie->text(2);
     const bool has_value = in_file != nullptr && in_file->words.has("cookie");
     if (review.sidecar.reloads_for_changes) {
@@ -254,10 +297,19 @@ void review_persistence(ConfigReview& review, const ReviewedBackend& backend, co
       review.report(kCookieChanges, section, *in_file->line);
     }
   }
+  const bool has_stick_rule = review.config.find(section, "stick") != nullptr;
   const ConfigLine* const table = review.config.find(section, "stick-table");
-  if (backend.use->uses_slots && table != nullptr && review.config.find(section, "stick") != nullptr &&
-      !word_after(*table, "peers").empty() && word_after(*table, "srvkey") != "addr") {
+  if (backend.use->uses_slots && table != nullptr && has_stick_rule && !word_after(*table, "peers").empty() &&
+      word_after(*table, "srvkey") != "addr") {
     review.report(kSticksToSlots, section, *table);
+  }
+  if (review.sidecar.writes_file || (backend.use->uses_slots && loads_state(review, section))) return;
+  // Without `peers` a reload empties the table anyway.
+  if (!has_cookie && (!has_stick_rule || (table != nullptr && word_after(*table, "peers").empty()))) return;
+  for (const ServerLine& server : backend.servers) {
+    if (server.kind != ServerLine::Kind::kStatic || !server.shares_load()) continue;
+    return review.report(kStaticServerRebinds, section, *server.line,
+                         {has_cookie ? "cookie" : "stick", server.line->word(1)});
   }
 }
 
@@ -302,8 +354,15 @@ void review_backend_servers(ConfigReview& review, const ReviewedBackend& backend
     review_default_server(review, backend, own);
     review_static_protocol(review, backend, own);
     review_checks(review, backend, own, true);
+    // Without a written file the sidecar adds it.
+    const ConfigLine* const hash = review.config.find(*backend.section, "hash-type consistent");
+    if (hash != nullptr && review.sidecar.writes_file && !own.has("hash-key") &&
+        hashes_ids_twice(review.sidecar.version)) {
+      review.report(kKeysMove, *backend.section, *hash, {review.sidecar.version});
+    }
   } else if (in_file != nullptr) {
-    if (!backend.use->uses_slots) review_static_protocol(review, backend, in_file->words);
+    if (backend.use->uses_slots) review_slots(review, *backend.section, *in_file);
+    review_static_protocol(review, backend, in_file->words);
     review_checks(review, backend, in_file->words, false);
   }
   review_weights(review, backend);

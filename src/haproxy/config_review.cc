@@ -101,9 +101,13 @@ void ConfigReview::read_backends() {
 void ConfigReview::read_servers(ReviewedBackend& backend) const {
   const std::vector<const ConfigLine*> lines = lines_of(*backend.section);
   std::map<std::string_view, const ConfigLine*> hand_overs;
+  std::set<std::string_view> conditions = {"stopping", "var(txn.shoal_next)"};  // And the ACLs that test them.
   for (const ConfigLine* line : lines) {
+    if (line->word(0) == "acl" && conditions.contains(line->word(2))) conditions.insert(line->word(1));
     if (line->word(0) != "use-server") continue;
-    if (mentions(*line, "stopping") || mentions(*line, "shoal_next")) hand_overs.emplace(line->word(1), line);
+    for (const std::string& word : line->words) {
+      if (conditions.contains(word)) hand_overs.emplace(line->word(1), line);
+    }
   }
   for (const ConfigLine* line : lines) {
     const std::span<const std::string> words = line->words;

@@ -58,8 +58,12 @@ void answers(std::string_view reply) {
   (void)has_tls_file(reply, "/etc/ssl/ca.pem");
   CountReader counts(reply);
   for (CountRow of_one; counts.next(of_one);) SHOAL_ASSERT(inside(of_one.server, reply));
-  const std::string pools_of_file[] = {"shoal", "web"};
-  for (const ConfigAdvice& advice : advise_on_config(reply, pools_of_file)) SHOAL_ASSERT(!advice.fix.empty());
+  const ConfigFile file{"haproxy.cfg", std::string(reply)};
+  SidecarUse sidecar;
+  sidecar.backends = {{"shoal", "check"}, {"web", "", true, 2, 1, 100}};
+  for (const ConfigAdvice& advice : advise_on_config(Configuration::read({&file, 1}, {}), sidecar)) {
+    SHOAL_ASSERT(!advice.fix.empty());
+  }
   PoolReader pools(reply);
   for (PoolRow pool; pools.next(pool);) SHOAL_ASSERT(pools.is_table() && inside(pool.algorithm, reply));
 }

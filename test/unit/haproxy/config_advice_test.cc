@@ -157,6 +157,7 @@ TEST_CASE("each line that docs/haproxy.md asks for is missed, and no other") {
     CHECK(found[0].seen.find(line.words) != std::string::npos);
     CHECK_FALSE(found[0].fix.empty());
   }
+  check_cases({{with("option redispatch 0"), "no `option redispatch`"}, {with("no option redispatch"), "redispatch"}});
   const auto found = advise(changed("", "    option httpchk GET /health\n"));
   REQUIRE(found.size() == 1);
   CHECK(found[0].seen.find("option httpchk") != std::string::npos);
@@ -295,7 +296,9 @@ TEST_CASE("a check that decides who serves is kept, and has to pass first") {
       {with("option httpchk\noption tcp-check\ntcp-check connect"), ""},
       {with("option tcp-check\ntcp-check expect string master"), "`option tcp-check` decides"},
       {with("tcp-check expect string master\noption tcp-check"), "`option tcp-check` decides"},
-      {with(""), "`port` decides", [](SidecarUse& sidecar) { set_options(sidecar, "check port 9000"); }},
+      {with("server shoal-a-1 10.0.0.1:1 check port 9000"), "`port` decides", reloads},
+      {with("option httpchk\nserver shoal-a-1 10.0.0.1:1 check"), "each reload starts with all servers up", reloads},
+      {with("option httpchk\nserver shoal-a-1 10.0.0.1:1 check\nload-server-state-from-file global"), "", reloads},
       {with("option httpchk"), "have no `check`; add `check` to server_options", no_check},
       {with("option external-check"), "error: the backend shoal has `option external-check`"},
       {with("option external-check"), "warning: the backend shoal has `option external-check`", no_check},
@@ -337,6 +340,30 @@ TEST_CASE("persistence that does not work with shoal's servers is reported") {
       {with(table), "add `srvkey addr`", uses_slots},
       {with(table + " srvkey addr"), "", uses_slots},
       {with(table), ""},
+      {with("cookie S insert\nserver a 10.0.0.1:1 weight 100"), "by `cookie`, and has the `server` a"},
+      {with("cookie S insert\nserver a 10.0.0.1:1 weight 100"), "", writes_file},
+      {with(table + "\nserver a 10.0.0.1:1 weight 100"), "by `stick`"},
+      {with("stick on src\nstick-table type ip size 1k\nserver a 10.0.0.1:1 weight 100"), ""},
+      {with("balance uri\nhash-type consistent"), "", writes_file},
+      {with("balance uri\nhash-type consistent"), "add `hash-key addr-port`",
+       [](SidecarUse& sidecar) {
+         writes_file(sidecar);
+         sidecar.version = "3.0.11";
+       }},
+  });
+}
+
+TEST_CASE("slots that a reload changes are reported") {
+  const std::string state = "load-server-state-from-file global\n";
+  check_cases({
+      {with(state + kSlots), "write `1-4 slot.invalid:1 init-addr last,127.0.0.1` in place of `1-4 127.0.0.1:1`",
+       uses_slots},
+      {with(state + "server-template shoal- 4 slot.invalid:1 init-addr last,127.0.0.1 slowstart 9s"), "", uses_slots},
+      {with("load-server-state-from-file none\n" + kSlots), "", uses_slots},
+      {with(state), ""},
+      {with("default-server slowstart 9s\n" + kSlots), "have `slowstart`", uses_slots},
+      {with(kSlots + "server a 10.0.0.1:1 weight 100 send-proxy"), "add `send-proxy` to the `server-template`",
+       uses_slots},
   });
 }
 
@@ -394,6 +421,9 @@ TEST_CASE("a hand-over that does not lead back to its backend is reported") {
           {with_old_api("127.0.0.1:81", next_frontend("n", ":80,:81", "api")), ""},
           {with_old_api("abns@a", next_frontend("n", "abns@a", "api")), ""},
           {with_old_api("10.0.0.9:81", ""), ""},
+          {replaced(with_old_api("/run/b.sock", own), kOldRule, "acl old stopping\nuse-server next if old\n"),
+           "no `bind`"},
+          {replaced(packaged(), "send-proxy-v2 weight 0", "send-proxy-v2"), "add `weight 0`"},
           {with_old_api("/run/api.sock", next_frontend("n", "/run/api.sock", "shoal")),
            "error: `server next` of the backend api leads through /run/api.sock and the frontend n to the backend "
            "shoal"},
