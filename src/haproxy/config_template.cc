@@ -77,7 +77,7 @@ bool read_number(const std::string& text, T& out) {
   return error == std::errc{} && end == text.data() + text.size();
 }
 
-/// A line as `render` writes it: server NAME ADDRESS id N weight N ...
+/// A line as `render` writes it: server NAME ADDRESS id N weight N [disabled] ...
 std::optional<FileServer> read_server(std::string_view line, const BackendName& pool, std::string_view prefix) {
   if (take_word(line) != "server") return std::nullopt;
   const auto name = ServerName::parse(take_word(line));
@@ -87,6 +87,7 @@ std::optional<FileServer> read_server(std::string_view line, const BackendName& 
   if (!name || !address || name->view().substr(0, prefix.size()) != prefix) return std::nullopt;
   if (take_word(line) != "id" || !read_number(take_word(line), id)) return std::nullopt;
   if (take_word(line) != "weight" || !read_number(take_word(line), out.weight)) return std::nullopt;
+  out.is_disabled = take_word(line) == "disabled";
   out.pool = pool;
   out.name = *name;
   out.address = *address;
@@ -219,6 +220,7 @@ RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const Opt
       out.text += ' ';
       out.text += to_text(server->address).view();
       out.text += " id " + std::to_string(id) + " weight " + std::to_string(server->weight);
+      if (server->is_disabled) out.text += " disabled";
       for (const std::string& more : {std::string(words), with_name(marker.words, server->name.view())}) {
         if (!more.empty()) (out.text += ' ') += more;
       }

@@ -31,6 +31,7 @@ struct FileServer {
   ServerName name;
   Endpoint address;  // REQUIRES: an address and a port.
   std::uint16_t weight = 0;
+  bool is_disabled = false;  // It starts in maintenance.
   friend bool operator==(const FileServer& a, const FileServer& b) = default;
 };
 

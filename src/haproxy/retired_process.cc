@@ -5,14 +5,9 @@
 #include <utility>
 
 namespace shoal::haproxy {
-namespace {
 
-constexpr std::size_t kReplyBytesMax = 32 * 1024;  // `show info` has 1.3 kB, a `show stat` row 2 kB with its head.
-
-}  // namespace
-
-RetiredProcess::RetiredProcess(const RetiredOptions& options)
-    : options_(options), poll_(options.poll_min), watched_(kWatchedMax), reply_(kReplyBytesMax) {}
+RetiredProcess::RetiredProcess(const RetiredOptions& options, std::size_t reply_bytes_max)
+    : options_(options), poll_(options.poll_min), watched_(kWatchedMax), reply_(reply_bytes_max) {}
 
 void RetiredProcess::take_over(Instant now, const Info& process, std::uint32_t unanswered) {
   process_ = process;
@@ -22,6 +17,7 @@ void RetiredProcess::take_over(Instant now, const Info& process, std::uint32_t u
   watched_.clear();
   poll_ = options_.poll_min;
   unanswered_ = unanswered;
+  wants_table_ = false;
   reply_size_ = 0;
   stage_ = unanswered > 0 ? Stage::kSkipping : Stage::kIdle;
   answer_until_ = unanswered > 0 ? now + options_.answer_deadline : kNever;
@@ -67,6 +63,14 @@ void RetiredProcess::ask(Instant now, ByteWriter& out) {
   stage_ = Stage::kAsking;
   answer_until_ = now + options_.answer_deadline;
   poll_at_ = kNever;
+  Command command;
+  if (std::exchange(wants_table_, false)) {
+    stage_ = Stage::kReadingTable;
+    command.kind = CommandKind::kShowServersState;
+    put_prefix(out);
+    SHOAL_ASSERT(encode(command, out));
+    return;
+  }
   answered_ = asked_ = 0;
   for (std::size_t i = watched_.size(); i > 0; --i) {
     if (watched_[i - 1].is_done) watched_.swap_erase(i - 1);
@@ -74,7 +78,6 @@ void RetiredProcess::ask(Instant now, ByteWriter& out) {
   round_size_ = watched_.size();
   if (first_asked_ >= round_size_) first_asked_ = 0;
   asked_ = std::min(round_size_, RetiredEffects::kQuestionsMax);
-  Command command;
   command.kind = CommandKind::kWaitForThreads;
   waits_for_threads_ = asked_ > 0;
   if (waits_for_threads_) {
@@ -100,6 +103,7 @@ void RetiredProcess::on_bytes(Instant now, Bytes bytes, ByteWriter& out, Retired
   if (bytes.size() > reply_.size() - reply_size_) {
     return end(false, "its answer is too long", effects);
   }
+  std::size_t scanned = framing_.resume_at(as_text(Bytes(reply_.bytes()).first(reply_size_)), 0);
   if (!bytes.empty()) std::memcpy(reply_.bytes().data() + reply_size_, bytes.data(), bytes.size());
   reply_size_ += bytes.size();
   std::string_view text = as_text(Bytes(reply_.bytes()).first(reply_size_));
@@ -110,8 +114,8 @@ void RetiredProcess::on_bytes(Instant now, Bytes bytes, ByteWriter& out, Retired
     reply_size_ = 0;
     return ask(now, out);
   }
-  while (stage_ == Stage::kSkipping || stage_ == Stage::kAsking || stage_ == Stage::kIdle) {
-    const auto reply_end = framing_.find(text, 0);
+  while (stage_ != Stage::kNone) {
+    const auto reply_end = framing_.find(text, std::exchange(scanned, 0));
     if (!reply_end) break;
     const std::string_view reply = text.substr(0, reply_end->size);
     take_reply(now, reply, effects);
@@ -119,7 +123,8 @@ void RetiredProcess::on_bytes(Instant now, Bytes bytes, ByteWriter& out, Retired
   }
   // What is skipped may be a table of any size.
   if (stage_ == Stage::kSkipping) text.remove_prefix(framing_.resume_at(text, 0));
-  std::memmove(reply_.bytes().data(), text.data(), text.size());
+  if (!text.empty()) effects.table = {};  // Nothing else was asked, and the rest would overwrite it.
+  if (text.size() != reply_size_) std::memmove(reply_.bytes().data(), text.data(), text.size());
   reply_size_ = text.size();
 }
 
@@ -127,16 +132,17 @@ void RetiredProcess::take_reply(Instant now, std::string_view reply, RetiredEffe
   if (stage_ == Stage::kIdle) return end(false, "it answered more than it was asked", effects);
   if (stage_ == Stage::kSkipping) {
     answer_until_ = now + options_.answer_deadline;
-    if (--unanswered_ > 0) return;
-    stage_ = Stage::kIdle;
-    answer_until_ = kNever;
-    poll_at_ = now;
+    if (--unanswered_ == 0) become_idle(now);
     return;
   }
   away_since_ = kNever;
   // 2.6 hangs up after these words, 3.x stays and leaves out what was asked besides.
   if (framing_.is_master && is_no_such_worker(reply)) return end(true, "it has ended", effects);
   answer_until_ = now + options_.answer_deadline;
+  if (stage_ == Stage::kReadingTable) {
+    effects.table = reply;
+    return become_idle(now);
+  }
   if (std::exchange(waits_for_threads_, false)) return;
   if (answered_ < asked_) return take_count(reply, effects);
   take_info(now, reply, effects);
@@ -165,11 +171,15 @@ void RetiredProcess::take_info(Instant now, std::string_view reply, RetiredEffec
   if (info->stopping && info->connections == std::uint64_t{0} && !has_requests) {
     return end(true, "its last request has ended", effects);
   }
-  stage_ = Stage::kIdle;
-  answer_until_ = kNever;
   first_asked_ += asked_;
   poll_ = has_requests ? std::min(poll_ * 2, options_.poll_max) : options_.poll_max;
-  poll_at_ = now + poll_;
+  become_idle(now + poll_);
+}
+
+void RetiredProcess::become_idle(Instant until) {
+  stage_ = Stage::kIdle;
+  answer_until_ = kNever;
+  poll_at_ = until;
 }
 
 void RetiredProcess::on_closed(Instant now, RetiredEffects& effects) {

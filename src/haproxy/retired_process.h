@@ -1,6 +1,7 @@
 // An old HAProxy process that still has requests: after a reload, or while HAProxy stops for good.
 //
 //   watched server -> `show stat` -> count ... -> 0, told once
+//   on request, once and first -> `show servers state` -> the last state of its servers
 //   `show info` -> stopping and no connection left -> finished, the connection is closed at once
 //
 // A stopping process takes no change of its servers ("Proxy is disabled.", all versions), so it is only asked; it ends
@@ -34,6 +35,7 @@ struct RetiredEffects {
     std::uint64_t in_flight = 0;
   };
   InlineVector<Count, kQuestionsMax> counts;
+  std::string_view table;    // The answer to `read_table`; borrowed until the next input.
   bool connects = false;     // Make another connection to the master.
   bool ended = false;        // Close the connection. The process is not asked any more.
   bool is_finished = false;  // With `ended`: it has no request any more; else that is not known.
@@ -43,7 +45,9 @@ struct RetiredEffects {
 class RetiredProcess {
  public:
   static constexpr std::size_t kWatchedMax = 256;
-  explicit RetiredProcess(const RetiredOptions& options);
+  static constexpr std::size_t kReplyBytesMax = 32 * 1024;  // `show info` has 1.3 kB, a `show stat` row 2 kB.
+  /// `reply_bytes_max` has to hold the table, if that is to be read.
+  explicit RetiredProcess(const RetiredOptions& options, std::size_t reply_bytes_max = kReplyBytesMax);
 
   /// Goes on with a connection in prompt mode on which `unanswered` commands are under way. Asks nothing before their
   /// answers have come, which are skipped.
@@ -58,6 +62,8 @@ class RetiredProcess {
   [[nodiscard]] Instant next_deadline() const;
   void stop() { stage_ = Stage::kNone; }
 
+  /// Asks for `show servers state` with the next deadline. There is no second try.
+  void read_table() { wants_table_ = true; }
   /// Counts this server's requests from now on, until none is left. False when it is full: again after a count of 0.
   /// `backend_id`: see Command.
   [[nodiscard]] bool watch(Instant now, const BackendName& backend, const ServerName& server, std::uint32_t id,
@@ -68,7 +74,7 @@ class RetiredProcess {
   [[nodiscard]] Instant since() const { return since_; }
 
  private:
-  enum class Stage : std::uint8_t { kNone, kAway, kConnecting, kGreeting, kSkipping, kIdle, kAsking };
+  enum class Stage : std::uint8_t { kNone, kAway, kConnecting, kGreeting, kSkipping, kIdle, kReadingTable, kAsking };
   struct Watched {
     BackendName backend;
     ServerName server;
@@ -84,6 +90,7 @@ class RetiredProcess {
   void take_reply(Instant now, std::string_view reply, RetiredEffects& effects);
   void take_count(std::string_view reply, RetiredEffects& effects);
   void take_info(Instant now, std::string_view reply, RetiredEffects& effects);
+  void become_idle(Instant until);
   void end(bool is_finished, std::string_view why, RetiredEffects& effects);
 
   RetiredOptions options_;
@@ -96,6 +103,7 @@ class RetiredProcess {
   Instant poll_at_ = kNever;     // With kAway: the next connect.
   Duration poll_;
   std::uint32_t unanswered_ = 0;  // Of the commands before ours.
+  bool wants_table_ = false;
 
   FixedVector<Watched> watched_;
   std::size_t first_asked_ = 0;  // Of the round under way; it wraps around at round_size_.

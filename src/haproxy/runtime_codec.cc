@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "base/hash.h"
 
@@ -10,7 +11,8 @@ namespace {
 
 constexpr std::string_view kStateHead =
     "# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight ";
-constexpr std::size_t kStateColumns = 19;  // Up to srv_port.
+constexpr std::size_t kStateColumns = 19;      // Up to srv_port: all versions have these.
+constexpr std::size_t kStateColumnsRead = 22;  // Up to srv_check_port.
 constexpr std::string_view kWorkerEnd = "\n> ";
 constexpr std::string_view kMasterEnd = "\nmaster";  // Then kReloadFailed or nothing, then "> ".
 constexpr std::string_view kReloadFailed = "[ReloadFailed]";
@@ -21,7 +23,26 @@ bool parse_number(std::string_view text, Int& value) {
   return error == std::errc{} && end == text.data() + text.size() && !text.empty();
 }
 
-constexpr std::uint32_t kCheckConfigured = 0x02;  // In srv_check_state.
+/// 0 for a column that is missing or no number.
+std::uint32_t number_or_zero(std::string_view text) {
+  std::uint32_t value = 0;
+  return parse_number(text, value) ? value : 0;
+}
+
+void read_check_columns(const std::array<std::string_view, kStateColumnsRead>& column, ServerRow& row) {
+  constexpr std::uint32_t kLayer4Ok = 6, kFirstOfLayer7 = 12;  // srv_check_status
+  constexpr std::uint32_t kPassed = 3;                         // srv_check_result
+  constexpr std::uint32_t kConfigured = 2, kEnabled = 4;       // srv_check_state
+  const std::uint32_t status = number_or_zero(column[10]);
+  const std::uint32_t state = number_or_zero(column[13]);
+  const std::uint32_t port = number_or_zero(column[21]);
+  row.has_check = (state & kConfigured) != 0;
+  row.is_check_disabled = row.has_check && (state & kEnabled) == 0;
+  row.has_passed_check = number_or_zero(column[11]) == kPassed;
+  row.checks_elsewhere = port != 0 && port != row.address.port;
+  if (status == kLayer4Ok) row.check_kind = CheckKind::kConnect;
+  if (status >= kFirstOfLayer7) row.check_kind = CheckKind::kApplication;
+}
 
 void put_server(ByteWriter& out, const Command& command) {
   if (command.backend.empty() || command.server.empty()) return out.fail();
@@ -36,11 +57,14 @@ bool is_place(const Endpoint& address) {
 }
 
 void put_options(ByteWriter& out, const Command& command) {
+  const bool omits_words = command.omit_check || command.omit_slowstart;
+  bool is_omitted_value = false;
   for (std::string_view rest = command.options->text(); !rest.empty();) {
-    // `add server` does not take `no-check`.
-    const std::string_view part = command.omit_check ? rest.substr(0, rest.find(' ')) : rest;
+    const std::string_view part = omits_words ? rest.substr(0, rest.find(' ')) : rest;
     rest.remove_prefix(std::min(part.size() + 1, rest.size()));
-    if (command.omit_check && part == "check") continue;
+    const bool is_slowstart = command.omit_slowstart && part == "slowstart";
+    if (std::exchange(is_omitted_value, is_slowstart) || is_slowstart) continue;
+    if (command.omit_check && part == "check") continue;  // `add server` does not take `no-check`.
     out.put(" ");
     out.put(part);
   }
@@ -66,6 +90,15 @@ std::string_view word_of(AdminState state) {
     case AdminState::kReady: return "ready";
     case AdminState::kDrain: return "drain";
     case AdminState::kMaint: return "maint";
+  }
+  SHOAL_UNREACHABLE();
+}
+
+std::string_view word_of(Health health) {
+  switch (health) {
+    case Health::kDown: return "down";
+    case Health::kUp: return "up";
+    case Health::kStopping: return "stopping";
   }
   SHOAL_UNREACHABLE();
 }
@@ -133,10 +166,11 @@ void put_command(ByteWriter& out, const Command& command) {
       put_server(out, command);
       out.put(" ");
       return put_decimal(out, command.maxconn);
-    case CommandKind::kSetHealthDown:
+    case CommandKind::kSetHealth:
       out.put("set server ");
       put_server(out, command);
-      return out.put(" health down");
+      out.put(" health ");
+      return out.put(word_of(command.health));
     case CommandKind::kSetAddress:
       if (!is_place(command.address)) return out.fail();
       out.put("set server ");
@@ -379,7 +413,7 @@ Outcome judge(CommandKind kind, std::string_view reply) {
     case CommandKind::kEnableCookies:
     case CommandKind::kSetCookieKey:
     case CommandKind::kSetState:
-    case CommandKind::kSetHealthDown:
+    case CommandKind::kSetHealth:
     case CommandKind::kSetMaxconn:
     case CommandKind::kSetWeight: return text.empty() ? Outcome::kDone : judge_refusal(text);
   }
@@ -421,17 +455,17 @@ bool ServerStateReader::next(ServerRow& row) {
   while (is_table_ && !rest_.empty()) {
     std::string_view line = take_line(rest_);
     if (line.empty() || line.front() == '#') continue;
-    std::array<std::string_view, kStateColumns> column;
+    std::array<std::string_view, kStateColumnsRead> column;
     std::size_t columns = 0;
     while (columns < column.size() && !line.empty()) column[columns++] = take_word(line, ' ');
     row = ServerRow{};
     row.backend = column[1];
     row.server = column[3];
-    bool ok = columns == column.size() && parse_number(column[2], row.id) && parse_number(column[5], row.op_state) &&
+    bool ok = columns >= kStateColumns && parse_number(column[2], row.id) && parse_number(column[5], row.op_state) &&
               parse_number(column[6], row.admin) && parse_number(column[7], row.weight) &&
               parse_number(column[8], row.configured_weight) && parse_number(column[18], row.address.port);
-    std::uint32_t check_state = 0;
-    row.has_check = parse_number(column[13], check_state) && (check_state & kCheckConfigured) != 0;
+    row.unchanged_sec = number_or_zero(column[9]);
+    read_check_columns(column, row);
     if (ok && column[4] != "-") {
       const auto addr = IpAddress::parse(column[4]);
       if (addr) row.address.addr = *addr;  // A UNIX path or the like stays "no address".

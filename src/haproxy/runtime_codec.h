@@ -104,13 +104,14 @@ enum class CommandKind : std::uint8_t {
   kSetCookieKey,   // Of `backend`, for `cookie` without `dynamic`: kEnableCookies then gives its servers one too.
   kSetState,
   kSetWeight,
-  kSetMaxconn,     // To what it has: HAProxy then gives the server of the pool's queue what it can take.
-  kSetHealthDown,  // Until its check passes. For a server without a check that is for ever.
-  kSetAddress,     // Of a slot: a server that HAProxy had from its start.
+  kSetMaxconn,  // To what it has: HAProxy then gives the server of the pool's queue what it can take.
+  kSetHealth,   // Until its check says otherwise. For a server without a check that is for ever.
+  kSetAddress,  // Of a slot: a server that HAProxy had from its start.
   kDelServer,
 };
 
 enum class AdminState : std::uint8_t { kReady, kDrain, kMaint };
+enum class Health : std::uint8_t { kDown, kUp, kStopping };
 
 /// HAProxy opens none of them after its start: a server added at run time can name only what it has loaded.
 enum class TlsFiles : std::uint8_t { kCa, kCrl, kCertificate };
@@ -119,12 +120,14 @@ enum class TlsFiles : std::uint8_t { kCa, kCrl, kCertificate };
 struct Command {
   CommandKind kind = CommandKind::kShowInfo;
   AdminState state = AdminState::kReady;  // kSetState
+  Health health = Health::kDown;          // kSetHealth
   TlsFiles files = TlsFiles::kCa;         // kShowTlsFiles
   std::uint16_t weight = 0;               // kSetWeight, 0-256
   std::uint32_t maxconn = 0;              // kSetMaxconn
   std::uint32_t id = 0;                   // kAddServer (0 = HAProxy's choice), kShowStat
   bool init_down = false;                 // kAddServer: `init-state down`, from HAProxy 3.1 on.
   bool omit_check = false;                // kAddServer: the options without their word `check`.
+  bool omit_slowstart = false;            // kAddServer: the options without `slowstart` and its time.
   std::uint32_t tag = 0;                  // The caller's own mark, given back with the answer.
   BackendName backend;
   std::uint32_t backend_id = 0;  // kShowStat, in the place of `backend`, which a frontend may be called as well: then
@@ -170,6 +173,13 @@ struct Info {
 };
 [[nodiscard]] std::optional<Info> parse_info(std::string_view reply);
 
+/// What the status of a server's last health check says of that check.
+enum class CheckKind : std::uint8_t {
+  kUnknown,
+  kConnect,      // It has passed, and has only connected.
+  kApplication,  // It speaks the application's protocol, or runs a program.
+};
+
 /// A server's row of `show servers state`; views into the reply.
 struct ServerRow {
   std::string_view backend;
@@ -180,7 +190,12 @@ struct ServerRow {
   std::uint32_t admin = 0;    // A mask; 0 = nobody holds it back.
   std::uint32_t weight = 0;   // The present one (srv_uweight).
   std::uint32_t configured_weight = 0;
-  bool has_check = false;  // It was added with `check`.
+  std::uint32_t unchanged_sec = 0;  // Since its state last changed.
+  bool has_check = false;           // It was added with `check`.
+  bool is_check_disabled = false;   // It has one, which was never enabled or has been disabled.
+  bool has_passed_check = false;    // The last one.
+  bool checks_elsewhere = false;    // At another port than the server's.
+  CheckKind check_kind = CheckKind::kUnknown;
 };
 
 /// `disabled` in the configuration: the bit stays when the server has been enabled, and says nothing any more then.

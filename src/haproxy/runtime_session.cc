@@ -39,7 +39,7 @@ RuntimeSession::RuntimeSession(const SessionOptions& options, Rng rng, Instant n
       replies_(options.reply_bytes_max),
       probe_reply_(kProbeReplyBytesMax),
       retired_(kOldMax) {
-  for (std::size_t i = 0; i < kOldMax; ++i) retired_.emplace_back(options.retired);
+  for (std::size_t i = 0; i < kOldMax; ++i) retired_.emplace_back(options.retired, options.reply_bytes_max);
 }
 
 void RuntimeSession::start_connect(Instant now, SessionOutbox& out) {
@@ -354,6 +354,11 @@ void RuntimeSession::apply(std::size_t slot, const RetiredEffects& effects, Sess
     event.tag = effects.counts[i].tag;
     event.in_flight = effects.counts[i].in_flight;
     out.events.push_back(event);
+  }
+  if (!effects.table.empty()) {
+    SessionEvent& event = out.events.push_back(SessionEvent{SessionEvent::Kind::kOldTable});
+    event.slot = static_cast<std::uint8_t>(slot);
+    event.text = effects.table;
   }
   if (effects.connects) out.connect(stream_of(slot));
   if (!effects.ended) return;

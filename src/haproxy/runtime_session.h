@@ -49,7 +49,7 @@ struct SessionOptions {
   Duration calm_watch_interval = 1s;  // Both while nobody has touched the files that are watched,
   Duration calm_probe_interval = 10s;
   Duration touched_for = 60s;  // and from then on for as long as a process may need to start.
-  std::uint32_t window = 64;  // Commands on their way at once; HAProxy stops reading when nobody reads its answers.
+  std::uint32_t window = 64;   // Commands on their way at once; HAProxy stops reading when nobody reads its answers.
   std::uint32_t batch_commands_max = 4096;
   std::uint32_t reply_bytes_max = 4u << 20;  // 10,000 servers are 0.75 MB of `show servers state`.
   RetiredOptions retired;
@@ -64,6 +64,7 @@ struct SessionEvent {
     kBatchDone,  // All answered, and by a process that is not stopping.
     kRetired,    // The process until now goes on as old process `slot`. kDown or kUp follows.
     kOldCount,   // Old process `slot` has `in_flight` requests for the server watched with `tag`; 0 is the last word.
+    kOldTable,   // `text` is the `show servers state` of old process `slot`; see `read_old_table`.
     kOldGone,    // Old process `slot` is not asked any more; `text` says why. `finished`: it has no request any more.
   };
   Kind kind = Kind::kUp;
@@ -168,6 +169,8 @@ class RuntimeSession final {
   // Old processes, by slot.
   [[nodiscard]] bool has_old() const;
   [[nodiscard]] bool has_old(std::size_t slot) const { return retired_[slot].is_active(); }
+  /// On kRetired: asks that process for its table, once. kOldTable follows, if it answers.
+  void read_old_table(std::size_t slot) { retired_[slot].read_table(); }
   /// Counts the server's requests in an old process from the next deadline on: kOldCount, until none is left. False
   /// when that process is asked about too many already. REQUIRES: has_old(slot).
   [[nodiscard]] bool watch_old(Instant now, std::size_t slot, const BackendName& backend, const ServerName& server,

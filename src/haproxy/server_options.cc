@@ -80,6 +80,8 @@ ServerOptions::ServerOptions(const ServerWords& words, bool are_built_in)
     if (word.keyword == "downinter") downinter_ = time_of(word.value);
     if (word.keyword == "maxconn") maxconn_ = number_of(word.value);
     if (word.keyword == "minconn") minconn_ = number_of(word.value);
+    if (word.keyword == "slowstart") slowstart_ = time_of(word.value);
+    if (word.keyword == "port" || word.keyword == "addr") checks_elsewhere_ = true;
   }
 }
 

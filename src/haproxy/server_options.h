@@ -40,6 +40,11 @@ class ServerOptions {
   [[nodiscard]] Duration check_interval() const { return std::max(inter_, downinter_); }
   /// How many connections HAProxy gives such a server at once, by `maxconn` and `minconn`; 0 = no limit.
   [[nodiscard]] std::uint32_t connections_max() const { return maxconn_ == 0 ? 0 : std::max(maxconn_, minconn_); }
+  /// `minconn` makes that limit depend on the backend's load.
+  [[nodiscard]] bool has_minconn() const { return minconn_ != 0; }
+  [[nodiscard]] Duration slowstart() const { return slowstart_; }
+  /// The check goes to a `port` or `addr` of its own.
+  [[nodiscard]] bool checks_elsewhere() const { return checks_elsewhere_; }
 
  private:
   ServerOptions(const ServerWords& words, bool are_built_in);
@@ -50,6 +55,8 @@ class ServerOptions {
   bool has_check_ = false;
   Duration inter_ = 2s;  // HAProxy's default.
   Duration downinter_{};
+  Duration slowstart_{};
+  bool checks_elsewhere_ = false;
   std::uint32_t maxconn_ = 0;
   std::uint32_t minconn_ = 0;
 };

@@ -26,7 +26,8 @@ std::vector<haproxy::FileServer> sorted_by_name(std::vector<haproxy::FileServer>
 /// Of sorted lists. A weight of 0 takes a server out of rotation, so it counts as more than a weight.
 bool differ_in_weights_only(const std::vector<haproxy::FileServer>& x, const std::vector<haproxy::FileServer>& y) {
   return x != y && std::equal(x.begin(), x.end(), y.begin(), y.end(), [](const auto& a, const auto& b) {
-           return a.pool == b.pool && a.name == b.name && a.address == b.address && (a.weight == 0) == (b.weight == 0);
+           return a.pool == b.pool && a.name == b.name && a.address == b.address &&
+                  (a.weight == 0) == (b.weight == 0) && a.is_disabled == b.is_disabled;
          });
 }
 

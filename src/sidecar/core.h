@@ -53,6 +53,12 @@ class Core final {
     proxies_[proxy].backend_options().set_default_servers(std::move(servers));
   }
 
+  /// From that HAProxy's configuration: whether the backend's health check does more than connect (`option httpchk`,
+  /// `tcp-check` and the like). Then a new server gets no request before it has passed. Holds until it is set again.
+  void set_application_check(std::size_t proxy, const haproxy::BackendName& backend, bool has_one) {
+    proxies_[proxy].set_application_check(backend, has_one);
+  }
+
   // Records. What the queries write into the registry is acted upon with the next input.
   /// What an operator wants of the node's server, from its tag.
   void on_wish(Instant now, std::string_view node, announce::Wish wish, Outbox& out);
@@ -184,6 +190,8 @@ class Core final {
 
   // core_file.cc
   [[nodiscard]] InFile in_file(const TaskRecord& record) const;
+  /// Gives the record's line the state that it has in all HAProxies. True if the line is needed to keep that state.
+  [[nodiscard]] bool write_state(const TaskRecord& record, haproxy::FileServer& line) const;
   [[nodiscard]] InFile in_file(const Server& stray) const;
 
   // standing.cc

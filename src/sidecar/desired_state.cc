@@ -90,6 +90,10 @@ Objection objection(const IpAddress& addr, bool allow_loopback) {
   return addr.is_loopback() && !allow_loopback ? Objection::kLoopback : Objection::kNone;
 }
 
+bool is_in_maintenance_by_wish(const TaskRecord& record) {
+  return record.wish == announce::Wish::kMaint && record.is_present() && !record.departs() && !record.shadowed;
+}
+
 Wanted wanted(const TaskRecord& record, const Policy& policy, Instant now) {
   Wanted result;
   result.objection = objection(record, policy);

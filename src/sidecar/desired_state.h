@@ -26,7 +26,7 @@ enum class Goal : std::uint8_t {
   kUnverified,  // Wanted in rotation, its place not shown to answer yet: what stands stays, nothing is added.
   kInRotation,
   kOut,     // In maintenance, kept.
-  kDrain,   // In HAProxy's drain with weight 0, kept; nothing is added for it.
+  kDrain,   // In HAProxy's drain with weight 0, kept; added only if the previous process had it.
   kAbsent,  // Out, then deleted.
 };
 
@@ -69,6 +69,8 @@ struct Wanted {
 };
 
 [[nodiscard]] Wanted wanted(const TaskRecord& record, const Policy& policy, Instant now);
+/// It is there, and out only because of `shoal maint`.
+[[nodiscard]] bool is_in_maintenance_by_wish(const TaskRecord& record);
 [[nodiscard]] Objection objection(const TaskRecord& record, const Policy& policy);
 /// To an address as a server's, or as a task's that is to be asked. An empty one is nobody's.
 [[nodiscard]] Objection objection(const IpAddress& addr, bool allow_loopback);

@@ -13,6 +13,7 @@ std::vector<haproxy::FileServer> servers_for_file(const std::vector<SaidForFile>
                                                   std::uint32_t floor_percent) {
   using Key = std::pair<std::string_view, std::string_view>;
   const auto key_of = [](const haproxy::FileServer& s) { return Key(s.pool.view(), s.name.view()); };
+  const auto serves = [](const haproxy::FileServer& s) { return s.weight > 0 && !s.is_disabled ? 1U : 0U; };
   std::map<Key, const SaidForFile*> known;
   for (const SaidForFile& one : said) {
     const SaidForFile*& last = known[key_of(one.server)];
@@ -23,7 +24,7 @@ std::vector<haproxy::FileServer> servers_for_file(const std::vector<SaidForFile>
   for (const auto& [key, one] : known) {
     if (one->in_file != InFile::kYes) continue;
     out.push_back(one->server);
-    ++staying[key.first];
+    staying[key.first] += serves(one->server);
   }
   std::map<std::string_view, std::vector<const haproxy::FileServer*>> silent;
   for (const haproxy::FileServer& server : standing) {
@@ -32,7 +33,7 @@ std::vector<haproxy::FileServer> servers_for_file(const std::vector<SaidForFile>
     if (place != known.end()) judged = place->second->in_file;
     if (judged == InFile::kAsItWas) {
       out.push_back(server);
-      ++staying[server.pool.view()];
+      staying[server.pool.view()] += serves(server);
     } else if (judged == InFile::kSilent) {
       silent[server.pool.view()].push_back(&server);
     }

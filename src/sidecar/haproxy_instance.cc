@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sidecar/explain.h"
+#include "sidecar/slow_start.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -50,6 +51,7 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       backends_(options_, options_.sockets[number], session_, table_, slots_.slots()),
       floor_(shared.goal_inputs(), table_, shared.connects, schedule_),
       old_(shared.goal_inputs(), table_),
+      saved_(shared.goal_inputs(), table_, slots_.slots(), schedule_),
       adoption_(shared.goal_inputs(), table_, shared.strangers),
       checks_(options_, backends_, table_, crashes_, schedule_),
       requests_(table_, slots_.slots(), registry_.server_prefix()),
@@ -131,13 +133,17 @@ void HaproxyInstance::advance(Instant now, Outbox& out) {
   Reporter report = reporter(out);
   const bool is_gone = visibility() == Visibility::kGone;
   if (std::exchange(was_gone_, is_gone) != is_gone) report.all_statuses_changed();
-  if (session_.can_begin() && now >= next_batch_at_) send_batch(now, out, report);
+  if (session_.can_begin() && now >= batch_not_before()) send_batch(now, out, report);
   old_.poll(now, session_);
+}
+
+Instant HaproxyInstance::batch_not_before() const {
+  return has_read_ ? std::max(next_batch_at_, saved_.refill_at()) : next_batch_at_;
 }
 
 Instant HaproxyInstance::next_deadline() const {
   if (!session_.can_begin()) return session_.next_deadline();
-  Instant batch_at = next_batch_at_;
+  Instant batch_at = batch_not_before();
   if (has_read_ && !schedule_.has_work() && !requests_.is_wanted()) {
     batch_at = std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline()}));
   }
@@ -155,6 +161,7 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
       case Kind::kUp: on_up(now, event, report); break;
       case Kind::kDown:
         has_read_ = false;
+        saved_.on_down(now);
         crashes_.lost(now, event.unanswered ? batch_.last_sent() : 0);
         report.log(EventKind::kHaproxyDown, event.text);
         report.all_statuses_changed();
@@ -162,9 +169,14 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
       case Kind::kRetired:
         crashes_.replaced_on_purpose();
         old_.on_retired(event, backends_, report);
+        saved_.on_retired(now, event.slot, session_);
         break;
       case Kind::kOldCount: old_.on_count(event, report); break;
-      case Kind::kOldGone: old_.on_gone(now, event, report); break;
+      case Kind::kOldTable: saved_.on_old_table(now, event.slot, event.text); break;
+      case Kind::kOldGone:
+        saved_.on_old_table(now, event.slot, {});
+        old_.on_gone(now, event, report);
+        break;
       case Kind::kReply: on_reply(now, event, report); break;
       case Kind::kBatchDone:
         crashes_.answered(batch_.last_sent());
@@ -189,6 +201,7 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
     report.log(EventKind::kSocketLevel, level == haproxy::Level::kUser ? "user" : "operator");
   }
   for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].retry.on_reconnect();
+  saved_.on_up(now, event.replaced);
   if (event.replaced) on_replaced(now, report);
   if (!event.replaced) crashes_.still_there();
   report.all_statuses_changed();
@@ -200,6 +213,7 @@ void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
     Server& server = table_[row];
     OldProcesses::remember_address(server);
     HealthChecks::on_process_replaced(server);
+    SlowStart::on_process_replaced(server);
     server.observe_absence();
   }
   slots_.reset();
@@ -232,7 +246,7 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kSetState:
     case Kind::kSetWeight:
     case Kind::kSetMaxconn:
-    case Kind::kSetHealthDown:
+    case Kind::kSetHealth:
     case Kind::kSetAddress:
     case Kind::kDelServer: return on_step_reply(now, event, report);
   }
@@ -245,9 +259,11 @@ void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& re
   read_at_ = now;
   backends_.report_configured_fault(report);
   schedule_.plan_all();
-  next_read_at_ = checks_.next_poll(now);
-  if (next_read_at_ != kNever) return;
-  next_read_at_ = now + (result == TableReader::Result::kAddressPending ? kAddressPoll : options_.reconcile_interval);
+  checks_.on_table();
+  const bool is_address_pending = result == TableReader::Result::kAddressPending;
+  saved_.set_addresses_pending(is_address_pending);
+  next_read_at_ =
+      is_address_pending ? now + kAddressPoll : earlier(checks_.next_poll(now), now + options_.reconcile_interval);
 }
 
 /// One row of `show stat`: asked for after a step, as a drain poll, or for details.
@@ -369,6 +385,7 @@ bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
   schedule_.run(now, table_.size(), [&](std::uint32_t row) { return plan_server(now, row, report); });
   batch_.add_steps([this](const PlannedStep& planned) { return commands_for(planned); },
                    [&](Server& server, const haproxy::Command& command, bool is_added) {
+                     if (is_added) SlowStart::on_command(server, command);
                      if (is_added) return checks_.on_command(now, server, command);
                      server.retry.retry_at_once();
                      server.retry.refuse(now, haproxy::Outcome::kRefused, kCommandTooLong, retry_policy_);
@@ -430,9 +447,17 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   // One that the floor keeps stays at its address, wherever its task is said to be by now.
   const Endpoint endpoint =
       task != nullptr && !server.floor.is_kept() ? task->endpoint() : endpoint_of(server, registry_);
-  const NextStep next = next_step(goal, endpoint, server.observed(), now);
-  schedule_.plan_all_at(earlier(goal.changes_at, next.not_before));
-  return {row, goal.weight, next.step};
+  const std::uint16_t full_weight = goal.weight;
+  const Duration slowstart = options_.server_options_of(server.backend.view()).slowstart();
+  schedule_.plan_all_at(earlier(goal.changes_at, SlowStart::apply(now, server, slowstart, goal.weight)));
+  std::optional<PlannedStep> planned = saved_.next_step(now, row, goal, endpoint, report);
+  if (!planned) {
+    const NextStep next = next_step(goal, endpoint, server.observed(), now);
+    schedule_.plan_all_at(next.not_before);
+    planned = {row, goal.weight, next.step};
+  }
+  planned->full_weight = full_weight;
+  return *planned;
 }
 
 /// Its backend is left out for a while, or HAProxy is being filled one backend at a time (crashes.h).
@@ -478,10 +503,10 @@ StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {
       .traits = session_.traits(),
       .server_options = backends_.server_options(server.backend.view()),
       .name = name_in_haproxy(server, registry_.server_prefix()),
-      .endpoint = planned.step == Step::kAdd ? registry_[server.task.record()].endpoint() : Endpoint{},
+      .endpoint = planned.step == Step::kAdd ? endpoint_of(server, registry_) : Endpoint{},
       .backend = backends_.find(server.backend.view()),
       .slot = server.slot.exists() ? &slots_.slots()[server.slot.index()] : nullptr,
-      .check_first = options_.check_first,
+      .check_first = checks_.checks_first(server),
       .may_check = checks_.may_start(server),
       .omits_check = !crashes_.has_checks(server.backend_number),
       .needs_cookie_key = backends_.needs_cookie_key(server.backend_number),

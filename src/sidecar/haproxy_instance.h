@@ -19,6 +19,7 @@
 #include "sidecar/plan_schedule.h"
 #include "sidecar/removal_floor.h"
 #include "sidecar/request_counter.h"
+#include "sidecar/saved_states.h"
 #include "sidecar/server_status.h"
 #include "sidecar/server_table.h"
 #include "sidecar/shared.h"
@@ -47,6 +48,9 @@ class HaproxyInstance final {
   void on_task_changed(Instant now, std::uint32_t record, const Wanted& goal, bool left_a_server);
   /// Any server may need another step than before.
   void plan_all() { schedule_.plan_all(); }
+  void set_application_check(const haproxy::BackendName& backend, bool has_one) {
+    checks_.set_application_check(backend, has_one);
+  }
   /// Asks HAProxy for its servers' request counts, with the next batch.
   void count_requests() { requests_.set_wanted(session_.is_up()); }
   /// Ends every input: sends the next batch, if one is due.
@@ -92,6 +96,7 @@ class HaproxyInstance final {
   void refuse(Instant now, Server& server, haproxy::Outcome why, std::string_view text, Reporter& report);
 
   // What it is told.
+  [[nodiscard]] Instant batch_not_before() const;
   void send_batch(Instant now, Outbox& out, Reporter& report);
   void query_details();
   [[nodiscard]] bool plan_steps(Instant now, Reporter& report);
@@ -117,6 +122,7 @@ class HaproxyInstance final {
   BackendCatalog backends_;
   RemovalFloor floor_;
   OldProcesses old_;
+  SavedStates saved_;
   Adoption adoption_;
   HealthChecks checks_;
   RequestCounter requests_;

@@ -7,14 +7,40 @@
 
 namespace shoal::sidecar {
 
+void HealthChecks::set_application_check(const haproxy::BackendName& backend, bool has_one) {
+  const std::uint32_t number = has_one ? table_.number_backend(backend) : table_.backend_number(backend.view());
+  if (number < ServerTable::kBackendsMax) application_checks_[number].is_configured = has_one;
+}
+
+void HealthChecks::on_table() {
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    const Observed& observed = server.observed();
+    if (observed.is_up()) server.check.is_awaited_ = false;
+    if (observed.check_kind == haproxy::CheckKind::kUnknown || server.adoption.is_foreign()) continue;
+    application_checks_[server.backend_number].is_seen = observed.check_kind == haproxy::CheckKind::kApplication;
+  }
+}
+
+bool HealthChecks::checks_first(const Server& server) const {
+  const ApplicationCheck& backend = application_checks_[server.backend_number];
+  if (options_.check_first || backend.is_configured || backend.is_seen) return true;
+  return server.slot.exists() ? server.observed().checks_elsewhere
+                              : options_.server_options_of(server.backend.view()).checks_elsewhere();
+}
+
 bool HealthChecks::may_start(const Server& server) const {
   if (server.slot.exists()) return true;  // The configuration's check runs anyway.
-  const bool is_needed = options_.check_first && !server.was_in_rotation();
+  const bool is_needed = waits_for_check(server, checks_first(server));
   return crashes_.has_checks(server.backend_number) && (is_needed || !crashes_.is_careful());
 }
 
 void HealthChecks::on_step(Server& server, Step step) {
-  if (brings_in(step)) poll_ = options_.check_poll_min;
+  if (brings_in(step) && !server.observed().is_enabled()) poll_ = options_.check_poll_min;
+  if (brings_in(step) && (!server.observed().is_enabled() || server.saved.exists())) {
+    server.check.is_awaited_ = waits_for_check(server, checks_first(server));
+    server.check.result_.clear();
+  }
   const bool enables = (step == Step::kAdd || step == Step::kBringUp) && !server.slot.exists();
   if (enables) server.check.is_withheld_ = !may_start(server);
 }
@@ -61,8 +87,9 @@ bool HealthChecks::start_withheld(Instant now, haproxy::RuntimeSession& session)
 }
 
 Instant HealthChecks::next_poll(Instant now) {
-  for (std::uint32_t row = 0; options_.check_first && row < table_.size(); ++row) {
-    if (!table_[row].observed().fails_check()) continue;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    const Server& server = table_[row];
+    if (!server.observed().fails_check() || !(options_.check_first || server.check.is_awaited_)) continue;
     return now + std::exchange(poll_, std::min(poll_ * 2, options_.reconcile_interval));
   }
   return kNever;
@@ -72,8 +99,10 @@ void HealthChecks::on_failing_row(Server& server, std::string_view reply, Report
   const haproxy::ServerName name = name_in_haproxy(server, options_.registry.server_prefix);
   const haproxy::CheckResult check = haproxy::parse_check(reply, server.backend.view(), name.view());
   decltype(server.check.result_) text;
-  text.assign_cut(check.what);
-  if (!check.code.empty() && text.append(", code ")) static_cast<void>(text.append(check.code));
+  const bool has_not_failed =
+      check.what == "Initializing" || check.what == "Unknown" || check.what.ends_with("check passed");
+  if (!has_not_failed || !server.check.is_awaited_) text.assign_cut(check.what);
+  if (!text.empty() && !check.code.empty() && text.append(", code ")) static_cast<void>(text.append(check.code));
   if (std::exchange(server.check.result_, text) != text) report.status_changed(server);
 }
 

@@ -1,5 +1,5 @@
-// HAProxy's own health checks of shoal's servers: when they may start (crashes.h), how often their result is polled,
-// and why one fails.
+// HAProxy's own health checks of shoal's servers: when they may start (crashes.h), whether a server has to pass one
+// before its first request, how often their result is polled, and why one fails.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +27,12 @@ class HealthChecks {
         schedule_(schedule),
         poll_(options.check_poll_min) {}
 
+  /// From haproxy.cfg: whether the backend's check does more than connect (`option httpchk` and the like).
+  void set_application_check(const haproxy::BackendName& backend, bool has_one);
+  /// The table has been read. The results of checks show the same, once one has run.
+  void on_table();
+  /// No request before its check has passed: by `verify = "check"`, or as that tests more than the sidecar's connect.
+  [[nodiscard]] bool checks_first(const Server& server) const;
   /// Whether the check may start as soon as the server is enabled.
   [[nodiscard]] bool may_start(const Server& server) const;
   void on_step(Server& server, Step step);
@@ -36,8 +42,8 @@ class HealthChecks {
   /// After a crash checks are withheld, and started here one backend after the other. True if it added a command.
   [[nodiscard]] bool start_withheld(Instant now, haproxy::RuntimeSession& session);
 
-  /// With `verify = "check"` only HAProxy's table shows that a server has passed. While one waits for that, this is
-  /// when to read the table again, later each time; else kNever.
+  /// Only HAProxy's table shows that a server has passed its check. While one waits for that, this is when to read the
+  /// table again, later each time; else kNever.
   [[nodiscard]] Instant next_poll(Instant now);
   /// The `show stat` row of a server that its check keeps out.
   void on_failing_row(Server& server, std::string_view reply, Reporter& report) const;
@@ -49,6 +55,11 @@ class HealthChecks {
   Crashes& crashes_;
   PlanSchedule& schedule_;
   Duration poll_;
+  struct ApplicationCheck {
+    bool is_configured;
+    bool is_seen;
+  };
+  ZeroedArray<ApplicationCheck> application_checks_{ServerTable::kBackendsMax + 1};  // By backend number.
 };
 
 }  // namespace shoal::sidecar

@@ -95,7 +95,7 @@ void OldProcesses::poll(Instant now, haproxy::RuntimeSession& session) {
 std::uint32_t OldProcesses::find_unclaimed_slot(const TaskRecord& task) const {
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     const Server& server = table_[row];
-    if (!server.used || server.task.has_record() || server.observed().present || !server.old.may_exist()) continue;
+    if (!server.used || server.task.has_record() || server.is_in_haproxy() || !server.old.may_exist()) continue;
     if (!slot_number(server.name.view(), inputs_.registry.server_prefix())) continue;
     if (server.backend == task.announcement->pool.view() && same_place(server.old.address_, task.endpoint()))
       return row;
@@ -106,13 +106,13 @@ std::uint32_t OldProcesses::find_unclaimed_slot(const TaskRecord& task) const {
 void OldProcesses::inherit(Server& server, const Server& previous) {
   server.old.processes_ = previous.old.processes_;
   server.old.in_abandoned_process_ = previous.old.in_abandoned_process_;
+  for (OldRequests::InProcess& old : server.old.processes_) {
+    if (old.state == State::kPolled) old.state = State::kUnpolled;  // The session's replies name the other row.
+  }
 }
 
 void OldProcesses::take_over(std::uint32_t row, std::uint32_t unclaimed) {
   inherit(table_[row], table_[unclaimed]);
-  for (OldRequests::InProcess& old : table_[row].old.processes_) {
-    if (old.state == State::kPolled) old.state = State::kUnpolled;  // The session's replies name the other row.
-  }
   table_.erase(unclaimed);
 }
 

@@ -44,6 +44,19 @@ NextStep drain(const Endpoint& place, const Observed& observed, Instant now) {
 
 }  // namespace
 
+void Observed::copy_from(const haproxy::ServerRow& row) {
+  present = true;
+  address = row.address;
+  op_state = row.op_state;
+  admin = row.admin & ~haproxy::kAdminConfigured;
+  weight = row.weight;
+  has_check = row.has_check;
+  is_check_disabled = row.is_check_disabled;
+  has_passed_check = row.has_passed_check;
+  checks_elsewhere = row.checks_elsewhere;
+  check_kind = row.check_kind;
+}
+
 NextStep next_step(const Wanted& wanted, const Endpoint& place, const Observed& observed, Instant now) {
   switch (wanted.goal) {
     case Goal::kNone: return {};

@@ -26,20 +26,34 @@ struct Observed {
   std::uint32_t admin = 0;
   std::uint32_t weight = 0;
   bool has_check = false;
+  bool is_check_disabled = false;
+  bool has_passed_check = false;
+  bool checks_elsewhere = false;
+  haproxy::CheckKind check_kind = haproxy::CheckKind::kUnknown;
   bool is_slot = false;                // It is not deleted but freed, and need not be quiet for that.
   Instant maintenance_since = kNever;  // First seen in maintenance without a break; kNever when not in it.
   bool drained = false;                // Seen without a request in flight since then.
   std::uint32_t delete_refusals = 0;   // "Server still has connections attached" since then; a purge counts one.
 
+  void copy_from(const haproxy::ServerRow& row);
+
   [[nodiscard]] bool in_maintenance() const { return present && (admin & haproxy::kAdminMaintBits) != 0; }
   [[nodiscard]] bool is_operators() const { return present && admin != 0 && weight > 0; }
+  [[nodiscard]] bool is_in_maintenance_by_hand() const { return in_maintenance() && weight > 0; }
   /// In maintenance by shoal's doing.
   [[nodiscard]] bool is_taken_out() const { return in_maintenance() && weight == 0; }
   [[nodiscard]] bool is_draining() const { return in_maintenance() && !drained; }
   /// Nobody holds it back; its health check still may.
   [[nodiscard]] bool is_enabled() const { return present && admin == 0 && weight > 0; }
-  [[nodiscard]] bool in_rotation() const { return is_enabled() && (op_state == 1 || op_state == 2); }
+  [[nodiscard]] bool is_up() const { return op_state == 1 || op_state == 2; }
+  /// Its health check keeps requests away, or an operator's `set server ... health`.
+  [[nodiscard]] bool is_down() const { return present && !in_maintenance() && !is_up(); }
+  [[nodiscard]] bool in_rotation() const { return is_enabled() && is_up(); }
   [[nodiscard]] bool fails_check() const { return is_enabled() && !in_rotation(); }
+  [[nodiscard]] haproxy::AdminState admin_state() const {
+    using haproxy::AdminState;
+    return in_maintenance() ? AdminState::kMaint : admin != 0 ? AdminState::kDrain : AdminState::kReady;
+  }
 };
 
 enum class Step : std::uint8_t {
@@ -47,6 +61,7 @@ enum class Step : std::uint8_t {
   kAdd,        // add (weight 0), enable health, enable server, [health down,] weight.
   kBringUp,    // enable health, enable server, [health down,] weight.
   kSetWeight,  // weight.
+  kRestore,    // A new process has the server from its files, in another state than the last one had (saved_states.h).
   kTakeOut,    // weight 0, maintenance.
   kDrain,      // weight 0, drain.
   kDelete,     // Of a slot: it is free for another task.
@@ -55,8 +70,16 @@ enum class Step : std::uint8_t {
 
 /// The step may bring the server into rotation.
 [[nodiscard]] constexpr bool brings_in(Step step) {
-  return step == Step::kAdd || step == Step::kBringUp || step == Step::kSetWeight;
+  return step == Step::kAdd || step == Step::kBringUp || step == Step::kSetWeight || step == Step::kRestore;
 }
+
+struct PlannedStep {
+  std::uint32_t row = 0;  // Of the server table.
+  std::uint16_t weight = 0;
+  Step step = Step::kNone;
+  haproxy::AdminState state = haproxy::AdminState::kReady;  // What Step::kAdd and Step::kRestore end in.
+  std::uint16_t full_weight = 0;                            // If `weight` is a part of it (slow_start.h).
+};
 
 struct NextStep {
   Step step = Step::kNone;

@@ -17,7 +17,7 @@ constexpr Duration kLifelineProbeMin = 5ms;
 bool is_staying(const Server& server) { return server.observed().in_rotation() && !server.floor.is_released(); }
 
 bool is_at_its_task(const Server& server, const TaskRecord* task) {
-  return task != nullptr && same_place(server.observed().address, task->endpoint());
+  return task != nullptr && same_place(server.last_known().address, task->endpoint());
 }
 
 /// REQUIRES: the server is kept, and counted in `share`.
@@ -58,7 +58,8 @@ Wanted RemovalFloor::apply(Instant now, std::uint32_t row, const Wanted& goal, R
     if (server.floor.is_asked()) reset(server, report);
     return goal;
   }
-  if (server.observed().is_operators()) {
+  const Observed& last = server.last_known();
+  if (last.is_operators()) {
     // An operator's mark stays, whatever became of the member, until the member is forgotten.
     reset(server, report);
     Wanted left_alone = goal;
@@ -66,7 +67,7 @@ Wanted RemovalFloor::apply(Instant now, std::uint32_t row, const Wanted& goal, R
     return left_alone;
   }
   if (!server.floor.is_asked()) {
-    const bool is_enabled = server.observed().present ? server.observed().is_enabled() : server.was_enabled();
+    const bool is_enabled = last.present ? last.is_enabled() : server.was_enabled();
     server.floor.stage_ = is_enabled ? Stage::kProbing : Stage::kReleased;
     forget_probe(server);
     report.file_changed();
@@ -86,7 +87,7 @@ void RemovalFloor::on_refusal(Server& server) {
   if (was_to_leave && server.observed().in_rotation()) server.floor.stage_ = Stage::kProbing;
 }
 
-/// After a reload it is put back too, but only once its endpoint has accepted a connection.
+/// One that HAProxy has lost is put back once its endpoint has accepted a connection, or by SavedStates.
 Wanted RemovalFloor::goal_while_kept(const Server& server) const {
   const TaskRecord* const task = task_of(server, inputs_.registry);
   if (task == nullptr || (!server.observed().present && !server.floor.probe_.connected())) return {};
@@ -160,7 +161,7 @@ PoolShare& RemovalFloor::share_of(Instant now, const Server& server) {
     std::fill(shares_.begin(), shares_.end(), PoolShare{});
     for (std::uint32_t row = 0; row < table_.size(); ++row) {
       const Server& each = table_[row];
-      if (!each.used || each.adoption.is_foreign() || each.observed().is_operators()) continue;
+      if (!each.used || each.adoption.is_foreign() || each.last_known().is_operators()) continue;
       count(now, each, shares_[each.backend_number]);
     }
   }
@@ -235,7 +236,7 @@ void RemovalFloor::on_probe_result(Instant now, std::uint32_t row, const Connect
   }
   // If it is unclaimed or its task has moved away, the answer may be another task's.
   const bool is_anothers = result == ConnectResult::kConnected && !is_at_its_task(server, task_of(server, registry)) &&
-                           server.observed().present && registry.is_taken(server.observed().address);
+                           server.last_known().present && registry.is_taken(server.last_known().address);
   server.floor.probe_.take(now, is_anothers ? ConnectResult::kRefused : result);
 }
 

@@ -35,12 +35,7 @@ std::uint32_t OldRequests::in_flight() const {
 
 void Server::copy_row(const haproxy::ServerRow& row) {
   id_ = row.id;
-  observed_.present = true;
-  observed_.address = row.address;
-  observed_.op_state = row.op_state;
-  observed_.admin = row.admin;
-  observed_.weight = row.weight;
-  observed_.has_check = row.has_check;
+  observed_.copy_from(row);
   observed_.is_slot = slot.exists();
 }
 
@@ -66,6 +61,7 @@ void Server::inherit_observation(const Server& other) {
   observed_ = other.observed_;
   was_in_rotation_ = other.was_in_rotation_;
   was_enabled_ = other.was_enabled_;
+  saved = other.saved;
 }
 
 haproxy::ServerName name_in_haproxy(const Server& server, std::string_view prefix) {

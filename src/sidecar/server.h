@@ -134,12 +134,40 @@ class CheckState {
   [[nodiscard]] std::string_view result() const { return result_; }
   /// Added with `init-state down`: after each maintenance one good check brings it up, not `rise` of them.
   [[nodiscard]] bool has_init_state() const { return has_init_state_; }
+  /// It is down because shoal has said so, until its check passes.
+  [[nodiscard]] bool is_awaited() const { return is_awaited_; }
+  [[nodiscard]] bool is_withheld() const { return is_withheld_; }
 
  private:
   friend class HealthChecks;
   bool is_withheld_ = false;  // It has a check that HAProxy was not told to start (crashes.h).
   bool has_init_state_ = false;
+  bool is_awaited_ = false;
   FixedString<79> result_;
+};
+
+/// The server as the previous HAProxy process had it, until the present one has it so too.
+class SavedState {
+ public:
+  [[nodiscard]] bool exists() const { return observed_.present; }
+  [[nodiscard]] const Observed& observed() const { return observed_; }
+
+ private:
+  friend class SavedStates;
+  static constexpr std::uint8_t kNoProcess = 0xff;
+  Observed observed_;
+  Instant valid_at_{};                     // That process was last known to serve then.
+  bool is_from_reload_ = false;            // It has served until the present one took over.
+  std::uint8_t old_process_ = kNoProcess;  // The old process whose last table is still to come.
+  std::uint32_t mark_ = 0;                 // An operator's admin bits, as known without that table.
+};
+
+/// Where the server is in its `slowstart`.
+class RampState {
+  friend class SlowStart;
+  Instant up_since_ = kNever;  // kNever = it is not up.
+  bool is_warm_ = false;       // It was up, and not ramping, when it was first seen.
+  bool is_shoals_ = false;     // It was added without `slowstart`, so shoal raises its weight.
 };
 
 class AdoptionState {
@@ -168,6 +196,8 @@ class Server {
   DrainState drain;
   OldRequests old;
   CheckState check;
+  SavedState saved;
+  RampState ramp;
   RequestCounts requests;
   std::uint64_t dry_run_hash = 0;  // Of the commands that a dry run logged last; 0 = none.
 
@@ -185,6 +215,8 @@ class Server {
   void set_listed(bool is_listed) { is_listed_ = is_listed; }
 
   [[nodiscard]] const Observed& observed() const { return observed_; }
+  /// The same, but what the previous process showed while that is being restored.
+  [[nodiscard]] const Observed& last_known() const { return saved.exists() ? saved.observed() : observed_; }
   /// HAProxy shows it, or a slot is reserved for it.
   [[nodiscard]] bool is_in_haproxy() const { return observed_.present || slot.exists(); }
   [[nodiscard]] bool is_listed() const { return is_listed_; }

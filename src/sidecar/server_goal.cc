@@ -25,6 +25,13 @@ Wanted goal_of_unclaimed(Instant now, const Server& server, const GoalInputs& in
   const Instant from = link.is_superseded() ? link.unclaimed_since() : unclaimed_from(server, inputs);
   if (now < from) {
     result.changes_at = from;
+    // A state file enables a slot and restores its port, but not its address: that is the template's, on loopback.
+    const Observed& last = server.last_known();
+    if (server.slot.exists() && last.is_enabled() && last.address.addr.is_loopback()) {
+      result.goal = Goal::kOut;
+      result.ask = inputs.options.policy.allow_loopback || inputs.options.policy.allow_loopback_keys ? Ask::kPlace
+                                                                                                     : Ask::kNothing;
+    }
     return result;
   }
   const Instant since = link.unclaimed_since() == kNever ? from : std::max(from, link.unclaimed_since());
@@ -74,7 +81,7 @@ Wanted stay_in_rotation(const TaskRecord& task) {
 }
 
 bool waits_for_successor(const Server& server, const ServerTable& table, const Registry& registry) {
-  const TaskRecord* const task = server.observed().in_rotation() ? task_of(server, registry) : nullptr;
+  const TaskRecord* const task = server.last_known().in_rotation() ? task_of(server, registry) : nullptr;
   if (task == nullptr || !task->shadowed || task->wish != announce::Wish::kNone || !is_ready(*task)) return false;
   const std::uint32_t index = registry.find_place(task->announcement->pool, task->endpoint());
   if (index == Registry::kNone || index == server.task.record()) return false;
@@ -100,8 +107,8 @@ bool is_id_taken_at_same_endpoint(const Server& server, const ServerTable& table
 }
 
 Endpoint endpoint_of(const Server& server, const Registry& registry) {
-  const TaskRecord* const task = server.observed().present ? nullptr : task_of(server, registry);
-  return task != nullptr ? task->endpoint() : server.observed().address;
+  const TaskRecord* const task = server.last_known().present ? nullptr : task_of(server, registry);
+  return task != nullptr ? task->endpoint() : server.last_known().address;
 }
 
 }  // namespace shoal::sidecar

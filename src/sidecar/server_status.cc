@@ -7,6 +7,9 @@ namespace {
 
 int width(std::string_view text) { return static_cast<int>(text.size()); }
 
+/// It is about to be restored, and may get requests then.
+bool may_return(const Server& server) { return server.saved.exists() && !server.saved.observed().in_maintenance(); }
+
 void explain_operator_mark(announce::Standing& status, const Server& server, std::string_view socket,
                            std::string_view server_prefix) {
   const haproxy::ServerName name = name_in_haproxy(server, server_prefix);
@@ -22,7 +25,7 @@ void explain_failing_check(announce::Standing& status, const TaskRecord& task, c
   const std::string_view text = address.view();
   const std::string_view result = server.check.result();
   const std::string_view backend = server.backend.view();
-  if (check_first) {
+  if (check_first || (server.check.is_awaited() && result.empty())) {
     because(status, announce::Reason::kNone, "HAProxy's own check of %.*s has not passed yet", width(text),
             text.data());
   } else if (result.empty()) {
@@ -53,7 +56,7 @@ void add_to_status(announce::Standing& status, const TaskRecord& task, const Ser
                       same_place(server->observed().address, task.endpoint());
   status.in_rotation = status.in_rotation && serves;
   status.proxies_in_rotation += serves && is_current ? 1 : 0;
-  const bool is_in_doubt = server != nullptr && server->retry.is_in_doubt();
+  const bool is_in_doubt = server != nullptr && (server->retry.is_in_doubt() || may_return(*server));
   const bool is_out = is_read && !is_in_doubt && (!is_present || server->observed().in_maintenance());
   status.out = status.out && is_out;
   status.drained = status.drained && is_out && (!is_present || server->observed().drained);

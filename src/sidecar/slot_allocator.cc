@@ -30,7 +30,24 @@ bool SlotAllocator::may_take_servers(std::string_view backend) const {
 
 void SlotAllocator::reset() {
   slots_.clear();
-  for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].slot = SlotBinding{};
+  knows_all_used_ = has_read_ && options_.may_change_haproxy();
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    if (server.slot.exists() && server.saved.exists() && knows_all_used_) {
+      server.slot.index_ = slots_.find_or_add(server.backend_number, server.slot.number());
+      slots_[server.slot.index()].server = row;
+    } else {
+      server.slot = SlotBinding{};
+    }
+  }
+}
+
+/// Until it has that address again, the slot does not count as its server, even if a state file has enabled it.
+bool SlotAllocator::lacks_saved_address(const Slot& slot) const {
+  if (slot.server == Slot::kNone) return false;
+  const Server& server = table_[slot.server];
+  return server.saved.exists() && !server.observed().present &&
+         !same_place(slot.row.address, server.saved.observed().address);
 }
 
 void SlotAllocator::begin_table() {
@@ -57,13 +74,20 @@ bool SlotAllocator::on_row(const haproxy::BackendName& backend, const haproxy::S
 }
 
 void SlotAllocator::end_table(Reporter& report) {
+  has_read_ = true;
   if (slots_.count()) report.backends_changed();
 }
 
 SlotAllocator::Match SlotAllocator::match(Instant now, std::uint32_t index) {
   const Slot& slot = slots_[index];
   if (!slot.seen) return {};
-  if (slot.server != Slot::kNone) {
+  if (lacks_saved_address(slot)) {
+    const bool is_pending = now < slot.address_due;
+    table_[slot.server].set_listed(true);
+    if (!is_pending) table_[slot.server].retry.on_observed();
+    return {ServerTable::kNone, is_pending};
+  }
+  if (slot.server != Slot::kNone && !table_[slot.server].saved.exists()) {
     Server& server = table_[slot.server];
     const TaskRecord* const task = task_of(server, registry_);
     const bool has_address = task != nullptr && same_place(slot.row.address, task->endpoint());
@@ -76,17 +100,18 @@ SlotAllocator::Match SlotAllocator::match(Instant now, std::uint32_t index) {
     }
   }
   if (slot.server == Slot::kNone || !table_[slot.server].task.has_record()) {
-    const std::uint32_t row = find_row_by_address(slot);
+    const std::uint32_t row = find_row_by_address(now, slot);
     if (row != ServerTable::kNone) bind(index, row);
   }
   const bool is_marked = slot.row.admin != 0 && slot.row.weight > 0;
-  if (slot.server != Slot::kNone && !is_marked) table_[slot.server].slot.may_inherit_mark_ = false;
+  if (slot.server != Slot::kNone && !is_marked && !table_[slot.server].saved.exists())
+    table_[slot.server].slot.may_inherit_mark_ = false;
   return {slot.server, false};
 }
 
 /// The row that a slot without a task belongs to; kNone if the slot is free. One in maintenance that may have requests
 /// gets a row too, until it is drained.
-std::uint32_t SlotAllocator::find_row_by_address(const Slot& slot) {
+std::uint32_t SlotAllocator::find_row_by_address(Instant now, const Slot& slot) {
   if (slot.is_free() && (slot.row.weight == 0 || slot.is_fresh())) return ServerTable::kNone;
   const haproxy::BackendName& backend = table_.backend_name(slot.pool);
   const std::uint32_t record = registry_.find_place(backend.view(), slot.row.address);
@@ -97,7 +122,9 @@ std::uint32_t SlotAllocator::find_row_by_address(const Slot& slot) {
   }
   if (slot.is_free()) return ServerTable::kNone;
   if (slot.server != Slot::kNone) return slot.server;
-  return table_.find_or_add(backend, slot_name(slot.number, registry_.server_prefix()));
+  const std::uint32_t row = table_.find_or_add(backend, slot_name(slot.number, registry_.server_prefix()));
+  if (row != ServerTable::kNone && knows_all_used_) table_[row].task.abandon(now, true);  // No task is waited for.
+  return row;
 }
 
 /// If another row had the slot, what was known of it moves to this one.
@@ -144,7 +171,9 @@ std::uint32_t SlotAllocator::find_orphan(std::uint32_t record) const {
   };
   for (std::uint32_t i = 0; i < slots_.size(); ++i) {
     const Slot& slot = slots_[i];
-    if (slot.seen && slot.pool == backend_number && same_place(slot.row.address, endpoint) && is_orphan(slot)) return i;
+    if (!slot.seen || slot.pool != backend_number) continue;
+    const Endpoint& address = lacks_saved_address(slot) ? table_[slot.server].last_known().address : slot.row.address;
+    if (same_place(address, endpoint) && is_orphan(slot)) return i;
   }
   return SlotTable::kNone;
 }
@@ -153,7 +182,7 @@ void SlotAllocator::adopt(Instant now, std::uint32_t index, std::uint32_t row) {
   bind(index, row);
   Server& server = table_[row];
   const bool was_in_maintenance = server.observed().in_maintenance();
-  server.observe_slot(now, slots_[index].row);
+  if (!lacks_saved_address(slots_[index])) server.observe_slot(now, slots_[index].row);
   if (server.observed().in_maintenance() && !was_in_maintenance) {
     drains_.watch(row);
     drains_.poll_soon(now);
@@ -162,7 +191,7 @@ void SlotAllocator::adopt(Instant now, std::uint32_t index, std::uint32_t row) {
 }
 
 bool SlotAllocator::has_left_inherited_mark(const Server& server) const {
-  if (!server.slot.may_inherit_mark_ || !server.observed().is_operators()) return false;
+  if (!server.slot.may_inherit_mark_ || server.saved.exists() || !server.observed().is_operators()) return false;
   const TaskRecord* const task = task_of(server, registry_);
   return task != nullptr && !same_place(server.observed().address, task->endpoint());
 }
@@ -178,7 +207,7 @@ bool SlotAllocator::may_be_in_unclaimed_slot(const TaskRecord& task, bool is_run
     if (!slot_number(server.name.view(), registry_.server_prefix())) continue;
     if (server.old.may_exist() && server.old.address().port == port) return true;
     // One with an operator's mark gets no new requests, and would keep tasks waiting until it is forgotten.
-    const Observed& observed = server.observed();
+    const Observed& observed = server.last_known();
     const bool is_in_use = is_running && observed.present && !observed.drained && !observed.is_operators();
     if (is_in_use && observed.address.port == port) return true;
   }
@@ -188,7 +217,7 @@ bool SlotAllocator::may_be_in_unclaimed_slot(const TaskRecord& task, bool is_run
 SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) {
   const Server& server = table_[row];
   if (server.slot.exists()) return Assignment::kAssigned;
-  if (server.retry.must_wait(now)) return Assignment::kLater;
+  if (server.retry.must_wait(now) || !server.task.has_record()) return Assignment::kLater;
   if (const std::uint32_t orphan = find_orphan(server.task.record()); orphan != SlotTable::kNone) {
     adopt(now, orphan, row);
     return Assignment::kLater;  // It has its address already, and needs another step than `add`.

@@ -26,7 +26,7 @@ class SlotAllocator {
   [[nodiscard]] bool uses_slots(std::uint32_t backend_number, const haproxy::Traits& traits) const;
   /// False if it is certain that the backend has neither slots nor dynamic servers to offer.
   [[nodiscard]] bool may_take_servers(std::string_view backend) const;
-  /// Another process answers, whose slots are all unknown.
+  /// Another process answers, whose slots are all unknown. A server with a saved state keeps its slot.
   void reset();
 
   // Reading HAProxy's table: begin, each row, end, and then `match` for each slot.
@@ -69,7 +69,8 @@ class SlotAllocator {
   [[nodiscard]] std::uint16_t allowed_weight(const Server& server, std::uint16_t weight) const;
 
  private:
-  [[nodiscard]] std::uint32_t find_row_by_address(const Slot& slot);
+  [[nodiscard]] std::uint32_t find_row_by_address(Instant now, const Slot& slot);
+  [[nodiscard]] bool lacks_saved_address(const Slot& slot) const;
   void bind(std::uint32_t slot, std::uint32_t row);
 
   const Options& options_;
@@ -78,6 +79,8 @@ class SlotAllocator {
   DrainPoller& drains_;
   PlanSchedule& schedule_;
   SlotTable slots_{ServerTable::kBackendsMax};
+  bool has_read_ = false;
+  bool knows_all_used_ = false;  // It has seen an earlier process, so each slot that is rightly in use has a server.
 };
 
 }  // namespace shoal::sidecar

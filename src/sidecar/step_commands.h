@@ -13,12 +13,6 @@
 
 namespace shoal::sidecar {
 
-struct PlannedStep {
-  std::uint32_t row = 0;  // Of the server table.
-  std::uint16_t weight = 0;
-  Step step = Step::kNone;
-};
-
 /// A batch sends its steps' commands in this order. All new servers are added, with weight 0, before the first gets its
 /// weight: that one gets the requests that packaging/hold.lua has kept waiting, and a request whose cookie names a
 /// server that is not there yet would go to another. Servers leave last, when their successors serve.
@@ -28,7 +22,7 @@ struct StepCommand {
   haproxy::Command command;
   Phase phase = Phase::kAdd;
 };
-inline constexpr std::size_t kStepCommandsMax = 10;
+inline constexpr std::size_t kStepCommandsMax = 12;
 using StepCommands = InlineVector<StepCommand, kStepCommandsMax>;
 
 /// What the commands depend on beside the server.
@@ -36,7 +30,7 @@ struct StepContext {
   const haproxy::Traits& traits;
   const haproxy::ServerOptions& server_options;  // Borrowed until HAProxy has replied.
   haproxy::ServerName name;                      // In HAProxy.
-  Endpoint endpoint;                             // The task's; needed for Step::kAdd.
+  Endpoint endpoint;                             // Needed for Step::kAdd.
   const PoolFact* backend = nullptr;             // Null = not known.
   const Slot* slot = nullptr;
   bool check_first = false;  // No request before HAProxy's own check has passed.
@@ -44,6 +38,10 @@ struct StepContext {
   bool omits_check = false;  // HAProxy has crashed of this backend's checks; 3.0 can of the keyword alone.
   bool needs_cookie_key = false;
 };
+
+/// Whether the server is to be down when it is enabled, until its check passes: it was down in the previous process, or
+/// `check_first` holds and it has not passed its check since it was last out.
+[[nodiscard]] bool waits_for_check(const Server& server, bool check_first);
 
 [[nodiscard]] StepCommands commands_of(const PlannedStep& planned, const Server& server, const StepContext& context);
 

@@ -1,6 +1,7 @@
 #include "sidecar/table_reader.h"
 
 #include "sidecar/explain.h"
+#include "sidecar/slow_start.h"
 
 namespace shoal::sidecar {
 
@@ -64,6 +65,7 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
     if (record == Registry::kNone) server.task.release(now);
     if (record != Registry::kNone) table_.claim(row, record);
   }
+  SlowStart::on_row(now, server, shown);
   if (server.retry.on_observed()) report.status_changed(server);
   const Observed before = server.observed();
   server.observe(now, shown);
@@ -84,6 +86,7 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
 void TableReader::on_transition(Instant now, Server& server, const Observed& before, Reporter& report) {
   const Observed& after = server.observed();
   report.status_changed(server);
+  if (after.is_down() != before.is_down()) report.file_changed();
   if (after.in_rotation() && !before.in_rotation()) {
     DrainPoller::on_entered_rotation(server);
     const TaskRecord* const task = task_of(server, inputs_.registry);
@@ -93,6 +96,7 @@ void TableReader::on_transition(Instant now, Server& server, const Observed& bef
     }
     report.log(EventKind::kServerInRotation, server);
   }
+  if (server.saved.exists()) return;  // What follows is no news, or is about to be undone.
   if (after.is_operators() && !before.is_operators()) report.log(EventKind::kServerHeldByOperator, server);
   if (after.is_taken_out() && before.present && !before.is_taken_out()) {
     drains_.on_left_rotation(now, server);
@@ -117,6 +121,7 @@ void TableReader::on_absent(Instant now, std::uint32_t row, Reporter& report) {
     report.file_changed();
     report.status_changed(server);
   }
+  if (server.saved.exists()) return;
   // A wanted server keeps its row even while it cannot be added: the row holds the reason.
   const Wanted goal = goal_of(now, server, inputs_);
   if (!wants_rotation(goal.goal) && !floor_.needs_row(now, server, goal) && !server.old.may_exist()) table_.erase(row);

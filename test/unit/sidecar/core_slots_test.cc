@@ -143,7 +143,7 @@ TEST_CASE("Nor before an old process has ended that slot's requests") {
   put_slot(h, 1).sessions = 1;
   h.run(100ms);
   h.haproxy().reload();
-  put_free_slot(h, 1);
+  put_free_slot(h, 2);  // Slot 1 would be restored, and get new requests.
   h.run(1s);
   h.member("a", 2);
   h.depart("a", 1, 2);
