@@ -2,6 +2,7 @@
 import collections
 import http.server
 import signal
+import socketserver
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -109,7 +110,7 @@ def answer_checks(address, port, status):
 
         def log_message(self, *_):
             pass
-    server = http.server.ThreadingHTTPServer((address, port), Answer)
+    server = socketserver.ThreadingTCPServer((address, port), Answer)
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
 

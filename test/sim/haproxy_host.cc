@@ -25,6 +25,7 @@ void HaproxyHost::start() {
   running->process->permission_denied = denied_;
   running->process->waits_for_threads = options_.waits_for_threads;
   options_.configure(*running->process);
+  running->process->load_state(state_file_);
   running->process->watcher = &watcher_;
   live_ = running.get();
   processes_.push_back(std::move(running));
@@ -42,6 +43,7 @@ void HaproxyHost::reload() {
   if (live_ == nullptr) return;
   Running* old = live_;
   old->process->stopping = true;
+  if (options_.has_state_file) state_file_ = old->process->pools();
   if (on_process_end) on_process_end(*old->process);
   live_ = nullptr;
   start();

@@ -32,6 +32,7 @@ struct HostOptions {
   Duration hard_stop_after = 60s;
   Duration request_gap = 100ms;
   Duration request_longest = 12s;
+  bool has_state_file = false;  // Written before each reload; a start after a kill loads the last one.
   std::function<void(HaproxyProcess&)> configure;
 };
 
@@ -137,6 +138,7 @@ class HaproxyHost {
   std::map<std::uint64_t, Connection> connections_;
   std::map<std::uint64_t, Request> requests_;
   std::uint64_t connections_made_ = 0;
+  std::deque<ModelPool> state_file_;
   std::uint64_t pids_ = 5000;
   bool denied_ = false;
   std::uint32_t slots_taken_ = 0;  // By so many at once.

@@ -163,6 +163,20 @@ void HaproxyProcess::add_slots(std::string_view pool, std::string_view prefix, s
   }
 }
 
+void HaproxyProcess::load_state(const std::deque<ModelPool>& saved) {
+  for (const ModelPool& pool : saved) {
+    for (const ModelServer& last : pool.servers) {
+      if (!last.is_slot) continue;
+      ModelServer& slot = *find_pool(pool.name)->find_named(last.name);
+      slot.port = last.port;
+      slot.admin = last.admin;
+      slot.weight = slot.told_weight = last.weight;
+      slot.check_down = last.check_down;
+      if (!slot.in_maintenance()) slot.maintenance_since = kNever;
+    }
+  }
+}
+
 ModelPool* HaproxyProcess::find_pool(std::string_view name) {
   const auto it = std::find_if(pools_.begin(), pools_.end(), [&](const ModelPool& pool) { return pool.name == name; });
   return it == pools_.end() ? nullptr : &*it;
@@ -362,6 +376,7 @@ std::string HaproxyProcess::add(Instant now, Hand hand, const Words& words) {
     }
     if (known == std::end(kKeywords) || version_ < known->since) return "unknown keyword '" + word + "'.\n";
     if (word == "check") server.has_check = true;
+    if (word == "slowstart") server.has_slowstart = true;
     if (word == "cookie") server.has_cookie = true;
     if (word == "init-state") server.init_down = words[i + 1] == "down" || words[i + 1] == "fully-down";
     if (word == "pool-max-conn") server.has_idle_pool = true;

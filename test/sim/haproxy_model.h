@@ -33,12 +33,13 @@ struct ModelServer {
   std::uint32_t initial_weight = 1;
   std::uint32_t told_weight = 1;  // Of `show stat`: what was set since the add, not what that line said.
   bool has_check = false;
-  bool checks = false;       // `enable health`
-  bool check_down = false;   // HAProxy's own check has failed, or somebody said so.
-  bool init_down = false;    // `init-state down`: so it is after each maintenance, until a check passes.
-  bool has_cookie = false;   // A value of the pool's cookie leads to it.
-  std::uint64_t serial = 0;  // Never used twice in one host.
-  std::string next_address;  // 3.x takes it a moment after its answer.
+  bool checks = false;         // `enable health`
+  bool check_down = false;     // HAProxy's own check has failed, or somebody said so.
+  bool init_down = false;      // `init-state down`: so it is after each maintenance, until a check passes.
+  bool has_slowstart = false;  // So it ramps when it is enabled.
+  bool has_cookie = false;     // A value of the pool's cookie leads to it.
+  std::uint64_t serial = 0;    // Never used twice in one host.
+  std::string next_address;    // 3.x takes it a moment after its answer.
   std::uint16_t next_port = 0;
   Instant moves_at = kNever;
 
@@ -103,6 +104,8 @@ class HaproxyProcess {
   void add_static_server(std::string_view pool, const std::string& name, std::uint16_t port, std::uint32_t weight);
   /// `server-template PREFIX 1-COUNT 127.0.0.1:1 disabled`, with `check` if so.
   void add_slots(std::string_view pool, std::string_view prefix, std::uint32_t count, bool check);
+  /// `load-server-state-from-file`, for slots: all but the address, which is restored only in place of a host name.
+  void load_state(const std::deque<ModelPool>& saved);
 
   /// The answer to one line, without the prompt.
   std::string execute(Instant now, Hand hand, std::string_view line);

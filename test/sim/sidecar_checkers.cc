@@ -272,6 +272,10 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   if (moment_.ends_with(host, stream, text) || !line.takes_out()) return;
   const std::size_t which = world.start_of(host, line.pool(), line.server());
   if (which == Node::kNoStart) return;
+  // A state that is restored takes nothing out: the server has not served in this process.
+  const ModelServer* shown = live == nullptr ? nullptr : live->find(line.pool(), line.server());
+  const bool serves = shown != nullptr && shown->serves();
+  if (!serves && line[3] == "state" && marks_.was_marked(host, line.server())) return;
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);
   // Such a slot goes as a server of its own would, also when this task has come to its place: it gets another.
@@ -362,6 +366,7 @@ void DeletionChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   const bool is_given =
       before != nullptr && after != nullptr && (before->address != after->address || before->port != after->port);
   if (hand == Hand::kShoal && is_given && before->in_flight() > 0 && before->touched_by_operator == kNever &&
+      before->address != "127.0.0.1" &&  // A state file has enabled it at the template's address.
       world.is_connected_to(host, process)) {
     return world.fail("a slot is given to another task while a request is in flight: " + pool.name + "/" +
                       before->name);
@@ -399,16 +404,23 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   if (&process != world.host(host).live() || before == nullptr || !world.is_ours(before->name)) return;
   const std::pair key{host, before->name};
   if (hand == Hand::kOperator && after != nullptr) {
-    marks_.erase(key);
+    if (auto last = marks_.extract(key)) undone_marks_.insert_or_assign(key, last.mapped());
     if (after->admin != 0 && after->weight > 0) marks_[key] = Mark{world.now(), after->who()};
     return;
   }
   const auto mark = marks_.find(key);
-  if (mark == marks_.end()) return;
+  const bool is_held = after != nullptr && after->admin != 0 && after->weight > 0;
+  if (mark == marks_.end()) {
+    if (!is_held || (before->admin != 0 && before->weight > 0)) return;
+    const auto earlier = earlier_marks_.find(key);
+    if (earlier == earlier_marks_.end()) return world.fail("shoal has made an operator's mark: " + after->name);
+    marks_[key] = Mark{world.now(), earlier->second.who};
+    process.find(after->serial)->touched_by_operator = world.now();
+    return;
+  }
   const Instant since = mark->second.since;
   const std::string who = mark->second.who;
   const bool could_go = mark->second.could_go;
-  const bool is_held = after != nullptr && after->admin != 0 && after->weight > 0;
   if (is_held) return;
   marks_.erase(mark);
   if (hand != Hand::kShoal || could_go || may_go(world, world.start_of(who))) return;
@@ -418,7 +430,12 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
 }
 
 void OperatorChecker::on_process_end(World&, std::size_t host, HaproxyProcess&) {
-  for (auto it = marks_.begin(); it != marks_.end();) it = it->first.first == host ? marks_.erase(it) : ++it;
+  for (Marks* marks : {&undone_marks_, &marks_}) {
+    std::erase_if(*marks, [&](const auto& mark) {
+      if (mark.first.first == host) earlier_marks_.insert_or_assign(mark.first, mark.second);
+      return mark.first.first == host;
+    });
+  }
 }
 
 // ---- truth
@@ -532,11 +549,17 @@ void TruthChecker::on_second(World& world) {
 // ---- convergence
 
 SidecarCheckers::SidecarCheckers(World& world)
-    : bounds_(world.options()), rotation_(bounds_), deletion_(bounds_), operator_(bounds_), truth_(bounds_) {
+    : bounds_(world.options()),
+      operator_(bounds_),
+      rotation_(bounds_, operator_),
+      deletion_(bounds_),
+      truth_(bounds_),
+      reload_(bounds_.stale) {
   // The operator's marks are judged before they are renewed by who else looks at the same change.
   for (WorldObserver* observer : {static_cast<WorldObserver*>(&lines_), static_cast<WorldObserver*>(&rotation_),
                                   static_cast<WorldObserver*>(&floor_), static_cast<WorldObserver*>(&deletion_),
-                                  static_cast<WorldObserver*>(&operator_), static_cast<WorldObserver*>(&truth_)}) {
+                                  static_cast<WorldObserver*>(&operator_), static_cast<WorldObserver*>(&truth_),
+                                  static_cast<WorldObserver*>(&reload_)}) {
     world.observe(*observer);
   }
 }
@@ -646,6 +669,7 @@ void SidecarCheckers::expect_convergence(World& world) {
   if (!world.run_until_every(1s, bounds_.converge_all, [&] { return wrong(world, true).empty(); })) {
     return world.fail("not cleaned up: " + wrong(world, true));
   }
+  reload_.expect_restored(world);
 }
 
 void SidecarCheckers::expect_quiet(World& world, Duration span) {

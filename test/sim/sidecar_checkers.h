@@ -6,6 +6,7 @@
 //   rotation     no server is taken out for which all that the sidecar was told speaks, nor before the facts are
 //   complete deletion     nothing is deleted before 10 s in maintenance, nor asked to be while a request is in flight
 //   operator     what an operator has set on the socket stays until undone
+//   reload       the next process has each server as the last one had it (sidecar_reload_checker.h)
 //   truth        `accepted` and `drained` are so when they are said
 //   convergence  after the faults HAProxy holds what the tasks say, and then it is quiet
 #pragma once
@@ -16,6 +17,7 @@
 #include <string>
 #include <tuple>
 
+#include "sim/sidecar_reload_checker.h"
 #include "sim/sidecar_world.h"
 
 namespace shoal::test {
@@ -59,9 +61,11 @@ class MomentOfWeight {
   std::map<std::pair<std::size_t, haproxy::Stream>, std::string> last_;  // Of each connection; others write between.
 };
 
+class OperatorChecker;
+
 class RotationChecker final : public WorldObserver {
  public:
-  explicit RotationChecker(const SidecarBounds& bounds) : bounds_(bounds) {}
+  RotationChecker(const SidecarBounds& bounds, const OperatorChecker& marks) : bounds_(bounds), marks_(marks) {}
   void on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view line) override;
   void on_told(World& world, std::size_t node) override;
   void on_change(World& world, std::size_t host, HaproxyProcess& process, Hand hand, const ModelPool& pool,
@@ -74,6 +78,7 @@ class RotationChecker final : public WorldObserver {
   [[nodiscard]] bool is_served_by_another_slot(World& world, std::size_t host, std::string_view pool,
                                                std::string_view name);
   SidecarBounds bounds_;
+  const OperatorChecker& marks_;
   MomentOfWeight moment_;
   std::map<std::pair<std::size_t, std::string>, Instant> going_;  // Slots beside others, by a line on its way.
   std::map<std::size_t, Told> told_before_;                       // By node.
@@ -113,6 +118,10 @@ class OperatorChecker final : public WorldObserver {
   [[nodiscard]] bool is_marked(std::size_t host, const std::string& server) const {
     return marks_.count({host, server}) == 1;
   }
+  /// In an earlier process, so that shoal may restore the mark.
+  [[nodiscard]] bool was_marked(std::size_t host, std::string_view server) const {
+    return earlier_marks_.contains({host, std::string(server)});
+  }
   /// The start had it when it was marked; it may have moved since.
   [[nodiscard]] bool is_marked_for(std::size_t host, const std::string& who) const {
     for (const auto& [key, mark] : marks_) {
@@ -129,7 +138,10 @@ class OperatorChecker final : public WorldObserver {
     bool could_go = false;  // When the last line that names it was written.
   };
   SidecarBounds bounds_;
-  std::map<std::pair<std::size_t, std::string>, Mark> marks_;
+  using Marks = std::map<std::pair<std::size_t, std::string>, Mark>;
+  Marks marks_;
+  Marks undone_marks_;  // Of the live process; the sidecar may not have seen that.
+  Marks earlier_marks_;
 };
 
 class TruthChecker final : public WorldObserver {
@@ -180,11 +192,12 @@ class SidecarCheckers {
                                          const ModelServer& server, bool leftovers) const;
   SidecarBounds bounds_;
   LineChecker lines_;
+  OperatorChecker operator_;
   RotationChecker rotation_;
   FloorChecker floor_;
   DeletionChecker deletion_;
-  OperatorChecker operator_;
   TruthChecker truth_;
+  ReloadChecker reload_;
 };
 
 }  // namespace shoal::test

@@ -137,6 +137,21 @@ void slot_given_early(World& world) {
              [](const std::string& server) { return "set server api/" + server + " addr 10.9.9.9 port 99"; });
 }
 
+void forgets_state(World& world) {
+  // A server that is added for a task in drain or maintenance gets requests.
+  struct Eager final : WorldObserver {
+    void on_change(World& world, std::size_t host, HaproxyProcess&, Hand, const ModelPool& pool,
+                   const ModelServer* before, const ModelServer* after) override {
+      const std::size_t which = before == nullptr ? world.start_of(after->name) : Node::kNoStart;
+      if (which == Node::kNoStart || world.told(world.starts()[which].node).wish == announce::Wish::kNone) return;
+      world.say_as_core(host, "enable server " + pool.name + "/" + after->name);
+      world.say_as_core(host, "set server " + pool.name + "/" + after->name + " weight 100");
+    }
+  };
+  static Eager eager;
+  world.observe(eager);
+}
+
 void counted_late(WorldOptions& options) {
   for (HostOptions& host : options.hosts) host.waits_for_threads = false, host.counted_within = 100ms;
 }
@@ -155,6 +170,7 @@ constexpr SidecarPlant kPlants[] = {
     {"injected", "a line holds a second command", "not one clean line", nullptr, injected},
     {"spins", "HAProxy is asked a thousand times a second", "lines in a second", spins, nullptr},
     {"slot-given-early", "a slot gets another address while its last requests run", "a slot is given to another task", nullptr, slot_given_early},
+    {"forgets-state", "a drained or maintained server is in rotation after a reload", "serves after a reload", nullptr, forgets_state},
     {"takes-out", "a ready task's server loses its weight", "ready task's server is taken out", nullptr, takes_out},
 };
 // clang-format on

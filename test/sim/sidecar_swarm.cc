@@ -436,7 +436,12 @@ SidecarSwarmOptions sidecar_swarm_options(std::uint64_t seed) {
   pools.is_cookie_dynamic = pools.has_cookie && rng.one_in(2);
   out.has_slots = pools.slots > 0;
   if (rng.one_in(2)) core.rows_for_a_question = 1;  // As with thousands of servers.
+  if (rng.one_in(4)) {
+    const std::string words = std::string(core.server_options.text()) + " slowstart 8s maxconn 50";
+    core.server_options = *haproxy::ServerOptions::parse(words);
+  }
   for (HostOptions& host : w.hosts) {
+    host.has_state_file = out.has_slots && rng.one_in(2);
     host.configure = [pools](HaproxyProcess& process) { configure(process, pools); };
   }
   return out;

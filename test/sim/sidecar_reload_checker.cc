@@ -1,0 +1,113 @@
+#include "sim/sidecar_reload_checker.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace shoal::test {
+namespace {
+
+std::string full_name(const ModelPool& pool, const ModelServer& server) { return pool.name + "/" + server.name; }
+
+bool has_same_state(const ModelServer& a, const ModelServer& b) {
+  return a.address == b.address && a.port == b.port && a.admin == b.admin && (a.weight > 0) == (b.weight > 0);
+}
+
+/// The server is the start's, and is as the start wants it or as an operator has set it.
+bool is_settled(World& world, std::size_t which, const ModelServer& server) {
+  const Start& start = world.starts()[which];
+  const Told& told = world.told(start.node);
+  const bool is_current = told.start == which && told.is_member && is_there(told.status) && !told.needs_word &&
+                          !told.is_mixed && !told.is_cut && told.state == announce::TaskState::kReady;
+  if (!is_current || server.address != to_text(told.addr).view() || world.is_claimed_by_others(which)) return false;
+  if (server.weight > 0) return server.admin != 0 || told.wish == announce::Wish::kNone;
+  return server.admin != 0 && told.wish == (server.in_maintenance() ? announce::Wish::kMaint : announce::Wish::kDrain);
+}
+
+}  // namespace
+
+void ReloadChecker::on_process_end(World& world, std::size_t host, HaproxyProcess& process) {
+  const Instant since = std::exchange(process_since_[host], world.now());
+  if (!world.sidecar_runs() || world.core().compared_at(host) == kNever) return;
+  const Instant read_at = world.core().compared_at(host) - stale_;
+  for (const ModelPool& pool : process.pools()) {
+    for (const ModelServer& server : pool.servers) {
+      const Key key{host, full_name(pool, server)};
+      const std::size_t which = world.start_of(server.who());
+      if (which == Node::kNoStart || !is_settled(world, which, server)) continue;
+      if (read_at <= std::max({since, changed_at_[key], told_at_[world.starts()[which].node]})) continue;
+      expected_.try_emplace(key, Expected{server, which, world.sidecar_started()});
+    }
+  }
+}
+
+void ReloadChecker::on_told(World& world, std::size_t node) {
+  const auto what_counts = [](const Told& told) {
+    return std::tuple(told.is_member, told.status, told.addr, told.start, told.state, told.needs_word, told.wish,
+                      told.is_cut, told.is_mixed);
+  };
+  if (what_counts(std::exchange(told_[node], world.told(node))) != what_counts(world.told(node))) {
+    told_at_[node] = world.now();
+    std::erase_if(expected_, [&](const auto& entry) { return world.starts()[entry.second.start].node == node; });
+  }
+  forget_outdated(world);
+}
+
+void ReloadChecker::forget_outdated(World& world) {
+  std::erase_if(expected_, [&](const auto& entry) {
+    return !world.sidecar_runs() || entry.second.sidecar_started != world.sidecar_started() ||
+           world.is_claimed_by_others(entry.second.start);
+  });
+}
+
+/// Checks run once a second. A state file, or a slot's new address, may also complete a state without a command.
+void ReloadChecker::on_second(World& world) {
+  for (std::size_t host = 0; host < world.hosts(); ++host) {
+    HaproxyProcess* live = world.host(host).live();
+    if (live == nullptr) continue;
+    for (const ModelPool& pool : live->pools()) {
+      for (const ModelServer& server : pool.servers) {
+        if (server.is_spare() && expected_.empty()) continue;
+        const Key key{host, full_name(pool, server)};
+        if (std::exchange(is_down_[key], server.check_down) != server.check_down) changed_at_[key] = world.now();
+        const auto found = expected_.find(key);
+        if (found != expected_.end() && has_same_state(found->second.server, server)) expected_.erase(found);
+      }
+    }
+  }
+}
+
+void ReloadChecker::on_change(World& world, std::size_t host, HaproxyProcess& process, Hand hand, const ModelPool& pool,
+                              const ModelServer* before, const ModelServer* after) {
+  if (&process != world.host(host).live() || after == nullptr) return;
+  const Key key{host, full_name(pool, *after)};
+  changed_at_[key] = world.now();
+  if (hand != Hand::kShoal) expected_.erase(key);
+  forget_outdated(world);
+  const auto found = expected_.find(key);
+  if (found == expected_.end()) return;
+  const ModelServer& last = found->second.server;
+  const bool was_up = !last.in_maintenance() && !last.check_down;
+  if (before == nullptr && was_up && after->has_slowstart)
+    return world.fail("a warm server ramps again: " + key.second);
+  // Weight 1 is the moment that leastconn needs (haproxy::CommandKind::kAddServer).
+  const bool begins_to_serve =
+      after->serves() && !(before != nullptr && before->serves()) && (after->is_slot || after->weight > 1);
+  // After a crash checks may be left out; one that answers may have passed its check by now.
+  const bool is_still_down =
+      last.check_down && after->checks && !world.answers(world.starts()[found->second.start].place);
+  if (begins_to_serve && (last.admin != 0 || is_still_down)) {
+    return world.fail("a server that was out serves after a reload: " + key.second);
+  }
+  if (has_same_state(last, *after)) expected_.erase(found);
+}
+
+void ReloadChecker::expect_restored(World& world) {
+  // A refused command is repeated after 30 s at the latest.
+  const bool is_restored = world.run_until_every(1s, 45s, [&] {
+    forget_outdated(world);
+    return expected_.empty();
+  });
+  if (!is_restored && !world.failed()) world.fail("not restored after a reload: " + expected_.begin()->first.second);
+}
+
+}  // namespace shoal::test
