@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "config/settings.h"
 #include "config/text.h"
 #include "haproxy/server_keywords.h"
 
@@ -194,6 +195,8 @@ std::string check_server_options(std::string_view said, std::string& clean) {
   if (clean.size() > kBytesMax) return "has " + std::to_string(clean.size()) + " bytes; at most 1024 are allowed";
   return {};
 }
+
+bool are_built_in(std::string_view clean) { return clean == find_setting("haproxy.server_options")->fallback; }
 
 std::string check_server_options_for(const Haproxy& settings, std::string_view clean) {
   const haproxy::ServerWords words(clean);

@@ -12,6 +12,8 @@ namespace shoal::config {
 /// Splits at spaces, checks each word, and puts the words into `clean` with one space between them. Gives what is
 /// wrong, empty when all is well. No text is the empty list of options, which is allowed.
 [[nodiscard]] std::string check_server_options(std::string_view text, std::string& clean);
+/// They are the default of haproxy.server_options.
+[[nodiscard]] bool are_built_in(std::string_view clean);
 /// Of options that have passed: what is wrong with them beside the other settings.
 [[nodiscard]] std::string check_server_options_for(const Haproxy& settings, std::string_view clean);
 

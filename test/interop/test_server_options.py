@@ -1,4 +1,6 @@
 """An added server behaves like a `server` line with the same words."""
+import pathlib
+import shutil
 import subprocess
 
 from harness import HAProxy, check, free_port, http_get, test, wait_until
@@ -81,7 +83,11 @@ def test_source_and_an_option_that_only_undoes_another_are_accepted(scene):
     check(answer[2] == "127.0.0.9 tls=0 proxy=0", f"the worker saw {answer}")
 
 
-def keys_stay_when_a_task_is_restarted(scene, haproxy, sidecar):
+@test()
+def test_a_restarted_task_gets_its_keys_of_a_consistent_hash_back(scene):
+    haproxy = configured(scene, "balance uri\n    hash-type consistent")
+    sidecar = scene.sidecar(haproxy)
+
     def owners():
         return [http_get(haproxy.http_port, f"/key-{key}")[2].split()[0] for key in range(150)]
 
@@ -103,7 +109,30 @@ def keys_stay_when_a_task_is_restarted(scene, haproxy, sidecar):
         check(moved == 0, f"{moved} of {len(before)} keys have moved")
 
 
+def written(scene, backend, defaults="", **settings):
+    """A HAProxy that runs from the file that its sidecar has written."""
+    haproxy = configured(scene, backend + "\n    # shoal: servers", defaults)
+    template = shutil.copy(haproxy.config, scene.path("template"))
+    return haproxy, scene.sidecar(haproxy, more={"haproxy": {"template": template, "config_file": haproxy.config,
+                                                             **settings}})
+
+
 @test()
-def test_a_restarted_task_gets_its_keys_of_a_consistent_hash_back(scene):
-    haproxy = configured(scene, "balance uri\n    hash-type consistent")
-    keys_stay_when_a_task_is_restarted(scene, haproxy, scene.sidecar(haproxy))
+def test_default_server_overrides_the_built_in_options_of_added_and_of_written_servers(scene):
+    defaults = "default-server ssl verify none send-proxy-v2 inter 200 fall 7 maxconn 11"
+    haproxy, sidecar = written(scene, "option httpchk", defaults, inherit_default_server=True)
+    start_worker(scene, sidecar, f"accept-proxy ssl crt {certificate(scene)}")
+
+    def has_the_words():
+        wait_for_passed_check(haproxy)
+        row = stat_of(haproxy, "one")
+        check((row["check_fall"], row["slim"]) == ("7", "11"), f"the server has {row}")
+        haproxy.wait_in_rotation("one")
+        check(http_get(haproxy.http_port)[2].endswith("tls=1 proxy=1"), "the worker saw another connection")
+
+    has_the_words()
+    wait_until(lambda: "server shoal-one-" in pathlib.Path(haproxy.config).read_text("utf-8"), 15, "its line")
+    sidecar.kill()
+    haproxy.kill()
+    haproxy.start()
+    has_the_words()

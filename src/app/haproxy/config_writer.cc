@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "app/haproxy/pool_file.h"
+#include "app/inspect/config_findings.h"
+#include "config/server_options.h"
 #include "reactor/system.h"
 #include "sidecar/file_servers.h"
 #include "sidecar/last_pool.h"
@@ -66,6 +68,7 @@ void ConfigWriter::on_config_read(const LocatedConfig& config) {
   if (core_ == nullptr) return;
   const bool has_changed = check_.on_config_read(config);
   if (has_changed) sync_->reset_backoff(loop_.now());
+  if (haproxy_.inherit_default_server) template_mark_.reset();  // `default-server` may be in one of the other files.
   if (std::exchange(start_at_, Instant{}) > loop_.now() || has_changed) timer_.at(loop_.now());
 }
 
@@ -105,7 +108,27 @@ void ConfigWriter::read_changed_files() {
   if (const auto mark = reactor::mark_of(haproxy_.template_file); std::exchange(template_mark_, mark) != mark) {
     const auto text = reactor::read_file(haproxy_.template_file, kFileSizeMax);
     if (!text.ok()) template_mark_.reset();  // The repair, such as a chmod, may leave the mark as it is.
+    if (text.ok()) read_default_servers(text.value());
     sync_->on_template_read(loop_.now(), text);
+  }
+}
+
+/// With haproxy.inherit_default_server, shoal's default options give way to `default-server`. On a line in the file
+/// they would override it, so they are left out there.
+void ConfigWriter::read_default_servers(const std::string& template_text) {
+  reduced_options_.clear();
+  if (!haproxy_.inherit_default_server || !config::are_built_in(haproxy_.server_options)) return;
+  const haproxy::Configuration config = check_.configuration_with(template_text);
+  const haproxy::ServerWords built_in(haproxy_.server_options);
+  for (const haproxy::ConfigSection& section : config.sections()) {
+    if (!section.is_backend()) continue;
+    const haproxy::ServerWords inherited = default_server_of(config, section);
+    if (inherited.all().empty()) continue;
+    haproxy::ServerWords kept;
+    for (const haproxy::ServerWord& word : built_in.all()) {
+      if (inherited.find_setting(word.keyword) == nullptr) kept.set(word);
+    }
+    reduced_options_.emplace(section.name, kept.text());
   }
 }
 
@@ -212,7 +235,8 @@ std::string_view ConfigWriter::options_of(std::string_view pool) const {
   for (const config::PoolOptions& of_pool : haproxy_.pools) {
     if (of_pool.pool == pool) return of_pool.server_options;
   }
-  return haproxy_.server_options;
+  const auto reduced = reduced_options_.find(pool);
+  return reduced == reduced_options_.end() ? haproxy_.server_options : reduced->second;
 }
 
 /// What a reload without a failed request needs, as far as the template and HAProxy's other files show it.

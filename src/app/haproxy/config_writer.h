@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,6 +47,7 @@ class ConfigWriter {
  private:
   void on_timer();
   void read_changed_files();
+  void read_default_servers(const std::string& template_text);
   void on_checked(const ShortCommand::Answer& answer);
   void flush();
   void handle(const sidecar::ConfigSync::Event& event);
@@ -67,7 +69,8 @@ class ConfigWriter {
   reactor::StagedFile staged_;
   reactor::Timer timer_;
 
-  std::optional<reactor::FileMark> template_mark_, file_mark_;  // None: to be read at the next poll.
+  std::optional<reactor::FileMark> template_mark_, file_mark_;       // None: to be read at the next poll.
+  std::map<std::string, std::string, std::less<>> reduced_options_;  // By backend; see read_default_servers.
   std::uint64_t seen_changes_ = 0;
   Instant poll_at_{};
   Instant compare_at_{};

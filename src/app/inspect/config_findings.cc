@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "config/settings.h"
+#include "config/server_options.h"
 #include "haproxy/config_advice.h"
 #include "haproxy/config_source.h"
 #include "haproxy/server_options.h"
@@ -113,7 +113,7 @@ admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haprox
                                        [name](const admin::BackendSetup& row) { return row.name < name; });
   if (at != setup.backends.end() && at->name == name) return *at;
   admin::BackendSetup row{std::string(name), settings.server_options, settings.method == config::Method::kSlots};
-  row.options_are_built_in = settings.server_options == config::find_setting("haproxy.server_options")->fallback;
+  row.options_are_built_in = config::are_built_in(settings.server_options);
   for (const config::PoolOptions& of_backend : settings.pools) {
     if (of_backend.pool != name) continue;
     row.server_options = of_backend.server_options;

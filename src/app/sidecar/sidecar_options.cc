@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "config/settings.h"
+#include "config/server_options.h"
 
 namespace shoal::app {
 namespace {
@@ -46,7 +46,7 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
     if (name && !options.policy.pools.full()) options.policy.pools.push_back(*name);
   }
   // config has checked the words.
-  const bool are_built_in = config.haproxy.server_options == config::find_setting("haproxy.server_options")->fallback;
+  const bool are_built_in = config::are_built_in(config.haproxy.server_options);
   options.server_options = *haproxy::ServerOptions::parse(config.haproxy.server_options, are_built_in);
   for (const config::PoolOptions& of_pool : config.haproxy.pools) {
     options.pool_options.push_back(
