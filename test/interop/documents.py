@@ -287,7 +287,8 @@ def sources():
 
 def events_of_the_source():
     """What is logged at info and above, where it can be seen by its form."""
-    said = r'(?:(?:\.|->)(?:info|warn|error)\(|k(?:Info|Warn|Error),|server_line\(|member_words\(|ended\()\s*"([^"]+)"'
+    said = (r'(?:(?:\.|->)(?:info|warn|error)\(|(?<!Severity::)k(?:Info|Warn|Error),|server_line\(|member_words\(|'
+            r'ended\()\s*"([^"]+)"')
     return {event for text in sources() for event in re.findall(said, text)}
 
 
