@@ -408,6 +408,19 @@ def test_a_file_that_haproxy_names_by_another_path_is_checked_with_the_others(sc
 
 
 @test()
+def test_a_sidecar_that_may_not_enter_haproxys_working_directory_writes_the_file(scene):
+    haproxy, closed = Setup(scene, fault=""), scene.path("closed")
+    need_root(scene)
+    os.mkdir(closed, 0o700)
+    for path in (haproxy.folder, haproxy.second):
+        os.chown(path, 65534, 65534)
+    haproxy.run(env={"PWD": closed}, folder=closed)
+    more = written(scene, haproxy)[1]
+    os.chown(more["haproxy"]["template"], 65534, 65534)
+    wait_written(haproxy, as_nobody(scene, scene.sidecar(haproxy, more=more, start=False)))
+
+
+@test()
 def test_a_file_in_a_directory_is_written_before_haproxy_has_started(scene):
     haproxy = Setup(scene)
     haproxy.second.unlink()

@@ -88,8 +88,13 @@ bool FileCheck::on_config_read(const LocatedConfig& config) {
   const auto is_here = [&](const std::string& name) {
     return reactor::is_same_file(config.paths.path_of(name), here.path_of(name));
   };
-  if (!std::all_of(here.names.begin(), here.names.end(), is_here) || file_set_of(here).paths.empty()) return false;
-  if (!reactor::is_same_file(here.directory, config.paths.directory)) here.directory.clear();
+  if (here.names.empty() || !std::all_of(here.names.begin(), here.names.end(), is_here)) return false;
+  is_known_unloaded_ = file_set_of(here).paths.empty();
+  if (is_known_unloaded_) return false;
+  const bool has_relative_name =
+      std::any_of(here.names.begin(), here.names.end(), [](const std::string& name) { return !name.starts_with('/'); });
+  const bool may_enter = reactor::is_same_file(here.directory + "/.", config.paths.directory);
+  if (!may_enter || !(has_relative_name || config.paths.is_directory_certain)) here.directory.clear();
   const bool has_changed = here.names != running_.names || here.directory != running_.directory;
   running_ = std::move(here);
   environment_ = config.environment;
@@ -110,7 +115,7 @@ void FileCheck::start(const std::string& staged, ShortCommand::Done done) {
 /// the new file too, it is enough that the new file passes by itself.
 void FileCheck::check_together(const FileSet& files) {
   run(files, staged_, [this, files](const ShortCommand::Answer& refusal) {
-    if (!is_refusal(refusal) || loads_template()) return finish(refusal);
+    if (!is_refusal(refusal) || files.paths.size() == 1 || loads_template()) return finish(refusal);
     const std::string present = reactor::owner_of(settings_.config_file) ? files.paths[files.written] : "";
     run(files, present, [this, refusal](const ShortCommand::Answer& before) {
       if (!is_refusal(before)) return finish(refusal);
@@ -122,7 +127,8 @@ void FileCheck::check_together(const FileSet& files) {
 /// Nothing says what HAProxy loads; it may not have started yet. A file that fails alone may be one of a directory.
 void FileCheck::check_alone() {
   run({{""}, 0, ""}, staged_, [this](const ShortCommand::Answer& alone) {
-    const FileSet files = is_refusal(alone) ? file_set_of({{parent_directory(settings_.config_file)}}) : FileSet();
+    const FileSet files =
+        is_refusal(alone) && !is_known_unloaded_ ? file_set_of({{parent_directory(settings_.config_file)}}) : FileSet();
     if (files.paths.size() < 2 || !is_trusted(files)) return finish(alone);
     run(files, staged_, [this, alone](const auto& together) { finish(has_passed(together) ? together : alone); });
   });

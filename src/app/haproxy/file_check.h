@@ -51,7 +51,8 @@ class FileCheck {
 
   const config::Haproxy& settings_;
   ShortCommand command_;
-  ConfigPaths running_;  // Of the HAProxy that was last seen to load the file.
+  ConfigPaths running_;             // Of the HAProxy that was last seen to load the file.
+  bool is_known_unloaded_ = false;  // The last HAProxy whose files are known here does not load it.
   haproxy::ConfigEnvironment environment_{.version = {}, .variables = {}, .is_known = false};
   std::string staged_;
   ShortCommand::Done done_;

@@ -125,12 +125,13 @@ class Locator {
     const std::string root = root_of(process_);
     const std::vector<std::string>& named = process_.pid == 0 ? files_ : process_.command.paths;
     ConfigPaths paths{files_.empty() ? named : files_, root, directory_of(process_, root, report_)};
+    paths.is_directory_certain = paths.directory.starts_with("/proc/") && paths.directory.ends_with("/cwd");
     const bool is_relative = std::any_of(named.begin(), named.end(), [](const auto& name) { return name[0] != '/'; });
     if (named.empty()) {
       out_.problem = "HAProxy's process cannot be seen from here, and its socket does not name its files";
     } else if (is_relative && paths.directory.empty()) {
       out_.problem = "HAProxy names its files by relative paths, and its working directory cannot be seen from here";
-    } else if (try_paths(paths, !root.empty() && !(is_relative && !paths.directory.ends_with("/cwd")))) {
+    } else if (try_paths(paths, !root.empty() && (!is_relative || paths.is_directory_certain))) {
       out_.paths.names = named;
       const auto is_written = [&](const std::string& name) {
         return reactor::is_same_file(name, settings_.config_file);

@@ -20,8 +20,9 @@ namespace shoal::app {
 /// Files and directories as HAProxy names them, and how they are reached from here.
 struct ConfigPaths {
   std::vector<std::string> names;
-  std::string root{};       // In front of an absolute name.
-  std::string directory{};  // Where a relative name starts; empty: our own working directory.
+  std::string root{};                 // In front of an absolute name.
+  std::string directory{};            // Where a relative name starts; empty: our own working directory.
+  bool is_directory_certain = false;  // The kernel says so, not $PWD.
 
   [[nodiscard]] std::string path_of(const std::string& name) const;
   /// With each directory replaced by the files that HAProxy loads from it.
