@@ -10,6 +10,7 @@ namespace shoal::sidecar {
 namespace {
 
 constexpr Duration kAddressPoll = 10ms;
+constexpr Duration kReadBeforeWrite = 100ms;   // So that the next file has what an operator has just set by hand.
 constexpr Duration kGoneAfter = 1s;            // Longer than the socket is missing during a reload.
 constexpr std::size_t kDetailQueriesMax = 64;  // Each time that the table is read.
 constexpr std::string_view kCrashedTwice =
@@ -94,6 +95,7 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
   const auto backend = haproxy::BackendName::parse(task.announcement->pool);
   if (!backend) return;
   old_.poll_soon();
+  if (options_.reads_only) next_read_at_ = earlier(next_read_at_, now + kReadBeforeWrite);
   const std::uint32_t previous = table_.last_claimed_by(record);
   if (left_a_server && previous != ServerTable::kNone) schedule_.plan(previous);
 
@@ -448,7 +450,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   const Endpoint endpoint =
       task != nullptr && !server.floor.is_kept() ? task->endpoint() : endpoint_of(server, registry_);
   const std::uint16_t full_weight = goal.weight;
-  const Duration slowstart = options_.server_options_of(server.backend.view()).slowstart();
+  const Duration slowstart = backends_.server_options(server.backend.view()).slowstart();
   schedule_.plan_all_at(earlier(goal.changes_at, SlowStart::apply(now, server, slowstart, goal.weight)));
   std::optional<PlannedStep> planned = saved_.next_step(now, row, goal, endpoint, report);
   if (!planned) {

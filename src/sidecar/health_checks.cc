@@ -26,7 +26,7 @@ bool HealthChecks::checks_first(const Server& server) const {
   const ApplicationCheck& backend = application_checks_[server.backend_number];
   if (options_.check_first || backend.is_configured || backend.is_seen) return true;
   return server.slot.exists() ? server.observed().checks_elsewhere
-                              : options_.server_options_of(server.backend.view()).checks_elsewhere();
+                              : backends_.server_options(server.backend.view()).checks_elsewhere();
 }
 
 bool HealthChecks::may_start(const Server& server) const {

@@ -21,21 +21,27 @@ Instant unclaimed_from(const Server& server, const GoalInputs& inputs) {
 Wanted goal_of_unclaimed(Instant now, const Server& server, const GoalInputs& inputs) {
   const TaskLink& link = server.task;
   Wanted result;
+  // A state file enables a slot and restores its port, but not its address: that is the template's, on loopback. Where
+  // tasks may be there too, a refused connection tells.
+  const Observed& last = server.last_known();
+  const Policy& policy = inputs.options.policy;
+  const bool is_on_loopback = server.slot.exists() && !last.in_maintenance() && last.address.addr.is_loopback();
+  if (is_on_loopback && !policy.allow_loopback && !policy.allow_loopback_keys) {
+    result.goal = Goal::kAbsent;
+    return result;
+  }
   // A server that its own task has replaced waits for nobody.
   const Instant from = link.is_superseded() ? link.unclaimed_since() : unclaimed_from(server, inputs);
   if (now < from) {
     result.changes_at = from;
-    // A state file enables a slot and restores its port, but not its address: that is the template's, on loopback.
-    const Observed& last = server.last_known();
-    if (server.slot.exists() && last.is_enabled() && last.address.addr.is_loopback()) {
+    if (is_on_loopback && last.is_enabled()) {
       result.goal = Goal::kOut;
-      result.ask = inputs.options.policy.allow_loopback || inputs.options.policy.allow_loopback_keys ? Ask::kPlace
-                                                                                                     : Ask::kNothing;
+      result.ask = Ask::kPlace;
     }
     return result;
   }
   const Instant since = link.unclaimed_since() == kNever ? from : std::max(from, link.unclaimed_since());
-  const Instant delete_at = since + inputs.options.policy.grace;
+  const Instant delete_at = since + policy.grace;
   result.ask = link.is_superseded() ? Ask::kNothing : Ask::kFloor;
   result.goal = now >= delete_at ? Goal::kAbsent : Goal::kOut;
   if (result.goal == Goal::kOut) result.changes_at = delete_at;

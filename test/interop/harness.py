@@ -679,7 +679,7 @@ RUNTIME_WHITELIST = re.compile(
     rf"|show stat {_NAME} 4 -?\d+|show stat -1 2 -1|show ssl (ca-file|crl-file|cert)"
     rf"|add server {_ITS_SERVER} ({_ADDRESS})( [a-z0-9.-]+)*"
     rf"|(enable|disable) (server|health) {_ITS_SERVER}"
-    rf"|set server {_ITS_SERVER} (state (ready|drain|maint)|weight \d{{1,3}}%?|health (up|down))"
+    rf"|set server {_ITS_SERVER} (state (ready|drain|maint)|weight \d{{1,3}}%?|health (up|down|stopping))"
     rf"|enable dynamic-cookie backend {_NAME}|set dynamic-cookie-key backend {_NAME} shoal"
     rf"|set maxconn server {_ITS_SERVER} \d+"
     rf"|del server {_ITS_SERVER}")

@@ -248,7 +248,8 @@ void RotationChecker::on_change(World&, std::size_t host, HaproxyProcess&, Hand,
   if (after != nullptr && after->in_maintenance() && after->weight == 0) left_behind_.erase({host, after->name});
 }
 
-void RotationChecker::on_process_end(World&, std::size_t host, HaproxyProcess& process) {
+void RotationChecker::on_process_end(World& world, std::size_t host, HaproxyProcess& process) {
+  ended_at_[host] = world.now();
   if (process.pid() == last_pid_[host]) last_table_[host] = process.pools();
   std::erase_if(left_behind_, [host](const auto& entry) { return entry.first.first == host; });
 }
@@ -272,10 +273,12 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   if (moment_.ends_with(host, stream, text) || !line.takes_out()) return;
   const std::size_t which = world.start_of(host, line.pool(), line.server());
   if (which == Node::kNoStart) return;
-  // A state that is restored takes nothing out: the server has not served in this process.
+  // Restoring a state takes nothing out: the server has not served in this process, or only until the old one's answer.
   const ModelServer* shown = live == nullptr ? nullptr : live->find(line.pool(), line.server());
-  const bool serves = shown != nullptr && shown->serves();
-  if (!serves && line[3] == "state" && marks_.was_marked(host, line.server())) return;
+  const bool has_served = shown != nullptr && (shown->serves() || shown->served_until != Instant{});
+  const bool is_late_mark =
+      marks_.was_marked(host, line.server()) && world.now() - ended_at_[host] < bounds_.seen + bounds_.stale;
+  if (line[3] == "state" && (!has_served || is_late_mark)) return;
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);
   // Such a slot goes as a server of its own would, also when this task has come to its place: it gets another.
@@ -332,6 +335,7 @@ void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream strea
   if (!serves || !only_failed || server == nullptr || !stands_at(*server, start.place)) return;
   if (line.is("del", "server"))
     return world.fail("a server that serves is deleted because gossip failed: " + quoted(text));
+  if (server->in_maintenance()) return;  // It is being restored as one that was out.
   const ModelPool& pool = *live->find_pool(line.pool());
   const bool somebody_stays = std::any_of(pool.servers.begin(), pool.servers.end(), [&](const ModelServer& other) {
     const std::size_t its = world.start_of(other.who());

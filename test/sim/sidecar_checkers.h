@@ -84,6 +84,7 @@ class RotationChecker final : public WorldObserver {
   std::map<std::size_t, Told> told_before_;                       // By node.
   /// Slots whose task has departed or moved, as far as the sidecar knows, and since when; until they are out.
   std::map<std::pair<std::size_t, std::string>, Instant> left_behind_;
+  std::map<std::size_t, Instant> ended_at_;                  // By host: when its last process did.
   std::map<std::size_t, std::uint64_t> last_pid_;            // By host: the process that the sidecar wrote to last,
   std::map<std::size_t, std::deque<ModelPool>> last_table_;  // and its table when it ended.
 };

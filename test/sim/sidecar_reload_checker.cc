@@ -35,6 +35,7 @@ void ReloadChecker::on_process_end(World& world, std::size_t host, HaproxyProces
       const std::size_t which = world.start_of(server.who());
       if (which == Node::kNoStart || !is_settled(world, which, server)) continue;
       if (read_at <= std::max({since, changed_at_[key], told_at_[world.starts()[which].node]})) continue;
+      if (server.is_spare() && changed_at_[key] < world.sidecar_started()) continue;  // To this sidecar it is free.
       expected_.try_emplace(key, Expected{server, which, world.sidecar_started()});
     }
   }
@@ -81,6 +82,7 @@ void ReloadChecker::on_change(World& world, std::size_t host, HaproxyProcess& pr
   if (&process != world.host(host).live() || after == nullptr) return;
   const Key key{host, full_name(pool, *after)};
   changed_at_[key] = world.now();
+  is_down_[key] = after->check_down;
   if (hand != Hand::kShoal) expected_.erase(key);
   forget_outdated(world);
   const auto found = expected_.find(key);

@@ -232,6 +232,11 @@ class FakeHaproxy {
       return server->has_check ? "" : "Health check was not configured on this server, cannot enable.\n";
     }
     if (words[0] == "set" && words[1] == "server" && words.size() == 5) return set(*server, words[3], words[4]);
+    if (words[0] == "set" && words.size() == 7 && words[3] == "addr") {
+      server->addr = words[4];
+      server->port = static_cast<std::uint16_t>(std::atoi(words[6].c_str()));
+      return "IP changed from 'A' to 'B' by 'stats socket command'\n";
+    }
     return "Unknown command, but maybe one of ...\n";
   }
 

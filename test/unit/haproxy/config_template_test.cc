@@ -231,4 +231,12 @@ TEST_CASE("Whatever the template holds, only lines of servers are added, each wh
   CHECK(taken > 5000);
 }
 
+TEST_CASE("A disabled server is written so, and read back") {
+  FileServer disabled = server("web", "shoal-a-1", "10.0.0.7:8080");
+  disabled.is_disabled = true;
+  const std::string text = parsed(kPlain).render({disabled}, some_options).text;
+  CHECK(has(text, " weight 100 disabled check inter 2s\n"));
+  CHECK(parsed(text).found() == std::vector{disabled});
+}
+
 }  // namespace shoal::haproxy::config_template_test

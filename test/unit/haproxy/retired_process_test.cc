@@ -281,4 +281,17 @@ TEST_CASE("A master that does not come back has taken its old workers with it") 
   CHECK(b.now < begun + 2s);
 }
 
+TEST_CASE("On request the table is read first, once, and in as many pieces as it comes") {
+  Bench b;
+  b.process.take_over(b.now, b.info, 1);
+  b.process.read_table();
+  CHECK(b.say("skipped\n> ").empty());
+  CHECK(b.pass(0ms) == "show servers state\n");
+  b.say("1\n# be_id\n3 web\n\n");
+  CHECK(b.effects.table.empty());
+  b.say("> ");
+  CHECK(b.effects.table == "1\n# be_id\n3 web\n");
+  CHECK(b.pass(0ms) == "show info\n");
+}
+
 }  // namespace retired_process_test

@@ -379,4 +379,42 @@ TEST_CASE("How HAProxy's own check ended") {
   CHECK(parse_check("", "web", "a").what.empty());
 }
 
+TEST_CASE("The table tells how long a state has lasted, and what the last check was") {
+  ServerStateReader reader(
+      "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_iweight\n"
+      "3 web 1 a 10.0.0.1 1 0 100 0 7 15 3 3 6 0 0 1 - 8080 - 0 9000 - - 0\n"
+      "3 web 2 b 10.0.0.2 2 0 100 0 0 6 2 3 2 0 0 1 - 8080\n");
+  ServerRow row;
+  REQUIRE(reader.next(row));
+  CHECK(row.unchanged_sec == 7);
+  CHECK(row.check_kind == CheckKind::kApplication);
+  CHECK((row.has_passed_check && row.checks_elsewhere && !row.is_check_disabled));
+  REQUIRE(reader.next(row));
+  CHECK(row.check_kind == CheckKind::kConnect);
+  CHECK((!row.has_passed_check && !row.checks_elsewhere && row.is_check_disabled));
+}
+
+TEST_CASE("Each health can be set, and slowstart can be left out of the options") {
+  const auto line_of = [](const Command& command) {
+    std::uint8_t memory[kLineBytesMax];
+    ByteWriter out{MutableBytes(memory)};
+    REQUIRE(encode(command, out));
+    return std::string(as_text(out.written()));
+  };
+  Command command;
+  command.kind = CommandKind::kSetHealth;
+  command.backend = *BackendName::parse("web");
+  command.server = *ServerName::parse("a");
+  command.health = Health::kUp;
+  CHECK(line_of(command) == "set server web/a health up\n");
+  command.health = Health::kStopping;
+  CHECK(line_of(command) == "set server web/a health stopping\n");
+  const ServerOptions options = *ServerOptions::parse("check slowstart 5s maxconn 2");
+  command.kind = CommandKind::kAddServer;
+  command.address = *Endpoint::parse("10.0.0.1:80");
+  command.options = &options;
+  command.omit_slowstart = true;
+  CHECK(line_of(command) == "add server web/a 10.0.0.1:80 weight 0 check maxconn 2\n");
+}
+
 }  // namespace runtime_codec_test
