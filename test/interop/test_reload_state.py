@@ -246,8 +246,8 @@ def slots_stay(scene, has_state_file):
             f.write(haproxy.tell("show servers state") + "\n")
 
     def used():
-        return {(s.name, s.address, s.port, s.admin & ~4, s.in_rotation) for s in haproxy.servers() or [] if s.weight and
-                (s.port > 1 or s.in_rotation)}
+        return {(s.name, s.address, s.port, s.admin & ~4, s.in_rotation) for s in haproxy.servers() or []
+                if s.weight and (s.port > 1 or s.in_rotation)}
 
     proxy = scene.sidecar(haproxy)
     # One after the other, so that the first slot is the one that is left.
