@@ -46,6 +46,7 @@ bool DrainPoller::add_polls(Instant now, bool polls_all, Batch& batch) {
     const std::size_t at = (cursor_ + n) % draining_.size();
     const Server& server = table_[draining_[at]];
     if (server.id() == 0 || server.retry.expects_row()) continue;
+    if (server.saved.exists() && !server.task.has_record()) continue;  // A slot would be freed before it is restored.
     if (!server.retry.is_taken_out_by(batch.number()) && !(polls_all && stays_out(now, server))) continue;
     if (polls == Batch::kDrainPollsMax || !batch.query_counted_row(draining_[at], server.id())) {
       cursor_ = at;

@@ -171,6 +171,7 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
       case Kind::kRetired:
         crashes_.replaced_on_purpose();
         old_.on_retired(event, backends_, report);
+        slots_.bind_marked_slots(now);
         saved_.on_retired(now, event.slot, session_);
         break;
       case Kind::kOldCount: old_.on_count(event, report); break;
@@ -203,6 +204,7 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
     report.log(EventKind::kSocketLevel, level == haproxy::Level::kUser ? "user" : "operator");
   }
   for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].retry.on_reconnect();
+  if (event.replaced) slots_.bind_marked_slots(now);
   saved_.on_up(now, event.replaced);
   if (event.replaced) on_replaced(now, report);
   if (!event.replaced) crashes_.still_there();
@@ -452,6 +454,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   const std::uint16_t full_weight = goal.weight;
   const Duration slowstart = backends_.server_options(server.backend.view()).slowstart();
   schedule_.plan_all_at(earlier(goal.changes_at, SlowStart::apply(now, server, slowstart, goal.weight)));
+  if (server.saved.exists() && server.observed().is_draining()) drains_.poll_soon(now);
   std::optional<PlannedStep> planned = saved_.next_step(now, row, goal, endpoint, report);
   if (!planned) {
     const NextStep next = next_step(goal, endpoint, server.observed(), now);

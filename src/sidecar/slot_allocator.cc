@@ -28,6 +28,18 @@ bool SlotAllocator::may_take_servers(std::string_view backend) const {
   return note.slots > 0 || (!note.no_dynamic && options_.method != Method::kSlots);
 }
 
+void SlotAllocator::bind_marked_slots(Instant now) {
+  for (std::uint32_t i = 0; i < slots_.size() && options_.may_change_haproxy(); ++i) {
+    const Slot& slot = slots_[i];
+    if (!slot.is_free() || slot.row.weight == 0 || slot.is_fresh()) continue;
+    const std::uint32_t row =
+        table_.find_or_add(table_.backend_name(slot.pool), slot_name(slot.number, registry_.server_prefix()));
+    if (row == ServerTable::kNone) continue;
+    bind(i, row);
+    table_[row].observe_slot(now, slot.row);
+  }
+}
+
 void SlotAllocator::reset() {
   slots_.clear();
   knows_all_used_ = has_read_ && options_.may_change_haproxy();

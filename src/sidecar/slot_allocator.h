@@ -26,6 +26,8 @@ class SlotAllocator {
   [[nodiscard]] bool uses_slots(std::uint32_t backend_number, const haproxy::Traits& traits) const;
   /// False if it is certain that the backend has neither slots nor dynamic servers to offer.
   [[nodiscard]] bool may_take_servers(std::string_view backend) const;
+  /// Before states are saved: a free slot with an operator's mark gets a server, since its task may yet be heard of.
+  void bind_marked_slots(Instant now);
   /// Another process answers, whose slots are all unknown. A server with a saved state keeps its slot.
   void reset();
 

@@ -7,7 +7,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import etcd
-from harness import POOL, check, free_port, http_get, merged, test, wait_until
+from harness import POOL, check, free_port, hold_true, http_get, merged, test, wait_until
 from reloads import ReloadedHAProxy, wait_for_master
 from test_config_file import Reloading
 from test_cookies import COOKIES, ask
@@ -268,7 +268,14 @@ def slots_stay(scene, has_state_file):
 
 @test(seconds=90)
 def test_reload_keeps_each_task_in_its_slot(scene):
-    slots_stay(scene, has_state_file=False)
+    haproxy, proxy = slots_stay(scene, has_state_file=False)
+    before = repr(haproxy.servers()[1:4])
+    proxy.kill()
+    cut_off = scene.sidecar(haproxy, name="cut-off")  # No task knows its port, so it knows of no task.
+    cut_off.log.wait_for('"event":"server in rotation"', 20)
+    hold_true(lambda: repr(haproxy.servers()[1:4]) == before, 1, "the slots as they were")
+    haproxy.reload()
+    wait_until(lambda: repr((haproxy.servers() or [])[1:4]) == before, 15, f"the slots as they were: {before}")
 
 
 @test(seconds=90)

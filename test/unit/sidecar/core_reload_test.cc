@@ -256,6 +256,25 @@ TEST_CASE("A task that is first heard of during a reload gets the slot that it h
   CHECK(h.haproxy().serving("shoal") == 2);
 }
 
+TEST_CASE("Maintenance by hand stays with a slot whose task is heard of only after a reload") {
+  Harness h(with_slots());
+  put_slots(h);
+  h.serve("a", 1);
+  shown(h, "1").admin = 1;
+  h.start_sidecar();
+  h.run(1s);
+  for (int i = 0; i < 2; ++i) {
+    h.haproxy().reload();
+    put_slots(h);
+    h.run(1s);
+  }
+  h.member("a", 1);
+  h.announce("a", Harness::word(1, 1));
+  h.run(1s);
+  CHECK(shown(h, "1").addr + " " + state_of(h, "1") == "10.0.0.1 maint 100");
+  CHECK(h.haproxy().serving("shoal") == 0);
+}
+
 TEST_CASE("A sidecar that starts takes a slot out at once that is enabled at the template's address") {
   Harness h(with_slots());
   put_slots(h);
