@@ -23,6 +23,7 @@ struct BackendSetup {
   std::uint16_t weight_min = 0;
   std::uint16_t weight_max = 0;
   bool options_are_built_in = true;
+  bool has_restarted_task = false;
   friend bool operator==(const BackendSetup&, const BackendSetup&) = default;
 };
 
@@ -61,6 +62,7 @@ void visit(V& v, BackendSetup& x) {
   v("weight_min", x.weight_min);
   v("weight_max", x.weight_max);
   v("options_are_built_in", x.options_are_built_in);
+  v("has_restarted_task", x.has_restarted_task);
 }
 
 template <typename V>

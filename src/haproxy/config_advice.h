@@ -31,6 +31,7 @@ struct BackendUse {
   std::uint16_t weight_min = 0;  // Of its tasks.
   std::uint16_t weight_max = 0;
   bool options_are_built_in = true;  // Nobody has set server_options, so they override nothing on purpose.
+  bool has_restarted_task = false;   // One has been added while the server of its last start had the same address.
 };
 
 struct SidecarUse {
@@ -43,6 +44,9 @@ struct SidecarUse {
   std::vector<std::string> adopt;
   std::vector<BackendUse> backends;
 };
+
+/// The `option` of a check that does more than the sidecar's own connection to a worker, or null.
+[[nodiscard]] const ConfigLine* find_application_check(const Configuration& config, const ConfigSection& backend);
 
 /// A backend of `sidecar` that the configuration lacks is skipped.
 [[nodiscard]] std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar);

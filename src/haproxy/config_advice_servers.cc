@@ -79,6 +79,14 @@ constexpr AdviceText kCookieChanges = {
 constexpr AdviceText kNoCookieValues = {
     Severity::kWarning, "the servers that shoal writes into the backend %0 have no `cookie` value",
     "no client stays with its server", "write `dynamic` on the `cookie` line and a `dynamic-cookie-key`"};
+constexpr AdviceText kSlotsLackCookies = {
+    Severity::kWarning, "the slots of the backend %0 do not each have a `cookie` value of their own",
+    "no client stays with its server",
+    "write `dynamic` on the `cookie` line and a `dynamic-cookie-key`, and no `cookie` on the `server-template` line"};
+constexpr AdviceText kSticksToOneStart = {
+    Severity::kWarning, "a task of the backend %0 was restarted at its address, and `stick` leads to its old server",
+    "its clients are balanced anew at each such restart",
+    "keep clients by `cookie SRV insert indirect nocache dynamic` or by `hash-type consistent`, or use slots"};
 constexpr AdviceText kSticksToSlots = {
     Severity::kWarning, "the `stick-table` of the backend %0 shares the names of slots with its `peers`",
     "another HAProxy may have another task in that slot, so clients change their server",
@@ -212,21 +220,10 @@ void review_slots(ConfigReview& review, const ConfigSection& section, const Serv
   review.report(kSlotsLoseAddress, section, *slots.line, {slots.line->word(at - 1), address});
 }
 
-/// The `option` of a check that does more than the sidecar's own connection to a worker, or null.
-const ConfigLine* deciding_check(const ConfigReview& review, const ConfigSection& section) {
-  const ConfigLine* check = nullptr;
-  bool tcp_check_decides = false;
-  for (const ConfigLine* line : review.lines_of(section)) {
-    if (line->word(0) == "option" && is_one_of(line->word(1), kCheckOptions)) check = line;  // The last one counts.
-    tcp_check_decides |= line->word(0) == "tcp-check" && (line->word(1) == "expect" || mentions(*line, "port"));
-  }
-  return check != nullptr && (check->word(1) != "tcp-check" || tcp_check_decides) ? check : nullptr;
-}
-
 /// `own`: the words of shoal's servers. `is_added`: at run time.
 void review_checks(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own, bool is_added) {
   const ConfigSection& section = *backend.section;
-  const ConfigLine* const check = deciding_check(review, section);
+  const ConfigLine* const check = find_application_check(review.config, section);
   const bool forgets_results = review.sidecar.reloads_for_changes && !loads_state(review, section);
   if (check == nullptr) {
     if (forgets_results && own.has("check") && own.has("port")) {
@@ -287,17 +284,23 @@ void review_persistence(ConfigReview& review, const ReviewedBackend& backend, co
   if (has_cookie) {
     const std::string modes = cookie->text(2);
     const bool has_value = in_file != nullptr && in_file->words.has("cookie");
+    const bool is_dynamic = is_one_of("dynamic", modes) && review.config.find(section, "dynamic-cookie-key") != nullptr;
     if (review.sidecar.reloads_for_changes) {
-      const bool is_dynamic =
-          is_one_of("dynamic", modes) && review.config.find(section, "dynamic-cookie-key") != nullptr;
       if (in_file != nullptr && !has_value && !is_dynamic) review.report(kNoCookieValues, section, *cookie);
     } else if (!is_one_of("insert", modes) && !is_one_of("prefix", modes) && !is_one_of("rewrite", modes)) {
       review.report(kPassiveCookie, section, *cookie, {cookie->word(1)});
-    } else if (has_value && !backend.use->uses_slots) {
+    } else if (backend.use->uses_slots) {
+      // Slots may also be `server` lines with a value each.
+      const bool has_own_values = has_value ? in_file->count == 1 : is_dynamic;
+      if (in_file != nullptr && !has_own_values) review.report(kSlotsLackCookies, section, *cookie);
+    } else if (has_value) {
       review.report(kCookieChanges, section, *in_file->line);
     }
   }
   const bool has_stick_rule = review.config.find(section, "stick") != nullptr;
+  if (has_stick_rule && backend.use->has_restarted_task) {
+    review.report(kSticksToOneStart, section, *review.config.find(section, "stick"));
+  }
   const ConfigLine* const table = review.config.find(section, "stick-table");
   if (backend.use->uses_slots && table != nullptr && has_stick_rule && !word_after(*table, "peers").empty() &&
       word_after(*table, "srvkey") != "addr") {
@@ -374,6 +377,18 @@ void review_backend_servers(ConfigReview& review, const ReviewedBackend& backend
 }
 
 }  // namespace
+
+const ConfigLine* find_application_check(const Configuration& config, const ConfigSection& backend) {
+  const ConfigLine* check = nullptr;
+  for (const ConfigLine* line : config.find_all(backend, "option")) {
+    if (is_one_of(line->word(1), kCheckOptions)) check = line;  // The last one counts.
+  }
+  if (check == nullptr || check->word(1) != "tcp-check") return check;
+  for (const ConfigLine* line : config.find_all(backend, "tcp-check")) {
+    if (line->word(1) == "expect" || mentions(*line, "port")) return check;
+  }
+  return nullptr;
+}
 
 void review_servers(ConfigReview& review) {
   for (const ReviewedBackend& backend : review.backends) {

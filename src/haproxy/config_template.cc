@@ -94,10 +94,10 @@ std::optional<FileServer> read_server(std::string_view line, const BackendName& 
   return out;
 }
 
-std::string with_name(std::string text, std::string_view name) {
-  constexpr std::string_view kName = "{name}";
-  for (std::size_t at = text.find(kName); at != std::string::npos; at = text.find(kName, at + name.size())) {
-    text.replace(at, kName.size(), name);
+std::string replaced(std::string text, std::string_view placeholder, std::string_view value) {
+  for (std::size_t at = text.find(placeholder); at != std::string::npos;
+       at = text.find(placeholder, at + value.size())) {
+    text.replace(at, placeholder.size(), value);
   }
   return text;
 }
@@ -176,17 +176,6 @@ bool ConfigTemplate::has_pool(std::string_view pool) const {
   return std::any_of(markers_.begin(), markers_.end(), [pool](const Marker& m) { return m.pool == pool; });
 }
 
-bool ConfigTemplate::says(std::string_view words) const {
-  for (std::size_t at = text_.find(words); at != std::string::npos; at = text_.find(words, at + 1)) {
-    const std::size_t line = at == 0 ? 0 : text_.rfind('\n', at - 1) + 1;
-    const std::size_t end = at + words.size();
-    const bool is_whole = (at == 0 || kBlanks.find(text_[at - 1]) != std::string_view::npos) &&
-                          kBlanks.find(text_[end]) != std::string_view::npos;
-    if (is_whole && std::string_view(text_).substr(line, at - line).find('#') == std::string_view::npos) return true;
-  }
-  return false;
-}
-
 RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const OptionsOf& options) const {
   std::sort(servers.begin(), servers.end(), [](const FileServer& a, const FileServer& b) {
     return std::pair(a.pool.view(), a.name.view()) < std::pair(b.pool.view(), b.name.view());
@@ -221,7 +210,9 @@ RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const Opt
       out.text += to_text(server->address).view();
       out.text += " id " + std::to_string(id) + " weight " + std::to_string(server->weight);
       if (server->is_disabled) out.text += " disabled";
-      for (const std::string& more : {std::string(words), with_name(marker.words, server->name.view())}) {
+      const std::string own =
+          replaced(replaced(marker.words, "{name}", server->name.view()), "{id}", std::to_string(id));
+      for (const std::string& more : {std::string(words), own}) {
         if (!more.empty()) (out.text += ' ') += more;
       }
       out.text += marker.line_end;

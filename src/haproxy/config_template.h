@@ -6,8 +6,8 @@
 //
 // To HAProxy the marker is a comment, so the template itself is a valid file. It stands in a line of its own in a
 // `backend` or `listen` section, once, and the section names the pool. What stands behind it is written behind the
-// options of each server (`# shoal: servers cookie {name}`), with the server's own name for {name}. All else is left as
-// it is.
+// options of each server (`# shoal: servers cookie {name}`), with its own name for {name} and id for {id}.
+// All else is left as it is.
 //
 // What a render writes below a marker is known again by its form and replaced by the next one; so a written file can
 // be read back, and can serve as a template too. Nothing that came over a network gets into the file but names,
@@ -53,8 +53,6 @@ class ConfigTemplate {
   [[nodiscard]] RenderedConfig render(std::vector<FileServer> servers, const OptionsOf& options) const;
 
   [[nodiscard]] bool has_pool(std::string_view pool) const;
-  /// Some line that is no comment has these words, each with one space behind it or at its end.
-  [[nodiscard]] bool says(std::string_view words) const;
   /// Those that stood below the markers: what an earlier render wrote.
   [[nodiscard]] const std::vector<FileServer>& found() const { return found_; }
 

@@ -81,6 +81,12 @@ void put_add(ByteWriter& out, const Command& command) {
     out.put(" id ");
     put_decimal(out, command.id);
   }
+  // In front, so that the options override them. shoal's default options have them already.
+  if (!command.default_options.empty() &&
+      command.options->text().find(command.default_options) == std::string_view::npos) {
+    out.put(" ");
+    out.put(command.default_options);
+  }
   put_options(out, command);
   if (command.init_down) out.put(" init-state down");
 }

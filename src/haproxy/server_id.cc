@@ -14,6 +14,8 @@ ServerId::ServerId(const Endpoint& endpoint)
     : endpoint_hash_(static_cast<std::uint32_t>(hash64(as_bytes(to_text(endpoint).view())))),
       value_(endpoint_hash_ % (kRingPositions - 1) + 1) {}
 
+bool ServerId::had_predecessor() const { return value_ >= kRingPositions; }
+
 void ServerId::set_endpoint(const Endpoint& endpoint) {
   const ServerId fresh(endpoint);
   if (value_ == 0 || fresh.endpoint_hash_ != endpoint_hash_) *this = fresh;

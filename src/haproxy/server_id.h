@@ -16,6 +16,8 @@ class ServerId {
 
   /// 1 to 2^31-1; 0 without an endpoint.
   [[nodiscard]] std::uint32_t value() const { return value_; }
+  /// Its first id was taken by a server at the same endpoint.
+  [[nodiscard]] bool had_predecessor() const;
   /// Starts afresh if the endpoint is another one.
   void set_endpoint(const Endpoint& endpoint);
   /// Another server of the backend has the id. If that has the same endpoint, the next id has the same points on the

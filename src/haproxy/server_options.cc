@@ -109,13 +109,4 @@ ServerOptions ServerOptions::inheriting(const ServerWords& default_server) const
   return {result, are_built_in_};
 }
 
-ServerOptions ServerOptions::with_defaults(std::string_view defaults) const {
-  ServerWords words(line_text_);
-  const ServerWords more(defaults);
-  for (const ServerWord& word : more.all()) {
-    if (!words.has(word.keyword)) words.set(word);
-  }
-  return {words, are_built_in_};
-}
-
 }  // namespace shoal::haproxy

@@ -27,8 +27,6 @@ class ServerOptions {
   /// With those words of `default-server` that an added server can have, and that fit. They override built-in options
   /// and are overridden by the operator's.
   [[nodiscard]] ServerOptions inheriting(const ServerWords& default_server) const;
-  /// With those of `defaults` whose keyword they do not have. REQUIRES: at most 4 words and 64 bytes.
-  [[nodiscard]] ServerOptions with_defaults(std::string_view defaults) const;
 
   /// For a `server` line in a file.
   [[nodiscard]] const std::string& line_text() const { return line_text_; }
@@ -50,7 +48,7 @@ class ServerOptions {
   ServerOptions(const ServerWords& words, bool are_built_in);
 
   std::string line_text_;
-  FixedString<1120> text_;  // With room for what is added to the longest options.
+  FixedString<1056> text_;  // With room for what is added to the longest options.
   bool are_built_in_ = false;
   bool has_check_ = false;
   Duration inter_ = 2s;  // HAProxy's default.

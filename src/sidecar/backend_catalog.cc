@@ -78,7 +78,6 @@ void BackendCatalog::on_configuration(std::string_view reply, Reporter& report) 
   facts_.read(reply);
   // The written file has no `hash-key`, and its servers must be where the added ones were.
   needs_hash_key_ = haproxy::hashes_ids_twice(session_.info().version) && !options_.writes_file;
-  backend_options_.forget();
   std::string_view fault;
   for (const PoolFact& fact : facts_.all()) {
     if (fault.empty()) fault = haproxy::fault_of_balance(session_.info().version, fact.algorithm);
@@ -86,12 +85,12 @@ void BackendCatalog::on_configuration(std::string_view reply, Reporter& report) 
   if (std::exchange(balance_fault_, fault) != fault && !fault.empty()) report.log(EventKind::kHaproxyFault, fault);
 }
 
-const haproxy::ServerOptions& BackendCatalog::server_options(std::string_view backend) const {
+std::string_view BackendCatalog::default_options(std::string_view backend) const {
   constexpr std::array<std::string_view, 6> kHashes = {"source", "uri", "url_param", "hdr", "rdp-cookie", "hash"};
   const PoolFact* const fact = needs_hash_key_ ? facts_.find(backend) : nullptr;
   const bool hashes =
       fact != nullptr && std::find(kHashes.begin(), kHashes.end(), fact->algorithm.view()) != kHashes.end();
-  return backend_options_.of(backend, hashes ? "hash-key addr-port" : session_.traits().server_defaults);
+  return hashes ? "hash-key addr-port" : session_.traits().server_defaults;
 }
 
 void BackendCatalog::on_tls_files(haproxy::TlsFiles files, std::string_view reply) {

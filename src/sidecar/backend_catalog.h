@@ -39,7 +39,12 @@ class BackendCatalog {
   [[nodiscard]] std::uint32_t id_of(std::string_view backend) const { return facts_.id_of(backend); }
   [[nodiscard]] const FixedVector<PoolFact>& all() const { return facts_.all(); }
   /// With which a server is added to it.
-  [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const;
+  [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const {
+    return backend_options_.server_options(backend);
+  }
+  /// What this release needs besides, unless those say otherwise.
+  [[nodiscard]] std::string_view default_options(std::string_view backend) const;
+  [[nodiscard]] const BackendOptions& options() const { return backend_options_; }
   [[nodiscard]] BackendOptions& options() { return backend_options_; }
 
   // Faults, each with its fix; empty = none is known. REQUIRES: this connection's table has been read.

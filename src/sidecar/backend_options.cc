@@ -1,25 +1,25 @@
 #include "sidecar/backend_options.h"
 
-#include <utility>
-
 namespace shoal::sidecar {
 
 void BackendOptions::begin_batch() {
-  if (!next_default_servers_) return;
-  default_servers_ = std::move(*next_default_servers_);
-  next_default_servers_.reset();
-  forget();
+  if (!next_configs_) return;
+  configs_ = std::move(*next_configs_);
+  next_configs_.reset();
+  merged_.clear();
 }
 
-const haproxy::ServerOptions& BackendOptions::of(std::string_view backend, std::string_view defaults) const {
+const haproxy::ServerOptions& BackendOptions::server_options(std::string_view backend) const {
   const haproxy::ServerOptions& own = options_.server_options_of(backend);
-  const auto inherited = default_servers_.find(backend);
-  const bool inherits = inherited != default_servers_.end();
-  // shoal's default options have all that is needed.
-  if (!inherits && (defaults.empty() || own.text().find(defaults) != std::string_view::npos)) return own;
-  if (const auto known = derived_.find(backend); known != derived_.end()) return known->second;
-  const haproxy::ServerOptions derived = inherits ? own.inheriting(inherited->second) : own;
-  return derived_.emplace(backend, derived.with_defaults(defaults)).first->second;
+  const auto config = configs_.find(backend);
+  if (config == configs_.end() || config->second.default_server.all().empty()) return own;
+  if (const auto known = merged_.find(backend); known != merged_.end()) return known->second;
+  return merged_.emplace(backend, own.inheriting(config->second.default_server)).first->second;
+}
+
+bool BackendOptions::has_application_check(std::string_view backend) const {
+  const auto config = configs_.find(backend);
+  return config != configs_.end() && config->second.has_application_check;
 }
 
 }  // namespace shoal::sidecar

@@ -1,5 +1,5 @@
-// The options with which servers are added to each backend of one HAProxy: those of the settings, what they inherit
-// from `default-server`, and what this HAProxy's release needs.
+// What one HAProxy's configuration file says about the servers of its backends, and the options with which they are
+// added as a result.
 #pragma once
 
 #include <map>
@@ -13,28 +13,34 @@
 
 namespace shoal::sidecar {
 
-/// By backend, for those that have any.
-using DefaultServers = std::map<std::string, haproxy::ServerWords, std::less<>>;
+struct BackendConfig {
+  haproxy::ServerWords default_server;  // Empty unless haproxy.inherit_default_server is set.
+  bool has_application_check = false;   // Its check does more than connect: `option httpchk` and the like.
+};
+/// By backend, for those of which there is something to say.
+using BackendConfigs = std::map<std::string, BackendConfig, std::less<>>;
 
 class BackendOptions {
  public:
   explicit BackendOptions(const Options& options) : options_(options) {}
 
   /// In force from the next batch on, since the commands under way borrow their options.
-  void set_default_servers(DefaultServers servers) { next_default_servers_ = std::move(servers); }
+  void set_configs(BackendConfigs configs) { next_configs_ = std::move(configs); }
   /// REQUIRES: no command is under way.
   void begin_batch();
-  /// The settings or the HAProxy process have changed. REQUIRES: no command is under way.
-  void forget() { derived_.clear(); }
+  /// REQUIRES: no command is under way.
+  void on_settings_changed() { merged_.clear(); }
 
-  /// Valid until one of the two above. `defaults`: what this release needs, unless the options say otherwise.
-  [[nodiscard]] const haproxy::ServerOptions& of(std::string_view backend, std::string_view defaults) const;
+  /// Valid until one of the two above.
+  [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const;
+  [[nodiscard]] bool has_application_check(std::string_view backend) const;
 
  private:
   const Options& options_;
-  DefaultServers default_servers_;
-  std::optional<DefaultServers> next_default_servers_;
-  mutable std::map<std::string, haproxy::ServerOptions, std::less<>> derived_;  // Where they differ from the settings.
+  BackendConfigs configs_;
+  std::optional<BackendConfigs> next_configs_;
+  // Made when they are first needed: a file may have thousands of backends that never get a task.
+  mutable std::map<std::string, haproxy::ServerOptions, std::less<>> merged_;
 };
 
 }  // namespace shoal::sidecar

@@ -52,7 +52,7 @@ void Core::take_new_options(Instant now) {
   options.adopt = new_options_->adopt;
   options.reconcile_interval = new_options_->reconcile_interval;
   new_options_.reset();
-  for (HaproxyInstance& proxy : proxies_) proxy.backend_options().forget();
+  for (HaproxyInstance& proxy : proxies_) proxy.backend_options().on_settings_changed();
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     if (registry_[i].used) fact_changed(now, i);
   }

@@ -48,15 +48,9 @@ class Core final {
   /// Other settings for who may join which backend, new servers, the floor, grace and the interval; of all others the
   /// old ones stay. In force as soon as no command is under way.
   void change(Instant now, const Options& options, Outbox& out);
-  /// What the servers that are added to this HAProxy from now on inherit (haproxy.inherit_default_server).
-  void set_default_servers(std::size_t proxy, DefaultServers servers) {
-    proxies_[proxy].backend_options().set_default_servers(std::move(servers));
-  }
-
-  /// From that HAProxy's configuration: whether the backend's health check does more than connect (`option httpchk`,
-  /// `tcp-check` and the like). Then a new server gets no request before it has passed. Holds until it is set again.
-  void set_application_check(std::size_t proxy, const haproxy::BackendName& backend, bool has_one) {
-    proxies_[proxy].set_application_check(backend, has_one);
+  /// What that HAProxy's configuration file says. It applies to the servers that are added from now on.
+  void set_backend_configs(std::size_t proxy, BackendConfigs configs) {
+    proxies_[proxy].backend_options().set_configs(std::move(configs));
   }
 
   // Records. What the queries write into the registry is acted upon with the next input.

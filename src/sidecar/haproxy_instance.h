@@ -48,9 +48,6 @@ class HaproxyInstance final {
   void on_task_changed(Instant now, std::uint32_t record, const Wanted& goal, bool left_a_server);
   /// Any server may need another step than before.
   void plan_all() { schedule_.plan_all(); }
-  void set_application_check(const haproxy::BackendName& backend, bool has_one) {
-    checks_.set_application_check(backend, has_one);
-  }
   /// Asks HAProxy for its servers' request counts, with the next batch.
   void count_requests() { requests_.set_wanted(session_.is_up()); }
   /// Ends every input: sends the next batch, if one is due.

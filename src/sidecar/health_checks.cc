@@ -7,24 +7,19 @@
 
 namespace shoal::sidecar {
 
-void HealthChecks::set_application_check(const haproxy::BackendName& backend, bool has_one) {
-  const std::uint32_t number = has_one ? table_.number_backend(backend) : table_.backend_number(backend.view());
-  if (number < ServerTable::kBackendsMax) application_checks_[number].is_configured = has_one;
-}
-
 void HealthChecks::on_table() {
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     Server& server = table_[row];
     const Observed& observed = server.observed();
     if (observed.is_up()) server.check.is_awaited_ = false;
     if (observed.check_kind == haproxy::CheckKind::kUnknown || server.adoption.is_foreign()) continue;
-    application_checks_[server.backend_number].is_seen = observed.check_kind == haproxy::CheckKind::kApplication;
+    shows_application_check_[server.backend_number] = observed.check_kind == haproxy::CheckKind::kApplication;
   }
 }
 
 bool HealthChecks::checks_first(const Server& server) const {
-  const ApplicationCheck& backend = application_checks_[server.backend_number];
-  if (options_.check_first || backend.is_configured || backend.is_seen) return true;
+  if (options_.check_first || shows_application_check_[server.backend_number]) return true;
+  if (backends_.options().has_application_check(server.backend.view())) return true;
   return server.slot.exists() ? server.observed().checks_elsewhere
                               : backends_.server_options(server.backend.view()).checks_elsewhere();
 }

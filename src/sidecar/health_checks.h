@@ -27,9 +27,7 @@ class HealthChecks {
         schedule_(schedule),
         poll_(options.check_poll_min) {}
 
-  /// From haproxy.cfg: whether the backend's check does more than connect (`option httpchk` and the like).
-  void set_application_check(const haproxy::BackendName& backend, bool has_one);
-  /// The table has been read. The results of checks show the same, once one has run.
+  /// The table has been read. The result of a check shows whether it does more than connect.
   void on_table();
   /// No request before its check has passed: by `verify = "check"`, or as that tests more than the sidecar's connect.
   [[nodiscard]] bool checks_first(const Server& server) const;
@@ -55,11 +53,7 @@ class HealthChecks {
   Crashes& crashes_;
   PlanSchedule& schedule_;
   Duration poll_;
-  struct ApplicationCheck {
-    bool is_configured;
-    bool is_seen;
-  };
-  ZeroedArray<ApplicationCheck> application_checks_{ServerTable::kBackendsMax + 1};  // By backend number.
+  ZeroedArray<bool> shows_application_check_{ServerTable::kBackendsMax + 1};  // By backend number.
 };
 
 }  // namespace shoal::sidecar

@@ -69,6 +69,7 @@ class ServerRetry {
   [[nodiscard]] haproxy::Outcome refusal() const { return refusal_; }
   [[nodiscard]] std::string_view refusal_text() const { return refusal_text_; }
   [[nodiscard]] std::uint32_t id() const { return id_.value(); }
+  [[nodiscard]] bool had_predecessor() const { return id_.had_predecessor(); }
 
  private:
   void back_off(Instant now, Duration first, const RetryPolicy& policy);

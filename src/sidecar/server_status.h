@@ -43,6 +43,7 @@ struct ServerView {
   std::uint64_t requests_now = 0;  // These two are as fresh as RequestCounter::counted_at.
   std::uint64_t requests = 0;
   std::string_view refusal;
+  bool had_predecessor = false;  // At its endpoint, when it was added.
   bool held = false;            // In rotation although `wanted` says otherwise, because of the floor.
   Instant held_until = kNever;  // If it stays silent until then; kNever = without limit.
 };

@@ -35,7 +35,7 @@ haproxy::SidecarUse use_of(const haproxy::Configuration& config, const admin::Si
   use.adopt = setup.adopt;
   for (const admin::BackendSetup& row : setup.backends) {
     use.backends.push_back({row.name, row.server_options, row.uses_slots, row.tasks, row.weight_min, row.weight_max,
-                            row.options_are_built_in});
+                            row.options_are_built_in, row.has_restarted_task});
     const haproxy::ConfigSection* const section = setup.inherits_default_server ? config.backend(row.name) : nullptr;
     if (section == nullptr) continue;
     const auto own = haproxy::ServerOptions::parse(row.server_options, row.options_are_built_in);

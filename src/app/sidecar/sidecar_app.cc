@@ -27,6 +27,7 @@
 #include "app/sidecar/sidecar_words.h"
 #include "base/stop_time.h"
 #include "config/cli.h"
+#include "haproxy/config_advice.h"
 #include "reactor/connect_probe.h"
 #include "reactor/descriptor_limit.h"
 #include "reactor/hang_ups.h"
@@ -58,11 +59,15 @@ sidecar::TalkOptions talk_options(const config::Config& config, const Endpoint& 
   return options;
 }
 
-sidecar::DefaultServers default_servers_in(const haproxy::Configuration& config) {
-  sidecar::DefaultServers out;
+sidecar::BackendConfigs backend_configs_in(const haproxy::Configuration& config, bool inherits_default_server) {
+  sidecar::BackendConfigs out;
   for (const haproxy::ConfigSection& section : config.sections()) {
-    if (section.is_backend() && config.find(section, "default-server") != nullptr) {
-      out.try_emplace(section.name, default_server_of(config, section));
+    if (!section.is_backend()) continue;
+    sidecar::BackendConfig backend{
+        inherits_default_server ? default_server_of(config, section) : haproxy::ServerWords(),
+        haproxy::find_application_check(config, section) != nullptr};
+    if (backend.has_application_check || !backend.default_server.all().empty()) {
+      out.try_emplace(section.name, std::move(backend));
     }
   }
   return out;
@@ -276,10 +281,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     config_writer_.on_config_read(located);
     // If the new process's files cannot be read, what the last one's said is the best that is known.
     if (!located.is_found()) return;
-    const haproxy::Configuration config = located.parse();
-    if (config_.haproxy.inherit_default_server) {
-      tell_core([&](auto& core, Instant, auto&) { core.set_default_servers(proxy, default_servers_in(config)); });
-    }
+    auto configs = backend_configs_in(located.parse(), config_.haproxy.inherit_default_server);
+    tell_core([&](auto& core, Instant, auto&) { core.set_backend_configs(proxy, std::move(configs)); });
   }
   void on_connection_released(std::size_t proxy) override {
     tell_core([&](auto& core, Instant now, auto& out) { core.on_connected(now, proxy, haproxy::Stream::kMain, out); });

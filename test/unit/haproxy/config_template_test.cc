@@ -8,6 +8,7 @@
 
 #include "base/rng.h"
 
+#include "haproxy/config_reader.h"
 #include "haproxy/server_id.h"
 
 namespace shoal::haproxy::config_template_test {
@@ -113,6 +114,15 @@ TEST_CASE("Words behind a marker may hold the server's name, for a cookie of its
                         .render({server("web", "shoal-a-1", "10.0.0.7:80")}, no_options)
                         .text;
   CHECK(has(text, " weight 100 cookie shoal-a-1 track shoal-a-1 {}\n"));
+  const auto cookie_of = [](std::string_view name) {
+    const std::string file = parsed("backend web\n# shoal: servers cookie s{id}\n")
+                                 .render({server("web", name, "10.0.0.7:80")}, no_options)
+                                 .text;
+    return file.substr(file.rfind("cookie"));
+  };
+  CHECK(cookie_of("shoal-a-1") ==
+        "cookie s" + std::to_string(ServerId(*Endpoint::parse("10.0.0.7:80")).value()) + "\n");
+  CHECK(cookie_of("shoal-a-2") == cookie_of("shoal-a-1"));  // A restart keeps it.
 }
 
 TEST_CASE("Line ends and encodings are as people save them") {
@@ -141,15 +151,18 @@ TEST_CASE("A written file is read back, and rendered anew it is the same or has 
 }
 
 TEST_CASE("What a template says is found outside of comments, as whole words") {
-  const auto says = [](const char* line) {
-    return parsed("backend web\n# shoal: servers\n" + std::string(line)).says("option idle-close-on-response");
+  const auto says = [](const char* line, const char* keyword = "option idle-close-on-response") {
+    const ConfigFile file{"t",
+                          parsed("backend web\n# shoal: servers\n" + std::string(line)).render({}, no_options).text};
+    const Configuration config = Configuration::read({&file, 1}, {});
+    return config.find(config.sections().back(), keyword) != nullptr;
   };
   CHECK(says("  option idle-close-on-response"));
   CHECK(says("\toption idle-close-on-response # Old ones linger.\r\n"));
   CHECK(!says("  # option idle-close-on-response\n"));
   CHECK(!says("  option idle-close-on-responses\n"));
   CHECK(!says("  nooption idle-close-on-response\n"));
-  CHECK(parsed("hard-stop-after 5s\nbackend web\n# shoal: servers\n").says("hard-stop-after"));
+  CHECK(says("global\nhard-stop-after 5s\n", "hard-stop-after"));
 }
 
 TEST_CASE("Two servers whose ids collide get different ones, for HAProxy refuses a file in which they are the same") {

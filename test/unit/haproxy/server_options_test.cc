@@ -58,11 +58,6 @@ TEST_CASE("A word of `default-server` that is unsafe on the socket or does not f
   CHECK(inherit({"source", "::", "usesrc", "client"}) == "source :: usesrc client maxconn 5");
 }
 
-TEST_CASE("The operator's `hash-key` stays") {
-  CHECK(ServerOptions::parse("check").value().with_defaults("hash-key addr-port").text() == "check hash-key addr-port");
-  CHECK(ServerOptions::parse("hash-key id").value().with_defaults("hash-key addr-port").text() == "hash-key id");
-}
-
 TEST_CASE("No separator, quote, escape or control byte of the socket gets through") {
   for (int byte = 0; byte < 256; ++byte) {
     const char c = static_cast<char>(byte);

@@ -9,7 +9,7 @@ namespace shoal::sidecar::backend_options_test {
 TEST_CASE("Each HAProxy's servers inherit from its own `default-server`, and follow changed settings") {
   Options options = Harness::default_options(2);
   Harness h(options);
-  h.core->set_default_servers(1, {{"shoal", haproxy::ServerWords("send-proxy")}, {"other", {}}});
+  h.core->set_backend_configs(1, {{"shoal", {haproxy::ServerWords("send-proxy")}}, {"other", {}}});
   h.serve("web-1", 1);
   CHECK(h.sent("send-proxy", 0) == 0);
   CHECK(h.sent(" send-proxy check inter 2s ", 1) == 1);
@@ -24,14 +24,14 @@ TEST_CASE("Each HAProxy's servers inherit from its own `default-server`, and fol
 TEST_CASE("What commands under way have borrowed stays until the next batch") {
   const Options options = Harness::default_options();
   BackendOptions backends(options);
-  backends.set_default_servers({{"web", haproxy::ServerWords("tfo")}});
+  backends.set_configs({{"web", {haproxy::ServerWords("tfo")}}});
   backends.begin_batch();
-  const haproxy::ServerOptions& borrowed = backends.of("web", "");
-  backends.set_default_servers({});
-  CHECK(&backends.of("web", "") == &borrowed);
+  const haproxy::ServerOptions& borrowed = backends.server_options("web");
+  backends.set_configs({});
+  CHECK(&backends.server_options("web") == &borrowed);
   CHECK(borrowed.text().starts_with("tfo "));
   backends.begin_batch();
-  CHECK(backends.of("web", "").text() == options.server_options.text());
+  CHECK(backends.server_options("web").text() == options.server_options.text());
 }
 
 TEST_CASE("Before 3.0 a server gets the idle pool that a `server` line has, unless its options choose another") {
@@ -43,8 +43,8 @@ TEST_CASE("Before 3.0 a server gets the idle pool that a `server` line has, unle
     h.serve("web-1", 1);
     return h.sent(expected);
   };
-  CHECK(sent_with("2.6.12", "check", "check pool-max-conn -1 pool-purge-delay 5s") == 1);
-  CHECK(sent_with("2.6.12", "pool-max-conn 0", "pool-max-conn 0 pool-purge-delay 5s") == 1);
+  CHECK(sent_with("2.6.12", "check", " pool-max-conn -1 pool-purge-delay 5s check") == 1);
+  CHECK(sent_with("2.6.12", "pool-max-conn 0", "pool-purge-delay 5s pool-max-conn 0") == 1);
   CHECK(sent_with("3.0.11", "check", "pool-") == 0);
 }
 

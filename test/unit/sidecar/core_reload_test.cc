@@ -196,7 +196,7 @@ TEST_CASE("A server that was up is added without slowstart, and shoal ramps it w
 TEST_CASE("A new server waits for a check that tests more than a connection; one that was up does not") {
   for (const bool has_port : {false, true}) {
     Harness h(with_options(has_port ? "check port 9000" : "check"));
-    if (!has_port) h.core->set_application_check(0, *haproxy::BackendName::parse("shoal"), true);
+    if (!has_port) h.core->set_backend_configs(0, {{"shoal", {{}, true}}});
     h.member("a", 1);
     h.announce("a", Harness::word(1, 1));
     h.run(50ms);

@@ -714,7 +714,7 @@ TEST_CASE("A pool with options of its own gets those in place of the general one
   Harness h(options);
   h.run(10ms);
   h.serve("web-1", 1);
-  CHECK(h.haproxy().commands[0].ends_with(" maxconn 5 pool-max-conn -1 pool-purge-delay 5s"));
+  CHECK(h.haproxy().commands[0].ends_with(" maxconn 5"));
   CHECK(h.sent("check") == 0);
   CHECK(h.sent("enable health") == 0);
 }
