@@ -87,6 +87,8 @@ class ConfigParser {
       variable.is_certain = variable.value && (name == "HAPROXY_LOCALPEER" || name == "HAPROXY_STARTUP_VERSION");
     }
     const std::optional<Version> version = parse_version(environment.version);
+    out.skips_unset_list = !version || !(*version < Version{2, 9});
+    out.skips_empty_list = !version || !(*version < Version{3, 3});
     for (const auto& [name, since] : kLogFormatVariables) {
       if (!version || !(*version < since)) out.entry(name) = {"$" + std::string(name)};
     }
@@ -237,14 +239,16 @@ class ConfigParser {
   }
 
   void reset_variables(const ConfigLine& line, bool counts) {
-    ConfigVariables kept{.others_are_unset = line.is_certain, .bytes_left = variables_.bytes_left};
-    for (const std::string_view name : {".FILE", ".SECTION"}) kept.entry(name) = variables_.entry(name);
-    for (std::size_t i = 1; i < line.words.size(); ++i) kept.entry(line.word(i)) = variables_.entry(line.word(i));
     if (!counts) return;
-    for (const auto& [name, variable] : variables_.by_name) {
-      if (variable.was_read && !kept.by_name.contains(name)) changed_after_use_.push_back(name);
+    for (std::size_t i = 1; i < line.words.size(); ++i) variables_.entry(line.word(i));
+    for (auto entry = variables_.by_name.begin(); entry != variables_.by_name.end();) {
+      const std::string& name = entry->first;
+      const bool is_kept =
+          name == ".FILE" || name == ".SECTION" || std::count(line.words.begin() + 1, line.words.end(), name) > 0;
+      if (!is_kept && entry->second.was_read) changed_after_use_.push_back(name);
+      entry = is_kept ? std::next(entry) : variables_.by_name.erase(entry);
     }
-    variables_ = std::move(kept);
+    variables_.others_are_unset = line.is_certain;
   }
 
   const ConfigEnvironment& environment_;

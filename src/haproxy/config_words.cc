@@ -20,10 +20,10 @@ class LineSplitter {
       if (c == '\0' || c == '\r' || (c == '#' && quote_ == '\0')) break;
       if (quote_ == '\0' && (c == '"' || c == '\'')) {
         quote_ = c;
-        has_word_list_ = false;
+        may_be_no_word_ = false;
       } else if (c == quote_) {
         quote_ = '\0';
-        is_in_word_ = is_in_word_ || !has_word_list_;  // "" is a word, "${EMPTY[*]}" is none.
+        is_in_word_ = is_in_word_ || !may_be_no_word_;  // "" is a word.
       } else if (c == '\\' && quote_ != '\'') {
         add(escaped());
       } else if (c == '$' && quote_ == '"') {
@@ -83,7 +83,6 @@ class LineSplitter {
     const std::string_view name = rest_.substr(0, length);
     rest_.remove_prefix(length);
     const bool is_word_list = has_braces && skip("[*]");
-    has_word_list_ = has_word_list_ || is_word_list;
 
     const ConfigVariable& variable = variables_.read(name);
     std::optional<std::string_view> value = variable.value;
@@ -93,6 +92,7 @@ class LineSplitter {
       if (!value) value = fallback;
     }
     if (has_braces) skip("}");
+    if (is_word_list && (value ? variables_.skips_empty_list : variables_.skips_unset_list)) may_be_no_word_ = true;
 
     const bool fits = !value || value->size() <= variables_.bytes_left;
     out_.is_certain = out_.is_certain && variable.is_certain && fits;
@@ -113,7 +113,7 @@ class LineSplitter {
   std::string word_;
   char quote_ = '\0';
   bool is_in_word_ = false;
-  bool has_word_list_ = false;  // Within the quotes that are open.
+  bool may_be_no_word_ = false;  // Within the quotes that are open.
 };
 
 }  // namespace

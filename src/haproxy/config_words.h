@@ -29,6 +29,10 @@ struct ConfigVariables {
   bool others_are_unset = true;                // False: nothing is known of those that are not listed.
   std::size_t bytes_left = kMaxExpandedBytes;  // For all expansions: `setenv A "$A$A"` doubles with each line.
 
+  // Whether "${NAME[*]}" is no word at all, instead of an empty one that ends the line.
+  bool skips_unset_list = true;  // Since 2.9.
+  bool skips_empty_list = true;  // Since 3.3.
+
   /// Adds the variable if it is not listed.
   ConfigVariable& entry(std::string_view name);
   /// As entry(), and notes that something depends on it.

@@ -198,8 +198,8 @@ def test_doctor_reads_what_only_root_may_with_the_sidecars_settings(scene):
     errors = [f for f in found if f["severity"] == "error"]
     check(len(errors) == 1 and "send-proxy-v2" in errors[0]["seen"], f"root finds {found}")
     check("`ssl" not in errors[0]["seen"] and NOT_CHECKED not in json.dumps(found), f"root finds {found}")
-    said = subprocess.run([*NOBODY, sidecar.binary, "doctor", "--control-socket", sidecar.settings["control"]["socket"]],
-                          capture_output=True, text=True, timeout=30, check=False, env=CLEAN).stdout
+    words = [*NOBODY, sidecar.binary, "doctor", "--control-socket", sidecar.settings["control"]["socket"]]
+    said = subprocess.run(words, capture_output=True, text=True, timeout=30, check=False, env=CLEAN).stdout
     check(NOT_CHECKED in said and "haproxy.config_paths" in said, f"the sidecar's user is told: {said}")
 
 
@@ -301,7 +301,8 @@ def test_what_is_no_regular_file_holds_nothing_up(scene):
     os.mkfifo(scene.path("fifo"))
     with open(scene.path("huge"), "wb") as f:
         f.truncate(1 << 30)
-    for number, path in enumerate((scene.path("fifo"), scene.path("huge"), "/dev/zero", "/dev/stdin", str(haproxy.first))):
+    paths = (scene.path("fifo"), scene.path("huge"), "/dev/zero", "/dev/stdin", str(haproxy.first))
+    for number, path in enumerate(paths):
         sidecar = started(scene.sidecar(haproxy, name=f"proxy{number}", more={"haproxy": {"config_paths": [path]}}))
         finding, _ = wait_for(sidecar, "haproxy.config_paths: ")
         check("is checked instead" in finding["matters"], f"{path}: {finding}")
@@ -315,12 +316,14 @@ def tricky_lines(rng, depth=0):
     def condition(level=0):
         kind = rng.randrange(8 if level < 3 else 4)
         if kind >= 4:
-            return ["!{}", "( {} )", "{} && {}", "{} || {}"][kind - 4].format(condition(level + 1), condition(level + 1))
+            form = ["!{}", "( {} )", "{} && {}", "{} || {}"][kind - 4]
+            return form.format(condition(level + 1), condition(level + 1))
         name, version = rng.choice("ABEUSP"), rng.choice(["2.4", "2.6.12", "2.6.13", "2.7-dev1", "3.0", "3.1", "9"])
         return rng.choice([f"defined({name})", f'streq("${name}",a)', f'strneq("${{{name}-a}}",a)', "0", "1", "0x10",
                            f"version_atleast({version})", f"version_before({version})", "streq(\\'a,b\\',a)",
                            'streq("${.SECTION}",global)', "defined(HAPROXY_HTTP_LOG_FMT)"])
-    parts = ["x", "'y'", '"z"', '"$A"', '"${B}"', '"${U-u}"', '"${E-e}"', '"$S"', '"$P"', '"${.LINE}"', "\\x41", '""', "''"]
+    parts = ["x", "'y'", '"z"', '"$A"', '"${B}"', '"${U-u}"', '"${E-e}"', '"$S"', '"$P"', '"${.LINE}"',
+             "\\x41", '""', "''"]
     lines = []
     for _ in range(rng.randrange(2, 5)):
         kind = rng.randrange(6)
@@ -335,7 +338,8 @@ def tricky_lines(rng, depth=0):
         else:
             name = f"b{rng.randrange(10 ** 9)}" + "".join(rng.choices(parts, k=3))
             lines.append(rng.choice(["backend {}", "\t'backend'  {}#x", '"back"end {} # "', '"${{L[*]}}"{}',
-                                     "backend {}\r", "# backend {}"]).format(name))
+                                     "backend {}\r", "# backend {}", '"${{U[*]}}" backend {}',
+                                     '"${{E[*]}}" backend {}']).format(name))
     return lines
 
 

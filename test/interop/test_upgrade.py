@@ -14,6 +14,8 @@ import offer_cluster
 from harness import (KEY_TEXT, POOL, SHOAL, Failure, HAProxy, Log, RotationWatch, Say, check, free_port, hold_true,
                      test, wait_until)
 from load import Load
+from test_config_reading import Setup, started
+from test_doctor import doctor
 
 TASKS = 4
 
@@ -257,3 +259,12 @@ def test_during_an_upgrade_both_programs_serve_the_etcd_keys_of_both(scene, comm
         etcd.wait_served(haproxy, *ports, timeout=40)
     then, now = ({s.port: s.name for s in haproxy.servers() if s.port in ports} for haproxy in haproxies)
     check(then == now, f"the same keys give other servers: {then}, now {now}")
+
+
+@offer.for_later_releases
+@test()
+def test_doctor_checks_haproxys_configuration_for_a_released_sidecar(scene, commit):
+    haproxy = Setup(scene).run()
+    sidecar = started(start(scene.sidecar(haproxy, start=False), program_of(commit)))
+    found = [f for f in doctor("-c", sidecar.config) if f["severity"] == "error"]
+    check(len(found) == 1 and found[0]["about"].endswith(haproxy.fault_at), f"the errors are {found}")

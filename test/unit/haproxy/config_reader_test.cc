@@ -43,7 +43,7 @@ TEST_CASE("a line is split as HAProxy splits it") {
       {R"(a "b # 'c'" 'd "e" \t $A')", {"a", "b # 'c'", R"(d "e" \t $A)"}},
       {R"(a\t\n\r\\\'\" \x41\x4 \1 \$ "\$A" \)", {"a\t\n\r\\'\"", R"(A\x4)", R"(\1)", R"(\$)", "$A", "\\"}},
       {R"(k $A "$A.b" "${A}b" "${NONE-c d}" "x${EMPTY-c}")", {"k", "$A", "a.b", "ab", "c d", "x"}},
-      {R"(k "${LIST[*]}" "$LIST" "${NONE[*]}" "${NONE[*]-p q}")", {"k", "x", "y", "x  y", "p", "q"}},
+      {R"(k "${LIST[*]}" "$LIST" "${NONE[*]-p q}")", {"k", "x", "y", "x  y", "p", "q"}},
       {R"(k "${.FILE}" "${.LINE}" "${.SECTION}")", {"k", "f.cfg", "2", "b"}},
       {R"(k "$NONE" lost)", {"k"}},
       {R"(k "" lost)", {"k"}},
@@ -53,6 +53,13 @@ TEST_CASE("a line is split as HAProxy splits it") {
     CAPTURE(line);
     CHECK(words_of(line) == words);
   }
+}
+
+TEST_CASE("a list without words ends the line in older versions") {
+  const std::string text = "global\nk \"${NONE[*]}\" a \"${EMPTY[*]}\" b\n";
+  CHECK(lines_of(read(text, {"2.6.12", {"EMPTY="}})) == "k;");
+  CHECK(lines_of(read(text, {"3.2.1", {"EMPTY="}})) == "k a;");
+  CHECK(lines_of(read(text, {"3.3.0", {"EMPTY="}})) == "k a b;");
 }
 
 TEST_CASE("conditions") {
