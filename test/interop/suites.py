@@ -4,8 +4,8 @@
 EXTRA = """background documents ecs etcd_compose examples image launchers look packaging page passed_socket services
     upgrade worker_environment zoo""".split()
 # HAProxy's version has a say.
-OF_HAPROXY = """accept check churn config_file config_reading cookies documents dry_run external_check
-    haproxy_answers haproxy_versions hold migrating old_process operator refusals reload renewal restart rotation services
+OF_HAPROXY = """accept check churn config_file config_reading cookies documents dry_run external_check haproxy_answers
+    haproxy_versions hold migrating old_process operator refusals reload renewal restart rotation services
     sidecar_killed look retries slots sorry status stop storm supervised traps worker_restart zero_drop""".split()
 # No request may fail: these run on every HAProxy.
 UNDER_LOAD = "churn reload renewal restart retries services worker_restart zero_drop".split()
