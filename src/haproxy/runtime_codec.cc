@@ -29,6 +29,16 @@ std::uint32_t number_or_zero(std::string_view text) {
   return parse_number(text, value) ? value : 0;
 }
 
+/// Returns how many there are. Most have one character, for which a search costs several times as much as this loop.
+std::size_t split_columns(std::string_view line, std::array<std::string_view, kStateColumnsRead>& column) {
+  std::size_t count = 0;
+  for (std::size_t begin = 0, end = 0; begin < line.size() && count < column.size(); begin = ++end) {
+    while (end < line.size() && line.data()[end] != ' ') ++end;
+    column[count++] = {line.data() + begin, end - begin};
+  }
+  return count;
+}
+
 void read_check_columns(const std::array<std::string_view, kStateColumnsRead>& column, ServerRow& row) {
   constexpr std::uint32_t kLayer4Ok = 6, kFirstOfLayer7 = 12;  // srv_check_status
   constexpr std::uint32_t kPassed = 3;                         // srv_check_result
@@ -459,11 +469,10 @@ ServerStateReader::ServerStateReader(std::string_view reply) : rest_(reply) {
 
 bool ServerStateReader::next(ServerRow& row) {
   while (is_table_ && !rest_.empty()) {
-    std::string_view line = take_line(rest_);
+    const std::string_view line = take_line(rest_);
     if (line.empty() || line.front() == '#') continue;
     std::array<std::string_view, kStateColumnsRead> column;
-    std::size_t columns = 0;
-    while (columns < column.size() && !line.empty()) column[columns++] = take_word(line, ' ');
+    const std::size_t columns = split_columns(line, column);
     row = ServerRow{};
     row.backend = column[1];
     row.server = column[3];
