@@ -45,9 +45,6 @@ struct SidecarUse {
   std::vector<BackendUse> backends;
 };
 
-/// The `option` of a check that does more than the sidecar's own connection to a worker, or null.
-[[nodiscard]] const ConfigLine* find_application_check(const Configuration& config, const ConfigSection& backend);
-
 /// A backend of `sidecar` that the configuration lacks is skipped.
 [[nodiscard]] std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar);
 

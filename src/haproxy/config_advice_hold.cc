@@ -8,6 +8,8 @@ namespace {
 
 constexpr const char* kEmptyAfterReload =
     "for some milliseconds after each start and reload HAProxy has no servers there, and requests fail";
+constexpr const char* kNotWrittenYet =
+    "requests fail when HAProxy starts from a file that has no servers yet, until shoal has added them";
 constexpr AdviceText kNoHold = {Severity::kError, "the backend %0 has no hold", kEmptyAfterReload,
                                 "write `lua-load /usr/share/shoal/hold.lua` into `global`, and into the backend `%1 "
                                 "lua.shoal_hold if { nbsrv le 1 } "
@@ -122,13 +124,16 @@ void review_empty_backend(ConfigReview& review, const ReviewedBackend& backend, 
   for (const ConfigSection* frontend : backend.frontends) is_held_by_frontends &= holds_in(frontend);
   const std::string_view rule = backend.is_http ? kHttpRule : kTcpRuleWithDelay;
   for (const ServerLine& server : backend.servers) {
-    if (!server.is_foreign() || !server.words.has("backup") || server.words.has("disabled")) continue;
+    if (!backend.is_empty_at_start || !server.is_foreign() || !server.words.has("backup") ||
+        server.words.has("disabled"))
+      continue;
     if (server.weight > 0) return review.report(kBackupAnswers, section, *server.line, {server.line->word(1), rule});
   }
   // Rules do not run for the connections of SPOE, Lua or the log.
   const bool gets_requests = backend.is_http || !backend.frontends.empty() || !review.dynamic_frontends.empty();
   if (!gets_requests || holds_in(&section) || is_held_by_frontends) return;
-  review.report(kNoHold, section, section.header, {rule});
+  const AdviceText until_written = {Severity::kWarning, kNoHold.seen, kNotWrittenYet, kNoHold.fix};
+  review.report(backend.is_empty_at_start ? kNoHold : until_written, section, section.header, {rule});
 }
 
 }  // namespace
@@ -143,7 +148,9 @@ void review_hold(ConfigReview& review) {
     review_server_counts(review, section, lines, own);
   }
   for (const ReviewedBackend& backend : review.backends) {
-    if (backend.is_empty_at_start) review_empty_backend(review, backend, holds);
+    const bool is_written_late =
+        backend.use != nullptr && review.sidecar.writes_file && !review.sidecar.reloads_for_changes;
+    if (backend.is_empty_at_start || is_written_late) review_empty_backend(review, backend, holds);
   }
 }
 

@@ -1,6 +1,7 @@
 // Findings about the ways in which shoal's servers differ from the `server` lines of the same backend.
 #include <algorithm>
 
+#include "haproxy/backend_settings.h"
 #include "haproxy/config_review.h"
 #include "haproxy/faults.h"
 
@@ -35,6 +36,10 @@ constexpr AdviceText kCheckForgotten = {
     Severity::kWarning, "in the backend %0 `%1` decides who serves, but each reload starts with all servers up",
     "a worker that fails the check, such as a replica, gets requests after each change of the servers",
     "set `haproxy.mode = \"runtime\"` and `haproxy.verify = \"check\"`, or use `load-server-state-from-file`"};
+constexpr AdviceText kCheckWrittenLate = {
+    Severity::kWarning, "in the backend %0 `%1` decides who serves, but the written file learns its result late",
+    "at a reload within seconds after a worker has failed the check, it gets requests for some milliseconds",
+    "use `load-server-state-from-file`, or do without haproxy.config_file; and set `haproxy.verify = \"check\"`"};
 constexpr AdviceText kSlotsLoseAddress = {
     Severity::kError, "`load-server-state-from-file` enables the slots of the backend %0 at the template's address",
     "after a reload requests go to that address until shoal has corrected it",
@@ -106,8 +111,6 @@ constexpr std::string_view kOtherVitalKeywords = "sni crt verify ca-file proxy-v
 constexpr std::string_view kTlsKeywords =
     "verify verifyhost ca-file crl-file crt sni alpn npn ciphers ciphersuites ssl-min-ver ssl-max-ver";
 constexpr std::string_view kTimeKeywords = "inter fastinter downinter slowstart pool-purge-delay";
-constexpr std::string_view kCheckOptions =
-    "httpchk tcp-check pgsql-check mysql-check redis-check ldap-check smtpchk spop-check ssl-hello-chk external-check";
 
 void add_keyword(std::string& list, std::string_view keyword) {
   add_to_list(list, "`");
@@ -224,10 +227,11 @@ void review_slots(ConfigReview& review, const ConfigSection& section, const Serv
 void review_checks(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own, bool is_added) {
   const ConfigSection& section = *backend.section;
   const ConfigLine* const check = find_application_check(review.config, section);
-  const bool forgets_results = review.sidecar.reloads_for_changes && !loads_state(review, section);
+  const bool forgets_results = review.sidecar.writes_file && !loads_state(review, section);
+  const AdviceText& forgotten = review.sidecar.reloads_for_changes ? kCheckForgotten : kCheckWrittenLate;
   if (check == nullptr) {
     if (forgets_results && own.has("check") && own.has("port")) {
-      review.report(kCheckForgotten, section, section.header, {"port"});
+      review.report(forgotten, section, section.header, {"port"});
     }
     return;
   }
@@ -239,7 +243,7 @@ void review_checks(ConfigReview& review, const ReviewedBackend& backend, const S
   } else if (!own.has("check")) {
     review.report(kCheckNotRun, section, *check, {keyword, backend.use->uses_slots ? "the slots" : "server_options"});
   } else if (forgets_results) {
-    review.report(kCheckForgotten, section, *check, {keyword});
+    review.report(forgotten, section, *check, {keyword});
   } else if (!review.sidecar.check_first && !review.sidecar.reloads_for_changes) {
     review.report(kCheckComesLate, section, *check, {keyword});
   }
@@ -284,7 +288,7 @@ void review_persistence(ConfigReview& review, const ReviewedBackend& backend, co
   if (has_cookie) {
     const std::string modes = cookie->text(2);
     const bool has_value = in_file != nullptr && in_file->words.has("cookie");
-    const bool is_dynamic = is_one_of("dynamic", modes) && review.config.find(section, "dynamic-cookie-key") != nullptr;
+    const bool is_dynamic = has_dynamic_cookie(review.config, section);
     if (review.sidecar.reloads_for_changes) {
       if (in_file != nullptr && !has_value && !is_dynamic) review.report(kNoCookieValues, section, *cookie);
     } else if (!is_one_of("insert", modes) && !is_one_of("prefix", modes) && !is_one_of("rewrite", modes)) {
@@ -377,18 +381,6 @@ void review_backend_servers(ConfigReview& review, const ReviewedBackend& backend
 }
 
 }  // namespace
-
-const ConfigLine* find_application_check(const Configuration& config, const ConfigSection& backend) {
-  const ConfigLine* check = nullptr;
-  for (const ConfigLine* line : config.find_all(backend, "option")) {
-    if (is_one_of(line->word(1), kCheckOptions)) check = line;  // The last one counts.
-  }
-  if (check == nullptr || check->word(1) != "tcp-check") return check;
-  for (const ConfigLine* line : config.find_all(backend, "tcp-check")) {
-    if (line->word(1) == "expect" || mentions(*line, "port")) return check;
-  }
-  return nullptr;
-}
 
 void review_servers(ConfigReview& review) {
   for (const ReviewedBackend& backend : review.backends) {

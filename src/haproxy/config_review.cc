@@ -111,7 +111,7 @@ void ConfigReview::read_servers(ReviewedBackend& backend) const {
   }
   for (const ConfigLine* line : lines) {
     const std::span<const std::string> words = line->words;
-    if (words[0] == "default-server") backend.default_server.append(words.subspan(1));
+    if (words[0] == "default-server") backend.default_server.append_defaults(words.subspan(1));
     const bool is_template = words[0] == "server-template";
     const std::size_t first_option = is_template ? 4 : 3;
     if ((!is_template && words[0] != "server") || words.size() < first_option) continue;

@@ -118,6 +118,13 @@ void ServerWords::append(const ServerWords& later) {
   for (const ServerWord& word : later.words_) set(word);
 }
 
+void ServerWords::append_defaults(std::span<const std::string> words) {
+  append(words);
+  std::erase_if(words_, [](const ServerWord& word) {
+    return lists("check-proto guid id no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13", word.keyword);
+  });
+}
+
 void ServerWords::set(ServerWord word) {
   constexpr std::size_t kSettingsMax = 256;  // Twice as many as HAProxy has; the rest of a line of nonsense is dropped.
   const std::string_view setting = setting_of(word.keyword);

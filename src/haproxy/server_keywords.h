@@ -50,6 +50,8 @@ class ServerWords {
   /// As if they followed on the same line.
   void append(std::span<const std::string> words);
   void append(const ServerWords& later);
+  /// The arguments of a `default-server` line, without those that HAProxy does not pass on to servers.
+  void append_defaults(std::span<const std::string> words);
   void set(ServerWord word);
 
   [[nodiscard]] const std::vector<ServerWord>& all() const { return words_; }

@@ -171,7 +171,7 @@ bool BackendCatalog::begin_cookie_test(std::uint32_t row) {
   const Server& server = table_[row];
   PoolFact* const fact = find_untested_cookie(server);
   if (fact == nullptr) return false;
-  if (!needs_cookie_key(server.backend_number) || std::exchange(fact->was_given_key, true)) return true;
+  if (!needs_cookie_key(server) || std::exchange(fact->was_given_key, true)) return true;
   haproxy::Command command;
   command.backend = server.backend;
   command.tag = row;

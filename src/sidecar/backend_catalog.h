@@ -62,7 +62,9 @@ class BackendCatalog {
   /// True if this server's `show stat` row has to be asked for. Adds the commands that give its backend a key, once.
   [[nodiscard]] bool begin_cookie_test(std::uint32_t row);
   void on_cookie_row(const Server& server, std::string_view reply, Reporter& report);
-  [[nodiscard]] bool needs_cookie_key(std::uint32_t backend_number) const { return needs_cookie_key_[backend_number]; }
+  [[nodiscard]] bool needs_cookie_key(const Server& server) const {
+    return needs_cookie_key_[server.backend_number] || backend_options_.config(server.backend.view()).lacks_cookie_key;
+  }
 
  private:
   [[nodiscard]] announce::ReasonText missing_backend_fault(std::string_view backend, std::string_view setting) const;

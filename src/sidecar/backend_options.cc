@@ -11,15 +11,15 @@ void BackendOptions::begin_batch() {
 
 const haproxy::ServerOptions& BackendOptions::server_options(std::string_view backend) const {
   const haproxy::ServerOptions& own = options_.server_options_of(backend);
-  const auto config = configs_.find(backend);
-  if (config == configs_.end() || config->second.default_server.all().empty()) return own;
+  const haproxy::ServerWords& default_server = config(backend).default_server;
+  if (default_server.all().empty()) return own;
   if (const auto known = merged_.find(backend); known != merged_.end()) return known->second;
-  return merged_.emplace(backend, own.inheriting(config->second.default_server)).first->second;
+  return merged_.emplace(backend, own.inheriting(default_server)).first->second;
 }
 
-bool BackendOptions::has_application_check(std::string_view backend) const {
-  const auto config = configs_.find(backend);
-  return config != configs_.end() && config->second.has_application_check;
+const BackendConfig& BackendOptions::config(std::string_view backend) const {
+  const auto found = configs_.find(backend);
+  return found == configs_.end() ? none_ : found->second;
 }
 
 }  // namespace shoal::sidecar

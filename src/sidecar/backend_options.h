@@ -16,6 +16,7 @@ namespace shoal::sidecar {
 struct BackendConfig {
   haproxy::ServerWords default_server;  // Empty unless haproxy.inherit_default_server is set.
   bool has_application_check = false;   // Its check does more than connect: `option httpchk` and the like.
+  bool lacks_cookie_key = false;        // It has a `cookie`, which gives added servers no value.
 };
 /// By backend, for those of which there is something to say.
 using BackendConfigs = std::map<std::string, BackendConfig, std::less<>>;
@@ -33,10 +34,12 @@ class BackendOptions {
 
   /// Valid until one of the two above.
   [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const;
-  [[nodiscard]] bool has_application_check(std::string_view backend) const;
+  /// An empty one if the file says nothing of it.
+  [[nodiscard]] const BackendConfig& config(std::string_view backend) const;
 
  private:
   const Options& options_;
+  const BackendConfig none_;
   BackendConfigs configs_;
   std::optional<BackendConfigs> next_configs_;
   // Made when they are first needed: a file may have thousands of backends that never get a task.

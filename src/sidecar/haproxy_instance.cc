@@ -514,7 +514,7 @@ StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {
       .check_first = checks_.checks_first(server),
       .may_check = checks_.may_start(server),
       .omits_check = !crashes_.has_checks(server.backend_number),
-      .needs_cookie_key = backends_.needs_cookie_key(server.backend_number),
+      .needs_cookie_key = backends_.needs_cookie_key(server),
       .default_options = planned.step == Step::kAdd ? backends_.default_options(server.backend.view()) : "",
   };
   return commands_of(planned, server, context);

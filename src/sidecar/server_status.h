@@ -44,8 +44,8 @@ struct ServerView {
   std::uint64_t requests = 0;
   std::string_view refusal;
   bool had_predecessor = false;  // At its endpoint, when it was added.
-  bool held = false;            // In rotation although `wanted` says otherwise, because of the floor.
-  Instant held_until = kNever;  // If it stays silent until then; kNever = without limit.
+  bool held = false;             // In rotation although `wanted` says otherwise, because of the floor.
+  Instant held_until = kNever;   // If it stays silent until then; kNever = without limit.
 };
 
 [[nodiscard]] ServerView view_of(Instant now, std::uint8_t instance, const Server& server, const GoalInputs& inputs);

@@ -38,8 +38,8 @@ def configured(scene, backend, defaults=""):
 
 def certificate(scene):
     path = scene.path("worker.pem")
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days",
-                    "2", "-subj", "/CN=worker", "-keyout", path + ".key", "-out", path], check=True, capture_output=True)
+    words = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=worker".split()
+    subprocess.run([*words, "-keyout", path + ".key", "-out", path], check=True, capture_output=True)
     return path
 
 

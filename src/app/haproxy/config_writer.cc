@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "app/haproxy/pool_file.h"
-#include "app/inspect/config_findings.h"
 #include "config/server_options.h"
+#include "haproxy/backend_settings.h"
 #include "reactor/system.h"
 #include "sidecar/file_servers.h"
 #include "sidecar/last_pool.h"

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "config/server_options.h"
+#include "haproxy/backend_settings.h"
 #include "haproxy/config_advice.h"
 #include "haproxy/config_source.h"
 #include "haproxy/server_options.h"
@@ -125,14 +126,6 @@ admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haprox
 void count_task(admin::BackendSetup& backend, std::uint16_t weight) {
   backend.weight_min = backend.tasks++ == 0 ? weight : std::min(backend.weight_min, weight);
   backend.weight_max = std::max(backend.weight_max, weight);
-}
-
-haproxy::ServerWords default_server_of(const haproxy::Configuration& config, const haproxy::ConfigSection& backend) {
-  haproxy::ServerWords out;
-  for (const haproxy::ConfigLine* const line : config.find_all(backend, "default-server")) {
-    out.append(std::span(line->words).subspan(1));
-  }
-  return out;
 }
 
 std::vector<Finding> check_loaded_config(const LocatedConfig& config, const admin::SidecarSetup& setup) {

@@ -7,7 +7,6 @@
 #include "admin/findings.h"
 #include "app/inspect/config_locator.h"
 #include "config/config.h"
-#include "haproxy/server_keywords.h"
 
 namespace shoal::app {
 
@@ -16,10 +15,6 @@ namespace shoal::app {
 /// The row of that backend, which is added if there is none. `setup.backends` is sorted by name.
 admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haproxy& settings, std::string_view name);
 void count_task(admin::BackendSetup& backend, std::uint16_t weight);
-
-/// The words of the backend's `default-server` lines, those of its `defaults` included.
-[[nodiscard]] haproxy::ServerWords default_server_of(const haproxy::Configuration& config,
-                                                     const haproxy::ConfigSection& backend);
 
 /// About the files as they were read. Where none were, that is the one finding, and it carries `setup`.
 [[nodiscard]] std::vector<admin::Finding> check_loaded_config(const LocatedConfig& config,

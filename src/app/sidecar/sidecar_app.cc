@@ -18,7 +18,7 @@
 #include "app/haproxy/pool_file.h"
 #include "app/haproxy/reload_hints.h"
 #include "app/haproxy/runtime_streams.h"
-#include "app/inspect/config_findings.h"
+#include "app/sidecar/backend_configs.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
 #include "app/sidecar/sidecar_log.h"
@@ -27,7 +27,6 @@
 #include "app/sidecar/sidecar_words.h"
 #include "base/stop_time.h"
 #include "config/cli.h"
-#include "haproxy/config_advice.h"
 #include "reactor/connect_probe.h"
 #include "reactor/descriptor_limit.h"
 #include "reactor/hang_ups.h"
@@ -57,20 +56,6 @@ sidecar::TalkOptions talk_options(const config::Config& config, const Endpoint& 
   options.allow_loopback = advertise.addr.is_loopback();
   options.takes_lifelines = config.gossip.enabled;
   return options;
-}
-
-sidecar::BackendConfigs backend_configs_in(const haproxy::Configuration& config, bool inherits_default_server) {
-  sidecar::BackendConfigs out;
-  for (const haproxy::ConfigSection& section : config.sections()) {
-    if (!section.is_backend()) continue;
-    sidecar::BackendConfig backend{
-        inherits_default_server ? default_server_of(config, section) : haproxy::ServerWords(),
-        haproxy::find_application_check(config, section) != nullptr};
-    if (backend.has_application_check || !backend.default_server.all().empty()) {
-      out.try_emplace(section.name, std::move(backend));
-    }
-  }
-  return out;
 }
 
 /// One for each member, as far as this process may have descriptors for them.
@@ -281,7 +266,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     config_writer_.on_config_read(located);
     // If the new process's files cannot be read, what the last one's said is the best that is known.
     if (!located.is_found()) return;
-    auto configs = backend_configs_in(located.parse(), config_.haproxy.inherit_default_server);
+    auto configs = backend_configs_in(located, config_.haproxy.inherit_default_server);
     tell_core([&](auto& core, Instant, auto&) { core.set_backend_configs(proxy, std::move(configs)); });
   }
   void on_connection_released(std::size_t proxy) override {

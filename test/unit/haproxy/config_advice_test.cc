@@ -320,6 +320,7 @@ TEST_CASE("weights that give other shares than expected are reported") {
       {with("default-server weight 100\n" + three), ""},
       {with("server a 10.0.0.1:1 weight 50\nserver b 10.0.0.1:1 disabled"), ""},
       {with("server shoal-a-1 10.0.0.1:1 weight 1"), "", writes_file},
+      {with("option httpchk"), "learns its result late", writes_file},
       {with("balance first\n" + three), ""},
       {with("balance first"), "`balance first` ignores", weights_differ},
       {with("balance hdr(host)"), "`balance hdr(host)` ignores", weights_differ},
@@ -392,7 +393,8 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
   const std::string deny = "http-request deny unless { connslots(shoal) gt 0 }\n";
   check_cases({
       {no_hold, "error: the backend shoal has no hold"},
-      {no_hold, "", writes_file},
+      {no_hold, "warning: the backend shoal has no hold", writes_file},
+      {no_hold, "", reloads},
       {no_hold + "server a 10.0.0.1:1 weight 100\n", ""},
       {no_hold + "http-request pause 50ms if { nbsrv eq 0 }\n", ""},
       {with_frontend("http-request" + kHoldAtStart, no_hold), ""},

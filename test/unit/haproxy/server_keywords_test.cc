@@ -30,6 +30,12 @@ TEST_CASE("A later keyword replaces the same and its opposite") {
   CHECK(in_force("source ::1 usesrc client interface lo check source ::2") == "check source ::2");
 }
 
+TEST_CASE("What HAProxy ignores on a `default-server` line is left out") {
+  ServerWords words;
+  words.append_defaults(std::vector<std::string>{"ssl", "check-proto", "h2", "no-tlsv13", "no-tls-tickets"});
+  CHECK(words.text() == "ssl no-tls-tickets");
+}
+
 TEST_CASE("A value is not taken for a keyword") {
   const ServerWords words("verifyhost check no-ssl");
   CHECK(!words.has("check"));

@@ -39,7 +39,7 @@ TEST_CASE_FIXTURE(ConnectedParts, "A backend whose cookie has no value is given 
   const std::string without_value = "# pxname,svname,cookie,\nshoal," + std::string(table[row].name.view()) + ",,\n";
   REQUIRE(backends.begin_cookie_test(row));
   backends.on_cookie_row(table[row], without_value, report);
-  CHECK(backends.needs_cookie_key(table[row].backend_number));
+  CHECK(backends.needs_cookie_key(table[row]));
   CHECK(logged(EventKind::kNoPersistence) == 0);
   REQUIRE(backends.begin_cookie_test(row));
   CHECK(send().at(0).starts_with("set dynamic-cookie-key backend shoal"));

@@ -34,6 +34,15 @@ TEST_CASE("What commands under way have borrowed stays until the next batch") {
   CHECK(backends.server_options("web").text() == options.server_options.text());
 }
 
+TEST_CASE("Where the file shows that cookies lack a key, the first server gets one before its weight") {
+  Harness h;
+  h.haproxy().backend("shoal").cookie = "SRV";
+  h.core->set_backend_configs(0, {{"shoal", {{}, false, true}}});
+  h.serve("web-1", 1);
+  CHECK(h.sent("set dynamic-cookie-key backend shoal") == 1);
+  CHECK(h.haproxy().commands.back().ends_with("weight 100"));
+}
+
 TEST_CASE("Before 3.0 a server gets the idle pool that a `server` line has, unless its options choose another") {
   const auto sent_with = [](const char* version, const char* text, const char* expected) {
     Options options = Harness::default_options();

@@ -1,0 +1,28 @@
+#include "app/sidecar/backend_configs.h"
+
+#include <utility>
+
+#include "haproxy/backend_settings.h"
+
+namespace shoal::app {
+
+sidecar::BackendConfigs backend_configs_in(const LocatedConfig& located, bool inherits_default_server) {
+  const haproxy::Configuration config = located.parse();
+  sidecar::BackendConfigs out;
+  for (const haproxy::ConfigSection& section : config.sections()) {
+    if (!section.is_backend()) continue;
+    sidecar::BackendConfig backend;
+    if (inherits_default_server) backend.default_server = haproxy::default_server_of(config, section);
+    backend.has_application_check = haproxy::find_application_check(config, section) != nullptr;
+    // A guess must not replace the operator's key.
+    backend.lacks_cookie_key = !located.is_guess && located.edited_file.empty() && config.unresolved().empty() &&
+                               config.find(section, "cookie") != nullptr &&
+                               !haproxy::has_dynamic_cookie(config, section);
+    if (backend.has_application_check || backend.lacks_cookie_key || !backend.default_server.all().empty()) {
+      out.try_emplace(section.name, std::move(backend));
+    }
+  }
+  return out;
+}
+
+}  // namespace shoal::app
