@@ -93,6 +93,12 @@ std::string_view BackendCatalog::default_options(std::string_view backend) const
   return hashes ? "hash-key addr-port" : session_.traits().server_defaults;
 }
 
+bool BackendCatalog::adds_in_drain(const Wanted& goal, std::string_view backend) const {
+  if (goal.goal != Goal::kDrain || !goal.is_verified) return false;
+  const PoolFact* const fact = facts_.find(backend);
+  return (fact != nullptr && fact->has_cookie) || backend_options_.config(backend).has_stick_rule;
+}
+
 void BackendCatalog::on_tls_files(haproxy::TlsFiles files, std::string_view reply) {
   facts_.read_files(files, reply, options_.server_options.text());
   for (const PoolOptions& backend : options_.pool_options) {

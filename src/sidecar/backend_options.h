@@ -17,6 +17,7 @@ struct BackendConfig {
   haproxy::ServerWords default_server;  // Empty unless haproxy.inherit_default_server is set.
   bool has_application_check = false;   // Its check does more than connect: `option httpchk` and the like.
   bool lacks_cookie_key = false;        // It has a `cookie`, which gives added servers no value.
+  bool has_stick_rule = false;
 };
 /// By backend, for those of which there is something to say.
 using BackendConfigs = std::map<std::string, BackendConfig, std::less<>>;

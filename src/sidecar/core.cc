@@ -116,7 +116,7 @@ void Core::fact_changed(Instant now, std::uint32_t index) {
   const bool is_refused = goal.objection == Objection::kMemberNotAllowed && record.is_present() && !record.departs();
   if (!std::exchange(record.is_refused, is_refused) && is_refused) ++shared_.changes.counts.members_refused;
   facts_at_ = earlier(facts_at_, goal.changes_at);
-  if (goal.goal == Goal::kUnverified) ask_place(now, index);
+  if (needs_probe(goal)) ask_place(now, index);
   if (record.membership.status() == MemberStatus::kReaped && record.membership.is_known())
     facts_at_ = earlier(facts_at_, now + 1ms);
   if (record.announcement.exists()) registry_.set_servable(index, is_servable(record));
@@ -172,7 +172,7 @@ void Core::sweep_facts(Instant now) {
     if (!record.announcement.exists()) continue;
     const Wanted goal = wanted(record, options_.policy, now);
     facts_at_ = earlier(facts_at_, goal.changes_at);
-    if (goal.goal == Goal::kUnverified) ask_place(now, i);
+    if (needs_probe(goal)) ask_place(now, i);
   }
   for (HaproxyInstance& proxy : proxies_) proxy.plan_all();
 }

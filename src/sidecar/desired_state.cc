@@ -24,6 +24,12 @@ Wanted in_rotation(const TaskRecord& record, const Policy& policy) {
   return result;
 }
 
+Wanted in_drain(const TaskRecord& record, const Policy& policy) {
+  Wanted result = out(Goal::kDrain);
+  result.is_verified = in_rotation(record, policy).goal == Goal::kInRotation;
+  return result;
+}
+
 Wanted of_one_that_failed(const TaskRecord& record, const Policy& policy, Instant now) {
   const bool is_out_anyway = record.shadowed || record.wish != announce::Wish::kNone;
   const bool is_doubted = now < record.doubted_until;
@@ -51,7 +57,7 @@ Wanted of_a_member_that_is_there(const TaskRecord& record, const Policy& policy,
     return record.wish == announce::Wish::kNone ? of_one_that_is_back(record, now) : out(Goal::kOut);
   switch (record.announcement->state) {
     case announce::TaskState::kReady:
-      if (record.wish == announce::Wish::kDrain) return out(Goal::kDrain);
+      if (record.wish == announce::Wish::kDrain) return in_drain(record, policy);
       if (record.cut_since != kNever) return out(Goal::kOut, Ask::kPlace);
       return in_rotation(record, policy);
     case announce::TaskState::kUnready:

@@ -26,7 +26,7 @@ enum class Goal : std::uint8_t {
   kUnverified,  // Wanted in rotation, its place not shown to answer yet: what stands stays, nothing is added.
   kInRotation,
   kOut,     // In maintenance, kept.
-  kDrain,   // In HAProxy's drain with weight 0, kept; added only if the previous process had it.
+  kDrain,   // In HAProxy's drain with weight 0, kept; added only where clients may be bound to it.
   kAbsent,  // Out, then deleted.
 };
 
@@ -65,8 +65,13 @@ struct Wanted {
   Objection objection = Objection::kNone;
   Ask ask = Ask::kNothing;      // With kOut and kAbsent: before it leaves rotation.
   std::uint16_t weight = 0;     // 1-256 for kInRotation and kUnverified.
+  bool is_verified = false;     // With kDrain: its endpoint has answered, so a server may be added for it.
   Instant changes_at = kNever;  // When the answer changes by time alone.
 };
+
+[[nodiscard]] constexpr bool needs_probe(const Wanted& wanted) {
+  return wanted.goal == Goal::kUnverified || (wanted.goal == Goal::kDrain && !wanted.is_verified);
+}
 
 [[nodiscard]] Wanted wanted(const TaskRecord& record, const Policy& policy, Instant now);
 /// It is there, and out only because of `shoal maint`.

@@ -104,7 +104,8 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
   const bool has_none = row == ServerTable::kNone || !table_[row].is_in_haproxy();
   const std::uint32_t slot = has_none ? slots_.find_orphan(record) : SlotTable::kNone;
   const std::uint32_t old_row = has_none && session_.has_old() ? old_.find_unclaimed_slot(task) : ServerTable::kNone;
-  const bool needs_row = wants_rotation(goal.goal) || slot != SlotTable::kNone || old_row != ServerTable::kNone;
+  const bool needs_row =
+      wants_rotation(goal.goal) || goal.is_verified || slot != SlotTable::kNone || old_row != ServerTable::kNone;
   if (row == ServerTable::kNone && needs_row) {
     row = table_.find_or_add(*backend, task.server);
     if (row == ServerTable::kNone) ++shared_.changes.counts.table_full;
@@ -125,7 +126,8 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
     RemovalFloor::forget_probe(server);
   }
   const NextStep next = next_step(goal, task.endpoint(), observed, now);
-  if (next.step != Step::kNone || is_asked || server.floor.is_asked()) schedule_.plan(row);
+  if (next.step != Step::kNone || (goal.is_verified && !observed.present) || is_asked || server.floor.is_asked())
+    schedule_.plan(row);
   if (slots_.has_left_inherited_mark(server)) schedule_.plan(row);
   schedule_.plan_all_at(earlier(next.not_before, goal.changes_at));
   if (observed.is_draining()) drains_.poll_soon(now);
@@ -170,7 +172,7 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
         break;
       case Kind::kRetired:
         crashes_.replaced_on_purpose();
-        old_.on_retired(event, backends_, report);
+        old_.on_retired(event, backends_, read_at_ != kNever, report);
         slots_.bind_marked_slots(now);
         saved_.on_retired(now, event.slot, session_);
         break;
@@ -460,6 +462,10 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
     const NextStep next = next_step(goal, endpoint, server.observed(), now);
     schedule_.plan_all_at(next.not_before);
     planned = {row, goal.weight, next.step};
+    if (!server.is_in_haproxy() && backends_.adds_in_drain(goal, server.backend.view()) &&
+        !slots_.uses_slots(server.backend_number, session_.traits())) {
+      planned = {row, 0, Step::kAdd, haproxy::AdminState::kDrain};
+    }
   }
   planned->full_weight = full_weight;
   return *planned;
@@ -552,7 +558,7 @@ void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord
   if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
   // No event says when this ends: the task repeats its departure until it is drained.
   if (status.drained && task.departs()) {
-    status.drained = !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
+    status.drained = !old_.has_unread() && !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
   }
 }
 

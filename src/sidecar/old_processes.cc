@@ -18,7 +18,9 @@ void report_if_drained(const Server& server, Reporter& report) {
 
 }  // namespace
 
-void OldProcesses::on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, Reporter& report) {
+void OldProcesses::on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, bool has_read,
+                              Reporter& report) {
+  unread_[event.slot] = !has_read;
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     Server& server = table_[row];
     if (!server.used) continue;
@@ -49,6 +51,7 @@ void OldProcesses::on_count(const haproxy::SessionEvent& event, Reporter& report
 }
 
 void OldProcesses::on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
+  unread_[event.slot] = false;
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     Server& server = table_[row];
     const State before = std::exchange(server.old.processes_[event.slot], {}).state;

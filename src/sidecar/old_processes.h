@@ -2,6 +2,7 @@
 // Those that are leaving are polled, because they are drained only when no process has a request for them.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 
 #include "base/time.h"
@@ -18,12 +19,15 @@ class OldProcesses {
   OldProcesses(const GoalInputs& inputs, ServerTable& table) : inputs_(inputs), table_(table) {}
 
   // The session's events kRetired, kOldCount and kOldGone.
-  void on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, Reporter& report);
+  /// `has_read`: some table of this HAProxy has been read since the sidecar started.
+  void on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, bool has_read, Reporter& report);
   void on_count(const haproxy::SessionEvent& event, Reporter& report);
   void on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report);
   /// Another process answers. REQUIRES: the server is still as the previous one showed it.
   static void remember_address(Server& server);
 
+  /// A process was replaced before the sidecar had seen its servers, so it may have requests for any task.
+  [[nodiscard]] bool has_unread() const { return unread_.any(); }
   void poll_soon() { poll_at_ = Instant{}; }
   /// Has the session poll the servers that are leaving, in each old process that may have requests for them.
   void poll(Instant now, haproxy::RuntimeSession& session);
@@ -42,6 +46,7 @@ class OldProcesses {
 
   GoalInputs inputs_;
   ServerTable& table_;
+  std::bitset<haproxy::kOldMax> unread_;
   Instant poll_at_{};
   Instant abandoned_until_ = kNever;
 };

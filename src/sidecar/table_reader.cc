@@ -124,7 +124,8 @@ void TableReader::on_absent(Instant now, std::uint32_t row, Reporter& report) {
   if (server.saved.exists()) return;
   // A wanted server keeps its row even while it cannot be added: the row holds the reason.
   const Wanted goal = goal_of(now, server, inputs_);
-  if (!wants_rotation(goal.goal) && !floor_.needs_row(now, server, goal) && !server.old.may_exist()) table_.erase(row);
+  const bool is_wanted = wants_rotation(goal.goal) || backends_.adds_in_drain(goal, server.backend.view());
+  if (!is_wanted && !floor_.needs_row(now, server, goal) && !server.old.may_exist()) table_.erase(row);
 }
 
 }  // namespace shoal::sidecar

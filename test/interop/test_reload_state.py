@@ -179,6 +179,23 @@ def test_reload_keeps_a_drained_server_for_the_clients_with_its_cookie(scene):
 
 
 @test(seconds=90)
+def test_a_drained_server_returns_for_its_cookie_when_haproxy_and_the_sidecar_both_start_again(scene):
+    haproxy = start(scene, COOKIES)
+    proxy = scene.sidecar(haproxy)
+    serve(scene, proxy, "a", "b")
+    users = [ask(haproxy.http_port) for _ in range(4)]
+    proxy.command("drain", "b")
+    wait_state(haproxy, "b", 8, 0)
+    proxy.kill()
+    haproxy.reload()
+    proxy.start()
+    wait_state(haproxy, "b", 8, 0)
+    check_served_by(haproxy, "a")
+    served = [ask(haproxy.http_port, cookie)[0] for _, cookie in users]
+    check("b" in served and served == [who for who, _ in users], f"clients of {users} went to {served}")
+
+
+@test(seconds=90)
 def test_reload_keeps_a_drained_server_for_the_clients_in_its_stick_table(scene):
     lines = ("    stick-table type string size 1k expire 1h peers local\n    stick on req.cook(user)\n"
              f"peers local\n    peer here 127.0.0.1:{free_port()}\n")

@@ -47,6 +47,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       9869, 37736, 81156,  // A slot that its task had left was taken for that of the next task at its place,
       47141,               // a slot for that of a task that had passed through its place,
       18741, 32604,        // and a failed task's slot for that of the next task at its place.
+      3759,                // An old process whose table the sidecar had never read.
       31802, 69459,        // A slot at a task's place was not taken for that task's.
   };
   // clang-format on

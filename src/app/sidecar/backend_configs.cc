@@ -14,11 +14,13 @@ sidecar::BackendConfigs backend_configs_in(const LocatedConfig& located, bool in
     sidecar::BackendConfig backend;
     if (inherits_default_server) backend.default_server = haproxy::default_server_of(config, section);
     backend.has_application_check = haproxy::find_application_check(config, section) != nullptr;
+    backend.has_stick_rule = config.find(section, "stick") != nullptr;
     // A guess must not replace the operator's key.
     backend.lacks_cookie_key = !located.is_guess && located.edited_file.empty() && config.unresolved().empty() &&
                                config.find(section, "cookie") != nullptr &&
                                !haproxy::has_dynamic_cookie(config, section);
-    if (backend.has_application_check || backend.lacks_cookie_key || !backend.default_server.all().empty()) {
+    if (backend.has_application_check || backend.lacks_cookie_key || backend.has_stick_rule ||
+        !backend.default_server.all().empty()) {
       out.try_emplace(section.name, std::move(backend));
     }
   }

@@ -43,6 +43,25 @@ TEST_CASE("Where the file shows that cookies lack a key, the first server gets o
   CHECK(h.haproxy().commands.back().ends_with("weight 100"));
 }
 
+TEST_CASE("A drained task gets a server in a new HAProxy where a cookie or a stick table may lead to it") {
+  for (const bool by_cookie : {true, false}) {
+    Harness h;
+    if (by_cookie) h.haproxy().backend("shoal").cookie = "SRV";
+    if (!by_cookie) h.core->set_backend_configs(0, {{"shoal", {{}, false, false, true}}});
+    h.host_result[2] = ConnectResult::kRefused;
+    for (const auto& [node, host] : {std::pair("web-1", 1), std::pair("web-2", 2)}) {
+      h.member(node, host);
+      h.wish(node, announce::Wish::kDrain);
+      h.announce(node, Harness::word(1, 1));
+    }
+    h.run(10s);
+    REQUIRE(h.haproxy().count("shoal") == 1);  // Not the one that does not answer.
+    CHECK(h.haproxy().find("shoal", "shoal-web-1-1")->admin == 8);
+    CHECK(h.haproxy().only("shoal")->weight == 0);
+    CHECK(h.sent("add server") == 1);
+  }
+}
+
 TEST_CASE("Before 3.0 a server gets the idle pool that a `server` line has, unless its options choose another") {
   const auto sent_with = [](const char* version, const char* text, const char* expected) {
     Options options = Harness::default_options();

@@ -28,7 +28,7 @@ TEST_CASE_FIXTURE(Fixture, "An old process may have requests for each server tha
   Server& in_doubt = table[add_row(4)];
   Rng rng(1);
   in_doubt.retry.on_step(now, Step::kAdd, 1, {rng, 1s, 1s, 1s});
-  old.on_retired({}, backends, report);
+  old.on_retired({}, backends, true, report);
   CHECK(serving.old.may_exist());
   CHECK(in_doubt.old.may_exist());
   CHECK(!absent.old.may_exist());
@@ -37,10 +37,17 @@ TEST_CASE_FIXTURE(Fixture, "An old process may have requests for each server tha
   CHECK(!serving.old.may_exist());
 }
 
+TEST_CASE_FIXTURE(Fixture, "An old process whose table was never read may have requests for anybody until it ends") {
+  old.on_retired({}, backends, false, report);
+  CHECK(old.has_unread());
+  end_old_process(true);
+  CHECK(!old.has_unread());
+}
+
 TEST_CASE_FIXTURE(Fixture, "An abandoned process counts until the task is gone, or for a day") {
   Server& stays = table[add_serving(1)];
   Server& fails = table[add_serving(2)];
-  old.on_retired({}, backends, report);
+  old.on_retired({}, backends, true, report);
   end_old_process(false);
   CHECK(logged(EventKind::kOldProcessGivenUp) == 1);
   set_status(2, MemberStatus::kFailed);
@@ -55,7 +62,7 @@ TEST_CASE_FIXTURE(Fixture, "An abandoned process counts until the task is gone, 
 TEST_CASE_FIXTURE(Fixture, "A task takes over what an old process has in an unclaimed slot at its address") {
   const std::uint32_t unclaimed = table.find_or_add(backend_named("shoal"), slot_name(7, "shoal-"));
   table[unclaimed].observe(now, shown_at(1));
-  old.on_retired({}, backends, report);
+  old.on_retired({}, backends, true, report);
   OldProcesses::remember_address(table[unclaimed]);
   table[unclaimed].observe_absence();
   const std::uint32_t row = add_row(1);
