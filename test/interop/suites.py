@@ -4,11 +4,12 @@
 EXTRA = """background documents ecs etcd_compose examples image launchers look packaging page passed_socket services
     upgrade worker_environment zoo""".split()
 # HAProxy's version has a say.
-OF_HAPROXY = """accept check churn config_file config_reading cookies documents dry_run external_check haproxy_answers
-    haproxy_versions hold migrating old_process operator refusals reload renewal restart rotation services
-    sidecar_killed look retries slots sorry status stop storm supervised traps worker_restart zero_drop""".split()
+OF_HAPROXY = """accept check churn config_advice config_file config_reading cookies documents dry_run external_check
+    hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals reload reload_state renewal
+    restart rotation server_options services sidecar_killed look retries slots sorry status stop storm supervised traps
+    twin worker_restart zero_drop""".split()
 # No request may fail: these run on every HAProxy.
-UNDER_LOAD = "churn reload renewal restart retries services worker_restart zero_drop".split()
+UNDER_LOAD = "churn reload renewal restart retries services twin worker_restart zero_drop".split()
 # serf's version has a say.
 OF_SERF = "events gossip_rules hostile keys mixed_cluster network rpc serf_agent serf_rules snapshot".split()
 # Bytes of other programs come in: worth the sanitizers however long they take.

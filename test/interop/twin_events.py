@@ -1,0 +1,123 @@
+"""The events of the twin test: what each means for either HAProxy, and scripts of them from a seed.
+
+A script is text: `drain a, reload, ready a`. It begins with the tasks of FIRST_TASKS running.
+"""
+import random
+import signal
+
+from harness import TimedOut, check, wait_until
+from twin_pair import DRAINING, OUT, SERVING, TASKS, eventually, state_of
+
+FIRST_TASKS = "abc"
+# Event -> the state in which it leaves the worker's server, and the event that undoes it.
+TAKES_OUT = {"stop": (OUT, "start"), "drain": (DRAINING, "ready"), "maint": (OUT, "ready"), "fail": (OUT, "recover"),
+             "hand-maint": (OUT, "hand-ready"), "hand-drain": (DRAINING, "hand-ready")}
+
+
+def random_script(seed, count, first="", never=()):
+    """The events of `first`, and so many more. In these two workers always serve, each other one is out for one reason
+    only, and every third event is a reload."""
+    chance, events = random.Random(seed), list(filter(None, first.split(", ")))
+    undo = {name: "start" for name in TASKS if name not in FIRST_TASKS}  # Worker -> the event that brings it back.
+
+    def note(event, name):
+        if event in TAKES_OUT or event == "start-sick":
+            undo[name] = TAKES_OUT[event.replace("start-sick", "fail")][1]
+        else:
+            undo.pop(name, None)
+
+    for text in events:
+        note(*text.partition(" ")[::2])
+    for turn in range(count):
+        serving = [name for name in TASKS if name not in undo]
+        choices = [("restart", chance.choice(serving)), ("restart-sidecar", "")]
+        choices += [(event, name) for name, event in undo.items()] * 2
+        choices += [(event, chance.choice(serving)) for event in TAKES_OUT if len(serving) > 2]
+        event, name = ("reload", "") if turn % 3 == 1 else chance.choice([c for c in choices if c[0] not in never])
+        note(event, name)
+        events.append(f"{event} {name}".strip())
+    return ", ".join(events)
+
+
+class Events:
+    """Applies events to one side after the other, and knows the state that the static servers are to have."""
+
+    def __init__(self, pair, patience):
+        self.pair, self.patience = pair, patience  # Seconds that shoal has to follow an event.
+        self.expected = {name: SERVING if name in FIRST_TASKS else OUT for name in TASKS}
+
+    def apply(self, side, event, name=""):
+        """The static side comes first."""
+        pair = self.pair
+        if event == "restart":
+            self.apply(side, "stop", name)
+            self.apply(side, "start", name)
+        elif event == "reload":
+            if side is pair.shoal and not pair.example.reloads_at_once:
+                serving = [name for name, state in self.expected.items() if state == SERVING]
+                eventually(lambda: pair.is_file_current(serving), self.patience)
+            side.reload()
+        elif side is pair.static:
+            self._on_static(event, name)
+        else:
+            self._on_shoal(event, name)
+
+    def _on_static(self, event, name):
+        pair = self.pair
+        if not name:
+            return
+        worker = pair.farm.workers[name]
+        if event in ("fail", "recover"):
+            worker.is_sick = event == "fail"
+            if pair.example.sick_state == "closed":
+                worker.refuse_connections() if worker.is_sick else worker.listen()
+        else:
+            worker.is_sick |= event == "start-sick"
+            state = {"stop": "maint", "start": "ready", "start-sick": "ready"}.get(event, event.removeprefix("hand-"))
+            pair.static.by_hand(f"set server {{}} state {state}", name)
+        self.expected[name] = TAKES_OUT[event][0] if event in TAKES_OUT else SERVING
+        if worker.is_sick and self.expected[name] != OUT or event == "fail":
+            self.expected[name] = DRAINING if pair.example.sick_state == DRAINING else OUT
+
+    def _on_shoal(self, event, name):
+        pair = self.pair
+        if event in ("start", "start-sick"):
+            pair.start_task(name)
+            if event == "start-sick":  # Out is also what a server is that has not been added yet.
+                eventually(lambda: any(not row.admin & 1 for row in pair.shoal.rows_of(name)), self.patience)
+        elif event == "stop":
+            pair.tasks.pop(name).stop()
+        elif event in ("drain", "maint", "ready"):
+            pair.tasks[name].command(event, name)
+            pair.withdrawn.discard(name) if event == "ready" else pair.withdrawn.add(name)
+            if event == "maint":
+                eventually(lambda: all(state_of(row) == OUT for row in pair.shoal.rows_of(name)), self.patience)
+        elif event.startswith("hand-"):
+            # Of a restarted task's servers, the one that is not waiting to be deleted.
+            for row in sorted(pair.shoal.rows_of(name), key=lambda row: -row.weight)[:1]:
+                pair.shoal.by_hand(f"set server {{}} state {event.removeprefix('hand-')}", row.name)
+        elif event == "restart-sidecar":
+            pair.restart_sidecar()
+            self._wait_for_tasks()
+        elif event == "cut":  # The new sidecar hears from no task.
+            pair.restart_sidecar(meanwhile=lambda: self._signal_tasks(signal.SIGSTOP))
+        elif event == "heal":
+            self._signal_tasks(signal.SIGCONT)
+            self._wait_for_tasks()
+        else:
+            check(event in ("fail", "recover"), f"no such event: {event}")
+
+    def _signal_tasks(self, number):
+        for task in self.pair.tasks.values():
+            task.signal(number)
+
+    def _wait_for_tasks(self):
+        wait_until(lambda: self.pair.tasks_known() >= len(self.pair.tasks), 40, "the sidecar to know the tasks", 0.1)
+
+    def settle(self, side):
+        """The static side has to get there. If shoal's does not, the comparison will say what that does to clients."""
+        try:
+            wait_until(lambda: side.states() == self.expected, 30 if side is self.pair.static else self.patience,
+                       f"{side.name}'s servers to be {self.expected}", every=0.02)
+        except TimedOut as failure:
+            check(side is self.pair.shoal, f"{failure}; they are {side.servers()}")

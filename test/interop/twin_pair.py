@@ -1,0 +1,228 @@
+"""The two HAProxies of the twin test, from one configuration: one has `server` lines and a state file, the other gets
+its servers from shoal."""
+import contextlib
+import json
+import re
+import signal
+import socket
+import subprocess
+
+from harness import POOL, SHOAL, Failure, TimedOut, check, free_port, merged, runtime, wait_until
+from reloads import ReloadedHAProxy
+from twin_table import DEFAULT_SERVER, FILE, INHERIT, OPTIONS, RELOAD, SLOTS, WRITTEN
+from twin_workers import Farm
+
+TASKS = "abcd"
+NEIGHBOUR = "s"  # A worker without a task: it has a `server` line on both sides, where the example writes one.
+SERVING, WARMING, DRAINING, OUT = "serving", "warming", "draining", "out"
+# Quick checks, and the pool that shoal's default options ask for. An example's own words replace them.
+BASE_OPTIONS = ("check", "inter 300ms", "fastinter 100ms", "downinter 100ms", "rise 1", "fall 3",
+                "pool-max-conn -1", "pool-purge-delay 5s")
+# No timer may decide a comparison on a busy machine.
+BASE_LINES = ("timeout queue 30s", "timeout check 10s", "timeout connect 10s")
+# Nor may a member be called failed there, or while gossip is cut.
+GOSSIP = {"gossip.timing": {"suspicion_mult": 100, "gossip_interval": "50ms", "push_pull_interval": "2s"}}
+
+
+def state_of(row):
+    if row.admin & 0x23 or row.operational == 0:
+        return OUT
+    if row.admin & 0x18 or row.weight == 0 or row.operational == 3:
+        return DRAINING
+    return WARMING if row.operational == 1 else SERVING
+
+
+class Side(ReloadedHAProxy):
+    """One HAProxy, with a master."""
+
+    def __init__(self, scene, name, example, farm):
+        pools = {"pools": ("unused",), "tcp_pools": (POOL,)} if example.mode == "tcp" else {}
+        super().__init__(scene, "SIGUSR2 to the master", name=name, **pools)
+        self.example, self.farm = example, farm
+        self.port = self.tcp_ports.get(POOL, self.http_port)
+        self.state_file = None
+        self._values = {"side": name, "pem": farm.pem, "crl": scene.path("twin.crl"), "port": farm.port,
+                        "check_port": farm.check_port, "socks": f"127.0.0.1:{farm.socks_port}", "dir": scene.dir,
+                        "neighbour": farm.workers[NEIGHBOUR].address, "peer_port": free_port(), "id": 7}
+
+    def fill(self, text):
+        """Behind the marker, {id} is shoal's to fill in."""
+        return re.sub(r"(# shoal: servers .*\{id\})|\{(\w+)\}",
+                      lambda found: found[1] or str(self._values[found[2]]), text)
+
+    def write(self, server_lines, has_state_file):
+        """packaging/haproxy.cfg, with the example's lines and these at the end of the backend."""
+        example, lines, global_lines = self.example, list(BASE_LINES), ["nbthread 1", "localpeer local"]
+        if has_state_file:
+            self.state_file = self.scene.path(f"{self.name}.state")
+            with open(self.state_file, "w", encoding="ascii") as f:
+                f.write("1\n")
+            if "server-state-file-name" not in example.backend:
+                global_lines.append(f"server-state-file {self.state_file}")
+                lines.append("load-server-state-from-file global")
+        self.add_global(*global_lines, *filter(None, example.global_lines.split("; ")))
+        lines += [*filter(None, example.backend.split("; ")), *server_lines]
+        with open(self.config, encoding="utf-8") as f:
+            text = f.read()
+        text, found = re.subn(rf"(?m)^(backend|listen) {POOL}\b.*\n([ #].*\n|\n)*",
+                              lambda section: section[0] + "".join(f"    {line}\n" for line in lines), text)
+        check(found == 1, f"{self.config} has {found} sections {POOL}")
+        with open(self.config, "w", encoding="utf-8") as f:
+            f.write(self.fill(text + "\n" + example.sections.replace("; ", "\n    ") + "\n"))
+
+    def rows_of(self, worker):
+        rows = wait_until(lambda: [rows for rows in [self.servers()] if rows is not None], 20, f"{self.name}'s table")
+        return [row for row in rows[0] if f"{row.address}:{row.port}" == self.farm.workers[worker].address]
+
+    def states(self):
+        """Worker -> the best state of the servers at its address."""
+        rows, order = self.servers() or [], [SERVING, WARMING, DRAINING, OUT]
+        return {name: min((state_of(row) for row in rows if f"{row.address}:{row.port}" == worker.address),
+                          key=order.index, default=OUT) for name, worker in self.farm.workers.items() if name in TASKS}
+
+    def by_hand(self, command, server):
+        """An operator's command, with {} for the server."""
+        answer = self.tell(command.format(f"{POOL}/{server}"))
+        check(not answer or "changed" in answer, f"{self.name} answers `{command}` with: {answer}")
+
+    def queued(self):
+        row = next((row for row in self.tell(f"show stat {POOL} 2 -1").splitlines() if ",BACKEND," in row), ",,0")
+        servers = [row.split(",") for row in self.tell(f"show stat {POOL} 4 -1").splitlines()[1:]]
+        return int(row.split(",")[2]) + sum(int(row[2] or 0) for row in servers)
+
+    def reload_command(self):
+        send = "echo {} | socat -t 9 - UNIX-CONNECT:{},retry=90,interval=0.1"
+        dump = f"{send.format('show servers state', self.socket)} >{self.state_file}; " if self.state_file else ""
+        return ["sh", "-c", f"{dump}{send.format('reload', self.master_socket)}; true"]
+
+    def wait_for_stick_tables(self):
+        """Until the process has learnt them from its predecessor, or has given up after some seconds. Before that it
+        would not pass them on either."""
+        def has_learnt():
+            with contextlib.suppress(OSError):
+                flags = re.search(r"flags=(0x[0-9a-f]+)", self.tell("show peers"))
+                return flags and int(flags[1], 16) & 3 == 3
+        if self.example.sticky == "table":
+            wait_until(has_learnt, 40, f"{self.name} to learn its stick tables", every=0.1)
+
+    def reload(self):
+        """As an init script does it. Done when the old process accepts no client any more."""
+        if self.state_file:
+            with open(self.state_file, "w", encoding="utf-8") as f:
+                f.write(runtime(self.socket, "show servers state"))
+        with socket.socket(socket.AF_UNIX) as old:
+            old.settimeout(20)
+            old.connect(self.socket)
+
+            def ask(command):
+                old.sendall(command + b"\n")
+                answer = b""
+                while not answer.endswith(b"> ") and (part := old.recv(65536)):
+                    answer += part
+                return answer
+
+            ask(b"prompt")
+            super().reload()
+            with contextlib.suppress(ConnectionError):
+                wait_until(lambda: b"Stopping: 0" not in ask(b"show info"), 20, "the old process to stop")
+
+
+class Pair:
+    """Both HAProxies, the workers, the sidecar and the tasks, for one example and one way."""
+
+    def __init__(self, scene, example, way, binary=SHOAL):
+        self.scene, self.example, self.way = scene, example, way
+        self.farm = Farm(scene, example, TASKS + NEIGHBOUR)
+        self.static, self.shoal = (Side(scene, name, example, self.farm) for name in ("static", "shoal"))
+        self.sides, self.tasks = (self.static, self.shoal), {}
+        self.withdrawn = set()  # Tasks after `shoal drain` or `shoal maint`.
+        own = example.server.split()
+        base = " ".join(option for option in BASE_OPTIONS if option.split()[0] not in own + example.without.split())
+        inherited = way in (DEFAULT_SERVER, INHERIT)
+        shared = [f"default-server {example.server}"] if inherited else []
+        options = base if inherited else f"{base} {example.server}".strip()
+        lines = [f"server {name} {self.farm.workers[name].address} {self._weight(name)} {options} "
+                 f"{example.static_words}".replace("{id}", str(ord(name))) for name in TASKS]
+        self.static.write(shared + lines, has_state_file=True)
+        own_lines = {SLOTS: [f"server-template shoal- 1-{len(TASKS) + 1} {example.slot_address} disabled {options}"],
+                     RELOAD: [f"# shoal: servers {example.server}"], FILE: ["# shoal: servers"]}
+        self.shoal.write(shared + own_lines.get(way, []), way in example.state_file_in)
+        self.sidecar = self._sidecar(self.shoal.fill(base if way in (SLOTS, RELOAD) else options))
+        self.sidecar.binary = binary
+
+    def _weight(self, name):
+        return f"weight {self.example.weights[TASKS.index(name)]}" if self.example.weights else ""
+
+    def _sidecar(self, options):
+        settings = {"server_options": options, "reconcile_interval": None, "verify": self.example.verify}
+        if self.way in WRITTEN:
+            template = self.scene.path("shoal.template")
+            with open(self.shoal.config, encoding="utf-8") as f, open(template, "w", encoding="utf-8") as copy:
+                copy.write(f.read())
+            settings.update(template=template, config_file=self.shoal.config)
+        settings.update({OPTIONS: {"method": "dynamic"}, SLOTS: {"method": "slots"},
+                         INHERIT: {"inherit_default_server": True},
+                         RELOAD: {"mode": "reload", "reload_command": self.shoal.reload_command()}}.get(self.way, {}))
+        more = {**GOSSIP, "haproxy": settings, "node": {"name": None}, "log": {"level": "info"}}
+        return self.scene.sidecar(self.shoal, more=more, start=False)
+
+    def start(self, names):
+        """With these tasks. False if the sidecar refuses its settings."""
+        for side in self.sides:
+            side.start()
+        for name in set(TASKS) - set(names):
+            self.static.by_hand("set server {} state maint", name)
+        self.sidecar.start()
+        wait_until(lambda: self.sidecar.log.find("sidecar started") or not self.sidecar.running(), 20, "the sidecar")
+        if not self.sidecar.running():
+            return False
+        for name in names:
+            self.start_task(name)
+        return True
+
+    def start_task(self, name):
+        """It announces the worker's address. Its own child only has to listen."""
+        worker, weights = self.farm.workers[name], self.example.weights
+        task = self.tasks[name] = self.scene.task(self.sidecar, name, start=False, more=merged(GOSSIP, {
+            "gossip": {"bind": f"{worker.host}:{free_port()}"}, "log": {"level": "info"},
+            "task": {"listen": f"{worker.host}:0", "advertise_port": self.farm.port,
+                     "weight": weights[TASKS.index(name)] if weights else None},
+            "worker": {"command": ["socat", "TCP-LISTEN:{port},bind={addr},reuseaddr,fork", "/dev/null"],
+                       "socket": "reserve", "ready": "tcp"}}))
+        task.binary = self.sidecar.binary
+        task.start()
+
+    def restart_sidecar(self, meanwhile=lambda: None):
+        self.sidecar.signal(signal.SIGQUIT)
+        self.sidecar.wait(30)
+        meanwhile()
+        mark = self.sidecar.log.mark()
+        self.sidecar.start().log.wait_for('"event":"HAProxy connected"', 20, mark)
+        self.sidecar.wait_for_control_socket()
+
+    def tasks_known(self):
+        """How many of the running tasks the sidecar has heard from."""
+        with contextlib.suppress(Failure):
+            return json.loads(self.sidecar.command("status", "-o", "json"))["sidecar"]["tasks"]
+        return 0
+
+    def is_file_current(self, expected):
+        """Whether the written file has these workers in rotation, and no task that has stopped or is withdrawn."""
+        with open(self.shoal.config, encoding="utf-8") as f:
+            text = f.read()
+        addresses = re.findall(r"(?m)^ *server \S+ (\S+)(?!.* (?:weight 0|disabled)\b) ", text)
+        serving = {name for name in TASKS if self.farm.workers[name].address in addresses}
+        return self.way not in WRITTEN or set(expected) <= serving <= set(self.tasks) - self.withdrawn
+
+    def findings(self):
+        """What `shoal doctor` says, one line each."""
+        done = subprocess.run([self.sidecar.binary, "doctor", "-o", "json", "-c", self.sidecar.config], check=False,
+                              capture_output=True, text=True, timeout=60, env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
+        return [f"{finding['seen']}; {finding['fix']}" for finding in json.loads(done.stdout)["findings"]]
+
+
+def eventually(question, seconds, every=0.02):
+    """As `wait_until`, but without failing: what follows from a no is up to the comparison."""
+    with contextlib.suppress(TimedOut):
+        return wait_until(question, seconds, "", every)
+    return None

@@ -1,0 +1,381 @@
+"""Every keyword of a `server` line and of a backend in HAProxy 2.6 to 3.2, and what it means for shoal's servers.
+
+same        Clients and workers cannot tell shoal's servers from static ones, and `shoal doctor` says nothing about it.
+reported    `shoal doctor` names the keyword, or the sidecar refuses to start and names it.
+irrelevant  It does not depend on how a server got into the backend. The twin test does not run these.
+
+A row that is same or reported is an example that the twin test runs. In its text `; ` separates lines, and names in
+braces are filled in by twin_pair.py.
+"""
+import dataclasses
+
+SAME, REPORTED, EITHER = "same", "reported", "same or reported"
+
+# The ways in which a server and its options get into shoal's HAProxy.
+OPTIONS = "options"                # Added at run time, with haproxy.server_options.
+DEFAULT_SERVER = "default_server"  # Added at run time; the words are on a `default-server` line, which does not apply.
+INHERIT = "inherit"                # The same with haproxy.inherit_default_server.
+SLOTS = "slots"                    # The words are on the `server-template` line.
+FILE = "file"                      # Added at run time and written into haproxy.cfg, with haproxy.server_options.
+RELOAD = "reload"                  # Written into haproxy.cfg and reloaded; the words are behind the marker.
+ADDED = (OPTIONS, DEFAULT_SERVER, INHERIT, FILE)
+WRITTEN = (FILE, RELOAD)
+WAYS = (*ADDED, SLOTS, RELOAD)
+
+
+@dataclasses.dataclass(frozen=True)
+class Example:
+    name: str
+    keywords: str = ""         # Those that it stands for, separated by commas.
+    server: str = ""           # Words for every server.
+    backend: str = ""          # Lines for the backend.
+    reported: tuple = ()       # The ways in which it is reported. In all others it is the same.
+    reported_later: tuple = ()  # The ways in which it is reported only when it has happened.
+    cause: str = ""            # What the finding names, if not one of the keywords.
+    since: tuple = (2, 6)      # The first HAProxy that has it.
+    only: tuple = WAYS         # The ways in which it can be written at all.
+    is_missed: bool = True     # Where `default-server` has the words and shoal's servers do not, that must be reported.
+    script: str = ""           # Events that always run, before those of the seed.
+    never: tuple = ()          # Events that make no sense here.
+    reloads_at_once: bool = False  # Without waiting for the written file.
+    # The rest of the configuration.
+    global_lines: str = ""
+    sections: str = ""
+    mode: str = "http"
+    without: str = ""          # Of twin_pair.BASE_OPTIONS.
+    weights: tuple = (100, 100, 100, 100)  # Of the tasks and the static lines. Empty: neither has one.
+    verify: str = "connect"    # haproxy.verify
+    static_words: str = ""     # Only for the static lines.
+    slot_address: str = "127.0.0.1:1"
+    state_file_in: tuple = WRITTEN  # The ways in which shoal's side has a state file, too.
+    is_healthy: bool = False   # There may be no finding at all.
+    # The workers.
+    worker_needs: str = ""     # "tls" or "proxy": it hangs up on a connection without.
+    sick_state: str = "closed"  # A sick worker refuses connections; or it serves, and checks make it "out", "draining".
+    sick_status: int = 503     # Its answer to an HTTP check.
+    check_answers: tuple = (b"HTTP/1.0 200 OK\r\n\r\n", b"HTTP/1.0 503 Sick\r\n\r\n")  # On {check_port}: well, sick.
+    # What is compared, beside statuses, connections and checks.
+    spread: str = "even"       # Of new clients: "even", "random", "first", by "hash", or "exact" key for key.
+    sticky: str = ""           # "cookie" or "table": bound clients.
+    parallel: int = 0          # So many requests at once.
+    retries: bool = False
+
+    @property
+    def causes(self):
+        """What a finding may name. Of a row about the backend, also the word that it needs on the servers."""
+        causes = (self.cause or self.keywords).split(", ")
+        return causes if any(cause in self.server for cause in causes) else causes + self.server.split()[:1]
+
+    def ways(self, version):
+        if version < self.since:
+            return ()
+        return tuple(way for way in self.only if self.server or way not in (DEFAULT_SERVER, INHERIT))
+
+    def random_events_without(self, way):
+        """A drain by hand before a reload from the written file has the row `by_hand`; it would hide all else."""
+        return self.never + (("hand-drain",) if way == FILE else ())
+
+    def verdict(self, way):
+        if way in self.reported:
+            return REPORTED
+        if way in self.reported_later:
+            return EITHER
+        if way == DEFAULT_SERVER:
+            return REPORTED if self.is_missed else EITHER
+        return SAME
+
+
+def same(name, keywords, server="", **more):
+    return Example(name, keywords, server, **more)
+
+
+def reported(name, keywords, server="", ways=ADDED, **more):
+    return Example(name, keywords, server, reported=ways, **more)
+
+
+def undoes(name, keywords, server, **more):
+    """Words that take others back, so that nothing may be left to miss."""
+    return Example(name, keywords, server, is_missed=False, **more)
+
+
+def lines(*texts):
+    return "; ".join(texts)
+
+
+TLS = "ssl verify none"
+NO_CHECKS = {"never": ("fail",), "without": "check"}
+HTTP_CHECK = {"backend": "option httpchk GET /health/{side}/0,", "verify": "check", "sick_state": "out"}
+CHECK_PORT = {"server": "port {check_port}", "verify": "check", "sick_state": "out", "script": "fail a, reload"}
+FILES = "backend files; server files 127.0.0.1:1 disabled ssl verify required ca-file {pem} crl-file {crl} crt {pem}"
+COOKIE = "cookie SRV insert indirect nocache dynamic; dynamic-cookie-key twin"
+TABLE = "stick-table type string size 10k peers twins"
+PEERS = "peers twins; peer local 127.0.0.1:{peer_port}"
+STICK_ON = {"backend": lines(TABLE, "stick on req.hdr(x-key)"), "sections": PEERS, "sticky": "table"}
+STICK_BY_ADDRESS = {**STICK_ON, "backend": lines(
+    TABLE + " srvkey addr", "stick match req.hdr(x-key)", "stick store-request req.hdr(x-key)",
+    "stick store-response res.hdr(x-worker)")}
+BOUND = "drain a, reload, ready a, restart b"
+ACROSS_RELOADS = "reload, stop a, reload, start d"
+CONSISTENT = "hash-type consistent"
+KEYED = {"spread": "hash", "script": "restart a, stop a, start d, start a, reload, stop b, reload"}
+SLOWSTART = {"server": "slowstart 3s maxconn 14", "parallel": 28, "script": "reload"}
+SLOTS_WITH_STATE_FILE = {"only": (SLOTS,), "state_file_in": WAYS,
+                         "slot_address": "slot.invalid:1 init-addr last,127.0.0.1"}
+AGENT = "agent-check agent-port {check_port} agent-inter 100ms"
+
+
+def check_of(name, line, answer, sick=b"sick\r\n" * 9, **more):
+    """A check that speaks the protocol of some service."""
+    return same(name, " ".join(line.split()[:2]), backend=line, check_answers=(answer, sick),
+                **CHECK_PORT, **more)
+
+
+SERVER_ROWS = [
+    # Checks.
+    same("check", "check, inter, fastinter, downinter, rise, fall",
+         "check inter 200ms fastinter 50ms downinter 150ms rise 2 fall 2", script="fail a, reload, recover a"),
+    same("check_port", "port", **{**CHECK_PORT, "backend": "option httpchk"}),
+    same("check_ssl", "check-ssl, check-sni, check-alpn",
+         "check-ssl verify none check-sni twin.test check-alpn http/1.1", **HTTP_CHECK),
+    same("check_proto", "check-proto", "check-proto h2", **HTTP_CHECK),
+    same("check_send_proxy", "check-send-proxy", "send-proxy check-send-proxy", **HTTP_CHECK),
+    same("check_reuse_pool", "check-reuse-pool, check-pool-conn-name", "check-reuse-pool check-pool-conn-name twin",
+         since=(3, 2), **HTTP_CHECK),
+    same("observe", "observe, error-limit, on-error", "observe layer4 error-limit 1 on-error mark-down",
+         script="fail a, recover a"),
+    same("on_marked_up", "on-marked-up", "on-marked-up shutdown-backup-sessions", script="fail a, recover a"),
+    reported("on_marked_down", "on-marked-down", "on-marked-down shutdown-sessions"),
+    reported("addr", "addr", "addr 127.0.1.5 port {port}", never=("fail",)),
+    reported("track", "track", "track tracked/s", sections="backend tracked; server s {neighbour} check", **NO_CHECKS),
+    reported("agent", "agent-check, agent-port, agent-inter, agent-send", AGENT + " agent-send hello",
+             check_answers=(b"up\n", b"down\n"), sick_state="out", script="fail a, reload, recover a"),
+    reported("agent_addr", "agent-addr", AGENT + " agent-addr 127.0.1.5", cause="agent-check, agent-addr",
+             check_answers=(b"up\n", b"down\n")),
+    reported("init_state", "init-state", "init-state fully-down", since=(3, 1)),
+    # Load.
+    same("maxconn", "maxconn", "maxconn 3", parallel=16),
+    same("minconn", "minconn", "minconn 2 maxconn 20", backend="fullconn 1000", parallel=16),
+    same("maxqueue", "maxqueue", "maxconn 2 maxqueue 1", parallel=16),
+    same("strict_maxconn", "strict-maxconn", "maxconn 8 strict-maxconn", since=(3, 2)),
+    reported("slowstart", "slowstart", **SLOWSTART, ways=(SLOTS,)),
+    same("slowstart_with_state_file", "slowstart", **SLOWSTART, **SLOTS_WITH_STATE_FILE),
+    same("backup", "backup", "backup", backend="option allbackups"),
+    reported("weight", "weight", "weight 10", weights=(), backend="server s {neighbour} weight 10", ways=WAYS),
+    reported("id", "id", "id {id}", only=(OPTIONS, FILE)),
+    reported("disabled", "disabled, enabled", "disabled enabled", only=(OPTIONS, FILE)),
+    same("hash_key", "hash-key", "hash-key addr-port", since=(3, 0), backend=lines("balance uri", CONSISTENT),
+         **{**KEYED, "spread": "exact"}),
+    # Persistence.
+    reported("cookie", "cookie", "cookie {id}", ways=(*ADDED, SLOTS), backend="cookie SRV insert indirect",
+             sticky="cookie", script=BOUND),
+    reported("non_stick", "non-stick", "non-stick", **{**STICK_ON, "sticky": ""}),
+    reported("redir", "redir", "redir http://twin.test"),
+    # Connections.
+    same("pool", "pool-max-conn, pool-low-conn, pool-purge-delay",
+         "pool-max-conn 10 pool-low-conn 1 pool-purge-delay 60s"),
+    same("no_pool", "pool-max-conn", "pool-max-conn 0"),
+    same("pool_conn_name", "pool-conn-name", "pool-conn-name req.hdr(x-key)", since=(3, 0)),
+    reported("max_reuse", "max-reuse", "max-reuse 0"),
+    same("proto", "proto, ws", "proto h2 ws h1"),
+    same("idle_ping", "idle-ping", "proto h2 idle-ping 1s", since=(3, 2)),
+    same("source", "source", "source 127.0.3.1", **HTTP_CHECK),
+    same("usesrc", "usesrc", "source 127.0.3.1 usesrc clientip"),
+    same("tfo", "tfo", "tfo"),
+    reported("tcp_ut", "tcp-ut", "tcp-ut 20s"),
+    reported("socks4", "socks4, check-via-socks4", "socks4 {socks} check-via-socks4", **HTTP_CHECK),
+    same("send_proxy", "send-proxy", "send-proxy", worker_needs="proxy", **HTTP_CHECK),
+    same("send_proxy_v2", "send-proxy-v2", "send-proxy-v2", worker_needs="proxy", **HTTP_CHECK),
+    same("send_proxy_v2_ssl", "send-proxy-v2-ssl", "send-proxy-v2-ssl", **HTTP_CHECK),
+    same("send_proxy_v2_ssl_cn", "send-proxy-v2-ssl-cn", "send-proxy-v2-ssl-cn", **HTTP_CHECK),
+    same("proxy_v2_options", "proxy-v2-options", "send-proxy-v2 proxy-v2-options crc32c"),
+    same("proxy_v2_tlv", "set-proxy-v2-tlv-fmt", "send-proxy-v2 set-proxy-v2-tlv-fmt(0xE1) %[src]", since=(2, 9)),
+    # TLS.
+    same("ssl", "ssl, verify", TLS, worker_needs="tls", **HTTP_CHECK),
+    same("certificates", "ca-file, crl-file, crt, verifyhost, sni",
+         "ssl verify required ca-file {pem} crl-file {crl} crt {pem} verifyhost twin.test sni str(twin.test)",
+         sections=FILES),
+    same("alpn", "alpn", TLS + " alpn h2,http/1.1", **HTTP_CHECK),
+    same("npn", "npn", TLS + " npn http/1.1"),
+    same("ciphers", "ciphers, ciphersuites, ssl-min-ver, ssl-max-ver", TLS + " ciphers ECDHE-ECDSA-AES128-GCM-SHA256"
+         " ciphersuites TLS_AES_128_GCM_SHA256 ssl-min-ver TLSv1.2 ssl-max-ver TLSv1.3"),
+    same("curves", "curves, sigalgs, client-sigalgs",
+         TLS + " curves P-256 sigalgs ECDSA+SHA256 client-sigalgs ECDSA+SHA256", since=(2, 9)),
+    same("force_tlsv12", "force-tlsv12", TLS + " force-tlsv12"),
+    same("force_tlsv13", "force-tlsv13", TLS + " force-tlsv13"),
+    same("old_tls_off", "no-sslv3, no-tlsv10, no-tlsv11, no-tlsv12", TLS + " no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12"),
+    same("tls13_off", "no-tlsv13, no-tls-tickets", TLS + " no-tlsv13 no-tls-tickets"),
+    same("tls_tickets", "tls-tickets", TLS + " no-tls-tickets tls-tickets", cause="tls-tickets, ssl"),
+    same("no_ssl_reuse", "no-ssl-reuse", TLS + " no-ssl-reuse"),
+    same("allow_0rtt", "allow-0rtt", TLS + " allow-0rtt"),
+    same("resolvers", "resolvers, resolve-opts, resolve-prefer, resolve-net, init-addr", is_missed=False,
+         server="resolvers dns resolve-opts allow-dup-ip resolve-prefer ipv4 resolve-net 10.0.0.0/8 init-addr none",
+         sections="resolvers dns; nameserver none 127.0.0.1:1"),
+    # Words that take another one back.
+    undoes("no_ssl", "no-ssl", TLS + " no-ssl"),
+    undoes("no_check", "no-check", "check no-check", **NO_CHECKS),
+    undoes("no_check_ssl", "no-check-ssl", TLS + " no-check-ssl", **HTTP_CHECK),
+    undoes("no_check_send_proxy", "no-check-send-proxy", "check-send-proxy no-check-send-proxy", **HTTP_CHECK),
+    undoes("no_check_reuse_pool", "no-check-reuse-pool", "check-reuse-pool no-check-reuse-pool", since=(3, 2)),
+    undoes("no_agent_check", "no-agent-check", "no-agent-check"),
+    undoes("no_backup", "no-backup, no-tfo", "backup tfo no-backup no-tfo"),
+    undoes("no_send_proxy", "no-send-proxy, no-send-proxy-v2",
+           "send-proxy no-send-proxy send-proxy-v2 no-send-proxy-v2"),
+    undoes("no_send_proxy_ssl", "no-send-proxy-v2-ssl, no-send-proxy-v2-ssl-cn",
+           "send-proxy-v2-ssl no-send-proxy-v2-ssl send-proxy-v2-ssl-cn no-send-proxy-v2-ssl-cn"),
+    undoes("stick", "no-ssl-reuse, ssl-reuse, stick", TLS + " no-ssl-reuse ssl-reuse non-stick stick"),
+]
+
+BACKEND_ROWS = [
+    same("shipped", "server, server-template, mode, default-server", is_healthy=True, retries=True, parallel=8),
+    same("tcp", "mode", mode="tcp", is_healthy=True),
+    same("bare_options", "pool-max-conn, pool-purge-delay", without="pool-max-conn pool-purge-delay"),
+    same("unchecked", "check", **NO_CHECKS),
+    # Selection.
+    same("weights", "balance", weights=(50, 100, 150, 200)),
+    same("leastconn", "balance", backend="balance leastconn", spread="random"),
+    same("random", "balance", backend="balance random", spread="random"),
+    same("first", "balance", "maxconn 3", backend="balance first", spread="first", parallel=8, script="restart a"),
+    reported("static_rr", "balance", backend="balance static-rr"),
+    reported("static_rr_weights", "balance, weight", backend="balance static-rr", weights=(50, 100, 150, 200),
+             ways=(*ADDED, SLOTS)),
+    reported("map_based", "balance, hash-type", backend="balance source", **KEYED),
+    same("hash_source", "hash-type", backend=lines("balance source", CONSISTENT), **KEYED),
+    same("hash_uri", "hash-type", backend=lines("balance uri", CONSISTENT + " djb2 avalanche"), **KEYED),
+    same("hash_parameter", "hash-type", backend=lines("balance url_param key", CONSISTENT), **KEYED),
+    same("hash_header", "hash-type", backend=lines("balance hdr(x-key)", CONSISTENT), **KEYED),
+    same("hash_expression", "hash-type", backend=lines("balance hash req.hdr(x-key)", CONSISTENT), **KEYED),
+    same("hash_balance_factor", "hash-balance-factor", parallel=12, **KEYED,
+         backend=lines("balance uri", CONSISTENT, "hash-balance-factor 150")),
+    same("hash_preserve_affinity", "hash-preserve-affinity", "maxconn 2", since=(3, 2), parallel=4, **KEYED,
+         backend=lines("balance uri", CONSISTENT, "hash-preserve-affinity maxconn")),
+    same("prefer_last_server", "option prefer-last-server", backend="option prefer-last-server"),
+    same("neighbour", "weight", backend="server s {neighbour} weight 100"),
+    reported("light_neighbour", "weight", backend="server s {neighbour}", weights=(), ways=WAYS),
+    reported("backup_neighbour", "backup, option allbackups", ways=(OPTIONS, SLOTS), script="reload",
+             backend="option allbackups; server s {neighbour} backup"),
+    same("use_server", "use-server",
+         backend="use-server s if { req.hdr(x-key) k2 k3 }; server s {neighbour} weight 0"),
+    # Persistence.
+    same("dynamic_cookie", "cookie, dynamic-cookie-key", backend=COOKIE, sticky="cookie", script=BOUND),
+    reported("static_cookie", "cookie", backend="cookie SRV insert indirect", static_words="cookie {id}",
+             ways=(SLOTS, RELOAD), sticky="cookie", script=BOUND),
+    reported("cookie_neighbour", "server", backend=lines(COOKIE, "server s {neighbour} weight 100"), sticky="cookie",
+             ways=(OPTIONS, SLOTS), script="reload, reload"),
+    reported("stick_on", "stick on, stick-table", ways=(SLOTS,), **STICK_ON, never=("restart", "stop"),
+             script="drain a, reload, ready a, start d, reload"),
+    reported("stick_restart", "stick on", cause="stick, stick-table", ways=(SLOTS,), reported_later=WAYS, **STICK_ON,
+             script="restart a, reload, restart b"),
+    same("stick_by_address", "stick match, stick store-request, stick store-response", **STICK_BY_ADDRESS,
+         script="drain a, reload, ready a, stop a, start d, reload", never=("restart", "start")),
+    same("stick_by_address_restart", "stick match", cause="stick", reported_later=(*ADDED, RELOAD), **STICK_BY_ADDRESS,
+         script="restart a"),
+    same("persist", "option persist", backend=lines(COOKIE, "option persist", HTTP_CHECK["backend"]), sticky="cookie",
+         verify="check", sick_state="out", script="fail a, reload, recover a"),
+    same("force_persist", "force-persist", backend=lines(COOKIE, "force-persist if TRUE"), sticky="cookie",
+         script="maint a, reload, ready a", never=("stop", "restart", "fail")),
+    same("ignore_persist", "ignore-persist", backend=lines(COOKIE, "ignore-persist if TRUE"), sticky="cookie"),
+    reported("state_file", "load-server-state-from-file", ways=(SLOTS,), state_file_in=WAYS, script=ACROSS_RELOADS),
+    same("state_file_for_slots", "load-server-state-from-file", **SLOTS_WITH_STATE_FILE, script=ACROSS_RELOADS),
+    same("no_state_file", "load-server-state-from-file", only=WRITTEN, state_file_in=(),
+         script="drain a, start d, ready a, hand-maint b, reload, stop d, hand-ready b, hand-drain c, start d"),
+    reported("no_state_file_for_checks", "option httpchk", only=WRITTEN, ways=WAYS, state_file_in=(), **HTTP_CHECK,
+             script="fail a, reload, start d"),
+    same("state_file_name", "server-state-file-name", state_file_in=WAYS, script="hand-maint a, reload",
+         slot_address=SLOTS_WITH_STATE_FILE["slot_address"],
+         backend="load-server-state-from-file local; server-state-file-name {dir}/{side}.state"),
+    # Checks.
+    same("httpchk", "option httpchk", script="start-sick d, fail a, reload, recover d", **HTTP_CHECK),
+    reported("httpchk_unverified", "option httpchk", ways=WAYS, script="start-sick d", state_file_in=(),
+             **{**HTTP_CHECK, "verify": "connect"}),
+    same("http_check", "http-check connect, http-check send, http-check expect, http-check send-state, "
+         "http-check comment, http-check set-var, http-check unset-var", **{**HTTP_CHECK, "backend": lines(
+             "option httpchk", "http-check comment twin", "http-check set-var(check.x) int(1)",
+             "http-check connect default", "http-check send meth GET uri /health/{side}/0,", "http-check send-state",
+             "http-check expect status 200", "http-check unset-var(check.x)")}, script="fail a, reload"),
+    same("disable_on_404", "http-check disable-on-404", verify="check", sick_state="draining", sick_status=404,
+         backend=lines(HTTP_CHECK["backend"], "http-check disable-on-404", COOKIE), sticky="cookie",
+         script="fail a, reload, recover a"),
+    same("tcp_check", "option tcp-check, tcp-check connect, tcp-check send, tcp-check send-lf, tcp-check send-binary, "
+         "tcp-check send-binary-lf, tcp-check expect, tcp-check comment, tcp-check set-var, tcp-check unset-var",
+         mode="tcp", verify="check", sick_state="out", check_answers=(b"master", b"replica"), script="fail a, reload",
+         backend=lines("option tcp-check", "tcp-check comment twin", "tcp-check set-var(check.x) int(1)",
+                       "tcp-check connect port {check_port}", "tcp-check send a", "tcp-check send-lf b",
+                       "tcp-check send-binary 63", "tcp-check send-binary-lf 64", "tcp-check expect string master",
+                       "tcp-check unset-var(check.x)")),
+    check_of("redis_check", "option redis-check", b"+PONG\r\n", mode="tcp"),
+    check_of("smtp_check", "option smtpchk", b"220 twin\r\n", mode="tcp"),
+    check_of("pgsql_check", "option pgsql-check user twin", b"R\0\0\0\x08\0\0\0\0", mode="tcp"),
+    check_of("mysql_check", "option mysql-check", b"\x3c\0\0\0\x0a8.0.0\0" + bytes(53),
+             b"\x07\0\0\0\xff\x10\x04sick", mode="tcp"),
+    check_of("ldap_check", "option ldap-check", b"\x30\x0c\x02\x01\x01\x61\x07\x0a\x01\0\x04\0\x04\0", mode="tcp"),
+    check_of("ssl_hello_check", "option ssl-hello-chk", b"\x16\x03\x01\0\x01\0", mode="tcp"),
+    reported("external_check", "option external-check, external-check command, external-check path", never=("fail",),
+             global_lines="external-check; insecure-fork-wanted", verify="check",
+             backend="option external-check; external-check path /bin; external-check command /bin/true"),
+    same("timeouts", "timeout check, timeout connect, timeout server, timeout server-fin, timeout tunnel",
+         backend="timeout check 9s; timeout connect 9s; timeout server 50s; timeout server-fin 9s; timeout tunnel 9s"),
+    # Queues.
+    same("fullconn", "fullconn", "maxconn 4 minconn 1", backend="fullconn 2", parallel=16),
+    same("queue", "timeout queue, option abortonclose, max-keep-alive-queue", "maxconn 2", parallel=12,
+         backend="timeout queue 40s; option abortonclose; max-keep-alive-queue 1"),
+    # Retries.
+    same("retries", "retries, retry-on", backend="retries 2; retry-on 503 empty-response conn-failure", retries=True),
+    same("no_retries", "retries", backend="retries 0", retries=True),
+    same("redispatch", "option redispatch", backend="option redispatch 1; retries 5", retries=True),
+    # Connections.
+    same("reuse_always", "http-reuse, option http-keep-alive", backend="http-reuse always; option http-keep-alive"),
+    same("reuse_never", "http-reuse", backend="http-reuse never"),
+    same("server_close", "option http-server-close, option http-pretend-keepalive",
+         backend="option http-server-close; option http-pretend-keepalive"),
+    same("httpclose", "option httpclose", backend="option httpclose"),
+    same("backend_source", "source", backend=lines("source 127.0.3.2", HTTP_CHECK["backend"]), verify="check",
+         sick_state="out"),
+    same("send_name", "http-send-name-header", backend="http-send-name-header x-server"),
+    same("global_tls", "ssl", "ssl", global_lines=lines(
+        "ssl-server-verify none", "ssl-default-server-options ssl-max-ver TLSv1.2 no-tls-tickets",
+        "ssl-default-server-ciphers ECDHE-ECDSA-AES128-GCM-SHA256")),
+    # Commands on the socket that a state file keeps.
+    same("by_hand", "server", script="hand-maint a, reload, hand-drain b, reload, restart-sidecar, reload"),
+    same("drain_before_the_write", "server", only=(FILE,), reloads_at_once=True, script="drain a, reload"),
+    same("cut", "server", script="cut, reload, heal"),
+    same("cut_with_state", "server", backend=COOKIE, sticky="cookie",
+         script="drain a, hand-maint b, cut, reload, heal"),
+]
+
+EXAMPLES = {row.name: row for row in SERVER_ROWS + BACKEND_ROWS}
+
+# Reason -> keywords.
+IRRELEVANT_SERVER = {
+    "only for log servers and peers": "log-proto, log-bufsize, shard",
+    "a name for statistics; shoal refuses one for all servers": "guid",
+    "OpenSSL 3 does not speak these versions; `force-tlsv12` takes the same path":
+        "force-sslv3, force-tlsv10, force-tlsv11",
+    "needs a second network; like `socks4` it is refused for added servers": "namespace",
+}
+IRRELEVANT_BACKEND = {
+    "rules, which run before a server is chosen or on its answer":
+        "acl, http-request, http-response, http-after-response, redirect, tcp-request content, tcp-response content, "
+        "tcp-request inspect-delay, tcp-response inspect-delay, timeout tarpit, filter, compression",
+    "changes or checks messages for every server alike":
+        "option forwardfor, option forwarded, option originalto, option checkcache, option http-buffer-request, "
+        "option h1-case-adjust-bogus-server, option accept-invalid-http-response, option http-drop-request-trailers, "
+        "option accept-unsafe-violations-in-http-response, option http-restrict-req-hdr-names, use-fcgi-app",
+    "socket options and timers of the backend, not copied into its servers":
+        "option http-no-delay, option independent-streams, option nolinger, option splice-auto, option splice-request, "
+        "option splice-response, option srvtcpka, option tcpka, option tcp-smart-connect, srvtcpka-cnt, srvtcpka-idle, "
+        "srvtcpka-intvl, timeout http-keep-alive, timeout http-request",
+    "answers of HAProxy itself": "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error",
+    "names, logs, mail and statistics":
+        "description, id, guid, log, log-tag, option tcplog, option log-health-checks, email-alert from, "
+        "email-alert level, email-alert mailers, email-alert myhostname, email-alert to, stats admin, stats auth, "
+        "stats enable, stats hide-version, stats http-request, stats realm, stats refresh, stats scope, "
+        "stats show-desc, stats show-legends, stats show-node, stats uri",
+    "whether the backend runs at all": "disabled, enabled, bind-process",
+    "forwards without any server": "dispatch, transparent, option transparent",
+    "finds a server by its address and port, which are the same": "persist rdp-cookie",
+    "checks SPOE agents, which clients do not reach": "option spop-check",
+}
+
+
+def keywords_of(rows, irrelevant):
+    return {word for text in [*(row.keywords for row in rows), *irrelevant.values()] for word in text.split(", ")}

@@ -1,0 +1,224 @@
+"""The workers of the twin test. Both HAProxies send to the same ones, which are threads of the test's process.
+
+A worker takes whatever comes (SOCKS4, a PROXY header, TLS, HTTP/1 or HTTP/2) and answers with a description of the
+connection. The path says what to do: `/ACTION/KEY/ID,`. The actions are `get`, `close` (after the answer), `hold`
+(answer when released), `drop` (close without an answer), `busy` (503) and `health` (a check; KEY is its side).
+"""
+import collections
+import contextlib
+import itertools
+import json
+import re
+import socket
+import ssl
+import struct
+import subprocess
+import threading
+
+from harness import free_port
+
+HOSTNAME = "twin.test"
+PATH = re.compile(rb"/(get|close|hold|drop|busy|health)/([\w.-]+)/([\w.-]+),")  # HAProxy's HPACK has no Huffman coding.
+PROXY_V2 = b"\r\n\r\n\0\r\nQUIT\n"
+H2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+HEADERS_OF_INTEREST = (b"x-server", b"x-haproxy-server-state", b"upgrade")
+WAIT_SECONDS = 60
+
+
+def make_certificate(scene):
+    """One file with a key and a certificate for HOSTNAME that is its own authority, and a revocation list."""
+    pem, config = scene.path("twin.pem"), scene.path("ca.cnf")
+    with open(config, "w", encoding="ascii") as f:
+        f.write("[ca]\ndefault_ca=own\n[own]\ndatabase=/dev/null\ndefault_md=sha256\ndefault_crl_days=2\n")
+    for words in (["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
+                   "-subj", f"/CN={HOSTNAME}", "-keyout", pem, "-out", pem],
+                  ["ca", "-gencrl", "-config", config, "-keyfile", pem, "-cert", pem, "-out", scene.path("twin.crl")]):
+        subprocess.run(["openssl", *words], check=True, capture_output=True)
+    return pem
+
+
+def receive(connection, count):
+    data = b""
+    while len(data) < count:
+        part = connection.recv(count - len(data))
+        if not part:
+            raise ConnectionError("closed")
+        data += part
+    return data
+
+
+def read_proxy_header(connection):
+    """Version, client address and TLVs; None if the connection has no header."""
+    start = connection.recv(5, socket.MSG_PEEK | socket.MSG_WAITALL)
+    if start == b"PROXY":
+        line = b""
+        while not line.endswith(b"\n"):
+            line += receive(connection, 1)
+        return "v1 " + " ".join(line.decode().split()[1:3])
+    if start != PROXY_V2[:5]:
+        return None
+    command, family, length = struct.unpack("!12xBBH", receive(connection, 16))
+    body = receive(connection, length)
+    if family != 0x11:
+        return f"v2 command {command & 15}"
+    words, rest = ["v2", socket.inet_ntoa(body[:4])], body[12:]
+    while rest:
+        kind, length = struct.unpack("!BH", rest[:3])
+        words.append(f"tlv {kind:#x}" + (f"={rest[3:3 + length].decode()}" if kind >= 0xE0 else ""))
+        rest = rest[3 + length:]
+    return " ".join(words)
+
+
+def peek_client_hello(connection):
+    """What a TLS client offers, without the parts that change from one connection to the next."""
+    length = struct.unpack("!3xH", connection.recv(5, socket.MSG_PEEK | socket.MSG_WAITALL))[0]
+    hello = connection.recv(5 + length, socket.MSG_PEEK | socket.MSG_WAITALL)[43:]
+    hello = hello[1 + hello[0]:]
+    length = int.from_bytes(hello[:2], "big")
+    offer, rest = {"ciphers": hello[2:2 + length].hex()}, hello[2 + length + 4:]
+    while rest:
+        kind, length = struct.unpack("!HH", rest[:4])
+        if name := {0: "sni", 10: "curves", 13: "sigalgs", 16: "alpn", 43: "versions"}.get(kind):
+            offer[name] = rest[4:4 + length].hex()
+        elif name := {35: "tickets", 13172: "npn"}.get(kind):
+            offer[name] = True
+        rest = rest[4 + length:]
+    return offer
+
+
+class Listener:
+    """Gives each connection to `serve`, in a thread of its own."""
+
+    def __init__(self, address, serve):
+        self._socket, self._serve = socket.create_server(address, backlog=256), serve
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self._run, args=self._socket.accept()[:1], daemon=True).start()
+
+    def _run(self, connection):
+        with connection, contextlib.suppress(OSError, struct.error):
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self._serve(connection)
+
+    def close(self):
+        self._socket.shutdown(socket.SHUT_RDWR)
+        self._socket.close()
+
+
+class Worker:
+    """`port` has the service; `check_port` speaks first, as an agent or a database does."""
+
+    def __init__(self, farm, name, host):
+        self.farm, self.name, self.host, self.is_sick = farm, name, host, False
+        self.address = f"{host}:{farm.port}"
+        self._listener = None
+        Listener((host, farm.check_port), self._answer_check)
+        self.listen()
+
+    def listen(self):
+        self._listener = self._listener or Listener((self.host, self.farm.port), self.serve)
+
+    def refuse_connections(self):
+        self._listener.close()
+        self._listener = None
+
+    def _answer_check(self, connection):
+        while True:
+            connection.sendall(self.farm.example.check_answers[self.is_sick])
+            if not connection.recv(4096) or self.is_sick:
+                return
+
+    def serve(self, connection, **seen):
+        seen["source"] = connection.getpeername()[0]
+        if header := read_proxy_header(connection):
+            seen["proxy"] = header
+        link = {"connection": next(self.farm.numbers), "resumed": False}
+        if connection.recv(1, socket.MSG_PEEK) == b"\x16":
+            seen.update(peek_client_hello(connection))
+            connection = self.farm.tls.wrap_socket(connection, server_side=True)
+            seen.update(tls=connection.version(), client_certificate=bool(connection.getpeercert()))
+            link["resumed"] = connection.session_reused
+        with connection:
+            if self.farm.example.worker_needs and self.farm.example.worker_needs not in seen:
+                return
+            start = receive(connection, 3)
+            if start == H2_PREFACE[:3]:
+                self._serve_h2(connection, {**seen, "http": 2}, link)
+            else:
+                self._serve_h1(connection, start, {**seen, "http": 1}, link)
+
+    def _serve_h1(self, connection, data, seen, link):
+        while True:
+            while b"\r\n\r\n" not in data:
+                part = connection.recv(65536)
+                if not part:
+                    return
+                data += part
+            head, _, data = data.partition(b"\r\n\r\n")
+            status, body = self._handle(head, seen, link)
+            close = b"connection: close\r\n" if b" /close/" in head else b""
+            connection.sendall(b"HTTP/1.1 %d X\r\n%sx-worker: %s\r\ncontent-length: %d\r\n\r\n%s"
+                               % (status, close, self.name.encode(), len(body), body))
+
+    def _serve_h2(self, connection, seen, link):
+        def frame(kind, flags, stream, payload=b""):
+            return len(payload).to_bytes(3, "big") + struct.pack("!BBI", kind, flags, stream) + payload
+
+        receive(connection, len(H2_PREFACE) - 3)
+        connection.sendall(frame(4, 0, 0))
+        while True:
+            head = receive(connection, 9)
+            kind, flags, stream = struct.unpack("!3xBBI", head)
+            payload = receive(connection, int.from_bytes(head[:3], "big"))
+            if kind in (4, 6) and not flags & 1:  # SETTINGS and PING are acknowledged.
+                connection.sendall(frame(kind, 1, 0, payload if kind == 6 else b""))
+            elif kind == 1:
+                status, body = self._handle(payload, seen, link)
+                connection.sendall(frame(1, 4, stream, b"\x08\x03%d" % status) + frame(0, 1, stream, body))
+
+    def _handle(self, head, seen, link):
+        farm, path = self.farm, PATH.search(head)
+        if not path:
+            return 400, b""
+        action, key, request = (word.decode() for word in path.groups())
+        seen = {**seen, **{name.decode(): True for name in HEADERS_OF_INTEREST if name + b":" in head.lower()}}
+        if action == "health":
+            farm.checks[key, self.name] = seen
+            return farm.example.sick_status if self.is_sick else 200, b""
+        farm.runs[request].append(self.name)
+        if action == "drop":
+            raise ConnectionError("as asked")
+        if action == "hold":
+            farm.gates[key].wait(WAIT_SECONDS)
+        return 503 if action == "busy" else 200, json.dumps({"worker": self.name, "seen": seen, **link}).encode()
+
+
+class Farm:
+    """All workers of one test, each on an address of its own with the same ports."""
+
+    def __init__(self, scene, example, names):
+        self.example, self.numbers = example, itertools.count()
+        self.port, self.check_port, self.socks_port = free_port(), free_port(), free_port()
+        self.runs = collections.defaultdict(list)  # Request id -> the workers that have run it.
+        self.checks = {}                           # (side, worker) -> what its last HTTP check looked like.
+        self.gates = {}                            # Key -> the event that releases its held requests.
+        self.pem = make_certificate(scene)
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls.load_cert_chain(self.pem)
+        self.tls.load_verify_locations(self.pem)
+        self.tls.verify_mode = ssl.CERT_OPTIONAL
+        self.tls.set_alpn_protocols(["h2", "http/1.1"])
+        self.workers = {name: Worker(self, name, f"127.0.1.{i + 1}") for i, name in enumerate(names)}
+        Listener(("127.0.0.1", self.socks_port), self._serve_socks)
+
+    def _serve_socks(self, connection):
+        host = socket.inet_ntoa(receive(connection, 8)[4:])
+        while receive(connection, 1) != b"\0":
+            pass
+        connection.sendall(b"\0\x5a" + bytes(6))
+        for worker in self.workers.values():
+            if worker.host == host:
+                worker.serve(connection, socks=True)
