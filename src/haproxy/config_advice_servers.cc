@@ -11,7 +11,7 @@ namespace {
 constexpr const char* kWriteOptions =
     "write `server_options = \"%2\"` under [haproxy.backend.%0], or set `haproxy.inherit_default_server = true`";
 constexpr const char* kLacksDefaults = "shoal's servers in the backend %0 do not get %1 from `default-server`%3";
-constexpr const char* kConnectsOtherwise = "workers that expect what a `server` line sends fail every request";
+constexpr const char* kConnectsOtherwise = "workers that expect what a `server` line sends fail every request or check";
 constexpr const char* kBehavesOtherwise = "`default-server` does not apply to servers that are added at run time";
 constexpr const char* kUseSlots =
     "write `server-template %2 1-50 127.0.0.1:1 disabled` into the backend and set `haproxy.method = \"slots\"`, or "
@@ -108,6 +108,8 @@ constexpr AdviceText kComputesServerName = {Severity::kWarning,
 constexpr std::string_view kProtocolKeywords =
     "ssl proto send-proxy send-proxy-v2 send-proxy-v2-ssl send-proxy-v2-ssl-cn";
 constexpr std::string_view kOtherVitalKeywords = "sni crt verify ca-file proxy-v2-options namespace socks4";
+// Without these a check that speaks a protocol fails, and takes every server out.
+constexpr std::string_view kVitalCheckKeywords = "port addr check-ssl check-send-proxy";
 constexpr std::string_view kTlsKeywords =
     "verify verifyhost ca-file crl-file crt sni alpn npn ciphers ciphersuites ssl-min-ver ssl-max-ver";
 constexpr std::string_view kTimeKeywords = "inter fastinter downinter slowstart pool-purge-delay";
@@ -142,6 +144,7 @@ void review_default_server(ConfigReview& review, const ReviewedBackend& backend,
   const ConfigSection& section = *backend.section;
   ServerWords advised = own;
   std::string lacking, file_only;
+  const bool runs_application_check = own.has("check") && find_application_check(review.config, section) != nullptr;
   bool lacks_vital = false, is_vital_file_only = false;
   for (const ServerWord& word : backend.default_server.all()) {
     const ServerWord* const other = own.find_setting(word.keyword);
@@ -150,7 +153,8 @@ void review_default_server(ConfigReview& review, const ReviewedBackend& backend,
     if (other != nullptr && !backend.use->options_are_built_in) continue;
     if (other != nullptr && other->keyword == word.keyword && plain_value(*other) == plain_value(word)) continue;
     const bool is_vital = other == nullptr &&
-                          (is_one_of(word.keyword, kProtocolKeywords) || is_one_of(word.keyword, kOtherVitalKeywords));
+                          (is_one_of(word.keyword, kProtocolKeywords) || is_one_of(word.keyword, kOtherVitalKeywords) ||
+                           (runs_application_check && is_one_of(word.keyword, kVitalCheckKeywords)));
     if (word.use() == ServerKeyword::Use::kFileOnly || word.use() == ServerKeyword::Use::kReserved) {
       add_keyword(file_only, word.keyword);
       is_vital_file_only |= is_vital;
@@ -299,6 +303,8 @@ void review_persistence(ConfigReview& review, const ReviewedBackend& backend, co
       if (in_file != nullptr && !has_own_values) review.report(kSlotsLackCookies, section, *cookie);
     } else if (has_value) {
       review.report(kCookieChanges, section, *in_file->line);
+    } else if (review.sidecar.writes_file && !is_dynamic) {
+      review.report(kNoCookieValues, section, *cookie);
     }
   }
   const bool has_stick_rule = review.config.find(section, "stick") != nullptr;

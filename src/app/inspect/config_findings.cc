@@ -65,7 +65,8 @@ std::vector<Finding> advise(const haproxy::Configuration& config, const admin::S
                    "correct the listed ones first", admin::kInfo});
   }
   // What this release does wrong without that line.
-  if (const std::string_view fault = haproxy::traits_of(version).fault; lacks_redispatch && !fault.empty()) {
+  if (const std::string_view fault = haproxy::traits_of(version).fault;
+      lacks_redispatch && !fault.empty() && !version.empty()) {
     out.push_back({"HAProxy " + version, std::string(fault), "HAProxy itself can crash", ""});
   }
   if (!config.unresolved().empty()) {
