@@ -18,13 +18,12 @@ RUNS_ALL = os.environ.get("SHOAL_TEST_TWIN") == "all"
 SEED = int(os.environ.get("SHOAL_TEST_SEED", "1"))
 EVENTS = int(os.environ.get("SHOAL_TEST_TWIN_EVENTS", "3"))
 PATIENCE = float(os.environ.get("SHOAL_TEST_TWIN_PATIENCE", "30"))  # Seconds. Only a failing case uses them up.
-VERSION = twin_keywords.version()
 
 # Faults of the release a81b911: (row, way) -> what the twin test says about it.
 RELEASED_FAULTS = {
     ("slowstart", OPTIONS): "right at `reload`: capacity",
     ("check_port", OPTIONS): "during `reload`: outcomes",
-    ("httpchk_unverified", OPTIONS): "no finding names|during `start-sick d`",
+    ("httpchk_unverified", OPTIONS): "during `start-sick d`",
     ("httpchk", OPTIONS): "a needless finding",
     ("dynamic_cookie", OPTIONS): "reload: affinity",
     ("stick_on", OPTIONS): "reload: affinity",
@@ -76,7 +75,7 @@ def released_case(example, way, pattern):
 
 def add_cases():
     for example in EXAMPLES.values():
-        for way in example.ways(VERSION):
+        for way in example.ways(twin_keywords.VERSION):
             if RUNS_ALL or (example.name, way) in SAMPLE:
                 add(f"{example.name}_by_{way}", case(example, way))
             pattern = RELEASED_FAULTS.get((example.name, way))

@@ -11,7 +11,8 @@ import re
 import twin_observations as observe
 from harness import check
 from twin_events import FIRST_TASKS, Events
-from twin_pair import OUT, SERVING, eventually
+from twin_keywords import VERSION
+from twin_pair import DRAINING, OUT, SERVING, eventually
 from twin_table import RELOAD, REPORTED, SAME
 
 SHARE_TOLERANCE = 4  # Requests of 36. Round robin is off by one or two after a change of weights.
@@ -55,6 +56,10 @@ class Twin:
             if static[what] != shoal[what]:
                 self.differ(step, what, sorted(static[what] - shoal[what]), sorted(shoal[what] - static[what]))
 
+    def _can_measure_capacity(self):
+        """A full backend of newer HAProxys may give requests to the server that was idle last, even if it drains."""
+        return self.example.parallel and (VERSION < (3, 0) or DRAINING not in self.events.expected.values())
+
     def _observe(self, side):
         """Again if shoal has reloaded its HAProxy meanwhile."""
         if SERVING not in side.states().values():  # Each request would wait in the hold.
@@ -67,7 +72,7 @@ class Twin:
             outcomes = observe.new_clients(side)
             if self.example.retries:
                 found["retries"] = observe.retries(side)
-            if self.example.parallel:
+            if self._can_measure_capacity():
                 found["capacity"] = observe.capacity(side)
             if side.serving_pid() == pid:
                 break
@@ -106,7 +111,7 @@ class Twin:
         is_quiet = event == "fail" or event == "reload" and self.example.parallel
         with contextlib.nullcontext() if is_quiet else watch:
             self.events.apply(side, event, name)
-            if event == "reload" and self.example.parallel:
+            if event == "reload" and self._can_measure_capacity():
                 at_once["capacity"] = observe.capacity(side)
             self.events.settle(side)
         return watch, at_once

@@ -93,6 +93,8 @@ class Events:
             if event == "maint":
                 eventually(lambda: all(state_of(row) == OUT for row in pair.shoal.rows_of(name)), self.patience)
         elif event.startswith("hand-"):
+            if not pair.shoal.state_file:  # Then only the written file can keep it.
+                pair.withdrawn.add(name) if event == "hand-maint" else pair.withdrawn.discard(name)
             # Of a restarted task's servers, the one that is not waiting to be deleted.
             for row in sorted(pair.shoal.rows_of(name), key=lambda row: -row.weight)[:1]:
                 pair.shoal.by_hand(f"set server {{}} state {event.removeprefix('hand-')}", row.name)

@@ -11,12 +11,15 @@ def haproxy(*words):
     return subprocess.run(["haproxy", *words], capture_output=True, text=True, check=False).stdout
 
 
-def version():
+def _version():
     """(0, 0) without a HAProxy."""
     try:
         return tuple(map(int, re.search(r"(\d+)\.(\d+)", haproxy("-v")).groups()))
     except FileNotFoundError:
         return 0, 0
+
+
+VERSION = _version()
 
 
 def _dump():
@@ -40,7 +43,7 @@ def of_backends():
     found.update(re.findall(r"(?m)^([a-z][a-z0-9 -]*?)\s*(?:\(.*\))?\s+[X-](?: \(!\))?\s+[X-]\s+[X-]\s+X\s*$", matrix))
     # The matrix forgets a few that have an entry.
     heading = ""
-    for line in reference.splitlines():
+    for line in reference.partition("\n5. Bind and server options")[0].splitlines():
         if re.match(r"[a-z]", line):
             heading = line.removeprefix("no ").split()[0]
         elif re.fullmatch(r"( +(yes|no)\S* *\|){3} +yes\S* *", line) and heading not in {k.split()[0] for k in found}:

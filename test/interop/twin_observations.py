@@ -110,6 +110,8 @@ def retries(side):
     for action, method in itertools.product(("drop", "busy"), ("GET", "POST")):
         request_id = f"r{next(_ids)}"
         outcome = ask(side, action=action, method=method, request_id=request_id).outcome
+        if outcome == "no answer" and side.example.mode == "http":
+            outcome = "502"  # HAProxy hangs up instead if the connection to the worker happened to come from its pool.
         runs = side.farm.runs[request_id]
         where = " on several workers" if side.example.spread == "even" and len(set(runs)) > 1 else ""
         found.add(f"{method} {action}: {outcome} after {len(runs)} runs{where}")

@@ -2,6 +2,7 @@
 its servers from shoal."""
 import contextlib
 import json
+import os
 import re
 import signal
 import socket
@@ -92,8 +93,8 @@ class Side(ReloadedHAProxy):
 
     def reload_command(self):
         send = "echo {} | socat -t 9 - UNIX-CONNECT:{},retry=90,interval=0.1"
-        dump = f"{send.format('show servers state', self.socket)} >{self.state_file}; " if self.state_file else ""
-        return ["sh", "-c", f"{dump}{send.format('reload', self.master_socket)}; true"]
+        dump = f"{send.format('show servers state', self.socket)} >dump && mv dump {self.state_file}; "
+        return ["sh", "-c", f"{dump if self.state_file else ''}{send.format('reload', self.master_socket)}; true"]
 
     def wait_for_stick_tables(self):
         """Until the process has learnt them from its predecessor, or has given up after some seconds. Before that it
@@ -108,8 +109,9 @@ class Side(ReloadedHAProxy):
     def reload(self):
         """As an init script does it. Done when the old process accepts no client any more."""
         if self.state_file:
-            with open(self.state_file, "w", encoding="utf-8") as f:
+            with open(self.state_file + "~", "w", encoding="utf-8") as f:
                 f.write(runtime(self.socket, "show servers state"))
+            os.rename(self.state_file + "~", self.state_file)
         with socket.socket(socket.AF_UNIX) as old:
             old.settimeout(20)
             old.connect(self.socket)
@@ -135,7 +137,7 @@ class Pair:
         self.farm = Farm(scene, example, TASKS + NEIGHBOUR)
         self.static, self.shoal = (Side(scene, name, example, self.farm) for name in ("static", "shoal"))
         self.sides, self.tasks = (self.static, self.shoal), {}
-        self.withdrawn = set()  # Tasks after `shoal drain` or `shoal maint`.
+        self.withdrawn = set()  # Running tasks that the written file has to keep out of rotation.
         own = example.server.split()
         base = " ".join(option for option in BASE_OPTIONS if option.split()[0] not in own + example.without.split())
         inherited = way in (DEFAULT_SERVER, INHERIT)

@@ -156,7 +156,8 @@ SERVER_ROWS = [
     same("maxconn", "maxconn", "maxconn 3", parallel=16),
     same("minconn", "minconn", "minconn 2 maxconn 20", backend="fullconn 1000", parallel=16),
     same("maxqueue", "maxqueue", "maxconn 2 maxqueue 1", parallel=16),
-    same("strict_maxconn", "strict-maxconn", "maxconn 8 strict-maxconn", since=(3, 2)),
+    same("strict_maxconn", "strict-maxconn", "maxconn 50 strict-maxconn", since=(3, 2),
+         **NO_CHECKS),  # With checks, 3.2 soon refuses all requests on both sides.
     reported("slowstart", "slowstart", **SLOWSTART, ways=(SLOTS,)),
     same("slowstart_with_state_file", "slowstart", **SLOWSTART, **SLOTS_WITH_STATE_FILE),
     same("backup", "backup", "backup", backend="option allbackups"),
@@ -213,7 +214,7 @@ SERVER_ROWS = [
     # Words that take another one back.
     undoes("no_ssl", "no-ssl", TLS + " no-ssl"),
     undoes("no_check", "no-check", "check no-check", **NO_CHECKS),
-    undoes("no_check_ssl", "no-check-ssl", TLS + " no-check-ssl", **HTTP_CHECK),
+    undoes("no_check_ssl", "no-check-ssl", TLS + " no-check-ssl", cause="no-check-ssl, ssl", **HTTP_CHECK),
     undoes("no_check_send_proxy", "no-check-send-proxy", "check-send-proxy no-check-send-proxy", **HTTP_CHECK),
     undoes("no_check_reuse_pool", "no-check-reuse-pool", "check-reuse-pool no-check-reuse-pool", since=(3, 2)),
     undoes("no_agent_check", "no-agent-check", "no-agent-check"),
@@ -222,7 +223,7 @@ SERVER_ROWS = [
            "send-proxy no-send-proxy send-proxy-v2 no-send-proxy-v2"),
     undoes("no_send_proxy_ssl", "no-send-proxy-v2-ssl, no-send-proxy-v2-ssl-cn",
            "send-proxy-v2-ssl no-send-proxy-v2-ssl send-proxy-v2-ssl-cn no-send-proxy-v2-ssl-cn"),
-    undoes("stick", "no-ssl-reuse, ssl-reuse, stick", TLS + " no-ssl-reuse ssl-reuse non-stick stick"),
+    undoes("stick", "ssl-reuse, stick", TLS + " no-ssl-reuse ssl-reuse non-stick stick", cause="ssl-reuse, stick, ssl"),
 ]
 
 BACKEND_ROWS = [
@@ -270,14 +271,16 @@ BACKEND_ROWS = [
     same("stick_by_address_restart", "stick match", cause="stick", reported_later=(*ADDED, RELOAD), **STICK_BY_ADDRESS,
          script="restart a"),
     same("persist", "option persist", backend=lines(COOKIE, "option persist", HTTP_CHECK["backend"]), sticky="cookie",
-         verify="check", sick_state="out", script="fail a, reload, recover a"),
+         verify="check", sick_state="out", script="fail a, reload, recover a", never=("stop", "restart")),
     same("force_persist", "force-persist", backend=lines(COOKIE, "force-persist if TRUE"), sticky="cookie",
          script="maint a, reload, ready a", never=("stop", "restart", "fail")),
     same("ignore_persist", "ignore-persist", backend=lines(COOKIE, "ignore-persist if TRUE"), sticky="cookie"),
     reported("state_file", "load-server-state-from-file", ways=(SLOTS,), state_file_in=WAYS, script=ACROSS_RELOADS),
     same("state_file_for_slots", "load-server-state-from-file", **SLOTS_WITH_STATE_FILE, script=ACROSS_RELOADS),
     same("no_state_file", "load-server-state-from-file", only=WRITTEN, state_file_in=(),
-         script="drain a, start d, ready a, hand-maint b, reload, stop d, hand-ready b, hand-drain c, start d"),
+         script="drain a, start d, ready a, hand-maint b, reload, stop d, hand-ready b", never=("hand-drain",)),
+    same("no_state_file_for_a_drain", "load-server-state-from-file", only=WRITTEN, state_file_in=(),
+         script="hand-drain a, reload"),
     reported("no_state_file_for_checks", "option httpchk", only=WRITTEN, ways=WAYS, state_file_in=(), **HTTP_CHECK,
              script="fail a, reload, start d"),
     same("state_file_name", "server-state-file-name", state_file_in=WAYS, script="hand-maint a, reload",
@@ -285,8 +288,8 @@ BACKEND_ROWS = [
          backend="load-server-state-from-file local; server-state-file-name {dir}/{side}.state"),
     # Checks.
     same("httpchk", "option httpchk", script="start-sick d, fail a, reload, recover d", **HTTP_CHECK),
-    reported("httpchk_unverified", "option httpchk", ways=WAYS, script="start-sick d", state_file_in=(),
-             **{**HTTP_CHECK, "verify": "connect"}),
+    reported("httpchk_unverified", "option httpchk", cause="haproxy.verify", ways=WAYS, only=(OPTIONS, FILE, SLOTS),
+             script="start-sick d", **{**HTTP_CHECK, "verify": "connect"}),
     same("http_check", "http-check connect, http-check send, http-check expect, http-check send-state, "
          "http-check comment, http-check set-var, http-check unset-var", **{**HTTP_CHECK, "backend": lines(
              "option httpchk", "http-check comment twin", "http-check set-var(check.x) int(1)",
