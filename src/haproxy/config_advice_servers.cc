@@ -45,9 +45,10 @@ constexpr AdviceText kSlotsLoseAddress = {
     "after a reload requests go to that address until shoal has corrected it",
     "write `%1 slot.invalid:1 init-addr last,127.0.0.1` in place of `%1 %2`"};
 constexpr AdviceText kSlotsRampAgain = {
-    Severity::kWarning, "the slots of the backend %0 have `slowstart`, and no `load-server-state-from-file`",
-    "after each reload all of them start slowly again, and with `maxconn` requests wait or fail",
-    "remove `slowstart`, or save the servers' state before each reload and load it"};
+    Severity::kWarning, "the slots of the backend %0 have `slowstart`",
+    "after a reload they start slowly again (with a state file: those that have only just finished), and with "
+    "`maxconn` requests wait or fail",
+    "remove `slowstart`, or let shoal add servers in place of slots and write it into server_options"};
 constexpr AdviceText kStaticServerRebinds = {
     Severity::kWarning,
     "the backend %0 keeps clients with their server by `%1`, and has the `server` %2 beside shoal's",
@@ -214,12 +215,11 @@ bool loads_state(const ConfigReview& review, const ConfigSection& section) {
 }
 
 void review_slots(ConfigReview& review, const ConfigSection& section, const ServerLine& slots) {
-  if (!loads_state(review, section)) {
-    const ServerWord* const slowstart = slots.words.find("slowstart");
-    if (slowstart != nullptr && leading_number(slowstart->value) > 0)
-      review.report(kSlotsRampAgain, section, *slots.line);
-    return;
+  const ServerWord* const slowstart = slots.words.find("slowstart");
+  if (slowstart != nullptr && leading_number(slowstart->value) > 0) {
+    review.report(kSlotsRampAgain, section, *slots.line);
   }
+  if (!loads_state(review, section)) return;
   // HAProxy restores the address only of a server that has a host name.
   const std::size_t at = slots.line->word(0) == "server" ? 2 : 3;
   const std::string_view address = slots.line->word(at);

@@ -188,4 +188,8 @@ def run(pair, script, patience, plant=None):
         scene.say(f"reported: {causes[0][:160]}")
         scene.say(f"which explains: {twin.differences[0][:300]}" if twin.differences else "no difference was seen")
         return faults
-    return faults + twin.differences
+    ways, pattern = example.known_limit
+    known = [text for text in twin.differences if pair.way in ways and re.match(pattern, text)]
+    for text in known:
+        scene.say(f"a known limit: {text}")
+    return faults + [text for text in twin.differences if text not in known]

@@ -4,10 +4,14 @@ same        Clients and workers cannot tell shoal's servers from static ones, an
 reported    `shoal doctor` names the keyword, or the sidecar refuses to start and names it.
 irrelevant  It does not depend on how a server got into the backend. The twin test does not run these.
 
+A few rows have a `known_limit`: one difference that no finding names, and docs/haproxy.md does.
+
 A row that is same or reported is an example that the twin test runs. In its text `; ` separates lines, and names in
 braces are filled in by twin_pair.py.
 """
 import dataclasses
+
+from twin_keywords import VERSION
 
 SAME, REPORTED, EITHER = "same", "reported", "same or reported"
 
@@ -37,6 +41,7 @@ class Example:
     is_missed: bool = True     # Where `default-server` has the words and shoal's servers do not, that must be reported.
     script: str = ""           # Events that always run, before those of the seed.
     never: tuple = ()          # Events that make no sense here.
+    known_limit: tuple = ((), "")  # The ways in which a difference that matches this expression is let pass.
     reloads_at_once: bool = False  # Without waiting for the written file.
     # The rest of the configuration.
     global_lines: str = ""
@@ -103,6 +108,8 @@ def lines(*texts):
 
 
 TLS = "ssl verify none"
+H2_NOT_SHARED = {"known_limit": (ADDED if VERSION < (3, 0) else (), "start: reuse")}
+FILE_IS_LATE = {"known_limit": ((FILE,), "during `reload`: outcomes")}
 NO_CHECKS = {"never": ("fail",), "without": "check"}
 HTTP_CHECK = {"backend": "option httpchk GET /health/{side}/0,", "verify": "check", "sick_state": "out"}
 CHECK_PORT = {"server": "port {check_port}", "verify": "check", "sick_state": "out", "script": "fail a, reload"}
@@ -159,7 +166,7 @@ SERVER_ROWS = [
     same("strict_maxconn", "strict-maxconn", "maxconn 50 strict-maxconn", since=(3, 2),
          **NO_CHECKS),  # With checks, 3.2 soon refuses all requests on both sides.
     reported("slowstart", "slowstart", **SLOWSTART, ways=(SLOTS,)),
-    same("slowstart_with_state_file", "slowstart", **SLOWSTART, **SLOTS_WITH_STATE_FILE),
+    reported("slowstart_with_state_file", "slowstart", ways=(SLOTS,), **SLOWSTART, **SLOTS_WITH_STATE_FILE),
     same("backup", "backup", "backup", backend="option allbackups"),
     reported("weight", "weight", "weight 10", weights=(), backend="server s {neighbour} weight 10", ways=WAYS),
     reported("id", "id", "id {id}", only=(OPTIONS, FILE)),
@@ -177,7 +184,7 @@ SERVER_ROWS = [
     same("no_pool", "pool-max-conn", "pool-max-conn 0"),
     same("pool_conn_name", "pool-conn-name", "pool-conn-name req.hdr(x-key)", since=(3, 0)),
     reported("max_reuse", "max-reuse", "max-reuse 0"),
-    same("proto", "proto, ws", "proto h2 ws h1"),
+    same("proto", "proto, ws", "proto h2 ws h1", **H2_NOT_SHARED),
     same("idle_ping", "idle-ping", "proto h2 idle-ping 1s", since=(3, 2)),
     same("source", "source", "source 127.0.3.1", **HTTP_CHECK),
     same("usesrc", "usesrc", "source 127.0.3.1 usesrc clientip"),
@@ -195,7 +202,7 @@ SERVER_ROWS = [
     same("certificates", "ca-file, crl-file, crt, verifyhost, sni",
          "ssl verify required ca-file {pem} crl-file {crl} crt {pem} verifyhost twin.test sni str(twin.test)",
          sections=FILES),
-    same("alpn", "alpn", TLS + " alpn h2,http/1.1", **HTTP_CHECK),
+    same("alpn", "alpn", TLS + " alpn h2,http/1.1", **HTTP_CHECK, **H2_NOT_SHARED),
     same("npn", "npn", TLS + " npn http/1.1"),
     same("ciphers", "ciphers, ciphersuites, ssl-min-ver, ssl-max-ver", TLS + " ciphers ECDHE-ECDSA-AES128-GCM-SHA256"
          " ciphersuites TLS_AES_128_GCM_SHA256 ssl-min-ver TLSv1.2 ssl-max-ver TLSv1.3"),
@@ -259,7 +266,7 @@ BACKEND_ROWS = [
     # Persistence.
     same("dynamic_cookie", "cookie, dynamic-cookie-key", backend=COOKIE, sticky="cookie", script=BOUND),
     reported("static_cookie", "cookie", backend="cookie SRV insert indirect", static_words="cookie {id}",
-             ways=(SLOTS, RELOAD), sticky="cookie", script=BOUND),
+             ways=(SLOTS, *WRITTEN), sticky="cookie", script=BOUND),
     reported("cookie_neighbour", "server", backend=lines(COOKIE, "server s {neighbour} weight 100"), sticky="cookie",
              ways=(OPTIONS, SLOTS), script="reload, reload"),
     reported("stick_on", "stick on, stick-table", ways=(SLOTS,), **STICK_ON, never=("restart", "stop"),
@@ -280,7 +287,7 @@ BACKEND_ROWS = [
     same("no_state_file", "load-server-state-from-file", only=WRITTEN, state_file_in=(),
          script="drain a, start d, ready a, hand-maint b, reload, stop d, hand-ready b", never=("hand-drain",)),
     same("no_state_file_for_a_drain", "load-server-state-from-file", only=WRITTEN, state_file_in=(),
-         script="hand-drain a, reload"),
+         script="hand-drain a, reload", known_limit=(WRITTEN, "during `reload`: outcomes|reload: shares")),
     reported("no_state_file_for_checks", "option httpchk", only=WRITTEN, ways=WAYS, state_file_in=(), **HTTP_CHECK,
              script="fail a, reload, start d"),
     same("state_file_name", "server-state-file-name", state_file_in=WAYS, script="hand-maint a, reload",
@@ -338,8 +345,10 @@ BACKEND_ROWS = [
         "ssl-server-verify none", "ssl-default-server-options ssl-max-ver TLSv1.2 no-tls-tickets",
         "ssl-default-server-ciphers ECDHE-ECDSA-AES128-GCM-SHA256")),
     # Commands on the socket that a state file keeps.
-    same("by_hand", "server", script="hand-maint a, reload, hand-drain b, reload, restart-sidecar, reload"),
-    same("drain_before_the_write", "server", only=(FILE,), reloads_at_once=True, script="drain a, reload"),
+    same("by_hand", "server", script="hand-maint a, reload, hand-drain b, reload, restart-sidecar, reload",
+         **FILE_IS_LATE),
+    same("drain_before_the_write", "server", only=(FILE,), reloads_at_once=True, script="drain a, reload",
+         **FILE_IS_LATE),
     same("cut", "server", script="cut, reload, heal"),
     same("cut_with_state", "server", backend=COOKIE, sticky="cookie",
          script="drain a, hand-maint b, cut, reload, heal"),

@@ -368,7 +368,8 @@ TEST_CASE("slots that a reload changes are reported") {
   check_cases({
       {with(state + kSlots), "write `1-4 slot.invalid:1 init-addr last,127.0.0.1` in place of `1-4 127.0.0.1:1`",
        uses_slots},
-      {with(state + "server-template shoal- 4 slot.invalid:1 init-addr last,127.0.0.1 slowstart 9s"), "", uses_slots},
+      {with(state + "server-template shoal- 4 slot.invalid:1 init-addr last,127.0.0.1"), "", uses_slots},
+      {with(state + "server-template shoal- 4 slot.invalid:1 init-addr last slowstart 9s"), "have `slow", uses_slots},
       {with("load-server-state-from-file none\n" + kSlots), "", uses_slots},
       {with(state), ""},
       {with("default-server slowstart 9s\n" + kSlots), "have `slowstart`", uses_slots},
