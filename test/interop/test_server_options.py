@@ -131,7 +131,7 @@ def test_default_server_overrides_the_built_in_options_of_added_and_of_written_s
         check(http_get(haproxy.http_port)[2].endswith("tls=1 proxy=1"), "the worker saw another connection")
 
     has_the_words()
-    wait_until(lambda: "server shoal-one-" in pathlib.Path(haproxy.config).read_text("utf-8"), 15, "its line")
+    wait_until(lambda: " weight 100 " in pathlib.Path(haproxy.config).read_text("utf-8"), 15, "its line, enabled")
     sidecar.kill()
     haproxy.kill()
     haproxy.start()

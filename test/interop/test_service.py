@@ -120,7 +120,7 @@ def test_a_sidecar_as_a_service_is_ready_without_haproxy_and_keeps_no_watchdog_o
     haproxy.kill()  # It would be served until it is gone.
     manager.wait_status("connected to 0 of 1 HAProxies")
     check(proxy.stop(20) == 0, "the stop failed")
-    check("STOPPING=1" in manager.lines(), manager.lines())
+    manager.wait_for("STOPPING=1")
     check(not manager.datagrams("WATCHDOG=1"), "the watchdog of another process was fed")
 
 
@@ -142,7 +142,7 @@ def test_the_parent_of_haproxy_speaks_for_its_service_and_its_children_do_not(sc
     manager.wait_for("READY=1", count=2)
     parent.log.wait_for('"event":"HAProxy was replaced', 15)
     check(parent.stop(25) == 0, "the stop failed")
-    check("STOPPING=1" in manager.lines(), manager.lines())
+    manager.wait_for("STOPPING=1")
     check(manager.senders() == {parent.pid}, f"others than the parent spoke: {manager.senders()}")
 
 
