@@ -94,19 +94,19 @@ void set_options(SidecarUse& sidecar, const char* options) {
   sidecar.backends[0].options_are_built_in = false;
 }
 
-const std::string kSlots = "server-template shoal- 1-4 127.0.0.1:1 disabled check\n";
-const std::string kHold = " lua.shoal_hold if { nbsrv le 1 }\n";
-const std::string kTcpHold = "tcp-request inspect-delay 6s\ntcp-request content" + kHold;
-const std::string kHoldAtStart = " lua.shoal_hold_at_start shoal if { nbsrv(shoal) lt 1 }\n";
-const std::string kToApi = "use_backend api if { path /api }";
-const std::string kOldRule = "use-server next if { stopping } { be_conn_free eq 0 }\n";
-const std::string kNewRule = "use-server next if { var(txn.shoal_next) -m found }\n";
+const std::string slot_line = "server-template shoal- 1-4 127.0.0.1:1 disabled check\n";
+const std::string hold_rule = " lua.shoal_hold if { nbsrv le 1 }\n";
+const std::string tcp_hold = "tcp-request inspect-delay 6s\ntcp-request content" + hold_rule;
+const std::string start_hold = " lua.shoal_hold_at_start shoal if { nbsrv(shoal) lt 1 }\n";
+const std::string to_api = "use_backend api if { path /api }";
+const std::string old_rule = "use-server next if { stopping } { be_conn_free eq 0 }\n";
+const std::string new_rule = "use-server next if { var(txn.shoal_next) -m found }\n";
 
 std::string next_server(const std::string& address) { return "server next " + address + " send-proxy-v2 weight 0\n"; }
 
 /// The backend api as earlier releases had it, with a hand-over to `address`.
 std::string with_old_api(const std::string& address, const std::string& more) {
-  return with_frontend(kToApi, with("backend api\nretry-on conn-failure\nhttp-request" + kHold + kOldRule +
+  return with_frontend(to_api, with("backend api\nretry-on conn-failure\nhttp-request" + hold_rule + old_rule +
                                     next_server(address) + more));
 }
 
@@ -169,7 +169,7 @@ TEST_CASE("sections, their defaults and comments are read as HAProxy does") {
       "defaults a\n mode tcp\n timeout connect 1s\n option redispatch 1\n"
       "defaults b\n mode tcp\n timeout connect 1s\n #option redispatch 1\n"
       "frontend f\n bind :1\n use_backend %[src]\nbackend one from a\n balance roundrobin\n" +
-      kTcpHold + "backend two\n server \"a # b\" 10.0.0.1:1 weight 100\n";
+      tcp_hold + "backend two\n server \"a # b\" 10.0.0.1:1 weight 100\n";
   CHECK(advise(text, {"one"}).empty());
   const auto found = advise(text, {"two", "none"});
   REQUIRE(found.size() == 1);
@@ -253,7 +253,7 @@ TEST_CASE("the examples in the packaged configuration have no finding") {
     text = replaced(text, start, start + 1);
   }
   while (text.find("\n#    ") != std::string::npos) text = replaced(text, "\n#    ", "\n    ");
-  text += "backend api from shoal-http\n" + kNewRule + next_server("/run/haproxy/handover.sock");
+  text += "backend api from shoal-http\n" + new_rule + next_server("/run/haproxy/handover.sock");
   check_cases({{text, ""}}, {"shoal", "api", "db"});
 }
 
@@ -273,7 +273,7 @@ TEST_CASE("the words of default-server that added servers lack are named") {
       {with("default-server inter 3s"), "", [](SidecarUse& sidecar) { set_options(sidecar, "maxconn 5"); }},
       {with("default-server tcp-ut 5s on-marked-down shutdown-sessions"), "cannot have `tcp-ut`, `on-marked-down`"},
       {with("default-server socks4 10.0.0.1:1"), "error: shoal's servers in the backend shoal cannot have `socks4`"},
-      {with("default-server ssl\n" + kSlots), "", uses_slots},
+      {with("default-server ssl\n" + slot_line), "", uses_slots},
       {with("default-server ssl"), "", reloads},
       {with("default-server ssl"), "until a reload", writes_file},
       {with("default-server port 8008"), "warning: shoal's servers"},
@@ -295,7 +295,7 @@ TEST_CASE("a check that decides who serves is kept, and has to pass first") {
       {with("option httpchk GET /primary"), advice},
       {with("option httpchk GET /primary"), "", checks_first},
       {with("option pgsql-check user a"), "`option pgsql-check` decides"},
-      {with("option redis-check\n" + kSlots), advice, uses_slots},
+      {with("option redis-check\n" + slot_line), advice, uses_slots},
       {with("option httpchk\noption tcp-check\ntcp-check connect"), ""},
       {with("option tcp-check\ntcp-check expect string master"), "`option tcp-check` decides"},
       {with("tcp-check expect string master\noption tcp-check"), "`option tcp-check` decides"},
@@ -333,7 +333,7 @@ TEST_CASE("weights that give other shares than expected are reported") {
 }
 
 TEST_CASE("persistence that does not work with shoal's servers is reported") {
-  const std::string table = kSlots + "stick on src\nstick-table type ip size 1k peers all";
+  const std::string table = slot_line + "stick on src\nstick-table type ip size 1k peers all";
   check_cases({
       {with("cookie S insert indirect"), ""},  // The sidecar makes it dynamic.
       {with("cookie S"), "write `cookie S insert"},
@@ -345,8 +345,8 @@ TEST_CASE("persistence that does not work with shoal's servers is reported") {
       {with(table + " srvkey addr"), "", uses_slots},
       {with(table), ""},
       {with(table), "was restarted at its address", [](SidecarUse& use) { use.backends[0].has_restarted_task = true; }},
-      {with(kSlots + "cookie S insert"), "the slots of the backend", uses_slots},
-      {with(kSlots + "cookie S insert dynamic\ndynamic-cookie-key k"), "", uses_slots},
+      {with(slot_line + "cookie S insert"), "the slots of the backend", uses_slots},
+      {with(slot_line + "cookie S insert dynamic\ndynamic-cookie-key k"), "", uses_slots},
       {with("cookie S insert\nserver-template shoal- 9 127.0.0.1:1 disabled cookie a"), "of their own", uses_slots},
       {with("cookie S insert\nserver shoal-1 127.0.0.1:1 disabled cookie a"), "", uses_slots},
       {with("cookie S insert\nserver a 10.0.0.1:1 weight 100"), "by `cookie`, and has the `server` a"},
@@ -366,14 +366,14 @@ TEST_CASE("persistence that does not work with shoal's servers is reported") {
 TEST_CASE("slots that a reload changes are reported") {
   const std::string state = "load-server-state-from-file global\n";
   check_cases({
-      {with(state + kSlots), "write `1-4 slot.invalid:1 init-addr last,127.0.0.1` in place of `1-4 127.0.0.1:1`",
+      {with(state + slot_line), "write `1-4 slot.invalid:1 init-addr last,127.0.0.1` in place of `1-4 127.0.0.1:1`",
        uses_slots},
       {with(state + "server-template shoal- 4 slot.invalid:1 init-addr last,127.0.0.1"), "", uses_slots},
       {with(state + "server-template shoal- 4 slot.invalid:1 init-addr last slowstart 9s"), "have `slow", uses_slots},
-      {with("load-server-state-from-file none\n" + kSlots), "", uses_slots},
+      {with("load-server-state-from-file none\n" + slot_line), "", uses_slots},
       {with(state), ""},
-      {with("default-server slowstart 9s\n" + kSlots), "have `slowstart`", uses_slots},
-      {with(kSlots + "server a 10.0.0.1:1 weight 100 send-proxy"), "add `send-proxy` to the `server-template`",
+      {with("default-server slowstart 9s\n" + slot_line), "have `slowstart`", uses_slots},
+      {with(slot_line + "server a 10.0.0.1:1 weight 100 send-proxy"), "add `send-proxy` to the `server-template`",
        uses_slots},
   });
 }
@@ -384,7 +384,8 @@ TEST_CASE("lines that name a server of shoal's are reported") {
       {with(old + "use-server old-a if TRUE"), ""},
       {with(old + "use-server old-a if TRUE"), "`use-server` names the server old-a, which shoal takes over", adopts},
       {with(old + "http-request deny if { srv_is_up(old-a) }"), "`srv_is_up` names the server old-a", adopts},
-      {with_frontend("http-request set-header a %[srv_conn(shoal/shoal-1)]", with(kSlots)), "`srv_conn`", uses_slots},
+      {with_frontend("http-request set-header a %[srv_conn(shoal/shoal-1)]", with(slot_line)), "`srv_conn`",
+       uses_slots},
       {with(old + "backend b\nserver a 10.0.0.1:2 track shoal/old-a"), "`track` names the server shoal/old-a", adopts},
       {with("use-server %[req.hdr(a)] if TRUE"), "computes a server's name"},
       {with(old + "use-server %[req.hdr(a)] if TRUE"), ""},
@@ -402,23 +403,23 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
       {no_hold, "", reloads},
       {no_hold + "server a 10.0.0.1:1 weight 100\n", ""},
       {no_hold + "http-request pause 50ms if { nbsrv eq 0 }\n", ""},
-      {with_frontend("http-request" + kHoldAtStart, no_hold), ""},
+      {with_frontend("http-request" + start_hold, no_hold), ""},
       {with("server a 10.0.0.1:1 backup"), "error: the backend shoal has the `backup` server a"},
       {with("server a 10.0.0.1:1 backup"), "", writes_file},
       {with_frontend(sorry), "error: `use_backend` in www depends on `nbsrv` of the backend shoal"},
-      {with_frontend(sorry + "http-request" + kHoldAtStart), ""},
+      {with_frontend(sorry + "http-request" + start_hold), ""},
       {with_frontend("use_backend sorry if { nbsrv(other) lt 1 }\nacl unused nbsrv(shoal) lt 1"), ""},
-      {with_frontend("http-request" + kHoldAtStart + monitor), "and `tcp-request content lua.shoal_hold_at_start"},
-      {with_frontend("tcp-request inspect-delay 6s\ntcp-request content" + kHoldAtStart + monitor), ""},
-      {with_frontend(deny + "http-request" + kHoldAtStart), "`connslots`"},
-      {with_frontend("http-request" + kHoldAtStart + deny), ""},
+      {with_frontend("http-request" + start_hold + monitor), "and `tcp-request content lua.shoal_hold_at_start"},
+      {with_frontend("tcp-request inspect-delay 6s\ntcp-request content" + start_hold + monitor), ""},
+      {with_frontend(deny + "http-request" + start_hold), "`connslots`"},
+      {with_frontend("http-request" + start_hold + deny), ""},
       {with("http-request return status 503 if { nbsrv eq 0 }"), ""},
   });
   const std::string db = "listen db\nmode tcp\nbind :5432\n";
   check_cases({{with(db), "`tcp-request inspect-delay 6s` and `tcp-request content lua.shoal_hold if"},
-               {with(db + "http-request" + kHold), "has no hold"},
-               {with(db + "tcp-request content" + kHold), "error: the hold in db cannot wait"},
-               {with(db + kTcpHold), ""}},
+               {with(db + "http-request" + hold_rule), "has no hold"},
+               {with(db + "tcp-request content" + hold_rule), "error: the hold in db cannot wait"},
+               {with(db + tcp_hold), ""}},
               {"db"});
 }
 
@@ -433,7 +434,7 @@ TEST_CASE("a hand-over that does not lead back to its backend is reported") {
           {with_old_api("127.0.0.1:81", next_frontend("n", ":80,:81", "api")), ""},
           {with_old_api("abns@a", next_frontend("n", "abns@a", "api")), ""},
           {with_old_api("10.0.0.9:81", ""), ""},
-          {replaced(with_old_api("/run/b.sock", own), kOldRule, "acl old stopping\nuse-server next if old\n"),
+          {replaced(with_old_api("/run/b.sock", own), old_rule, "acl old stopping\nuse-server next if old\n"),
            "no `bind`"},
           {replaced(packaged(), "send-proxy-v2 weight 0", "send-proxy-v2"), "add `weight 0`"},
           {with_old_api("/run/api.sock", next_frontend("n", "/run/api.sock", "shoal")),
@@ -446,11 +447,11 @@ TEST_CASE("a hand-over that does not lead back to its backend is reported") {
           {with_old_api("/run/api.sock", open + "\ndefault_backend api"), "add `accept-proxy`"},
           {with_old_api("/run/api.sock ssl", own), "add `no-ssl`"},
           {with_old_api(shared, ""), "error: `server next` of the backend api leads to the frontend next without"},
-          {with_frontend(kToApi, with(new_api + kOldRule + next_server(shared))), "without setting Shoal-Backend"},
-          {with_frontend(kToApi, with(new_api + kNewRule + next_server(shared))), ""},
-          {with_frontend(kToApi, with(new_api + "option httpchk\n" + kNewRule + next_server(shared + " check"))),
+          {with_frontend(to_api, with(new_api + old_rule + next_server(shared))), "without setting Shoal-Backend"},
+          {with_frontend(to_api, with(new_api + new_rule + next_server(shared))), ""},
+          {with_frontend(to_api, with(new_api + "option httpchk\n" + new_rule + next_server(shared + " check"))),
            "add `no-check`", checks_first},
-          {with_frontend(kToApi, with(new_api)), "warning: the backend api has the rules of the hand-over"},
+          {with_frontend(to_api, with(new_api)), "warning: the backend api has the rules of the hand-over"},
           {replaced(packaged(), "frontend next\n", "frontend next\nbind :81\n"), "has the `bind` :81"},
       },
       {"shoal", "api"});
@@ -492,7 +493,7 @@ TEST_CASE("ten thousand backends are reviewed") {
     const std::string& name = names.emplace_back("b" + std::to_string(i));
     routes.append("acl ").append(name).append(" path /a\nuse_backend ").append(name).append(" if ").append(name) +=
         '\n';
-    backends.append("backend ").append(name).append(" from shoal-http\n").append(kNewRule);
+    backends.append("backend ").append(name).append(" from shoal-http\n").append(new_rule);
     backends += next_server("/run/haproxy/handover.sock");
   }
   CHECK(advise(with_frontend(routes, with(backends)), names).empty());

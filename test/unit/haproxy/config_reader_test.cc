@@ -13,9 +13,9 @@ using namespace shoal;
 using namespace shoal::haproxy;
 using Words = std::vector<std::string>;
 
-const ConfigEnvironment kEnvironment{"2.6.12-1+deb12u4", {"A=a", "EMPTY=", "LIST=x  y", "no equals sign"}};
+const ConfigEnvironment usual_environment{"2.6.12-1+deb12u4", {"A=a", "EMPTY=", "LIST=x  y", "no equals sign"}};
 
-Configuration read(const std::string& text, const ConfigEnvironment& environment = kEnvironment) {
+Configuration read(const std::string& text, const ConfigEnvironment& environment = usual_environment) {
   return Configuration::read(std::array{ConfigFile{"f.cfg", text}}, environment);
 }
 
@@ -31,7 +31,7 @@ std::string lines_of(const Configuration& config) {
 Words words_of(const std::string& line) { return read("backend b\n" + line + "\n").sections().at(0).lines.at(0).words; }
 
 /// "yes;" or "no;", with `?` for a guess.
-std::string branch_of(const std::string& condition, const ConfigEnvironment& environment = kEnvironment) {
+std::string branch_of(const std::string& condition, const ConfigEnvironment& environment = usual_environment) {
   return lines_of(read("global\n.if " + condition + "\nyes\n.else\nno\n.endif\n", environment));
 }
 
@@ -50,7 +50,8 @@ TEST_CASE("a line is split as HAProxy splits it") {
       {R"(k "open)", {"k", "open"}},
   };
   for (const auto& [line, words] : cases) {
-    CAPTURE(line);
+    const std::string shown(line);  // A lambda of clang 14 cannot capture a binding.
+    CAPTURE(shown);
     CHECK(words_of(line) == words);
   }
 }
@@ -117,7 +118,7 @@ TEST_CASE("what cannot be decided is guessed, and marked") {
 }
 
 TEST_CASE("the file changes the environment") {
-  const auto last_line = [](const std::string& text, const ConfigEnvironment& environment = kEnvironment) {
+  const auto last_line = [](const std::string& text, const ConfigEnvironment& environment = usual_environment) {
     const Configuration config = read("global\n" + text + "\nk \"${A-none}\" \"${B-none}\"\n", environment);
     const ConfigLine& line = config.sections().back().lines.back();
     return line.text(1) + (line.is_certain ? "" : "?");
