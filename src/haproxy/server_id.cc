@@ -10,6 +10,8 @@ constexpr std::uint32_t kIdMax = 0x7fffffff;
 
 }  // namespace
 
+std::uint32_t ring_position(std::uint32_t id) { return id % kRingPositions; }
+
 ServerId::ServerId(const Endpoint& endpoint)
     : endpoint_hash_(static_cast<std::uint32_t>(hash64(as_bytes(to_text(endpoint).view())))),
       value_(endpoint_hash_ % (kRingPositions - 1) + 1) {}
@@ -23,7 +25,7 @@ void ServerId::set_endpoint(const Endpoint& endpoint) {
 
 void ServerId::on_taken(bool by_same_endpoint) {
   const bool keeps_position = by_same_endpoint && value_ <= kIdMax - kRingPositions;
-  value_ = keeps_position ? value_ + kRingPositions : value_ % kRingPositions % (kRingPositions - 1) + 1;
+  value_ = keeps_position ? value_ + kRingPositions : ring_position(value_) % (kRingPositions - 1) + 1;
 }
 
 }  // namespace shoal::haproxy

@@ -9,6 +9,9 @@
 
 namespace shoal::haproxy {
 
+/// Servers whose ids have the same position get the same points on the ring.
+[[nodiscard]] std::uint32_t ring_position(std::uint32_t id);
+
 class ServerId {
  public:
   ServerId() = default;

@@ -56,6 +56,7 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       adoption_(shared.goal_inputs(), table_, shared.strangers),
       checks_(options_, backends_, table_, crashes_, schedule_),
       requests_(table_, slots_.slots(), registry_.server_prefix()),
+      positions_(table_, registry_),
       reader_(shared.goal_inputs(), table_, backends_, slots_, adoption_, drains_, floor_, old_),
       batch_(options_, session_, table_, backends_),
       next_read_at_(now),
@@ -206,6 +207,7 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
     report.log(EventKind::kSocketLevel, level == haproxy::Level::kUser ? "user" : "operator");
   }
   for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].retry.on_reconnect();
+  positions_.on_reconnect();
   if (event.replaced) slots_.bind_marked_slots(now);
   saved_.on_up(now, event.replaced);
   if (event.replaced) on_replaced(now, report);
@@ -419,7 +421,7 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
   const bool needs_slot = planned.step == Step::kAdd && slots_.uses_slots(server.backend_number, session_.traits());
   if (needs_slot && !assign_slot(now, row, report)) return true;
   planned.weight = slots_.allowed_weight(server, planned.weight);
-  if (planned.step == Step::kAdd) server.retry.choose_id(endpoint_of(server, registry_));
+  if (planned.step == Step::kAdd) positions_.choose_id(row);
   if (options_.dry_run) {
     const bool is_logged = log_dry_run(commands_for(planned), number_, server.dry_run_hash, report.dry_run_lines());
     if (!is_logged) schedule_.plan_all_at(now + options_.batch_gap);

@@ -19,6 +19,7 @@
 #include "sidecar/plan_schedule.h"
 #include "sidecar/removal_floor.h"
 #include "sidecar/request_counter.h"
+#include "sidecar/ring_positions.h"
 #include "sidecar/saved_states.h"
 #include "sidecar/server_status.h"
 #include "sidecar/server_table.h"
@@ -123,6 +124,7 @@ class HaproxyInstance final {
   Adoption adoption_;
   HealthChecks checks_;
   RequestCounter requests_;
+  RingPositions positions_;
   TableReader reader_;
   Batch batch_;
 

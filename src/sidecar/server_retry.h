@@ -37,6 +37,8 @@ class ServerRetry {
 
   /// The server is about to be added at this endpoint.
   void choose_id(const Endpoint& endpoint) { id_.set_endpoint(endpoint); }
+  /// A server at another endpoint has the id's position on the ring.
+  void skip_position() { id_.on_taken(false); }
   /// `add server` found the id taken: the next id is tried at once.
   void on_id_taken(bool by_same_endpoint);
   /// `del server` found connections attached.
