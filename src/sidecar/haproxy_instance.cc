@@ -393,7 +393,7 @@ bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
   schedule_.run(now, table_.size(), [&](std::uint32_t row) { return plan_server(now, row, report); });
   batch_.add_steps([this](const PlannedStep& planned) { return commands_for(planned); },
                    [&](Server& server, const haproxy::Command& command, bool is_added) {
-                     if (is_added) SlowStart::on_command(server, command);
+                     if (is_added) SlowStart::on_command(now, server, command);
                      if (is_added) return checks_.on_command(now, server, command);
                      server.retry.retry_at_once();
                      server.retry.refuse(now, haproxy::Outcome::kRefused, kCommandTooLong, retry_policy_);

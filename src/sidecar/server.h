@@ -168,6 +168,9 @@ class RampState {
   Instant up_since_ = kNever;  // kNever = it is not up.
   bool is_warm_ = false;       // It was up, and not ramping, when it was first seen.
   bool is_shoals_ = false;     // It was added without `slowstart`, so shoal raises its weight.
+  // Of one that an earlier sidecar may have added without `slowstart`.
+  Instant down_at_ = kNever;                 // It was last known not to be up then.
+  Duration longest_ramp_ = Duration::max();  // HAProxy's own ramp takes no longer than this.
 };
 
 class AdoptionState {

@@ -11,17 +11,37 @@ void SlowStart::on_row(Instant now, Server& server, const haproxy::ServerRow& sh
   if (!is_starting && shown.op_state != 2) {
     ramp.up_since_ = kNever;
     ramp.is_warm_ = false;
+    ramp.down_at_ = now;
   } else if (is_starting || ramp.up_since_ == kNever) {
+    if (is_starting) {
+      ramp.longest_ramp_ = Duration::max();
+    } else if (is_unknown(server) && ramp.down_at_ != kNever) {
+      ramp.longest_ramp_ = std::min<Duration>(ramp.longest_ramp_, now - ramp.down_at_ + 1s);  // It counts in seconds.
+    }
     ramp.is_warm_ = !is_starting && !server.observed().present && !server.retry.is_in_doubt();
     ramp.up_since_ = now - std::chrono::seconds(shown.unchanged_sec);
   }
+}
+
+void SlowStart::on_command(Instant now, Server& server, const haproxy::Command& command) {
+  if (server.observed().in_maintenance()) server.ramp.down_at_ = now;
+  if (command.kind != haproxy::CommandKind::kAddServer) return;
+  on_process_replaced(server);
+  server.ramp.is_shoals_ = command.omit_slowstart;
+}
+
+void SlowStart::on_process_replaced(Server& server) {
+  server.ramp.is_shoals_ = false;
+  server.ramp.down_at_ = kNever;
+  server.ramp.longest_ramp_ = Duration::max();
 }
 
 Instant SlowStart::apply(Instant now, const Server& server, Duration slowstart, std::uint16_t& weight) {
   constexpr std::int64_t kSteps = 16;  // As in HAProxy.
   const RampState& ramp = server.ramp;
   const bool will_be_shoals = !server.is_in_haproxy() && skips_haproxys_ramp(server);
-  if (slowstart <= Duration{} || ramp.is_warm_ || !(ramp.is_shoals_ || will_be_shoals)) return kNever;
+  const bool is_shoals = ramp.is_shoals_ || will_be_shoals || ramp.longest_ramp_ < slowstart;
+  if (slowstart <= Duration{} || ramp.is_warm_ || !is_shoals) return kNever;
   const bool is_up = ramp.up_since_ != kNever;
   const Duration step_time = std::max<Duration>(slowstart / kSteps, 1ms);
   const std::int64_t step = is_up ? (now - ramp.up_since_) / step_time + 1 : 1;

@@ -102,6 +102,29 @@ def test_reload_keeps_warm_servers_warm_and_new_or_returning_ones_still_ramp(sce
     wait_until(lambda: effective_weight(haproxy, "a") == 100, 20, "the end of its ramp")
 
 
+@test(seconds=90)
+def test_a_restarted_sidecar_ramps_a_returning_server_if_haproxy_does_not(scene):
+    haproxy = start(scene)
+    more = {"haproxy": {"server_options": "check inter 2s slowstart 6s"}}
+    proxy = scene.sidecar(haproxy, more=more)
+    serve(scene, proxy, "refilled")
+    haproxy.reload()
+    wait_until(lambda: effective_weight(haproxy, "refilled"), 20, "the refill")
+    serve(scene, proxy, "added")
+    nodes = ("refilled", "added")
+    wait_until(lambda: all(effective_weight(haproxy, node) == 100 for node in nodes), 20, "the end of their ramps")
+    proxy.kill()
+    proxy.start()
+    for node in nodes:
+        wait_until(lambda: proxy.status_of(node) == "alive", 20, f"{node} known to the sidecar")
+        proxy.command("maint", node)
+        wait_state(haproxy, node, 1, 0)
+        proxy.command("ready", node)
+        wait_until(lambda: 0 < effective_weight(haproxy, node) < 100, 20, f"a ramp of {node}")
+    check(stat(haproxy, "added", "uweight") == "100", "shoal ramps a server that HAProxy ramps")
+    wait_until(lambda: all(effective_weight(haproxy, node) == 100 for node in nodes), 20, "the end of their ramps")
+
+
 def answer_checks(address, port, status):
     class Answer(http.server.BaseHTTPRequestHandler):
         def do_GET(self):  # pylint: disable=invalid-name

@@ -193,6 +193,24 @@ TEST_CASE("A server that was up is added without slowstart, and shoal ramps it w
   CHECK(shown(h, "warm-1").weight == 100);
 }
 
+TEST_CASE("A restarted sidecar ramps a server that comes back running, and not one whose ramp may have been missed") {
+  for (const bool is_seen_in_time : {true, false}) {
+    Options options = with_options("check slowstart 16s");
+    options.reconcile_interval = is_seen_in_time ? 1s : 20s;
+    Harness h(options);
+    h.serve("a", 1);
+    h.start_sidecar();
+    h.serve("a", 1);
+    shown(h, "a-1").check_down = true;
+    h.run(25s);
+    shown(h, "a-1").check_down = false;
+    h.run(is_seen_in_time ? 1100ms : 16s);
+    CHECK((shown(h, "a-1").weight < 100) == is_seen_in_time);
+    h.run(16s);
+    CHECK(shown(h, "a-1").weight == 100);
+  }
+}
+
 TEST_CASE("A new server waits for a check that tests more than a connection; one that was up does not") {
   for (const bool has_port : {false, true}) {
     Harness h(with_options(has_port ? "check port 9000" : "check"));
