@@ -361,7 +361,10 @@ bool Registry::cut(Instant now, std::uint32_t first) {
 
 void Registry::mend(std::uint32_t first) {
   each_of_node(first, [&](std::uint32_t i) {
-    if (std::exchange(records_[i].cut_since, kNever) != kNever) mark_changed(i);
+    if (std::exchange(records_[i].cut_since, kNever) == kNever) return;
+    // Its server may be in maintenance by now, and HAProxy takes one that leaves it as up, whatever its check had said.
+    records_[i].reachability.reset();
+    mark_changed(i);
   });
 }
 

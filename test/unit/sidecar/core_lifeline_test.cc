@@ -30,6 +30,19 @@ TEST_CASE("lifeline: a task whose place refuses is out at once, the last of its 
   CHECK(h.haproxy().count("shoal") == 0);
 }
 
+TEST_CASE("lifeline: a server that was taken out returns only when its port accepts again") {
+  Harness h;
+  h.serve("web-1", 1);
+  h.cut("web-1");
+  h.coming_result = ConnectResult::kRefused;
+  h.mend("web-1");
+  h.run(1s);
+  CHECK(!serves(h, "web-1"));
+  h.coming_result = ConnectResult::kConnected;
+  h.run(5s);
+  CHECK(serves(h, "web-1"));
+}
+
 TEST_CASE("lifeline: a place that refuses a moment later, or late, is seen soon after") {
   for (const Duration later : {Duration(3ms), Duration(40ms), Duration(2s)}) {
     CAPTURE(later.count());
