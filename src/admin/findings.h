@@ -35,6 +35,7 @@ struct SidecarSetup {
   bool inherits_default_server = false;
   bool writes_file = false;
   bool reloads_for_changes = false;
+  bool has_config_paths = false;
   std::vector<std::string> adopt;
   std::vector<BackendSetup> backends;
   friend bool operator==(const SidecarSetup&, const SidecarSetup&) = default;
@@ -73,6 +74,7 @@ void visit(V& v, SidecarSetup& x) {
   v("inherits_default_server", x.inherits_default_server);
   v("writes_file", x.writes_file);
   v("reloads_for_changes", x.reloads_for_changes);
+  v("has_config_paths", x.has_config_paths);
   v("adopt", x.adopt);
   v("backends", x.backends);
 }

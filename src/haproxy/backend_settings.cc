@@ -1,6 +1,6 @@
 #include "haproxy/backend_settings.h"
 
-#include "haproxy/config_review.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 
@@ -22,7 +22,7 @@ const ConfigLine* find_application_check(const Configuration& config, const Conf
   }
   if (check == nullptr || check->word(1) != "tcp-check") return check;
   for (const ConfigLine* line : config.find_all(backend, "tcp-check")) {
-    if (line->word(1) == "expect" || mentions(*line, "port")) return check;
+    if (line->word(1) == "expect" || line->mentions("port")) return check;
   }
   return nullptr;
 }

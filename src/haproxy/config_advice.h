@@ -20,6 +20,7 @@ struct ConfigAdvice {
   std::string seen;
   std::string_view matters;
   std::string fix;
+  bool can_crash_haproxy = false;  // In the releases that have Traits::fault.
 };
 
 /// A backend that has tasks, or that the settings name.

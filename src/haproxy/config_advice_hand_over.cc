@@ -4,6 +4,8 @@
 
 #include "haproxy/config_review.h"
 
+#include "haproxy/words.h"
+
 namespace shoal::haproxy {
 namespace {
 
@@ -171,8 +173,8 @@ class HandOverReview {
     if (!is_new) return routes;
     bool is_decided = false;
     for (const ConfigLine* line : review_.lines_of(frontend)) {
-      routes.reads_header |= mentions(*line, "hdr(Shoal-Backend");
-      routes.expects_proxy |= mentions(*line, "expect-proxy");
+      routes.reads_header |= line->mentions("hdr(Shoal-Backend");
+      routes.expects_proxy |= line->mentions("expect-proxy");
       if (line->word(0) != "use_backend" || is_decided) continue;
       routes.is_computed |= line->word(1).find_first_of("%$") != std::string_view::npos;
       routes.backends.insert(line->word(1));
@@ -192,7 +194,7 @@ class HandOverReview {
   [[nodiscard]] bool sets_header(const ReviewedBackend& backend, const ConfigLine& use_server) const {
     for (const ConfigLine* line : review_.config.find_all(*backend.section, "http-request set-header")) {
       if (line->word(2) != kBackendHeader) continue;
-      return backend.is_http && (line->words.size() == 4 || mentions(use_server, "shoal_next"));
+      return backend.is_http && (line->words.size() == 4 || use_server.mentions("shoal_next"));
     }
     return false;
   }
@@ -209,7 +211,7 @@ class HandOverReview {
         review_.config.find(*backend.section, "option httpchk") != nullptr) {
       mismatch("check", "no-check");
     }
-    if (mentions(*server.line, "send-proxy") && !mentions(*listener.bind, "accept-proxy") && !routes.expects_proxy) {
+    if (server.line->mentions("send-proxy") && !listener.bind->mentions("accept-proxy") && !routes.expects_proxy) {
       mismatch("send-proxy-v2", "accept-proxy` to the `bind");
     }
   }

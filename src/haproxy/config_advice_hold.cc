@@ -3,6 +3,8 @@
 
 #include "haproxy/config_review.h"
 
+#include "haproxy/words.h"
+
 namespace shoal::haproxy {
 namespace {
 
@@ -100,7 +102,7 @@ void review_server_counts(ConfigReview& review, const ConfigSection& section,
       if (!count.fetch.empty()) acls[line.word(1)] = count;
       continue;
     }
-    if (line.word(0) == "use-server" && mentions(line, "stopping")) continue;  // The hand-over.
+    if (line.word(0) == "use-server" && line.mentions("stopping")) continue;  // The hand-over.
     bool is_condition = false;
     for (const std::string_view word : line.words) {
       const auto acl = acls.find(word.substr(word.starts_with('!') ? 1 : 0));

@@ -10,7 +10,7 @@ namespace {
 constexpr AdviceText kNoRedispatch = {
     Severity::kWarning, "the backend %0 has no `option redispatch`",
     "a request to a worker that has just died is tried there again and again, and can fail",
-    "write `option redispatch 1` into `defaults`"};
+    "write `option redispatch 1` into `defaults`", true};
 constexpr AdviceText kNoConnectTimeout = {Severity::kWarning, "the backend %0 has no `timeout connect`",
                                           "an address that does not answer holds its requests for ever",
                                           "write `timeout connect 1s` into `defaults`"};

@@ -20,7 +20,7 @@ bool serves_clients(const ConfigReview& review, const ConfigSection& frontend) {
 /// Whether the line lets HAProxy use backends in ways that the file does not show.
 bool may_use_any_backend(const ConfigLine& line) {
   if (line.word(0).starts_with("lua-load")) return !line.word(1).ends_with("hold.lua");
-  return line.starts_with("filter spoe") || mentions(line, "backend@");
+  return line.starts_with("filter spoe") || line.mentions("backend@");
 }
 
 /// Adds the frontend to the backends that it names. Of a computed name, `prefixes` gets the text before the first `%`.

@@ -4,6 +4,7 @@
 #include "haproxy/backend_settings.h"
 #include "haproxy/config_review.h"
 #include "haproxy/faults.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 namespace {
@@ -36,6 +37,11 @@ constexpr AdviceText kCheckForgotten = {
     Severity::kWarning, "in the backend %0 `%1` decides who serves, but each reload starts with all servers up",
     "a worker that fails the check, such as a replica, gets requests after each change of the servers",
     "set `haproxy.mode = \"runtime\"` and `haproxy.verify = \"check\"`, or use `load-server-state-from-file`"};
+constexpr AdviceText kNewServersStartUp = {
+    Severity::kWarning,
+    "in the backend %0 a check decides who serves, but with this `haproxy.mode` a new server starts up",
+    "a new worker that fails the check, such as a replica, gets requests until its first check",
+    "set `haproxy.mode = \"runtime\"`; or, from HAProxy 3.1, write `init-state down` behind the template's marker"};
 constexpr AdviceText kCheckWrittenLate = {
     Severity::kWarning, "in the backend %0 `%1` decides who serves, but the written file learns its result late",
     "at a reload within seconds after a worker has failed the check, it gets requests for some milliseconds",
@@ -44,6 +50,14 @@ constexpr AdviceText kSlotsLoseAddress = {
     Severity::kError, "`load-server-state-from-file` enables the slots of the backend %0 at the template's address",
     "after a reload requests go to that address until shoal has corrected it",
     "write `%1 slot.invalid:1 init-addr last,127.0.0.1` in place of `%1 %2`"};
+constexpr AdviceText kOnlyFirstSlot = {
+    Severity::kWarning, "of the slots of the backend %0 only the first gets `check-proto` from `server-template`",
+    "the others are checked with HTTP/1, and are down if their workers do not speak it",
+    "write `http-check connect default proto %1` into the backend in its place"};
+constexpr AdviceText kStaysDown = {
+    Severity::kWarning, "the backend %0 has `load-server-state-from-file`, and shoal's servers have no `check`",
+    "a server that was written as `disabled` stays down after its return, so it gets no requests",
+    "add `check` to server_options, or write `load-server-state-from-file none` into the backend"};
 constexpr AdviceText kSlotsRampAgain = {
     Severity::kWarning, "the slots of the backend %0 have `slowstart`",
     "after a reload they start slowly again (with a state file: those that have only just finished), and with "
@@ -219,6 +233,10 @@ void review_slots(ConfigReview& review, const ConfigSection& section, const Serv
   if (slowstart != nullptr && leading_number(slowstart->value) > 0) {
     review.report(kSlotsRampAgain, section, *slots.line);
   }
+  const ServerWord* const check_proto = slots.words.find("check-proto");
+  if (check_proto != nullptr && slots.count > 1) {
+    review.report(kOnlyFirstSlot, section, *slots.line, {check_proto->value});
+  }
   if (!loads_state(review, section)) return;
   // HAProxy restores the address only of a server that has a host name.
   const std::size_t at = slots.line->word(0) == "server" ? 2 : 3;
@@ -227,12 +245,25 @@ void review_slots(ConfigReview& review, const ConfigSection& section, const Serv
   review.report(kSlotsLoseAddress, section, *slots.line, {slots.line->word(at - 1), address});
 }
 
+/// Of servers that come and go by reloads, with a state file.
+void review_restored_checks(ConfigReview& review, const ConfigSection& section, const ServerWords& own) {
+  if (!own.has("check")) {
+    return review.report(kStaysDown, section, *review.config.find(section, "load-server-state-from-file"));
+  }
+  const ConfigLine* const check = find_application_check(review.config, section);
+  const ServerWord* const first_state = own.find("init-state");
+  if ((check == nullptr && !own.has("port")) || (first_state != nullptr && first_state->value.ends_with("down")))
+    return;
+  review.report(kNewServersStartUp, section, check != nullptr ? *check : section.header);
+}
+
 /// `own`: the words of shoal's servers. `is_added`: at run time.
 void review_checks(ConfigReview& review, const ReviewedBackend& backend, const ServerWords& own, bool is_added) {
   const ConfigSection& section = *backend.section;
   const ConfigLine* const check = find_application_check(review.config, section);
   const bool forgets_results = review.sidecar.writes_file && !loads_state(review, section);
   const AdviceText& forgotten = review.sidecar.reloads_for_changes ? kCheckForgotten : kCheckWrittenLate;
+  if (review.sidecar.reloads_for_changes && loads_state(review, section)) review_restored_checks(review, section, own);
   if (check == nullptr) {
     if (forgets_results && own.has("check") && own.has("port")) {
       review.report(forgotten, section, section.header, {"port"});

@@ -268,6 +268,11 @@ std::string_view ConfigLine::word(std::size_t index) const {
   return index < words.size() ? std::string_view(words[index]) : std::string_view();
 }
 
+bool ConfigLine::mentions(std::string_view text) const {
+  return std::any_of(words.begin(), words.end(),
+                     [text](const std::string& word) { return word.find(text) != std::string::npos; });
+}
+
 std::string ConfigLine::text(std::size_t first) const {
   std::string out;
   for (std::size_t i = first; i < words.size(); ++i) out.append(i == first ? "" : " ").append(words[i]);

@@ -36,6 +36,8 @@ struct ConfigLine {
 
   /// `keyword` may have several words: "timeout connect".
   [[nodiscard]] bool starts_with(std::string_view keyword) const;
+  /// Whether some word contains `text`.
+  [[nodiscard]] bool mentions(std::string_view text) const;
   /// Empty past the end.
   [[nodiscard]] std::string_view word(std::size_t index) const;
   /// The words from `first` on, with one space between them.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "haproxy/words.h"
+
 namespace shoal::haproxy {
 namespace {
 
@@ -45,32 +47,11 @@ std::string fill_in(std::string_view text, std::string_view name, std::initializ
 
 }  // namespace
 
-bool is_one_of(std::string_view word, std::string_view list) {
-  for (std::size_t at = 0; !word.empty() && (at = list.find(word, at)) != std::string_view::npos; ++at) {
-    const std::size_t end = at + word.size();
-    if ((at == 0 || list[at - 1] == ' ') && (end == list.size() || list[end] == ' ')) return true;
-  }
-  return false;
-}
-
-bool mentions(const ConfigLine& line, std::string_view text) {
-  for (const std::string& word : line.words) {
-    if (word.find(text) != std::string::npos) return true;
-  }
-  return false;
-}
-
 std::string_view word_after(const ConfigLine& line, std::string_view keyword) {
   for (std::size_t i = line.words.size(); i-- > 0;) {
     if (line.words[i] == keyword) return line.word(i + 1);
   }
   return {};
-}
-
-std::uint32_t leading_number(std::string_view text) {
-  std::uint32_t value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
 }
 
 void add_to_list(std::string& list, std::string_view item) { list.append(list.empty() ? "" : ", ").append(item); }
@@ -124,7 +105,7 @@ void ConfigReview::read_servers(ReviewedBackend& backend) const {
     if (const ServerWord* const weight = server.words.find("weight")) server.weight = leading_number(weight->value);
     const auto rule = hand_overs.find(words[1]);
     // Without the PROXY protocol it is a server of the operator's for the time of a stop.
-    if (rule != hand_overs.end() && (mentions(*line, "send-proxy") || words[1] == "next")) {
+    if (rule != hand_overs.end() && (line->mentions("send-proxy") || words[1] == "next")) {
       server.kind = ServerLine::Kind::kHandOver;
       server.chosen_by = rule->second;
     }
@@ -169,6 +150,7 @@ void ConfigReview::report(const AdviceText& text, const ConfigSection& section, 
   if (section.is_backend()) advice.backend = section.name;
   advice.seen = fill_in(text.seen, section.name, arguments);
   advice.matters = text.matters;
+  advice.can_crash_haproxy = text.can_crash_haproxy;
   advice.fix = fill_in(text.fix, section.name, arguments);
 }
 

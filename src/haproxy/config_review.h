@@ -19,6 +19,7 @@ struct AdviceText {
   const char* seen;
   const char* matters;
   const char* fix;
+  bool can_crash_haproxy = false;  // In the releases that have Traits::fault.
 };
 
 /// A `server` or `server-template` line.
@@ -83,14 +84,8 @@ class ConfigReview {
   std::map<std::string_view, std::size_t> index_;
 };
 
-/// Whether `word` is one of `list`, which has spaces between its words.
-[[nodiscard]] bool is_one_of(std::string_view word, std::string_view list);
-/// Whether some word of the line contains `text`.
-[[nodiscard]] bool mentions(const ConfigLine& line, std::string_view text);
 /// The word after the last `keyword` of the line; empty if there is none.
 [[nodiscard]] std::string_view word_after(const ConfigLine& line, std::string_view keyword);
-/// Of the digits that `text` begins with; 0 if there are none.
-[[nodiscard]] std::uint32_t leading_number(std::string_view text);
 /// Adds to a list for people: "a, b".
 void add_to_list(std::string& list, std::string_view item);
 

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "haproxy/config_words.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 namespace {
@@ -57,16 +58,6 @@ bool is_among_paths(std::string_view file, std::span<const std::string> paths) {
   return std::any_of(paths.begin(), paths.end(), [&](const std::string& path) {
     return path == file || path == directory;  // HAProxy joins the two with a slash, even behind another.
   });
-}
-
-std::vector<std::string> split_list(std::string_view text, char separator) {
-  std::vector<std::string> out;
-  while (!text.empty()) {
-    const std::string_view part = text.substr(0, text.find(separator));
-    if (!part.empty()) out.emplace_back(part);
-    text.remove_prefix(std::min(part.size() + 1, text.size()));
-  }
-  return out;
 }
 
 std::string_view ProcessReport::variable(std::string_view name) const {

@@ -27,8 +27,6 @@ struct CommandLine {
 [[nodiscard]] bool is_loaded_from_directory(std::string_view name);
 /// Whether `file` is one of these paths, or directly in one of them. Compares the text alone.
 [[nodiscard]] bool is_among_paths(std::string_view file, std::span<const std::string> paths);
-/// Empty parts are left out.
-[[nodiscard]] std::vector<std::string> split_list(std::string_view text, char separator);
 
 /// What a process says about itself.
 struct ProcessReport {

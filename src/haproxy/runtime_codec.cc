@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 namespace {
@@ -16,18 +17,6 @@ constexpr std::size_t kStateColumnsRead = 22;  // Up to srv_check_port.
 constexpr std::string_view kWorkerEnd = "\n> ";
 constexpr std::string_view kMasterEnd = "\nmaster";  // Then kReloadFailed or nothing, then "> ".
 constexpr std::string_view kReloadFailed = "[ReloadFailed]";
-
-template <typename Int>
-bool parse_number(std::string_view text, Int& value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc{} && end == text.data() + text.size() && !text.empty();
-}
-
-/// 0 for a column that is missing or no number.
-std::uint32_t number_or_zero(std::string_view text) {
-  std::uint32_t value = 0;
-  return parse_number(text, value) ? value : 0;
-}
 
 /// Returns how many there are. Most have one character, for which a search costs several times as much as this loop.
 std::size_t split_columns(std::string_view line, std::array<std::string_view, kStateColumnsRead>& column) {

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "haproxy/words.h"
+
 namespace shoal::haproxy {
 namespace {
 
@@ -51,19 +53,6 @@ constexpr std::array kKeywordGroups = {
 };
 
 /// Removes the first word from `text` and returns it.
-std::string_view pop_word(std::string_view& text) {
-  const std::string_view word = text.substr(0, text.find(' '));
-  text.remove_prefix(std::min(text.size(), word.size() + 1));
-  return word;
-}
-
-bool lists(std::string_view names, std::string_view name) {
-  while (!names.empty()) {
-    if (pop_word(names) == name) return true;
-  }
-  return false;
-}
-
 /// The same for a keyword and its opposite.
 std::string_view setting_of(std::string_view keyword) {
   if (keyword == "enabled") return "disabled";
@@ -77,8 +66,8 @@ std::optional<ServerKeyword> find_server_keyword(std::string_view word) {
   constexpr std::string_view kTlv = "set-proxy-v2-tlv-fmt";  // Written with the TLV's type: `...-fmt(0x20)`.
   if (word.starts_with(kTlv) && word.substr(kTlv.size()).starts_with('(')) word = kTlv;
   for (const KeywordGroup& group : kKeywordGroups) {
-    if (lists(group.flags, word)) return ServerKeyword{group.use, false, group.since};
-    if (lists(group.with_value, word)) return ServerKeyword{group.use, true, group.since};
+    if (is_one_of(word, group.flags)) return ServerKeyword{group.use, false, group.since};
+    if (is_one_of(word, group.with_value)) return ServerKeyword{group.use, true, group.since};
   }
   return std::nullopt;
 }
@@ -87,19 +76,16 @@ std::vector<std::string_view> server_keyword_names() {
   std::vector<std::string_view> names;
   for (const KeywordGroup& group : kKeywordGroups) {
     for (std::string_view list : {group.flags, group.with_value}) {
-      while (!list.empty()) names.push_back(pop_word(list));
+      while (!list.empty()) {
+        names.push_back(list.substr(0, list.find(' ')));
+        list.remove_prefix(std::min(list.size(), names.back().size() + 1));
+      }
     }
   }
   return names;
 }
 
-ServerWords::ServerWords(std::string_view text) {
-  std::vector<std::string> words;
-  while (!text.empty()) {
-    if (const std::string_view word = pop_word(text); !word.empty()) words.emplace_back(word);
-  }
-  append(words);
-}
+ServerWords::ServerWords(std::string_view text) { append(split_list(text, ' ')); }
 
 void ServerWords::append(std::span<const std::string> words) {
   for (std::size_t i = 0; i < words.size();) {
@@ -121,7 +107,7 @@ void ServerWords::append(const ServerWords& later) {
 void ServerWords::append_defaults(std::span<const std::string> words) {
   append(words);
   std::erase_if(words_, [](const ServerWord& word) {
-    return lists("check-proto guid id no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13", word.keyword);
+    return is_one_of(word.keyword, "check-proto guid id no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13");
   });
 }
 

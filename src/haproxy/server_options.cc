@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "haproxy/words.h"
+
 namespace shoal::haproxy {
 namespace {
 
@@ -16,16 +18,10 @@ bool is_harmless(char c) {
 }
 
 /// 0 for what is no number.
-std::uint32_t number_of(std::string_view word) {
-  std::uint32_t value = 0;
-  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), value);
-  return error == std::errc{} && end == word.data() + word.size() ? value : 0;
-}
-
 /// HAProxy's times: milliseconds without a unit.
 Duration time_of(std::string_view word) {
   const std::size_t digits = std::min(word.find_first_not_of("0123456789"), word.size());
-  const auto value = static_cast<std::int64_t>(number_of(word.substr(0, digits)));
+  const auto value = static_cast<std::int64_t>(number_or_zero(word.substr(0, digits)));
   const std::string_view unit = word.substr(digits);
   if (unit == "us") return std::chrono::microseconds(value);
   if (unit == "s") return std::chrono::seconds(value);
@@ -78,8 +74,8 @@ ServerOptions::ServerOptions(const ServerWords& words, bool are_built_in)
     SHOAL_ASSERT((text_.empty() || text_.append(" ")) && text_.append(word.text()));
     if (word.keyword == "inter") inter_ = time_of(word.value);
     if (word.keyword == "downinter") downinter_ = time_of(word.value);
-    if (word.keyword == "maxconn") maxconn_ = number_of(word.value);
-    if (word.keyword == "minconn") minconn_ = number_of(word.value);
+    if (word.keyword == "maxconn") maxconn_ = number_or_zero(word.value);
+    if (word.keyword == "minconn") minconn_ = number_or_zero(word.value);
     if (word.keyword == "slowstart") slowstart_ = time_of(word.value);
     if (word.keyword == "port" || word.keyword == "addr") checks_elsewhere_ = true;
   }

@@ -8,6 +8,7 @@
 #include "haproxy/config_advice.h"
 #include "haproxy/config_reader.h"
 #include "haproxy/config_source.h"
+#include "haproxy/words.h"
 #include "input.h"
 #include "target.h"
 

@@ -43,7 +43,8 @@ RELEASED_FAULTS = {
     ("hash_uri", OPTIONS): "restart a: keys moved",
 }
 SAMPLE = [*RELEASED_FAULTS, ("ssl", INHERIT), ("state_file_for_slots", SLOTS), ("tcp", OPTIONS),
-          ("maxconn", FILE), *(("shipped", way) for way in (OPTIONS, SLOTS, FILE, RELOAD))]
+          ("maxconn", FILE), ("no_retries", OPTIONS),
+          *(("shipped", way) for way in (OPTIONS, SLOTS, FILE, RELOAD))]
 
 
 def add(name, function):

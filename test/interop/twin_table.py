@@ -110,7 +110,7 @@ def lines(*texts):
 TLS = "ssl verify none"
 H2_NOT_SHARED = {"known_limit": (ADDED if VERSION < (3, 0) else (), "start: reuse")}
 FILE_IS_LATE = {"known_limit": ((FILE,), "during `reload`: outcomes")}
-NO_CHECKS = {"never": ("fail",), "without": "check"}
+NO_CHECKS = {"never": ("fail", "hand-drain"), "without": "check", "state_file_in": (FILE,)}
 HTTP_CHECK = {"backend": "option httpchk GET /health/{side}/0,", "verify": "check", "sick_state": "out"}
 CHECK_PORT = {"server": "port {check_port}", "verify": "check", "sick_state": "out", "script": "fail a, reload"}
 FILES = "backend files; server files 127.0.0.1:1 disabled ssl verify required ca-file {pem} crl-file {crl} crt {pem}"
@@ -144,7 +144,7 @@ SERVER_ROWS = [
     same("check_port", "port", **{**CHECK_PORT, "backend": "option httpchk"}),
     same("check_ssl", "check-ssl, check-sni, check-alpn",
          "check-ssl verify none check-sni twin.test check-alpn http/1.1", **HTTP_CHECK),
-    same("check_proto", "check-proto", "check-proto h2", **HTTP_CHECK),
+    reported("check_proto", "check-proto", "check-proto h2", ways=(SLOTS,), is_missed=False, **HTTP_CHECK),
     same("check_send_proxy", "check-send-proxy", "send-proxy check-send-proxy", **HTTP_CHECK),
     same("check_reuse_pool", "check-reuse-pool, check-pool-conn-name", "check-reuse-pool check-pool-conn-name twin",
          since=(3, 2), **HTTP_CHECK),
@@ -210,7 +210,8 @@ SERVER_ROWS = [
          TLS + " curves P-256 sigalgs ECDSA+SHA256 client-sigalgs ECDSA+SHA256", since=(2, 9)),
     same("force_tlsv12", "force-tlsv12", TLS + " force-tlsv12"),
     same("force_tlsv13", "force-tlsv13", TLS + " force-tlsv13"),
-    same("old_tls_off", "no-sslv3, no-tlsv10, no-tlsv11, no-tlsv12", TLS + " no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12"),
+    same("old_tls_off", "no-sslv3, no-tlsv10, no-tlsv11, no-tlsv12", TLS + " no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12",
+         cause="no-sslv3, ssl"),
     same("tls13_off", "no-tlsv13, no-tls-tickets", TLS + " no-tlsv13 no-tls-tickets"),
     same("tls_tickets", "tls-tickets", TLS + " no-tls-tickets tls-tickets", cause="tls-tickets, ssl"),
     same("no_ssl_reuse", "no-ssl-reuse", TLS + " no-ssl-reuse"),
@@ -238,6 +239,8 @@ BACKEND_ROWS = [
     same("tcp", "mode", mode="tcp", is_healthy=True),
     same("bare_options", "pool-max-conn, pool-purge-delay", without="pool-max-conn pool-purge-delay"),
     same("unchecked", "check", **NO_CHECKS),
+    reported("unchecked_with_state_file", "load-server-state-from-file", ways=(RELOAD,), only=WRITTEN, without="check",
+             never=("fail",), script="maint a, ready a"),
     # Selection.
     same("weights", "balance", weights=(50, 100, 150, 200)),
     same("leastconn", "balance", backend="balance leastconn", spread="random"),
@@ -294,7 +297,10 @@ BACKEND_ROWS = [
          slot_address=SLOTS_WITH_STATE_FILE["slot_address"],
          backend="load-server-state-from-file local; server-state-file-name {dir}/{side}.state"),
     # Checks.
-    same("httpchk", "option httpchk", script="start-sick d, fail a, reload, recover d", **HTTP_CHECK),
+    reported("httpchk", "option httpchk", cause="option httpchk, haproxy.mode", ways=(RELOAD,), **HTTP_CHECK,
+             script="start-sick d, fail a, reload, recover d"),
+    same("httpchk_with_init_state", "option httpchk", "init-state down", cause="haproxy.mode", only=(RELOAD,),
+         since=(3, 1), script="start-sick d, fail a, reload, recover d", **HTTP_CHECK),
     reported("httpchk_unverified", "option httpchk", cause="haproxy.verify", ways=WAYS, only=(OPTIONS, FILE, SLOTS),
              script="start-sick d", **{**HTTP_CHECK, "verify": "connect"}),
     same("http_check", "http-check connect, http-check send, http-check expect, http-check send-state, "
@@ -330,7 +336,7 @@ BACKEND_ROWS = [
          backend="timeout queue 40s; option abortonclose; max-keep-alive-queue 1"),
     # Retries.
     same("retries", "retries, retry-on", backend="retries 2; retry-on 503 empty-response conn-failure", retries=True),
-    same("no_retries", "retries", backend="retries 0", retries=True),
+    same("no_retries", "retries", backend="retries 0", retries=True, script="fail a, restart-sidecar, recover a"),
     same("redispatch", "option redispatch", backend="option redispatch 1; retries 5", retries=True),
     # Connections.
     same("reuse_always", "http-reuse, option http-keep-alive", backend="http-reuse always; option http-keep-alive"),

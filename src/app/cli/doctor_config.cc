@@ -88,7 +88,7 @@ void complete_config_findings(const std::string& control_socket, const std::stri
       const LocatedConfig config = locate_config_of(proxy, settings);
       if (config.is_found()) add_new_findings(all_findings(config, *setup), own);
       // A setting that names the wrong files is still to be corrected.
-      return config.is_found() && finding.seen.find("haproxy.config_paths") == std::string::npos;
+      return config.is_found() && !setup->has_config_paths;
     }
     return false;
   });

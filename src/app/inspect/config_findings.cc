@@ -51,22 +51,21 @@ std::vector<Finding> advise(const haproxy::Configuration& config, const admin::S
                             const std::string& version) {
   const std::vector<haproxy::ConfigAdvice> all = haproxy::advise_on_config(config, use_of(config, setup, version));
   std::vector<Finding> out;
-  bool lacks_redispatch = false;
+  bool can_crash = false;
   for (const auto severity : {haproxy::Severity::kError, haproxy::Severity::kWarning, haproxy::Severity::kInfo}) {
     for (const haproxy::ConfigAdvice& advice : all) {
       if (advice.severity != severity || out.size() == kMaxFindings) continue;
       out.push_back({advice.location.empty() ? setup.socket : advice.location, advice.seen, std::string(advice.matters),
                      advice.fix, severity_name(severity), advice.backend});
-      lacks_redispatch = lacks_redispatch || advice.seen.find("option redispatch") != std::string::npos;
+      can_crash = can_crash || advice.can_crash_haproxy;
     }
   }
   if (all.size() > kMaxFindings) {
     out.push_back({setup.socket, std::to_string(all.size() - kMaxFindings) + " more findings are not listed", "",
                    "correct the listed ones first", admin::kInfo});
   }
-  // What this release does wrong without that line.
   if (const std::string_view fault = haproxy::traits_of(version).fault;
-      lacks_redispatch && !fault.empty() && !version.empty()) {
+      can_crash && !fault.empty() && !version.empty()) {
     out.push_back({"HAProxy " + version, std::string(fault), "HAProxy itself can crash", ""});
   }
   if (!config.unresolved().empty()) {
@@ -102,6 +101,7 @@ admin::SidecarSetup setup_of(const config::Haproxy& settings, const std::string&
   out.writes_file = !settings.config_file.empty();
   out.reloads_for_changes = settings.mode != config::Mode::kRuntime;
   out.adopt = settings.adopt;
+  out.has_config_paths = !settings.config_paths.empty();
   const std::vector<std::string>& allowed = settings.backends;
   if (allowed.empty()) backend_in(out, settings, settings.backend);
   for (const std::string& name : allowed) backend_in(out, settings, name);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "haproxy/config_source.h"
+#include "haproxy/words.h"
 #include "reactor/directory.h"
 #include "reactor/process_info.h"
 

@@ -4,6 +4,8 @@
 
 #include <array>
 
+#include "haproxy/words.h"
+
 namespace config_source_test {
 
 using namespace shoal::haproxy;
