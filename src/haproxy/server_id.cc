@@ -18,9 +18,16 @@ ServerId::ServerId(const Endpoint& endpoint)
 
 bool ServerId::had_predecessor() const { return value_ >= kRingPositions; }
 
+bool ServerId::is_for(const Endpoint& endpoint) const {
+  return value_ != 0 && ServerId(endpoint).endpoint_hash_ == endpoint_hash_;
+}
+
 void ServerId::set_endpoint(const Endpoint& endpoint) {
-  const ServerId fresh(endpoint);
-  if (value_ == 0 || fresh.endpoint_hash_ != endpoint_hash_) *this = fresh;
+  if (!is_for(endpoint)) *this = ServerId(endpoint);
+}
+
+void ServerId::follow(std::uint32_t predecessor) {
+  value_ = predecessor <= kIdMax - kRingPositions ? predecessor + kRingPositions : ring_position(predecessor);
 }
 
 void ServerId::on_taken(bool by_same_endpoint) {

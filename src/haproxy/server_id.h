@@ -21,11 +21,14 @@ class ServerId {
   [[nodiscard]] std::uint32_t value() const { return value_; }
   /// Its first id was taken by a server at the same endpoint.
   [[nodiscard]] bool had_predecessor() const;
+  [[nodiscard]] bool is_for(const Endpoint& endpoint) const;
   /// Starts afresh if the endpoint is another one.
   void set_endpoint(const Endpoint& endpoint);
   /// Another server of the backend has the id. If that has the same endpoint, the next id has the same points on the
   /// ring; otherwise other points, or one of the two would get no requests.
   void on_taken(bool by_same_endpoint);
+  /// A server at the same endpoint has the id `predecessor`: this one gets its position, and other high bits.
+  void follow(std::uint32_t predecessor);
 
  private:
   std::uint32_t endpoint_hash_ = 0;

@@ -23,6 +23,8 @@ class RingPositions {
 
  private:
   using Key = FixedString<24>;
+  [[nodiscard]] static Key key_for(std::uint32_t backend_number, std::uint32_t id);
+  /// Empty if the row holds no position.
   [[nodiscard]] Key key_of(std::uint32_t row) const;
   [[nodiscard]] std::uint32_t find(const Key& key) const;
   void rebuild();

@@ -226,7 +226,7 @@ class Server {
   /// HAProxy's id of it; 0 = not known.
   [[nodiscard]] std::uint32_t id() const { return id_; }
   /// The id that shoal gives it: see haproxy::ServerId. 0 until it is added.
-  [[nodiscard]] std::uint32_t preferred_id() const { return retry.id(); }
+  [[nodiscard]] std::uint32_t preferred_id() const { return retry.id().value(); }
   // When it was last seen, in this or an earlier process.
   [[nodiscard]] bool was_in_rotation() const { return was_in_rotation_; }
   [[nodiscard]] bool was_enabled() const { return was_enabled_; }

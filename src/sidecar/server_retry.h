@@ -35,10 +35,8 @@ class ServerRetry {
   /// A new connection starts without waits and refusals.
   void on_reconnect();
 
-  /// The server is about to be added at this endpoint.
-  void choose_id(const Endpoint& endpoint) { id_.set_endpoint(endpoint); }
-  /// A server at another endpoint has the id's position on the ring.
-  void skip_position() { id_.on_taken(false); }
+  /// The server is about to be added with this id.
+  void set_id(haproxy::ServerId id) { id_ = id; }
   /// `add server` found the id taken: the next id is tried at once.
   void on_id_taken(bool by_same_endpoint);
   /// `del server` found connections attached.
@@ -70,8 +68,7 @@ class ServerRetry {
   [[nodiscard]] bool is_refused() const { return refusal_ != haproxy::Outcome::kDone; }
   [[nodiscard]] haproxy::Outcome refusal() const { return refusal_; }
   [[nodiscard]] std::string_view refusal_text() const { return refusal_text_; }
-  [[nodiscard]] std::uint32_t id() const { return id_.value(); }
-  [[nodiscard]] bool had_predecessor() const { return id_.had_predecessor(); }
+  [[nodiscard]] haproxy::ServerId id() const { return id_; }
 
  private:
   void back_off(Instant now, Duration first, const RetryPolicy& policy);

@@ -94,7 +94,7 @@ ServerView view_of(Instant now, std::uint8_t instance, const Server& server, con
   view.in_flight = server.drain.in_flight() + server.old.in_flight();
   view.requests_now = server.requests.current();
   view.requests = server.requests.total();
-  view.had_predecessor = server.retry.had_predecessor();
+  view.had_predecessor = server.retry.id().had_predecessor();
   view.refusal = server.retry.refusal_text();
   view.held = server.floor.stage() == FloorState::Stage::kHeld;
   const Instant silent_since = server.floor.probe().silent_since;

@@ -33,6 +33,16 @@ TEST_CASE("A successor has its predecessor's position, and a stranger another") 
   CHECK(position(id) != first);
 }
 
+TEST_CASE("A long line of successors keeps one position, each with another id than its predecessor") {
+  ServerId id(at_port(80));
+  const std::uint32_t first = position(id);
+  for (int i = 0; i < 5000; ++i) {
+    const std::uint32_t predecessor = id.value();
+    id.follow(predecessor);
+    REQUIRE((position(id) == first && id.value() != predecessor && id.value() <= 0x7fffffff));
+  }
+}
+
 TEST_CASE("However often it is taken, the next id is a new one that HAProxy accepts") {
   for (const bool by_same_endpoint : {true, false}) {
     ServerId id(at_port(80));

@@ -168,6 +168,7 @@ TEST_CASE("A task that is restarted at its endpoint keeps its position in a cons
     h.run(100ms);
     REQUIRE(h.standing("web-1", start).in_rotation);
     CHECK(h.haproxy().find("shoal", "shoal-web-1-" + std::to_string(start))->id == id + ((start - 1) << 20U));
+    CHECK(h.sent("add server") == static_cast<int>(start));
   }
 }
 

@@ -72,9 +72,15 @@ TEST_CASE_FIXTURE(Fixture, "A position is free again when its server has gone") 
 TEST_CASE_FIXTURE(Fixture, "A restarted task shares its predecessor's position, and holds it after that has gone") {
   const std::uint32_t predecessor = table.find_or_add(backend_named("shoal"), *haproxy::ServerName::parse("shoal-old"));
   show(predecessor, first, hashed_position(first));
-  CHECK(chosen_for(add_row(first)) == hashed_position(first));
+  CHECK(chosen_for(add_row(first)) == hashed_position(first) + (1U << 20U));
   table.erase(predecessor);
   CHECK(chosen_for(add_row(second)) == hashed_position(first) + 1);
+}
+
+TEST_CASE_FIXTURE(Fixture, "A row that outlasts its task and a reload does not push the successor off its position") {
+  const std::uint32_t predecessor = table.find_or_add(backend_named("shoal"), *haproxy::ServerName::parse("shoal-old"));
+  table[predecessor].retry.set_id(haproxy::ServerId(endpoint_number(first)));
+  CHECK(chosen_for(add_row(first)) == hashed_position(first));
 }
 
 TEST_CASE_FIXTURE(Fixture, "Positions stay apart after more servers have come and gone than the index holds") {

@@ -65,10 +65,10 @@ TEST_CASE_FIXTURE(Fixture, "A step that may bring a server in is in doubt until 
 
 TEST_CASE_FIXTURE(Fixture, "Another id is another try, not a repetition") {
   retry.on_step(now, Step::kAdd, 1, policy);
-  const std::uint32_t first = retry.id();
+  const std::uint32_t first = retry.id().value();
   retry.on_id_taken(false);
   retry.on_step(now, Step::kAdd, 2, policy);
-  CHECK(retry.id() != first);
+  CHECK(retry.id().value() != first);
   CHECK(!retry.must_wait(now));
 }
 
