@@ -51,9 +51,9 @@ constexpr AdviceText kSlotsLoseAddress = {
     "after a reload requests go to that address until shoal has corrected it",
     "write `%1 slot.invalid:1 init-addr last,127.0.0.1` in place of `%1 %2`"};
 constexpr AdviceText kOnlyFirstSlot = {
-    Severity::kWarning, "of the slots of the backend %0 only the first gets `check-proto` from `server-template`",
-    "the others are checked with HTTP/1, and are down if their workers do not speak it",
-    "write `http-check connect default proto %1` into the backend in its place"};
+    Severity::kWarning, "of the slots of the backend %0 only the first gets %1 from `server-template`",
+    "the others connect to their workers, or check them, without it",
+    "write the slots as `server` lines: `server %2NUMBER`, each with the template's address and words"};
 constexpr AdviceText kStaysDown = {
     Severity::kWarning, "the backend %0 has `load-server-state-from-file`, and shoal's servers have no `check`",
     "a server that was written as `disabled` stays down after its return, so it gets no requests",
@@ -233,9 +233,12 @@ void review_slots(ConfigReview& review, const ConfigSection& section, const Serv
   if (slowstart != nullptr && leading_number(slowstart->value) > 0) {
     review.report(kSlotsRampAgain, section, *slots.line);
   }
-  const ServerWord* const check_proto = slots.words.find("check-proto");
-  if (check_proto != nullptr && slots.count > 1) {
-    review.report(kOnlyFirstSlot, section, *slots.line, {check_proto->value});
+  std::string not_copied;
+  for (const ServerWord& word : slots.words.all()) {
+    if (!word.is_copied() && slots.count > 1) add_keyword(not_copied, word.keyword);
+  }
+  if (!not_copied.empty()) {
+    review.report(kOnlyFirstSlot, section, *slots.line, {not_copied, review.sidecar.server_prefix});
   }
   if (!loads_state(review, section)) return;
   // HAProxy restores the address only of a server that has a host name.

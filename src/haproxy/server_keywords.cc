@@ -85,6 +85,8 @@ std::vector<std::string_view> server_keyword_names() {
   return names;
 }
 
+bool ServerWord::is_copied() const { return !is_one_of(keyword, "check-proto client-sigalgs curves sigalgs"); }
+
 ServerWords::ServerWords(std::string_view text) { append(split_list(text, ' ')); }
 
 void ServerWords::append(std::span<const std::string> words) {
@@ -107,7 +109,7 @@ void ServerWords::append(const ServerWords& later) {
 void ServerWords::append_defaults(std::span<const std::string> words) {
   append(words);
   std::erase_if(words_, [](const ServerWord& word) {
-    return is_one_of(word.keyword, "check-proto guid id no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13");
+    return !word.is_copied() || is_one_of(word.keyword, "guid id no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13");
   });
 }
 

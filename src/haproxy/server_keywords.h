@@ -37,6 +37,8 @@ struct ServerWord {
   [[nodiscard]] std::string text() const { return value.empty() ? keyword : keyword + ' ' + value; }
   /// Also for an unknown keyword, which is left to HAProxy.
   [[nodiscard]] ServerKeyword::Use use() const { return find_server_keyword(keyword).value_or(ServerKeyword{}).use; }
+  /// Whether HAProxy passes it on from `default-server`, and from `server-template` to the second and later servers.
+  [[nodiscard]] bool is_copied() const;
   friend bool operator==(const ServerWord&, const ServerWord&) = default;
 };
 

@@ -206,8 +206,8 @@ SERVER_ROWS = [
     same("npn", "npn", TLS + " npn http/1.1"),
     same("ciphers", "ciphers, ciphersuites, ssl-min-ver, ssl-max-ver", TLS + " ciphers ECDHE-ECDSA-AES128-GCM-SHA256"
          " ciphersuites TLS_AES_128_GCM_SHA256 ssl-min-ver TLSv1.2 ssl-max-ver TLSv1.3"),
-    same("curves", "curves, sigalgs, client-sigalgs",
-         TLS + " curves P-256 sigalgs ECDSA+SHA256 client-sigalgs ECDSA+SHA256", since=(2, 9)),
+    reported("curves", "curves, sigalgs, client-sigalgs", ways=(SLOTS,), cause="curves, ssl", since=(2, 9),
+             server=TLS + " curves P-256 sigalgs ECDSA+SHA256 client-sigalgs ECDSA+SHA256"),
     same("force_tlsv12", "force-tlsv12", TLS + " force-tlsv12"),
     same("force_tlsv13", "force-tlsv13", TLS + " force-tlsv13"),
     same("old_tls_off", "no-sslv3, no-tlsv10, no-tlsv11, no-tlsv12", TLS + " no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12",
