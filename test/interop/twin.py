@@ -101,7 +101,9 @@ class Twin:
         """What is seen while it happens: (the watch, observations right at a reload)."""
         at_once = {}
         clients = {worker: client for worker, client in self.bound[side].clients.items() if worker != name}
-        if self.example.spread in ("hash", "exact") and event in ("reload", "restart-sidecar", "cut", "heal"):
+        # Where load has a say, which key moves among so many clients is chance.
+        is_by_key = self.example.spread in ("hash", "exact") and not self.example.parallel
+        if is_by_key and event in ("reload", "restart-sidecar", "cut", "heal"):
             outcomes = self.history[-1][1 + self.pair.sides.index(side)]
             clients = {worker: (2 + key, None) for key, worker in enumerate(outcomes)}
         if self.example.sticky == "table" and (event == "reload" or self.pair.way == RELOAD):

@@ -7,6 +7,7 @@ import signal
 
 from harness import TimedOut, check, wait_until
 from twin_pair import DRAINING, OUT, SERVING, TASKS, eventually, state_of
+from twin_table import RELOAD
 
 FIRST_TASKS = "abc"
 # Event -> the state in which it leaves the worker's server, and the event that undoes it.
@@ -93,7 +94,8 @@ class Events:
             if event == "maint":
                 eventually(lambda: all(state_of(row) == OUT for row in pair.shoal.rows_of(name)), self.patience)
         elif event.startswith("hand-"):
-            if not pair.shoal.state_file:  # Then only the written file can keep it.
+            eventually(pair.has_loaded_file, self.patience)  # A reload that is under way would undo it.
+            if not pair.shoal.state_file or pair.way == RELOAD:  # Only the file keeps it, or shoal reloads for it.
                 pair.withdrawn.add(name) if event == "hand-maint" else pair.withdrawn.discard(name)
             # Of a restarted task's servers, the one that is not waiting to be deleted.
             for row in sorted(pair.shoal.rows_of(name), key=lambda row: -row.weight)[:1]:

@@ -216,6 +216,10 @@ class Pair:
         serving = {name for name in TASKS if self.farm.workers[name].address in addresses}
         return self.way not in WRITTEN or set(expected) <= serving <= set(self.tasks) - self.withdrawn
 
+    def has_loaded_file(self):
+        text = self.sidecar.log.text()
+        return self.way != RELOAD or text.rfind("configuration file is written") < text.rfind("has loaded its conf")
+
     def findings(self):
         """What `shoal doctor` says, one line each."""
         done = subprocess.run([self.sidecar.binary, "doctor", "-o", "json", "-c", self.sidecar.config], check=False,

@@ -477,7 +477,8 @@ std::string HaproxyProcess::show_state(std::string_view only_pool) const {
       for (const std::uint32_t value : {s.op_state(), admin, s.weight, s.initial_weight}) put(out, value), out += ' ';
       out += "9 1 ";  // Seconds since the last change, and a check status that says nothing.
       const bool runs = s.is_static || (s.checks && s.op_state() == 2);
-      out += runs ? "0 2 " : "0 0 ";
+      out += s.check_passed ? "3 " : "0 ";
+      out += runs ? "2 " : "0 ";
       out += !s.has_check ? "0" : !s.checks ? "2" : s.in_maintenance() ? "14" : "6";
       out += s.has_own_id ? " 0 0 1 - " : " 0 0 0 - ";
       put(out, s.port);

@@ -35,6 +35,7 @@ struct ModelServer {
   bool has_check = false;
   bool checks = false;         // `enable health`
   bool check_down = false;     // HAProxy's own check has failed, or somebody said so.
+  bool check_passed = false;   // The last one that ran.
   bool init_down = false;      // `init-state down`: so it is after each maintenance, until a check passes.
   bool has_slowstart = false;  // So it ramps when it is enabled.
   bool has_cookie = false;     // A value of the pool's cookie leads to it.

@@ -428,6 +428,8 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   if (is_held) return;
   marks_.erase(mark);
   if (hand != Hand::kShoal || could_go || may_go(world, world.start_of(who))) return;
+  // A slot's mark holds for its address, and the task has moved away from that.
+  if (before->is_slot && !stands_at(*before, world.starts()[world.start_of(who)].place)) return;
   if (world.now() - since < bounds_.seen) return;
   world.fail("an operator's mark is overwritten after " + std::to_string(to_ms(world.now() - since)) +
              " ms: " + pool.name + "/" + before->name);

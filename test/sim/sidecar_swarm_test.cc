@@ -49,6 +49,8 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       18741, 32604,        // and a failed task's slot for that of the next task at its place.
       3759,                // An old process whose table the sidecar had never read.
       31802, 69459,        // A slot at a task's place was not taken for that task's.
+      4006,                // The mark on a slot that its task had left was expected to stay.
+      15881,               // HAProxy's table never showed a check as passed.
   };
   // clang-format on
   for (const std::uint64_t seed : kSeeds) {

@@ -75,6 +75,7 @@ void World::every_second() {
         if (!server.checks || server.in_maintenance()) continue;
         const auto addr = IpAddress::parse(server.address);
         server.check_down = !addr || !answers(Endpoint{*addr, server.port});
+        server.check_passed = !server.check_down;
       }
     }
   }
