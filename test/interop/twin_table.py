@@ -125,6 +125,8 @@ BOUND = "drain a, reload, ready a, restart b"
 ACROSS_RELOADS = "reload, stop a, reload, start d"
 CONSISTENT = "hash-type consistent"
 KEYED = {"spread": "hash", "script": "restart a, stop a, start d, start a, reload, stop b, reload"}
+# Where HAProxy derives a position from all bits of an id, a written file needs `hash-key`.
+ON_RING = {**KEYED, "reported": (FILE,) if (3, 0) <= VERSION < (3, 2) else ()}
 SLOWSTART = {"server": "slowstart 3s maxconn 14", "parallel": 28, "script": "reload"}
 SLOTS_WITH_STATE_FILE = {"only": (SLOTS,), "state_file_in": WAYS,
                          "slot_address": "slot.invalid:1 init-addr last,127.0.0.1"}
@@ -250,12 +252,12 @@ BACKEND_ROWS = [
     reported("static_rr_weights", "balance, weight", backend="balance static-rr", weights=(50, 100, 150, 200),
              ways=(*ADDED, SLOTS)),
     reported("map_based", "balance, hash-type", backend="balance source", **KEYED),
-    same("hash_source", "hash-type", backend=lines("balance source", CONSISTENT), **KEYED),
-    same("hash_uri", "hash-type", backend=lines("balance uri", CONSISTENT + " djb2 avalanche"), **KEYED),
-    same("hash_parameter", "hash-type", backend=lines("balance url_param key", CONSISTENT), **KEYED),
-    same("hash_header", "hash-type", backend=lines("balance hdr(x-key)", CONSISTENT), **KEYED),
-    same("hash_expression", "hash-type", backend=lines("balance hash req.hdr(x-key)", CONSISTENT), **KEYED),
-    same("hash_balance_factor", "hash-balance-factor", parallel=12, **KEYED,
+    same("hash_source", "hash-type", backend=lines("balance source", CONSISTENT), **ON_RING),
+    same("hash_uri", "hash-type", backend=lines("balance uri", CONSISTENT + " djb2 avalanche"), **ON_RING),
+    same("hash_parameter", "hash-type", backend=lines("balance url_param key", CONSISTENT), **ON_RING),
+    same("hash_header", "hash-type", backend=lines("balance hdr(x-key)", CONSISTENT), **ON_RING),
+    same("hash_expression", "hash-type", backend=lines("balance hash req.hdr(x-key)", CONSISTENT), **ON_RING),
+    same("hash_balance_factor", "hash-balance-factor", cause="hash-balance-factor, hash-type", parallel=12, **ON_RING,
          backend=lines("balance uri", CONSISTENT, "hash-balance-factor 150")),
     same("hash_preserve_affinity", "hash-preserve-affinity", "maxconn 2", since=(3, 2), parallel=4, **KEYED,
          backend=lines("balance uri", CONSISTENT, "hash-preserve-affinity maxconn")),
