@@ -505,6 +505,7 @@ void HaproxyInstance::add_step(Instant now, const PlannedStep& planned) {
   batch_.plan(planned, commands_for(planned).size());
   server.retry.on_step(now, planned.step, batch_.number(), retry_policy_);
   checks_.on_step(server, planned.step);
+  SavedStates::on_step(server, planned.step);
   if (brings_in(planned.step)) crashes_.comes(batch_.number(), server.backend_number);
   if (planned.step == Step::kTakeOut) drains_.watch(planned.row);
   if (planned.step == Step::kPurgeIdle) server.count_delete_refusal();  // So that the next step is a delete again.

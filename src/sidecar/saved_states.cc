@@ -32,6 +32,7 @@ bool SavedStates::save_all(Instant now, std::uint8_t process) {
     Server& server = table_[row];
     SavedState& saved = server.saved;
     if (saved.old_process_ == process) saved.old_process_ = SavedState::kNoProcess;  // That number was another's.
+    saved.is_added_ = false;
     if (saved.exists() || !server.observed().present || server.adoption.is_foreign()) continue;
     saved.observed_ = server.observed();
     if (saved.observed_.weight == 0 || server.check.is_withheld()) saved.observed_.is_check_disabled = false;
@@ -54,6 +55,10 @@ void SavedStates::on_retired(Instant now, std::uint8_t process, haproxy::Runtime
   session.read_old_table(process);
   last_retired_ = process;
   refill_at_ = now + kOldTableWait;
+}
+
+void SavedStates::on_step(Server& server, Step step) {
+  if (step == Step::kAdd && !server.slot.exists()) server.saved.is_added_ = true;
 }
 
 std::uint32_t SavedStates::find_row(const haproxy::ServerRow& shown) const {
@@ -82,6 +87,7 @@ void SavedStates::update(Instant now, Server& server, const haproxy::ServerRow& 
   Observed last = server.last_known();
   last.copy_from(shown);
   last.is_check_disabled = last.is_check_disabled && last.weight > 0 && !server.check.is_withheld();
+  if (mark_of(last) != saved.mark_) saved.is_added_ = false;  // The mark that it shows may be the restored one.
   if (saved.exists()) {
     SlowStart::on_row(now, server, shown);
     saved.observed_ = last;
@@ -135,7 +141,9 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
       return PlannedStep{row};
     step.reset();
   }
-  if (!step || is_restored(server, *step)) {
+  const bool has_new_mark =
+      server.saved.is_added_ && observed.is_operators() && !server.saved.observed().is_operators();
+  if (!step || has_new_mark || is_restored(server, *step)) {
     server.saved.observed_ = {};
     report.status_changed(server);
     report.file_changed();

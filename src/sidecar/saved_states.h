@@ -41,6 +41,8 @@ class SavedStates {
   void on_retired(Instant now, std::uint8_t process, haproxy::RuntimeSession& session);
   /// `table` is empty if that process has ended without an answer.
   void on_old_table(Instant now, std::uint8_t process, std::string_view table);
+  /// The step has joined a batch. A mark on a server that it adds cannot come from a file, so it is an operator's.
+  static void on_step(Server& server, Step step);
 
   /// The refill waits for the old process's table until then: briefly, and not at all once it has come.
   [[nodiscard]] Instant refill_at() const { return refill_at_; }

@@ -158,6 +158,7 @@ class SavedState {
   Observed observed_;
   Instant valid_at_{};                     // That process was last known to serve then.
   bool is_from_reload_ = false;            // It has served until the present one took over.
+  bool is_added_ = false;                  // To the present one, which did not have it.
   std::uint8_t old_process_ = kNoProcess;  // The old process whose last table is still to come.
   std::uint32_t mark_ = 0;                 // An operator's admin bits, as known without that table.
 };

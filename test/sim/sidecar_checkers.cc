@@ -276,8 +276,8 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   // Restoring a state takes nothing out: the server has not served in this process, or only until the old one's answer.
   const ModelServer* shown = live == nullptr ? nullptr : live->find(line.pool(), line.server());
   const bool has_served = shown != nullptr && (shown->serves() || shown->served_until != Instant{});
-  const bool is_late_mark =
-      marks_.was_marked(host, line.server()) && world.now() - ended_at_[host] < bounds_.seen + bounds_.stale;
+  const bool is_late_mark = has_served && marks_.was_marked(host, line.server()) &&
+                            (shown->weight == 0 || world.now() - ended_at_[host] < bounds_.seen + bounds_.stale);
   if (line[3] == "state" && (!has_served || is_late_mark)) return;
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);

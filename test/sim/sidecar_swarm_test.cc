@@ -39,6 +39,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       9546, 34982,         // A new start was kept out by the mark on a slot at its node's last address.
       2452, 26320, 61435,  // A task that moved while no sidecar ran was drained before its first slot.
       65953,               // The floor held a failed task's server at the place of one that departed.
+      22521,               // A refill whose result was not read yet undid an operator's new mark.
       // Faults of the simulator.
       13406,               // Time went back.
       17132, 45470,        // The next start did not answer the solicit after the last one's lifeline had ended.
@@ -51,6 +52,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       31802, 69459,        // A slot at a task's place was not taken for that task's.
       4006,                // The mark on a slot that its task had left was expected to stay.
       15881,               // HAProxy's table never showed a check as passed.
+      25140,               // Restoring a drain on a slot without weight was taken for a removal.
   };
   // clang-format on
   for (const std::uint64_t seed : kSeeds) {
