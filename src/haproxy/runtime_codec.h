@@ -201,7 +201,8 @@ struct ServerRow {
 
 /// `disabled` in the configuration: the bit stays when the server has been enabled, and says nothing any more then.
 inline constexpr std::uint32_t kAdminConfigured = 0x04;
-inline constexpr std::uint32_t kAdminMaintBits = 0x01 | 0x02 | 0x04 | 0x20 | 0x40;
+inline constexpr std::uint32_t kAdminForcedMaint = 0x01;
+inline constexpr std::uint32_t kAdminMaintBits = kAdminForcedMaint | 0x02 | 0x04 | 0x20 | 0x40;
 inline constexpr std::uint32_t kAdminDrainBits = 0x08 | 0x10;
 
 /// Reads the rows one by one. A row that does not parse is skipped and counted. A table without its head is no table.

@@ -134,7 +134,12 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   const Observed& observed = server.observed();
   auto step = target_of(now, server, goal, endpoint);
   // Whatever a state file has made of a slot, it ends up out of rotation before it is given up.
-  if (!step && server.slot.exists()) step = restore_as(haproxy::AdminState::kMaint, 0);
+  if (!step && server.slot.exists()) {
+    step = restore_as(haproxy::AdminState::kMaint, 0);
+    // For good: the reason may be forgotten before that is done, with its task's record.
+    server.saved.observed_.admin = haproxy::kAdminForcedMaint;
+    server.saved.observed_.weight = 0;
+  }
   if (step && !inputs_.options.may_change_haproxy()) {
     // Only the written file can restore it, and of an operator's marks only maintenance.
     if (observed.present && observed.is_in_maintenance_by_hand() != server.saved.observed().is_in_maintenance_by_hand())

@@ -62,7 +62,10 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
   Server& server = table_[row];
   if (task_of(server, inputs_.registry) == nullptr) {
     const std::uint32_t record = inputs_.registry.find_server(server.backend.view(), server.name.view());
-    if (record == Registry::kNone) server.task.release(now);
+    if (record == Registry::kNone) {
+      if (server.task.has_record()) server.task.abandon(now, inputs_.registry[server.task.record()].has_server());
+      server.task.release(now);
+    }
     if (record != Registry::kNone) table_.claim(row, record);
   }
   SlowStart::on_row(now, server, shown);

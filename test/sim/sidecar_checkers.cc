@@ -285,7 +285,7 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   const auto left = left_behind_.find({host, std::string(line.server())});
   const bool is_left = left != left_behind_.end() && left->second >= world.sidecar_started();
   if (world.good_since(which) != kNever) {
-    if (world.good_since(which) >= world.batch_began()) return;  // The line is older than the word that speaks for it.
+    if (world.good_since(which) >= world.batch_began(host)) return;  // The line is older than the word that speaks for it.
     // The same name at another place than the member's has to go; an old process shows it longer.
     bool is_elsewhere = false, is_there_at_all = false;
     world.host(host).each_process([&](HaproxyProcess& process) {
@@ -306,8 +306,8 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   if (is_slot_of_another(world, host, line.pool(), line.server(), which, was_told_of)) return;
   if (is_left || is_slot_of_a_known_start(world, host, line.pool(), line.server())) return;
   const Instant from = world.sidecar_started() + bounds_.hold;
-  if (world.batch_began() < from || world.ready_told() == kNever ||
-      world.batch_began() < world.ready_told() + bounds_.say_most) {
+  if (world.batch_began(host) < from || world.ready_told() == kNever ||
+      world.batch_began(host) < world.ready_told() + bounds_.say_most) {
     world.fail("a server is taken out before the facts are complete: " + quoted(text));
   }
 }
@@ -430,6 +430,11 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   if (hand != Hand::kShoal || could_go || may_go(world, world.start_of(who))) return;
   // A slot's mark holds for its address, and the task has moved away from that.
   if (before->is_slot && !stands_at(*before, world.starts()[world.start_of(who)].place)) return;
+  const auto is_its_own_slot = [&](const ModelServer& other) {
+    return other.name != before->name && other.admin == 0 && other.weight > 0 && other.who() == who;
+  };
+  // Or the task has come to the address of another task's slot, and has one of its own.
+  if (before->is_slot && std::any_of(pool.servers.begin(), pool.servers.end(), is_its_own_slot)) return;
   if (world.now() - since < bounds_.seen) return;
   world.fail("an operator's mark is overwritten after " + std::to_string(to_ms(world.now() - since)) +
              " ms: " + pool.name + "/" + before->name);

@@ -40,6 +40,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       2452, 26320, 61435,  // A task that moved while no sidecar ran was drained before its first slot.
       65953,               // The floor held a failed task's server at the place of one that departed.
       22521,               // A refill whose result was not read yet undid an operator's new mark.
+      56827,               // A refill restored the slot of a drained task whose node had started again meanwhile.
       // Faults of the simulator.
       13406,               // Time went back.
       17132, 45470,        // The next start did not answer the solicit after the last one's lifeline had ended.
@@ -53,6 +54,8 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       4006,                // The mark on a slot that its task had left was expected to stay.
       15881,               // HAProxy's table never showed a check as passed.
       25140,               // Restoring a drain on a slot without weight was taken for a removal.
+      71273,               // A line to one HAProxy was judged by the time of a batch to the other.
+      94248,               // The mark on a failed task's slot was taken for that of the next task at its address.
   };
   // clang-format on
   for (const std::uint64_t seed : kSeeds) {

@@ -149,7 +149,8 @@ void World::give(Input input) {
 
 void World::drive(const Input& input) {
   if (!core_) return;
-  const std::uint64_t batches = core_->counts().batches;
+  std::array<std::uint64_t, sidecar::Options::kProxiesMax> commands{};
+  for (std::size_t i = 0; i < hosts(); ++i) commands[i] = core_->proxy_counts(i).commands;
   if (input.note) input.note();
   {
     const Counting counting;
@@ -157,7 +158,9 @@ void World::drive(const Input& input) {
     input.core(*core_, now(), *outbox_);
     core_allocations += allocations() - before;
   }
-  if (core_->counts().batches != batches) batch_began_ = now();
+  for (std::size_t i = 0; i < hosts(); ++i) {
+    if (core_->proxy_counts(i).commands != commands[i]) batch_began_[i] = now();
+  }
   drain();
 }
 

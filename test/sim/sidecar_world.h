@@ -136,7 +136,7 @@ class World {
   [[nodiscard]] Instant sidecar_started() const { return started_; }
   [[nodiscard]] Instant ready_told() const { return ready_told_; }
   /// When the core last began a batch for any host.
-  [[nodiscard]] Instant batch_began() const { return batch_began_; }
+  [[nodiscard]] Instant batch_began(std::size_t host) const { return batch_began_[host]; }
   [[nodiscard]] bool sidecar_paused() const { return paused_until_ > now(); }
 
   // ---- tasks
@@ -273,7 +273,7 @@ class World {
   std::uint64_t life_ = 0;  // Of the sidecar.
   Instant started_{};
   Instant ready_told_ = kNever;
-  Instant batch_began_{};
+  std::array<Instant, sidecar::Options::kProxiesMax> batch_began_{};
   Instant paused_until_{};
   std::vector<Input> while_paused_;
 
