@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "haproxy/config_review.h"
-
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {

@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "haproxy/config_review.h"
-
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {

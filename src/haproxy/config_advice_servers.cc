@@ -39,7 +39,7 @@ constexpr AdviceText kCheckForgotten = {
     "set `haproxy.mode = \"runtime\"` and `haproxy.verify = \"check\"`, or use `load-server-state-from-file`"};
 constexpr AdviceText kNewServersStartUp = {
     Severity::kWarning,
-    "in the backend %0 a check decides who serves, but with this `haproxy.mode` a new server starts up",
+    "in the backend %0 a check decides who serves, but with this `haproxy.mode` a new server is UP at once",
     "a new worker that fails the check, such as a replica, gets requests until its first check",
     "set `haproxy.mode = \"runtime\"`; or, from HAProxy 3.1, write `init-state down` behind the template's marker"};
 constexpr AdviceText kCheckWrittenLate = {

@@ -1,7 +1,6 @@
 #include "haproxy/config_review.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "haproxy/words.h"
 

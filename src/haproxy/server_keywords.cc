@@ -52,7 +52,6 @@ constexpr std::array kKeywordGroups = {
     KeywordGroup{Use::kReserved, {3, 1}, "", "init-state"},
 };
 
-/// Removes the first word from `text` and returns it.
 /// The same for a keyword and its opposite.
 std::string_view setting_of(std::string_view keyword) {
   if (keyword == "enabled") return "disabled";

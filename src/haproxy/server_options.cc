@@ -1,6 +1,5 @@
 #include "haproxy/server_options.h"
 
-#include <charconv>
 #include <utility>
 #include <vector>
 
@@ -17,11 +16,10 @@ bool is_harmless(char c) {
          std::string_view("_.:-/@,=+()[]!*%").find(c) != std::string_view::npos;
 }
 
-/// 0 for what is no number.
 /// HAProxy's times: milliseconds without a unit.
 Duration time_of(std::string_view word) {
   const std::size_t digits = std::min(word.find_first_not_of("0123456789"), word.size());
-  const auto value = static_cast<std::int64_t>(number_or_zero(word.substr(0, digits)));
+  const auto value = static_cast<std::int64_t>(leading_number(word));
   const std::string_view unit = word.substr(digits);
   if (unit == "us") return std::chrono::microseconds(value);
   if (unit == "s") return std::chrono::seconds(value);

@@ -440,8 +440,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   Server& server = table_[row];
   if (server.adoption.is_foreign()) adoption_.update(now, server, report);
   const TaskRecord* const task = task_of(server, registry_);
-  if (task == nullptr && server.task.has_record())
-    server.task.abandon(now, registry_[server.task.record()].has_server());
+  if (task == nullptr) abandon(now, server, registry_);
   const bool waits = task != nullptr && task->shadowed && waits_for_successor(server, table_, registry_);
   Wanted goal = waits ? stay_in_rotation(*task) : goal_of(now, server, shared_.goal_inputs());
   if (waits || goal.ask != Ask::kNothing || server.adoption.is_foreign()) schedule_.plan_with_others(row);

@@ -102,6 +102,10 @@ bool waits_for_successor(const Server& server, const ServerTable& table, const R
   return next == nullptr || !next->observed().in_rotation() || !same_place(next->observed().address, task->endpoint());
 }
 
+void abandon(Instant now, Server& server, const Registry& registry) {
+  if (server.task.has_record()) server.task.abandon(now, registry[server.task.record()].has_server());
+}
+
 bool is_id_taken_at_same_endpoint(const Server& server, const ServerTable& table, const Registry& registry) {
   for (std::uint32_t row = 0; row < table.size(); ++row) {
     const Server& other = table[row];

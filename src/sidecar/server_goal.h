@@ -43,4 +43,7 @@ struct GoalInputs {
 [[nodiscard]] bool is_id_taken_at_same_endpoint(const Server& server, const ServerTable& table,
                                                 const Registry& registry);
 
+/// The server's task does not claim it any more: notes since when, and whether that task has another server now.
+void abandon(Instant now, Server& server, const Registry& registry);
+
 }  // namespace shoal::sidecar

@@ -15,7 +15,7 @@ void SlowStart::on_row(Instant now, Server& server, const haproxy::ServerRow& sh
   } else if (is_starting || ramp.up_since_ == kNever) {
     if (is_starting) {
       ramp.longest_ramp_ = Duration::max();
-    } else if (is_unknown(server) && ramp.down_at_ != kNever) {
+    } else if (is_taken_over(server) && ramp.down_at_ != kNever) {
       ramp.longest_ramp_ = std::min<Duration>(ramp.longest_ramp_, now - ramp.down_at_ + 1s);  // It counts in seconds.
     }
     ramp.is_warm_ = !is_starting && !server.observed().present && !server.retry.is_in_doubt();

@@ -23,7 +23,7 @@ class SlowStart {
   static void on_command(Instant now, Server& server, const haproxy::Command& command);
   static void on_process_replaced(Server& server);
   /// This sidecar has not added it. Only the whole table shows whether it ramps: `show stat` calls both states UP.
-  [[nodiscard]] static bool is_unknown(const Server& server) {
+  [[nodiscard]] static bool is_taken_over(const Server& server) {
     return server.preferred_id() == 0 && !server.slot.exists();
   }
 

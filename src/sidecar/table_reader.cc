@@ -63,10 +63,11 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
   if (task_of(server, inputs_.registry) == nullptr) {
     const std::uint32_t record = inputs_.registry.find_server(server.backend.view(), server.name.view());
     if (record == Registry::kNone) {
-      if (server.task.has_record()) server.task.abandon(now, inputs_.registry[server.task.record()].has_server());
+      abandon(now, server, inputs_.registry);
       server.task.release(now);
+    } else {
+      table_.claim(row, record);
     }
-    if (record != Registry::kNone) table_.claim(row, record);
   }
   SlowStart::on_row(now, server, shown);
   if (server.retry.on_observed()) report.status_changed(server);
