@@ -25,16 +25,6 @@ haproxy::SessionOptions session_options(const Options& options, std::size_t numb
   return session;
 }
 
-/// One line of printable ASCII.
-ServerRetry::Text printable(std::string_view reply) {
-  const auto is_blank = [](char c) { return c <= ' ' || c > '~'; };
-  reply = reply.substr(0, ServerRetry::Text::capacity());
-  while (!reply.empty() && is_blank(reply.back())) reply.remove_suffix(1);
-  ServerRetry::Text text;
-  for (const char& c : reply) SHOAL_ASSERT(text.append(std::string_view(is_blank(c) ? " " : &c, 1)));
-  return text;
-}
-
 }  // namespace
 
 HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, Instant now)
@@ -59,6 +49,7 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       positions_(table_, registry_),
       reader_(shared.goal_inputs(), table_, backends_, slots_, adoption_, drains_, floor_, old_),
       batch_(options_, session_, table_, backends_),
+      replies_(registry_, retry_policy_, session_, table_, slots_, batch_, counts_),
       next_read_at_(now),
       next_batch_at_(now) {}
 
@@ -256,7 +247,7 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kSetMaxconn:
     case Kind::kSetHealth:
     case Kind::kSetAddress:
-    case Kind::kDelServer: return on_step_reply(now, event, report);
+    case Kind::kDelServer: return replies_.on_reply(now, event, report);
   }
 }
 
@@ -297,52 +288,6 @@ void HaproxyInstance::on_stat_row(Instant now, const haproxy::SessionEvent& even
   const bool is_spare = server.slot.exists() && !server.task.has_record();
   if (is_spare && options_.may_change_haproxy()) return reader_.on_absent(now, row, report);
   if (!server.old.may_exist()) report.log(EventKind::kServerDrained, server);
-}
-
-void HaproxyInstance::on_step_reply(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
-  using haproxy::Outcome;
-  Server& server = table_[event.tag];
-  if (!server.used) return;
-  switch (event.outcome) {
-    case Outcome::kDone:
-      if (event.command == haproxy::CommandKind::kAddServer) report.log(EventKind::kServerAdded, server);
-      if (event.command == haproxy::CommandKind::kDelServer) report.log(EventKind::kServerDeleted, server);
-      if (event.command == haproxy::CommandKind::kSetAddress) slots_.on_address_accepted(now, server);
-      return;
-    case Outcome::kNoCheck:  // Nothing to enable: it was added with other options.
-    case Outcome::kAlreadyThere:
-    case Outcome::kNoSuchServer:
-    case Outcome::kNotInMaintenance: return;  // The table will show what is there.
-    case Outcome::kIdTaken: return server.retry.on_id_taken(is_id_taken_at_same_endpoint(server, table_, registry_));
-    case Outcome::kStillUsed: server.count_delete_refusal(); return server.retry.on_still_in_use(now, retry_policy_);
-    case Outcome::kFixedWeights:
-      if (slots_.on_fixed_weights(server, batch_.last_sent())) return;
-      break;
-    case Outcome::kStaticBalance:
-      if (slots_.on_static_balance(server, batch_.last_sent(), session_.traits(), event.text, report)) return;
-      break;
-    case Outcome::kNoSuchBackend:
-    case Outcome::kPermissionDenied:
-    case Outcome::kNoSlot:
-    case Outcome::kLeftOut:
-    case Outcome::kRefused: break;
-  }
-  on_refusal(now, server, event, report);
-}
-
-void HaproxyInstance::on_refusal(Instant now, Server& server, const haproxy::SessionEvent& event, Reporter& report) {
-  ++counts_.refused;
-  if (!server.retry.begin_refusal(batch_.last_sent())) return;
-  RemovalFloor::on_refusal(server);
-  const haproxy::Traits& traits = session_.traits();
-  refuse(now, server, event.outcome, printable(traits.dynamic_servers ? event.text : traits.fault), report);
-}
-
-void HaproxyInstance::refuse(Instant now, Server& server, haproxy::Outcome why, std::string_view text,
-                             Reporter& report) {
-  if (!server.retry.refuse(now, why, text, retry_policy_)) return;
-  report.status_changed(server);
-  report.log(EventKind::kServerRefused, server, server.retry.refusal_text());
 }
 
 // ---- what it is told
@@ -478,7 +423,7 @@ bool HaproxyInstance::must_wait_after_crash(Instant now, Server& server, Reporte
   if (until != kNever) {
     schedule_.plan_all_at(until);
     server.retry.wait_until(until);
-    refuse(now, server, haproxy::Outcome::kLeftOut, kCrashedTwice, report);
+    replies_.refuse(now, server, haproxy::Outcome::kLeftOut, kCrashedTwice, report);
     return true;
   }
   if (!crashes_.is_careful() || batch_.steps().empty()) return false;
@@ -493,7 +438,7 @@ bool HaproxyInstance::assign_slot(Instant now, std::uint32_t row, Reporter& repo
   Server& server = table_[row];
   if (assignment == SlotAllocator::Assignment::kNoSlot) {
     server.retry.retry_at_once();  // Its last wait is over; the refusal starts the next.
-    refuse(now, server, haproxy::Outcome::kNoSlot, slots_.why_no_slot(server), report);
+    replies_.refuse(now, server, haproxy::Outcome::kNoSlot, slots_.why_no_slot(server), report);
   }
   schedule_.plan_all_at(server.retry.not_before());
   return false;

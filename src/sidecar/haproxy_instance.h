@@ -25,6 +25,7 @@
 #include "sidecar/server_table.h"
 #include "sidecar/shared.h"
 #include "sidecar/slot_allocator.h"
+#include "sidecar/step_replies.h"
 #include "sidecar/table_reader.h"
 
 namespace shoal::sidecar {
@@ -89,9 +90,6 @@ class HaproxyInstance final {
   void on_reply(Instant now, const haproxy::SessionEvent& event, Reporter& report);
   void on_table(Instant now, std::string_view reply, Reporter& report);
   void on_stat_row(Instant now, const haproxy::SessionEvent& event, Reporter& report);
-  void on_step_reply(Instant now, const haproxy::SessionEvent& event, Reporter& report);
-  void on_refusal(Instant now, Server& server, const haproxy::SessionEvent& event, Reporter& report);
-  void refuse(Instant now, Server& server, haproxy::Outcome why, std::string_view text, Reporter& report);
 
   // What it is told.
   [[nodiscard]] Instant batch_not_before() const;
@@ -127,12 +125,13 @@ class HaproxyInstance final {
   RingPositions positions_;
   TableReader reader_;
   Batch batch_;
+  ProxyCounts counts_;
+  StepReplies replies_;
 
   bool has_read_ = false;
   Instant read_at_ = kNever;
   Instant next_read_at_;
   Instant next_batch_at_;
-  ProxyCounts counts_;
   // What has been reported already.
   bool was_gone_ = false;
   bool has_reported_level_ = false;
