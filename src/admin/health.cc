@@ -7,6 +7,10 @@ namespace shoal::admin {
 namespace {
 
 Health red(std::string reason) { return {false, std::move(reason)}; }
+Health red_worker(std::string reason, const TaskFacts& facts) {
+  if (!facts.worker_fault.empty()) reason.append(": ").append(facts.worker_fault);
+  return red(std::move(reason));
+}
 Health green(std::string reason) { return {true, std::move(reason)}; }
 
 std::string proxies_text(std::uint32_t count) {
@@ -59,11 +63,11 @@ Health TaskHealth::missing(const TaskFacts& facts, std::uint32_t wanted) {
 
 Health TaskHealth::health(const TaskFacts& facts) const {
   switch (facts.worker) {
-    case WorkerPhase::kUnhealthy: return red("the worker is unhealthy");
+    case WorkerPhase::kUnhealthy: return red_worker("the worker is unhealthy", facts);
     case WorkerPhase::kGone: return facts.stopping ? green("stopping") : red("the worker has ended");
     case WorkerPhase::kNone:
     case WorkerPhase::kStarting:
-      if (!latched_) return red("the worker is not ready yet");
+      if (!latched_) return red_worker("the worker is not ready yet", facts);
       return green(facts.stopping ? "stopping" : "the worker is being started again");
     case WorkerPhase::kReady: break;
   }
@@ -79,10 +83,10 @@ Health TaskHealth::health(const TaskFacts& facts) const {
 Health TaskHealth::ready(const TaskFacts& facts) const {
   if (facts.stopping) return red("the task is stopping");
   switch (facts.worker) {
-    case WorkerPhase::kUnhealthy: return red("the worker is unhealthy");
+    case WorkerPhase::kUnhealthy: return red_worker("the worker is unhealthy", facts);
     case WorkerPhase::kGone: return red("the worker has ended");
     case WorkerPhase::kNone:
-    case WorkerPhase::kStarting: return red("the worker is not ready yet");
+    case WorkerPhase::kStarting: return red_worker("the worker is not ready yet", facts);
     case WorkerPhase::kReady: break;
   }
   // Without a single one no request can arrive, whatever min_proxies says.

@@ -79,6 +79,7 @@ struct TaskFacts {
   Registered registered = Registered::kUnasked;
   std::string_view etcd_trouble;  // Why it is not registered. May be empty.
   bool has_sidecars = true;       // Some are known. With etcd there need not be any.
+  std::string_view worker_fault{};  // Why it is unhealthy or not ready. May be empty.
 };
 
 class TaskHealth {

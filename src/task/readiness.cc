@@ -27,6 +27,8 @@ constexpr Duration kDoubtAgain = 1s;
 constexpr std::uint32_t kBlindProbesMost = 3;
 // A connection that has waited for so long is one that nobody accepts.
 constexpr Duration kWaitOfNobody = 250ms;
+// So many in a row come from a worker that closes with SO_LINGER 0, not from one that binds its port anew.
+constexpr std::uint32_t kResetsOfAccepting = 3;
 
 }  // namespace
 
@@ -47,14 +49,10 @@ void Readiness::tick(Instant now, const ReadinessOutbox& out) {
   now_ = now;
 }
 
-bool Readiness::connect_is_proof() const {
-  return options_.mode == ReadyMode::kTcp || (options_.mode != ReadyMode::kHttp && !options_.socket_is_passed);
-}
-
 void Readiness::on_worker_started(Instant now, ReadinessOutbox& out, bool beside_another) {
   tick(now, out);
   beside_another_ = beside_another;
-  taken_by_others_ = 0;
+  taken_by_others_ = resets_ = 0;
   pause_ = kPollMin;
   next_ = kNever;
   started_ = looking_since_ = now;
@@ -141,7 +139,7 @@ void Readiness::on_notify_ready(Instant now, ReadinessOutbox& out) {
 void Readiness::on_connected(Instant now, ReadinessOutbox& out) {
   tick(now, out);
   if (phase_ != Phase::kConnecting || (options_.mode == ReadyMode::kHttp && !beside_another_)) return;
-  if (connect_is_proof() && !beside_another_) return accepted(ReadyBy::kConnect, out);
+  connected_at_ = now;
   phase_ = Phase::kReading;
   if (!beside_another_) pause_ = kPollMin;  // Else it grows: the other one should not be flooded.
   next_ = now + kPollMax;                   // Should no reading come.
@@ -153,7 +151,17 @@ void Readiness::on_connect_failed(Instant now, ReadinessOutbox& out) {
   if (phase_ == Phase::kReading) return;  // See the header: the queue tells whether it was taken.
   if (phase_ != Phase::kConnecting) return;
   phase_ = Phase::kRetryPause;
+  resets_ = 0;
   if (options_.socket_is_passed) count_blind_probe(now);  // Shoal listens there: it is not the worker that refuses.
+  read_later(now);
+}
+
+void Readiness::on_reset(Instant now, ReadinessOutbox& out) {
+  if (phase_ != Phase::kReading || !binds_itself() || beside_another_) return on_connect_failed(now, out);
+  tick(now, out);
+  if (waiting_since_ != kNever && now - waiting_since_ >= kWaitOfNobody) resets_ = 0;
+  if (++resets_ == kResetsOfAccepting) return accepted(ReadyBy::kConnect, out);
+  phase_ = Phase::kRetryPause;
   read_later(now);
 }
 
@@ -195,6 +203,7 @@ void Readiness::on_accepted(Instant now, ReadinessOutbox& out) {
 void Readiness::on_owner(Instant now, Owner owner, bool defer_accept, ReadinessOutbox& out) {
   tick(now, out);
   if (phase_ != Phase::kReading) return;
+  if (!beside_another_) return on_own_socket(now, owner, out);
   switch (owner) {
     case Owner::kNobodyYet:
       waiting_since_ = earlier(waiting_since_, now);
@@ -202,7 +211,7 @@ void Readiness::on_owner(Instant now, Owner owner, bool defer_accept, ReadinessO
       return read_later(now);
     case Owner::kThisWorker:
       if (options_.mode != ReadyMode::kHttp) {
-        return accepted(connect_is_proof() ? ReadyBy::kConnect : ReadyBy::kAcceptQueue, out);
+        return accepted(binds_itself() ? ReadyBy::kConnect : ReadyBy::kAcceptQueue, out);
       }
       phase_ = Phase::kConnecting;
       next_ = now + kHttpTimeout;
@@ -219,8 +228,18 @@ void Readiness::on_owner(Instant now, Owner owner, bool defer_accept, ReadinessO
   }
 }
 
+/// Nobody but the worker can accept there.
+void Readiness::on_own_socket(Instant now, Owner owner, ReadinessOutbox& out) {
+  if (owner == Owner::kNobodyYet) {
+    waiting_since_ = earlier(waiting_since_, now);
+  } else if (owner == Owner::kThisWorker || now - connected_at_ >= kDoubtFor) {
+    return accepted(ReadyBy::kConnect, out);
+  }
+  read_later(now);
+}
+
 void Readiness::read(ReadinessOutbox& out) {
-  if (beside_another_) {
+  if (beside_another_ || binds_itself()) {
     out.add(AskOwner{});
   } else {
     out.add(ReadQueue{});

@@ -5,7 +5,9 @@
 // Whether somebody accepts needs no help of the worker: the shell connects once to its listener and the accept queue's
 // length is read until the worker has taken that connection (on a listening socket TCP_INFO tells the length in
 // tcpi_unacked and the limit in tcpi_sacked). A plain connect proves nothing in `pass` mode: the kernel accepts for a
-// worker that is not there yet. Where the worker binds the port itself, a connection is proof.
+// worker that is not there yet. The same goes for a worker that has bound the port itself and is still initialising.
+// Its queue cannot be read, so the kernel is asked about that one connection, whose sending side is shut: that gets it
+// past TCP_DEFER_ACCEPT, and a worker that reads it closes it, which is proof where the kernel does not tell.
 //
 // With TCP_DEFER_ACCEPT on the socket the queue reads 0 although nobody has accepted, as long as the client is silent:
 // then one byte is sent first.
@@ -44,7 +46,7 @@ enum class ReadyMode : std::uint8_t {
   kAuto,    // The worker accepts.
   kNotify,  // It says READY=1, and accepts.
   kHttp,    // A GET is answered with 2xx or 3xx. In `pass` mode too: the kernel answers nothing for a dead worker.
-  kTcp,     // A connection succeeds. Only means something where the worker binds the port itself.
+  kTcp,     // As kAuto, but READY=1 means nothing. Only where the worker binds the port itself.
   kDelay,   // A fixed time after its start, and it accepts.
 };
 
@@ -59,7 +61,8 @@ struct ProbeConnect {};
 struct ProbeHttp {};
 /// Read the queue; the result comes as on_reading.
 struct ReadQueue {};
-/// Who has accepted the probe's connection? The answer comes as on_owner. Only beside another worker.
+/// Who has accepted the probe's connection? The answer comes as on_owner. Beside another worker, and where the worker
+/// binds the port itself.
 struct AskOwner {};
 /// The GET on the probe's connection, which this worker has; the result comes as with ProbeHttp.
 struct SendProbeRequest {};
@@ -116,8 +119,7 @@ class Readiness final {
  public:
   struct Options {
     ReadyMode mode = ReadyMode::kAuto;
-    bool socket_is_passed = true;  // The worker inherits the listener. Else it binds the port itself: then kAuto
-                                   // judges like kTcp, for nobody but the worker can accept there.
+    bool socket_is_passed = true;  // The worker inherits the listener. Else it binds the port itself.
     Duration delay = 1s;           // kDelay only.
     Duration look_after = 5s;      // Until the first NotReadyYet, then doubling; 0 = never. Not with kDelay.
   };
@@ -134,6 +136,8 @@ class Readiness final {
   /// Also when an answer is none, and when an established probe was closed by the other side: a worker that took it and
   /// hung up has accepted.
   void on_connect_failed(Instant now, ReadinessOutbox& out);
+  /// An established probe was reset: by a worker that took it, or by the kernel because the listener was closed.
+  void on_reset(Instant now, ReadinessOutbox& out);
   void on_reading(Instant now, const QueueReading& reading, ReadinessOutbox& out);
   /// Instead of a reading: the kernel says that the probe's connection has been accepted. It may know that while others
   /// wait in the queue.
@@ -168,7 +172,8 @@ class Readiness final {
   void read_later(Instant now);
   void count_blind_probe(Instant now);
   void read(ReadinessOutbox& out);
-  [[nodiscard]] bool connect_is_proof() const;
+  [[nodiscard]] bool binds_itself() const { return !options_.socket_is_passed || options_.mode == ReadyMode::kTcp; }
+  void on_own_socket(Instant now, Owner owner, ReadinessOutbox& out);
   void tick(Instant now, const ReadinessOutbox& out);
 
   Options options_;
@@ -190,6 +195,8 @@ class Readiness final {
   std::uint32_t empty_readings_ = 0;
   Instant waiting_since_ = kNever;  // When the present probe's connection was first found waiting to be accepted.
   std::uint32_t blind_probes_ = 0;  // Since the claim: those that cannot say anything of this worker.
+  std::uint32_t resets_ = 0;        // Of probes in a row.
+  Instant connected_at_{};
   std::optional<ReadyBy> claim_;
 };
 

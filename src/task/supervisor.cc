@@ -104,6 +104,13 @@ void Supervisor::on_healthy(Instant now, SupervisorOutbox& out) {
   happen(now, Event::kHealthy, out);
 }
 
+void Supervisor::on_worker_paused(Instant now, SupervisorOutbox& out) {
+  tick(now, out);
+  if (state_ == State::kReady) state_ = State::kUnhealthy;
+  if (state_ == State::kChanging) happen(now, Event::kUnhealthy, out);
+  if (state_ == State::kUnhealthy) withdraw(now, out);
+}
+
 void Supervisor::restart_worker(Instant now, SupervisorOutbox& out) {
   tick(now, out);
   happen(now, Event::kReplace, out);
@@ -324,11 +331,13 @@ void Supervisor::become_unhealthy(Instant /*now*/, SupervisorOutbox& out) {
 
 void Supervisor::become_healthy(Instant /*now*/, SupervisorOutbox& out) {
   state_ = State::kReady;
+  worker_.is_unwanted = false;
   say_ready(out);
 }
 
 void Supervisor::replace(Instant now, SupervisorOutbox& out) {
   out.note(Kind::kRestartWanted, now - worker_.since);
+  worker_.is_unwanted = true;
   withdraw(now, out);
   if (renewal_.is_coming()) {  // A replacement is on its way; should it fail, `other_gone` returns here.
     state_ = State::kUnhealthy;
@@ -422,7 +431,7 @@ void Supervisor::other_gone(Instant now, SupervisorOutbox& out) {
     return;
   }
   begin_remembered(now, out);
-  const bool awaits_restart = state_ == State::kUnhealthy && said_ == Said::kWithdrawn;
+  const bool awaits_restart = state_ == State::kUnhealthy && worker_.is_unwanted;
   if (awaits_restart && !renewal_.is_coming()) replace(now, out);
 }
 

@@ -159,6 +159,8 @@ class Supervisor final {
   /// what it gets: of a pool that is unhealthy as a whole the sidecars keep a part in rotation (haproxy.removal_floor).
   void on_unhealthy(Instant now, SupervisorOutbox& out);
   void on_healthy(Instant now, SupervisorOutbox& out);
+  /// The ready worker is stopped (SIGSTOP) and serves nobody: withdrawn whatever the floor says, until on_healthy.
+  void on_worker_paused(Instant now, SupervisorOutbox& out);
   /// Health wants another worker in its place: withdrawn, told to stop as soon as no request is in flight, killed when
   /// it takes too long, started anew by the same way as after a crash, whatever the restart policy says. Only a ready
   /// worker (an unhealthy one is); while a renewal is under way, that is the new start.
@@ -323,6 +325,7 @@ class Supervisor final {
     Life life = Life::kNone;
     bool told = false;  // To stop.
     bool killed = false;
+    bool is_unwanted = false;  // Health wants another one.
     Instant since{};  // Its start.
     Instant ready_at = kNever;
   } worker_;

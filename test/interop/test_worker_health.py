@@ -7,7 +7,7 @@ import signal
 import socket
 import time
 
-from harness import Say, check, free_port, freeze, hold_true, http_get, is_running, test, wait_until
+from harness import Say, check, free_port, hold_true, http_get, is_running, test, wait_until
 from load import Load
 
 UNHEALTHY = r'"event":"the worker is unhealthy"'
@@ -148,12 +148,13 @@ def test_a_worker_that_stops_accepting_leaves_rotation_and_returns(scene):
     haproxy = scene.haproxy()
     # Without HAProxy's check, whose connection would wait in the queue at a time of its own choosing.
     proxy = scene.sidecar(haproxy, more={"haproxy": {"server_options": "maxconn 100"}})
-    stuck = scene.task(proxy, "stuck", more={"task": {"listen": "[::]:0"}, "worker": {"health": "queue", **QUICK}})
+    stuck = scene.task(proxy, "stuck", worker=["--hang-file", scene.path("hang")],
+                       more={"task": {"listen": "[::]:0"}, "worker": {"health": "queue", **QUICK}})
     well = scene.task(proxy, "well")
     haproxy.wait_in_rotation("stuck", "well")
     port = stuck.worker.first("start")["port"]
     check(http_get(port)[0] == 200, "no answer")  # So it has accepted the sidecar's earlier connection, too.
-    freeze(stuck.worker.pid)
+    write_status(scene, "", "hang")
     begun = time.monotonic()
     hold_true(lambda: haproxy.in_rotation("stuck"), 1, "in rotation while nobody waits")
     client = socket.create_connection(("127.0.0.1", port))
@@ -161,7 +162,7 @@ def test_a_worker_that_stops_accepting_leaves_rotation_and_returns(scene):
     scene.say(f"out of rotation {time.monotonic() - begun:.1f} s after it had stopped accepting")
     check(stuck.log.find(UNHEALTHY + ".*a connection waits to be accepted"), "the log does not say why")
     check(haproxy.in_rotation("well") and http_get(haproxy.http_port)[0] == 200, "the other one suffered")
-    os.kill(stuck.worker.pid, signal.SIGCONT)
+    os.remove(scene.path("hang"))
     client.close()
     haproxy.wait_in_rotation("stuck", timeout=8)
     check(stuck.log.find(HEALTHY), "the log does not say that it is healthy")

@@ -5,7 +5,7 @@ happened to it.
     worker.py --name NAME [--log FILE] [--slow MS] [--ask-on-term SOCKET POOL] [--exit-after SECONDS --status N]
               [--never-accept] [--accept-after SECONDS] [--notify] [--ignore-term] [--bind reuse|plain]
               [--status-file FILE] [--listen-elsewhere PORT] [--one-at-a-time] [--notify-after SECONDS]
-              [--further N] [--further-after SECONDS]
+              [--further N] [--further-after SECONDS] [--hang-file FILE]
 
 Answers every request with its name and process id. `/slow?ms=N` answers after N milliseconds, `/exit?status=N` exits
 with that status after the answer, `/status` has the status that stands in --status-file (200 without one),
@@ -78,6 +78,8 @@ class Server:
         while True:
             # The listener stays blocking: O_NONBLOCK would belong to shoal's copy as well. So ask before each accept.
             select.select([self.listener, self.wake[0]], [], [])
+            while self.options.hang_file and os.path.exists(self.options.hang_file):
+                time.sleep(0.01)
             with self.lock:
                 if self.terminated:
                     self.listener.close()
@@ -248,6 +250,7 @@ def main():
     parser.add_argument("--notify-after", type=float, metavar="SECONDS", help="says READY=1 so long after its start")
     parser.add_argument("--further", type=int, default=0, metavar="N", help="serves on descriptors behind 3, too")
     parser.add_argument("--further-after", type=float, default=0, metavar="SECONDS")
+    parser.add_argument("--hang-file", help="accepts nothing while this file exists")
     options = parser.parse_args()
     book = Book(options.log)
     # Every thread inherits the mask; only the main one takes signals, by asking for them.

@@ -268,8 +268,22 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     drive_supervisor([&](Instant now) { supervisor_.on_worker_exit(now, generation, exit, supervisor_out_); });
   }
 
-  // It takes connections no more: as good as unhealthy, whether or not its health is watched.
-  void on_worker_stands_still(std::uint32_t generation, bool still) override { health_news_ = {generation, !still}; }
+  void on_stopped_or_continued() override {
+    if (is_stopped(0)) {
+      drive_supervisor([this](Instant now) { supervisor_.on_worker_paused(now, supervisor_out_); });
+    } else if (supervisor_.is_serving()) {
+      for (std::size_t i = 1; i < services_.size(); ++i) say(i);
+    } else if (services_.is_worker_healthy()) {
+      drive_supervisor([this](Instant now) { supervisor_.on_healthy(now, supervisor_out_); });
+    }
+  }
+  void on_connections_wait() override { workers_.suspect_stop(); }
+  [[nodiscard]] bool is_stopped(std::size_t service) const {
+    return (workers_.stopped_services() >> service & 1U) != 0;
+  }
+  [[nodiscard]] bool is_well(std::size_t service) const {
+    return services_.is_healthy(service) && !is_stopped(service);
+  }
 
   void on_service(std::uint32_t generation, std::size_t service, bool accepts) override {
     if (generation != supervisor_.generation()) return;
@@ -301,6 +315,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   template <typename F>
   void drive_supervisor(F&& f) {
     f(loop_.now());
+    resume_for_drain();
     for (const task::SupervisorEffect& effect : supervisor_out_) {
       SHOAL_ASSERT(!effects_.full());
       effects_.push(effect);
@@ -316,7 +331,16 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     tell_state();
   }
 
+  /// A stopped worker would never finish the requests that are about to be waited for.
+  void resume_for_drain() {
+    using State = task::Supervisor::State;
+    const State state = supervisor_.state();
+    const bool drains = state == State::kDraining || state == State::kEnding || state == State::kChanging;
+    if (!std::exchange(drains_, drains) && drains) workers_.resume();
+  }
+
   void follow_worker() {
+    workers_.follow(supervisor_.generation());
     const std::uint32_t generation = supervisor_.has_ready_worker() ? supervisor_.generation() : 0;
     services_.follow(generation, workers_.accepts(generation));
   }
@@ -376,7 +400,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   [[nodiscard]] TaskView::Facts view_facts() const {
     return {worker_phase_of(supervisor_.state(), workers_.any_runs()), stop_requested_, etcd_.registered(),
-            etcd_.trouble()};
+            etcd_.trouble(), is_stopped(0) ? kWorkerStopped : std::string_view()};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {
@@ -407,7 +431,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const IpAddress address = binding_of(config_, backend.service).address(gossip_.advertise().addr);
     row.address = to_text(Endpoint{address, row.port}).view();
     row.weight = services_.weight(backend.service);
-    row.state = !accepts_at(backend.service) ? "closed" : services_.is_healthy(backend.service) ? "ready" : "unhealthy";
+    row.state = !accepts_at(backend.service) ? "closed" : is_well(backend.service) ? "ready" : "unhealthy";
     row.accept_queue = services_.accept_queue(backend.service);
     return row;
   }
@@ -420,7 +444,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void say(std::size_t service) {
     // Of one where nobody accepts what was said stays: a new worker may be about to.
     if (service > 0 && !accepts_at(service)) return;
-    if (!services_.is_healthy(service)) return say_unready(service);
+    if (!is_well(service)) return say_unready(service);
     announcements_.set_ready(service, services_.port(service), services_.weight(service));
     etcd_.say_ready(service, {gossip_.advertise().addr, services_.port(service)}, services_.weight(service));
   }
@@ -443,6 +467,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   void take_health(Instant now, bool healthy) {
+    if (healthy && is_stopped(0)) return;
     if (healthy) return supervisor_.on_healthy(now, supervisor_out_);
     if (config_.worker.health_action == config::HealthAction::kWithdraw) {
       return supervisor_.on_unhealthy(now, supervisor_out_);
@@ -541,6 +566,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     bool healthy = true;
   } health_news_;
   bool carrying_out_ = false;
+  bool drains_ = false;
   bool stop_requested_ = false;
   int exit_code_ = kExitOk;
 };

@@ -44,6 +44,8 @@ class TaskServices {
   void follow(std::uint32_t ready_generation, std::uint32_t accepts);
   /// The service's own health, where it has one.
   [[nodiscard]] bool is_healthy(std::size_t service) const;
+  /// By worker.health.
+  [[nodiscard]] bool is_worker_healthy() const { return !is_of_worker(0) || watches_[0]->health().is_healthy(); }
   [[nodiscard]] std::uint16_t weight(std::size_t service) const { return watches_[service]->weight(); }
   [[nodiscard]] bool is_of_worker(std::size_t service) const { return watches_[service]->is_of_worker(); }
 

@@ -201,6 +201,7 @@ admin::TaskFacts TaskView::task_facts(Instant since, std::string& why_not) const
   out.why_not = why_not;
   out.registered = facts.registered;
   out.etcd_trouble = facts.etcd_trouble;
+  out.worker_fault = facts.worker_fault;
   out.has_sidecars = announcements_.sidecars_here() > 0;
   return out;
 }
@@ -287,7 +288,9 @@ admin::Finding TaskView::worker_finding(const Facts& facts, const std::string& s
     out.severity = admin::kWarning;
     out.fix.clear();
   } else if (facts.worker == admin::WorkerPhase::kUnhealthy) {
-    out.fix = "see in the worker's own output why it does not answer as worker.health asks";
+    const bool is_stopped = facts.worker_fault == kWorkerStopped;
+    out.fix = is_stopped ? "let it continue; the task's log names the process"
+                         : "see in the worker's own output why it does not answer as worker.health asks";
   } else if (const WorkerTrouble& trouble = source_.worker_trouble();
              facts.worker == admin::WorkerPhase::kStarting && !trouble.seen.empty()) {
     out.seen = trouble.seen;

@@ -19,6 +19,9 @@ namespace shoal::app {
 /// `runs`: some process of the worker does.
 [[nodiscard]] admin::WorkerPhase worker_phase_of(task::Supervisor::State state, bool runs);
 
+inline constexpr std::string_view kWorkerStopped =
+    "it is stopped, by a signal (SIGCONT continues it), a debugger or a frozen cgroup";
+
 class TaskView final : public RoleView {
  public:
   struct Facts {
@@ -26,6 +29,7 @@ class TaskView final : public RoleView {
     bool stopping = false;  // A stop was asked for.
     admin::Registered registered = admin::Registered::kUnasked;
     std::string_view etcd_trouble;  // Borrowed until the next turn.
+    std::string_view worker_fault;  // Why it is unhealthy or not ready; may be empty. Likewise.
   };
   /// What the app knows. `facts` is asked at each turn and allocates nothing; `fill` sets all of TaskStatus but what
   /// the sidecars have answered.

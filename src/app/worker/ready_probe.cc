@@ -104,10 +104,11 @@ void ReadyProbe::carry_out() {
     } else if (const auto* told = std::get_if<task::WorkerReady>(&effect)) {
       ready_by_ = told->by;
     } else if (const auto* late = std::get_if<task::NotReadyYet>(&effect); late != nullptr && service_ > 0) {
-      say_nobody_accepts(log_, config_.task.services[service_], worker_, late->elapsed);
+      say_nobody_accepts(log_, config_.task.services[service_], worker_, late->elapsed, probe_.is_queued());
       on_late_();
     } else if (late != nullptr) {
-      trouble_ = say_not_ready(log_, config_.worker, worker_, *late, probe_.accepted() == reactor::Accepted::kTaken);
+      trouble_ = say_not_ready(log_, config_.worker, worker_, *late, probe_.accepted() == reactor::Accepted::kTaken,
+                               probe_.is_queued());
     }
   }
   if (read) answer([this] { read_queue(); });
@@ -141,6 +142,7 @@ task::Owner ReadyProbe::owner() const {
     case reactor::Accepted::kUnknown: return task::Owner::kHidden;
     case reactor::Accepted::kTaken: break;
   }
+  if (worker_.family.mark.empty()) return task::Owner::kThisWorker;  // There is no other.
   if (socket.inode == 0) return task::Owner::kUnknown;
   switch (reactor::WorkerSockets(worker_.family.processes()).holds(socket.inode)) {
     case reactor::Holds::kYes: return task::Owner::kThisWorker;
@@ -153,7 +155,10 @@ task::Owner ReadyProbe::owner() const {
 void ReadyProbe::on_result(WorkerProbe::Result result, int status) {
   drive([&](Instant now) {
     switch (result) {
-      case WorkerProbe::Result::kConnected: return readiness_.on_connected(now, out_);
+      case WorkerProbe::Result::kConnected:
+        if (worker_.listener_fd < 0 && worker_.family.mark.empty()) probe_.finish();
+        return readiness_.on_connected(now, out_);
+      case WorkerProbe::Result::kReset: return readiness_.on_reset(now, out_);
       case WorkerProbe::Result::kAnswered: return readiness_.on_http_answer(now, status, out_);
       case WorkerProbe::Result::kNoHttp:
       case WorkerProbe::Result::kRefused:

@@ -120,7 +120,7 @@ task::Doubt doubt_about(const WatchedWorker& worker) {
 }
 
 WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const WatchedWorker& worker,
-                            const task::NotReadyYet& late, bool accepts) {
+                            const task::NotReadyYet& late, bool accepts, bool is_queued) {
   if (late.http_status != 0) {
     log.warn(
         "the worker is not ready yet: its answer is neither 2xx nor 3xx",
@@ -133,6 +133,11 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Watc
     log.info("the worker is not ready yet: it accepts, and does not answer",
              {{"path", std::string_view(settings.ready_path)}, {"elapsed_ms", late.elapsed}});
     return {"the worker is not ready yet: it accepts, and does not answer " + settings.ready_path, ""};
+  }
+  if (worker.listener_fd < 0 && is_queued) {
+    constexpr char kSeen[] = "the worker is not ready yet: it listens on SHOAL_PORT, and does not accept";
+    log.info(kSeen, {{"shoal_port", worker.port.port}, {"elapsed_ms", late.elapsed}});
+    return {kSeen, ""};
   }
   const reactor::WorkerSockets sockets(worker.family.processes());
   const std::vector<ListeningSocket> others = other_listeners(sockets, worker);
@@ -164,9 +169,12 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Watc
   return trouble;
 }
 
-void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed) {
+void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed,
+                        bool is_queued) {
   log.warn(
-      worker.listener_fd >= 0
+      worker.listener_fd < 0 && is_queued
+          ? "nobody accepts at a service of the worker, and its backends get no requests; it listens there already"
+      : worker.listener_fd >= 0
           ? "nobody accepts at a service of the worker, and its backends get no requests; let the worker accept on "
             "the descriptor in SHOAL_LISTENER_FD_NAME"
           : "nobody listens at a service of the worker, and its backends get no requests; let the worker listen on "

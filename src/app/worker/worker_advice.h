@@ -26,11 +26,13 @@ struct WorkerTrouble {
 
 /// Looks at the worker's sockets.
 [[nodiscard]] task::Doubt doubt_about(const WatchedWorker& worker);
-/// It runs, and is not ready. `accepts`: the last connection that was made to it. Gives back what it has said.
+/// It runs, and is not ready. `accepts`, `is_queued`: of the last connection that was made to it. Gives back what it
+/// has said.
 [[nodiscard]] WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const WatchedWorker& worker,
-                                          const task::NotReadyYet& late, bool accepts);
+                                          const task::NotReadyYet& late, bool accepts, bool is_queued);
 /// It is ready, and nobody accepts at this service, which is not its first.
-void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed);
+void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed,
+                        bool is_queued);
 /// It has ended by itself, and was never ready.
 void say_ended_early(Log& log, const config::Worker& settings);
 

@@ -162,7 +162,7 @@ void WorkerProbe::on_closed(reactor::TcpStream&, reactor::StreamEnd) {
   linger_.stop();
   stream_ = nullptr;
   was_taken_ = true;
-  tell(Result::kClosed);
+  tell(Result::kReset);
 }
 
 }  // namespace shoal::app

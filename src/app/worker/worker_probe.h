@@ -19,6 +19,7 @@ class WorkerProbe final : private reactor::StreamHandler {
     kNoHttp,     // An answer that is none.
     kRefused,    // Nobody listens.
     kClosed,     // The other side closed it. A worker that did so has accepted it.
+    kReset,      // The same, or the listener was closed while it waited in the queue.
     kTimedOut,   // The kernel gave up.
     kNotTried,   // No descriptor, no route: it says nothing about the worker.
   };
@@ -40,13 +41,17 @@ class WorkerProbe final : private reactor::StreamHandler {
   /// On a plain connection that stands: the GET after all; its result follows.
   void send_request();
   /// On a plain connection: nothing more will be sent. The worker finds it at its end as soon as it reads, and closes
-  /// it.
+  /// it. It also gets past TCP_DEFER_ACCEPT.
   void finish();
   void end();
 
   /// Of the plain connection: what the kernel says, or that the worker took it and has closed it.
   [[nodiscard]] reactor::Accepted accepted() const { return accepted_socket().state; }
   [[nodiscard]] reactor::AcceptedSocket accepted_socket() const;
+  /// It is under way, and known not to have been accepted.
+  [[nodiscard]] bool is_waiting() const { return stream_ != nullptr && accepted() == reactor::Accepted::kWaiting; }
+  /// The same, and it is established: somebody listens.
+  [[nodiscard]] bool is_queued() const { return is_waiting() && stream_->is_open(); }
 
  private:
   void on_accepted(reactor::TcpStream& stream) override { stream.close(); }

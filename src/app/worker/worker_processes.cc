@@ -36,6 +36,7 @@ WorkerProcesses::WorkerProcesses(reactor::Loop& loop, const config::Config& conf
       reaper_(
           loop, [this](pid_t pid, const reactor::ExitStatus& status) { on_child_exit(pid, status); },
           [this](pid_t pid, int signal) { on_child_stopped(pid, signal); }),
+      stop_watch_(loop, log_, config.task.services.size(), [this] { handler_.on_stopped_or_continued(); }),
       output_(loop, config.worker.log, log, kGenerationsMax),
       group_timer_(loop, [this] { look_for_gone(); }) {
   for (std::size_t i = 0; i < config.task.services.size(); ++i) {
@@ -106,6 +107,7 @@ void WorkerProcesses::start(std::uint32_t generation, std::span<ServiceSocket> s
   // The oldest is one that SIGKILL did not end.
   if (generations_.full()) generations_.erase(0);
   generations_.push_back({.number = generation, .pid = spawned.value(), .since = loop_.now()});
+  find(generation)->mark.assign_cut(probes_.front()->mark());
   watched_ = generation;
   output_.started(spawned.value());
   log_.info("worker started", {{"pid", spawned.value()}, {"generation", generation}, {"command", options.argv[0]}});
@@ -114,6 +116,7 @@ void WorkerProcesses::start(std::uint32_t generation, std::span<ServiceSocket> s
   const std::string mark = generations_.size() > 1 ? probes_.front()->mark() : std::string();
   for (std::size_t i = 0; i < services.size() && watched_ == generation; ++i) {
     probes_[i]->worker_started(spawned.value(), services[i].listener(), services[i].bound(), advertised, mark);
+    stop_watch_.aim(i, services[i].bound(), advertised);
   }
 }
 
@@ -136,7 +139,22 @@ void WorkerProcesses::signal(std::uint32_t generation, int signal, bool whole_gr
     static_cast<void>(reactor::signal_process(found->pid, signal));
   }
   // A process that stands still takes no signal but SIGKILL.
-  if (found->is_stopped) static_cast<void>(reactor::signal_group(found->pid, SIGCONT));
+  if (signal != config_.worker.stop_signal && !found->wants_terminal) return;
+  static_cast<void>(reactor::signal_group(found->pid, SIGCONT));
+  if (found->pid == stop_watch_.leader()) stop_watch_.resume();
+}
+
+void WorkerProcesses::follow(std::uint32_t generation) {
+  const Generation* const found = find(generation);
+  if (found == nullptr || found->exited) return stop_watch_.follow({}, 0);
+  const bool is_new = found->pid != stop_watch_.leader();
+  stop_watch_.follow({found->pid, is_new ? std::string(found->mark.view()) : std::string()}, found->accepts);
+}
+
+void WorkerProcesses::resume() {
+  if (stop_watch_.leader() == 0) return;
+  static_cast<void>(reactor::signal_group(stop_watch_.leader(), SIGCONT));
+  stop_watch_.resume();
 }
 
 bool WorkerProcesses::any_runs() const {
@@ -147,7 +165,9 @@ void WorkerProcesses::fill_status(Instant now, std::uint32_t serving, bool is_re
   for (const Generation& generation : generations_) {
     if (generation.exited) continue;
     const bool is_serving = generation.number == serving;
-    const std::string_view state = is_serving                    ? (is_ready ? "serving" : "running")
+    const bool is_stopped = generation.pid == stop_watch_.leader() && (stopped_services() & 1U) != 0;
+    const std::string_view state = is_stopped                    ? "stopped"
+                                   : is_serving                  ? (is_ready ? "serving" : "running")
                                    : generation.number > serving ? "starting"
                                                                  : "ending";
     out.workers.push_back({generation.pid, generation.number, std::string(state), to_ms(now - generation.since)});
@@ -212,15 +232,12 @@ void WorkerProcesses::on_child_exit(pid_t pid, const reactor::ExitStatus& status
   look_for_gone();  // Any orphan may have been the last of a group.
 }
 
-// Whoever stops a single process by another signal knows why; the others may still serve.
 void WorkerProcesses::on_child_stopped(pid_t pid, int signal) {
-  if (signal != 0 && signal != SIGTTIN && signal != SIGTTOU) return;
   auto* const found =
       std::find_if(generations_.begin(), generations_.end(), [&](const Generation& g) { return g.pid == pid; });
-  if (found == generations_.end() || found->is_stopped == (signal != 0)) return;
-  found->is_stopped = signal != 0;
-  handler_.on_worker_stands_still(found->number, found->is_stopped);
-  if (signal == 0) return log_.info("the worker goes on", {{"pid", pid}});
+  const bool at_terminal = found != generations_.end() && (signal == SIGTTIN || signal == SIGTTOU);
+  stop_watch_.on_child_changed(at_terminal && pid == stop_watch_.leader());
+  if (found == generations_.end() || std::exchange(found->wants_terminal, at_terminal) || !at_terminal) return;
   log_.warn(config_.worker.terminal
                 ? "the worker wants the terminal and stands still: worker.terminal needs a shoal in the terminal's "
                   "foreground (no & behind the command)"

@@ -21,6 +21,7 @@
 #include "admin/status.h"
 #include "app/worker/ready_probe.h"
 #include "app/worker/service_socket.h"
+#include "app/worker/stop_watch.h"
 #include "app/worker/worker_output.h"
 #include "config/config.h"
 #include "reactor/left_behind.h"
@@ -45,8 +46,8 @@ class WorkerHandler {
   virtual void on_service(std::uint32_t generation, std::size_t service, bool accepts) = 0;
   /// `in_background`: what was started has ended with 0 as soon as its server was there, or before, and that runs on.
   virtual void on_worker_exit(std::uint32_t generation, const reactor::ExitStatus& status, bool in_background) = 0;
-  /// The kernel has stopped it at the terminal, all of its group, or it goes on.
-  virtual void on_worker_stands_still(std::uint32_t generation, bool still) = 0;
+  /// WorkerProcesses::stopped_services has changed.
+  virtual void on_stopped_or_continued() = 0;
   /// After its exit, often at once.
   virtual void on_worker_gone(std::uint32_t generation) = 0;
 };
@@ -83,19 +84,28 @@ class WorkerProcesses {
   /// Nothing happens where it is gone. `whole_group`: not the leader alone.
   void signal(std::uint32_t generation, int signal, bool whole_group);
 
+  /// The generation that serves, or is to: it is watched for being stopped (SIGSTOP and the like).
+  void follow(std::uint32_t generation);
+  /// Of that generation: see StopWatch.
+  [[nodiscard]] std::uint32_t stopped_services() const { return stop_watch_.stopped_services(); }
+  void suspect_stop() { stop_watch_.suspect(); }
+  /// SIGCONT to that generation, in case it is stopped: requests in flight are about to be waited for.
+  void resume();
+
   /// For the way out: SIGKILL to everybody below us, a wait for their ends, and their last words.
   void end_all();
 
  private:
   struct Generation {
     std::uint32_t number = 0;
-    pid_t pid = 0;  // The leader's, and the number of the group.
+    pid_t pid = 0;            // The leader's, and the number of the group.
+    FixedString<128> mark{};  // See WorkerFamily.
     bool exited = false;
     Instant since{};
     Instant ready_at = kNever;
     bool in_background = false;
-    bool is_stopped = false;  // By the kernel, for the terminal.
-    std::uint32_t accepts = 0;  // A bit for each service.
+    bool wants_terminal = false;  // And the kernel has stopped it for that.
+    std::uint32_t accepts = 0;    // A bit for each service.
   };
 
   void on_child_exit(pid_t pid, const reactor::ExitStatus& status);
@@ -118,6 +128,7 @@ class WorkerProcesses {
   reactor::Reaper reaper_;
   std::vector<std::unique_ptr<ReadyProbe>> probes_;  // One for each service.
   std::optional<task::ReadyBy> ready_by_;            // Of the first service, of the generation that is watched.
+  StopWatch stop_watch_;
   WorkerOutput output_;
   reactor::Timer group_timer_;
   reactor::TerminalModes terminal_modes_;

@@ -98,7 +98,9 @@ void WorkerWatch::read_queue() {
   // Without that nobody waits for what it says.
   queue_timer_.at(loop_.now() + (adapts ? task::LoadFeedback::kReadEvery : kReadQueueEvery),
                   adapts ? Duration{} : kReadQueueEvery);
-  if (!read_gauge() || !adapts || generation_ == 0 || !health_.is_healthy()) return;
+  if (!read_gauge()) return;
+  if (reading_.depth > 0 && generation_ != 0) handler_.on_connections_wait();
+  if (!adapts || generation_ == 0 || !health_.is_healthy()) return;
   const std::uint16_t before = feedback_.weight();
   const auto weight = feedback_.on_reading(loop_.now(), reading_);
   if (!weight) return;
@@ -194,6 +196,7 @@ void WorkerWatch::on_result(WorkerProbe::Result result, int status) {
       case Result::kAnswered: return health_.on_http_answer(now, status, out_);
       case Result::kNoHttp: return health_.on_failed(now, task::HealthFault::kNoHttp, out_);
       case Result::kRefused: return health_.on_failed(now, task::HealthFault::kRefused, out_);
+      case Result::kReset:
       case Result::kClosed: return health_.on_failed(now, task::HealthFault::kClosed, out_);
       case Result::kTimedOut: return health_.on_failed(now, task::HealthFault::kNoAnswer, out_);
       case Result::kNotTried: return health_.on_nothing_learned(now, out_);
@@ -210,6 +213,7 @@ void WorkerWatch::on_joined_result(WorkerProbe::Result result) {
         if (reading_.defer_accept) probe_.send_byte();
         probe_.finish();  // So that it costs a worker with one thread no time.
         return;
+      case Result::kReset:
       case Result::kClosed: return health_.on_joined(now, task::Health::Joined::kAccepted, reading_, out_);
       case Result::kAnswered:
       case Result::kNoHttp:

@@ -20,6 +20,8 @@ class WorkerWatchHandler {
   virtual void on_health(std::size_t service, bool healthy) = 0;
   /// WorkerWatch::weight has changed. Only while the worker is ready and healthy.
   virtual void on_weight(std::size_t service) = 0;
+  /// An accept queue of the ready worker is not empty.
+  virtual void on_connections_wait() = 0;
 };
 
 class WorkerWatch {

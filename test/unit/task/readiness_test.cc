@@ -45,6 +45,7 @@ struct Trace {
   std::string notify() { return readiness.on_notify_ready(now, out), take(); }
   std::string connected() { return readiness.on_connected(now, out), take(); }
   std::string failed() { return readiness.on_connect_failed(now, out), take(); }
+  std::string reset() { return readiness.on_reset(now, out), take(); }
   std::string reading(std::uint32_t depth, bool defer = false) {
     return readiness.on_reading(now, {depth, 128, defer}, out), take();
   }
@@ -239,14 +240,16 @@ TEST_CASE("where the worker binds the port itself, READY=1 and a delay need a co
   CHECK(notify.notify() == "connect");
   CHECK(notify.failed() == "");
   CHECK(notify.deadline() == "connect");
-  CHECK(notify.connected() == "close, ready by notify");
+  CHECK(notify.connected() == "whose");
+  CHECK(notify.owner(Owner::kThisWorker) == "close, ready by notify");
   Trace delay({.mode = ReadyMode::kDelay, .socket_is_passed = false});
   delay.started();
   CHECK(delay.deadline() == "connect");
-  CHECK(delay.connected() == "close, ready by delay");
+  CHECK(delay.connected() == "whose");
+  CHECK(delay.owner(Owner::kThisWorker) == "close, ready by delay");
 }
 
-TEST_CASE("where the worker binds the port itself a connection is proof, and is tried until it succeeds") {
+TEST_CASE("where the worker binds the port itself a connection is tried until it succeeds, and must be accepted") {
   for (const Readiness::Options& options : {Readiness::Options{.mode = ReadyMode::kTcp},
                                             Readiness::Options{.mode = ReadyMode::kAuto, .socket_is_passed = false}}) {
     Trace t(options);
@@ -255,8 +258,45 @@ TEST_CASE("where the worker binds the port itself a connection is proof, and is 
     CHECK(t.deadline() == "connect");
     CHECK(t.failed() == "");
     CHECK(t.deadline() == "connect");
-    CHECK(t.connected() == "close, ready by connect");
+    CHECK(t.connected() == "whose");
+    while (t.now < Instant{} + 20s) {  // It initialises.
+      REQUIRE(t.owner(Owner::kNobodyYet) == "");
+      REQUIRE(t.deadline().find("ready by") == std::string::npos);
+    }
+    CHECK(t.owner(Owner::kThisWorker) == "close, ready by connect");
   }
+}
+
+TEST_CASE("READY=1 of a worker that has bound its port and accepts nothing is not believed") {
+  Trace t({.mode = ReadyMode::kNotify, .socket_is_passed = false});
+  t.started();
+  t.notify();
+  t.connected();
+  while (t.now < Instant{} + 20s) {
+    t.owner(Owner::kNobodyYet);
+    REQUIRE(t.deadline().find("doubt") == std::string::npos);
+  }
+}
+
+TEST_CASE("where the kernel does not say whether a connection was accepted, it counts after 3 s") {
+  Trace t({.socket_is_passed = false});
+  t.started();
+  t.connected();
+  while (t.owner(Owner::kHidden).empty()) t.deadline();
+  CHECK(t.now >= Instant{} + 3s);
+  CHECK(t.now < Instant{} + 4s);
+}
+
+TEST_CASE("a reset comes from a listener that was closed, unless each connection gets one") {
+  Trace t({.socket_is_passed = false});
+  t.started();
+  for (int i = 0; i < 2; ++i) {
+    t.connected();
+    CHECK(t.reset() == "");
+    CHECK(t.deadline() == "connect");
+  }
+  t.connected();
+  CHECK(t.reset() == "close, ready by connect");
 }
 
 TEST_CASE("with http the answer's status decides, and it is asked again until it is good") {
