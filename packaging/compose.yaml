@@ -10,6 +10,7 @@ services:
     image: shoal-haproxy
     build: {context: ., dockerfile: haproxy.Dockerfile}
     environment:
+      SHOAL_HAPROXY_EJECT: "true"
       SHOAL_LOG_FORMAT: text
     ports: ["127.0.0.1:8080:8080"]  # For this machine alone.
     # For the admin socket, and the snapshot by which a sidecar that crashed finds its cluster again; of the image's user.

@@ -149,6 +149,7 @@ complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-backends -
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-config-file -r -d 'The file that is written from haproxy.template with the servers in it.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-config-paths -r -d 'HAProxy\'s files and directories in the order of its -f, by the paths that the sidecar can read.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-dry-run -x -a 'false true' -d 'Logs the commands that HAProxy would get, and sends none.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-eject -x -a 'false true' -d 'A server that fails far more requests than its peers, or answers none, leaves rotation for a while.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-grace -r -d 'How long a failed task\'s server stays in maintenance before it is deleted.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-inherit-default-server -x -a 'false true' -d 'Added servers also get the options of their backend\'s default-server lines.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-method -x -a 'auto dynamic slots' -d 'Servers are added, or slots of server-template filled; auto: where none can be added.'

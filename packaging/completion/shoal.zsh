@@ -140,6 +140,7 @@ _shoal() {
         '--haproxy-config-file[The file that is written from haproxy.template with the servers in it.]:value:_files' \
         '--haproxy-config-paths[HAProxy'\''s files and directories in the order of its -f, by the paths that the sidecar can read.]:value:_files' \
         '--haproxy-dry-run[Logs the commands that HAProxy would get, and sends none.]:value:(false true)' \
+        '--haproxy-eject[A server that fails far more requests than its peers, or answers none, leaves rotation for a while.]:value:(false true)' \
         '--haproxy-grace[How long a failed task'\''s server stays in maintenance before it is deleted.]:value:_files' \
         '--haproxy-inherit-default-server[Added servers also get the options of their backend'\''s default-server lines.]:value:(false true)' \
         '--haproxy-method[Servers are added, or slots of server-template filled; auto\: where none can be added.]:value:(auto dynamic slots)' \

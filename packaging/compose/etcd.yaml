@@ -38,9 +38,10 @@ services:
   haproxy1: &haproxy
     image: shoal-haproxy
     build: {context: .., dockerfile: haproxy.Dockerfile}
-    environment: &shoal
-      SHOAL_ETCD_ENDPOINTS: etcd1:2379,etcd2:2379,etcd3:2379
+    environment:
+      SHOAL_ETCD_ENDPOINTS: &etcd etcd1:2379,etcd2:2379,etcd3:2379
       SHOAL_GOSSIP_ENABLED: "false"
+      SHOAL_HAPROXY_EJECT: "true"
       SHOAL_LOG_FORMAT: text
     ports: ["127.0.0.1:8081:8080"]  # For this machine alone.
     # For the admin socket; of the image's user.
@@ -59,7 +60,10 @@ services:
   worker:
     image: shoal-worker
     build: {context: .., dockerfile: compose/worker.Dockerfile}
-    environment: *shoal
+    environment:
+      SHOAL_ETCD_ENDPOINTS: *etcd
+      SHOAL_GOSSIP_ENABLED: "false"
+      SHOAL_LOG_FORMAT: text
     # Stopped before both, which answer it then.
     depends_on: [haproxy1, haproxy2]
     read_only: true

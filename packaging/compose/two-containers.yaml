@@ -26,6 +26,7 @@ services:
     # HAProxy's group, 99: the socket has mode 660. The volume has it too, for the lock beside the socket.
     user: "65532:99"
     environment:
+      SHOAL_HAPROXY_EJECT: "true"
       SHOAL_LOG_FORMAT: text
     volumes:
       - admin:/run/haproxy

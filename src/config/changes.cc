@@ -12,7 +12,7 @@ namespace shoal::config {
 namespace {
 
 /// In the order of `take`, which has a line for each field.
-constexpr std::array<std::string_view, 12> kCanChange = {"gossip.join",
+constexpr std::array<std::string_view, 14> kCanChange = {"gossip.join",
                                                          "gossip.allow",
                                                          "haproxy.backends",
                                                          "haproxy.adopt",
@@ -22,6 +22,8 @@ constexpr std::array<std::string_view, 12> kCanChange = {"gossip.join",
                                                          "haproxy.reconcile_interval",
                                                          "haproxy.grace",
                                                          "haproxy.removal_floor",
+                                                         "haproxy.eject",
+                                                         kBackendEjectKey,
                                                          "sidecar.solicit_interval",
                                                          "log.level"};
 
@@ -36,6 +38,8 @@ void take(const Config& from, Config& to) {
   to.haproxy.reconcile_interval = from.haproxy.reconcile_interval;
   to.haproxy.grace = from.haproxy.grace;
   to.haproxy.removal_floor = from.haproxy.removal_floor;
+  to.haproxy.eject = from.haproxy.eject;
+  to.haproxy.backend_ejects = from.haproxy.backend_ejects;
   to.sidecar.solicit_interval = from.sidecar.solicit_interval;
   to.log.level = from.log.level;
 }

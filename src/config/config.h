@@ -166,6 +166,13 @@ struct PoolMembers {
   std::string text;  // All of them as they were written, with a comma between two.
 };
 
+inline constexpr std::string_view kBackendEjectKey = "haproxy.backend.NAME.eject";
+/// For one backend, in place of haproxy.eject.
+struct BackendEject {
+  std::string backend;
+  bool eject = false;
+};
+
 enum class Verify : std::uint8_t {
   kConnect,  // The sidecar connects to the announced address once before the server is enabled.
   kCheck,    // HAProxy's own check passes before the server gets a request.
@@ -224,6 +231,8 @@ struct Haproxy {
   std::vector<std::string> command;  // HAProxy's argv, where shoal starts and supervises it. Empty: somebody else does.
                                      // The first socket, a path, is then that HAProxy's.
   std::uint32_t removal_floor = 50;  // Percent, 0 to 100.
+  bool eject = false;
+  std::vector<BackendEject> backend_ejects;  // Each backend once.
   bool dry_run = false;
 };
 

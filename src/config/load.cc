@@ -184,7 +184,9 @@ class Loader {
       if (!is_of_one_backend(*given.setting)) continue;
       if (const std::string wrong = check_pool_name(given.pool); !wrong.empty())
         error(given, in_quotes(given.pool) + " " + wrong);
-      const std::string wrong = is_members(given) ? take_members(given) : take_server_options(given);
+      const std::string wrong = is_members(given) ? take_members(given)
+                                : is_eject(given) ? take_eject(given)
+                                                  : take_server_options(given);
       if (!wrong.empty()) error(given, wrong);
       out_.values.push_back(given);
     }
@@ -192,9 +194,16 @@ class Loader {
 
   [[nodiscard]] static bool is_members(const Given& given) { return main_row(*given.setting).key == kMembersKey; }
 
+  [[nodiscard]] static bool is_eject(const Given& given) { return main_row(*given.setting).key == kBackendEjectKey; }
+
   std::string take_server_options(const Given& given) {
     PoolOptions& options = out_.config.haproxy.pools.emplace_back(PoolOptions{given.pool, {}});
     return check_server_options(given.words[0], options.server_options);
+  }
+
+  std::string take_eject(const Given& given) {
+    out_.config.haproxy.backend_ejects.push_back({given.pool, given.words[0] == "true"});
+    return given.setting->apply(*given.setting, given.words, out_.config);
   }
 
   std::string take_members(const Given& given) {
@@ -420,7 +429,8 @@ class Loader {
     check(*value_of("haproxy.server_options"), haproxy.server_options);
     auto next = haproxy.pools.begin();  // In the order of the values.
     for (const Given& value : out_.values) {
-      if (is_of_one_backend(*value.setting) && !is_members(value)) check(value, (next++)->server_options);
+      if (is_of_one_backend(*value.setting) && !is_members(value) && !is_eject(value))
+        check(value, (next++)->server_options);
     }
   }
 

@@ -170,6 +170,11 @@ std::string check_backend_members(const Setting& setting, const Words& words, Co
   return wrong.empty() ? read_member_rules(words, members) : wrong;
 }
 
+std::string check_backend_eject(const Setting&, const Words& words, Config&) {
+  bool eject = false;
+  return read_bool(words[0], eject);
+}
+
 std::string set_advertise_port(const Setting& setting, const Words& words, Config& config) {
   return set_integer<&Config::task, &Task::advertise_port>(setting, words, config);
 }
@@ -426,6 +431,13 @@ constexpr std::array kSettings = {
     Setting{"haproxy.removal_floor", "", Type::kText, Concerns::kSidecar, false, "PERCENT", "50%", "", "\"50%\"",
             "Share of a backend that stays in rotation although its tasks failed, unless they refuse connections.", 0,
             0, &set_read<&read_percent, &Config::haproxy, &Haproxy::removal_floor>},
+    Setting{"haproxy.eject", "", Type::kChoice, Concerns::kSidecar, false, kFalseOrTrue, "false", "", "true",
+            "A server that fails far more requests than its peers, or answers none, leaves rotation for a while.", 0, 0,
+            &set_read<&read_bool, &Config::haproxy, &Haproxy::eject>},
+    Setting{kBackendEjectKey, "-", Type::kChoice, Concerns::kSidecar, false, kFalseOrTrue, "", "haproxy.eject", "true",
+            "The same for the backend NAME alone; only in the file.", 0, 0, &check_backend_eject},
+    Setting{"haproxy.pool.NAME.eject", "-", Type::kChoice, Concerns::kSidecar, false, kFalseOrTrue, "", "haproxy.eject",
+            "true", "Another name of haproxy.backend.NAME.eject.", 0, 0, &check_backend_eject, kBackendEjectKey},
     Setting{"haproxy.dry_run", "", Type::kChoice, Concerns::kSidecar, false, kFalseOrTrue, "false", "", "true",
             "Logs the commands that HAProxy would get, and sends none.", 0, 0,
             &set_read<&read_bool, &Config::haproxy, &Haproxy::dry_run>},

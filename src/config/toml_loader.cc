@@ -218,7 +218,7 @@ class Walk {
 
   /// Of one backend's; server_options where none is near.
   static std::string_view nearest_option(std::string_view option) {
-    const std::string_view found = nearest(option, {"server_options", "members"});
+    const std::string_view found = nearest(option, {"server_options", "members", "eject"});
     return found.empty() ? "server_options" : found;
   }
 

@@ -141,6 +141,7 @@ void put_command(ByteWriter& out, const Command& command) {
       put_decimal(out, command.backend_id);
       return out.put(" 4 -1");
     case CommandKind::kWaitForThreads: return out.put("show fd 0");
+    case CommandKind::kShowBackendCounts:
     case CommandKind::kShowPools: return out.put("show stat -1 2 -1");
     case CommandKind::kShowTlsFiles: out.put("show ssl "); return out.put(word_of(command.files));
     case CommandKind::kAddServer: return put_add(out, command);
@@ -405,6 +406,7 @@ Outcome judge(CommandKind kind, std::string_view reply) {
     // What it says of the descriptor does not matter: nothing, if it is not open.
     case CommandKind::kWaitForThreads:
       return has_line(text, "Permission denied") ? Outcome::kPermissionDenied : Outcome::kDone;
+    case CommandKind::kShowBackendCounts:
     case CommandKind::kShowCounts: return CountReader(reply).is_table() ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kShowPools: return PoolReader(reply).is_table() ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kShowTlsFiles: return has_tls_file(reply, "") ? Outcome::kDone : judge_refusal(text);
@@ -442,6 +444,10 @@ std::optional<Info> parse_info(std::string_view reply) {
     } else if (const auto connections = info_value(line, "CurrConns")) {
       std::uint64_t value = 0;
       if (parse_number(*connections, value)) info.connections = value;
+    } else if (const auto rate = info_value(line, "ConnRate")) {
+      info.connection_rate = number_or_zero(*rate);
+    } else if (const auto streams = info_value(line, "CumReq")) {
+      info.streams = number_or_zero(*streams);
     } else if (const auto stopping = info_value(line, "Stopping")) {
       info.stopping = *stopping != "0";
     }
@@ -501,24 +507,6 @@ bool PoolReader::next(PoolRow& row) {
     if (value[1] != "BACKEND") continue;
     row = PoolRow{value[0], value[2], value[3], 0};
     if (!parse_number(value[4], row.id)) row.id = 0;
-    return true;
-  }
-  return false;
-}
-
-CountReader::CountReader(std::string_view reply) : rest_(reply) {
-  is_table_ = find_columns(take_line(rest_),
-                           std::array<std::string_view, 5>{"# pxname", "svname", "qcur", "scur", "stot"}, place_);
-}
-
-bool CountReader::next(CountRow& row) {
-  while (is_table_ && !rest_.empty()) {
-    const auto value = take_columns(take_line(rest_), place_);
-    std::uint64_t queued = 0;
-    row = CountRow{value[0], value[1]};
-    if (!parse_number(value[2], queued) || !parse_number(value[3], row.now) || !parse_number(value[4], row.all))
-      continue;
-    row.now += queued;
     return true;
   }
   return false;

@@ -18,6 +18,7 @@
 #include "base/containers.h"
 #include "base/endpoint.h"
 #include "haproxy/server_options.h"
+#include "haproxy/stat_counters.h"
 
 namespace shoal::haproxy {
 
@@ -91,9 +92,10 @@ enum class CommandKind : std::uint8_t {
   // to a server counts it there only once it has connected (all versions): before `show stat` is believed to say that
   // a server in maintenance has no request left, this has to come.
   kWaitForThreads,
-  kShowCounts,    // The counters of all servers of the pool with `backend_id`.
-  kShowPools,     // `show stat` of the pools themselves: what the configuration says of each.
-  kShowTlsFiles,  // The files of one kind that HAProxy has loaded.
+  kShowCounts,         // The counters of all servers of the pool with `backend_id`.
+  kShowBackendCounts,  // The counters of the backends themselves.
+  kShowPools,          // `show stat` of the pools themselves: what the configuration says of each.
+  kShowTlsFiles,       // The files of one kind that HAProxy has loaded.
   // With weight 0: rotation begins with the weight, which is set last. Before 3.2 leastconn takes a request that comes
   // by its cookie to such a server as a reason to list it, lists it again when it gets its weight, and HAProxy hangs or
   // crashes; not with one that has had a weight before.
@@ -170,6 +172,8 @@ struct Info {
   std::uint64_t start_time_sec = 0;
   bool stopping = false;
   std::optional<std::uint64_t> connections;  // Of clients; those to runtime sockets do not count.
+  std::uint32_t connection_rate = 0;         // Of clients, in the last second.
+  std::uint32_t streams = 0;                 // CumReq: requests, TCP connections, and those to runtime sockets.
   FixedString<63> version;
 };
 [[nodiscard]] std::optional<Info> parse_info(std::string_view reply);
@@ -245,27 +249,6 @@ class PoolReader {
   explicit PoolReader(std::string_view reply);
   [[nodiscard]] bool is_table() const { return is_table_; }
   [[nodiscard]] bool next(PoolRow& row);
-
- private:
-  std::string_view rest_;
-  std::array<std::size_t, 5> place_{};  // Of the columns.
-  bool is_table_ = false;
-};
-
-/// What a server has to do, of `show stat`; views into the reply.
-struct CountRow {
-  std::string_view backend;
-  std::string_view server;
-  std::uint64_t now = 0;  // Requests that it has, those in its queue too.
-  std::uint64_t all = 0;  // That it has got since HAProxy has it.
-};
-
-/// The servers of the answer to kShowCounts, one by one.
-class CountReader {
- public:
-  explicit CountReader(std::string_view reply);
-  [[nodiscard]] bool is_table() const { return is_table_; }
-  [[nodiscard]] bool next(CountRow& row);
 
  private:
   std::string_view rest_;

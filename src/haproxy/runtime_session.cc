@@ -24,7 +24,8 @@ Stream stream_of(std::size_t slot) { return static_cast<Stream>(slot + static_ca
 
 bool is_table(CommandKind kind) {
   return kind == CommandKind::kShowBackend || kind == CommandKind::kShowServersState ||
-         kind == CommandKind::kShowStat || kind == CommandKind::kShowCounts || kind == CommandKind::kShowPools;
+         kind == CommandKind::kShowStat || kind == CommandKind::kShowCounts || kind == CommandKind::kShowPools ||
+         kind == CommandKind::kShowBackendCounts;
 }
 
 }  // namespace
@@ -223,7 +224,8 @@ void RuntimeSession::take_info(Instant now, std::string_view reply, SessionOutbo
   if (info->stopping) {
     return lose(now, "this HAProxy process is stopping: it was reloaded or is going away", true, out, true);
   }
-  if (!is_same_process(*info)) lose(now, "another HAProxy process answers", true, out);
+  if (!is_same_process(*info)) return lose(now, "another HAProxy process answers", true, out);
+  info_ = *info;
 }
 
 /// The first prompt. It has no answer before it, and tells whose socket this is.

@@ -49,6 +49,7 @@ void Core::take_new_options(Instant now) {
   options.policy.removal_floor = new_options_->policy.removal_floor;
   options.server_options = new_options_->server_options;
   options.pool_options = new_options_->pool_options;
+  options.eject = new_options_->eject;
   options.adopt = new_options_->adopt;
   options.reconcile_interval = new_options_->reconcile_interval;
   new_options_.reset();

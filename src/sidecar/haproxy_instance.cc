@@ -45,7 +45,8 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       saved_(shared.goal_inputs(), table_, slots_.slots(), schedule_),
       adoption_(shared.goal_inputs(), table_, shared.strangers),
       checks_(options_, backends_, table_, crashes_, schedule_),
-      requests_(table_, slots_.slots(), registry_.server_prefix()),
+      requests_(options_, table_, slots_.slots()),
+      ejector_(shared.goal_inputs(), table_, floor_, schedule_, backends_, rng.fork()),
       positions_(table_, registry_),
       reader_(shared.goal_inputs(), table_, backends_, slots_, adoption_, drains_, floor_, old_),
       batch_(options_, session_, table_, backends_),
@@ -129,6 +130,7 @@ void HaproxyInstance::advance(Instant now, Outbox& out) {
   Reporter report = reporter(out);
   const bool is_gone = visibility() == Visibility::kGone;
   if (std::exchange(was_gone_, is_gone) != is_gone) report.all_statuses_changed();
+  requests_.on_info(session_.info());
   if (session_.can_begin() && now >= batch_not_before()) send_batch(now, out, report);
   old_.poll(now, session_);
 }
@@ -140,8 +142,9 @@ Instant HaproxyInstance::batch_not_before() const {
 Instant HaproxyInstance::next_deadline() const {
   if (!session_.can_begin()) return session_.next_deadline();
   Instant batch_at = batch_not_before();
-  if (has_read_ && !schedule_.has_work() && !requests_.is_wanted()) {
-    batch_at = std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline()}));
+  if (has_read_ && !schedule_.has_work()) {
+    batch_at = std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
+                                            requests_.next_deadline()}));
   }
   return earlier(session_.next_deadline(), batch_at);
 }
@@ -213,6 +216,7 @@ void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
     OldProcesses::remember_address(server);
     HealthChecks::on_process_replaced(server);
     SlowStart::on_process_replaced(server);
+    server.traffic.on_process_replaced();
     server.observe_absence();
   }
   slots_.reset();
@@ -234,7 +238,8 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kShowBackend: return backends_.on_names(event.text, report);
     case Kind::kShowPools: return backends_.on_configuration(event.text, report);
     case Kind::kShowTlsFiles: return backends_.on_tls_files(static_cast<haproxy::TlsFiles>(event.tag), event.text);
-    case Kind::kShowCounts: return requests_.on_reply(now, event.text);
+    case Kind::kShowCounts: return ejector_.on_counters(now, requests_.on_servers(now, event.text), report);
+    case Kind::kShowBackendCounts: return requests_.on_backends(now, event.text);
     case Kind::kShowServersState: return on_table(now, event.text, report);
     case Kind::kShowStat: return on_stat_row(now, event, report);
     case Kind::kAddServer:
@@ -307,9 +312,9 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
     next_read_at_ = now + options_.reconcile_interval;  // If the batch breaks off, the next session reads at once.
   }
   if (reads_table && has_read_) query_details();
-  const bool has_counts = has_read_ && requests_.add_queries(now, backends_, session_);
   const bool polls_all = reads_table || now >= drains_.next_deadline();
   const bool has_polls = (has_steps || polls_all) && drains_.add_polls(now, polls_all, batch_);
+  const bool has_counts = has_read_ && requests_.add_queries(now, reads_table, backends_, session_);
   if (!has_steps && !reads_table && !has_polls && !has_counts) return;
   const std::size_t commands = batch_.send(now, out.session(number_));
   counts_.commands += commands;
@@ -334,6 +339,7 @@ void HaproxyInstance::query_details() {
 /// True if the batch changes something.
 bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
   floor_.begin_pass();
+  ejector_.begin_pass(now, report);
   if (crashes_.is_careful()) schedule_.plan_all();
   schedule_.run(now, table_.size(), [&](std::uint32_t row) { return plan_server(now, row, report); });
   batch_.add_steps([this](const PlannedStep& planned) { return commands_for(planned); },
@@ -390,6 +396,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   Wanted goal = waits ? stay_in_rotation(*task) : goal_of(now, server, shared_.goal_inputs());
   if (waits || goal.ask != Ask::kNothing || server.adoption.is_foreign()) schedule_.plan_with_others(row);
   goal = floor_.apply(now, row, goal, report);
+  goal = ejector_.apply(now, row, goal);
   goal.weight = slots_.allowed_weight(server, goal.weight);
   if (goal.goal == Goal::kInRotation && slots_.has_left_inherited_mark(server) && options_.may_change_haproxy()) {
     reader_.on_absent(now, row, report);  // The slot keeps its mark and is nobody's; the task gets another one.

@@ -13,6 +13,7 @@
 #include "sidecar/batch.h"
 #include "sidecar/crashes.h"
 #include "sidecar/drain_poller.h"
+#include "sidecar/ejector.h"
 #include "sidecar/health_checks.h"
 #include "sidecar/old_processes.h"
 #include "sidecar/outbox.h"
@@ -62,6 +63,7 @@ class HaproxyInstance final {
   [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }
   [[nodiscard]] const ServerTable& table() const { return table_; }
   [[nodiscard]] const RequestCounter& requests() const { return requests_; }
+  [[nodiscard]] const Ejector& ejector() const { return ejector_; }
   [[nodiscard]] const BackendCatalog& backends() const { return backends_; }
   [[nodiscard]] const ProxyCounts& counts() const { return counts_; }
   /// The table has been read since the session came up.
@@ -122,6 +124,7 @@ class HaproxyInstance final {
   Adoption adoption_;
   HealthChecks checks_;
   RequestCounter requests_;
+  Ejector ejector_;
   RingPositions positions_;
   TableReader reader_;
   Batch batch_;

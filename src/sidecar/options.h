@@ -1,6 +1,7 @@
 // What a sidecar is told at its start, and what it counts.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <vector>
@@ -21,6 +22,17 @@ struct PoolOptions {
   haproxy::ServerOptions server_options;
 };
 
+/// haproxy.eject, and haproxy.backend.NAME.eject.
+struct EjectOptions {
+  bool by_default = false;
+  std::vector<haproxy::BackendName> exceptions;
+
+  [[nodiscard]] bool is_on(std::string_view backend) const {
+    return by_default == (std::find(exceptions.begin(), exceptions.end(), backend) == exceptions.end());
+  }
+  [[nodiscard]] bool is_on_anywhere() const { return by_default || !exceptions.empty(); }
+};
+
 /// How a server comes to stand in HAProxy.
 enum class Method : std::uint8_t {
   kAuto,     // As kDynamic; by slots in a pool that has some and takes no servers at run time.
@@ -37,6 +49,7 @@ struct Options {
   haproxy::SessionOptions session;
   haproxy::ServerOptions server_options;  // haproxy.server_options
   std::vector<PoolOptions> pool_options;  // haproxy.backend.NAME.server_options, in place of the general ones.
+  EjectOptions eject;
   Method method = Method::kAuto;
   bool needs_default_pool = false;  // haproxy.backend was given: HAProxy is to have it.
   bool check_first = false;         // haproxy.verify = "check": no request before HAProxy's own check has passed.

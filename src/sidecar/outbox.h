@@ -26,6 +26,8 @@ enum class EventKind : std::uint8_t {
   kServerHeldByOperator,  // node, server, pool: admin bits with a weight above 0
   kServerHeld,            // node, server, pool, place; text: why it stays in rotation although it is called gone
   kServerHoldEnded,       // node, server, pool, place; text: why
+  kServerEjected,         // node, server, pool, place, pause; text: why
+  kEjectionEnded,         // node, server, pool, place; text: why
   kHaproxyUp,             // text: version
   kHaproxyReplaced,       // text: version
   kHaproxyDown,           // text: why
@@ -58,6 +60,7 @@ struct Event {
   haproxy::ServerName server;
   haproxy::BackendName pool;
   Endpoint place;
+  Duration pause{};
   announce::ReasonText text;
 };
 

@@ -14,7 +14,9 @@ constexpr Duration kKeyProbePerServer = 10ms;  // A hundred connects a second in
 constexpr Duration kLifelineProbeMin = 5ms;
 
 /// Takes requests, and is not on its way out. One that HAProxy's own check shows down does not.
-bool is_staying(const Server& server) { return server.observed().in_rotation() && !server.floor.is_released(); }
+bool is_staying(const Server& server) {
+  return server.observed().in_rotation() && !server.floor.is_released() && !server.ejection.is_active();
+}
 
 bool is_at_its_task(const Server& server, const TaskRecord* task) {
   return task != nullptr && same_place(server.last_known().address, task->endpoint());
@@ -176,12 +178,13 @@ void RemovalFloor::count(Instant now, const Server& server, PoolShare& share) co
     const TaskRecord* const task = task_of(server, inputs_.registry);
     if (!observed.is_enabled()) {
       // Its key is back and it is about to return: the others must not leave meanwhile.
-      if (observed.present && task != nullptr && task->by_key) ++share.whole;
+      const bool is_back = observed.present && task != nullptr && task->by_key;
+      if (is_back || server.ejection.is_active() || server.ejection.is_ending(now)) ++share.whole;
       return;
     }
     ++share.whole;
     if (task != nullptr && !is_at_its_task(server, task)) return;  // It is out for a moment, to get its new address.
-    share.alive += observed.in_rotation() ? 1 : 0;
+    share.alive += is_staying(server) ? 1 : 0;
   } else {
     const bool counts = server.floor.is_released()
                             ? is_missing(now, server, goal)

@@ -30,6 +30,9 @@ class RemovalFloor {
   /// What is to be done of `goal` now: a server that is asked to leave stays as it is until it may.
   [[nodiscard]] Wanted apply(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);
 
+  /// The server's backend, as counted in this pass.
+  [[nodiscard]] const PoolShare& share(Instant now, const Server& server) { return share_of(now, server); }
+
   [[nodiscard]] bool waits_for(std::uint32_t row, const Connect& connect) const {
     return table_[row].floor.probe_.connect == connect.id;
   }

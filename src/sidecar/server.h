@@ -11,6 +11,7 @@
 #include "haproxy/runtime_session.h"
 #include "sidecar/floor.h"
 #include "sidecar/foreign.h"
+#include "sidecar/outliers.h"
 #include "sidecar/reconciler.h"
 #include "sidecar/server_retry.h"
 
@@ -64,18 +65,6 @@ class DrainState {
   friend class DrainPoller;
   std::uint64_t in_flight_ = 0;
   Instant out_since_ = kNever;  // Out of rotation, and not yet seen without requests.
-};
-
-/// As of the last time that somebody asked.
-class RequestCounts {
- public:
-  [[nodiscard]] std::uint64_t current() const { return current_; }
-  [[nodiscard]] std::uint64_t total() const { return total_; }
-
- private:
-  friend class RequestCounter;
-  std::uint64_t current_ = 0;
-  std::uint64_t total_ = 0;
 };
 
 class FloorState {
@@ -202,7 +191,9 @@ class Server {
   CheckState check;
   SavedState saved;
   RampState ramp;
-  RequestCounts requests;
+  ServerTraffic traffic;
+  OutlierDetector outlier;
+  EjectionState ejection;
   std::uint64_t dry_run_hash = 0;  // Of the commands that a dry run logged last; 0 = none.
 
   // What HAProxy shows.

@@ -54,7 +54,10 @@ void add_to_status(announce::Standing& status, const TaskRecord& task, const Ser
   const bool is_present = server != nullptr && server->observed().present;
   const bool serves = is_read && is_present && server->observed().in_rotation() &&
                       same_place(server->observed().address, task.endpoint());
-  status.in_rotation = status.in_rotation && serves;
+  // An ejection is between the sidecar and HAProxy: the task's announcement stays accepted.
+  const bool is_ejected = is_current && !serves && server != nullptr && server->ejection.is_active();
+  status.in_rotation = status.in_rotation && (serves || is_ejected);
+  status.proxies_ejected += is_ejected ? 1 : 0;
   status.proxies_in_rotation += serves && is_current ? 1 : 0;
   const bool is_in_doubt = server != nullptr && (server->retry.is_in_doubt() || may_return(*server));
   const bool is_out = is_read && !is_in_doubt && (!is_present || server->observed().in_maintenance());
@@ -92,8 +95,10 @@ ServerView view_of(Instant now, std::uint8_t instance, const Server& server, con
   view.wanted = goal_of(now, server, inputs);
   view.observed = server.observed();
   view.in_flight = server.drain.in_flight() + server.old.in_flight();
-  view.requests_now = server.requests.current();
-  view.requests = server.requests.total();
+  view.requests_now = server.traffic.in_flight();
+  view.requests = server.traffic.total();
+  view.row = &server;
+  view.is_ejected = server.ejection.is_active();
   view.had_predecessor = server.retry.id().had_predecessor();
   view.refusal = server.retry.refusal_text();
   view.held = server.floor.stage() == FloorState::Stage::kHeld;

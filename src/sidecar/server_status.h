@@ -42,6 +42,8 @@ struct ServerView {
   std::uint64_t in_flight = 0;
   std::uint64_t requests_now = 0;  // These two are as fresh as RequestCounter::counted_at.
   std::uint64_t requests = 0;
+  const Server* row = nullptr;  // For its traffic.
+  bool is_ejected = false;
   std::string_view refusal;
   bool had_predecessor = false;  // At its endpoint, when it was added.
   bool held = false;             // In rotation although `wanted` says otherwise, because of the floor.

@@ -109,6 +109,7 @@ void TableReader::on_transition(Instant now, Server& server, const Observed& bef
 }
 
 std::string_view TableReader::why_out(const Server& server) const {
+  if (server.ejection.is_active()) return "it is ejected (haproxy.eject)";
   const TaskRecord* const task = task_of(server, inputs_.registry);
   if (task != nullptr) return sidecar::why_out(*task, inputs_.options.policy);
   return server.task.is_superseded() ? "its task has another server now" : "no task claims it";

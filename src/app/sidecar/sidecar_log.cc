@@ -44,6 +44,9 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
       return log.warn("server held in rotation although its task is called gone or unready",
                       {node, server, pool, addr, reason});
     case Kind::kServerHoldEnded: return log.info("server no longer held", {node, server, pool, addr, reason});
+    case Kind::kServerEjected:
+      return log.warn("server ejected", {node, server, pool, addr, at, reason, {"pause_ms", e.pause}});
+    case Kind::kEjectionEnded: return log.info("server no longer ejected", {node, server, pool, addr, at, reason});
     // These two also change the standing, and what the task is told has the words for people.
     case Kind::kServerRefused: return log.debug("server refused", {node, server, reason});
     case Kind::kServerUnreachable: return log.debug("connect failed", {node, addr, reason});

@@ -58,6 +58,11 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
     for (const config::Tag& tag : of_pool.tags) rules.tags.push_back({tag.name, tag.value});
     options.policy.members.add(rules);
   }
+  options.eject.by_default = config.haproxy.eject;
+  for (const config::BackendEject& own : config.haproxy.backend_ejects) {
+    if (own.eject != config.haproxy.eject)
+      options.eject.exceptions.push_back(*haproxy::BackendName::parse(own.backend));
+  }
   for (const std::string& pattern : config.haproxy.adopt) options.adopt.emplace_back(pattern);
   options.reconcile_interval = config.haproxy.reconcile_interval;
   options.session.asks_for_files = true;

@@ -58,8 +58,8 @@ TEST_CASE("every setting of the list reaches its field") {
   const Changes changes = take_changes(
       read("gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
            "log.level = \"error\"\n[haproxy]\nbackends = \"web\"\nadopt = \"c*\"\nserver_options = \"check\"\n"
-           "reconcile_interval = \"9s\"\ngrace = \"11s\"\nremoval_floor = \"1%\"\n"
-           "[haproxy.backend.web]\nmembers = \"10.0.0.0/8\"\nserver_options = \"check\"\n"),
+           "reconcile_interval = \"9s\"\ngrace = \"11s\"\nremoval_floor = \"1%\"\neject = true\n"
+           "[haproxy.backend.web]\neject = false\nmembers = \"10.0.0.0/8\"\nserver_options = \"check\"\n"),
       in_force);
   CHECK(changes.waiting.empty());
   const auto all = std::count_if(settings().begin(), settings().end(),
@@ -78,6 +78,8 @@ TEST_CASE("every setting of the list reaches its field") {
   CHECK(now.haproxy.removal_floor == 1);
   CHECK(now.haproxy.members.size() == 1);
   CHECK(now.haproxy.pools.size() == 1);
+  CHECK(now.haproxy.eject);
+  CHECK(!now.haproxy.backend_ejects.at(0).eject);
 }
 
 TEST_CASE("an access rule that a reload removes is reported, one that it adds or moves is not") {

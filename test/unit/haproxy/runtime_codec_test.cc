@@ -286,8 +286,8 @@ TEST_CASE("the counts of a pool's servers are read one by one, whatever else its
   REQUIRE(reader.next(row));
   CHECK(row.backend == "web");
   CHECK(row.server == "a");
-  CHECK(row.now == 3);
-  CHECK(row.all == 30);
+  CHECK(row.in_flight == 3);
+  CHECK(row.totals.started == 30);
   REQUIRE(reader.next(row));
   CHECK(row.server == "b");
   CHECK(!reader.next(row));

@@ -1,0 +1,47 @@
+// The counters of `show stat`, for servers and for backends.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+namespace shoal::haproxy {
+
+/// These only grow, until a reload or `clear counters all`.
+struct Totals {
+  std::uint64_t started = 0;       // stot: requests, or connections in TCP mode. Each attempt counts.
+  std::uint64_t answered = 0;      // hrsp_*: responses below 500.
+  std::uint64_t status_5xx = 0;    // hrsp_5xx. One that was retried is not among them.
+  std::uint64_t broken = 0;        // econ + eresp: no connection, or no whole response, and no retry.
+  std::uint64_t retries = 0;       // wretr
+  std::uint64_t redispatches = 0;  // wredis. A retried response that goes to another server counts in both.
+};
+
+/// One row; views into the reply.
+struct CountRow {
+  std::string_view backend;
+  std::string_view server;
+  std::uint64_t in_flight = 0;  // Those in its queue too.
+  Totals totals;
+  std::uint32_t id = 0;
+  /// HAProxy's moving average: until the response's head, or in TCP mode of the whole connection.
+  std::uint32_t response_ms = 0;
+  bool is_http = false;
+};
+
+/// The rows of a reply, one by one. Columns are found by their names, since their set differs between versions.
+class CountReader {
+ public:
+  explicit CountReader(std::string_view reply);
+  [[nodiscard]] bool is_table() const { return is_table_; }
+  /// Skips rows without the names, qcur, scur or stot. Another counter that is missing is 0.
+  [[nodiscard]] bool next(CountRow& row);
+
+ private:
+  std::string_view rest_;
+  std::array<std::uint8_t, 128> field_of_column_{};  // Plus 1; 0 = the column is not read.
+  std::size_t columns_ = 0;                          // Up to the last one that is read.
+  bool is_table_ = false;
+};
+
+}  // namespace shoal::haproxy

@@ -1,0 +1,83 @@
+// What became of one server's requests, from successive readings of HAProxy's counters. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "base/time.h"
+#include "haproxy/stat_counters.h"
+
+namespace shoal::sidecar {
+
+/// Attempts that have ended: requests, or connections in TCP mode.
+struct Tally {
+  std::uint32_t requests = 0;  // The next two among them.
+  std::uint32_t errors = 0;    // The client got a 5xx, or no whole response.
+  std::uint32_t retries = 0;   // It failed here, and HAProxy tried again.
+
+  [[nodiscard]] std::uint32_t failures() const { return errors + retries; }
+  Tally& operator+=(const Tally& other) {
+    requests += other.requests;
+    errors += other.errors;
+    retries += other.retries;
+    return *this;
+  }
+};
+
+class ServerTraffic {
+ public:
+  static constexpr Duration kBucketTime = 10s;
+  static constexpr std::size_t kBuckets = 18;
+
+  /// Takes a reading. The first one of a server that may have had requests before only sets the base.
+  void on_counters(Instant now, const haproxy::CountRow& row);
+  /// HAProxy has just added the server, so its counters are 0.
+  void on_added(Instant now);
+  /// Another process, whose counters may begin anywhere (`stats-file`).
+  void on_process_replaced();
+  /// What it has not answered so far is not held against it any more.
+  void forget_unanswered();
+
+  // As of the last reading.
+  [[nodiscard]] std::uint64_t in_flight() const { return in_flight_; }
+  [[nodiscard]] std::uint64_t total() const { return totals_.started; }
+  [[nodiscard]] std::uint32_t response_ms() const { return response_ms_; }
+  [[nodiscard]] bool is_http() const { return is_http_; }
+  /// Between the last two readings.
+  [[nodiscard]] const Tally& last() const { return last_; }
+  /// When it was last seen to have answered; kNever = not yet.
+  [[nodiscard]] Instant answered_at() const { return answered_at_; }
+  /// Requests that it has been given since then.
+  [[nodiscard]] std::uint32_t unanswered() const { return unanswered_; }
+  /// Since when those are too many for chance; kNever = they are not.
+  [[nodiscard]] Instant waiting_since() const { return waiting_since_; }
+
+  /// The bucket `age` places before the one that `now` is in.
+  [[nodiscard]] Tally bucket(Instant now, std::size_t age) const;
+  /// Of the last 10 to 20 seconds; less if its traffic began later.
+  [[nodiscard]] Tally recent(Instant now) const { return bucket(now, 0) += bucket(now, 1); }
+  [[nodiscard]] Duration recent_span(Instant now) const;
+  /// So many of its recent requests have failed that people should know.
+  [[nodiscard]] bool is_failing(Instant now) const;
+
+ private:
+  void note_answers(Instant now, std::uint32_t started, bool has_answered);
+  void record(Instant now);
+
+  haproxy::Totals totals_;
+  std::uint64_t in_flight_ = 0;
+  Instant read_at_ = kNever;  // kNever = there is no base.
+  Instant answered_at_ = kNever;
+  Instant started_at_{};  // When it was last seen to have got a request.
+  Instant waiting_since_ = kNever;
+  Instant busy_since_{};
+  Instant recorded_at_{};  // In the newest bucket.
+  std::uint32_t id_ = 0;   // Whose counters these are; 0 = not read yet.
+  std::uint32_t unanswered_ = 0;
+  std::uint32_t response_ms_ = 0;
+  bool is_http_ = false;
+  Tally last_;
+  std::array<Tally, kBuckets> buckets_{};
+};
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,63 @@
+#!/usr/bin/python3
+"""An HTTP worker on descriptor 3 that fails as a file says.
+
+    failing_worker.py NAME FILE
+
+The file holds a number, the percentage of requests that get a 500, or `hang` (no answer while it says so), or `reset`
+(the connection is torn down). `/broken` always gets a 500, `/slow` a 200 after three seconds.
+"""
+import http.server
+import random
+import socket
+import struct
+import sys
+import time
+
+NAME, FILE = sys.argv[1:]
+chance = random.Random(NAME)
+
+
+def mode():
+    try:
+        with open(FILE, encoding="ascii") as f:
+            return f.read() or "0"
+    except OSError:
+        return "0"
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_GET(self):
+        while (now := mode()) == "hang":
+            time.sleep(0.1)
+        if now == "reset":
+            self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            self.rfile.close()
+            self.connection.close()
+            self.close_connection = True
+            return
+        if self.path == "/slow":
+            time.sleep(3)
+        fails = self.path != "/slow" and (self.path == "/broken" or chance.random() * 100 < float(now))
+        self.send_response(500 if fails else 200)
+        self.send_header("X-Worker", NAME)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    do_POST = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+class Server(http.server.ThreadingHTTPServer):
+    def handle_error(self, *_):
+        pass  # HAProxy's checks end with a reset.
+
+
+server = Server(None, Handler, bind_and_activate=False)  # type: ignore[arg-type]
+server.socket.close()
+server.socket = socket.socket(fileno=3)
+server.serve_forever()

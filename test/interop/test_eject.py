@@ -1,0 +1,209 @@
+"""Servers that fail requests: what shoal says of them, and haproxy.eject."""
+import concurrent.futures
+import json
+import os
+import random
+import signal
+import threading
+import time
+
+from harness import HERE, POOL, PYTHON, check, free_port, hold_true, http_get, merged, test, toml_text, wait_until
+from reloads import ReloadedHAProxy
+
+NAMES = ("t1", "t2", "t3", "t4")
+EJECT = {"haproxy": {"eject": True}}
+
+
+class Traffic:
+    """So many requests a second, whatever becomes of the earlier ones. Keeps (time sent, status, worker)."""
+
+    def __init__(self, port, rate=40, paths=("/",), seconds=60):
+        self.answers, self._stop = [], threading.Event()
+        threading.Thread(target=self._run, args=(port, rate, paths, seconds), daemon=True).start()
+
+    def _run(self, port, rate, paths, seconds):
+        chance, due = random.Random(1), time.monotonic()
+        for _ in range(rate * seconds):
+            due = max(due + 1 / rate, time.monotonic())  # No burst after a pause of the machine.
+            if self._stop.wait(max(0, due - time.monotonic())):
+                return
+            threading.Thread(target=self._get, args=(port, chance.choice(paths)), daemon=True).start()
+
+    def _get(self, port, path):
+        sent = time.monotonic()
+        try:
+            status, headers, _ = http_get(port, path, timeout=20)
+        except (OSError, ValueError, IndexError):
+            status, headers = 0, {}
+        self.answers.append((sent, status, headers.get("x-worker")))
+
+    def wait(self, count):
+        """Until so many more have ended; those."""
+        before = len(self.answers)
+        wait_until(lambda: len(self.answers) >= before + count, 30, f"{count} answers")
+        return self.answers[before:]
+
+    def failed(self, since=0.0):
+        return [a for a in self.answers if a[0] >= since and a[1] != 200]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self._stop.set()
+
+
+class Cluster:
+    def __init__(self, scene, haproxy=None, more=EJECT, names=NAMES, pool=POOL, task=None):
+        self.scene, self.pool = scene, pool
+        self.haproxy = haproxy or scene.haproxy()
+        self.sidecar = scene.sidecar(self.haproxy, more=more)
+        worker = [PYTHON, os.path.join(HERE, "failing_worker.py")]
+        self.tasks = {name: scene.task(self.sidecar, name, more=merged(
+            {"task": {"backend": pool}, "worker": {"command": [*worker, name, scene.path(f"{name}.mode")]}}, task))
+            for name in names}
+        wait_until(lambda: self.serving() == len(names), 30, "all in rotation")
+
+    def set(self, mode, *names):
+        for name in names:
+            with open(self.scene.path("mode"), "w", encoding="ascii") as f:
+                f.write(str(mode))
+            os.replace(f.name, self.scene.path(f"{name}.mode"))
+
+    def serving(self):
+        return sum(s.in_rotation for s in self.haproxy.servers(self.pool) or [])
+
+    def wait_serving(self, count, timeout=15):
+        wait_until(lambda: self.serving() == count, timeout, f"{count} in rotation", every=0.05)
+
+    def traffic(self, **options):
+        return Traffic(self.haproxy.tcp_ports.get(self.pool, self.haproxy.http_port), **options)
+
+    def rows(self, asked=None):
+        listed = json.loads((asked or self.sidecar).command("servers", "-o", "json"))
+        return {row["node"]: row for row in listed["servers"]}
+
+
+def check_ejects(cluster, mode=100):
+    """t2 alone leaves, and no request fails after that."""
+    with cluster.traffic() as traffic:
+        traffic.wait(40)
+        cluster.set(mode, "t2")
+        cluster.wait_serving(3)
+        since = time.monotonic()
+        workers = {worker for sent, _, worker in traffic.wait(40) if sent > since}
+        check(workers == {"t1", "t3", "t4"} and not traffic.failed(since), f"{workers}, {traffic.failed(since)}")
+
+
+@test()
+def test_eject_lets_few_errors_through_and_brings_the_server_back(scene):
+    cluster = Cluster(scene)
+    with cluster.traffic() as traffic, concurrent.futures.ThreadPoolExecutor(8) as pool:
+        traffic.wait(80)
+        slow = [pool.submit(http_get, cluster.haproxy.http_port, "/slow", 20) for _ in range(8)]
+        cluster.set(100, "t2")
+        cluster.wait_serving(3)
+        hold_true(lambda: cluster.serving() == 3, 5, "t2 stays out", every=0.2)
+        check(all(one.result()[0] == 200 for one in slow), "a request in flight was cut")
+        cluster.tasks["t2"].command("health", "--ready")
+        check("held by an operator" not in cluster.sidecar.log.text(), "it is taken for an operator's")
+        cluster.set(0, "t2")
+        cluster.wait_serving(4)
+        check("t2" in {worker for _, _, worker in traffic.wait(20)}, "t2 gets no requests")
+        # Not the 10 of a quiet machine: this one may keep the sidecar waiting.
+        check(len(traffic.failed()) <= 30, f"{len(traffic.failed())} errors")
+        scene.say(f"one of four answers 500 at 40 requests a second: {len(traffic.failed())} errors")
+
+
+@test()
+def test_eject_finds_a_server_that_fails_a_third_and_one_that_hangs(scene):
+    cluster = Cluster(scene)
+    with cluster.traffic() as traffic:
+        traffic.wait(40)
+        took = []
+        for name, mode in (("t2", 30), ("t3", "hang")):
+            begun = time.monotonic()
+            cluster.set(mode, name)
+            cluster.haproxy.wait_out_of_rotation(name, timeout=25)
+            took.append(time.monotonic() - begun)
+        check(cluster.haproxy.in_rotation("t1") and cluster.haproxy.in_rotation("t4"), "a good one has left")
+        scene.say(f"fails 30 %: out after {took[0]:.1f} s; hangs: after {took[1]:.1f} s")
+
+
+@test()
+def test_eject_takes_nobody_out_when_all_fail_alike_or_one_url_is_broken(scene):
+    cluster = Cluster(scene)
+    with cluster.traffic(rate=80, paths=("/", "/", "/broken")) as traffic:
+        traffic.wait(240)
+        cluster.set(100, *NAMES)
+        traffic.wait(80)
+        cluster.set("hang", *NAMES)
+    hold_true(lambda: cluster.serving() == 4, 3, "all stay", every=0.2)
+    check("server ejected" not in cluster.sidecar.log.text(), "one was ejected")
+
+
+@test()
+def test_eject_keeps_to_the_floor_when_others_leave(scene):
+    cluster = Cluster(scene, names=NAMES[:3])
+    with cluster.traffic() as traffic:
+        traffic.wait(40)
+        cluster.set(100, "t2")
+        cluster.wait_serving(2)
+        cluster.set(100, "t3")
+        hold_true(lambda: cluster.serving() >= 2, 2, "two of three stay", every=0.1)
+        cluster.set(0, "t3")
+        for name in ("t1", "t3"):
+            check(cluster.tasks[name].stop() in (0, 143), f"{name} did not stop")
+        check(cluster.haproxy.in_rotation("t2"), "the last server is out")
+
+
+@test()
+def test_eject_outlives_a_reload_but_not_the_sidecar(scene):
+    haproxy = ReloadedHAProxy(scene, "-sf with -x").start()
+    cluster = Cluster(scene, haproxy)
+    check_ejects(cluster)
+    haproxy.reload()
+    cluster.wait_serving(3)
+    hold_true(lambda: not haproxy.in_rotation("t2"), 1, "t2 stays out", every=0.1)
+    cluster.sidecar.kill()
+    cluster.sidecar.start()
+    cluster.wait_serving(4, 30)
+    with cluster.traffic() as traffic:
+        traffic.wait(4)
+        haproxy.tell("clear counters all")
+        cluster.wait_serving(3)
+        check(cluster.tasks["t2"].stop() in (0, 143), "the ejected task did not stop")
+        check(not haproxy.in_rotation("t2") and cluster.serving() == 3, f"{haproxy.servers()}")
+
+
+@test()
+def test_eject_works_in_slots(scene):
+    check_ejects(Cluster(scene, scene.haproxy(balance="static-rr", slots=6)))
+
+
+@test()
+def test_eject_works_in_a_tcp_backend(scene):
+    check_ejects(Cluster(scene, scene.haproxy(tcp_pools=("db",)), pool="db"), "reset")
+
+
+@test()
+def test_eject_sees_errors_that_were_retried_and_is_set_by_backend_while_running(scene):
+    haproxy = scene.haproxy(pools=("other",), extra_backends=f"\nbackend {POOL} from shoal-http\n    retry-on 500\n"
+                            f"\nfrontend retried\n    bind 127.0.0.1:{(port := free_port())}\n"
+                            f"    default_backend {POOL}\n")
+    cluster = Cluster(scene, haproxy, more={"haproxy": {"backend": None, "default_backend": POOL}})
+
+    def set_eject(value):
+        with open(cluster.sidecar.config, "w", encoding="utf-8") as f:
+            f.write(toml_text({**cluster.sidecar.settings, f"haproxy.backend.{POOL}": {"eject": value}}))
+        cluster.sidecar.signal(signal.SIGHUP)
+
+    cluster.set(100, "t2")
+    with Traffic(port) as traffic:
+        traffic.wait(100)
+        check(cluster.serving() == 4, "ejection is on by default")
+        set_eject(True)
+        haproxy.wait_out_of_rotation("t2")
+        set_eject(False)
+        cluster.sidecar.log.wait_for("haproxy.eject is off now", 10)
+        cluster.wait_serving(4)

@@ -1,0 +1,109 @@
+#include "sidecar/ejector.h"
+
+#include <doctest/doctest.h>
+
+#include <map>
+
+#include "parts.h"
+
+namespace ejector_test {
+
+using namespace shoal;
+using namespace shoal::sidecar;
+
+struct Ejecting : ConnectedParts {
+  Ejecting() {
+    options.eject.by_default = true;
+    for (std::uint32_t host = 1; host <= 4; ++host) table[rows.emplace_back(add_serving(host))].traffic.on_added(now);
+  }
+  /// One letter a server, for each 200 ms: its two requests are good, fail, or hang; or it gets none.
+  void run(std::string_view fates, Duration time) {
+    for (const Instant end = now + time; now < end;) {
+      now += 200ms;
+      for (const std::uint32_t row : rows) {
+        haproxy::CountRow& counts = counters[row];
+        const char fate = is_ejected(row) ? '-' : fates[row];
+        counts.is_http = true;
+        counts.totals.started += fate == '-' ? 0 : 2;
+        if (fate != '-')
+          (fate == 'g' ? counts.totals.answered : fate == 'f' ? counts.totals.status_5xx : counts.in_flight) += 2;
+        table[row].traffic.on_counters(now, counts);
+      }
+      ejector.on_counters(now, rows, report);
+      floor.begin_pass();
+      ejector.begin_pass(now, report);
+    }
+  }
+  [[nodiscard]] bool is_ejected(std::uint32_t row) const { return table[row].ejection.is_active(); }
+  [[nodiscard]] Goal goal(std::uint32_t row) { return ejector.apply(now, row, goal_of(now, table[row], inputs)).goal; }
+
+  std::vector<std::uint32_t> rows;
+  std::map<std::uint32_t, haproxy::CountRow> counters;
+  Connects connects{16};
+  RemovalFloor floor{inputs, table, connects, schedule};
+  Ejector ejector{inputs, table, floor, schedule, backends, Rng(1)};
+};
+
+TEST_CASE_FIXTURE(Ejecting, "A failing server is out for a pause, and then wanted in rotation again") {
+  run("gggg", 5s);
+  run("gfgg", 600ms);
+  CHECK(goal(1) == Goal::kOut);
+  CHECK(goal(0) == Goal::kInRotation);
+  CHECK(ejection_reason(table[1].ejection) == "it failed 6 of 6 requests, its peers 0 of 18");
+  run("gggg", 13s);
+  CHECK(goal(1) == Goal::kInRotation);
+  CHECK(logged(EventKind::kEjectionEnded) == 1);
+  CHECK(ejector.ejections(table[1].backend_number) == 1);
+}
+
+TEST_CASE_FIXTURE(Ejecting, "A stalled server is ejected beside peers that answer, and only reported without them") {
+  run("gggg", 1s);
+  run("hhhh", 6s);
+  CHECK(logged(EventKind::kServerEjected) == 0);
+  CHECK(table[0].outlier.is_stalled());
+  run("hggg", 200ms);
+  CHECK(ejection_reason(table[0].ejection) == "it answered none of its last 62 requests, while its peers answered");
+}
+
+TEST_CASE_FIXTURE(Ejecting, "Failures need peers that do better at the same time") {
+  run("gggg", 5s);
+  run("f---", 10s);
+  run("ffff", 10s);
+  CHECK(logged(EventKind::kServerEjected) == 0);
+}
+
+TEST_CASE_FIXTURE(Ejecting, "Ejections stop at the floor, and end early when another server goes down") {
+  run("gggg", 5s);
+  run("fffg", 5s);
+  CHECK(logged(EventKind::kServerEjected) == 2);
+  haproxy::ServerRow down = shown_at(4);
+  down.op_state = 0;
+  table[3].observe(now, down);
+  for (const std::uint32_t row : {0, 1}) table[row].observe(now, shown_at(row + 1, 1, 0));
+  run("----", 1s);
+  CHECK(logged(EventKind::kEjectionEnded) == 1);
+}
+
+TEST_CASE_FIXTURE(Ejecting, "Where URLs are hashed, one server at most is out") {
+  backends.on_configuration("# pxname,svname,iid,cookie,mode,algo,\nshoal,BACKEND,3,,http,uri,\n", report);
+  run("fggg", 4s);
+  run("ffgg", 4s);
+  CHECK(logged(EventKind::kServerEjected) == 1);
+}
+
+TEST_CASE_FIXTURE(Ejecting, "An ejection ends with its task or the setting, and a dry run has none") {
+  run("ffgg", 5s);
+  REQUIRE(logged(EventKind::kServerEjected) == 2);
+  set_status(1, MemberStatus::kLeft);
+  CHECK(goal(0) == Goal::kAbsent);
+  CHECK(!is_ejected(0));
+  options.eject.exceptions.push_back(backend_named("shoal"));
+  run("-fgg", 2s);
+  CHECK(!is_ejected(1));
+  options.eject.by_default = false;
+  options.dry_run = true;
+  run("-fgg", 2s);
+  CHECK(!is_ejected(1));
+}
+
+}  // namespace ejector_test
