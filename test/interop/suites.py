@@ -1,8 +1,8 @@
 """Which interop tests run where. A subject is the name of a file of tests without `test_` and `.py`."""
 
 # Left to `test/run --all`, because they need large packages or other builds of shoal. Any other file is a main one.
-EXTRA = """background documents ecs etcd_compose examples image launchers look packaging page passed_socket services
-    upgrade worker_environment zoo""".split()
+EXTRA = """background chaos documents ecs etcd_compose examples image launchers look packaging page passed_socket
+    services upgrade worker_environment zoo""".split()
 # HAProxy's version has a say.
 OF_HAPROXY = """accept check churn config_advice config_file config_reading cookies documents dry_run external_check
     hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals reload reload_state renewal
@@ -36,7 +36,7 @@ SUITES = {
     "all": lambda test: True,
     "main": lambda test: subject(test) not in EXTRA,
     "extra": lambda test: subject(test) in EXTRA,
-    "haproxy": lambda test: subject(test) in OF_HAPROXY,
+    "haproxy": lambda test: subject(test) in OF_HAPROXY or "chaos_with_gossip" in test.__name__,
     "upgrade": lambda test: subject(test) == "upgrade",
     "release": lambda test: subject(test) in ("crash", "hardening", "image", "pid1"),
     "soak": lambda test: subject(test) in WITH_LONG_PROFILE,

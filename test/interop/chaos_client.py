@@ -1,0 +1,99 @@
+"""The chaos test's clients: a steady, seeded stream of requests for each backend through each proxy, with a ledger.
+
+    chaos_client.py LEDGER SEED SECONDS_AT_MOST BACKEND,... PROXY,...
+
+A request is sent when it is due, whether or not earlier ones have been answered. After SIGTERM no more are sent, and
+the program ends with the last answer.
+"""
+import asyncio
+import itertools
+import json
+import random
+import signal
+import sys
+import time
+
+PORT = 8080
+TIMEOUT = 45  # Above HAProxy's own.
+# (method, requests a second, the longest time that the worker takes)
+KINDS = (("GET", 14, 0), ("GET", 3, 1), ("POST", 3, 0), ("POST", 0.8, 9))
+IDLE = 1  # A connection is not used again after so long.
+STALL = 0.25  # A timer that is so late says that the machine has stalled.
+
+
+class Clients:
+    def __init__(self, ledger):
+        self._ledger = ledger
+        self._ids = itertools.count()
+        self._pending = set()
+        self._idle = {}  # By proxy: (since when, reader, writer).
+
+    def _write(self, **entry):
+        print(json.dumps(entry), file=self._ledger, flush=True)
+
+    async def _connection(self, proxy):
+        idle = self._idle.setdefault(proxy, [])
+        while idle:
+            since, reader, writer = idle.pop()
+            if time.monotonic() - since < IDLE:
+                return reader, writer
+            writer.close()
+        return await asyncio.open_connection(proxy, PORT)
+
+    async def _exchange(self, proxy, text, keeps_alive):
+        reader, writer = await (self._connection(proxy) if keeps_alive else asyncio.open_connection(proxy, PORT))
+        writer.write(text.encode())
+        first, *lines = (await reader.readuntil(b"\r\n\r\n")).decode().strip().split("\r\n")
+        status, headers = int(first.split()[1]), dict(line.split(": ", 1) for line in lines)
+        if keeps_alive and status == 200 and headers.get("connection") != "close":
+            self._idle[proxy].append((time.monotonic(), reader, writer))
+        else:
+            writer.close()
+        return status, headers
+
+    async def _request(self, proxy, backend, method, seconds, keeps_alive):
+        number, sent = str(next(self._ids)), time.monotonic()
+        body = "content-length: 4\r\n\r\nbody" if method == "POST" else "\r\n"
+        text = f"{method} /{number}/{seconds} HTTP/1.1\r\nhost: {backend}\r\n{body}"
+        try:
+            status, headers = await asyncio.wait_for(self._exchange(proxy, text, keeps_alive), TIMEOUT)
+        except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError):
+            status, headers = 0, {}
+        self._write(event="request", id=number, proxy=proxy, backend=backend, method=method, seconds=seconds, sent=sent,
+                    ended=time.monotonic(), status=status, task=headers.get("x-task"),
+                    retries=int(headers.get("x-retries", 0)))
+
+    async def _stream(self, rng, proxy, backend, kind):
+        method, rate, longest = kind
+        while True:
+            await asyncio.sleep(rng.uniform(0.5, 1.5) / rate)
+            # HAProxy reuses its connections to workers only for clients that reuse theirs.
+            seconds, keeps_alive = round(rng.uniform(0, longest), 2), rng.random() < 0.5
+            request = asyncio.create_task(self._request(proxy, backend, method, seconds, keeps_alive))
+            self._pending.add(request)
+            request.add_done_callback(self._pending.discard)
+
+    async def _watch_for_stalls(self):
+        while True:
+            due = time.monotonic() + 0.05
+            await asyncio.sleep(0.05)
+            if time.monotonic() - due > STALL:
+                self._write(event="stall", start=due, end=time.monotonic())
+
+    async def run(self, seed, seconds, backends, proxies):
+        stop, loop = asyncio.Event(), asyncio.get_running_loop()
+        loop.add_signal_handler(signal.SIGTERM, stop.set)
+        loop.call_later(seconds, stop.set)
+        watch = asyncio.create_task(self._watch_for_stalls())
+        streams = [asyncio.create_task(self._stream(random.Random(f"{seed}{stream}"), *stream))
+                   for stream in itertools.product(proxies, backends, KINDS)]
+        await stop.wait()
+        for stream in streams:
+            stream.cancel()
+        await asyncio.gather(*self._pending)
+        watch.cancel()
+
+
+if __name__ == "__main__":
+    with open(sys.argv[1], "w", encoding="ascii") as file:
+        asyncio.run(Clients(file).run(sys.argv[2], float(sys.argv[3]), sys.argv[4].split(","), sys.argv[5].split(",")))

@@ -1,0 +1,171 @@
+"""What the chaos test breaks: two proxies and the tasks of two backends, each on a host of its own.
+
+A host is a network namespace on a bridge in the test's own. All tasks have the same ports, and there are hardly more
+addresses than tasks, as in a small subnet. Settings are the defaults, and haproxy.cfg is the shipped one.
+"""
+import base64
+import os
+import signal
+import subprocess
+
+from harness import (HERE, KEY_TEXT, PYTHON, HAProxy, Shoal, accepts_tcp, check, children_of, merged, own_network,
+                     wait_until)
+from reloads import wait_for_master
+
+BACKENDS = ("web", "api")
+TASKS_PER_BACKEND = 4
+PROXY_ADDRESSES = ("10.77.0.1", "10.77.0.2")
+OWN_ADDRESS = "10.77.0.254"  # Of the clients and of etcd.
+ETCD_PORT = 2379
+TASK_ADDRESSES = tuple(f"10.77.0.{10 + i}" for i in range(len(BACKENDS) * TASKS_PER_BACKEND + 3))
+OTHER_CLUSTER = {"gossip": {"key": base64.b64encode(bytes(32)).decode()}}
+
+
+def ip(*lines, inside=()):
+    subprocess.run([*inside, "ip", "-batch", "-"], input="\n".join(lines) + "\n", text=True, check=True)
+
+
+class Host:
+    def __init__(self, scene, name, address):
+        self.address, self._port = address, f"to-{name}"
+        self._holder = scene.run("hosts", ["unshare", "--net", "sleep", "infinity"])
+        namespace = f"/proc/{self._holder.pid}/ns/net"
+        wait_until(lambda: os.readlink(namespace) != os.readlink("/proc/self/ns/net"), 10, "a network namespace")
+        self.inside = ["nsenter", f"--net={namespace}"]
+        # The hardware address goes with the IP address, so that no ARP cache hides the next host there.
+        mac = f"02:00:00:00:00:{int(address.rsplit('.', 1)[1]):02x}"
+        ip(f"link add {self._port} type veth peer name eth0 address {mac} netns {self._holder.pid}",
+           f"link set {self._port} master br0 up")
+        ip("link set lo up", f"address add {address}/24 dev eth0", "link set eth0 up", inside=self.inside)
+
+    def unplug(self):
+        ip(f"link set {self._port} nomaster")
+
+    def plug(self):
+        ip(f"link set {self._port} master br0")
+
+    def drop(self, table, *matches):
+        """Drops the packets that these nft expressions match, in and out, until `pass_again`."""
+        rules = "".join(f"{match} drop; " for match in matches)
+        chains = "".join(f"chain {hook} {{ type filter hook {hook} priority 0; {rules}}}; "
+                         for hook in ("input", "output"))
+        subprocess.run([*self.inside, "nft", f"table inet {table} {{ {chains}}}"], check=True)
+
+    def pass_again(self, table):
+        subprocess.run([*self.inside, "nft", f"delete table inet {table}"], check=True)
+
+    def remove(self):
+        ip(f"link del {self._port}")
+        self._holder.kill()
+
+
+class Proxy:
+    """HAProxy as master and worker, and its sidecar."""
+
+    def __init__(self, scene, name, address, binary, settings):
+        self.name, self.host = name, Host(scene, name, address)
+        self.haproxy = HAProxy(scene, name=f"{name}-haproxy", pools=BACKENDS)
+        with open(self.haproxy.config, encoding="utf-8") as f:
+            text = f.read().replace(f"bind 127.0.0.1:{self.haproxy.http_port}",
+                                    "bind :8080\n    http-after-response set-header x-retries %rc\n")
+        with open(self.haproxy.config, "w", encoding="utf-8") as f:
+            f.write(text)
+        self.haproxy.program = scene.run(self.haproxy.name,
+                                         [*self.host.inside, "haproxy", "-W", "-db", "-f", self.haproxy.config])
+        self.sidecar = Shoal(scene, name, merged({
+            "role": "sidecar",
+            "gossip": {"join": [other for other in PROXY_ADDRESSES if other != address], "key": KEY_TEXT},
+            "haproxy": {"socket": self.haproxy.socket, "backend": BACKENDS[0],
+                        "state_file": scene.path(f"{name}.pool")},
+            "log": {"format": "json"}}, settings), inside=self.host.inside)
+        self.sidecar.binary = binary
+        self.sidecar.start()
+
+    def in_rotation(self, backend):
+        return [server.name for server in self.haproxy.servers(backend) or [] if server.in_rotation]
+
+    def reload(self):
+        wait_for_master(self.haproxy.pid)
+        self.haproxy.program.signal(signal.SIGUSR2)
+
+
+class Task:
+    def __init__(self, scene, name, backend, address, binary, settings, seconds_to_start):
+        self.name, self.backend, self.host = name, backend, Host(scene, name, address)
+        self.shoal = Shoal(scene, name, merged({
+            "role": "task", "node": {"name": name}, "gossip": {"join": PROXY_ADDRESSES, "key": KEY_TEXT},
+            "task": {"backend": backend, "listen": "0.0.0.0:8000"},
+            "worker": {"command": [PYTHON, "-S", os.path.join(HERE, "chaos_worker.py"), name,
+                                   scene.path("workers.ledger"), str(seconds_to_start)]},
+            "log": {"format": "json"}}, settings), inside=self.host.inside)
+        self.shoal.binary = binary
+        self.shoal.start()
+
+    def workers(self):
+        return children_of(self.shoal.pid)
+
+    def signal_workers(self, number):
+        for pid in self.workers():
+            os.kill(pid, number)
+
+    def kill(self):
+        self.shoal.signal(signal.SIGSTOP)  # So that it sees no worker die.
+        self.signal_workers(signal.SIGKILL)
+        self.shoal.kill()
+
+
+def start_etcd(scene):
+    """The settings of a shoal that uses it instead of gossip."""
+    url = f"http://{OWN_ADDRESS}:{ETCD_PORT}"
+    scene.run("etcd", ["etcd", "--data-dir", scene.path("etcd.data"), "--listen-client-urls", url,
+                       "--advertise-client-urls", url], env={"PATH": os.environ["PATH"], "GOMAXPROCS": "2"})
+    wait_until(lambda: accepts_tcp(f"{OWN_ADDRESS}:{ETCD_PORT}"), 30, "etcd's port")
+    return {"gossip": {"enabled": False}, "etcd": {"endpoints": [url], "value": "json"}}
+
+
+class Cluster:
+    def __init__(self, scene, ledger, binary, sidecar_settings, uses_etcd):
+        own_network()
+        ip("link add br0 type bridge", "link set br0 address 02:00:00:00:00:fe up",
+           f"address add {OWN_ADDRESS}/24 dev br0")
+        self._scene, self._ledger, self._binary = scene, ledger, binary
+        self._started = 0
+        self._settings, self._other_cluster = {}, OTHER_CLUSTER
+        if uses_etcd:
+            self._settings = start_etcd(scene)
+            self._other_cluster = merged(self._settings, {"etcd": {"prefix": "/other/"}})
+        self.free_addresses = list(TASK_ADDRESSES)  # The one that was given up last stands last.
+        self.proxies = [Proxy(scene, f"proxy{i}", address, binary, merged(self._settings, sidecar_settings))
+                        for i, address in enumerate(PROXY_ADDRESSES, 1)]
+        self.tasks = []
+        for backend in BACKENDS * TASKS_PER_BACKEND:
+            self.start_task(backend)
+        wait_until(self.is_whole, 60, "all tasks in rotation", every=0.1)
+
+    def start_task(self, backend, seconds_to_start=0, is_stranger=False):
+        """At the address that was given up last. A stranger belongs to another cluster."""
+        self._started += 1
+        name, address = f"{'stranger' if is_stranger else backend}{self._started}", self.free_addresses.pop()
+        self._ledger.task_started(name, None if is_stranger else backend, address)
+        settings = self._other_cluster if is_stranger else self._settings
+        task = Task(self._scene, name, backend, address, self._binary, settings, seconds_to_start)
+        if not is_stranger:
+            self.tasks.append(task)
+        return task
+
+    def remove_task(self, task):
+        check(not task.shoal.running(), f"{task.name} still runs")
+        task.host.remove()
+        if task in self.tasks:
+            self.tasks.remove(task)
+        self.free_addresses.append(task.host.address)
+
+    def serves(self, task):
+        """In every proxy that has a sidecar."""
+        return all(any(f"{task.name}-" in name for name in proxy.in_rotation(task.backend))
+                   for proxy in self.proxies if proxy.sidecar.running())
+
+    def is_whole(self):
+        """Each proxy has the living tasks in rotation, and no others."""
+        counts = {len(proxy.in_rotation(backend)) for proxy in self.proxies for backend in BACKENDS}
+        return counts == {TASKS_PER_BACKEND} and all(map(self.serves, self.tasks))

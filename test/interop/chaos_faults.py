@@ -1,0 +1,245 @@
+"""The faults of the chaos test, and their seeded schedule: three run at a time.
+
+A fault is a generator. It yields the seconds that it wants to wait, and writes into the ledger what it does and when.
+"""
+import contextlib
+import random
+import signal
+import time
+
+from chaos_cluster import BACKENDS, ETCD_PORT, Task
+from harness import check
+
+AT_A_TIME = 3
+TASKS_AT_A_TIME = 2  # Of one backend: half of it stays sound.
+GOSSIP_AND_ETCD = ("meta l4proto udp", *(f"tcp {side} {{ 7946-7999, {ETCD_PORT} }}" for side in ("sport", "dport")))
+
+
+def until(condition, seconds, what):
+    end = time.monotonic() + seconds
+    while not condition():
+        check(time.monotonic() < end, f"not within {seconds} s: {what}")
+        yield 0.2
+
+
+class Faults:
+    def __init__(self, cluster, ledger, seed):
+        self._cluster, self._ledger, self._rng = cluster, ledger, random.Random(seed)
+        self._busy = []  # The tasks and sidecars that a fault has to itself.
+
+    # --- steps
+
+    def _pause(self, least, most):
+        yield self._rng.uniform(least, most)
+
+    @contextlib.contextmanager
+    def _claim(self, part):
+        self._busy.append(part)
+        yield part
+        self._busy.remove(part)
+
+    def _free_tasks(self, backend):
+        busy = [part for part in self._busy if isinstance(part, Task) and part.backend == backend]
+        free = [task for task in self._cluster.tasks if task.backend == backend and task not in busy]
+        return free if len(busy) < TASKS_AT_A_TIME else []
+
+    def _free_proxies(self):
+        return [proxy for proxy in self._cluster.proxies if proxy not in self._busy]
+
+    def _end(self, task, how):
+        if how == "stop":
+            with self._ledger.fault("stop", task):
+                task.shoal.signal(signal.SIGTERM)
+                yield from until(lambda: not task.shoal.running(), 40, f"the end of {task.name}")
+        else:
+            with self._ledger.fault(how, task):
+                if how == "vanish":
+                    task.host.unplug()
+                task.kill()
+        self._ledger.task_ended(task.name)
+        if how == "kill":
+            yield from self._pause(0, 2)  # The host refuses connections.
+        self._cluster.remove_task(task)
+
+    def _start(self, backend):
+        task = self._cluster.start_task(backend, self._rng.choice((0, 0, 2, 5)))
+        with self._claim(task), self._ledger.fault("start", task):
+            yield from until(lambda: self._cluster.serves(task), 90, f"{task.name} in rotation")
+
+    def _start_in_place_of(self, old):
+        """The claim on the old task goes over to the new one."""
+        self._busy.remove(old)
+        yield from self._start(old.backend)
+        self._busy.append(old)
+
+    @contextlib.contextmanager
+    def _sidecar_away(self, proxy):
+        with self._ledger.fault("sidecar away", proxy=proxy):
+            proxy.sidecar.kill()
+            yield
+            proxy.sidecar.start()
+
+    def _reload(self, proxy):
+        with self._ledger.fault("reload", proxy=proxy):
+            proxy.reload()
+            yield 0.5
+
+    def _replace(self, task, how):
+        yield from self._end(task, how)
+        yield from self._pause(0, 5)
+        yield from self._start_in_place_of(task)
+
+    # --- faults: each is given what its parameters name, and has that to itself
+
+    def stop(self, task):
+        yield from self._replace(task, "stop")
+
+    def kill(self, task):
+        yield from self._replace(task, "kill")
+
+    def vanish(self, task):
+        yield from self._replace(task, "vanish")
+
+    def renew(self, task):
+        with self._ledger.fault("renew", task):
+            old = set(task.workers())
+            task.shoal.signal(signal.SIGHUP)
+            yield from until(lambda: not old & set(task.workers()) and self._cluster.serves(task), 90,
+                             f"a new worker in {task.name}")
+
+    def _recover(self, task):
+        with self._ledger.fault("recovery", task):
+            yield from until(lambda: self._cluster.serves(task), 150, f"{task.name} in rotation again")
+
+    def silence(self, task):
+        with self._ledger.fault("silent", task):
+            task.host.unplug()
+            yield from self._pause(5, 12)
+            task.host.plug()
+        yield from self._recover(task)
+
+    def freeze_worker(self, task):
+        with self._ledger.fault("frozen worker", task):
+            task.signal_workers(signal.SIGSTOP)
+            yield from self._pause(5, 8)
+            task.signal_workers(signal.SIGCONT)
+        yield from self._recover(task)
+
+    def freeze_task(self, task):
+        with self._ledger.fault("frozen task", task):
+            task.shoal.signal(signal.SIGSTOP)
+            task.signal_workers(signal.SIGSTOP)
+            yield from self._pause(1, 8)
+            task.signal_workers(signal.SIGCONT)
+            task.shoal.signal(signal.SIGCONT)
+        yield from self._recover(task)
+
+    def answer_500(self, task):
+        with self._ledger.fault("500", task):
+            task.signal_workers(signal.SIGUSR1)
+            yield from self._pause(9, 12)
+            task.signal_workers(signal.SIGUSR2)
+        yield from self._recover(task)
+
+    def partition(self, task):
+        proxy = self._rng.choice(self._cluster.proxies)
+        with self._ledger.fault("partition", task, proxy):
+            task.host.drop("partition", f"ip saddr {proxy.host.address}", f"ip daddr {proxy.host.address}")
+            yield from self._pause(5, 12)
+            task.host.pass_again("partition")
+        yield from self._recover(task)
+
+    def cut_gossip(self, proxy):
+        with self._ledger.fault("gossip cut", proxy=proxy):
+            proxy.host.drop("gossip", *GOSSIP_AND_ETCD)
+            yield from self._pause(8, 20)
+            proxy.host.pass_again("gossip")
+
+    def reload(self):
+        yield from self._reload(self._rng.choice(self._cluster.proxies))
+        yield from self._pause(0, 3)
+
+    def restart_sidecar(self, proxy):
+        with self._sidecar_away(proxy):
+            yield from self._pause(0, 6)
+        yield from self._pause(0, 3)
+
+    # Sequences that chance alone would seldom make.
+
+    def stop_after_reload_and_restart(self, task, proxy):
+        yield from self._reload(proxy)
+        with self._sidecar_away(proxy):
+            yield 0
+        yield from self._pause(0.3, 1)
+        yield from self._replace(task, "stop")
+
+    def stop_while_sidecar_is_away(self, task, proxy):
+        with self._sidecar_away(proxy):
+            yield from self._pause(0, 10)
+            yield from self._end(task, "stop")
+        yield from self._start_in_place_of(task)
+
+    def reuse_address_while_sidecar_is_away(self, task, other, proxy):
+        """`other` is of the other backend."""
+        yield from self._end(other, "kill")
+        with self._sidecar_away(proxy):
+            yield from self._end(task, self._rng.choice(("kill", "vanish")))
+            starting = self._start_in_place_of(other)
+            yield next(starting, 0)
+            yield from self._pause(0, 3)
+        yield from starting
+        yield from self._pause(5, 8)
+        yield from self._start_in_place_of(task)
+
+    def stranger_takes_address(self, task):
+        yield from self._end(task, self._rng.choice(("kill", "vanish", "vanish")))
+        address = self._cluster.free_addresses.pop()
+        yield from self._pause(0, 5)
+        self._cluster.free_addresses.append(address)
+        stranger = self._cluster.start_task(task.backend, is_stranger=True)
+        yield from self._start_in_place_of(task)
+        yield from self._pause(5, 10)
+        stranger.kill()
+        self._cluster.remove_task(stranger)
+
+    ALL = (stop, kill, vanish, renew, silence, freeze_worker, freeze_task, answer_500, partition, cut_gossip, reload,
+           reload, restart_sidecar, stop_after_reload_and_restart, stop_while_sidecar_is_away,
+           reuse_address_while_sidecar_is_away, stranger_takes_address)
+
+    # --- the schedule
+
+    def _begin(self, fault):
+        """None while what the fault needs is not free."""
+        backend, other_backend = self._rng.sample(BACKENDS, 2)
+        free = {"task": self._free_tasks(backend), "other": self._free_tasks(other_backend),
+                "proxy": self._free_proxies()}
+        needs = fault.__code__.co_varnames[1:fault.__code__.co_argcount]
+        if not all(free[need] for need in needs):
+            return None
+        parts = {need: self._rng.choice(free[need]) for need in needs}
+
+        def run():
+            with contextlib.ExitStack() as claims:
+                for part in parts.values():
+                    claims.enter_context(self._claim(part))
+                yield from fault(self, **parts)
+        return run()
+
+    def run(self, seconds, faults=ALL):
+        """Deals the faults like cards, so that each has its turn. Returns when the last one is over."""
+        end, deck, running = time.monotonic() + seconds, [], {}  # Of each running fault: when it goes on.
+        while running or time.monotonic() < end:
+            deck = deck or self._rng.sample(faults, len(faults))
+            if len(running) < AT_A_TIME and time.monotonic() < end:
+                for fault in deck:
+                    if begun := self._begin(fault):
+                        deck.remove(fault)
+                        running[begun] = 0
+                        break
+            for fault, due in list(running.items()):
+                if time.monotonic() >= due:
+                    wait = next(fault, None)
+                    running[fault] = time.monotonic() + (wait or 0)
+                    if wait is None:
+                        del running[fault]
+            time.sleep(0.05)

@@ -1,0 +1,245 @@
+"""The chaos test's ledger and its judge. The entries are the clients', the workers' and the faults'; none is shoal's.
+
+    chaos_ledger.py FOLDER      judges again what a failed test has left with SHOAL_TEST_KEEP=1
+
+Times are of the machine's monotonic clock, and printed as shoal logs them. Each exemption stands beside its rule.
+"""
+import collections
+import contextlib
+import dataclasses
+import json
+import math
+import os
+import sys
+import time
+
+# The manual's bounds (docs/failures.md), in seconds.
+NOTICE = 3       # A running sidecar needs so long to learn that an address has lost its task.
+NO_NEW_REQUEST = 2
+ANSWERED = 5
+EJECTED = 5
+SLACK = 1        # For a busy machine.
+CONNECT_TIMEOUT = 1
+
+UNREACHABLE = ("vanish", "silent", "partition")
+FROZEN = ("frozen worker", "frozen task")
+BLIND = ("sidecar away", "gossip cut", "stall")
+BROKEN = (*UNREACHABLE, *FROZEN, "kill")
+
+WRONG_SERVICE = "reached another service"
+CUT = "was cut by a stop"
+NOT_EJECTED = "went to a server that was known to fail"
+SILENT_HOST = "waited for a silent host"
+FAILED = "failed"
+
+
+@dataclasses.dataclass
+class Fault:
+    kind: str
+    task: str
+    backend: str
+    proxy: str  # Its address; None = all.
+    start: float
+    end: float = math.inf
+
+    def overlaps(self, start, end):
+        return self.start <= end and start <= self.end
+
+    def concerns(self, request):
+        return self.proxy in (None, request.proxy) and self.backend in (None, request.backend)
+
+
+@dataclasses.dataclass
+class Life:
+    backend: str  # None = of another cluster.
+    address: str
+    start: float
+    end: float = math.inf
+
+
+@dataclasses.dataclass
+class Request:
+    id: str
+    proxy: str
+    backend: str
+    method: str
+    seconds: float  # That its worker is asked to take.
+    sent: float
+    ended: float
+    status: int     # 0 = no answer.
+    task: str       # That has answered.
+    retries: int
+    received_by: list = dataclasses.field(default_factory=list)
+    cut_by: list = dataclasses.field(default_factory=list)
+
+    @property
+    def delay(self):
+        return self.ended - self.sent - self.seconds
+
+
+def entries_of(folder, name):
+    with open(os.path.join(folder, name), encoding="ascii") as f:
+        return [json.loads(line) for line in f]
+
+
+class Ledger:
+    def __init__(self):
+        self.faults, self.lives, self.requests = [], {}, []
+        self._to_unix_time = time.time() - time.monotonic()
+
+    def task_started(self, name, backend, address):
+        self.lives[name] = Life(backend, address, time.monotonic())
+
+    def task_ended(self, name):
+        self.lives[name].end = time.monotonic()
+
+    @contextlib.contextmanager
+    def fault(self, kind, task=None, proxy=None):
+        fault = Fault(kind, task and task.name, task and task.backend, proxy and proxy.host.address, time.monotonic())
+        self.faults.append(fault)
+        yield
+        fault.end = time.monotonic()
+
+    def save(self, folder):
+        with open(os.path.join(folder, "faults.ledger"), "w", encoding="ascii") as f:
+            json.dump([self.faults, self.lives], f, default=dataclasses.asdict)
+
+    @classmethod
+    def load(cls, folder):
+        """With the entries of the clients and the workers."""
+        ledger, requests = cls(), {}
+        faults, lives = entries_of(folder, "faults.ledger")[0]
+        ledger.faults = [Fault(**fault) for fault in faults]
+        ledger.lives = {name: Life(**life) for name, life in lives.items()}
+        for entry in entries_of(folder, "clients.ledger"):
+            if entry.pop("event") == "stall":
+                ledger.faults.append(Fault("stall", None, None, None, **entry))
+            else:
+                requests[entry["id"]] = Request(**entry)
+        for entry in entries_of(folder, "workers.ledger"):
+            request = requests[entry["id"]]
+            (request.cut_by if entry["event"] == "cut" else request.received_by).append(entry["task"])
+        ledger.requests = sorted(requests.values(), key=lambda request: request.sent)
+        return ledger
+
+    def _clock(self, moment):
+        if moment == math.inf:
+            return "the end"
+        unix_time = moment + self._to_unix_time
+        return time.strftime("%H:%M:%S", time.gmtime(unix_time)) + f".{int(unix_time % 1 * 100):02}"
+
+    def _describe(self, request):
+        """The request, and the faults around it."""
+        around = [f"    {self._clock(fault.start)} to {self._clock(fault.end)}: {fault.kind} " +
+                  (f"{fault.task} at {self.lives[fault.task].address} " if fault.task else "") + (fault.proxy or "")
+                  for fault in self.faults
+                  if fault.overlaps(request.sent - 15, request.ended) and fault.concerns(request)]
+        reached = [f"{name} at {self.lives[name].address}" for name in request.received_by]
+        return [f"  {request.method} for {request.backend} through {request.proxy}, sent {self._clock(request.sent)}, "
+                f"status {request.status} at {self._clock(request.ended)} after {request.retries} retries; reached "
+                f"{', '.join(reached) or 'no worker'}", *around]
+
+    def report(self, breaches):
+        """A line for each rule, then the first request of each burst."""
+        lines = ["; ".join(f"{len(requests)} times a request {what}" for what, requests in breaches.items())]
+        for what, requests in breaches.items():
+            bursts = [request for before, request in zip([None, *requests], requests)
+                      if before is None or request.sent - before.sent > 5]
+            lines += [f"{what}, {len(bursts)} bursts:", *(line for each in bursts[:4] for line in self._describe(each))]
+        return "\n".join(lines)
+
+
+class Judge:
+    """`answered`: the time within which this HAProxy repeats a request that a silent host has."""
+
+    def __init__(self, ledger, answered=ANSWERED):
+        self._ledger, self._answered = ledger, answered
+
+    def _faults(self, request, kinds, start, end):
+        return [fault for fault in self._ledger.faults
+                if fault.overlaps(start, end) and fault.kind in kinds and fault.concerns(request)]
+
+    def _is_blind(self, request, seconds):
+        """The sidecar was not there or heard nobody, or the machine stood still, in the time before the request."""
+        return bool(self._faults(request, BLIND, request.sent - seconds, request.sent))
+
+    def _had_time_to_notice(self, request, since):
+        """The sidecar has run, undisturbed, for long enough at a stretch."""
+        pauses = sorted(self._faults(request, BLIND, since, request.sent), key=lambda fault: fault.start)
+        for pause in pauses:
+            if pause.start - since >= NOTICE + SLACK:
+                return True
+            since = max(since, pause.end)
+        return request.sent - since >= NOTICE + SLACK
+
+    def _strangers_reached(self, request):
+        return [name for name in request.received_by if self._ledger.lives[name].backend != request.backend]
+
+    def reached_another_service(self, request):
+        """Exempt: the window that the manual states. HAProxy alone cannot tell who accepts at an address."""
+        lives = self._ledger.lives
+        for newcomer in map(lives.get, self._strangers_reached(request)):
+            ends = [life.end for life in lives.values() if life.address == newcomer.address and
+                    life.backend == request.backend and life.start < newcomer.start]
+            if not ends or self._had_time_to_notice(request, max(ends)):
+                return True
+        return False
+
+    def was_cut_by_a_stop(self, request):
+        """Exempt: a request that HAProxy had given up before, because the host did not answer."""
+        lost = [fault.task for fault in self._faults(request, UNREACHABLE, request.sent, request.ended)]
+        return any(task not in lost for task in request.cut_by)
+
+    def went_to_a_failing_server(self, request):
+        """No exemption for the floor: half of the backend is sound at any time."""
+        since = request.sent - EJECTED - SLACK
+        return any(fault.task in request.received_by and fault.start < since and
+                   not self._faults(request, ("sidecar away", "stall"), since, request.sent)
+                   for fault in self._faults(request, ("500", "frozen worker"), request.sent, request.sent))
+
+    def waited_for_a_silent_host(self, request):
+        """Exempt: a request that a frozen or starting worker has, which its host acknowledges and keeps alive."""
+        if request.method != "GET" or request.delay < CONNECT_TIMEOUT or self._strangers_reached(request):
+            return False
+        if self._faults(request, (*FROZEN, "stall"), request.sent, request.ended) or self._is_unfilled(request):
+            return False
+        if not self._faults(request, UNREACHABLE, request.sent - 60, request.ended):
+            return False
+        cuts = [fault for fault in self._faults(request, UNREACHABLE, request.sent - 60, request.ended)
+                if fault.start > request.sent - NO_NEW_REQUEST - SLACK]
+        if not cuts:
+            return request.retries > 0 and not self._is_blind(request, NOTICE + SLACK)
+        return request.ended - max(request.sent, *(fault.start for fault in cuts)) > self._answered + SLACK
+
+    def _is_unfilled(self, request):
+        """HAProxy was reloaded while its sidecar was away: it has no servers until that is back."""
+        return any(self._faults(request, ("reload",), away.start - SLACK, min(away.end + NOTICE, request.ended))
+                   for away in self._faults(request, ("sidecar away",), request.sent - NOTICE - SLACK, request.ended))
+
+    def failed(self, request):
+        """Exempt: the worker's own 500; a request that cannot be repeated and met a broken task."""
+        if request.status == 200 or (request.status == 500 and request.task) or self._is_unfilled(request):
+            return False
+        if request.cut_by or self._strangers_reached(request):
+            return False  # Other rules judge these.
+        if request.method == "GET":
+            return True
+        broken = self._faults(request, BROKEN, request.sent - NO_NEW_REQUEST - SLACK, request.ended)
+        return not any(fault.task in request.received_by or not request.received_by for fault in broken)
+
+    def breaches(self):
+        """{what happened: the requests that it happened to}"""
+        rules = {WRONG_SERVICE: self.reached_another_service, CUT: self.was_cut_by_a_stop,
+                 NOT_EJECTED: self.went_to_a_failing_server, SILENT_HOST: self.waited_for_a_silent_host,
+                 FAILED: self.failed}
+        found = collections.defaultdict(list)
+        for request in self._ledger.requests:
+            for name, is_broken in rules.items():
+                if is_broken(request):
+                    found[name].append(request)
+        return dict(found)
+
+
+if __name__ == "__main__":
+    kept = Ledger.load(sys.argv[1])
+    print(kept.report(Judge(kept).breaches()))

@@ -1,0 +1,99 @@
+"""Real programs on hosts of their own, under load, with three faults at a time. chaos_ledger.py has the rules."""
+import os
+
+from chaos_cluster import BACKENDS, PROXY_ADDRESSES, Cluster
+from chaos_faults import Faults
+from chaos_ledger import CUT, FAILED, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Fault, Judge, Ledger, Life, Request
+from harness import HERE, PYTHON, SHOAL, Skip, check, need_namespaces, test, wait_until
+
+SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
+SEED = os.environ.get("SHOAL_TEST_SEED", "1")
+TO_SETTLE = 300  # The longest that the start, the last faults and the last requests take.
+
+
+def run_chaos(scene, binary, sidecar_settings, seconds, faults=Faults.ALL, uses_etcd=False):
+    need_namespaces("--net")
+    ledger = Ledger()
+    cluster = Cluster(scene, ledger, binary, sidecar_settings, uses_etcd)
+    clients = scene.run("clients", [PYTHON, "-S", os.path.join(HERE, "chaos_client.py"), scene.path("clients.ledger"),
+                                    SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES)])
+    try:
+        Faults(cluster, ledger, SEED).run(seconds, faults)
+    finally:
+        ledger.save(scene.dir)
+        check(clients.stop(60) == 0, f"the clients: {clients.log.tail()}")
+    return cluster, Ledger.load(scene.dir)
+
+
+def check_promises(scene, seconds, uses_etcd):
+    cluster, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": True}} if os.environ.get("EJ") else {}, seconds,
+                                uses_etcd=uses_etcd)
+    served = sum(request.status == 200 for request in ledger.requests)
+    stalled = sum(fault.end - fault.start for fault in ledger.faults if fault.kind == "stall")
+    scene.say(f"seed {SEED}: {len(ledger.lives)} tasks, {len(ledger.faults)} faults; {served} of "
+              f"{len(ledger.requests)} requests served; the machine stalled for {stalled:.1f} s")
+    breaches = Judge(ledger).breaches()
+    check(not breaches, ledger.report(breaches))
+    check(served > 40 * seconds and served > 0.9 * len(ledger.requests), "too few requests were served")
+    wait_until(cluster.is_whole, 60, "the living tasks in rotation, and no others", every=0.2)
+
+
+@test(seconds=SECONDS + TO_SETTLE)
+def test_chaos_with_gossip_breaks_no_promise(scene):
+    check_promises(scene, SECONDS, uses_etcd=False)
+
+
+@test(seconds=SECONDS / 2 + TO_SETTLE)
+def test_chaos_with_etcd_breaks_no_promise(scene):
+    check_promises(scene, SECONDS / 2, uses_etcd=True)
+
+
+@test(seconds=60 + TO_SETTLE)
+def test_chaos_finds_the_faults_of_a81b911(scene):
+    if not os.environ.get("SHOAL_TEST_RELEASED"):
+        raise Skip("SHOAL_TEST_RELEASED is not set")
+    released = os.path.join(os.environ["SHOAL_TEST_RELEASED"], "a81b911", "shoal")
+    # Those that it is known to fail at, so that each has several turns in a short run.
+    faults = (Faults.stranger_takes_address, Faults.reuse_address_while_sidecar_is_away, Faults.renew,
+              Faults.stop_after_reload_and_restart, Faults.answer_500)
+    _, ledger = run_chaos(scene, released, {}, 60, faults)
+    found = Judge(ledger).breaches()
+    scene.say(ledger.report(found).partition("\n")[0])
+    check({WRONG_SERVICE, CUT, NOT_EJECTED} <= set(found), f"only found: {list(found)}")
+
+
+@test(seconds=10)
+def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_):
+    def verdict(*faults, **fields):
+        """Of one request at second 100. `api` has had the address of `old` since second 91."""
+        ledger = Ledger()
+        ledger.lives = {"old": Life("web", "a", 0, 90), "api": Life("api", "a", 91), "web": Life("web", "b", 0)}
+        ledger.faults = [Fault(kind, task, task and "web", *rest) for kind, task, *rest in faults]
+        ledger.requests = [Request(**{"id": "1", "proxy": "p", "backend": "web", "method": "GET", "seconds": 0,
+                                      "sent": 100, "ended": 100.1, "status": 200, "task": "web", "retries": 0,
+                                      "received_by": ["web"], **fields})]
+        return list(Judge(ledger).breaches())
+
+    lost = {"method": "POST", "status": 502, "task": None}
+    cases = [
+        ([], verdict()),
+        ([WRONG_SERVICE], verdict(received_by=["api"])),
+        ([], verdict(("sidecar away", None, "p", 89, 99), received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("sidecar away", None, "p", 89, 93), received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("sidecar away", None, "p", 97, 105), received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("sidecar away", None, "other proxy", 89, 99), received_by=["api"])),
+        ([CUT], verdict(cut_by=["web"], **lost)),
+        ([CUT], verdict(("sidecar away", None, "p", 89, 105), cut_by=["web"])),
+        ([], verdict(("silent", "web", None, 100.05, 105), cut_by=["web"], **lost)),
+        ([NOT_EJECTED], verdict(("500", "web", None, 90, 105), status=500)),
+        ([], verdict(("500", "web", None, 99, 105), status=500)),
+        ([SILENT_HOST], verdict(("silent", "old", None, 100, 130), ended=110, retries=1)),
+        ([], verdict(("silent", "old", None, 100, 130), ended=104, retries=1)),
+        ([SILENT_HOST], verdict(("silent", "old", None, 94, 130), ended=101.1, retries=1)),
+        ([FAILED], verdict(**lost)),
+        ([FAILED], verdict(("kill", "old", None, 100, 100), **lost)),
+        ([], verdict(("kill", "web", None, 100, 100), **lost)),
+        ([FAILED], verdict(("kill", "web", None, 100, 100), status=502, task=None)),
+    ]
+    for number, (expected, found) in enumerate(cases, 1):
+        check(found == expected, f"case {number}: {found} instead of {expected}")
