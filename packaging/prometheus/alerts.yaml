@@ -65,7 +65,9 @@ groups:
   - name: shoal-task
     rules:
       - alert: ShoalTaskNotServed
-        expr: shoal_task_proxies_in_rotation == 0 and on (instance) shoal_worker_up == 1
+        expr: >-
+          shoal_task_proxies_in_rotation == 0 and on (instance) shoal_worker_up == 1
+          unless on (instance) (shoal_task_out_by_hand == 1 or shoal_task_state{state="draining"} == 1)
         for: 2m
         labels: {severity: warning}
         annotations:

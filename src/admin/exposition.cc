@@ -2,7 +2,7 @@
 
 #include <cstdio>
 
-#include "base/utf8.h"
+#include "base/safe_text.h"
 
 namespace shoal::admin {
 namespace {
@@ -15,18 +15,9 @@ std::string in_seconds(Duration d) {
 
 void put_value(std::string& out, std::string_view value) {
   while (!value.empty()) {
-    const std::size_t size = utf8_size(value);
-    const std::string_view unit = value.substr(0, size == 0 ? 1 : size);
-    if (unit == "\\") {
-      out += "\\\\";
-    } else if (unit == "\"") {
-      out += "\\\"";
-    } else if (unit == "\n") {
-      out += "\\n";
-    } else {
-      out += size == 0 ? std::string_view("?") : unit;
-    }
-    value.remove_prefix(unit.size());
+    const Character c = take_character(value);
+    if (c.code == '\\' || c.code == '"') out += '\\';
+    out += c.code == '\n' ? "\\n" : c.is_safe ? c.bytes : "?";
   }
 }
 

@@ -1,10 +1,17 @@
 #include "admin/findings.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "admin/json_fields.h"
 
 namespace shoal::admin {
+
+Finding intended_finding(std::string about, std::string seen, std::string matters) {
+  Finding out{std::move(about), std::move(seen), std::move(matters), "", kInfo};
+  out.intended = true;
+  return out;
+}
 
 bool has_finding(const std::vector<Finding>& findings, const Finding& finding) {
   return std::any_of(findings.begin(), findings.end(), [&](const Finding& other) {

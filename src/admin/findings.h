@@ -12,7 +12,7 @@ namespace shoal::admin {
 // Severities.
 inline constexpr const char* kError = "error";  // Requests are lost or misrouted, now or at the next ordinary event.
 inline constexpr const char* kWarning = "warning";
-inline constexpr const char* kInfo = "info";  // Something was not checked.
+inline constexpr const char* kInfo = "info";  // Something was not checked, or is `intended`.
 
 /// A backend that has tasks, or that the settings name.
 struct BackendSetup {
@@ -52,6 +52,7 @@ struct Finding {
   std::string node{};  // The shoal that says it; empty: `shoal doctor` has found it by itself.
   /// Where a sidecar cannot read HAProxy's configuration: for `shoal doctor`, which may have more rights.
   std::optional<SidecarSetup> setup{};
+  bool intended = false;  // An operator has asked for it: a drain, a stop.
 };
 
 template <typename V>
@@ -89,7 +90,11 @@ void visit(V& v, Finding& x) {
   v("severity", x.severity);
   v("backend", x.backend);
   v("setup", x.setup);
+  v("intended", x.intended);
 }
+
+/// A state that an operator has asked for: shown, and no fault.
+[[nodiscard]] Finding intended_finding(std::string about, std::string seen, std::string matters);
 
 /// One that says the same about the same.
 [[nodiscard]] bool has_finding(const std::vector<Finding>& findings, const Finding& finding);

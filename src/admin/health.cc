@@ -52,7 +52,9 @@ Health TaskHealth::missing(const TaskFacts& facts, std::uint32_t wanted) {
   switch (facts.registered) {
     case Registered::kNo: return red("not registered in etcd" + trouble);
     case Registered::kOutOfReach: return red("etcd does not answer" + trouble);
-    case Registered::kUnwanted: return red("taken out of etcd for now");
+    case Registered::kUnwanted:
+      return red(facts.by_hand ? "taken out of etcd by an operator; `shoal ready` ends it"
+                               : "taken out of etcd for now");
     case Registered::kUnasked:
     case Registered::kYes: break;
   }
@@ -72,6 +74,8 @@ Health TaskHealth::health(const TaskFacts& facts) const {
     case WorkerPhase::kReady: break;
   }
   if (facts.stopping && latched_) return green("stopping");
+  // Also before it has ever been in rotation: a platform must not end a task for this.
+  if (facts.by_hand) return green("the worker is ready, and an operator has taken the task out of rotation");
   if (!latched_ || facts.registered == Registered::kNo) return missing(facts, min_proxies_);
   if (facts.registered == Registered::kYes) return green("the worker is ready, and registered in etcd");
   if (facts.registered == Registered::kOutOfReach) {

@@ -77,9 +77,10 @@ struct TaskFacts {
   std::uint32_t proxies = 0;  // That have the task in rotation.
   std::string_view why_not;   // What keeps it out, as far as a sidecar said. May be empty.
   Registered registered = Registered::kUnasked;
-  std::string_view etcd_trouble;  // Why it is not registered. May be empty.
-  bool has_sidecars = true;       // Some are known. With etcd there need not be any.
+  std::string_view etcd_trouble;    // Why it is not registered. May be empty.
+  bool has_sidecars = true;         // Some are known. With etcd there need not be any.
   std::string_view worker_fault{};  // Why it is unhealthy or not ready. May be empty.
+  bool by_hand = false;             // An operator has taken it out of rotation.
 };
 
 class TaskHealth {
@@ -115,8 +116,8 @@ struct ProxyFacts {
 };
 
 struct SidecarFacts {
-  bool gossips = false;       // It has begun to: it knows its address.
-  bool waits_for_etcd = false;  // Which is a source of backends, and has not been read since the start.
+  bool gossips = false;           // It has begun to: it knows its address.
+  bool waits_for_etcd = false;    // Which is a source of backends, and has not been read since the start.
   std::string_view etcd_trouble;  // Why not. May be empty.
   bool stopping = false;
   bool supervises = false;  // The first HAProxy is shoal's own: the container is HAProxy.

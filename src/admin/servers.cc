@@ -19,6 +19,7 @@ void visit(V& v, Server& x) {
   v("reason", x.reason);
   v("key", x.key);
   v("told_by", x.told_by);
+  v("by_hand", x.by_hand);
 }
 
 std::string to_json(const std::vector<Server>& servers) { return rows_json("servers", servers); }

@@ -27,8 +27,13 @@ struct Server {
   std::optional<std::uint64_t> requests;      // That it has got since these HAProxies have it.
   std::string reason;                         // Why it does not serve.
   std::string key;                            // Of etcd, behind the prefix.
-  std::string told_by;  // gossip, etcd, gossip and etcd, last pool; of a task's own rows: the sidecar's name.
+  std::string told_by;   // gossip, etcd, gossip and etcd, last pool; of a task's own rows: the sidecar's name.
+  bool by_hand = false;  // Taken out on purpose: `shoal drain` or `maint`, HAProxy's socket, or its key in etcd.
 };
+
+/// Whether a sidecar's reason says that somebody has taken the server out on purpose, which is no fault. Sidecars of
+/// every release begin such a reason, and no other, with these words.
+[[nodiscard]] inline bool is_by_operator(std::string_view reason) { return reason.starts_with("an operator "); }
 
 [[nodiscard]] std::string to_json(const std::vector<Server>& servers);
 /// False when the text is no such list; then `out` may hold anything.

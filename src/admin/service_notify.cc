@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/check.h"
+#include "base/safe_text.h"
 
 namespace shoal::admin {
 namespace {
@@ -35,9 +36,9 @@ void ServiceNotify::on_reload_begin(Instant now) {
 
 void ServiceNotify::on_status(std::string_view text) {
   FixedString<kStatusMax> line;
-  for (const char c : text.substr(0, kStatusMax)) {
-    const char shown = static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
-    SHOAL_ASSERT(line.append({&shown, 1}));
+  while (!text.empty()) {
+    const Character c = take_character(text);
+    if (!line.append(c.is_safe ? c.bytes : " ")) break;
   }
   if (line == status_) return;
   status_ = line;

@@ -83,6 +83,7 @@ void visit(V& v, TaskStatus& x) {
   v("services", x.services);
   v("sidecars", x.sidecars);
   v("sidecars_left_out", x.sidecars_left_out);
+  v("by_hand", x.by_hand);
   v("etcd", x.etcd);
 }
 
@@ -147,6 +148,7 @@ void visit(V& v, SidecarStatus& x) {
   v("supervises", x.supervises);
   v("tasks", x.tasks);
   v("members_refused", x.members_refused);
+  v("tasks_refused", x.tasks_refused);
   v("proxies", x.proxies);
   v("held", x.held);
   v("held_left_out", x.held_left_out);

@@ -32,8 +32,8 @@ struct SidecarRow {
   std::string pool;     // The backend that its answer is about. Empty: the sidecar's default.
   std::string address;  // Of its gossip.
   std::string member;   // alive, suspect, left, failed.
-  std::string state;    // accepted, pending, refused, drained; silent while it has not answered what was said last.
-  std::string reason;   // With pending and refused.
+  std::string state;    // accepted, pending, refused, out (by hand), drained; silent: the last word is unanswered.
+  std::string reason;   // With pending, refused and out.
   bool needs_a_fix = false;
   std::string server;  // The task's name in HAProxy.
   std::uint32_t proxies_up = 0;
@@ -88,6 +88,7 @@ struct TaskStatus {
   std::vector<ServiceRow> services;       // One for each backend.
   std::vector<SidecarRow> sidecars;
   std::uint32_t sidecars_left_out = 0;
+  bool by_hand = false;         // An operator has taken it out: by `wish`, or on the sockets of its HAProxies.
   std::optional<EtcdKey> etcd;  // Where it is used.
 };
 
@@ -104,7 +105,7 @@ struct ProxyRow {
   std::uint32_t out = 0;                    // In maintenance or drain, or down for HAProxy's own check.
   std::uint32_t claimed = 0;                // Of all of these, those that a known task claims.
   std::uint32_t missing = 0;                // Wanted in rotation, and not there, though nobody set it so by hand.
-  std::uint32_t by_hand = 0;                // Taken out on HAProxy's socket by an operator: left as they are.
+  std::uint32_t by_hand = 0;                // Taken out by an operator, in any way (Server::by_hand).
   std::optional<std::int64_t> compared_ms;  // Since its whole table was last compared.
   std::uint64_t commands = 0;
   std::uint64_t refused = 0;
@@ -152,6 +153,7 @@ struct SidecarStatus {
   bool supervises = false;            // HAProxy is shoal's own.
   std::uint32_t tasks = 0;            // Known, and there.
   std::uint64_t members_refused = 0;  // How often haproxy.backend.NAME.members has kept a task out since the start.
+  std::uint32_t tasks_refused = 0;    // Of `tasks`, those that it keeps out now.
   std::vector<ProxyRow> proxies;
   std::vector<ServerRow> held;  // In rotation by the floor, although their tasks are called gone.
   std::uint32_t held_left_out = 0;

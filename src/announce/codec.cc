@@ -344,6 +344,7 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.requests = note.requests;
     set_text(to.key, note.key);
     set_text(to.told_by, note.told_by);
+    to.by_hand = note.by_hand;
   }
   pb_ostream_t stream = pb_ostream_from_buffer(memory.data(), std::min(memory.size(), kServersBytesMax));
   if (!pb_encode(&stream, shoal_v1_ServersResponse_fields, &raw)) return {};
@@ -372,6 +373,7 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.requests = from.requests;
     note.key.assign_cut(text_in(from.key));
     note.told_by.assign_cut(text_in(from.told_by));
+    note.by_hand = from.by_hand;
   }
   return out;
 }

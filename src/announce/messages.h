@@ -130,6 +130,7 @@ struct ServerNote {
   std::uint64_t requests = 0;
   FixedString<255> key;
   FixedString<23> told_by;
+  bool by_hand = false;
 };
 
 struct ServersAnswer {

@@ -30,6 +30,7 @@
 #include "app/sidecar/sidecar_app.h"
 #include "app/task/task_app.h"
 #include "base/base64.h"
+#include "base/safe_text.h"
 #include "config/cli.h"
 #include "config/load.h"
 #include "config/report.h"
@@ -48,7 +49,9 @@ namespace {
 using config::Command;
 
 /// 0, or 69 when stdout cannot take it (a full disk, a closed pipe): a cut answer must not look whole.
-int print(const std::string& text) {
+int print(const std::string& raw) {
+  // Also for JSON that an older shoal wrote. ESC is left for colours: `plain_text` and JSON never let one through.
+  const std::string text = escape_unsafe(raw, "\n\t\x1b");
   const bool written = std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
   if (written) return 0;
   std::fprintf(stderr, "shoal: cannot write to stdout: %s\n", std::strerror(errno));
@@ -56,7 +59,7 @@ int print(const std::string& text) {
 }
 
 void print_problem(const char* kind, const std::string& text) {
-  std::fprintf(stderr, "shoal: %s%s\n", kind, text.c_str());
+  std::fprintf(stderr, "shoal: %s%s\n", kind, escape_unsafe(text, "\n").c_str());
 }
 
 std::string own_hostname() {
@@ -183,8 +186,8 @@ int print_values(const Command& command, const config::Loaded& loaded) {
 int run_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input) {
   const Result<reactor::OwnedFd> settings = input.hand_over(arguments);
   if (settings.ok()) return run_supervised(config, arguments, settings.value().get());
-  print_problem("", "cannot keep the settings for the sidecar: " + settings.error().message +
-                        "; name a regular file after -c");
+  print_problem(
+      "", "cannot keep the settings for the sidecar: " + settings.error().message + "; name a regular file after -c");
   return kExitUnavailable;
 }
 

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cstdio>
 
-#include "base/utf8.h"
+#include "base/safe_text.h"
 
 namespace shoal {
 namespace {
@@ -35,23 +35,17 @@ void append_utf8(std::string& out, std::uint32_t c) {
 void append_json_text(std::string& out, std::string_view text) {
   out += '"';
   while (!text.empty()) {
-    const std::size_t size = utf8_size(text);
-    const auto byte = static_cast<std::uint8_t>(text.front());
-    if (byte == '"' || byte == '\\') {
+    const Character c = take_character(text);
+    if (c.code == '"' || c.code == '\\') {
       out += '\\';
-      out += text.front();
-    } else if (byte == '\n') {
+      out += c.bytes;
+    } else if (c.code == '\n') {
       out += "\\n";
-    } else if (byte == '\t') {
+    } else if (c.code == '\t') {
       out += "\\t";
-    } else if (byte < 0x20 || byte == 0x7f || size == 0) {
-      char escape[8];
-      std::snprintf(escape, sizeof escape, "\\u%04x", static_cast<unsigned>(byte));
-      out += escape;
     } else {
-      out += text.substr(0, size);
+      out += c.is_safe ? c.bytes : unicode_escape(c.code).view();
     }
-    text.remove_prefix(std::max<std::size_t>(size, 1));
   }
   out += '"';
 }

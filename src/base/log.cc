@@ -1,10 +1,11 @@
 #include "base/log.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 
+#include "base/safe_text.h"
 #include "base/utc.h"
-#include "base/utf8.h"
 
 namespace shoal {
 namespace {
@@ -29,43 +30,14 @@ class Line {
     std::snprintf(digits, sizeof digits, "%lld", static_cast<long long>(value));
     put(std::string_view(digits));
   }
-  /// As it stands, or its beginning and "...".
-  void plain(std::string_view value) {
-    const std::size_t most = room() < kValueBytesMax ? room() : kValueBytesMax;
-    if (value.size() <= most) return put(value);
-    put(value.substr(0, most < kCut.size() ? 0 : most - kCut.size()));
-    put(kCut);
-  }
-  /// In quotes, with every control byte, quote and backslash escaped, and what is no UTF-8 replaced: one value can
-  /// never forge a second line or field.
-  void quoted(std::string_view value) {
-    const std::size_t end = size_ + (room() < kValueBytesMax ? room() : kValueBytesMax);
-    put('"');
-    while (!value.empty()) {
-      const std::size_t size = utf8_size(value);
-      char escaped[8];
-      const std::string_view unit = escape(value.substr(0, size == 0 ? 1 : size), size != 0, escaped);
-      if (size_ + unit.size() + kCut.size() + 1 > end) {
-        put(kCut);
-        break;
-      }
-      put(unit);
-      value.remove_prefix(size == 0 ? 1 : size);
-    }
-    put('"');
-  }
+  /// With unsafe characters escaped. Of a long value its beginning and "...".
+  void plain(std::string_view value) { put_cut(value, false); }
+  /// The same in quotes, with quotes and backslashes escaped: one value can never forge a second line or field.
+  void quoted(std::string_view value) { put_cut(value, true); }
   /// The same for as much of `value` as leaves `reserve` bytes free. How many of its bytes that was.
   std::size_t quoted_piece(std::string_view value, std::size_t reserve) {
-    std::size_t taken = 0;
     put('"');
-    while (taken < value.size()) {
-      const std::size_t size = utf8_size(value.substr(taken));
-      char escaped[8];
-      const std::string_view unit = escape(value.substr(taken, size == 0 ? 1 : size), size != 0, escaped);
-      if (unit.size() + 1 + reserve > room()) break;
-      put(unit);
-      taken += size == 0 ? 1 : size;
-    }
+    const std::size_t taken = put_escaped(value, true, room() - std::min(room(), reserve + 1));
     put('"');
     return taken;
   }
@@ -89,16 +61,28 @@ class Line {
   static constexpr std::size_t kTailBytes = 2;  // The brace and the newline.
 
   [[nodiscard]] std::size_t room() const { return sizeof data_ - kTailBytes - size_; }
-  static std::string_view escape(std::string_view character, bool valid, char (&memory)[8]) {
-    if (!valid) return "\\ufffd";
-    const auto first = static_cast<unsigned char>(character[0]);
-    // C1 controls (two bytes, C2 80 to C2 9F) steer terminals as ESC does.
-    const bool c1 = first == 0xc2 && static_cast<unsigned char>(character[1]) < 0xa0;
-    if (first == '"') return "\\\"";
-    if (first == '\\') return "\\\\";
-    if (first >= 0x20 && first != 0x7f && !c1) return character;
-    std::snprintf(memory, sizeof memory, "\\u%04x", c1 ? static_cast<unsigned char>(character[1]) : first);
-    return memory;
+  void put_cut(std::string_view value, bool is_quoted) {
+    const std::string_view quote = is_quoted ? "\"" : "";
+    const std::size_t limit = std::min(room(), kValueBytesMax);
+    put(quote);
+    const std::size_t reserve = kCut.size() + 2 * quote.size();
+    if (put_escaped(value, is_quoted, limit - std::min(limit, reserve)) < value.size()) put(kCut);
+    put(quote);
+  }
+  /// As many whole characters as fit into `limit` bytes. How many bytes of `value` that was.
+  std::size_t put_escaped(std::string_view value, bool is_quoted, std::size_t limit) {
+    const std::size_t end = size_ + limit;
+    std::size_t taken = 0;
+    while (!value.empty()) {
+      const Character c = take_character(value);
+      FixedString<6> unit = c.is_safe ? FixedString<6>(c.bytes) : unicode_escape(c.is_utf8 ? c.code : 0xfffd);
+      if (is_quoted && c.code == '"') unit = FixedString<6>("\\\"");
+      if (is_quoted && c.code == '\\') unit = FixedString<6>("\\\\");
+      if (size_ + unit.size() > end) break;
+      put(unit.view());
+      taken += c.bytes.size();
+    }
+    return taken;
   }
 
   char data_[Log::kLineBytesMax];

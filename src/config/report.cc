@@ -154,7 +154,7 @@ constexpr std::string_view kServersHelp =
     "with it in a column: a task, a backend, an address, a state; `*` is any characters.\n\n"
     "serving   in rotation; `serving 1/2`: in one of two HAProxies\n"
     "held      in rotation although its task seems to be gone (haproxy.removal_floor)\n"
-    "waiting   will be in rotation soon\n"
+    "waiting   wants to be in rotation and is not; shoal keeps trying\n"
     "refused   cannot be in rotation until something is changed\n"
     "draining  out of rotation, with requests left\n"
     "out       taken out by an operator, or its worker is not ready\n"
@@ -178,7 +178,7 @@ constexpr std::string_view kDoctorHelp =
     "all\n"
     "that is wrong what was seen, what follows from it, and the fix. Where no shoal runs it tries the seeds and "
     "HAProxy's\n"
-    "socket itself. It changes nothing. Exit code 0: nothing is wrong; 1: something is.\n\n";
+    "socket itself. It changes nothing. Exit code 0: nothing is wrong (a drain is no fault); 1: something is.\n\n";
 
 constexpr std::string_view kKeysHelp =
     "Usage: shoal keys list [-o json]\n"

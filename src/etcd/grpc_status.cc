@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "base/utf8.h"
+#include "base/safe_text.h"
 
 namespace shoal::etcd {
 namespace {
@@ -53,13 +53,8 @@ Code from_http(int http_status) {
 CallEnd call_end(Code code, std::string_view text) {
   CallEnd out{.code = code, .text = {}};
   while (!text.empty()) {
-    const std::size_t size = utf8_size(text);
-    const auto first = static_cast<unsigned char>(text.front());
-    const bool control = first < 0x20 || first == 0x7f ||  // And C1's, two bytes each: c2 80 to c2 9f.
-                         (size == 2 && first == 0xc2 && static_cast<unsigned char>(text[1]) < 0xa0);
-    const bool good = size > 0 && !control;
-    if (!out.text.append(good ? text.substr(0, size) : "?")) break;
-    text.remove_prefix(size > 0 ? size : 1);
+    const Character c = take_character(text);
+    if (!out.text.append(c.is_safe ? c.bytes : "?")) break;
   }
   return out;
 }

@@ -95,6 +95,7 @@ ServerView view_of(Instant now, std::uint8_t instance, const Server& server, con
   view.wanted = goal_of(now, server, inputs);
   view.observed = server.observed();
   view.in_flight = server.drain.in_flight() + server.old.in_flight();
+  view.old_in_flight = server.old.in_flight();
   view.requests_now = server.traffic.in_flight();
   view.requests = server.traffic.total();
   view.row = &server;

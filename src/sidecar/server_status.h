@@ -40,7 +40,8 @@ struct ServerView {
   Wanted wanted;
   Observed observed;
   std::uint64_t in_flight = 0;
-  std::uint64_t requests_now = 0;  // These two are as fresh as RequestCounter::counted_at.
+  std::uint64_t old_in_flight = 0;  // Of those, in processes from before a reload.
+  std::uint64_t requests_now = 0;   // These two are as fresh as RequestCounter::counted_at.
   std::uint64_t requests = 0;
   const Server* row = nullptr;  // For its traffic.
   bool is_ejected = false;

@@ -84,7 +84,7 @@ void Core::explain(const TaskRecord& record, Standing& standing) const {
       return because(standing, Reason::kFix, "another task announced %.*s later and has it",
                      static_cast<int>(place.size()), place.view().data());
     }
-    if (record.wish != announce::Wish::kNone) {
+    if (record.wish != announce::Wish::kNone) {  // The first words are what admin::is_by_operator looks for.
       const std::string_view wish = announce::to_text(record.wish);
       return because(standing, Reason::kFix, "an operator wants it out of rotation (%.*s); `shoal ready %.*s` ends it",
                      static_cast<int>(wish.size()), wish.data(), static_cast<int>(record.node.size()),
@@ -95,7 +95,9 @@ void Core::explain(const TaskRecord& record, Standing& standing) const {
         return because(standing, Reason::kNone,
                        "announced, but not as ready; held in rotation by haproxy.removal_floor");
       }
-      return because(standing, Reason::kNone, "announced, but not as ready");
+      return because(
+          standing, Reason::kNone,
+          "announced, but not as ready: its worker is unhealthy or not ready again yet; the task's log says why");
     }
     if (record.reachability.has_failed() && options_.policy.verify) return explain_reach(record, standing);
   }

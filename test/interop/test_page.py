@@ -70,6 +70,8 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
     wait_until(lambda: states(browser) == all_of, 15, "a row for each task")
     check(browser.look("document.title") == "proxy – shoal", "the title")
     check("api" in browser.look("document.getElementById('backends').textContent"), "the backends")
+    sums = browser.look("document.getElementById('sums').textContent")
+    check("In rotation3" in sums and "Taken out by hand1" in sums, f"the sums: {sums}")
     check("server in rotation" in browser.look("document.getElementById('events').textContent"), "the events")
     for name, width, height, scheme in (("page", 1280, 900, "light"), ("page-dark", 1280, 900, "dark"),
                                         ("page-phone", 390, 844, "light"), ("page-phone-dark", 390, 844, "dark")):
@@ -93,6 +95,10 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
     scene.task(proxy, odd)
     wait_until(lambda: states(browser).get(odd) == "serving", 15, "a name that looks like markup")
     check(browser.look("document.images.length") == 0, "it became markup")
+    scene.task(proxy, "grüß\u202e\x9b")
+    wait_until(lambda: "grüß??" in states(browser), 15, "a name with control characters")
+    wait_until(lambda: "grüß??" in browser.look("document.getElementById('events').textContent"), 15, "its events")
+    check("\u202e" not in browser.look("document.body.innerText"), "it can reorder the page")
     check(web_2.stop() == 0, "web-2")
     wait_until(lambda: states(browser).get("web-2", "gone") == "gone", 15, "web-2 leaves the page")
     haproxy.kill()

@@ -141,16 +141,11 @@ bool fits(std::string_view pattern, std::string_view text) {
 }
 
 bool is_asked_for(const Command& command, const admin::Member& member) {
-  const auto value_of = [&member](std::string_view name) {
-    const auto found =
-        std::find_if(member.tags.begin(), member.tags.end(), [name](const auto& t) { return t.first == name; });
-    return found == member.tags.end() ? std::string_view() : std::string_view(found->second);
-  };
   const std::size_t equals = command.tag.find('=');
   return (command.subject.empty() || fits(command.subject, member.name)) &&
          (command.status.empty() || command.status == member.status) &&
-         (command.of_role.empty() || command.of_role == value_of("role")) &&
-         (command.tag.empty() || fits(command.tag.substr(equals + 1), value_of(command.tag.substr(0, equals))));
+         (command.of_role.empty() || command.of_role == tag_of(member, "role")) &&
+         (command.tag.empty() || fits(command.tag.substr(equals + 1), tag_of(member, command.tag.substr(0, equals))));
 }
 
 bool is_asked_for(const Command& command, const admin::Server& server) {

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "base/utf8.h"
-
 namespace shoal::app {
 namespace {
 
@@ -28,11 +26,6 @@ Tone tone_of_status(std::string_view status) {
   return status == "failed" ? Tone::kBad : Tone::kQuiet;
 }
 
-Tone tone_of_state(std::string_view state) {
-  if (state == "serving") return Tone::kGood;
-  return state == "refused" ? Tone::kBad : Tone::kWarn;
-}
-
 std::string number_or_dash(const std::optional<std::uint64_t>& number) {
   return number ? std::to_string(*number) : "-";
 }
@@ -53,21 +46,9 @@ std::string round_trip_of(const admin::Member& member) {
 
 }  // namespace
 
-std::string plain_text(std::string_view text) {
-  std::string out;
-  while (!text.empty()) {
-    const std::size_t size = utf8_size(text);
-    const auto first = static_cast<unsigned char>(text[0]);
-    // C1 controls (two bytes, C2 80 to C2 9F) steer terminals as ESC does.
-    const bool control = first < 0x20 || first == 0x7f || (first == 0xc2 && static_cast<unsigned char>(text[1]) < 0xa0);
-    if (size == 0 || control) {
-      out += '?';
-    } else {
-      out += text.substr(0, size);
-    }
-    text.remove_prefix(std::max<std::size_t>(size, 1));
-  }
-  return out;
+Tone tone_of_state(std::string_view state) {
+  if (state == "serving") return Tone::kGood;
+  return state == "refused" ? Tone::kBad : Tone::kWarn;
 }
 
 std::string toned(std::string text, Tone tone, bool has_colours) {
@@ -99,6 +80,13 @@ std::string columns(const std::vector<std::vector<std::string>>& rows) {
     out += line + "\n";
   }
   return out;
+}
+
+std::string_view tag_of(const admin::Member& member, std::string_view name) {
+  for (const auto& [key, value] : member.tags) {
+    if (key == name) return value;
+  }
+  return {};
 }
 
 std::string members_text(const std::vector<admin::Member>& members, bool has_colours) {

@@ -200,7 +200,8 @@ std::string text_of(const Findings& findings, std::size_t shoals, bool has_colou
     if (!is_clear) out += "  from " + plain_text(finding.node) + "\n";
   }
   const std::string asked = std::to_string(shoals) + (shoals == 1 ? " shoal asked\n" : " shoals asked\n");
-  if (findings.empty()) return toned("nothing is wrong", Tone::kGood, has_colours) + "; " + asked;
+  if (std::all_of(findings.begin(), findings.end(), [](const Finding& f) { return f.intended; }))
+    return out + (out.empty() ? "" : "\n") + toned("nothing is wrong", Tone::kGood, has_colours) + "; " + asked;
   if (has_only_info(findings)) return out + "\nno fault was found, but not everything was checked; " + asked;
   return out + "\n" + std::to_string(findings.size()) + (findings.size() == 1 ? " finding; " : " findings; ") + asked;
 }

@@ -24,12 +24,11 @@ constexpr std::size_t kEventsBefore = 10;  // That --follow begins with.
 constexpr const char* kClearScreen = "\x1b[H\x1b[2J";
 
 std::string server_lines(const admin::Server& server, bool has_colours) {
-  const bool serves = server.proxies_in_rotation > 0;
   std::string out = plain_text(server.node.empty() ? server.server : server.node) + " in the backend " +
                     (server.pool.empty() ? "of the sidecar's choice" : plain_text(server.pool)) + ": " +
-                    toned(plain_text(server.state), serves ? Tone::kGood : Tone::kBad, has_colours) +
-                    ", in rotation in " + std::to_string(server.proxies_in_rotation) + " of " +
-                    std::to_string(server.proxies) + " HAProxies\n";
+                    toned(plain_text(server.state), tone_of_state(server.state), has_colours) + ", in rotation in " +
+                    std::to_string(server.proxies_in_rotation) + " of " + std::to_string(server.proxies) +
+                    " HAProxies\n";
   if (!server.reason.empty()) out += "  why      " + plain_text(server.reason) + "\n";
   out += "  address  " + plain_text(server.address) + ", weight " + std::to_string(server.weight) + "\n";
   if (!server.server.empty()) out += "  server   " + plain_text(server.server) + "\n";
@@ -41,7 +40,29 @@ std::string server_lines(const admin::Server& server, bool has_colours) {
   return out;
 }
 
-ControlOutcome explain(const Command& command, const std::vector<admin::Server>& all,
+/// What a task says against being ready, if it is the shoal that is asked: it knows more than any sidecar.
+std::string own_trouble(const std::string& socket, const std::string& name) {
+  const auto body = ask_for(socket, admin::Operation::kStatus);
+  admin::Status status;
+  if (!body.ok() || !admin::from_json(body.value(), status)) return {};
+  return status.task && status.name == name && !status.ready.healthy ? status.ready.reason : "";
+}
+
+/// A task announces itself only once its worker is ready. Until then gossip alone knows it.
+std::string why_no_server(const std::string& socket, const std::string& name) {
+  const auto body = ask_for(socket, admin::Operation::kMembers);
+  std::vector<admin::Member> members;
+  if (!body.ok() || !admin::from_json(body.value(), members)) return {};
+  const auto member = std::find_if(members.begin(), members.end(), [&](const auto& m) { return m.name == name; });
+  if (member == members.end()) return {};
+  if (member->status != "alive") return member->status == "failed" ? "its member has failed" : "its member has left";
+  if (tag_of(*member, "role") != "task") return "it is a member of the cluster, but not a task";
+  if (tag_of(*member, "state") == "starting") return "its worker is not ready yet; `shoal doctor` at the task says why";
+  if (tag_of(*member, "state") == "unhealthy") return "its worker is unhealthy; the task's log says why";
+  return "it is stopping, or its announcement has not been confirmed; `shoal status` at the task says which";
+}
+
+ControlOutcome explain(const Command& command, const std::string& socket, const std::vector<admin::Server>& all,
                        const std::vector<ShownEvent>& events) {
   const std::string& name = command.subject;
   std::vector<admin::Server> servers;
@@ -54,24 +75,29 @@ ControlOutcome explain(const Command& command, const std::vector<admin::Server>&
     servers.push_back(server);
   }
   const std::vector<ShownEvent> about = events_about(events, names);
-  if (servers.empty() && about.empty()) {
+  std::string why;
+  if (servers.empty()) why = own_trouble(socket, name);
+  if (servers.empty() && why.empty()) why = why_no_server(socket, name);
+  if (servers.empty() && about.empty() && why.empty()) {
     std::vector<std::string_view> known;
     for (const admin::Server& server : all) known.insert(known.end(), {server.node, server.server, server.key});
     return failed(1, "nothing is known here of " + config::in_quotes(name) +
                          " (`shoal servers` lists the tasks, and a sidecar knows all of them)" +
                          plain_text(suggest_name(name, known)));
   }
+  if (servers.empty() && why.empty()) why = "no member or key has this name any more";
   ControlOutcome out;
   if (command.json) {
     std::string list;
     for (const ShownEvent& event : about) list += (list.empty() ? "" : ",") + event_json(event);
     std::string json = admin::to_json(servers);
     json.pop_back();
+    if (servers.empty()) json += ",\"reason\":" + config::in_quotes(why);
     out.out = json + ",\"events\":[" + list + "]}\n";
     return out;
   }
   for (const admin::Server& server : servers) out.out += server_lines(server, command.has_colours);
-  if (servers.empty()) out.out += plain_text(name) + " has no server now\n";
+  if (servers.empty()) out.out += plain_text(name) + " has no server now\n  why      " + plain_text(why) + "\n";
   out.out += "\n";
   for (const ShownEvent& event : about) out.out += event_text(event, command.has_colours);
   if (about.empty()) out.out += "no event about it is remembered\n";
@@ -119,7 +145,7 @@ ControlOutcome run_explain(const Command& command, const config::Loaded& loaded)
   ShownEvents told;
   if (!admin::from_json(servers.value(), all) || !from_json(events.value(), told))
     return unavailable({0, kNoShoalAnswers});
-  return explain(command, all, told.events);
+  return explain(command, choice.socket, all, told.events);
 }
 
 ControlOutcome go_on(const Command& command, const config::Loaded& loaded,

@@ -21,8 +21,12 @@ std::string more(std::size_t shown, std::size_t rows, std::uint64_t left_out) {
   return rest == 0 ? "" : "and " + number(rest) + " more\n";
 }
 
-std::string verdict(const admin::Health& health, bool has_colours) {
-  return toned(health.healthy ? "yes" : "NO", health.healthy ? Tone::kGood : Tone::kBad, has_colours) +
+std::string verdict(const admin::Health& health, bool has_colours, bool is_intended = false) {
+  const Tone tone = health.healthy ? Tone::kGood : is_intended ? Tone::kWarn : Tone::kBad;
+  return toned(health.healthy ? "yes"
+               : is_intended  ? "no"
+                              : "NO",
+               tone, has_colours) +
          (health.reason.empty() ? "" : ", " + plain_text(health.reason));
 }
 
@@ -30,7 +34,7 @@ void add_common(const admin::Status& s, Rows& rows, bool has_colours) {
   rows.push_back({"node", plain_text(s.name) + ", " + plain_text(s.role) + ", shoal " + plain_text(s.version)});
   rows.push_back({"process", std::to_string(s.pid) + ", up " + age_text(s.uptime_ms)});
   rows.push_back({"healthy", verdict(s.health, has_colours)});
-  rows.push_back({"ready", verdict(s.ready, has_colours)});
+  rows.push_back({"ready", verdict(s.ready, has_colours, s.health.healthy && s.task && s.task->by_hand)});
   std::string cluster = number(s.alive) + " alive";
   if (s.failed > 0) cluster += ", " + number(s.failed) + " failed";
   if (s.leaving > 0) cluster += ", " + number(s.leaving) + " leaving";
@@ -123,8 +127,7 @@ std::string proxies_text(const admin::SidecarStatus& s) {
     if (p.old_processes > 0)
       words += plain_text(p.socket) + ": " + number(p.old_processes) + " old processes end their last requests\n";
     if (p.by_hand > 0)
-      words +=
-          plain_text(p.socket) + ": " + number(p.by_hand) + " taken out by hand on this socket, and left as they are\n";
+      words += plain_text(p.socket) + ": " + number(p.by_hand) + " taken out by hand; `shoal servers` says how\n";
     if (!p.method.empty()) words += plain_text(p.socket) + ": servers are set by " + plain_text(p.method) + "\n";
   }
   return "\n" + columns(rows) + words;
@@ -215,8 +218,8 @@ std::string status_text(const admin::Status& status, bool has_colours) {
   if (status.sidecar) {
     std::string tasks = number(status.sidecar->tasks) + " known";
     if (status.sidecar->dry_run) tasks += "; a dry run: HAProxy is told nothing";
-    if (status.sidecar->members_refused > 0)
-      tasks += "; " + number(status.sidecar->members_refused) + " refused as no members of their backend";
+    if (status.sidecar->tasks_refused > 0)
+      tasks += "; " + number(status.sidecar->tasks_refused) + " refused as no members of their backend";
     if (status.sidecar->supervises) tasks += "; HAProxy is started and ended by shoal";
     rows.push_back({"tasks", tasks});
     if (status.sidecar->etcd) rows.push_back({"etcd", etcd_text(*status.sidecar->etcd)});

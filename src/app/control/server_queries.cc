@@ -27,6 +27,7 @@ announce::ServerNote note_of(const admin::Server& server) {
   out.requests = server.requests.value_or(0);
   out.key.assign_cut(std::string_view(server.key).substr(0, kReasonCut));
   out.told_by.assign_cut(server.told_by);
+  out.by_hand = server.by_hand;
   return out;
 }
 
@@ -45,6 +46,7 @@ admin::Server server_of(const announce::ServerNote& note) {
   if (note.is_counted) out.requests = note.requests;
   out.key = note.key.view();
   out.told_by = note.told_by.view();
+  out.by_hand = note.by_hand;
   return out;
 }
 

@@ -13,28 +13,65 @@ constexpr Duration kCountsFor = 3s;  // Older ones are not told.
 struct Shown {
   bool is_there = false;
   bool is_held = false;
+  bool by_hand = false;
   std::uint32_t in_rotation = 0;
-  std::uint64_t in_flight = 0;
   std::uint64_t requests_now = 0;
   std::uint64_t requests = 0;
 
-  void add(const sidecar::ServerView& server) {
-    is_there = is_there || server.observed.present;
+  void add(const sidecar::ServerView& server, const ServerCondition& condition) {
+    is_there = is_there || server.observed.present || server.old_in_flight > 0;
     is_held = is_held || server.held;
+    by_hand = by_hand || condition.by_hand;
     in_rotation += server.observed.in_rotation() ? 1 : 0;
-    in_flight += server.in_flight;
-    requests_now += server.requests_now;
+    requests_now += condition.requests;
     requests += server.requests;
+  }
+
+  /// `otherwise`: the word for one that is out of rotation and has no request.
+  [[nodiscard]] std::string_view state(std::string_view otherwise) const {
+    if (is_held) return "held";
+    if (in_rotation > 0) return "serving";
+    const bool wants_requests = otherwise == "waiting" || otherwise == "refused";
+    return requests_now > 0 && !wants_requests ? "draining" : otherwise;
   }
 };
 
-std::string_view state_of(const sidecar::TaskRecord& record, const announce::Standing& standing, const Shown& shown) {
-  if (shown.is_held) return "held";
-  if (shown.in_flight > 0 && shown.in_rotation == 0) return "draining";
-  if (!record.is_present() || record.departs()) return shown.in_rotation > 0 ? "serving" : "gone";
-  if (standing.proxies_in_rotation > 0) return "serving";
-  if (record.wish != announce::Wish::kNone || record.announcement->state != announce::TaskState::kReady) return "out";
-  return standing.reason == announce::Reason::kFix ? "refused" : "waiting";
+/// Sets state, reason and severity of a task's row. Every row that does not serve everywhere gets a reason.
+void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, const announce::Standing& standing,
+              const Shown& shown, ListedServer& row) {
+  const bool has_ended = !record.is_present() || record.announcement.has_departed() || record.cut_since != kNever;
+  const bool is_ready = record.announcement->state == announce::TaskState::kReady;
+  row.reason = standing.reason_text.view();
+  if (row.by_hand && record.departs() && row.reason.empty())
+    row.reason = "an operator or its task has set its key in etcd to draining";
+  const bool is_intended = admin::is_by_operator(row.reason);
+  const bool needs_a_fix = standing.reason == announce::Reason::kFix && !is_intended;
+  const bool is_leaving = has_ended || record.departs();
+  if (has_ended && !(record.by_key && row.by_hand)) {
+    row.state = shown.state("gone");
+  } else if (needs_a_fix && !is_leaving) {
+    row.state = shown.state("refused");
+  } else {
+    row.state = shown.state(row.by_hand || is_leaving || !is_ready ? "out" : "waiting");
+  }
+  // A HAProxy that is away is a finding of its own.
+  const bool is_stuck = standing.proxies_up > 0 && (standing.reason == announce::Reason::kRetry || !is_ready);
+  if (is_intended) {
+    row.severity = admin::kInfo;
+  } else if (row.state == "refused") {
+    row.severity = admin::kError;
+  } else if (shown.is_held || needs_a_fix || (is_stuck && !is_leaving)) {
+    row.severity = admin::kWarning;
+  }
+  if (shown.is_held) {
+    row.reason = std::string(core.why_out(record)) + "; haproxy.removal_floor keeps it";
+    if (shown.in_rotation == 0) row.reason += ", but HAProxy's own check keeps requests away";
+  } else if (row.reason.empty() && is_leaving) {
+    row.reason = core.why_out(record);
+  } else if (row.reason.empty() && !standing.in_rotation) {
+    const bool is_probed = record.reachability.state() == sidecar::Reachability::State::kProbing;
+    row.reason = is_probed ? "the sidecar is trying to connect to it" : "it is being put into rotation";
+  }
 }
 
 }  // namespace
@@ -45,60 +82,91 @@ std::string_view source_of(const sidecar::TaskRecord& record) {
   return record.vouched ? "gossip and etcd" : "gossip";
 }
 
-std::vector<admin::Server> list_servers(const sidecar::Core& core, Instant now,
-                                        const std::function<std::string(std::string_view)>& key_of) {
-  std::uint32_t proxies = 0;
-  bool has_counts = true;
+bool is_live_task(const sidecar::Core& core, std::uint32_t index) {
+  const sidecar::TaskRecord& record = core.registry()[index];
+  if (!record.used || !record.announcement.exists() || !record.is_present()) return false;
+  if (!record.by_key) return !record.announcement.has_departed();
+  if (!record.departs()) return !record.shadowed;
+  // A key that says "draining" may say "ready" again.
+  const std::uint32_t owner = core.registry().find_place(record.announcement->pool, record.endpoint());
+  return owner == index || owner == sidecar::Registry::kNone || !core.registry()[owner].is_present();
+}
+
+bool is_task_out_by_hand(const sidecar::Core& core, std::uint32_t index) {
+  const sidecar::TaskRecord& record = core.registry()[index];
+  return (record.by_key ? record.departs() : record.wish != announce::Wish::kNone) && is_live_task(core, index);
+}
+
+ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerView& server, bool has_counts) {
+  const bool serves = server.observed.in_rotation();
+  const bool has_task = server.fact != sidecar::Registry::kNone;
+  ServerCondition out;
+  out.by_hand = server.observed.is_operators() || (!serves && has_task && is_task_out_by_hand(core, server.fact));
+  out.missing = sidecar::wants_rotation(server.wanted.goal) && !serves && !out.by_hand;
+  // Only a server in maintenance is polled: one in HAProxy's drain is not, and one that is back keeps its last count.
+  const std::uint64_t polled = server.observed.is_draining() ? server.in_flight - server.old_in_flight : 0;
+  const std::uint64_t counted = has_counts && server.observed.present ? server.requests_now : 0;
+  out.requests = std::max(polled, counted) + server.old_in_flight;
+  return out;
+}
+
+bool has_request_counts(const sidecar::Core& core, Instant now) {
   for (std::size_t i = 0; i < core.proxies(); ++i) {
-    proxies += core.proxy_up(i) ? 1 : 0;
-    has_counts = has_counts && (!core.proxy_up(i) || core.has_counts(i));
+    if (core.proxy_up(i) && !core.has_counts(i)) return false;
   }
-  has_counts = has_counts && core.has_counted(now - kCountsFor);
+  return core.has_counted(now - kCountsFor);
+}
+
+std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
+                                       const std::function<std::string(std::string_view)>& key_of) {
+  std::uint32_t proxies = 0;
+  for (std::size_t i = 0; i < core.proxies(); ++i) proxies += core.proxy_up(i) ? 1 : 0;
+  const bool has_counts = has_request_counts(core, now);
   std::vector<Shown> of_fact(core.registry().size());
-  std::unordered_map<std::string, std::pair<admin::Server, Shown>> of_nobody;
+  std::unordered_map<std::string, std::pair<ListedServer, Shown>> of_nobody;
   core.each_server(now, [&](const sidecar::ServerView& server) {
     if (!core.proxy_up(server.proxy)) return;  // Of one that is away nothing is known now.
-    if (server.fact != sidecar::Registry::kNone) return of_fact[server.fact].add(server);
+    const ServerCondition condition = condition_of(core, server, has_counts);
+    if (server.fact != sidecar::Registry::kNone) return of_fact[server.fact].add(server, condition);
     if (!server.observed.present) return;
     auto& [row, shown] = of_nobody[std::string(server.pool) + "/" + std::string(server.server)];
     row.pool = server.pool;
     row.server = server.server;
     row.address = to_text(server.place).view();
     row.weight = server.observed.weight;
-    shown.add(server);
+    shown.add(server, condition);
   });
-  std::vector<admin::Server> out;
+  std::vector<ListedServer> out;
   const auto finish = [&](admin::Server& row, const Shown& shown) {
     row.proxies = proxies;
     row.proxies_in_rotation = shown.in_rotation;
     if (!has_counts || !shown.is_there) return;
-    row.requests_now = std::max(shown.requests_now, shown.in_flight);
+    row.requests_now = shown.requests_now;
     row.requests = shown.requests;
   };
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];
     const bool is_told_twice = record.by_key && record.shadowed;
     if (!record.used || !record.announcement.exists() || is_told_twice) continue;
-    if ((!record.is_present() || record.departs()) && !of_fact[i].is_there) continue;
+    if (!is_live_task(core, i) && !of_fact[i].is_there) continue;
     const announce::Standing standing = core.standing(record, record.announcement->generation);
-    admin::Server& row = out.emplace_back();
+    ListedServer& row = out.emplace_back();
     if (!record.by_key) row.node = record.node.view();
     if (record.by_key && key_of) row.key = key_of(record.node);
     row.pool = record.announcement->pool.view();
     row.server = standing.server.view();
     row.address = to_text(record.endpoint()).view();
     row.weight = record.announcement->weight;
-    row.state = state_of(record, standing, of_fact[i]);
-    row.reason = standing.reason_text.view();
-    const bool was_taken_out = row.state == "out" || row.state == "draining" || row.state == "gone";
-    if (row.reason.empty() && was_taken_out) row.reason = core.why_out(record);
-    if (row.state == "held") row.reason = std::string(core.why_out(record)) + "; haproxy.removal_floor keeps it";
+    row.by_hand = of_fact[i].by_hand || is_task_out_by_hand(core, i);
+    describe(core, record, standing, of_fact[i], row);
     row.told_by = source_of(record);
     finish(row, of_fact[i]);
   }
   for (auto& [name, found] : of_nobody) {
     auto& [row, shown] = found;
-    row.state = shown.is_held ? "held" : shown.in_rotation > 0 ? "serving" : shown.in_flight > 0 ? "draining" : "gone";
+    row.by_hand = shown.by_hand;
+    row.state = shown.state("gone");
+    if (shown.is_held) row.severity = admin::kWarning;
     row.reason = "no task claims it";
     finish(row, shown);
     out.push_back(std::move(row));

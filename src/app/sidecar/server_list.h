@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/findings.h"
 #include "admin/servers.h"
 #include "sidecar/core.h"
 
@@ -14,9 +15,33 @@ namespace shoal::app {
 /// Who has told of it.
 [[nodiscard]] std::string_view source_of(const sidecar::TaskRecord& record);
 
+/// It has announced itself and has not ended, though it may be out of rotation. A key of etcd that repeats a member's
+/// announcement is no second task.
+[[nodiscard]] bool is_live_task(const sidecar::Core& core, std::uint32_t record);
+
+/// A live task that is out of every HAProxy on purpose: by `shoal drain` or `maint`, or by its key in etcd.
+[[nodiscard]] bool is_task_out_by_hand(const sidecar::Core& core, std::uint32_t record);
+
+/// How one HAProxy has one server. Status, metrics and the list below all count by this.
+struct ServerCondition {
+  bool by_hand = false;        // Out of rotation on purpose, by its task or on this HAProxy's socket.
+  bool missing = false;        // Should be in rotation, and is not.
+  std::uint64_t requests = 0;  // In flight or queued, as far as is known.
+};
+/// `has_counts`: see below.
+[[nodiscard]] ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerView& server,
+                                           bool has_counts);
+
+/// Every HAProxy that answers has just counted its servers' requests.
+[[nodiscard]] bool has_request_counts(const sidecar::Core& core, Instant now);
+
+struct ListedServer : admin::Server {
+  const char* severity = nullptr;  // Of `reason`, for `shoal doctor`; null if it is nothing to report.
+};
+
 /// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims. `key_of`: etcd's
 /// key by the name that a record has for it.
-[[nodiscard]] std::vector<admin::Server> list_servers(const sidecar::Core& core, Instant now,
-                                                      const std::function<std::string(std::string_view)>& key_of);
+[[nodiscard]] std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
+                                                     const std::function<std::string(std::string_view)>& key_of);
 
 }  // namespace shoal::app

@@ -29,6 +29,24 @@ void find_in_haproxy(const sidecar::Core& core, std::size_t i, const std::string
   if (!balance.empty()) out.push_back({socket, std::string(balance), "HAProxy itself can break", "", admin::kError});
 }
 
+admin::Finding finding_of(const ListedServer& server) {
+  admin::Finding out{server.node.empty() ? server.server : server.node,
+                     server.reason,
+                     "it gets no requests from the backend " + server.pool,
+                     "",
+                     server.severity,
+                     server.pool};
+  out.intended = out.severity == admin::kInfo;
+  if (server.state == "held") {
+    out.matters = "its requests go to a task that may be gone";
+    out.fix = "can this sidecar and the task reach each other by UDP?";
+  } else if (server.proxies_in_rotation > 0) {
+    out.matters = "it is in rotation in " + std::to_string(server.proxies_in_rotation) + " of " +
+                  std::to_string(server.proxies) + " HAProxies";
+  }
+  return out;
+}
+
 }  // namespace
 
 void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, Instant now, std::int64_t unix_ms,
@@ -40,17 +58,12 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
          "HAProxy sends requests there when the task has ended, too",
          "delete it from haproxy.cfg, or name it in haproxy.adopt", admin::kError, std::string(s.pool.view())});
   }
-  std::size_t tasks = 0, told = 0;
-  for (const admin::Server& server : list_servers(core, now, nullptr)) {
+  std::size_t tasks = 0, faults = 0, intended = 0;
+  for (const ListedServer& server : list_servers(core, now, nullptr)) {
     if (server.state != "gone") ++tasks;
-    const std::string about = server.node.empty() ? server.server : server.node;
-    const bool is_told = server.state == "held" || server.state == "refused" || server.state == "out";
-    if (!is_told || ++told > kServersMost) continue;
-    out.push_back({about, server.reason,
-                   server.state == "held" ? "its requests go to a task that may be gone"
-                                          : "it gets no requests from the backend " + server.pool,
-                   server.state == "held" ? "can this sidecar and the task reach each other by UDP?" : "",
-                   server.state == "refused" ? admin::kError : admin::kWarning, server.pool});
+    if (server.severity == nullptr) continue;
+    const admin::Finding finding = finding_of(server);
+    if (++(finding.intended ? intended : faults) <= kServersMost) out.push_back(finding);
   }
   if (tasks == 0) {
     out.push_back({"tasks", "no task is known here", "HAProxy has nobody to send requests to",

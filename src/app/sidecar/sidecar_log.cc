@@ -2,6 +2,8 @@
 
 #include "base/endpoint.h"
 
+#include "admin/servers.h"
+
 namespace shoal::app {
 namespace {
 
@@ -75,8 +77,10 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
     case Kind::kOldProcessGivenUp:
       return log.warn("old HAProxy process given up: it may still have requests", {at, reason});
     case Kind::kTaskWaits:
-    case Kind::kTaskNeedsFix:
-      return log.warn("task not in rotation", {node, pool, reason, {"needs_a_fix", e.kind == Kind::kTaskNeedsFix}});
+    case Kind::kTaskNeedsFix: {
+      const bool needs_a_fix = e.kind == Kind::kTaskNeedsFix && !admin::is_by_operator(e.text);
+      return log.warn("task not in rotation", {node, pool, reason, {"needs_a_fix", needs_a_fix}});
+    }
     case Kind::kMembersFull: return log.warn("member refused: gossip.members_max is reached", {node});
   }
 }

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "app/sidecar/server_list.h"
+
 namespace shoal::app {
 namespace {
 
@@ -27,16 +29,14 @@ Backend& backend_of(Backends& backends, std::string_view pool) {
   return backends[std::string(backends.size() < kBackendsMax ? pool : kOther)];
 }
 
-void count(const sidecar::ServerView& server, Backend& out) {
-  const bool is_wanted = server.wanted.goal == sidecar::Goal::kInRotation;
-  const bool serves = server.observed.in_rotation();
-  if (is_wanted && !serves && !server.observed.is_operators()) ++out.missing;
+void count(const sidecar::ServerView& server, const ServerCondition& condition, Backend& out) {
+  if (condition.missing) ++out.missing;
   if (!server.observed.present) return;
-  const auto state = server.held                      ? kHeld
-                     : serves                         ? kServing
-                     : server.observed.is_operators() ? kByHand
-                     : server.in_flight > 0           ? kDraining
-                                                      : kOut;
+  const auto state = server.held                                    ? kHeld
+                     : server.observed.in_rotation()                ? kServing
+                     : condition.requests > 0 && !condition.missing ? kDraining
+                     : condition.by_hand                            ? kByHand
+                                                                    : kOut;
   ++out.servers[state];
 }
 
@@ -51,9 +51,11 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
   each([&](std::size_t i, std::string_view socket) { out.value({{"socket", socket}}, core.proxy_up(i) ? 1 : 0); });
 
   std::vector<Backends> backends(core.proxies());
+  const bool has_counts = has_request_counts(core, now);
   core.each_server(now, [&](const sidecar::ServerView& server) {
     // Of a HAProxy that is away nothing is known now.
-    if (core.proxy_up(server.proxy)) count(server, backend_of(backends[server.proxy], server.pool));
+    if (!core.proxy_up(server.proxy)) return;
+    count(server, condition_of(core, server, has_counts), backend_of(backends[server.proxy], server.pool));
   });
   const auto each_backend = [&](auto&& visit) {
     each([&](std::size_t i, std::string_view socket) {

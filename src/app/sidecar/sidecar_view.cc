@@ -13,18 +13,17 @@
 namespace shoal::app {
 namespace {
 
-void count_server(const sidecar::ServerView& server, admin::ProxyRow& row) {
-  const bool is_wanted = server.wanted.goal == sidecar::Goal::kInRotation;
+/// `row.by_hand` begins with all tasks that are out by hand, since HAProxy need not have a server for them.
+void count_server(const sidecar::Core& core, const sidecar::ServerView& server, admin::ProxyRow& row) {
+  const ServerCondition condition = condition_of(core, server, false);
   if (server.observed.in_rotation()) {
     ++row.in_rotation;
   } else if (server.observed.present) {
     ++row.out;
   }
-  if (server.observed.is_operators()) {
-    ++row.by_hand;
-  } else if (is_wanted && !server.observed.in_rotation()) {
-    ++row.missing;
-  }
+  const bool is_counted = server.fact != sidecar::Registry::kNone && is_task_out_by_hand(core, server.fact);
+  if (condition.by_hand && !is_counted) ++row.by_hand;
+  if (condition.missing) ++row.missing;
   if (!server.node.empty() && server.observed.present) ++row.claimed;
 }
 
@@ -80,11 +79,10 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
   std::uint32_t all = 0;
   for (std::uint32_t i = 0; i < core_->registry().size(); ++i) {
     const sidecar::TaskRecord& record = core_->registry()[i];
-    const bool is_told_twice = record.by_key && record.shadowed;
-    if (!record.used || !record.announcement.exists() || !record.is_present() || record.departs() || is_told_twice)
-      continue;
+    if (!is_live_task(*core_, i)) continue;
     ++all;
     out.tasks += record.is_further() ? 0 : 1;
+    out.tasks_refused += record.is_refused ? 1 : 0;
     if (out.backends.size() == admin::kRowsMax) continue;
     const announce::Standing standing = core_->standing(record, record.announcement->generation);
     std::vector<admin::BackendRow>& rows = standing.proxies_in_rotation == 0 ? out.backends : serving;
@@ -95,7 +93,7 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
     row.address = to_text(record.endpoint()).view();
     row.proxies_in_rotation = standing.proxies_in_rotation;
     row.reason = standing.reason_text.view();
-    row.needs_a_fix = standing.reason == announce::Reason::kFix;
+    row.needs_a_fix = standing.reason == announce::Reason::kFix && !admin::is_by_operator(row.reason);
     if (record.by_key && etcd_ != nullptr) row.key = etcd_->key_of(record.node);
     if (!record.by_key) row.node = record.node.view();
     row.source = source_of(record);
@@ -116,6 +114,8 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
   if (core_ == nullptr) return;
   fill_backends(status);
   status.members_refused = core_->counts().members_refused;
+  std::uint32_t by_hand = 0;
+  for (std::uint32_t i = 0; i < core_->registry().size(); ++i) by_hand += is_task_out_by_hand(*core_, i) ? 1 : 0;
   const ProxyFacts proxies = proxy_facts(now);
   for (std::size_t i = 0; i < proxies.size(); ++i) {
     const haproxy::RuntimeSession& session = core_->session(i);
@@ -126,6 +126,7 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
     row.version = session.info().version.view();
     row.pid = static_cast<std::int64_t>(session.info().pid);
     if (proxies[i].compared) row.compared_ms = to_ms(*proxies[i].compared);
+    if (row.connected) row.by_hand = by_hand;
     row.commands = core_->proxy_counts(i).commands;
     row.refused = core_->proxy_counts(i).refused;
     row.reconnects = session.reconnects();
@@ -135,9 +136,9 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
   }
   core_->each_server(now, [&](const sidecar::ServerView& server) {
     admin::ProxyRow& row = status.proxies[server.proxy];
-    if (row.connected) count_server(server, row);  // Of one that is away nothing is known now.
+    if (row.connected) count_server(*core_, server, row);  // Of one that is away nothing is known now.
     if (!server.slot.empty()) row.method = "slots, where a backend takes no servers at run time";
-    if (!server.held) return;
+    if (!server.held || !row.connected) return;
     if (status.held.size() == admin::kRowsMax) {
       ++status.held_left_out;
       return;
@@ -158,9 +159,10 @@ void SidecarView::refresh_servers(Instant, Instant since) {
 
 std::vector<admin::Server> SidecarView::servers(Instant now) const {
   if (core_ == nullptr) return {};
-  return list_servers(*core_, now, [this](std::string_view record) {
+  const std::vector<ListedServer> rows = list_servers(*core_, now, [this](std::string_view record) {
     return etcd_ == nullptr ? std::string() : std::string(etcd_->key_of(record));
   });
+  return {rows.begin(), rows.end()};
 }
 
 void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>& out) const {

@@ -2,6 +2,8 @@
 
 #include "reactor/system.h"
 
+#include "admin/servers.h"
+
 namespace shoal::app {
 namespace {
 
@@ -56,9 +58,10 @@ void Announcements::log_event(std::string_view pool, const announce::AnnouncerEf
   } else if (const auto* pending = std::get_if<announce::Pending>(&effect)) {
     log_.info("not in rotation yet", {{"sidecar", pending->sidecar}, {"reason", pending->text}, of});
   } else if (const auto* refused = std::get_if<announce::Refused>(&effect)) {
+    const bool needs_a_fix = refused->reason == announce::Reason::kFix && !admin::is_by_operator(refused->text);
     log_.warn("refused", {{"sidecar", refused->sidecar},
                           {"reason", refused->text},
-                          {"needs_a_fix", refused->reason == announce::Reason::kFix},
+                          {"needs_a_fix", needs_a_fix},
                           {"next_try_ms", refused->next_try_in},
                           of});
   } else if (const auto* departed = std::get_if<announce::Departed>(&effect)) {

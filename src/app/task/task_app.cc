@@ -399,8 +399,12 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   [[nodiscard]] TaskView::Facts view_facts() const {
-    return {worker_phase_of(supervisor_.state(), workers_.any_runs()), stop_requested_, etcd_.registered(),
-            etcd_.trouble(), is_stopped(0) ? kWorkerStopped : std::string_view()};
+    return {worker_phase_of(supervisor_.state(), workers_.any_runs()),
+            stop_requested_,
+            etcd_.registered(),
+            etcd_.trouble(),
+            is_stopped(0) ? kWorkerStopped : std::string_view(),
+            wish_ != announce::Wish::kNone};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {

@@ -51,7 +51,7 @@ std::string_view to_text(Announcer::Drain drain) {
 int trouble_of(const Announcer::SidecarView& sidecar) {
   if (!is_here(sidecar.status)) return 4;
   switch (sidecar.answered) {
-    case Announcer::Answered::kRefused: return 0;
+    case Announcer::Answered::kRefused: return admin::is_by_operator(sidecar.reason_text) ? 2 : 0;
     case Announcer::Answered::kNothing: return 1;
     case Announcer::Answered::kPending: return 2;
     case Announcer::Answered::kAccepted:
@@ -65,9 +65,10 @@ admin::SidecarRow row_of(Instant now, const Announcer::SidecarView& sidecar) {
   row.name = sidecar.name;
   row.address = to_text(sidecar.gossip).view();
   row.member = to_text(sidecar.status);
-  row.state = to_text(sidecar.answered);
   row.reason = sidecar.reason_text;
-  row.needs_a_fix = sidecar.reason == announce::Reason::kFix;
+  const bool by_hand = sidecar.answered == Announcer::Answered::kRefused && admin::is_by_operator(row.reason);
+  row.state = by_hand ? "out" : to_text(sidecar.answered);
+  row.needs_a_fix = sidecar.reason == announce::Reason::kFix && !admin::is_by_operator(row.reason);
   row.server = sidecar.server;
   row.proxies_up = sidecar.proxies_up;
   row.proxies_total = sidecar.proxies_total;
@@ -191,6 +192,19 @@ std::string TaskView::why_not(const Announcements::Backend& backend, Instant sin
   return why;
 }
 
+/// On HAProxy's socket it counts only where nothing else keeps the task out.
+bool TaskView::is_out_by_hand() const {
+  bool has_mark = false;
+  bool has_fault = false;
+  for (const Announcements::Backend& backend : announcements_.backends()) {
+    backend.announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
+      if (!is_here(sidecar.status) || sidecar.answered == Announcer::Answered::kAccepted) return;
+      (admin::is_by_operator(sidecar.reason_text) ? has_mark : has_fault) = true;
+    });
+  }
+  return source_.facts().has_wish || (has_mark && !has_fault && announcements_.proxies_in_rotation() == 0);
+}
+
 admin::TaskFacts TaskView::task_facts(Instant since, std::string& why_not) const {
   const Facts facts = source_.facts();
   why_not = this->why_not(since);
@@ -203,6 +217,7 @@ admin::TaskFacts TaskView::task_facts(Instant since, std::string& why_not) const
   out.etcd_trouble = facts.etcd_trouble;
   out.worker_fault = facts.worker_fault;
   out.has_sidecars = announcements_.sidecars_here() > 0;
+  out.by_hand = is_out_by_hand();
   return out;
 }
 
@@ -221,6 +236,7 @@ void TaskView::fill(Instant now, Instant since, admin::Status& out) const {
   out.ready = ready(now, since);
   admin::TaskStatus& task = out.task.emplace();
   source_.fill(now, task);
+  task.by_hand = is_out_by_hand();
   task.drain = to_text(announcements_.drain());
   task.proxies_in_rotation = announcements_.proxies_in_rotation();
   std::vector<std::pair<int, admin::SidecarRow>> rows;
@@ -251,6 +267,7 @@ std::vector<admin::Server> TaskView::servers(Instant now) const {
 /// What each sidecar has answered, for each backend.
 std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, bool also_of_gone) const {
   std::vector<admin::Server> out;
+  const Facts facts = source_.facts();
   const std::vector<Announcements::Backend>& backends = announcements_.backends();
   for (std::size_t i = 0; i < backends.size() && i < task.services.size(); ++i) {
     const admin::ServiceRow& service = task.services[i];
@@ -265,17 +282,25 @@ std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, b
       row.proxies_in_rotation = sidecar.proxies_in_rotation;
       row.told_by = sidecar.name;
       row.reason = sidecar.reason_text;
+      row.by_hand = facts.has_wish || admin::is_by_operator(row.reason);
+      const bool is_withdrawn =
+          facts.stopping || facts.worker != admin::WorkerPhase::kReady || service.state != "ready";
       if (row.proxies_in_rotation > 0) {
         row.state = "serving";
       } else if (sidecar.in_flight > 0) {
         row.state = "draining";
         row.requests_now = sidecar.in_flight;
-      } else if (!task.wish.empty() || service.state != "ready") {
+      } else if (row.by_hand || is_withdrawn) {
         row.state = "out";
       } else {
         row.state = sidecar.reason == announce::Reason::kFix ? "refused" : "waiting";
       }
-      if (sidecar.answered == Announcer::Answered::kNothing && row.reason.empty()) row.reason = "it has not answered";
+      if (!row.reason.empty()) return;
+      if (row.proxies_in_rotation == 0 && is_withdrawn) {
+        row.reason = facts.stopping ? "its task stops" : "its worker is not ready";
+      } else if (sidecar.answered == Announcer::Answered::kNothing) {
+        row.reason = "it has not answered";
+      }
     });
   }
   return out;
@@ -283,11 +308,9 @@ std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, b
 
 /// `seen`: in the words of `shoal health`.
 admin::Finding TaskView::worker_finding(const Facts& facts, const std::string& seen) const {
+  if (facts.stopping) return admin::intended_finding(source_.name(), seen, "it gets no requests");
   admin::Finding out{source_.name(), seen, "it gets no requests", "see in the worker's own output why", admin::kError};
-  if (facts.stopping) {
-    out.severity = admin::kWarning;
-    out.fix.clear();
-  } else if (facts.worker == admin::WorkerPhase::kUnhealthy) {
+  if (facts.worker == admin::WorkerPhase::kUnhealthy) {
     const bool is_stopped = facts.worker_fault == kWorkerStopped;
     out.fix = is_stopped ? "let it continue; the task's log names the process"
                          : "see in the worker's own output why it does not answer as worker.health asks";
@@ -304,6 +327,7 @@ admin::Finding TaskView::worker_finding(const Facts& facts, const std::string& s
 /// The worker serves, and what was said since `since` does not have it in rotation as it should be.
 admin::Finding TaskView::rotation_finding(Instant now, Instant since, const Facts& facts,
                                           const std::string& seen) const {
+  if (is_out_by_hand()) return admin::intended_finding(source_.name(), seen, "it gets no new requests");
   admin::Finding out{source_.name(), seen, "it gets no requests, or fewer than it could", ""};
   if (facts.registered != admin::Registered::kUnasked) return out;
   if (announcements_.sidecars_here() > 0) {
@@ -338,10 +362,15 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
   // No sidecar can do anything for a worker that does not serve.
   for (const admin::Server& row : is_served ? servers_of(task, false) : std::vector<admin::Server>()) {
     // What the first line says already is not said again.
-    const bool is_known = found.reason.find(row.reason) != std::string::npos;
+    const bool is_intended = admin::is_by_operator(row.reason);
+    const bool is_said = found.reason.find(row.reason) != std::string::npos;
+    const bool is_known = is_said && (is_intended || !is_out_by_hand());  // A drain does not excuse a fault.
     if (row.proxies_in_rotation > 0 || row.reason.empty() || is_known) continue;
     out.push_back({"the sidecar " + row.told_by, row.reason, "its HAProxy sends this task no requests", "",
-                   row.state == "refused" ? admin::kError : admin::kWarning});
+                   is_intended              ? admin::kInfo
+                   : row.state == "refused" ? admin::kError
+                                            : admin::kWarning});
+    out.back().intended = is_intended;
   }
   for (const admin::ServiceRow& service : task.services) {
     if (!service.accept_queue || service.accept_queue->depth * 2 < std::max(service.accept_queue->limit, 2U)) continue;
@@ -369,6 +398,8 @@ void TaskView::measure(Instant now, admin::Exposition& out) const {
   for (const Announcements::Backend& backend : backends) {
     out.value({{"backend", backend.of.pool}}, backend.announcer->proxies_in_rotation());
   }
+  out.gauge("shoal_task_out_by_hand", "1 while an operator has taken the task out of rotation.");
+  out.value(is_out_by_hand() ? 1 : 0);
   out.gauge("shoal_task_weight", "The weight that the task asks for, by backend.");
   for (const admin::ServiceRow& service : task.services) out.value({{"backend", service.pool}}, service.weight);
   const auto each_queue = [&](auto&& number) {

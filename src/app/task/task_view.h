@@ -30,6 +30,7 @@ class TaskView final : public RoleView {
     admin::Registered registered = admin::Registered::kUnasked;
     std::string_view etcd_trouble;  // Borrowed until the next turn.
     std::string_view worker_fault;  // Why it is unhealthy or not ready; may be empty. Likewise.
+    bool has_wish = false;          // `shoal drain` or `shoal maint`.
   };
   /// What the app knows. `facts` is asked at each turn and allocates nothing; `fill` sets all of TaskStatus but what
   /// the sidecars have answered.
@@ -60,6 +61,7 @@ class TaskView final : public RoleView {
 
  private:
   [[nodiscard]] bool counts_proxies(const Facts& facts) const;
+  [[nodiscard]] bool is_out_by_hand() const;
   [[nodiscard]] admin::TaskFacts task_facts(Instant since, std::string& why_not) const;
   [[nodiscard]] std::string why_not(Instant since) const;
   [[nodiscard]] std::string why_not(const Announcements::Backend& backend, Instant since) const;

@@ -298,7 +298,9 @@ TEST_CASE("a status is one screen, the troubled first, and says what it leaves o
   CHECK(shown.find("a dry run") != std::string::npos);
   CHECK(shown.find("TO BE MENDED") == std::string::npos);
 
-  sidecar.members_refused = 14;
+  sidecar.members_refused = 15;
+  CHECK(status_text(of_sidecar).find("refused as") == std::string::npos);
+  sidecar.tasks_refused = 14;
   sidecar.backends = {{"s", "web", "10.0.0.1:1", "gossip", "served", "", 1, "why", true},
                       {"s", "web", "10.0.0.1:1", "gossip", "waits", "", 0, "why", false}};
   CHECK(status_text(of_sidecar).find("TO BE MENDED") == std::string::npos);
