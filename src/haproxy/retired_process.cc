@@ -4,7 +4,27 @@
 #include <cstring>
 #include <utility>
 
+#include "haproxy/versions.h"
+
 namespace shoal::haproxy {
+namespace {
+
+constexpr std::uint32_t kListingsMax = 32;
+constexpr std::uint32_t kShutdownsPerListing = 64;
+constexpr std::size_t kSessionLineBytes = 512;
+
+/// A line of `show sess` begins with the session's address: "0x55d0c8a1e000: proto=tcpv4 ... be=web srv=one ts=00".
+/// Empty unless it is a session of that server.
+std::string_view session_id(std::string_view line, const BackendName& backend, const ServerName& server) {
+  FixedString<208> names(" be=");
+  SHOAL_ASSERT(names.append(backend.view()) && names.append(" srv=") && names.append(server.view()) &&
+               names.append(" "));
+  const std::size_t end = line.find_first_not_of("0123456789abcdef", 2);
+  const bool has_id = line.starts_with("0x") && end > 2 && end <= 18 && line[end] == ':';
+  return has_id && line.find(names.view()) != std::string_view::npos ? line.substr(0, end) : std::string_view();
+}
+
+}  // namespace
 
 RetiredProcess::RetiredProcess(const RetiredOptions& options, std::size_t reply_bytes_max)
     : options_(options), poll_(options.poll_min), watched_(kWatchedMax), reply_(reply_bytes_max) {}
@@ -18,6 +38,7 @@ void RetiredProcess::take_over(Instant now, const Info& process, std::uint32_t u
   poll_ = options_.poll_min;
   unanswered_ = unanswered;
   wants_table_ = false;
+  listings_left_ = 0;
   reply_size_ = 0;
   stage_ = unanswered > 0 ? Stage::kSkipping : Stage::kIdle;
   answer_until_ = unanswered > 0 ? now + options_.answer_deadline : kNever;
@@ -51,6 +72,42 @@ bool RetiredProcess::watch(Instant now, const BackendName& backend, const Server
   return true;
 }
 
+bool RetiredProcess::shut_down(std::uint32_t tag) {
+  const bool list_fits = process_.connections.value_or(0) < reply_.size() / kSessionLineBytes;
+  if (!is_active() || !list_fits || !retries_after_shutdown(process_.version.view())) return false;
+  for (Watched& watched : watched_) {
+    if (watched.tag != tag || watched.is_done) continue;
+    listings_left_ = kListingsMax;
+    return watched.shuts_down = true;
+  }
+  return false;
+}
+
+/// A stopping process refuses `shutdown sessions server`, but ends single sessions.
+void RetiredProcess::take_sessions(Instant now, std::string_view reply, ByteWriter& out) {
+  unanswered_ = 0;
+  while (!reply.empty() && unanswered_ < kShutdownsPerListing) {
+    const std::string_view line = reply.substr(0, reply.find('\n'));
+    reply.remove_prefix(std::min(line.size() + 1, reply.size()));
+    for (const Watched& watched : watched_) {
+      const std::string_view id = watched.shuts_down ? session_id(line, watched.backend, watched.server) : "";
+      if (id.empty()) continue;
+      put_prefix(out);
+      out.put("shutdown session ");
+      out.put(id);
+      out.put("\n");
+      ++unanswered_;
+      break;
+    }
+  }
+  if (unanswered_ < kShutdownsPerListing || listings_left_ == 0) {
+    listings_left_ = 0;
+    for (Watched& watched : watched_) watched.shuts_down = false;
+  }
+  stage_ = Stage::kSkipping;
+  if (unanswered_ == 0) become_idle(now);
+}
+
 void RetiredProcess::put_prefix(ByteWriter& out) const {
   if (!framing_.is_master) return;
   out.put("@!");
@@ -70,6 +127,12 @@ void RetiredProcess::ask(Instant now, ByteWriter& out) {
     put_prefix(out);
     SHOAL_ASSERT(encode(command, out));
     return;
+  }
+  if (listings_left_ > 0) {
+    --listings_left_;
+    stage_ = Stage::kListing;
+    put_prefix(out);
+    return out.put("show sess\n");
   }
   answered_ = asked_ = 0;
   for (std::size_t i = watched_.size(); i > 0; --i) {
@@ -118,7 +181,7 @@ void RetiredProcess::on_bytes(Instant now, Bytes bytes, ByteWriter& out, Retired
     const auto reply_end = framing_.find(text, std::exchange(scanned, 0));
     if (!reply_end) break;
     const std::string_view reply = text.substr(0, reply_end->size);
-    take_reply(now, reply, effects);
+    take_reply(now, reply, out, effects);
     text.remove_prefix(reply_end->next);
   }
   // What is skipped may be a table of any size.
@@ -128,7 +191,7 @@ void RetiredProcess::on_bytes(Instant now, Bytes bytes, ByteWriter& out, Retired
   reply_size_ = text.size();
 }
 
-void RetiredProcess::take_reply(Instant now, std::string_view reply, RetiredEffects& effects) {
+void RetiredProcess::take_reply(Instant now, std::string_view reply, ByteWriter& out, RetiredEffects& effects) {
   if (stage_ == Stage::kIdle) return end(false, "it answered more than it was asked", effects);
   if (stage_ == Stage::kSkipping) {
     answer_until_ = now + options_.answer_deadline;
@@ -143,6 +206,7 @@ void RetiredProcess::take_reply(Instant now, std::string_view reply, RetiredEffe
     effects.table = reply;
     return become_idle(now);
   }
+  if (stage_ == Stage::kListing) return take_sessions(now, reply, out);
   if (std::exchange(waits_for_threads_, false)) return;
   if (answered_ < asked_) return take_count(reply, effects);
   take_info(now, reply, effects);
@@ -166,6 +230,7 @@ void RetiredProcess::take_info(Instant now, std::string_view reply, RetiredEffec
   if (info->pid != process_.pid || info->start_time_sec != process_.start_time_sec) {
     return end(true, "another process answers", effects);
   }
+  process_.connections = info->connections;
   bool has_requests = false;
   for (std::size_t i = 0; i < watched_.size(); ++i) has_requests = has_requests || !watched_[i].is_done;
   if (info->stopping && info->connections == std::uint64_t{0} && !has_requests) {

@@ -2,6 +2,7 @@
 //
 //   watched server -> `show stat` -> count ... -> 0, told once
 //   on request, once and first -> `show servers state` -> the last state of its servers
+//   on request -> `show sess` -> `shutdown session` for each one of a watched server
 //   `show info` -> stopping and no connection left -> finished, the connection is closed at once
 //
 // A stopping process takes no change of its servers ("Proxy is disabled.", all versions), so it is only asked; it ends
@@ -69,12 +70,25 @@ class RetiredProcess {
   [[nodiscard]] bool watch(Instant now, const BackendName& backend, const ServerName& server, std::uint32_t id,
                            std::uint32_t tag, std::uint32_t backend_id = 0);
 
+  /// Ends the requests of the server that is watched with `tag`. False if it has none, or they would not be retried.
+  bool shut_down(std::uint32_t tag);
+
   [[nodiscard]] bool is_active() const { return stage_ != Stage::kNone; }
   [[nodiscard]] const Info& process() const { return process_; }
   [[nodiscard]] Instant since() const { return since_; }
 
  private:
-  enum class Stage : std::uint8_t { kNone, kAway, kConnecting, kGreeting, kSkipping, kIdle, kReadingTable, kAsking };
+  enum class Stage : std::uint8_t {
+    kNone,
+    kAway,
+    kConnecting,
+    kGreeting,
+    kSkipping,
+    kIdle,
+    kReadingTable,
+    kListing,
+    kAsking
+  };
   struct Watched {
     BackendName backend;
     ServerName server;
@@ -83,11 +97,13 @@ class RetiredProcess {
     std::uint32_t backend_id = 0;
     std::uint64_t in_flight = 0;
     bool is_done = false;
+    bool shuts_down = false;
   };
 
   void ask(Instant now, ByteWriter& out);
   void put_prefix(ByteWriter& out) const;
-  void take_reply(Instant now, std::string_view reply, RetiredEffects& effects);
+  void take_reply(Instant now, std::string_view reply, ByteWriter& out, RetiredEffects& effects);
+  void take_sessions(Instant now, std::string_view reply, ByteWriter& out);
   void take_count(std::string_view reply, RetiredEffects& effects);
   void take_info(Instant now, std::string_view reply, RetiredEffects& effects);
   void become_idle(Instant until);
@@ -104,6 +120,7 @@ class RetiredProcess {
   Duration poll_;
   std::uint32_t unanswered_ = 0;  // Of the commands before ours.
   bool wants_table_ = false;
+  std::uint32_t listings_left_ = 0;  // Of `show sess`; each ends as many sessions as fit into one write.
 
   FixedVector<Watched> watched_;
   std::size_t first_asked_ = 0;  // Of the round under way; it wraps around at round_size_.

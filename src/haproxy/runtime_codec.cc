@@ -185,6 +185,7 @@ void put_command(ByteWriter& out, const Command& command) {
       out.put(to_text(command.address.addr).view());
       out.put(" port ");
       return put_decimal(out, command.address.port);
+    case CommandKind::kShutdownSessions: out.put("shutdown sessions server "); return put_server(out, command);
     case CommandKind::kDelServer: out.put("del server "); return put_server(out, command);
   }
   SHOAL_UNREACHABLE();
@@ -422,6 +423,7 @@ Outcome judge(CommandKind kind, std::string_view reply) {
     case CommandKind::kSetState:
     case CommandKind::kSetHealth:
     case CommandKind::kSetMaxconn:
+    case CommandKind::kShutdownSessions:
     case CommandKind::kSetWeight: return text.empty() ? Outcome::kDone : judge_refusal(text);
   }
   SHOAL_UNREACHABLE();

@@ -110,6 +110,7 @@ enum class CommandKind : std::uint8_t {
   kSetHealth,   // Until its check says otherwise. For a server without a check that is for ever.
   kSetAddress,  // Of a slot: a server that HAProxy had from its start.
   kDelServer,
+  kShutdownSessions,  // See retries_after_shutdown.
 };
 
 enum class AdminState : std::uint8_t { kReady, kDrain, kMaint };

@@ -226,6 +226,7 @@ void RuntimeSession::take_info(Instant now, std::string_view reply, SessionOutbo
   }
   if (!is_same_process(*info)) return lose(now, "another HAProxy process answers", true, out);
   info_ = *info;
+  if (info->connection_rate > 0 || info->connections > 0U) traffic_at_ = now;
 }
 
 /// The first prompt. It has no answer before it, and tells whose socket this is.

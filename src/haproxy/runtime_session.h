@@ -154,6 +154,8 @@ class RuntimeSession final {
   [[nodiscard]] Instant nobody_since() const { return nobody_since_; }
   /// Of the connected process; of the last one while down.
   [[nodiscard]] const Info& info() const { return info_; }
+  /// When HAProxy was last seen to have clients; kNever = not yet.
+  [[nodiscard]] Instant traffic_at() const { return traffic_at_; }
   /// What that process's version can do.
   [[nodiscard]] const Traits& traits() const { return *traits_; }
   /// As that process names them: separated by semicolons. Empty while they are not known.
@@ -176,6 +178,13 @@ class RuntimeSession final {
   [[nodiscard]] bool watch_old(Instant now, std::size_t slot, const BackendName& backend, const ServerName& server,
                                std::uint32_t id, std::uint32_t tag, std::uint32_t backend_id = 0) {
     return retired_[slot].watch(now, backend, server, id, tag, backend_id);
+  }
+  /// Ends the requests of the server that is watched with `tag`, in the old processes that retry them then. False if
+  /// there is none.
+  bool shut_down_old(std::uint32_t tag) {
+    bool is_asked = false;
+    for (RetiredProcess& retired : retired_) is_asked = retired.shut_down(tag) || is_asked;
+    return is_asked;
   }
   /// Old processes that were given up while they may have had requests.
   [[nodiscard]] std::uint64_t old_given_up() const { return old_given_up_; }
@@ -243,6 +252,7 @@ class RuntimeSession final {
   bool has_worked_ = false;  // Has carried out a batch since then.
   std::uint32_t soon_in_a_row_ = 0;
   Instant nobody_since_ = kNever;
+  Instant traffic_at_ = kNever;
   bool lost_silent_ = false;  // The last process has not ended its connection; it fell silent.
 
   Info info_;

@@ -83,6 +83,14 @@ std::optional<Version> parse_version(std::string_view text) {
   return Version{static_cast<std::uint16_t>(version.major > 0 ? version.major - 1 : 0), 9};
 }
 
+// "BUG/MEDIUM: stream: Fix a possible freeze during a forced shut on a stream". 2.6.12 is the last that was tried.
+bool retries_after_shutdown(std::string_view version) {
+  if (!version.starts_with("2.6.")) return false;
+  version.remove_prefix(4);
+  std::uint16_t patch = 0;
+  return take_number(version, patch) && patch <= 12;
+}
+
 const Traits& traits_of(std::string_view version) {
   const Version wanted = parse_version(version).value_or(kWhenUnknown);
   const Traits* found = &kRows.front();

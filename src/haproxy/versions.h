@@ -44,6 +44,10 @@ struct Traits {
   std::string_view fault = {};  // For people: what is wrong with this version and what to do. Empty: nothing known.
 };
 
+/// Whether `retry-on empty-response` repeats a request that `shutdown session` has ended. Since a fix of March 2025,
+/// which went into all maintained branches, HAProxy closes the client's connection instead.
+[[nodiscard]] bool retries_after_shutdown(std::string_view version);
+
 /// The row for this `Version:`. A text that cannot be read gets 2.6's row: what it does is right on all later ones.
 [[nodiscard]] const Traits& traits_of(std::string_view version);
 

@@ -5,19 +5,23 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
 namespace shoal::reactor {
 namespace {
 
+constexpr Duration kProbeSentWithin = 1080ms;  // Of the last answer: the kernel rounds its timers up.
+constexpr Duration kProbeAnswerMargin = 20ms;
+
 /// Has the kernel probe a silent connection, so that its end is noticed when the peer's host is gone.
-void keep_alive(int fd) {
+void keep_alive(int fd, bool often) {
   const auto set = [fd](int level, int option, int value) { ::setsockopt(fd, level, option, &value, sizeof value); };
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, 15);
-  set(IPPROTO_TCP, TCP_KEEPCNT, 4);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, often ? 1 : 60);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, often ? 1 : 15);
+  set(IPPROTO_TCP, TCP_KEEPCNT, often ? 119 : 4);
 }
 
 }  // namespace
@@ -33,7 +37,7 @@ HangUps::HangUps(Loop& loop, std::size_t capacity, Handler handler)
   if (fd.open() && epoll_.open(std::move(fd)).ok()) epoll_.want(true, false);
 }
 
-HangUps::Id HangUps::add(OwnedFd fd, std::uint32_t whose) {
+HangUps::Id HangUps::add(OwnedFd fd, std::uint32_t whose, bool probes_often) {
   if (!epoll_.is_open() || !fd.open() || size_ == slots_.capacity()) return 0;
   std::uint32_t index = first_free_;
   if (index == kNone) {
@@ -51,11 +55,31 @@ HangUps::Id HangUps::add(OwnedFd fd, std::uint32_t whose) {
     slot.whose = std::exchange(first_free_, index);
     return 0;
   }
-  keep_alive(fd.get());
+  keep_alive(fd.get(), probes_often);
+  slot.ask_at = probes_often ? Instant{} : kNever;
+  slot.is_quiet = false;
   slot.fd = std::move(fd);
   slot.whose = whose;
   ++size_;
   return id;
+}
+
+void HangUps::each_quiet(Instant now, const std::function<void(Id, std::uint32_t, Instant)>& visit) {
+  for (std::uint32_t index = 0; index < slots_.size(); ++index) {
+    Slot& slot = slots_[index];
+    if (now < slot.ask_at || !slot.fd.open()) continue;
+    tcp_info info{};
+    socklen_t size = sizeof info;
+    // Where the kernel does not tell, as in some sandboxes, all is 0 and the connection never quiet.
+    ::getsockopt(slot.fd.get(), IPPROTO_TCP, TCP_INFO, &info, &size);
+    const Duration unheard = std::chrono::milliseconds(std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv));
+    const Instant probed_at = now - unheard + kProbeSentWithin;
+    const Instant overdue_at = probed_at + std::chrono::microseconds(info.tcpi_rtt) + kProbeAnswerMargin;
+    const bool is_quiet = info.tcpi_probes > 0 && now >= overdue_at;
+    slot.ask_at = overdue_at;
+    const bool was_quiet = std::exchange(slot.is_quiet, is_quiet);
+    if (is_quiet || was_quiet) visit((Id{slot.uses} << 32) | index, slot.whose, is_quiet ? probed_at : kNever);
+  }
 }
 
 HangUps::Slot* HangUps::find(Id id) {

@@ -7,6 +7,7 @@
 
 #include "base/containers.h"
 #include "base/result.h"
+#include "base/time.h"
 #include "reactor/fd.h"
 #include "reactor/handle.h"
 
@@ -22,8 +23,12 @@ class HangUps {
   HangUps(Loop& loop, std::size_t capacity, Handler handler);
 
   /// Follows a connected TCP socket until it ends: closed or reset by the peer, or silent for two minutes to the
-  /// kernel's own probes, which also keep it known to the firewalls between. 0 = no room.
-  [[nodiscard]] Id add(OwnedFd fd, std::uint32_t whose);
+  /// kernel's own probes, which also keep it known to the firewalls between. 0 = no room. `probes_often`: every
+  /// second instead of every minute, for `each_quiet`.
+  [[nodiscard]] Id add(OwnedFd fd, std::uint32_t whose, bool probes_often = false);
+  /// Calls `visit` for each connection whose last probe has had no answer, with the time of the first such probe; and
+  /// once, with kNever, when it has one again. Asks the kernel about a healthy connection once a second at most.
+  void each_quiet(Instant now, const std::function<void(Id id, std::uint32_t whose, Instant quiet_since)>& visit);
   /// Closes it without a call. Does nothing for one that has ended.
   void end(Id id);
 
@@ -35,6 +40,8 @@ class HangUps {
     OwnedFd fd;
     std::uint32_t uses = 0;   // The upper half of the id.
     std::uint32_t whose = 0;  // While it is free: the next free one.
+    Instant ask_at = kNever;  // No probe can be overdue before.
+    bool is_quiet = false;
   };
   static constexpr std::uint32_t kNone = UINT32_MAX;
 

@@ -58,6 +58,7 @@ Wanted of_a_member_that_is_there(const TaskRecord& record, const Policy& policy,
   switch (record.announcement->state) {
     case announce::TaskState::kReady:
       if (record.wish == announce::Wish::kDrain) return in_drain(record, policy);
+      if (record.silence.is_silent()) return out(Goal::kOut, Ask::kFloor);
       if (record.cut_since != kNever) return out(Goal::kOut, Ask::kPlace);
       return in_rotation(record, policy);
     case announce::TaskState::kUnready:

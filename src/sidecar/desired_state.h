@@ -9,6 +9,7 @@
 //   failed, reaped after that                     in maintenance, deleted after `grace`; not below the floor
 //   the same, and etcd still has its key          the same, but not before its place refuses
 //   ready, but its lifeline has ended             in maintenance, kept; not before its place refuses
+//   ready, but its host is silent                 in maintenance, kept; not below the floor
 //   another alive task announced the place later  in maintenance, kept
 //   an operator wants it drained, or out          in HAProxy's drain; in maintenance; kept
 //

@@ -117,6 +117,7 @@ std::string_view why_out(const TaskRecord& record, const Policy& policy) {
   if (record.membership.has_failed()) return "its member has failed";
   if (!record.is_present()) return "its member has left";
   if (record.announcement.is_outdated()) return "its member was gone, and has not announced it again";
+  if (record.silence.is_silent()) return "its host does not answer";
   if (record.cut_since != kNever) return "its task has ended without a word";
   if (objection(record, policy) != Objection::kNone) return "it may not be in this backend any more";
   if (record.shadowed) return "another task has its address and port";

@@ -142,7 +142,7 @@ Instant HaproxyInstance::batch_not_before() const {
 Instant HaproxyInstance::next_deadline() const {
   if (!session_.can_begin()) return session_.next_deadline();
   Instant batch_at = batch_not_before();
-  if (has_read_ && !schedule_.has_work()) {
+  if (has_read_ && !schedule_.has_work() && !shutdowns_.is_wanted()) {
     batch_at = std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
                                             requests_.next_deadline()}));
   }
@@ -234,6 +234,7 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
   using Kind = haproxy::CommandKind;
   switch (event.command) {
     case Kind::kShowInfo:
+    case Kind::kShutdownSessions:
     case Kind::kWaitForThreads: return;
     case Kind::kShowBackend: return backends_.on_names(event.text, report);
     case Kind::kShowPools: return backends_.on_configuration(event.text, report);
@@ -315,7 +316,8 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   const bool polls_all = reads_table || now >= drains_.next_deadline();
   const bool has_polls = (has_steps || polls_all) && drains_.add_polls(now, polls_all, batch_);
   const bool has_counts = has_read_ && requests_.add_queries(now, reads_table, backends_, session_);
-  if (!has_steps && !reads_table && !has_polls && !has_counts) return;
+  const bool has_shutdowns = has_read_ && shutdowns_.add_commands(session_);
+  if (!has_steps && !has_shutdowns && !reads_table && !has_polls && !has_counts) return;
   const std::size_t commands = batch_.send(now, out.session(number_));
   counts_.commands += commands;
   report.counts().commands += commands;

@@ -24,6 +24,7 @@
 #include "sidecar/saved_states.h"
 #include "sidecar/server_status.h"
 #include "sidecar/server_table.h"
+#include "sidecar/session_shutdowns.h"
 #include "sidecar/shared.h"
 #include "sidecar/slot_allocator.h"
 #include "sidecar/step_replies.h"
@@ -53,6 +54,14 @@ class HaproxyInstance final {
   void plan_all() { schedule_.plan_all(); }
   /// Asks HAProxy for its servers' request counts, with the next batch.
   void count_requests() { requests_.set_wanted(session_.is_up()); }
+  /// The whole table is read at most so long after the last time.
+  void read_table_within(Duration gap) {
+    if (has_read_ && session_.can_begin()) next_read_at_ = earlier(next_read_at_, read_at_ + gap);
+  }
+  /// Ends the requests of the task's server so that HAProxy retries them. False if this HAProxy would not.
+  bool shut_down_sessions(const TaskRecord& task) {
+    return options_.may_change_haproxy() && shutdowns_.request(task, session_);
+  }
   /// Ends every input: sends the next batch, if one is due.
   void advance(Instant now, Outbox& out);
   [[nodiscard]] Instant next_deadline() const;
@@ -62,6 +71,7 @@ class HaproxyInstance final {
   [[nodiscard]] const RemovalFloor& floor() const { return floor_; }
   [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }
   [[nodiscard]] const ServerTable& table() const { return table_; }
+  [[nodiscard]] const HealthChecks& checks() const { return checks_; }
   [[nodiscard]] const RequestCounter& requests() const { return requests_; }
   [[nodiscard]] const Ejector& ejector() const { return ejector_; }
   [[nodiscard]] const BackendCatalog& backends() const { return backends_; }
@@ -123,6 +133,7 @@ class HaproxyInstance final {
   SavedStates saved_;
   Adoption adoption_;
   HealthChecks checks_;
+  SessionShutdowns shutdowns_{table_, registry_};
   RequestCounter requests_;
   Ejector ejector_;
   RingPositions positions_;

@@ -24,6 +24,15 @@ bool HealthChecks::checks_first(const Server& server) const {
                               : backends_.server_options(server.backend.view()).checks_elsewhere();
 }
 
+bool HealthChecks::only_connects(const Server& server) const {
+  const Observed& observed = server.observed();
+  if (!observed.has_check || observed.is_check_disabled || checks_first(server)) return false;
+  if (server.slot.exists()) return observed.check_kind == haproxy::CheckKind::kConnect;
+  const haproxy::ServerOptions& options = backends_.server_options(server.backend.view());
+  const auto has = [&](std::string_view word) { return options.text().find(word) != std::string_view::npos; };
+  return options.check_interval() <= 2s && !has("check-ssl") && !has("check-send-proxy");
+}
+
 bool HealthChecks::may_start(const Server& server) const {
   if (server.slot.exists()) return true;  // The configuration's check runs anyway.
   const bool is_needed = waits_for_check(server, checks_first(server));

@@ -31,6 +31,8 @@ class HealthChecks {
   void on_table();
   /// No request before its check has passed: by `verify = "check"`, or as that tests more than the sidecar's connect.
   [[nodiscard]] bool checks_first(const Server& server) const;
+  /// Its check is a bare connect to its own port, every few seconds: the worker is used to those.
+  [[nodiscard]] bool only_connects(const Server& server) const;
   /// Whether the check may start as soon as the server is enabled.
   [[nodiscard]] bool may_start(const Server& server) const;
   void on_step(Server& server, Step step);

@@ -4,6 +4,8 @@ sidecar_sources = files('admission.cc', 'adoption.cc', 'answers.cc', 'backend_ca
   'health_checks.cc', 'key_facts.cc', 'last_pool.cc', 'old_processes.cc', 'outbox.cc', 'places.cc', 'pool_facts.cc',
   'queries.cc', 'reconciler.cc', 'registry.cc', 'removal_floor.cc', 'reporter.cc', 'request_counter.cc',
   'ring_positions.cc', 'ejector.cc', 'outliers.cc', 'traffic.cc',
+  'ring_positions.cc',
+  'session_shutdowns.cc', 'silent_hosts.cc',
   'saved_states.cc', 'server.cc', 'server_goal.cc', 'server_retry.cc', 'server_status.cc', 'server_table.cc',
   'sidecar.cc', 'slot_allocator.cc', 'slots.cc', 'slow_start.cc', 'solicits.cc', 'standing.cc', 'step_commands.cc', 'step_replies.cc',
   'stop.cc', 'table_reader.cc', 'task_record.cc', 'waiting_queries.cc')

@@ -361,6 +361,7 @@ bool Registry::cut(Instant now, std::uint32_t first) {
 
 void Registry::mend(std::uint32_t first) {
   each_of_node(first, [&](std::uint32_t i) {
+    if (records_[i].silence.end()) on_silence_changed(i);
     if (std::exchange(records_[i].cut_since, kNever) == kNever) return;
     // Its server may be in maintenance by now, and HAProxy takes one that leaves it as up, whatever its check had said.
     records_[i].reachability.reset();
@@ -407,6 +408,7 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
   if (!same_start) {
     bury(now, record);
     record.cut_since = kNever;  // That was the other one's.
+    record.silence.end();
     record.order = order_of(index, word.generation.start_id);
     record.reachability = Reachability{};
   }

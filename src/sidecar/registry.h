@@ -103,6 +103,11 @@ class Registry {
   bool cut(Instant now, std::uint32_t first);
   /// It is there after all.
   void mend(std::uint32_t first);
+  /// Its host has fallen silent, or answers again.
+  void on_silence_changed(std::uint32_t index) {
+    records_[index].reachability.reset();
+    mark_changed(index);
+  }
   /// Some word of the node waits for that.
   [[nodiscard]] bool has_claim(std::uint32_t first) const;
   /// The member has named this start as the one that lives: what others have claimed is void.

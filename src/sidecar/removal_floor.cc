@@ -98,6 +98,11 @@ Wanted RemovalFloor::goal_while_kept(const Server& server) const {
 
 Wanted RemovalFloor::apply_to_kept(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report) {
   Server& server = table_[row];
+  // SilentHosts has just probed a silent host.
+  const TaskRecord* const task = task_of(server, inputs_.registry);
+  if (!server.floor.probe_.answered && is_at_its_task(server, task) && task->silence.is_silent()) {
+    server.floor.probe_.take(now, ConnectResult::kTimedOut);
+  }
   probe(now, row, kAskAgainHeld, report);
   PoolShare& share = share_of(now, server);
   // Backends beyond the limit share one number, so none of them has room.

@@ -38,6 +38,7 @@ std::uint32_t Sidecar::lifeline_owner(std::string_view node, const Endpoint& sou
 std::uint64_t Sidecar::on_lifeline(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out) {
   const std::uint64_t replaced = std::exchange(core_.registry()[owner].lifeline, id);
   core_.registry().mend(owner);
+  silent_hosts_.on_lifeline(now, owner, kNever);
   act(now, out);
   return replaced;
 }
@@ -47,6 +48,11 @@ void Sidecar::on_lifeline_end(Instant now, std::uint32_t owner, std::uint64_t id
   core_.registry()[owner].lifeline = 0;
   if (!core_.registry().cut(now, owner)) return;
   solicits_.want(owner, true);
+  solicits_.start_wanted(now, out.tasks);
+  act(now, out);
+}
+
+void Sidecar::on_silent_hosts_changed(Instant now, SidecarOutbox& out) {
   solicits_.start_wanted(now, out.tasks);
   act(now, out);
 }

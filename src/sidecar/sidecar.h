@@ -13,6 +13,7 @@
 #include "base/containers.h"
 #include "sidecar/core.h"
 #include "sidecar/queries.h"
+#include "sidecar/silent_hosts.h"
 #include "sidecar/solicits.h"
 #include "sidecar/task_outbox.h"
 
@@ -45,6 +46,8 @@ class Sidecar final : private Standings {
   /// The connection that brought it is kept, and called `id`. Gives that of the one that it replaces; 0 = none.
   std::uint64_t on_lifeline(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
   void on_lifeline_end(Instant now, std::uint32_t owner, std::uint64_t id, SidecarOutbox& out);
+  /// After inputs to `silent_hosts()`, which has its own deadline and effects.
+  void on_silent_hosts_changed(Instant now, SidecarOutbox& out);
   void on_deadline(Instant now, SidecarOutbox& out);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -57,6 +60,7 @@ class Sidecar final : private Standings {
 
   void set_solicit_interval(Duration interval) { solicits_.set_interval(interval); }
 
+  [[nodiscard]] SilentHosts& silent_hosts() { return silent_hosts_; }
   [[nodiscard]] const Core& core() const { return core_; }
 
  private:
@@ -68,6 +72,7 @@ class Sidecar final : private Standings {
   Core core_;
   Solicits solicits_;
   Queries queries_;
+  SilentHosts silent_hosts_{core_, solicits_};
   Ring<std::uint64_t> refusals_told_{256};
 };
 

@@ -39,7 +39,8 @@ Solicits::Solicits(const TalkOptions& options, Registry& registry, Rng rng, Inst
 
 bool Solicits::is_known_well(const TaskRecord& record) {
   return record.announcement.exists() && !record.announcement.is_outdated() && !record.confirmation.has_claim() &&
-         (record.confirmation.is_confirmed() || record.announcement.has_departed()) && record.cut_since == kNever;
+         (record.confirmation.is_confirmed() || record.announcement.has_departed()) && record.cut_since == kNever &&
+         !record.silence.is_silent();
 }
 
 bool Solicits::is_asking(std::uint32_t index) const {

@@ -99,6 +99,7 @@ void Core::explain(const TaskRecord& record, Standing& standing) const {
           standing, Reason::kNone,
           "announced, but not as ready: its worker is unhealthy or not ready again yet; the task's log says why");
     }
+    if (record.silence.is_silent()) return because(standing, Reason::kRetry, "its host does not answer");
     if (record.reachability.has_failed() && options_.policy.verify) return explain_reach(record, standing);
   }
   for (std::size_t i = 0; i < proxies_.size() && standing.reason_text.empty(); ++i) {

@@ -14,6 +14,7 @@
 #include "haproxy/runtime_codec.h"
 #include "sidecar/admission.h"
 #include "sidecar/connects.h"
+#include "sidecar/silence.h"
 
 namespace shoal::sidecar {
 
@@ -177,6 +178,7 @@ struct TaskRecord {
   Confirmation confirmation;
   Reachability reachability;
   GossipPeer peer;
+  Silence silence;
 
   std::optional<TagMarks> tags;                 // From gossip; empty before they are known.
   announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.

@@ -52,7 +52,7 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
   } else if (needs_a_fix && !is_leaving) {
     row.state = shown.state("refused");
   } else {
-    row.state = shown.state(row.by_hand || is_leaving || !is_ready ? "out" : "waiting");
+    row.state = shown.state(row.by_hand || is_leaving || !is_ready || record.silence.is_silent() ? "out" : "waiting");
   }
   // A HAProxy that is away is a finding of its own.
   const bool is_stuck = standing.proxies_up > 0 && (standing.reason == announce::Reason::kRetry || !is_ready);

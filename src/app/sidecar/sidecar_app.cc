@@ -25,6 +25,7 @@
 #include "app/sidecar/sidecar_options.h"
 #include "app/sidecar/sidecar_view.h"
 #include "app/sidecar/sidecar_words.h"
+#include "app/sidecar/silence_monitor.h"
 #include "base/stop_time.h"
 #include "config/cli.h"
 #include "reactor/connect_probe.h"
@@ -162,6 +163,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     core_ = &sidecar_->core();
     out_ = std::make_unique<sidecar::SidecarOutbox>(core_->proxies(), haproxy::SessionOptions{}, options,
                                                     config_.haproxy.dry_run);
+    silence_ = std::make_unique<SilenceMonitor>(loop_, log_, *sidecar_, lifelines_, [this] {
+      drive([this](Instant now) { sidecar_->on_silent_hosts_changed(now, *out_); });
+    });
     started_ = loop_.now();
     if (config_.haproxy.dry_run) log_.warn("dry run: HAProxy is asked, and told nothing (haproxy.dry_run)");
     for (std::size_t i = 0; i < core_->proxies(); ++i) {
@@ -362,7 +366,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   void keep_lifeline(const serf::QueryEvent& query) {
     const std::uint32_t owner = sidecar_->lifeline_owner(query.source.view(), query.ref.reply_to);
     if (owner == sidecar::Registry::kNone) return;
-    const reactor::HangUps::Id id = lifelines_.add(gossip_.take_lifeline(query.ref), owner);
+    const reactor::HangUps::Id id = lifelines_.add(gossip_.take_lifeline(query.ref), owner, true);
     if (id == 0) return;
     drive([&](Instant now) { lifelines_.end(sidecar_->on_lifeline(now, owner, id, *out_)); });
   }
@@ -388,6 +392,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     service_manager_.status(view_.take_line());
     if (!gossip_.started()) return;
     if (etcd_ != nullptr) follow_etcd();
+    silence_->poll();
     config_writer_.poll();
     configs_.poll();
     reload_hints_.follow(*core_, [this](std::size_t proxy) { return streams_.sees_process(proxy); });
@@ -498,6 +503,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   ReloadHints reload_hints_;
   reactor::ConnectProbes probes_;
   reactor::HangUps lifelines_;
+  std::unique_ptr<SilenceMonitor> silence_;  // From `start` on.
   reactor::Timer timer_;
   reactor::Timer ready_timer_;
   reactor::Timer stop_timer_;

@@ -1,0 +1,82 @@
+#include "app/sidecar/silence_monitor.h"
+
+#include <utility>
+
+#include "app/sidecar/sidecar_words.h"
+#include "reactor/peer_connections.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kTickGapMin = 300ms;
+constexpr Duration kTickGapMax = 1s;
+constexpr Duration kConnectionQuietFor = 2500ms;  // Longer than srvtcpka-idle in the shipped haproxy.cfg.
+constexpr Duration kWarnAgainAfter = 1min;
+
+}  // namespace
+
+SilenceMonitor::SilenceMonitor(reactor::Loop& loop, Log& log, sidecar::Sidecar& sidecar, reactor::HangUps& lifelines,
+                               std::function<void()> act)
+    : loop_(loop),
+      log_(log),
+      registry_(sidecar.core().registry()),
+      hosts_(sidecar.silent_hosts()),
+      lifelines_(lifelines),
+      act_(std::move(act)),
+      probes_(
+          loop,
+          [this](std::uint64_t token, const Endpoint& to, reactor::ProbeResult result) {
+            const auto record = static_cast<std::uint32_t>(token);
+            const bool was_silent = registry_[record].silence.is_silent();
+            hosts_.on_probe_result(loop_.now(), record, to, connect_result(result));
+            if (was_silent) act_();
+            arm();
+          },
+          sidecar::SilentHosts::kProbesOpenMax),
+      timer_(loop, [this] { tick(); }) {}
+
+void SilenceMonitor::poll() {
+  if (loop_.now() >= ticked_at_ + kTickGapMin) tick();
+}
+
+void SilenceMonitor::arm() { timer_.at(earlier(hosts_.next_deadline(), ticked_at_ + kTickGapMax)); }
+
+void SilenceMonitor::tick() {
+  const Instant now = ticked_at_ = loop_.now();
+  lifelines_.each_quiet(now, [&](reactor::HangUps::Id id, std::uint32_t owner, Instant quiet_since) {
+    if (registry_[owner].lifeline == id) hosts_.on_lifeline(loop_.now(), owner, quiet_since);
+  });
+  sidecar::SilentHosts::Effects out;
+  const bool has_changed = hosts_.on_tick(now, out);
+  for (const sidecar::SilentHosts::Probe& probe : out.probes) {
+    SHOAL_ASSERT(probes_.start(probe.record, probe.to, now + probe.timeout));
+  }
+  for (const std::uint32_t record : out.surveys) abort_requests(record);
+  if (has_changed || !out.surveys.empty()) act_();
+  arm();
+}
+
+void SilenceMonitor::abort_requests(std::uint32_t record) {
+  const sidecar::TaskRecord& task = registry_[record];
+  const reactor::PeerConnections found = reactor::connections_to(task.endpoint(), kConnectionQuietFor, false);
+  const sidecar::SilentHosts::Survey survey{found.all, found.answering, found.stuck};
+  if (!hosts_.on_survey(record, survey)) return;
+  const AddressText address = to_text(task.endpoint());
+  const Field node{"node", task.node}, addr{"addr", address};
+  const bool by_kernel =
+      found.all > 0 && reactor::connections_to(task.endpoint(), kConnectionQuietFor, true).aborted > 0;
+  if (by_kernel || hosts_.shut_down_sessions(record, survey)) {
+    return log_.info("aborting the requests that wait for a silent host",
+                     {node, addr, {"by", by_kernel ? "kernel" : "HAProxy"}});
+  }
+  if (warned_at_ != kNever && loop_.now() < warned_at_ + kWarnAgainAfter) return;
+  warned_at_ = loop_.now();
+  log_.warn("requests may wait for a silent host until HAProxy gives up",
+            {node,
+             addr,
+             {"fix",
+              "run the sidecar with CAP_NET_ADMIN in HAProxy's network namespace, or see \"A silent host\" in "
+              "docs/haproxy.md"}});
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,236 @@
+#include "sidecar/silent_hosts.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kQuickProbeTimeout = 400ms;  // Of those that overlap.
+constexpr Duration kSuspectAgainAfter = 1s;     // For the same reason: gossip's port alone may be cut.
+constexpr Duration kOverdueAfter = 500ms;       // A suspected server does not count as one that answers any more.
+constexpr Duration kTrafficLasts = 30s;
+constexpr Duration kSlowGapMin = 1s;  // Between the probes of a silent host, and between reads of HAProxy's table.
+constexpr Duration kSlowGapPerHost = 40ms;
+constexpr Duration kReadGapPerServer = 2ms;
+constexpr std::uint8_t kAbortsMax = 3;  // A reload may swallow one.
+
+/// In a way that a silent host would explain.
+bool has_failed(const Server& server) {
+  return server.observed().fails_check() || server.floor.probe().silent_since != kNever ||
+         server.traffic.last().retries > 0 || server.ejection.is_active();
+}
+
+}  // namespace
+
+SilentHosts::SilentHosts(Core& core, Solicits& solicits)
+    : core_(core), registry_(core.registry()), solicits_(solicits), watched_(registry_.capacity()) {}
+
+void SilentHosts::on_lifeline(Instant now, std::uint32_t first, Instant quiet_since) {
+  const bool is_quiet = quiet_since != kNever;
+  Lifeline& lifeline = registry_[first].silence.lifeline_;
+  lifeline = is_quiet ? std::max(lifeline, Lifeline::kQuiet) : Lifeline::kAnswers;
+  registry_.each_of_node(first, [&](std::uint32_t index) {
+    const TaskRecord& record = registry_[index];
+    if (!is_quiet) return dismiss(now, index);  // The same socket answers, so it is the same task.
+    if (record.is_present() && now >= record.silence.next_at_ + kSuspectAgainAfter) suspect(now, index, quiet_since);
+  });
+}
+
+void SilentHosts::on_probe_result(Instant now, std::uint32_t index, const Endpoint& to, ConnectResult result) {
+  --open_probes_;
+  TaskRecord& record = registry_[index];
+  const bool has_answered = result == ConnectResult::kConnected || result == ConnectResult::kRefused;
+  if (!has_answered || !record.has_server() || !same_place(to, record.endpoint())) return;
+  const std::uint32_t first = record.is_further() ? record.first : index;
+  if (is_lifeline(record, Lifeline::kQuiet)) registry_[first].silence.lifeline_ = Lifeline::kBlocked;
+  const GossipPeer& peer = registry_[first].peer;
+  if (!record.silence.is_silent() || !peer.may_speak || !peer.is_shoal) return dismiss(now, index);
+  // Another host may have the address by now: only the task's own answer brings its server back.
+  record.silence.aborts_left_ = 0;
+  solicits_.want(first, true);
+}
+
+void SilentHosts::dismiss(Instant now, std::uint32_t index) {
+  Silence& silence = registry_[index].silence;
+  if (silence.stage_ == Stage::kNone) return;
+  silence.next_at_ = now;
+  if (silence.end()) registry_.on_silence_changed(index);
+  watched_.erase(index);
+  if (watched_.empty()) next_at_ = next_round_at_;
+}
+
+void SilentHosts::suspect(Instant now, std::uint32_t index, Instant since) {
+  TaskRecord& record = registry_[index];
+  Silence& silence = record.silence;
+  // Without `verify = "connect"` the sidecar may never have been able to reach the task.
+  const bool can_be_judged = core_.options().policy.verify || has_lifeline(record);
+  if (silence.stage_ != Stage::kNone || !record.has_server() || !can_be_judged || !may_have_requests(record)) return;
+  silence.stage_ = Stage::kSuspected;
+  silence.probes_ = 0;
+  silence.since_ = std::max(since, silence.next_at_);
+  next_at_ = silence.next_at_ = now;
+  watched_.insert(index);
+}
+
+bool SilentHosts::on_tick(Instant now, Effects& out) {
+  bool has_traffic = false;
+  bool has_new_table = false;
+  for (std::size_t i = 0; i < core_.proxies(); ++i) {
+    const Instant traffic_at = core_.session(i).traffic_at();
+    has_traffic = has_traffic || (traffic_at != kNever && now < traffic_at + kTrafficLasts);
+    has_new_table = has_new_table || (core_.compared_at(i) != kNever && core_.compared_at(i) > scanned_at_);
+  }
+  const bool is_scan_due = has_traffic ? next_round_at_ == kNever || now >= next_round_at_ : has_new_table;
+  const bool reads_sooner = is_scan_due && scan(now, has_traffic);
+  if (!has_traffic) next_round_at_ = kNever;
+
+  next_at_ = next_round_at_;
+  watched_.erase_if([&](std::uint32_t index) {
+    const Silence& silence = registry_[index].silence;
+    if (silence.stage_ == Stage::kSuspected && now >= silence.next_at_) advance_suspected(now, index, out);
+    if (silence.is_silent() && now >= silence.next_at_) advance_silent(now, index, out);
+    if (silence.stage_ == Stage::kNone) return true;
+    next_at_ = earlier(next_at_, silence.next_at_);
+    return false;
+  });
+  return reads_sooner || registry_.has_changed();
+}
+
+/// Looks for reasons in HAProxy's tables, and makes sure that somebody watches the tasks without a lifeline. True
+/// if a table is to be read sooner for that.
+bool SilentHosts::scan(Instant now, bool has_traffic) {
+  bool reads_sooner = false;
+  scanned_at_ = now;
+  next_round_at_ = now + kRoundInterval;
+  for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
+    HaproxyInstance& instance = core_.instance(proxy);
+    std::size_t serving = 0;
+    std::size_t without_lifeline = 0;
+    for (std::uint32_t row = 0; row < instance.table().size(); ++row) {
+      const Server& server = instance.table()[row];
+      if (!server.used || !server.task.has_record()) continue;
+      const TaskRecord& task = registry_[server.task.record()];
+      serving += server.observed().in_rotation() ? 1 : 0;
+      if (has_lifeline(task) && task.is_present()) continue;
+      without_lifeline += server.observed().in_rotation() ? 1 : 0;
+      if (!has_failed(server) || now < task.silence.next_at_ + kSuspectAgainAfter) continue;
+      suspect(now, server.task.record(), now - Connect::kDeadline);
+    }
+    if (!has_traffic) continue;
+    if (without_lifeline <= kRoundServersMax) probe_round(now, proxy, serving <= kRoundServersMax);
+    if (without_lifeline == 0) continue;
+    instance.read_table_within(std::max(kSlowGapMin, kReadGapPerServer * static_cast<int>(serving)));
+    reads_sooner = true;
+  }
+  return reads_sooner;
+}
+
+/// The kernel's keep-alive comes only once a second. Workers get these connects only where HAProxy's check makes the
+/// same ones.
+void SilentHosts::probe_round(Instant now, std::size_t proxy, bool includes_lifelines) {
+  const HaproxyInstance& instance = core_.instance(proxy);
+  for (std::uint32_t row = 0; row < instance.table().size(); ++row) {
+    const Server& server = instance.table()[row];
+    if (!server.used || !server.task.has_record() || !server.observed().in_rotation()) continue;
+    const TaskRecord& task = registry_[server.task.record()];
+    if (!task.reachability.is_reached() || (has_lifeline(task) && !includes_lifelines)) continue;
+    if (instance.checks().only_connects(server)) suspect(now, server.task.record(), now);
+  }
+}
+
+bool SilentHosts::probe(Instant now, std::uint32_t index, Duration timeout, Effects& out) {
+  if (open_probes_ == kProbesOpenMax) return false;
+  ++open_probes_;
+  registry_[index].silence.probed_at_ = now;
+  out.probes.push_back({index, registry_[index].endpoint(), timeout});
+  return true;
+}
+
+/// Counting the probes makes a pause of the sidecar harmless.
+void SilentHosts::advance_suspected(Instant now, std::uint32_t index, Effects& out) {
+  TaskRecord& record = registry_[index];
+  Silence& silence = record.silence;
+  if (silence.probes_ < kProbesMin || silence.probed_at_ < silence.since_ + kSilentAfter) {
+    if (probe(now, index, silence.probes_ == 0 ? Connect::kDeadline : kQuickProbeTimeout, out)) ++silence.probes_;
+    silence.next_at_ = now + kProbeGap;
+    return;
+  }
+  silence.next_at_ = now;
+  const bool is_alive = is_lifeline(record, Lifeline::kAnswers);
+  silence.stage_ = is_alive ? Stage::kNone : Stage::kSilent;
+  silence.aborts_left_ = kAbortsMax;
+  if (!is_alive) registry_.on_silence_changed(index);
+}
+
+void SilentHosts::advance_silent(Instant now, std::uint32_t index, Effects& out) {
+  TaskRecord& record = registry_[index];
+  Silence& silence = record.silence;
+  const Instant abort_at = silence.since_ + kAbortAfter;
+  if (silence.probed_at_ < abort_at - 2 * kProbeGap || now < abort_at) {
+    // Those that are still suspected come first.
+    if (open_probes_ >= kProbesOpenMax / 2 || !probe(now, index, kQuickProbeTimeout, out)) silence.probed_at_ = now;
+    silence.next_at_ = now + (now + 2 * kProbeGap < abort_at ? 2 * kProbeGap : kProbeGap);
+    return;
+  }
+  if (silence.aborts_left_ > 0 && out.surveys.full()) {
+    silence.next_at_ = now + kProbeGap;
+    return;
+  }
+  silence.next_at_ = now + std::max(kSlowGapMin, kSlowGapPerHost * static_cast<int>(watched_.size()));
+  if (record.is_present() && !has_lifeline(record)) probe(now, index, Connect::kDeadline, out);
+  if (!may_have_requests(record)) silence.aborts_left_ = 0;
+  if (silence.aborts_left_ > 0 && can_retry_elsewhere(now, record)) out.surveys.push_back(index);
+}
+
+bool SilentHosts::may_have_requests(const TaskRecord& record) const {
+  for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
+    const Server* const server = core_.instance(proxy).find(record);
+    if (server == nullptr) continue;
+    if (server->old.may_exist() || (server->last_known().present && !server->observed().drained)) return true;
+  }
+  return false;
+}
+
+/// If all are silent it is more likely this host that is cut off, and the requests do better to wait.
+bool SilentHosts::can_retry_elsewhere(Instant now, const TaskRecord& record) const {
+  const auto answers = [&](const Server& server) {
+    const TaskRecord* const task = task_of(server, registry_);
+    if (task == nullptr || task->silence.is_silent()) return false;
+    return task->silence.stage_ == Stage::kNone || now < task->silence.since_ + kOverdueAfter;
+  };
+  bool can_retry = false;
+  for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
+    const HaproxyInstance& instance = core_.instance(proxy);
+    const Server* const silent = instance.find(record);
+    if (silent == nullptr || !core_.proxy_up(proxy)) continue;
+    if (silent->observed().in_rotation()) return false;
+    can_retry = false;
+    for (std::uint32_t row = 0; row < instance.table().size() && !can_retry; ++row) {
+      const Server& other = instance.table()[row];
+      can_retry = other.used && other.observed().in_rotation() && other.backend == silent->backend && answers(other);
+    }
+    if (!can_retry) return false;
+  }
+  return can_retry && !core_.options().dry_run;
+}
+
+bool SilentHosts::on_survey(std::uint32_t index, const Survey& survey) {
+  TaskRecord& record = registry_[index];
+  const bool are_all_stuck = survey.all > 0 && survey.stuck == survey.all;
+  if (survey.answering > 0 || !(is_lifeline(record, Lifeline::kQuiet) || are_all_stuck)) return false;
+  --record.silence.aborts_left_;
+  return true;
+}
+
+bool SilentHosts::shut_down_sessions(std::uint32_t index, const Survey& survey) {
+  bool is_asked = false;
+  for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
+    // A HAProxy on another host may well reach what this one cannot.
+    const bool may_be_remote = survey.all == 0 && core_.options().sockets[proxy].view().starts_with("ipv");
+    if (!may_be_remote && core_.instance(proxy).shut_down_sessions(registry_[index])) is_asked = true;
+  }
+  return is_asked;
+}
+
+}  // namespace shoal::sidecar
