@@ -78,7 +78,7 @@ _shoal() {
         '--log-level[Lines below it are not written.]:value:(debug info warn error)' \
         '--node[Name in the cluster; must differ at each start.]:value:_files' \
         '--profile[Set of timings; use the same on all members.]:value:(lan wan local)' \
-        '--ready[Ready when it accepts (auto), and has said READY=1 or had its time; answers; or can be connected to.]:value:_files' \
+        '--ready[Ready when it accepts (auto), and has said READY=1, had its time, or passes a check.]:value:_files' \
         '--restart[Whether a worker that has ended is restarted, instead of ending the task.]:value:(never on-failure always)' \
         '--rpc-bind[serf'\''s own RPC, for serf members -rpc-addr=...; beyond loopback it needs rpc.auth_key.]:value:_files' \
         '*--service[A listening socket with its own backends, instead of task.listen; only name is needed.]:value:_files' \
@@ -92,12 +92,21 @@ _shoal() {
         '--worker[The worker; {addr}, {port}, {fd} are filled in, {{ is a brace.]:value:_files' \
         '--worker-backlog-wait[How long a crashed worker stays in rotation; clients wait for the new one meanwhile.]:value:_files' \
         '--worker-health-action[An unhealthy worker is taken out of rotation, or restarted.]:value:(withdraw restart)' \
+        '--worker-health-command[A program that exits with 0 while the worker is healthy; no shell.]:value:_files' \
         '--worker-health-fall[Failures in a row that make a worker unhealthy.]:value:_files' \
+        '--worker-health-host[The Host header of an http\: health check.]:value:_files' \
         '--worker-health-interval[Time from the end of one health check to the next.]:value:_files' \
+        '--worker-health-port[Where an http\: or tcp health check connects.]:value:_files' \
         '--worker-health-rise[Successes in a row that bring an unhealthy worker back.]:value:_files' \
+        '--worker-health-status[The statuses with which an http\: health check passes.]:value:_files' \
         '--worker-health-timeout[An answer later than this is a failure.]:value:_files' \
         '--worker-log[wrap\: each line that the worker writes becomes a line of shoal'\''s own log.]:value:(inherit wrap)' \
         '--worker-on-hup[SIGHUP starts a new generation of the worker, or is passed on to it.]:value:(renew forward)' \
+        '--worker-ready-check-timeout[Time for one ready check; a command is killed then.]:value:_files' \
+        '--worker-ready-command[A program that exits with 0 once the worker is ready; no shell.]:value:_files' \
+        '--worker-ready-host[The Host header of an http\: ready check.]:value:_files' \
+        '--worker-ready-port[Where an http\: or tcp ready check connects.]:value:_files' \
+        '--worker-ready-status[The statuses with which an http\: ready check passes.]:value:_files' \
         '--worker-ready-timeout[A worker that is not ready by then is stopped; the task exits 75, or restarts it.]:value:_files' \
         '--worker-signal-scope[Who gets the worker'\''s signals\: its process group, or only the worker.]:value:(group leader)' \
         '--worker-socket[pass\: the worker inherits the listener; else it binds SHOAL_PORT itself.]:value:(pass reserve reserve-close)' \

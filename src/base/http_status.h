@@ -1,6 +1,7 @@
 // The beginning of an HTTP/1 answer: its status, which is all that a probe wants to know. Sans-I/O, fixed memory.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -16,8 +17,30 @@ struct HttpStatusLine {
   int status = 0;         // 100 to 599
 };
 
-/// Whether a ready or health check passes with this answer.
-[[nodiscard]] constexpr bool is_passing_status(int status) { return status >= 200 && status <= 399; }
+/// The statuses with which a ready or health check passes: 2xx and 3xx, unless it is made by none().
+class StatusSet {
+ public:
+  static constexpr int kLowest = 100;
+  static constexpr int kHighest = 599;
+
+  StatusSet() { add(200, 399); }
+  [[nodiscard]] static StatusSet none() {
+    StatusSet set;
+    set.statuses_.reset();
+    return set;
+  }
+  /// REQUIRES: kLowest <= first, last <= kHighest.
+  void add(int first, int last) {
+    for (int status = first; status <= last; ++status) statuses_[static_cast<std::size_t>(status)] = true;
+  }
+  [[nodiscard]] bool contains(int status) const {
+    return status >= kLowest && status <= kHighest && statuses_[static_cast<std::size_t>(status)];
+  }
+  bool operator==(const StatusSet&) const = default;
+
+ private:
+  std::bitset<kHighest + 1> statuses_;
+};
 
 /// `line` without its end: "HTTP/1.1 200 OK". The reason may be missing; nothing else may.
 [[nodiscard]] std::optional<HttpStatusLine> parse_http_status_line(std::string_view line);

@@ -6,6 +6,7 @@
 
 #include "config/text.h"
 #include "config/values.h"
+#include "config/words.h"
 
 namespace shoal::config {
 namespace {
@@ -379,7 +380,12 @@ class ArgumentWalk {
       given.words.push_back(std::move(value));
       return;
     }
-    command_.flags.push_back(Given{&setting, {}, {std::move(value)}, Origin{Origin::Kind::kFlag, flag, 0}});
+    Words words{value};
+    if (setting.type == Type::kCommand) {
+      const std::string wrong = words_from_text(setting, value, words);
+      if (!wrong.empty()) return fail(flag + " " + in_quotes(value) + " " + wrong, kExitBadSettings);
+    }
+    command_.flags.push_back(Given{&setting, {}, std::move(words), Origin{Origin::Kind::kFlag, flag, 0}});
   }
 
   /// The command of the worker or of HAProxy: nothing behind it is shoal's. Where only the file knows the role, load()

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/http_status.h"
 #include "base/log.h"
 #include "base/time.h"
 
@@ -240,7 +241,19 @@ struct Sidecar {
   Duration solicit_interval{};
 };
 
-enum class WorkerHealth : std::uint8_t { kOff, kHttp, kTcp, kQueue };
+enum class Ready : std::uint8_t { kAuto, kNotify, kHttp, kTcp, kDelay, kCommand };
+enum class WorkerHealth : std::uint8_t { kOff, kHttp, kTcp, kQueue, kCommand };
+
+/// What a ready or health check has beside its kind and path.
+struct Check {
+  std::uint16_t port = 0;  // 0: that of `service`.
+  std::string service;     // Empty: the one that is checked.
+  std::string host;        // Empty: the address and port that are asked.
+  StatusSet statuses;
+  std::vector<std::string> command;  // argv, with placeholders as in Worker::command.
+
+  [[nodiscard]] bool has_port() const { return port != 0 || !service.empty(); }
+};
 
 /// One listening socket of the worker, and the backends that it serves.
 struct Service {
@@ -251,6 +264,10 @@ struct Service {
   std::optional<std::uint16_t> advertise_port;  // Not set: the bound port.
   std::optional<WorkerHealth> health;           // Of this service alone. Not set: nobody looks at it by itself.
   std::string health_path;                      // kHttp only.
+  Check health_check{};
+  std::optional<Ready> ready{};  // Not set: worker.ready for the first service, else kAuto.
+  std::string ready_path{};
+  Check ready_check{};
 };
 
 struct Task {
@@ -269,7 +286,6 @@ struct Health {
   std::uint32_t min_proxies = 0;  // HAProxies that a task has to be in rotation in; 0 to 64.
 };
 
-enum class Ready : std::uint8_t { kAuto, kNotify, kHttp, kTcp, kDelay };
 enum class HealthAction : std::uint8_t {
   kWithdraw,  // Out of rotation; the worker lives and may recover.
   kRestart,   // The worker is stopped and started anew.
@@ -298,9 +314,12 @@ struct Worker {
   Ready ready = Ready::kAuto;
   std::string ready_path;  // kHttp only.
   Duration ready_delay{};  // kDelay only.
+  Check ready_check;
+  Duration ready_check_timeout{};
   Duration ready_timeout{};
   WorkerHealth health = WorkerHealth::kOff;
   std::string health_path;  // kHttp only.
+  Check health_check;
   Duration health_interval{};
   Duration health_timeout{};
   std::uint32_t health_rise = 0;  // Successes in a row that bring it back.

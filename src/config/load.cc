@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/stop_time.h"
+#include "config/checks.h"
 #include "config/environment.h"
 #include "config/member_rules.h"
 #include "config/placeholders.h"
@@ -60,6 +61,7 @@ class Loader {
     check_advertise();
     check_services();
     check_task();
+    if (out_.config.role != Role::kSidecar) check_probes();
     if (out_.errors.size() >= kProblemsMax) {
       out_.errors.resize(kProblemsMax);
       out_.errors.push_back({{}, {}, "there may be more errors; correct these first"});
@@ -493,19 +495,11 @@ class Loader {
       if (!is_default(beside) && beside->words[0] != beside->setting->fallback)
         error(*beside, "stands beside task.service, where each service has its own; move it there");
     }
-    if (task.services[0].health && out_.config.worker.health != WorkerHealth::kOff)
-      error(*value_of("worker.health"),
-            "is asked at the first service, which has a health of its own in task.service; set one of the two");
-    const bool has_queue = out_.config.worker.socket == WorkerSocket::kPass;
     task.listen = task.services[0].listen;
     std::size_t backends = 0;
     for (Service& service : task.services) {
       backends += service.backends.size();
       if (service.weight == 0) service.weight = task.weight;
-      // shoal itself listens on a socket that it passes on: whether the worker takes connections, the queue tells.
-      if (has_queue && service.health == WorkerHealth::kTcp) service.health = WorkerHealth::kQueue;
-      if (!has_queue && service.health == WorkerHealth::kQueue)
-        error(*given, "has health = \"queue\", which needs worker.socket = \"pass\"; use tcp");
     }
     if (backends > 1 && !out_.config.etcd.endpoints.empty() && out_.config.etcd.value != EtcdValue::kJson)
       error(*given,
@@ -535,52 +529,23 @@ class Loader {
       }
     }
     check_socket();
-    check_probes();
     if (out_.config.gossip.join.empty() && out_.config.etcd.endpoints.empty()) {
       warn_unset("gossip.join", "this task finds no sidecar by itself and waits until another member joins it");
     }
   }
 
-  /// shoal itself listens on a socket that it passes on: the kernel takes every connection, worker or no worker.
   void check_probes() {
-    const Worker& worker = out_.config.worker;
-    const Given* ready = value_of("worker.ready");
-    const Given* health = value_of("worker.health");
-    if (worker.socket == WorkerSocket::kPass) {
-      if (worker.ready == Ready::kTcp) {
-        error(*ready,
-              "proves nothing where shoal listens for the worker: connections succeed before it runs; use auto, which "
-              "sees the worker accept, or http:/path");
-      }
-      if (worker.health == WorkerHealth::kTcp) {
-        error(*health,
-              "proves nothing where shoal listens for the worker: connections succeed although it hangs; use queue, "
-              "which sees whether it accepts, or http:/path");
-      }
-    } else {
-      if (worker.health == WorkerHealth::kQueue)
-        error(*health,
-              "needs worker.socket = \"pass\": shoal cannot see the queue of the worker's own socket; use tcp");
-      if (out_.config.task.adaptive_weight) {
-        error(*value_of("task.adaptive_weight"),
-              "needs worker.socket = \"pass\": shoal cannot see the queue of the worker's own socket");
-      }
+    Worker& worker = out_.config.worker;
+    // A command alone turns its check on. Written into the value too, so that the printed settings mean the same.
+    for (Given& value : out_.values) {
+      if (value.setting->key != "worker.health" || !is_default(&value) || worker.health_check.command.empty()) continue;
+      value.words = {"command"};
+      worker.health = WorkerHealth::kCommand;
     }
-    if (worker.ready == Ready::kDelay && worker.ready_timeout <= worker.ready_delay)
-      error(*ready, "is not shorter than worker.ready_timeout, so the worker would never be ready");
-    const Given* timeout = value_of("worker.health_timeout");
-    if (worker.health == WorkerHealth::kQueue && !is_default(timeout))
-      warn(*timeout,
-           "has no effect with worker.health = \"queue\": a failure is a whole worker.health_interval of waiting");
-    const std::vector<Service>& services = out_.config.task.services;
-    const bool is_any_watched = std::any_of(
-        services.begin(), services.end(), [](const Service& s) { return s.health && *s.health != WorkerHealth::kOff; });
-    if (worker.health == WorkerHealth::kOff && !is_any_watched) {
-      for (const char* key : {"worker.health_interval", "worker.health_timeout", "worker.health_rise",
-                              "worker.health_fall", "worker.health_action"}) {
-        const Given* given = value_of(key);
-        if (!is_default(given)) warn(*given, "has no effect: worker.health is off");
-      }
+    for (const CheckProblem& problem : settle_checks(out_.config)) {
+      const Given* const given = value_of(problem.key);
+      if (is_default(given)) continue;
+      (problem.is_error ? out_.errors : out_.warnings).push_back(problem_with(*given, problem.text));
     }
   }
 

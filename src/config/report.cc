@@ -76,7 +76,7 @@ std::string role_help(Role role) {
     if (!concerns_role(setting, role) || flag_of(setting).empty()) continue;
     // The timings are for the few; they stand in the reference.
     if (setting.key.substr(0, 14) == "gossip.timing.") continue;
-    if (setting.type == Type::kCommand) continue;  // In the usage line.
+    if (setting.key == "worker.command") continue;  // In the usage line.
     out += setting_help(setting);
     if (setting.key == "gossip.join") out += help_line("--join-srv NAME", "The same as --join srv:NAME.");
   }

@@ -4,19 +4,53 @@
 #include <array>
 #include <set>
 
+#include "config/checks.h"
 #include "config/text.h"
 #include "config/values.h"
 
 namespace shoal::config {
 namespace {
 
-constexpr std::array<std::string_view, 6> kKeys = {"name", "backend", "listen", "weight", "health", "advertise_port"};
+constexpr std::array<std::string_view, 15> kKeys = {"name",          "backend",        "listen",        "weight",
+                                                    "ready",         "ready_port",     "ready_host",    "ready_status",
+                                                    "ready_command", "health",         "health_port",   "health_host",
+                                                    "health_status", "health_command", "advertise_port"};
 constexpr std::size_t kServiceNameMax = 32;
 constexpr std::string_view kForm = "write name=http,backend=web";
 
 bool is_key(std::string_view word) { return std::find(kKeys.begin(), kKeys.end(), word) != kKeys.end(); }
 
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
+
+/// Where a command's JSON array begins at `at`, its size: commas, spaces and semicolons in it are its own. Else 0.
+std::size_t command_size(std::string_view text, std::size_t at) {
+  if (text[at] != '[') return 0;
+  const std::string_view before = trimmed(text.substr(0, at));
+  if (!before.ends_with('=') || !trimmed(before.substr(0, before.size() - 1)).ends_with("_command")) return 0;
+  bool in_string = false;
+  for (std::size_t i = at; i < text.size(); ++i) {
+    if (text[i] == '\\') {
+      ++i;
+    } else if (text[i] == '"') {
+      in_string = !in_string;
+    } else if (text[i] == ']' && !in_string) {
+      return i + 1 - at;
+    }
+  }
+  return text.size() - at;
+}
+
+std::vector<std::string_view> split_at_commas(std::string_view word) {
+  std::vector<std::string_view> parts;
+  std::size_t begin = 0;
+  for (std::size_t i = 0; i < word.size(); i += std::max<std::size_t>(command_size(word, i), 1)) {
+    if (word[i] != ',') continue;
+    parts.push_back(word.substr(begin, i - begin));
+    begin = i + 1;
+  }
+  parts.push_back(word.substr(begin));
+  return parts;
+}
 
 /// It becomes a part of a variable's name and of LISTEN_FDNAMES.
 std::string check_name(std::string_view name) {
@@ -44,6 +78,29 @@ std::string read_health_of(std::string_view text, Service& out) {
   return wrong;
 }
 
+std::string read_ready_of(std::string_view text, Service& out) {
+  Worker read;
+  if (std::string wrong = read_ready(text, read); !wrong.empty()) return wrong;
+  out.ready = read.ready;
+  out.ready_path = read.ready_path;
+  const bool is_of_worker = read.ready == Ready::kNotify || read.ready == Ready::kDelay;
+  return is_of_worker ? "is about the whole worker; write it as worker.ready" : "";
+}
+
+/// `key`: ready_port, health_command and the like.
+std::string read_check_of(std::string_view key, std::string_view text, Service& out) {
+  const std::string_view field = key.substr(key.find('_') + 1);
+  Words words;
+  if (field == "command") {
+    if (!parse_json_strings(text, words)) return R"(is not a JSON array of strings; write it as ["./check","{port}"])";
+  } else if (field == "status") {
+    for (const std::string_view status : split(text, ',')) words.emplace_back(status);
+  } else {
+    words.emplace_back(text);
+  }
+  return read_check(field, words, key.starts_with("ready") ? out.ready_check : out.health_check);
+}
+
 std::string read_value(std::string_view key, std::string_view value, Service& out) {
   std::int64_t number = 0;
   std::string wrong;
@@ -60,8 +117,12 @@ std::string read_value(std::string_view key, std::string_view value, Service& ou
   } else if (key == "advertise_port") {
     wrong = read_integer(value, 1, 65535, number);
     out.advertise_port = static_cast<std::uint16_t>(number);
-  } else {
+  } else if (key == "health") {
     wrong = read_health_of(value, out);
+  } else if (key == "ready") {
+    wrong = read_ready_of(value, out);
+  } else {
+    wrong = read_check_of(key, value, out);
   }
   return wrong.empty() ? wrong : std::string(key) + " = " + in_quotes(value) + " " + wrong;
 }
@@ -75,6 +136,8 @@ std::string read_service(std::string_view word, Service& out) {
   }
   if (out.name.empty()) return "has no name; " + std::string(kForm);
   if (out.backends.empty()) out.backends.emplace_back();
+  if (out.ready.value_or(Ready::kAuto) == Ready::kAuto && !out.ready_check.command.empty()) out.ready = Ready::kCommand;
+  if (!out.health && !out.health_check.command.empty()) out.health = WorkerHealth::kCommand;
   return {};
 }
 
@@ -124,7 +187,7 @@ std::string name_in_variables(std::string_view service) {
 }
 
 std::string split_service(std::string_view word, std::vector<std::pair<std::string, std::string>>& out) {
-  for (const std::string_view part : split(word, ',')) {
+  for (const std::string_view part : split_at_commas(word)) {
     const std::size_t equals = part.find('=');
     const std::string_view key = trimmed(part.substr(0, equals));
     const bool has_key = equals != std::string_view::npos;
@@ -140,7 +203,8 @@ std::string split_service(std::string_view word, std::vector<std::pair<std::stri
       }
     } else if (out.empty() && !has_key) {
       return "is not a service; " + std::string(kForm);
-    } else if (has_key && (out.empty() || out.back().first != "health")) {  // A path may have one in it.
+    } else if (has_key && (out.empty() || (out.back().first != "health" && out.back().first != "ready"))) {
+      // A path may have one in it.
       return "has no key " + in_quotes(key) + did_you_mean(nearest(key, {kKeys.begin(), kKeys.end()}));
     } else {
       out.back().second += "," + std::string(trimmed(part));
@@ -161,7 +225,9 @@ Words services_from_text(std::string_view text) {
   for (std::size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
     if (c != ';' && !is_space(c)) {
-      word += c;
+      const std::size_t size = std::max<std::size_t>(command_size(text, i), 1);
+      word += text.substr(i, size);
+      i += size - 1;
       continue;
     }
     const std::size_t next = text.find_first_not_of(" \t\r\n", i);
@@ -185,7 +251,9 @@ std::string service_in_toml(std::string_view word) {
       std::string list;
       for (const std::string_view backend : split(value, ',')) list += (list.empty() ? "" : ", ") + in_quotes(backend);
       out += "[" + list + "]";
-    } else if (is_number && (key == "weight" || key == "advertise_port")) {
+    } else if (Words command; key.ends_with("_command") && parse_json_strings(value, command)) {
+      out += toml_value(*find_setting("worker.command"), command);
+    } else if (is_number && (key == "weight" || key.ends_with("_port"))) {
       out += value;
     } else {
       out += in_quotes(value);

@@ -4,9 +4,9 @@
 #include <array>
 #include <type_traits>
 
+#include "config/checks.h"
 #include "config/limits.h"
 #include "config/member_rules.h"
-#include "config/placeholders.h"
 #include "config/runtime_socket.h"
 #include "config/server_options.h"
 #include "config/services.h"
@@ -183,15 +183,6 @@ std::string set_services(const Setting&, const Words& words, Config& config) {
   return read_services(words, config.task.services);
 }
 
-std::string check_argv(const Words& words) {
-  if (words.size() > kListEntriesMax) return check_entry_count(words.size(), kListEntriesMax);
-  if (words.empty() || words[0].empty()) return "is empty; name the program to run";
-  for (const std::string& word : words) {
-    if (word.find('\0') != std::string::npos) return "has a NUL in it";
-  }
-  return {};
-}
-
 /// HAProxy's own words are passed on untouched: no placeholders.
 std::string set_haproxy_command(const Setting&, const Words& words, Config& config) {
   if (std::string wrong = check_argv(words); !wrong.empty()) return wrong;
@@ -207,15 +198,13 @@ std::string set_reload_command(const Setting&, const Words& words, Config& confi
 }
 
 std::string set_command(const Setting&, const Words& words, Config& config) {
-  if (std::string wrong = check_argv(words); !wrong.empty()) return wrong;
-  for (const std::string& word : words) {
-    const std::string_view unknown = unknown_placeholder(word);
-    if (unknown.empty()) continue;
-    return "has the placeholder " + std::string(unknown) +
-           ", which is none of {addr}, {port}, {fd}; for a brace itself write {{";
-  }
   config.worker.command = words;
-  return {};
+  return check_command(words);
+}
+
+std::string set_check(const Setting& setting, const Words& words, Config& config) {
+  Check& check = setting.key.starts_with("worker.ready") ? config.worker.ready_check : config.worker.health_check;
+  return read_check(setting.key.substr(setting.key.rfind('_') + 1), words, check);
 }
 
 // --- The table. ------------------------------------------------------------------------------------------------------
@@ -482,16 +471,37 @@ constexpr std::array kSettings = {
     Setting{"worker.socket", "--worker-socket", Type::kChoice, Concerns::kTask, false, "pass|reserve|reserve-close",
             "pass", "", "\"reserve\"", "pass: the worker inherits the listener; else it binds SHOAL_PORT itself.", 0, 0,
             &set_choice<&Config::worker, &Worker::socket>},
-    Setting{"worker.ready", "--ready", Type::kText, Concerns::kTask, false, "auto|notify|http:/PATH|tcp|delay:TIME",
-            "auto", "", "\"http:/healthz\"",
-            "Ready when it accepts (auto), and has said READY=1 or had its time; answers; or can be connected to.", 0,
-            0, &set_read<&read_ready, &Config::worker>},
+    Setting{"worker.ready", "--ready", Type::kText, Concerns::kTask, false,
+            "auto|notify|http:/PATH|tcp|delay:TIME|command", "auto", "", "\"http:/healthz\"",
+            "Ready when it accepts (auto), and has said READY=1, had its time, or passes a check.", 0, 0,
+            &set_read<&read_ready, &Config::worker>},
+    Setting{"worker.ready_port", "", Type::kText, Concerns::kTask, false, "PORT|SERVICE", "", "the service's port",
+            "8081", "Where an http: or tcp ready check connects.", 0, 0, &set_check},
+    Setting{"worker.ready_host", "", Type::kText, Concerns::kTask, false, "HOST", "", "the address and port",
+            "\"www.example.com\"", "The Host header of an http: ready check.", 0, 0, &set_check},
+    Setting{"worker.ready_status", "", Type::kList, Concerns::kTask, false, kStatusesUnit, "200-399", "",
+            "[\"200-299\", \"401\"]", "The statuses with which an http: ready check passes.", 0, 0, &set_check},
+    Setting{"worker.ready_command", "", Type::kCommand, Concerns::kTask, false, "JSON-ARRAY", "", "none",
+            "[\"./check\", \"{port}\"]", "A program that exits with 0 once the worker is ready; no shell.", 0, 0,
+            &set_check},
+    Setting{"worker.ready_check_timeout", "", Type::kDuration, Concerns::kTask, false, kTime, "5s", "", "\"30s\"",
+            "Time for one ready check; a command is killed then.", 50 * kMs, kHour,
+            &set_duration<&Config::worker, &Worker::ready_check_timeout>},
     Setting{"worker.ready_timeout", "", Type::kDuration, Concerns::kTask, false, kTime, "60s", "", "\"60s\"",
             "A worker that is not ready by then is stopped; the task exits 75, or restarts it.", 100 * kMs, kDay,
             &set_duration<&Config::worker, &Worker::ready_timeout>},
-    Setting{"worker.health", "--health", Type::kText, Concerns::kTask, false, "off|http:/PATH|tcp|queue", "off", "",
-            "\"http:/healthz\"", "Watches the ready worker; unhealthy, it is out of rotation until it recovers.", 0, 0,
-            &set_read<&read_health, &Config::worker>},
+    Setting{"worker.health", "--health", Type::kText, Concerns::kTask, false, "off|http:/PATH|tcp|queue|command", "off",
+            "", "\"http:/healthz\"", "Watches the ready worker; unhealthy, it is out of rotation until it recovers.", 0,
+            0, &set_read<&read_health, &Config::worker>},
+    Setting{"worker.health_port", "", Type::kText, Concerns::kTask, false, "PORT|SERVICE", "", "the service's port",
+            "8081", "Where an http: or tcp health check connects.", 0, 0, &set_check},
+    Setting{"worker.health_host", "", Type::kText, Concerns::kTask, false, "HOST", "", "the address and port",
+            "\"www.example.com\"", "The Host header of an http: health check.", 0, 0, &set_check},
+    Setting{"worker.health_status", "", Type::kList, Concerns::kTask, false, kStatusesUnit, "200-399", "",
+            "[\"200-299\", \"401\"]", "The statuses with which an http: health check passes.", 0, 0, &set_check},
+    Setting{"worker.health_command", "", Type::kCommand, Concerns::kTask, false, "JSON-ARRAY", "", "none",
+            "[\"./check\", \"{port}\"]", "A program that exits with 0 while the worker is healthy; no shell.", 0, 0,
+            &set_check},
     Setting{"worker.health_interval", "", Type::kDuration, Concerns::kTask, false, kTime, "2s", "", "\"2s\"",
             "Time from the end of one health check to the next.", 100 * kMs, kHour,
             &set_duration<&Config::worker, &Worker::health_interval>},

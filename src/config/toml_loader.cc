@@ -4,6 +4,7 @@
 #endif
 
 #include "config/toml_loader.h"
+#include "config/checks.h"
 
 #define TOML_ENABLE_FORMATTERS 0
 // Numbers with a fraction are read by <charconv>: toml++ 3.3.0 takes a stream for the sake of older compilers, and so
@@ -103,7 +104,8 @@ bool takes_unquoted(const Setting& setting, const toml::node& node) {
   if (node.is_boolean())
     return setting.unit == kFalseOrTrue || (!node.as_boolean()->get() && has_choice(setting, "off"));
   if (!node.is_integer()) return false;
-  return setting.unit == "PERCENT" || (setting.type == Type::kDuration && node.as_integer()->get() == 0);
+  return setting.unit == "PERCENT" || setting.unit == "PORT|SERVICE" ||
+         (setting.type == Type::kDuration && node.as_integer()->get() == 0);
 }
 
 /// " = 30" for what fits in a message, nothing for lists and tables.
@@ -264,14 +266,15 @@ class Walk {
       case Type::kList:
       case Type::kCommand:
         // One text is a list of one, where that cannot be meant otherwise (a command line in one text could be).
-        if (setting.type == Type::kList && node.is_string()) {
-          words.push_back(node.as_string()->get());
+        if (setting.type == Type::kList && (node.is_string() || (setting.unit == kStatusesUnit && node.is_integer()))) {
+          words.push_back(scalar_word(node));
           return {};
         }
         if (!node.is_array()) return wrong_type(setting, node);
         for (const toml::node& element : *node.as_array()) {
-          const bool is_argument = setting.type == Type::kCommand && element.is_integer();  // "--port", 8080
-          if (!element.is_string() && !is_argument) return wrong_type(setting, element) + " in it";
+          const bool takes_numbers = setting.type == Type::kCommand || setting.unit == kStatusesUnit;  // "--port", 8080
+          if (!element.is_string() && !(takes_numbers && element.is_integer()))
+            return wrong_type(setting, element) + " in it";
           words.push_back(scalar_word(element));
         }
         return {};
@@ -297,6 +300,18 @@ class Walk {
     return {};
   }
 
+  /// As a JSON array.
+  static bool append_command(const toml::node& node, std::string& word) {
+    if (!node.is_array()) return false;
+    word += '[';
+    for (const toml::node& element : *node.as_array()) {
+      if (!element.is_string() && !element.is_integer()) return false;
+      word += (word.back() == '[' ? "" : ",") + in_quotes(scalar_word(element));
+    }
+    word += ']';
+    return true;
+  }
+
   /// The table as the one word that flags and variables have (services.h).
   static std::string read_service(const toml::table& table, Words& words) {
     for (const auto& [key, node] : table) {
@@ -316,7 +331,12 @@ class Walk {
       const toml::node* const node = table.get(key);
       if (node == nullptr) continue;
       word += (word.empty() ? "" : ",") + std::string(key) + "=";
-      const toml::array* const list = key == "backend" ? node->as_array() : nullptr;
+      if (key.ends_with("_command")) {
+        if (!append_command(*node, word)) return "expected a list of texts, the program first, for " + std::string(key);
+        continue;
+      }
+      const bool is_statuses = key.ends_with("_status");
+      const toml::array* const list = key == "backend" || is_statuses ? node->as_array() : nullptr;
       if (list == nullptr) {
         if (!node->is_string() && !node->is_integer())
           return "expected a text or a number for " + std::string(key) + ", found " +
@@ -325,10 +345,11 @@ class Walk {
         continue;
       }
       for (std::size_t i = 0; i < list->size(); ++i) {
-        const toml::node& backend = *list->get(i);
-        if (!backend.is_string()) return "expected a list of texts for backend";
+        const toml::node& element = *list->get(i);
+        if (!element.is_string() && !(is_statuses && element.is_integer()))
+          return "expected a list of texts for " + std::string(key);
         if (i > 0) word += ',';
-        if (!add(backend.as_string()->get())) return in_quotes(backend.as_string()->get()) + kHasSpace;
+        if (!add(scalar_word(element))) return in_quotes(scalar_word(element)) + kHasSpace;
       }
     }
     words.push_back(std::move(word));

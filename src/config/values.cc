@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "base/base64.h"
+#include "config/limits.h"
+#include "config/placeholders.h"
 #include "config/runtime_socket.h"
 #include "config/text.h"
 
@@ -38,7 +40,9 @@ bool is_name_byte(char c) {
 
 /// What stands after "http:". It goes into a request's first line as it is, so it is one word.
 std::string check_http_path(std::string_view path) {
-  if (path.substr(0, 2) == "//") return "names a host; the worker's own port is asked: write http:/path";
+  if (path.substr(0, 2) == "//")
+    return "names a host; the worker's own port is asked: write http:/path. Another port or Host header is a setting "
+           "of its own (ready_port, ready_host, health_port, health_host)";
   if (path.empty() || path[0] != '/') return "has no path that begins with a slash; write it as http:/healthz";
   if (path.size() > kHttpPathBytesMax) return "has a path of more than 1024 bytes";
   for (const char c : path) {
@@ -266,6 +270,8 @@ std::string read_ready(std::string_view said, Worker& out) {
     out.ready = Ready::kNotify;
   } else if (text == "tcp") {
     out.ready = Ready::kTcp;
+  } else if (text == "command" || text == "exec") {
+    out.ready = Ready::kCommand;
   } else if (text.substr(0, kHttp.size()) == kHttp) {
     if (std::string wrong = check_http_path(text.substr(kHttp.size())); !wrong.empty()) return wrong;
     out.ready = Ready::kHttp;
@@ -276,8 +282,8 @@ std::string read_ready(std::string_view said, Worker& out) {
     out.ready = Ready::kDelay;
     out.ready_delay = *delay;
   } else {
-    return "is none of auto, notify, http:/path, tcp, delay:1s" +
-           did_you_mean(nearest(text, {"auto", "notify", "tcp", "http:/", "delay:1s"}));
+    return "is none of auto, notify, http:/path, tcp, delay:1s, command" +
+           did_you_mean(nearest(text, {"auto", "notify", "tcp", "http:/", "delay:1s", "command"}));
   }
   return {};
 }
@@ -292,12 +298,35 @@ std::string read_health(std::string_view said, Worker& out) {
     out.health = WorkerHealth::kTcp;
   } else if (text == "queue") {
     out.health = WorkerHealth::kQueue;
+  } else if (text == "command" || text == "exec") {
+    out.health = WorkerHealth::kCommand;
   } else if (text.substr(0, kHttp.size()) == kHttp) {
     if (std::string wrong = check_http_path(text.substr(kHttp.size())); !wrong.empty()) return wrong;
     out.health = WorkerHealth::kHttp;
     out.health_path = text.substr(kHttp.size());
   } else {
-    return "is none of off, http:/path, tcp, queue" + did_you_mean(nearest(text, {"off", "tcp", "queue", "http:/"}));
+    return "is none of off, http:/path, tcp, queue, command" +
+           did_you_mean(nearest(text, {"off", "tcp", "queue", "http:/", "command"}));
+  }
+  return {};
+}
+
+std::string check_argv(const std::vector<std::string>& words) {
+  if (words.size() > kListEntriesMax) return check_entry_count(words.size(), kListEntriesMax);
+  if (words.empty() || words[0].empty()) return "is empty; name the program to run";
+  for (const std::string& word : words) {
+    if (word.find('\0') != std::string::npos) return "has a NUL in it";
+  }
+  return {};
+}
+
+std::string check_command(const std::vector<std::string>& words) {
+  if (std::string wrong = check_argv(words); !wrong.empty()) return wrong;
+  for (const std::string& word : words) {
+    const std::string_view unknown = unknown_placeholder(word);
+    if (unknown.empty()) continue;
+    return "has the placeholder " + std::string(unknown) +
+           ", which is none of {addr}, {port}, {fd}; for a brace itself write {{";
   }
   return {};
 }

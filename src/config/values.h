@@ -35,6 +35,9 @@ namespace shoal::config {
 [[nodiscard]] std::string read_ready(std::string_view text, Worker& out);
 /// "off", "http:/path", "tcp" or "queue".
 [[nodiscard]] std::string read_health(std::string_view text, Worker& out);
+[[nodiscard]] std::string check_argv(const std::vector<std::string>& words);
+/// The same for a command with placeholders.
+[[nodiscard]] std::string check_command(const std::vector<std::string>& words);
 /// Base64 of 16, 24 or 32 bytes, with what files and stores put around it. What is wrong never shows the text.
 [[nodiscard]] std::string read_key(std::string_view text, std::vector<std::uint8_t>& out);
 /// A directory; empty for "off" and for an empty text.

@@ -57,13 +57,17 @@ bool are_sockets(const std::vector<std::string_view>& parts) {
   });
 }
 
+/// Of `["a", "b"]`; empty for anything else, such as an IPv6 address.
+std::string_view inside_brackets(std::string_view text) {
+  if (text.size() <= 2 || text.front() != '[' || text.back() != ']') return {};
+  const std::string_view inside = trimmed(text.substr(1, text.size() - 2));
+  return !inside.empty() && is_in(inside.front(), "\"'") ? inside : std::string_view();
+}
+
 /// `a, b`, `a b`, one in a line, `"a","b"`, `["a", "b"]`, and a comma behind the last.
 std::string split_list(const Setting& setting, std::string_view text, Words& words) {
   text = unquoted(text);
-  if (text.size() > 2 && text.front() == '[' && text.back() == ']') {
-    const std::string_view inside = trimmed(text.substr(1, text.size() - 2));
-    if (!inside.empty() && is_in(inside.front(), "\"'")) text = inside;  // Else it is an IPv6 address.
-  }
+  if (const std::string_view inside = inside_brackets(text); !inside.empty()) text = inside;
   const bool sockets = setting.key == "haproxy.socket";
   const bool rules = setting.unit == kMemberRule;
   std::vector<std::string_view> parts = split(text, ',');
@@ -75,7 +79,9 @@ std::string split_list(const Setting& setting, std::string_view text, Words& wor
     while (!part.empty()) {
       const bool has_spaces = sockets || (rules && is_tag_rule(part));
       const std::size_t size = std::min(part.find_first_of(has_spaces ? "\n" : " \t\r\n;"), part.size());
-      if (const std::string_view word = unquoted(part.substr(0, size)); !word.empty()) words.emplace_back(word);
+      const std::string_view word = unquoted(part.substr(0, size));
+      if (!inside_brackets(word).empty()) return "has a list as an element; write one list";
+      if (!word.empty()) words.emplace_back(word);
       part.remove_prefix(std::min(size + 1, part.size()));
     }
   }
@@ -152,6 +158,10 @@ std::string words_from_text(const Setting& setting, std::string_view text, Words
     case Type::kCommand:
       if (read_command(text, words)) return {};
       words.assign(1, std::string(text));
+      if (setting.key.starts_with("worker.") && setting.key != "worker.command") {
+        return R"(is not a JSON array of strings; write it as ["./check", "{port}"], )"
+               R"(or ["CMD-SHELL", "..."] for a shell)";
+      }
       return "is not a JSON array of strings; write it as [\"./server\", \"--fd={fd}\"]";
   }
   SHOAL_UNREACHABLE();

@@ -41,6 +41,7 @@ struct Plan {
   int error_fd;
   int fd_end;  // Above every descriptor that is open.
   int blocked_signal;
+  bool without_stdin;
   bool own_group;
   bool own_session;
   bool die_with_parent;
@@ -88,6 +89,7 @@ int become(const Plan& plan) {
     if (::getppid() != plan.parent) return ESRCH;
   }
   if (plan.pid_text != nullptr) write_decimal(plan.pid_text, ::getpid());
+  if (const int null = plan.without_stdin ? ::open("/dev/null", O_RDONLY) : -1; null >= 0) ::dup2(null, STDIN_FILENO);
   // Before the listeners, which may take the number of one of them.
   if (plan.stdout_fd >= 0 && ::dup2(plan.stdout_fd, STDOUT_FILENO) < 0) return errno;
   if (plan.stderr_fd >= 0 && ::dup2(plan.stderr_fd, STDERR_FILENO) < 0) return errno;
@@ -210,6 +212,7 @@ Result<pid_t> spawn(const SpawnOptions& options) {
                   .error_fd = write_end.get(),
                   .fd_end = end_of_open_fds(),
                   .blocked_signal = options.blocked_signal,
+                  .without_stdin = options.without_stdin,
                   .own_group = options.own_group,
                   .own_session = options.own_session,
                   .die_with_parent = options.die_with_parent,

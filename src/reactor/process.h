@@ -19,6 +19,7 @@ struct SpawnOptions {
   std::vector<int> pass_fds;  // Become descriptors 3, 4, ... of the child, which then has its own pid in LISTEN_PID.
   int stdout_fd = -1;             // Becomes descriptor 1 of the child; -1: as ours.
   int stderr_fd = -1;             // The same for 2.
+  bool without_stdin = false;     // Descriptor 0 is /dev/null, where there is one.
   bool own_group = true;          // A process group of its own, with the child's pid as number.
   bool own_session = false;       // Besides; then our terminal is none of its controlling one, and it may read there.
   int blocked_signal = 0;         // Waits until the child takes it, instead of ending it before it can; 0 = none.

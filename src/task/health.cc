@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/http_status.h"
-
 namespace shoal::task {
 namespace {
 
@@ -20,6 +18,8 @@ std::string_view to_text(HealthFault fault) {
     case HealthFault::kNoHttp: return "the answer is not HTTP/1";
     case HealthFault::kClosed: return "the connection was closed without an answer";
     case HealthFault::kNotAccepted: return "a connection waits to be accepted";
+    case HealthFault::kOtherStatus: return "the answer has none of the expected statuses";
+    case HealthFault::kCommandFailed: return "the command failed";
   }
   SHOAL_UNREACHABLE();
 }
@@ -99,11 +99,11 @@ void Health::on_failed(Instant now, HealthFault fault, HealthOutbox& out) {
 void Health::on_http_answer(Instant now, int status, HealthOutbox& out) {
   tick(now, out);
   if (phase_ != Phase::kProbing || options_.mode != HealthMode::kHttp) return;
-  if (is_passing_status(status)) {
+  if (options_.statuses.contains(status)) {
     passed(now, out);
   } else {
     http_status_ = status;
-    failed(now, HealthFault::kBadStatus, out);
+    failed(now, options_.statuses == StatusSet() ? HealthFault::kBadStatus : HealthFault::kOtherStatus, out);
   }
   pause(now);
 }
@@ -159,7 +159,7 @@ void Health::failed(Instant now, HealthFault fault, HealthOutbox& out) {
   successes_ = 0;
   ++failures_;
   fault_ = fault;
-  if (fault != HealthFault::kBadStatus) http_status_ = 0;
+  if (fault != HealthFault::kBadStatus && fault != HealthFault::kOtherStatus) http_status_ = 0;
   if (unhealthy_ || failures_ < options_.fall) return;
   const bool again = has_fallen_ && now - last_fall_ < kDampedFor;
   rise_needed_ = again ? std::min(rise_needed_ * 2, std::max(options_.rise, kRiseMost)) : options_.rise;

@@ -2,8 +2,9 @@
 // leaves rotation, the worker lives on, and after `rise` successes in a row it is healthy and the task returns. What
 // unhealthy means for the worker is the supervisor's business.
 //
-//   http    a GET to the worker's own port is answered with 2xx or 3xx within `timeout`
+//   http    a GET to the worker's own port is answered with one of `statuses` within `timeout`
 //   tcp     a connection succeeds within `timeout`; only where the worker binds the port itself
+//   command a program exits with 0 within `timeout`
 //   queue   the accept queue is empty; if not, a connection of our own joins it and must be accepted: each `interval`
 //           that it waits is a failure. So unhealthy means exactly that a connection waits longer than fall * interval.
 //           The queue's length alone would not do: a full queue in front of a busy worker looks like one that is stuck.
@@ -24,13 +25,14 @@
 
 #include "base/check.h"
 #include "base/containers.h"
+#include "base/http_status.h"
 #include "base/rng.h"
 #include "base/time.h"
 #include "task/queue_gauge.h"
 
 namespace shoal::task {
 
-enum class HealthMode : std::uint8_t { kHttp, kTcp, kQueue };
+enum class HealthMode : std::uint8_t { kHttp, kTcp, kQueue, kCommand };
 
 enum class HealthFault : std::uint8_t {
   kNone,
@@ -40,11 +42,13 @@ enum class HealthFault : std::uint8_t {
   kNoHttp,       // An answer that is none.
   kClosed,       // The connection ended before an answer.
   kNotAccepted,  // A connection waits in the accept queue.
+  kOtherStatus,  // As kBadStatus, where the operator has named the statuses.
+  kCommandFailed,
 };
 [[nodiscard]] std::string_view to_text(HealthFault fault);
 
-/// kHttp: GET the path on a new connection; kTcp: connect. The result comes as on_passed, on_failed, on_http_answer or
-/// on_nothing_learned.
+/// kHttp: GET the path on a new connection; kTcp: connect; kCommand: run it. The result comes as on_passed, on_failed,
+/// on_http_answer or on_nothing_learned.
 struct StartHealthProbe {};
 /// Its answer does not count any more, nor does a connection in the queue.
 struct EndHealthProbe {};
@@ -56,7 +60,7 @@ struct JoinQueue {};
 struct LookAtJoined {};
 struct WorkerUnhealthy {
   HealthFault fault = HealthFault::kNone;
-  int http_status = 0;            // With kBadStatus.
+  int http_status = 0;            // With kBadStatus and kOtherStatus.
   std::uint32_t failures = 0;     // In a row.
   std::uint32_t rise_needed = 0;  // Successes in a row that will bring it back.
 };
@@ -92,6 +96,7 @@ class Health final {
     Duration timeout = 1s;
     std::uint32_t rise = 2;
     std::uint32_t fall = 3;
+    StatusSet statuses{};
   };
   /// What has become of the connection in the queue.
   enum class Joined : std::uint8_t {

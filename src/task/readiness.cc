@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/http_status.h"
-
 namespace shoal::task {
 namespace {
 
@@ -19,7 +17,10 @@ constexpr int kLookShare = 64;
 constexpr Duration kPollMaxOfClaim = 100ms;
 // A probe that neither succeeds nor fails (a full queue drops the handshake) is given up and made anew.
 constexpr Duration kConnectTimeout = 3s;
-constexpr Duration kHttpTimeout = 5s;
+// Between two checks that may start a program each: an eighth of the time that the worker has taken so far.
+constexpr Duration kCheckPauseMin = 50ms;
+constexpr Duration kCheckPauseMax = 1s;
+constexpr int kCheckPauseShare = 8;
 // How long a worker that claims to be ready is looked for at the port before it is believed without having been seen.
 constexpr Duration kDoubtFor = 3s;
 constexpr Duration kDoubtAgain = 1s;
@@ -39,6 +40,7 @@ std::string_view to_text(ReadyBy by) {
     case ReadyBy::kHttp: return "http";
     case ReadyBy::kConnect: return "connect";
     case ReadyBy::kDelay: return "delay";
+    case ReadyBy::kCommand: return "command";
   }
   SHOAL_UNREACHABLE();
 }
@@ -70,6 +72,7 @@ void Readiness::on_worker_started(Instant now, ReadinessOutbox& out, bool beside
       return;
     case ReadyMode::kHttp:
     case ReadyMode::kTcp:
+    case ReadyMode::kCheck:
     case ReadyMode::kAuto: connect(out); return;
   }
 }
@@ -80,8 +83,11 @@ void Readiness::connect(ReadinessOutbox& out) {
   byte_sent_ = false;
   empty_readings_ = 0;
   waiting_since_ = kNever;
-  if (options_.mode == ReadyMode::kHttp && !beside_another_) {
-    next_ = now_ + kHttpTimeout;
+  if (is_checking()) {
+    next_ = now_ + options_.check_timeout;
+    out.add(RunCheck{});
+  } else if (options_.mode == ReadyMode::kHttp && !beside_another_) {
+    next_ = now_ + options_.check_timeout;
     out.add(ProbeHttp{});
   } else {
     next_ = now_ + kConnectTimeout;
@@ -90,6 +96,11 @@ void Readiness::connect(ReadinessOutbox& out) {
 }
 
 void Readiness::read_later(Instant now) {
+  if (is_checking()) {
+    next_ =
+        now + rng_.jittered(std::clamp<Duration>((now - started_) / kCheckPauseShare, kCheckPauseMin, kCheckPauseMax));
+    return;
+  }
   if (!beside_another_ && options_.mode != ReadyMode::kHttp) {
     const Duration least = claim_ ? kLookMinOfClaim : kLookMin;
     next_ = now + rng_.jittered(std::clamp<Duration>((now - looking_since_) / kLookShare, least, kPollMax));
@@ -120,7 +131,8 @@ void Readiness::accepted(ReadyBy by, ReadinessOutbox& out) { ready(claim_.value_
 
 void Readiness::ready(ReadyBy by, ReadinessOutbox& out) {
   // The rest of an HTTP answer may be under way: its connection is the shell's to end.
-  const bool has_probe = by != ReadyBy::kHttp && (phase_ == Phase::kConnecting || phase_ == Phase::kReading);
+  const bool has_probe =
+      options_.mode != ReadyMode::kHttp && (phase_ == Phase::kConnecting || phase_ == Phase::kReading);
   phase_ = Phase::kOff;
   next_ = kNever;
   look_at_ = kNever;
@@ -156,6 +168,14 @@ void Readiness::on_connect_failed(Instant now, ReadinessOutbox& out) {
   read_later(now);
 }
 
+void Readiness::on_check(Instant now, bool passed, ReadyBy by, ReadinessOutbox& out) {
+  tick(now, out);
+  if (phase_ != Phase::kConnecting || !is_checking()) return;
+  phase_ = passed ? Phase::kWaiting : Phase::kRetryPause;
+  if (passed) return claim(now, by, out);
+  read_later(now);
+}
+
 void Readiness::on_reset(Instant now, ReadinessOutbox& out) {
   if (phase_ != Phase::kReading || !binds_itself() || beside_another_) return on_connect_failed(now, out);
   tick(now, out);
@@ -169,7 +189,7 @@ void Readiness::on_http_answer(Instant now, int status, ReadinessOutbox& out) {
   tick(now, out);
   if (phase_ != Phase::kConnecting || options_.mode != ReadyMode::kHttp) return;
   http_status_ = status;
-  if (is_passing_status(status)) return ready(ReadyBy::kHttp, out);
+  if (options_.statuses.contains(status)) return ready(ReadyBy::kHttp, out);
   phase_ = Phase::kRetryPause;
   read_later(now);
 }
@@ -214,7 +234,7 @@ void Readiness::on_owner(Instant now, Owner owner, bool defer_accept, ReadinessO
         return accepted(binds_itself() ? ReadyBy::kConnect : ReadyBy::kAcceptQueue, out);
       }
       phase_ = Phase::kConnecting;
-      next_ = now + kHttpTimeout;
+      next_ = now + options_.check_timeout;
       out.add(SendProbeRequest{});
       return;
     case Owner::kAnother:

@@ -36,6 +36,7 @@
 
 #include "base/check.h"
 #include "base/containers.h"
+#include "base/http_status.h"
 #include "base/rng.h"
 #include "base/time.h"
 #include "task/queue_gauge.h"
@@ -45,12 +46,13 @@ namespace shoal::task {
 enum class ReadyMode : std::uint8_t {
   kAuto,    // The worker accepts.
   kNotify,  // It says READY=1, and accepts.
-  kHttp,    // A GET is answered with 2xx or 3xx. In `pass` mode too: the kernel answers nothing for a dead worker.
+  kHttp,    // A GET is answered as expected. In `pass` mode too: the kernel answers nothing for a dead worker.
   kTcp,     // As kAuto, but READY=1 means nothing. Only where the worker binds the port itself.
   kDelay,   // A fixed time after its start, and it accepts.
+  kCheck,   // A check that says nothing of the service port passes (another port, a command), and then it accepts.
 };
 
-enum class ReadyBy : std::uint8_t { kNotify, kAcceptQueue, kHttp, kConnect, kDelay };
+enum class ReadyBy : std::uint8_t { kNotify, kAcceptQueue, kHttp, kConnect, kDelay, kCommand };
 [[nodiscard]] std::string_view to_text(ReadyBy by);
 
 /// Connect to the worker's own listener and keep the connection open; the result comes as on_connected or
@@ -59,6 +61,8 @@ struct ProbeConnect {};
 /// Connect to it anew and GET the path that readiness asks for; the result comes as on_http_answer or
 /// on_connect_failed.
 struct ProbeHttp {};
+/// Run the check of kCheck; the result comes as on_check. CloseProbe ends it too.
+struct RunCheck {};
 /// Read the queue; the result comes as on_reading.
 struct ReadQueue {};
 /// Who has accepted the probe's connection? The answer comes as on_owner. Beside another worker, and where the worker
@@ -79,10 +83,10 @@ struct WorkerReady {
 struct NotReadyYet {
   Duration elapsed{};   // Since its start.
   int http_status = 0;  // The last answer to ProbeHttp; 0 = none.
-  bool claims = false;  // It has said READY=1, or its delay is over; but nobody is seen to accept.
+  bool claims = false;  // It has said READY=1, its delay is over or its check passes; but nobody is seen to accept.
 };
-using ReadinessEffect = std::variant<ProbeConnect, ProbeHttp, ReadQueue, AskOwner, SendProbeRequest, SendProbeByte,
-                                     AskDoubt, CloseProbe, WorkerReady, NotReadyYet>;
+using ReadinessEffect = std::variant<ProbeConnect, ProbeHttp, RunCheck, ReadQueue, AskOwner, SendProbeRequest,
+                                     SendProbeByte, AskDoubt, CloseProbe, WorkerReady, NotReadyYet>;
 
 /// Who has the other end of the probe's connection.
 enum class Owner : std::uint8_t {
@@ -122,6 +126,8 @@ class Readiness final {
     bool socket_is_passed = true;  // The worker inherits the listener. Else it binds the port itself.
     Duration delay = 1s;           // kDelay only.
     Duration look_after = 5s;      // Until the first NotReadyYet, then doubling; 0 = never. Not with kDelay.
+    Duration check_timeout = 5s;   // For one GET, or one run of the check.
+    StatusSet statuses{};          // kHttp only.
   };
 
   Readiness(const Options& options, Rng rng, Instant now) : options_(options), rng_(rng), now_(now) {}
@@ -133,6 +139,8 @@ class Readiness final {
   void on_connected(Instant now, ReadinessOutbox& out);
   /// With kHttp: the final status of the answer.
   void on_http_answer(Instant now, int status, ReadinessOutbox& out);
+  /// `by`: the kind of check.
+  void on_check(Instant now, bool passed, ReadyBy by, ReadinessOutbox& out);
   /// Also when an answer is none, and when an established probe was closed by the other side: a worker that took it and
   /// hung up has accepted.
   void on_connect_failed(Instant now, ReadinessOutbox& out);
@@ -173,6 +181,7 @@ class Readiness final {
   void count_blind_probe(Instant now);
   void read(ReadinessOutbox& out);
   [[nodiscard]] bool binds_itself() const { return !options_.socket_is_passed || options_.mode == ReadyMode::kTcp; }
+  [[nodiscard]] bool is_checking() const { return options_.mode == ReadyMode::kCheck && !claim_; }
   void on_own_socket(Instant now, Owner owner, ReadinessOutbox& out);
   void tick(Instant now, const ReadinessOutbox& out);
 

@@ -69,7 +69,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         log_(process_log_.log()),
         rng_(reactor::entropy_u64()),
         workers_(loop_, config, process_log_, rng_.fork(), *this),
-        services_(loop_, config, log_, rng_.fork(), *this),
+        services_(loop_, config, log_, rng_.fork(), workers_.checks(), *this),
         signals_(loop_, kTaskSignals, [this](int signal, int sender) { on_signal(signal, sender); }),
         gossip_(loop_, config, log_, *this),
         etcd_(loop_, config, log_, rng_.fork()),
@@ -277,6 +277,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       drive_supervisor([this](Instant now) { supervisor_.on_healthy(now, supervisor_out_); });
     }
   }
+  [[nodiscard]] std::string_view worker_fault() const {
+    if (is_stopped(0)) return kWorkerStopped;
+    return supervisor_.has_ready_worker() ? services_.worker_fault() : workers_.ready_check_failure();
+  }
   void on_connections_wait() override { workers_.suspect_stop(); }
   [[nodiscard]] bool is_stopped(std::size_t service) const {
     return (workers_.stopped_services() >> service & 1U) != 0;
@@ -403,7 +407,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             stop_requested_,
             etcd_.registered(),
             etcd_.trouble(),
-            is_stopped(0) ? kWorkerStopped : std::string_view(),
+            worker_fault(),
             wish_ != announce::Wish::kNone};
   }
 

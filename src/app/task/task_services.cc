@@ -19,12 +19,12 @@ etcd::Binding binding_of(const config::Config& config, std::size_t service) {
   return {its.listen.addr, advertise == Kind::kAuto ? Route::kUnknown : Route::kForwarded};
 }
 
-TaskServices::TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng,
+TaskServices::TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, CheckContext& checks,
                            WorkerWatchHandler& handler)
     : config_(config) {
   for (std::size_t i = 0; i < config.task.services.size(); ++i) {
     sockets_.emplace_back(config.worker.socket);
-    watches_.push_back(std::make_unique<WorkerWatch>(loop, config, log, rng.fork(), i, handler));
+    watches_.push_back(std::make_unique<WorkerWatch>(loop, config, log, rng.fork(), i, checks, handler));
   }
 }
 

@@ -22,7 +22,8 @@ namespace shoal::app {
 
 class TaskServices {
  public:
-  TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, WorkerWatchHandler& handler);
+  TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, CheckContext& checks,
+               WorkerWatchHandler& handler);
 
   /// Binds all of them. The error names the setting, the address and the likely fix.
   [[nodiscard]] Result<void> open();
@@ -46,6 +47,10 @@ class TaskServices {
   [[nodiscard]] bool is_healthy(std::size_t service) const;
   /// By worker.health.
   [[nodiscard]] bool is_worker_healthy() const { return !is_of_worker(0) || watches_[0]->health().is_healthy(); }
+  /// Why not; else empty.
+  [[nodiscard]] std::string_view worker_fault() const {
+    return is_of_worker(0) ? watches_[0]->reason() : std::string_view();
+  }
   [[nodiscard]] std::uint16_t weight(std::size_t service) const { return watches_[service]->weight(); }
   [[nodiscard]] bool is_of_worker(std::size_t service) const { return watches_[service]->is_of_worker(); }
 

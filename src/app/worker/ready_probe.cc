@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "reactor/worker_sockets.h"
+#include "task/health.h"
 
 namespace shoal::app {
 namespace {
@@ -14,13 +15,22 @@ task::ReadyMode mode_of(config::Ready ready) {
     case config::Ready::kHttp: return task::ReadyMode::kHttp;
     case config::Ready::kTcp: return task::ReadyMode::kTcp;
     case config::Ready::kDelay: return task::ReadyMode::kDelay;
+    case config::Ready::kCommand: return task::ReadyMode::kCheck;
   }
   SHOAL_UNREACHABLE();
 }
 
-task::Readiness::Options options_of(const config::Config& config, std::size_t service) {
+ReadyCheck ready_check_of(const config::Config& config, std::size_t service) {
+  const config::Service& own = config.task.services[service];
+  if (service == 0 && !own.ready) return {config.worker.ready, config.worker.ready_path, config.worker.ready_check};
+  return {own.ready.value_or(config::Ready::kAuto), own.ready_path, own.ready_check};
+}
+
+task::Readiness::Options options_of(const config::Config& config, const ReadyCheck& ready) {
   task::Readiness::Options options;
-  if (service == 0) options.mode = mode_of(config.worker.ready);
+  options.mode = ready.is_elsewhere() ? task::ReadyMode::kCheck : mode_of(ready.how);
+  options.check_timeout = config.worker.ready_check_timeout;
+  options.statuses = ready.check.statuses;
   options.socket_is_passed = config.worker.socket == config::WorkerSocket::kPass;
   options.delay = config.worker.ready_delay;
   // A worker that is given little time is told of before it is over.
@@ -31,18 +41,31 @@ task::Readiness::Options options_of(const config::Config& config, std::size_t se
 }  // namespace
 
 ReadyProbe::ReadyProbe(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, std::size_t service,
-                       std::function<void(task::ReadyBy)> on_ready, std::function<void()> on_late)
+                       CheckContext& context, std::function<void(task::ReadyBy)> on_ready,
+                       std::function<void()> on_late)
     : loop_(loop),
       config_(config),
       log_(log),
       service_(service),
-      readiness_(options_of(config, service), rng, loop.now()),
+      ready_(ready_check_of(config, service)),
+      context_(context),
+      readiness_(options_of(config, ready_), rng, loop.now()),
       on_ready_(std::move(on_ready)),
       on_late_(std::move(on_late)),
-      probe_(loop, config.worker.ready_path,
-             [this](WorkerProbe::Result result, int status) { on_result(result, status); }),
+      probe_(
+          loop, ready_.path, [this](WorkerProbe::Result result, int status) { on_result(result, status); },
+          ready_.check.host),
+      command_(loop, context, ready_.check.command,
+               [this](CheckCommand::Result result) {
+                 on_check(result == CheckCommand::Result::kPassed, command_.failure());
+               }),
       timer_(loop, [this] { drive([this](Instant now) { readiness_.on_deadline(now, out_); }); }),
-      notify_(loop, [this] { drive([this](Instant now) { readiness_.on_notify_ready(now, out_); }); }) {}
+      notify_(loop, [this] { drive([this](Instant now) { readiness_.on_notify_ready(now, out_); }); }) {
+  if (!ready_.is_elsewhere() || ready_.how == config::Ready::kCommand) return;
+  check_probe_.emplace(
+      loop, ready_.path, [this](WorkerProbe::Result result, int status) { on_check_result(result, status); },
+      ready_.check.host);
+}
 
 const std::string& ReadyProbe::new_notify_socket() {
   const std::string& name = notify_.begin_worker();
@@ -54,6 +77,9 @@ void ReadyProbe::worker_started(pid_t leader, int listener_fd, const Endpoint& l
                                 const std::string& mark) {
   worker_ = {{leader, mark}, listener_fd, listener};
   trouble_ = {};
+  end_probes();
+  check_failure_.clear();
+  if (check_probe_) context_.aim(*check_probe_, ready_.check, service_);
   notify_.worker_started(worker_.family);
   probe_.aim(listener, advertised);
   drive([&](Instant now) { readiness_.on_worker_started(now, out_, !mark.empty()); });
@@ -61,7 +87,8 @@ void ReadyProbe::worker_started(pid_t leader, int listener_fd, const Endpoint& l
 
 void ReadyProbe::stop() {
   drive([this](Instant now) { readiness_.stop(now, out_); });
-  probe_.end();
+  end_probes();
+  check_failure_.clear();
 }
 
 void ReadyProbe::worker_ended(bool by_itself) {
@@ -89,6 +116,8 @@ void ReadyProbe::carry_out() {
       probe_.connect();
     } else if (std::holds_alternative<task::ProbeHttp>(effect)) {
       probe_.get();
+    } else if (std::holds_alternative<task::RunCheck>(effect)) {
+      run_check();
     } else if (std::holds_alternative<task::ReadQueue>(effect)) {
       read = true;
     } else if (std::holds_alternative<task::AskOwner>(effect)) {
@@ -100,15 +129,11 @@ void ReadyProbe::carry_out() {
     } else if (std::holds_alternative<task::SendProbeByte>(effect)) {
       probe_.send_byte(!worker_.family.mark.empty());  // Beside another worker it must be seen who has it.
     } else if (std::holds_alternative<task::CloseProbe>(effect)) {
-      probe_.end();
+      end_probes();
     } else if (const auto* told = std::get_if<task::WorkerReady>(&effect)) {
       ready_by_ = told->by;
-    } else if (const auto* late = std::get_if<task::NotReadyYet>(&effect); late != nullptr && service_ > 0) {
-      say_nobody_accepts(log_, config_.task.services[service_], worker_, late->elapsed, probe_.is_queued());
-      on_late_();
-    } else if (late != nullptr) {
-      trouble_ = say_not_ready(log_, config_.worker, worker_, *late, probe_.accepted() == reactor::Accepted::kTaken,
-                               probe_.is_queued());
+    } else if (const auto* late = std::get_if<task::NotReadyYet>(&effect)) {
+      say_late(*late);
     }
   }
   if (read) answer([this] { read_queue(); });
@@ -123,6 +148,56 @@ template <typename F>
 void ReadyProbe::answer(F&& f) {
   f();
   if (!out_.empty()) carry_out();
+}
+
+void ReadyProbe::run_check() {
+  check_runs_ = true;
+  if (!check_probe_) return command_.run(worker_.family.leader);
+  if (ready_.how == config::Ready::kHttp) return check_probe_->get();
+  check_probe_->connect();
+}
+
+void ReadyProbe::end_probes() {
+  probe_.end();
+  if (!std::exchange(check_runs_, false)) return;
+  command_.end();
+  if (check_probe_) check_probe_->end();
+  check_failure_ = check_probe_ ? task::to_text(task::HealthFault::kNoAnswer) : command_.failure();
+}
+
+void ReadyProbe::on_check_result(WorkerProbe::Result result, int status) {
+  using Result = WorkerProbe::Result;
+  if (result == Result::kAnswered) return on_check(ready_.check.statuses.contains(status), status_failure(status));
+  if (result == Result::kConnected) check_probe_->end();
+  on_check(result == Result::kConnected, task::to_text(fault_of(result)));
+}
+
+void ReadyProbe::on_check(bool passed, std::string_view failure) {
+  check_runs_ = false;
+  check_failure_ = passed ? std::string_view() : failure;
+  const task::ReadyBy by = ready_.how == config::Ready::kCommand ? task::ReadyBy::kCommand
+                           : ready_.how == config::Ready::kHttp  ? task::ReadyBy::kHttp
+                                                                 : task::ReadyBy::kConnect;
+  drive([&](Instant now) { readiness_.on_check(now, passed, by, out_); });
+}
+
+std::string ReadyProbe::status_failure(int status) const {
+  return "it answers " + ready_.path + " with " + std::to_string(status) + ", which is none of the expected statuses";
+}
+
+void ReadyProbe::say_late(const task::NotReadyYet& late) {
+  const config::Service& service = config_.task.services[service_];
+  if (ready_.is_elsewhere() && !late.claims) {
+    trouble_ = say_check_fails(log_, service, check_failure_.empty() ? "no answer yet" : check_failure(), late.elapsed);
+  } else if (late.http_status != 0 && (service_ > 0 || ready_.check.statuses != StatusSet())) {
+    trouble_ = say_check_fails(log_, service, status_failure(late.http_status), late.elapsed);
+  } else if (service_ > 0) {
+    say_nobody_accepts(log_, service, worker_, late.elapsed, probe_.is_queued());
+  } else {
+    trouble_ = say_not_ready(log_, config_.worker, ready_, worker_, late,
+                             probe_.accepted() == reactor::Accepted::kTaken, probe_.is_queued());
+  }
+  if (service_ > 0) on_late_();
 }
 
 void ReadyProbe::read_queue() {

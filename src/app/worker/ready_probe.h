@@ -1,12 +1,13 @@
 // The shell of task::Readiness: one connection to the worker's own listener, the readings of its accept queue, what the
 // worker says of itself, and what is said of one that does not come up. Each service has one: the first one's says when
-// the worker is ready, by worker.ready; another's only whether somebody accepts there.
+// the worker is ready, by worker.ready; another's when that service is.
 #pragma once
 
 #include <functional>
 #include <optional>
 #include <string>
 
+#include "app/worker/check_command.h"
 #include "app/worker/worker_advice.h"
 #include "app/worker/worker_notify.h"
 #include "app/worker/worker_probe.h"
@@ -22,7 +23,7 @@ class ReadyProbe final {
   /// `on_ready` is called once for each worker; `on_late`, of a service beside the first, when nobody accepts there for
   /// some seconds. `service`: its place in config::Task::services.
   ReadyProbe(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, std::size_t service,
-             std::function<void(task::ReadyBy)> on_ready, std::function<void()> on_late);
+             CheckContext& context, std::function<void(task::ReadyBy)> on_ready, std::function<void()> on_late);
 
   /// What workers may say.
   [[nodiscard]] Result<void> open() { return notify_.open(); }
@@ -42,6 +43,8 @@ class ReadyProbe final {
   [[nodiscard]] std::uint32_t taken_by_others() const { return readiness_.taken_by_others(); }
   /// What the log has said last of the worker that is watched, when it was not ready for some seconds; else empty.
   [[nodiscard]] const WorkerTrouble& trouble() const { return trouble_; }
+  /// Why the check of that worker last failed, until it passes; may be empty.
+  [[nodiscard]] std::string_view check_failure() const { return check_failure_; }
 
  private:
   template <typename F>
@@ -50,6 +53,12 @@ class ReadyProbe final {
   void answer(F&& f);
   void carry_out();
   void on_result(WorkerProbe::Result result, int status);
+  void run_check();
+  void end_probes();
+  void on_check_result(WorkerProbe::Result result, int status);
+  void on_check(bool passed, std::string_view failure);
+  [[nodiscard]] std::string status_failure(int status) const;
+  void say_late(const task::NotReadyYet& late);
   void read_queue();
   [[nodiscard]] task::Owner owner() const;
 
@@ -57,12 +66,18 @@ class ReadyProbe final {
   const config::Config& config_;
   Log& log_;
   const std::size_t service_;
+  const ReadyCheck ready_;
+  CheckContext& context_;
   task::Readiness readiness_;
   task::ReadinessOutbox out_;
   std::optional<task::ReadyBy> ready_by_;
   std::function<void(task::ReadyBy)> on_ready_;
   std::function<void()> on_late_;
   WorkerProbe probe_;
+  std::optional<WorkerProbe> check_probe_;  // For a check on another port.
+  CheckCommand command_;
+  bool check_runs_ = false;
+  std::string check_failure_;
   reactor::Timer timer_;
   WorkerNotify notify_;
   std::string mark_;

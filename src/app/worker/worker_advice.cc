@@ -119,20 +119,19 @@ task::Doubt doubt_about(const WatchedWorker& worker) {
   return waits || !sockets.are_all_seen() ? task::Doubt::kNone : task::Doubt::kIdle;
 }
 
-WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const WatchedWorker& worker,
-                            const task::NotReadyYet& late, bool accepts, bool is_queued) {
+WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const ReadyCheck& ready,
+                            const WatchedWorker& worker, const task::NotReadyYet& late, bool accepts, bool is_queued) {
   if (late.http_status != 0) {
-    log.warn(
-        "the worker is not ready yet: its answer is neither 2xx nor 3xx",
-        {{"path", std::string_view(settings.ready_path)}, {"status", late.http_status}, {"elapsed_ms", late.elapsed}});
-    return {"the worker is not ready yet: it answers " + settings.ready_path + " with " +
-                std::to_string(late.http_status) + ", which is neither 2xx nor 3xx",
+    log.warn("the worker is not ready yet: its answer is neither 2xx nor 3xx",
+             {{"path", std::string_view(ready.path)}, {"status", late.http_status}, {"elapsed_ms", late.elapsed}});
+    return {"the worker is not ready yet: it answers " + ready.path + " with " + std::to_string(late.http_status) +
+                ", which is neither 2xx nor 3xx",
             "see in the worker's own output why, or name another path in worker.ready"};
   }
-  if (settings.ready == config::Ready::kHttp && accepts) {
+  if (ready.how == config::Ready::kHttp && accepts && !late.claims) {
     log.info("the worker is not ready yet: it accepts, and does not answer",
-             {{"path", std::string_view(settings.ready_path)}, {"elapsed_ms", late.elapsed}});
-    return {"the worker is not ready yet: it accepts, and does not answer " + settings.ready_path, ""};
+             {{"path", std::string_view(ready.path)}, {"elapsed_ms", late.elapsed}});
+    return {"the worker is not ready yet: it accepts, and does not answer " + ready.path, ""};
   }
   if (worker.listener_fd < 0 && is_queued) {
     constexpr char kSeen[] = "the worker is not ready yet: it listens on SHOAL_PORT, and does not accept";
@@ -143,12 +142,13 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Watc
   const std::vector<ListeningSocket> others = other_listeners(sockets, worker);
   WorkerTrouble trouble;
   LogLevel level = LogLevel::kWarn;
-  if (settings.ready == config::Ready::kNotify && !late.claims) {  // It may accept: nobody has tried.
+  if (ready.how == config::Ready::kNotify && !late.claims) {  // It may accept: nobody has tried.
     trouble.seen = "the worker is not ready yet: it has not said READY=1, which worker.ready = \"notify\" waits for";
     level = LogLevel::kInfo;
   } else {
     std::string_view claim;
-    if (late.claims) claim = settings.ready == config::Ready::kDelay ? "its delay is over" : "it says READY=1";
+    if (late.claims) claim = ready.how == config::Ready::kDelay ? "its delay is over" : "it says READY=1";
+    if (late.claims && ready.is_elsewhere()) claim = "its ready check passes";
     const bool passed = worker.listener_fd >= 0;
     const bool closed = passed && is_closed_on_the_way(sockets, worker, others);
     const bool wants_port = passed && command_wants_port(settings);
@@ -167,6 +167,12 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Watc
       {{"pid", others[0].pid}, {"listens_on", places}, {"shoal_port", worker.port.port}, {"elapsed_ms", late.elapsed}});
   trouble.seen += " (it listens on " + places + ", and SHOAL_PORT is " + std::to_string(worker.port.port) + ")";
   return trouble;
+}
+
+WorkerTrouble say_check_fails(Log& log, const config::Service& service, std::string_view reason, Duration elapsed) {
+  const std::string seen = "the worker is not ready yet: its ready check fails";
+  log.warn(seen, {{"reason", reason}, {"service", std::string_view(service.name)}, {"elapsed_ms", elapsed}});
+  return {(seen + ": ").append(reason), ""};
 }
 
 void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed,

@@ -18,6 +18,19 @@ struct WatchedWorker {
   Endpoint port;
 };
 
+/// How one service is found ready: by its own settings, or by worker.ready.
+struct ReadyCheck {
+  config::Ready how;
+  const std::string& path;
+  const config::Check& check;
+
+  /// It says nothing of the service's own port.
+  [[nodiscard]] bool is_elsewhere() const {
+    return how == config::Ready::kCommand ||
+           (check.has_port() && (how == config::Ready::kHttp || how == config::Ready::kTcp));
+  }
+};
+
 /// Why a worker is not ready, and what to change. Without a fix nothing better is known than the worker's own output.
 struct WorkerTrouble {
   std::string seen;
@@ -28,8 +41,12 @@ struct WorkerTrouble {
 [[nodiscard]] task::Doubt doubt_about(const WatchedWorker& worker);
 /// It runs, and is not ready. `accepts`, `is_queued`: of the last connection that was made to it. Gives back what it
 /// has said.
-[[nodiscard]] WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const WatchedWorker& worker,
-                                          const task::NotReadyYet& late, bool accepts, bool is_queued);
+[[nodiscard]] WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const ReadyCheck& ready,
+                                          const WatchedWorker& worker, const task::NotReadyYet& late, bool accepts,
+                                          bool is_queued);
+/// Its ready check, or that of a service, keeps failing for this reason.
+[[nodiscard]] WorkerTrouble say_check_fails(Log& log, const config::Service& service, std::string_view reason,
+                                            Duration elapsed);
 /// It is ready, and nobody accepts at this service, which is not its first.
 void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed,
                         bool is_queued);

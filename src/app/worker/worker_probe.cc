@@ -34,36 +34,60 @@ bool is_own(const IpAddress& address) {
 
 }  // namespace
 
-WorkerProbe::WorkerProbe(reactor::Loop& loop, std::string path, Handler handler)
+task::HealthFault fault_of(WorkerProbe::Result result) {
+  using Result = WorkerProbe::Result;
+  switch (result) {
+    case Result::kConnected:
+    case Result::kAnswered: return task::HealthFault::kNone;
+    case Result::kNoHttp: return task::HealthFault::kNoHttp;
+    case Result::kRefused: return task::HealthFault::kRefused;
+    case Result::kClosed:
+    case Result::kReset: return task::HealthFault::kClosed;
+    case Result::kTimedOut:
+    case Result::kNotTried: return task::HealthFault::kNoAnswer;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+WorkerProbe::WorkerProbe(reactor::Loop& loop, std::string path, Handler handler, std::string host)
     : loop_(loop),
       path_(std::move(path)),
+      host_(std::move(host)),
       handler_(std::move(handler)),
       pool_(loop, *this, 1),
       linger_(loop, [this] { close(); }),
       again_(loop, [this] { begin(with_request_); }) {}
 
-void WorkerProbe::aim(const Endpoint& listener, const IpAddress& advertised) {
+void WorkerProbe::aim(const Endpoint& listener, const IpAddress& advertised, std::uint16_t other_port) {
   end();
-  other_target_ = {};
-  if (listener.addr.is_unspecified() && !advertised.is_loopback() && is_own(advertised)) {
-    other_target_ = {advertised, listener.port};
+  targets_.clear();
+  const auto add = [&](const IpAddress& address) {
+    const Endpoint target{address, other_port != 0 ? other_port : listener.port};
+    if (std::find(targets_.begin(), targets_.end(), target) == targets_.end()) targets_.push_back(target);
+  };
+  add(reachable(listener).addr);
+  if (listener.addr.is_unspecified() && !advertised.is_loopback() && is_own(advertised)) add(advertised);
+  if (other_port != 0) {
+    add(IpAddress::v4(127, 0, 0, 1));
+    add(*IpAddress::parse("::1"));
   }
-  point_at(reachable(listener));
+  point_at(0);
 }
 
-void WorkerProbe::point_at(const Endpoint& target) {
-  target_ = target;
-  request_ = "GET " + path_ + " HTTP/1.1\r\nHost: " + std::string(to_text(target_).view()) +
+void WorkerProbe::point_at(std::size_t target) {
+  target_index_ = target;
+  target_ = targets_[target];
+  request_ = "GET " + path_ + " HTTP/1.1\r\nHost: " + (host_.empty() ? std::string(to_text(target_).view()) : host_) +
              "\r\nUser-Agent: shoal\r\nAccept: */*\r\nConnection: close\r\n\r\n";
 }
 
 void WorkerProbe::connect() {
-  tried_other_ = false;
+  tried_ = 0;
   begin(false);
 }
 
 void WorkerProbe::get() {
-  tried_other_ = false;
+  tried_ = 0;
   begin(true);
 }
 
@@ -123,9 +147,12 @@ void WorkerProbe::on_connected(reactor::TcpStream& stream) {
 
 void WorkerProbe::on_failed(reactor::TcpStream&, reactor::StreamEnd why) {
   stream_ = nullptr;
-  if (why == reactor::StreamEnd::kRefused && !other_target_.addr.empty() && !std::exchange(tried_other_, true)) {
-    point_at(std::exchange(other_target_, target_));  // The next probe begins where this one succeeds.
-    return again_.at(loop_.now());                    // This stream is in use until we return.
+  // After a refusal, an address that cannot even be tried (no IPv6) changes nothing.
+  was_refused_ = why == reactor::StreamEnd::kRefused || (tried_ > 0 && was_refused_);
+  if (was_refused_ && targets_.size() > 1) {
+    point_at((target_index_ + 1) % targets_.size());                // The next probe begins where this one succeeds.
+    if (++tried_ < targets_.size()) return again_.at(loop_.now());  // This stream is in use until we return.
+    why = reactor::StreamEnd::kRefused;
   }
   switch (why) {
     case reactor::StreamEnd::kRefused:

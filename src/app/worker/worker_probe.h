@@ -5,9 +5,11 @@
 #include <functional>
 #include <string>
 
+#include "base/containers.h"
 #include "base/http_status.h"
 #include "reactor/accepted.h"
 #include "reactor/tcp_stream.h"
+#include "task/health.h"
 
 namespace shoal::app {
 
@@ -26,12 +28,13 @@ class WorkerProbe final : private reactor::StreamHandler {
   /// `status`: with kAnswered. May begin the next probe.
   using Handler = std::function<void(Result result, int status)>;
 
-  /// `path`: of the GETs; empty where there are none.
-  WorkerProbe(reactor::Loop& loop, std::string path, Handler handler);
+  /// `path`: of the GETs; empty where there are none. `host`: their Host header; empty: the address and port.
+  WorkerProbe(reactor::Loop& loop, std::string path, Handler handler, std::string host = {});
 
   /// Where the worker listens; of an address that stands for all of them, the loopback one is taken, and where nobody
-  /// listens there `advertised`, at which a worker that binds the port itself may listen alone.
-  void aim(const Endpoint& listener, const IpAddress& advertised = {});
+  /// listens there `advertised`, at which a worker that binds the port itself may listen alone. `other_port`: not 0
+  /// for another port than the listener's, which may also be bound to loopback alone.
+  void aim(const Endpoint& listener, const IpAddress& advertised = {}, std::uint16_t other_port = 0);
   /// What was under way is ended. The result never comes inside these calls.
   void connect();
   void get();
@@ -63,20 +66,23 @@ class WorkerProbe final : private reactor::StreamHandler {
   void on_closed(reactor::TcpStream& stream, reactor::StreamEnd why) override;
 
   void begin(bool with_request);
-  void point_at(const Endpoint& target);
+  void point_at(std::size_t target);
   void close();
   void tell(Result result, int status = 0);
 
   reactor::Loop& loop_;
   std::string path_;
+  std::string host_;
   Handler handler_;
   reactor::StreamPool pool_;
   reactor::TcpStream* stream_ = nullptr;
   reactor::Timer linger_;
-  reactor::Timer again_;  // The same at the other target.
+  reactor::Timer again_;  // The same at the next target.
   Endpoint target_;
-  Endpoint other_target_;  // No address: there is none.
-  bool tried_other_ = false;
+  InlineVector<Endpoint, 4> targets_;  // Tried in turn while nobody listens.
+  std::size_t target_index_ = 0;
+  std::size_t tried_ = 0;
+  bool was_refused_ = false;
   std::string request_;
   HttpStatusReader reader_;
   bool with_request_ = false;
@@ -85,5 +91,8 @@ class WorkerProbe final : private reactor::StreamHandler {
   bool request_begun_ = false;  // Its first byte has been sent.
   std::size_t lingered_ = 0;
 };
+
+/// Why a check fails with this result; kNone where the result is no failure by itself.
+[[nodiscard]] task::HealthFault fault_of(WorkerProbe::Result result);
 
 }  // namespace shoal::app

@@ -41,7 +41,7 @@ WorkerProcesses::WorkerProcesses(reactor::Loop& loop, const config::Config& conf
       group_timer_(loop, [this] { look_for_gone(); }) {
   for (std::size_t i = 0; i < config.task.services.size(); ++i) {
     probes_.push_back(std::make_unique<ReadyProbe>(
-        loop, config, log_, rng.fork(), i, [this, i](task::ReadyBy by) { on_accepts(i, by); },
+        loop, config, log_, rng.fork(), i, checks_, [this, i](task::ReadyBy by) { on_accepts(i, by); },
         [this, i] { handler_.on_service(watched_, i, false); }));
   }
 }
@@ -64,17 +64,20 @@ Result<void> WorkerProcesses::open() {
 reactor::SpawnOptions WorkerProcesses::spawn_options(std::span<ServiceSocket> services, IpAddress advertised) {
   const AddressText addr = to_text(advertised);
   reactor::SpawnOptions options;
-  std::vector<config::PlaceholderValues::Service> places;
+  checks_.services.clear();
+  checks_.listeners.clear();
+  checks_.advertised = advertised;
   task::WorkerSurroundings around;
   around.addr = advertised;
   for (std::size_t i = 0; i < services.size(); ++i) {
     const std::string& name = config_.task.services[i].name;
     const std::uint16_t port = services[i].bound().port;
-    places.push_back({name, port, task::kListenerFd + static_cast<int>(i)});
+    checks_.services.push_back({name, port, task::kListenerFd + static_cast<int>(i)});
+    checks_.listeners.push_back(services[i].bound());
     around.services.push_back({name, config::name_in_variables(name), port});
     if (services[i].is_passed()) options.pass_fds.push_back(services[i].listener());
   }
-  const config::PlaceholderValues values{addr.view(), places};
+  const config::PlaceholderValues values{addr.view(), checks_.services};
   around.notify_socket = probes_.front()->new_notify_socket();
   std::size_t variables = 0;
   while (environ[variables] != nullptr) ++variables;
@@ -86,6 +89,14 @@ reactor::SpawnOptions WorkerProcesses::spawn_options(std::span<ServiceSocket> se
   around.output_is_read = config_.worker.log == config::WorkerLog::kWrap;
   options.env = task::worker_environment(around);
   options.own_session = config_.worker.terminal && reactor::in_foreground_of_terminal();
+  if (checks_.has_commands()) {
+    // A check gets no socket, and cannot speak for the worker.
+    around.socket_is_passed = false;
+    around.notify_socket.clear();
+    around.output_is_read = true;
+    checks_.environment = task::worker_environment(around);
+    std::erase_if(checks_.environment, [](const std::string& variable) { return variable.starts_with("MAINPID="); });
+  }
   return options;
 }
 
@@ -147,6 +158,7 @@ void WorkerProcesses::signal(std::uint32_t generation, int signal, bool whole_gr
 void WorkerProcesses::follow(std::uint32_t generation) {
   const Generation* const found = find(generation);
   if (found == nullptr || found->exited) return stop_watch_.follow({}, 0);
+  checks_.serving = found->pid;
   const bool is_new = found->pid != stop_watch_.leader();
   stop_watch_.follow({found->pid, is_new ? std::string(found->mark.view()) : std::string()}, found->accepts);
 }
@@ -216,6 +228,7 @@ std::uint32_t WorkerProcesses::accepts(std::uint32_t generation) const {
 }
 
 void WorkerProcesses::on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
+  if (checks_.on_child_exit(pid, status)) return;
   auto* const found = std::find_if(generations_.begin(), generations_.end(),
                                    [&](const Generation& g) { return g.pid == pid && !g.exited; });
   if (found != generations_.end()) {
@@ -255,7 +268,9 @@ bool WorkerProcesses::went_into_background(const Generation& generation, const r
 }
 
 std::vector<reactor::LeftBehind> WorkerProcesses::left_behind_by(const Generation& generation) const {
-  return reactor::left_behind_by(generation.pid, generations_.size() == 1 && generation.number == 1);
+  auto left = reactor::left_behind_by(generation.pid, generations_.size() == 1 && generation.number == 1);
+  std::erase_if(left, [this](const reactor::LeftBehind& one) { return checks_.owns(one.pid); });
+  return left;
 }
 
 void WorkerProcesses::look_for_gone() {

@@ -75,6 +75,9 @@ class WorkerProcesses {
   [[nodiscard]] std::uint32_t taken_by_others() const { return probes_.front()->taken_by_others(); }
   /// Why the last generation is not ready, as far as it was looked for.
   [[nodiscard]] const WorkerTrouble& trouble() const { return probes_.front()->trouble(); }
+  /// Why its ready check last failed, where that is a command or on another port; else empty.
+  [[nodiscard]] std::string_view ready_check_failure() const { return probes_.front()->check_failure(); }
+  [[nodiscard]] CheckContext& checks() { return checks_; }
   /// The leader of some generation runs.
   [[nodiscard]] bool any_runs() const;
   /// What runs on of the last worker that went into the background.
@@ -126,6 +129,7 @@ class WorkerProcesses {
   Log& log_;
   WorkerHandler& handler_;
   reactor::Reaper reaper_;
+  CheckContext checks_;
   std::vector<std::unique_ptr<ReadyProbe>> probes_;  // One for each service.
   std::optional<task::ReadyBy> ready_by_;            // Of the first service, of the generation that is watched.
   StopWatch stop_watch_;

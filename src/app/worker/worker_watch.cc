@@ -16,6 +16,7 @@ task::HealthMode mode_of(config::WorkerHealth health) {
     case config::WorkerHealth::kHttp: return task::HealthMode::kHttp;
     case config::WorkerHealth::kTcp: return task::HealthMode::kTcp;
     case config::WorkerHealth::kQueue: return task::HealthMode::kQueue;
+    case config::WorkerHealth::kCommand: return task::HealthMode::kCommand;
   }
   SHOAL_UNREACHABLE();
 }
@@ -30,8 +31,9 @@ const std::string& path_of(const config::Config& config, std::size_t service) {
   return of.health ? of.health_path : config.worker.health_path;
 }
 
-task::Health::Options options_of(const config::Worker& worker, config::WorkerHealth how) {
+task::Health::Options options_of(const config::Worker& worker, config::WorkerHealth how, const config::Check& check) {
   task::Health::Options options;
+  options.statuses = check.statuses;
   options.mode = mode_of(how);
   options.interval = worker.health_interval;
   options.timeout = worker.health_timeout;
@@ -43,18 +45,22 @@ task::Health::Options options_of(const config::Worker& worker, config::WorkerHea
 }  // namespace
 
 WorkerWatch::WorkerWatch(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, std::size_t service,
-                         WorkerWatchHandler& handler)
+                         CheckContext& context, WorkerWatchHandler& handler)
     : loop_(loop),
       config_(config),
       log_(log),
       service_(service),
       settings_(config.task.services[service]),
       how_(health_of(config, service)),
+      check_(settings_.health ? settings_.health_check : config.worker.health_check),
+      context_(context),
       handler_(handler),
-      health_(options_of(config.worker, how_), rng, loop.now()),
+      health_(options_of(config.worker, how_, check_), rng, loop.now()),
       feedback_(static_cast<std::uint16_t>(settings_.weight), loop.now()),
-      probe_(loop, path_of(config, service),
-             [this](WorkerProbe::Result result, int status) { on_result(result, status); }),
+      probe_(
+          loop, path_of(config, service), [this](WorkerProbe::Result result, int status) { on_result(result, status); },
+          check_.host),
+      command_(loop, context, check_.command, [this](CheckCommand::Result result) { on_command_result(result); }),
       health_timer_(loop, [this] { drive([this](Instant now) { health_.on_deadline(now, out_); }); }),
       queue_timer_(loop, [this] { read_queue(); }) {}
 
@@ -63,6 +69,10 @@ void WorkerWatch::open(const ServiceSocket& service) {
   listener_ = service.bound();
   probe_.aim(listener_);
   if (fd_ >= 0) queue_timer_.at(loop_.now());
+}
+
+void WorkerWatch::advertised_at(const IpAddress& address) {
+  if (!has_other_port()) probe_.aim(listener_, address);
 }
 
 void WorkerWatch::close() {
@@ -80,6 +90,7 @@ void WorkerWatch::follow(std::uint32_t ready_generation) {
     return;
   }
   feedback_.start(loop_.now());
+  if (has_other_port()) context_.aim(probe_, check_, service_);
   if (how_ != config::WorkerHealth::kOff) {
     drive([this](Instant now) { health_.start(now, out_); });
   }
@@ -122,6 +133,10 @@ void WorkerWatch::drive(F&& f) {
     for (const task::HealthEffect& effect : now) carry_out(effect);
   }
   health_timer_.at(health_.next_deadline());
+  if (!health_.is_healthy() && health_.failures() > 0) {
+    reason_ = fault_text();
+    if (health_.http_status() != 0) reason_.append(" (").append(std::to_string(health_.http_status())).append(")");
+  }
   if (health_.untried() >= kUntriedTold && !std::exchange(untried_told_, true)) {
     log_.warn("the worker's health cannot be looked at; is the limit of open files too low?",
               {{"untried", health_.untried()}});
@@ -132,6 +147,7 @@ void WorkerWatch::carry_out(const task::HealthEffect& effect) {
   if (std::holds_alternative<task::StartHealthProbe>(effect)) {
     start_probe();
   } else if (std::holds_alternative<task::EndHealthProbe>(effect)) {
+    command_.end();
     probe_.end();
   } else if (std::holds_alternative<task::ReadHealthQueue>(effect)) {
     if (read_gauge()) health_.on_reading(loop_.now(), reading_, out_);
@@ -141,7 +157,7 @@ void WorkerWatch::carry_out(const task::HealthEffect& effect) {
     look_at_joined();
   } else if (const auto* bad = std::get_if<task::WorkerUnhealthy>(&effect)) {
     log_.warn(is_of_worker() ? "the worker is unhealthy" : "a service of the worker is unhealthy",
-              {{"reason", task::to_text(bad->fault)},
+              {{"reason", fault_text()},
                {"status", bad->http_status},
                {"failures", bad->failures},
                {"successes_needed", bad->rise_needed},
@@ -162,8 +178,23 @@ bool WorkerWatch::is_crowded() const {
   return gauge_.known && !health_.is_healthy() && reading_.depth >= reading_.limit / 2;
 }
 
+std::string_view WorkerWatch::fault_text() const {
+  return how_ == config::WorkerHealth::kCommand ? command_.failure() : task::to_text(health_.fault());
+}
+
+void WorkerWatch::on_command_result(CheckCommand::Result result) {
+  drive([&](Instant now) {
+    switch (result) {
+      case CheckCommand::Result::kPassed: return health_.on_passed(now, out_);
+      case CheckCommand::Result::kFailed: return health_.on_failed(now, task::HealthFault::kCommandFailed, out_);
+      case CheckCommand::Result::kNotTried: return health_.on_nothing_learned(now, out_);
+    }
+  });
+}
+
 void WorkerWatch::start_probe() {
-  if (read_gauge() && is_crowded()) {
+  if (how_ == config::WorkerHealth::kCommand) return command_.run(context_.serving);
+  if (!has_other_port() && read_gauge() && is_crowded()) {
     return health_.on_failed(loop_.now(), task::HealthFault::kNotAccepted, out_);
   }
   if (how_ == config::WorkerHealth::kHttp) {
@@ -194,11 +225,11 @@ void WorkerWatch::on_result(WorkerProbe::Result result, int status) {
         probe_.end();  // A worker with one thread would go on waiting for a request.
         return health_.on_passed(now, out_);
       case Result::kAnswered: return health_.on_http_answer(now, status, out_);
-      case Result::kNoHttp: return health_.on_failed(now, task::HealthFault::kNoHttp, out_);
-      case Result::kRefused: return health_.on_failed(now, task::HealthFault::kRefused, out_);
+      case Result::kNoHttp:
+      case Result::kRefused:
       case Result::kReset:
-      case Result::kClosed: return health_.on_failed(now, task::HealthFault::kClosed, out_);
-      case Result::kTimedOut: return health_.on_failed(now, task::HealthFault::kNoAnswer, out_);
+      case Result::kClosed:
+      case Result::kTimedOut: return health_.on_failed(now, fault_of(result), out_);
       case Result::kNotTried: return health_.on_nothing_learned(now, out_);
     }
   });

@@ -2,6 +2,7 @@
 // service socket with the weight that follows from it. The shell of task::Health and task::LoadFeedback.
 #pragma once
 
+#include "app/worker/check_command.h"
 #include "app/worker/service_socket.h"
 #include "app/worker/worker_probe.h"
 #include "base/log.h"
@@ -27,12 +28,12 @@ class WorkerWatchHandler {
 class WorkerWatch {
  public:
   WorkerWatch(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, std::size_t service,
-              WorkerWatchHandler& handler);
+              CheckContext& context, WorkerWatchHandler& handler);
 
   /// The service socket is there, and stays until `close`.
   void open(const ServiceSocket& service);
   /// Where others reach the worker: see WorkerProbe::aim.
-  void advertised_at(const IpAddress& address) { probe_.aim(listener_, address); }
+  void advertised_at(const IpAddress& address);
   /// Nothing more is looked at.
   void close();
   /// Which generation of the worker is ready, 0 = none. Another one than before begins anew, as healthy and with the
@@ -44,17 +45,22 @@ class WorkerWatch {
   /// The weight to announce.
   [[nodiscard]] std::uint16_t weight() const { return feedback_.weight(); }
   [[nodiscard]] const task::Health& health() const { return health_; }
+  /// Why it is unhealthy; empty while it is not.
+  [[nodiscard]] std::string_view reason() const { return health_.is_healthy() ? std::string_view() : reason_; }
   /// It is worker.health that is asked: what becomes of it concerns the whole worker, not this service alone.
   [[nodiscard]] bool is_of_worker() const { return !settings_.health; }
 
  private:
   void read_queue();
   [[nodiscard]] bool read_gauge();
+  [[nodiscard]] bool has_other_port() const { return check_.has_port() && how_ != config::WorkerHealth::kQueue; }
   void on_result(WorkerProbe::Result result, int status);
   void on_joined_result(WorkerProbe::Result result);
   template <typename F>
   void drive(F&& f);
   void carry_out(const task::HealthEffect& effect);
+  void on_command_result(CheckCommand::Result result);
+  [[nodiscard]] std::string_view fault_text() const;
   void start_probe();
   void look_at_joined();
   [[nodiscard]] bool is_crowded() const;
@@ -65,6 +71,8 @@ class WorkerWatch {
   const std::size_t service_;
   const config::Service& settings_;
   const config::WorkerHealth how_;
+  const config::Check& check_;
+  CheckContext& context_;
   WorkerWatchHandler& handler_;
   task::Health health_;
   task::HealthOutbox out_;
@@ -72,6 +80,8 @@ class WorkerWatch {
   task::QueueGauge gauge_;
   task::QueueReading reading_;
   WorkerProbe probe_;
+  CheckCommand command_;
+  std::string reason_;
   reactor::Timer health_timer_;
   reactor::Timer queue_timer_;
   Endpoint listener_;

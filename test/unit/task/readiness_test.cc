@@ -22,6 +22,7 @@ struct Trace {
       if (!words.empty()) words += ", ";
       if (std::holds_alternative<ProbeConnect>(effect)) words += "connect";
       if (std::holds_alternative<ProbeHttp>(effect)) words += "get";
+      if (std::holds_alternative<RunCheck>(effect)) words += "check";
       if (std::holds_alternative<ReadQueue>(effect)) words += "read";
       if (std::holds_alternative<AskOwner>(effect)) words += "whose";
       if (std::holds_alternative<SendProbeRequest>(effect)) words += "request";
@@ -45,6 +46,7 @@ struct Trace {
   std::string notify() { return readiness.on_notify_ready(now, out), take(); }
   std::string connected() { return readiness.on_connected(now, out), take(); }
   std::string failed() { return readiness.on_connect_failed(now, out), take(); }
+  std::string check(bool passed) { return readiness.on_check(now, passed, ReadyBy::kCommand, out), take(); }
   std::string reset() { return readiness.on_reset(now, out), take(); }
   std::string reading(std::uint32_t depth, bool defer = false) {
     return readiness.on_reading(now, {depth, 128, defer}, out), take();
@@ -314,6 +316,37 @@ TEST_CASE("with http the answer's status decides, and it is asked again until it
   SUBCASE("2xx") { CHECK(t.answer(204) == "ready by http"); }
   SUBCASE("3xx") { CHECK(t.answer(302) == "ready by http"); }
   CHECK(t.readiness.next_deadline() == kNever);
+}
+
+TEST_CASE("only the statuses that were named make a worker ready") {
+  StatusSet statuses = StatusSet::none();
+  statuses.add(401, 401);
+  Trace t({.mode = ReadyMode::kHttp, .statuses = statuses});
+  t.started();
+  CHECK(t.answer(200) == "");
+  CHECK(t.deadline() == "get");
+  CHECK(t.answer(401) == "ready by http");
+}
+
+TEST_CASE("a check elsewhere is run until it passes, within its deadline, and then the worker has to accept") {
+  Trace t({.mode = ReadyMode::kCheck, .look_after = {}, .check_timeout = 2s});
+  CHECK(t.started() == "check");
+  CHECK(t.notify() == "");
+  CHECK(t.deadline() == "close");
+  CHECK(t.now == Instant{} + 2s);
+  CHECK(t.check(true) == "");  // Too late.
+  int runs = 0;
+  for (; t.now < Instant{} + 60s; ++runs) {
+    REQUIRE(t.deadline() == "check");
+    REQUIRE(t.check(false) == "");
+  }
+  CHECK(runs < 100);
+  CHECK(t.deadline() == "check");
+  CHECK(t.check(true) == "connect");
+  CHECK(t.connected() == "read");
+  CHECK(t.reading(1) == "");
+  CHECK(t.deadline() == "read");
+  CHECK(t.reading(0) == "close, ready by command");
 }
 
 TEST_CASE("a GET that is not answered is given up after 5 s and made anew") {

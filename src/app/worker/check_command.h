@@ -1,0 +1,81 @@
+// Ready and health checks that run a program, and what every check has to know of the worker.
+#pragma once
+
+#include <sys/types.h>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "app/worker/worker_probe.h"
+#include "config/config.h"
+#include "config/placeholders.h"
+#include "reactor/pipe_reader.h"
+#include "reactor/reaper.h"
+
+namespace shoal::app {
+
+class CheckCommand;
+
+/// One for each task. WorkerProcesses fills it in before it starts a worker.
+struct CheckContext {
+  std::vector<config::PlaceholderValues::Service> services;
+  std::vector<Endpoint> listeners;  // Of the same services.
+  IpAddress advertised;
+  std::vector<std::string> environment;
+  pid_t serving = 0;  // The leader of the generation that serves.
+  std::vector<CheckCommand*> commands;
+
+  /// At the port that the check names, on the address of this service.
+  void aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const;
+  /// Each child that has ended is told here. True where it was a check.
+  bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) const;
+  [[nodiscard]] bool has_commands() const { return !commands.empty(); }
+  /// It belongs to a check, and not to the worker.
+  [[nodiscard]] bool owns(pid_t pid) const;
+};
+
+/// Runs one command at a time, in a process group of its own that ends with it. Deadlines are the caller's.
+class CheckCommand {
+ public:
+  enum class Result : std::uint8_t {
+    kPassed,
+    kFailed,
+    kNotTried,  // No descriptor, process or memory: it says nothing about the worker.
+  };
+  /// `context` and `argv` outlive it.
+  CheckCommand(reactor::Loop& loop, CheckContext& context, const std::vector<std::string>& argv,
+               std::function<void(Result)> handler);
+  ~CheckCommand();
+  CheckCommand(const CheckCommand&) = delete;
+  CheckCommand& operator=(const CheckCommand&) = delete;
+
+  /// `worker`: for MAINPID. The result never comes inside the call.
+  void run(pid_t worker);
+  /// SIGKILL to what runs; no result comes.
+  void end();
+  /// Of the last run that did not pass, with the end of its output: one line of text.
+  [[nodiscard]] const std::string& failure() const { return failure_; }
+
+ private:
+  friend struct CheckContext;
+  void on_exit(const reactor::ExitStatus& status);
+  void fail_soon(Result result, std::string why);
+  void read_output();
+  void finish(std::string what);
+
+  reactor::Loop& loop_;
+  CheckContext& context_;
+  const std::vector<std::string>& argv_;
+  std::function<void(Result)> handler_;
+  reactor::PipeReader pipe_;
+  reactor::Timer soon_;
+  Result result_ = Result::kFailed;  // That `soon_` delivers.
+  pid_t pid_ = 0;                    // Until it has been waited for.
+  pid_t group_ = 0;                  // Of the last run.
+  bool is_wanted_ = false;
+  std::string output_;
+  std::string failure_;
+};
+
+}  // namespace shoal::app
