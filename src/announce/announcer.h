@@ -79,6 +79,7 @@ class Announcer final {
     std::uint32_t in_flight = 0;   // Departing.
     Instant answered_at = kNever;  // The last answer; kNever = none in this life of it.
     std::uint32_t unanswered = 0;  // Questions since.
+    ProcessWatch watch;
   };
 
   Announcer(const Options& options, Rng rng, Instant now);
@@ -173,6 +174,7 @@ class Announcer final {
     std::uint32_t proxies_up = 0;
     std::uint32_t proxies_total = 0;
     std::uint32_t proxies_in_rotation = 0;
+    ProcessWatch watch;
     std::optional<std::uint32_t> in_flight;  // From the last answer to the present depart.
   };
 

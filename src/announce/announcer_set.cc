@@ -19,7 +19,9 @@ bool is_about_sidecar(const AnnouncerEffect& effect) {
 }  // namespace
 
 AnnouncerSet::AnnouncerSet(std::span<const Target> targets, std::uint64_t start_id, Rng rng, Instant now)
-    : outputs_(targets.size()), effects_(targets.size() * AnnouncerOutbox::effects_max(kSidecarsMax)) {
+    : outputs_(targets.size()),
+      effects_(targets.size() * AnnouncerOutbox::effects_max(kSidecarsMax)),
+      history_(kSidecarsMax) {
   SHOAL_ASSERT(!targets.empty() && targets.size() <= kBackendsMax);
   for (const Target& target : targets) {
     const Announcer::Options options{.start_id = start_id, .further = !backends_.empty()};
@@ -41,7 +43,10 @@ AnnouncerSet::Effects AnnouncerSet::for_each_backend(Input input) {
 }
 
 void AnnouncerSet::collect(std::size_t index, AnnouncerEffect effect) {
-  if (auto* query = std::get_if<SendQuery>(&effect)) query->token = query->token * kBackendsMax + index;
+  if (auto* query = std::get_if<SendQuery>(&effect)) {
+    query->token = query->token * kBackendsMax + index;
+    history_.on_announced_to(query->sidecar.view(), query->to);
+  }
   if (const auto* drained = std::get_if<AllDrained>(&effect)) {
     outputs_[index].drained = *drained;
   } else if (index == 0 || !is_about_sidecar(effect)) {  // Report a sidecar's trouble once, not for each backend.
@@ -51,6 +56,7 @@ void AnnouncerSet::collect(std::size_t index, AnnouncerEffect effect) {
 
 AnnouncerSet::Effects AnnouncerSet::on_sidecar(Instant now, std::string_view name, const Endpoint& gossip,
                                                MemberStatus status, std::uint32_t version) {
+  history_.on_member(name, gossip, is_here(status));
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
     // An old sidecar would replace the primary backend by a secondary one. kLeft also covers a downgrade.
     const bool is_too_old = i > 0 && version < kSeveralBackendsVersion && is_here(status);
@@ -60,6 +66,11 @@ AnnouncerSet::Effects AnnouncerSet::on_sidecar(Instant now, std::string_view nam
 
 AnnouncerSet::Effects AnnouncerSet::on_solicit(Instant now, std::uint64_t query_ref, std::string_view from,
                                                Bytes payload) {
+  backends_.front().announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
+    const bool had_accepted = sidecar.name == from && sidecar.answered == Announcer::Answered::kAccepted;
+    if (had_accepted && sidecar.proxies_total > 0)
+      history_.on_forgotten_by(now, sidecar.gossip);  // The prototype has 0.
+  });
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
     i == 0 ? announcer.on_solicit(now, query_ref, from, payload, out) : announcer.on_solicit_answered(now, from, out);
   });
@@ -68,7 +79,11 @@ AnnouncerSet::Effects AnnouncerSet::on_solicit(Instant now, std::uint64_t query_
 AnnouncerSet::Effects AnnouncerSet::on_response(Instant now, std::uint64_t token, std::string_view from,
                                                 Bytes payload) {
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
-    if (i == token % kBackendsMax) announcer.on_response(now, token / kBackendsMax, from, payload, out);
+    if (i != token % kBackendsMax) return;
+    announcer.on_response(now, token / kBackendsMax, from, payload, out);
+    announcer.each_sidecar([&](const Announcer::SidecarView& sidecar) {
+      if (sidecar.name == from && sidecar.answered_at == now) history_.on_answer(sidecar.gossip, sidecar.watch);
+    });
   });
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "announce/announcer.h"
+#include "announce/sidecar_history.h"
 
 namespace shoal::announce {
 
@@ -63,6 +64,7 @@ class AnnouncerSet {
   [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since) const;
   [[nodiscard]] std::size_t sidecars_here() const { return backends_.front().announcer->sidecars_here(); }
   [[nodiscard]] Instant next_deadline() const;
+  [[nodiscard]] const SidecarHistory& history() const { return history_; }
   /// In the order of the targets.
   [[nodiscard]] const std::vector<Backend>& backends() const { return backends_; }
 
@@ -80,6 +82,7 @@ class AnnouncerSet {
   std::vector<Backend> backends_;
   FixedVector<Output> outputs_;  // One for each backend.
   FixedVector<Effect> effects_;
+  SidecarHistory history_;
   bool awaits_drain_ = false;
 };
 

@@ -184,6 +184,8 @@ Bytes encode(const AnnounceAnswer& message, MutableBytes memory) {
   set_text(raw.server, message.server);
   raw.proxies_up = message.proxies_up;
   raw.proxies_total = message.proxies_total;
+  raw.watch_id = message.watch.id;
+  raw.oldest_process = message.watch.oldest_process;
   raw.proxies_in_rotation = message.proxies_in_rotation;
   raw.takes_lifelines = message.takes_lifelines;
   return encode(memory, shoal_v1_AnnounceResponse_fields, raw);
@@ -201,6 +203,7 @@ std::optional<AnnounceAnswer> decode_announce_answer(Bytes payload) {
   if (!out.server.assign(text_in(raw.server))) return std::nullopt;
   out.proxies_up = raw.proxies_up;
   out.proxies_total = raw.proxies_total;
+  out.watch = {raw.watch_id, raw.oldest_process};
   out.proxies_in_rotation = raw.proxies_in_rotation;
   out.takes_lifelines = raw.takes_lifelines;
   return out;
@@ -246,6 +249,8 @@ Bytes encode(const DepartAnswer& message, MutableBytes memory) {
   raw.in_flight = message.in_flight;
   raw.proxies_up = message.proxies_up;
   raw.proxies_total = message.proxies_total;
+  raw.watch_id = message.watch.id;
+  raw.oldest_process = message.watch.oldest_process;
   return encode(memory, shoal_v1_DepartResponse_fields, raw);
 }
 
@@ -263,6 +268,7 @@ std::optional<DepartAnswer> decode_depart_answer(Bytes payload) {
   if (!out.server.assign(text_in(raw.server))) return std::nullopt;
   out.proxies_up = raw.proxies_up;
   out.proxies_total = raw.proxies_total;
+  out.watch = {raw.watch_id, raw.oldest_process};
   return out;
 }
 

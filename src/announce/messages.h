@@ -57,6 +57,12 @@ struct Departure {
 
 enum class Reason : std::uint8_t { kNone, kRetry, kFix };
 
+/// Which HAProxy processes a sidecar's counts cover: see DepartResponse in shoal.proto. Zeros from an older sidecar.
+struct ProcessWatch {
+  std::uint32_t id = 0;
+  std::uint32_t oldest_process = 0;
+};
+
 /// What a sidecar knows of one task's server, over all its HAProxy processes. Both answers are made from it.
 struct Standing {
   bool in_rotation = false;  // In every connected HAProxy, at least one.
@@ -70,6 +76,7 @@ struct Standing {
   Reason reason = Reason::kNone;          // Why it is not where it is wanted.
   ReasonText reason_text;                 // Names what to change.
   ServerName server;
+  ProcessWatch watch;
 };
 
 struct AnnounceAnswer {
@@ -82,6 +89,7 @@ struct AnnounceAnswer {
   std::uint32_t proxies_total = 0;
   std::uint32_t proxies_in_rotation = 0;
   bool takes_lifelines = false;  // The sidecar notices the end of a connection that the task holds to it.
+  ProcessWatch watch;
 };
 
 struct DepartAnswer {
@@ -94,6 +102,7 @@ struct DepartAnswer {
   ServerName server;
   std::uint32_t proxies_up = 0;
   std::uint32_t proxies_total = 0;
+  ProcessWatch watch;
 };
 
 /// What an operator wants of a task's server in every HAProxy, until it is undone. The task keeps it as a tag.

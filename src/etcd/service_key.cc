@@ -43,7 +43,6 @@ void ServiceKey::depart(Instant now, Depart how) {
   const bool says_draining = state_ == State::kReady && how != Depart::kAtOnce;
   draining_until_ = !says_draining ? now : how == Depart::kForGood ? now + kDrainingFor : kNever;
   state_ = State::kDeparting;
-  is_drained_ = false;
   poll_at_ = now;
   write(now);
 }
@@ -72,19 +71,13 @@ void ServiceKey::on_answers(Instant now) {
   confirmed_at_ = is_confirmed ? earlier(confirmed_at_, now) : kNever;
 }
 
-bool ServiceKey::on_deadline(Instant now) {
+void ServiceKey::on_deadline(Instant now) {
   if (now >= registration_.next_deadline()) registration_.on_deadline(now);
   on_answers(now);
-  if (now < poll_at_) return false;
-  const bool is_draining = state_ == State::kDeparting && !is_drained_;
-  if (is_draining && !text_.empty() && now >= draining_until_) write(now);
-  // While unready, the deadline only wakes whoever waits for `is_out_of_rotation`.
-  poll_at_ = is_draining || (state_ == State::kUnready && !is_out_of_rotation(now)) ? now + kPollInterval : kNever;
-  return is_draining;
-}
-
-void ServiceKey::on_requests(Instant now, bool any_in_flight) {
-  is_drained_ = !any_in_flight && is_out_of_rotation(now);
+  if (now < poll_at_) return;
+  if (state_ == State::kDeparting && !text_.empty() && now >= draining_until_) write(now);
+  // The deadline also wakes whoever waits for `is_out_of_rotation`.
+  poll_at_ = state_ != State::kReady && !is_out_of_rotation(now) ? now + kPollInterval : kNever;
 }
 
 std::string_view ServiceKey::trouble() const {

@@ -9,9 +9,9 @@
 //   departing for good       deleted              "draining" for kDrainingFor, then deleted
 //
 // Readers of etcd do not confirm anything. A controller sees the change, writes its file, checks it and reloads in 0.1
-// to 0.6 s; requests may come until then, and once more on each connection of its old HAProxy. So a drain is over when
-// the key has been deleted or draining for kControllersAct, and then no request is in flight. If etcd does not confirm
-// the change within kRemovalTimeout, the requests in flight alone decide.
+// to 0.6 s; requests may come until then, and once more on each connection of its old HAProxy. So the service is out of
+// rotation when the key has been deleted or draining for kControllersAct, or etcd has not confirmed that within
+// kRemovalTimeout.
 #pragma once
 
 #include <cstdint>
@@ -71,15 +71,11 @@ class ServiceKey {
 
   /// After `calls` may have delivered something.
   void on_answers(Instant now);
-  /// True: a drain is under way, and `on_requests` is to be called.
-  [[nodiscard]] bool on_deadline(Instant now);
-  void on_requests(Instant now, bool any_in_flight);
+  void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return earlier(registration_.next_deadline(), poll_at_); }
 
   /// Readers of etcd have had time to send requests elsewhere.
   [[nodiscard]] bool is_out_of_rotation(Instant now) const;
-  /// Since the last `depart`: that, and no request is left.
-  [[nodiscard]] bool is_drained() const { return is_drained_; }
   /// The key is deleted, or that is no longer waited for.
   [[nodiscard]] bool may_exit(Instant now) const { return registration_.is_gone() || has_timed_out(now); }
   /// The key is meant to say "ready".
@@ -107,7 +103,6 @@ class ServiceKey {
   Instant withdrawn_at_ = kNever;  // Since when the key is meant to be deleted or draining.
   Instant confirmed_at_{};         // Since when etcd has it so, as it has from the start; kNever: it has not.
   Instant poll_at_ = kNever;
-  bool is_drained_ = false;
 };
 
 }  // namespace shoal::etcd

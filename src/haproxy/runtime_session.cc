@@ -11,7 +11,8 @@ constexpr std::size_t kProbeReplyBytesMax = 16 * 1024;  // `show info` has 1.3 k
 constexpr std::size_t kFeedBytes = 8 * 1024;
 constexpr Duration kSteadyAfter = 1s;         // A session that lasted so long was one.
 constexpr std::uint32_t kSoonInARowMost = 8;  // Connects without a back-off, with no such session between them.
-constexpr Duration kReloadTakes = 1s;         // For as long a master may be away, and then lead to its old worker.
+constexpr Duration kWatchIsNewFor = 10min;
+constexpr Duration kReloadTakes = 1s;  // For as long a master may be away, and then lead to its old worker.
 constexpr std::string_view kCurrentWorker = "@1 ";
 constexpr std::string_view kShowInfoAndFilesLine = "show info;show env HAPROXY_CFGFILES\n";
 constexpr std::string_view kFilesAre = "\nHAPROXY_CFGFILES=";
@@ -39,7 +40,8 @@ RuntimeSession::RuntimeSession(const SessionOptions& options, Rng rng, Instant n
       batch_(options.batch_commands_max),
       replies_(options.reply_bytes_max),
       probe_reply_(kProbeReplyBytesMax),
-      retired_(kOldMax) {
+      retired_(kOldMax),
+      watch_id_(static_cast<std::uint32_t>(rng.next()) | 1) {
   for (std::size_t i = 0; i < kOldMax; ++i) retired_.emplace_back(options.retired, options.reply_bytes_max);
 }
 
@@ -282,6 +284,11 @@ void RuntimeSession::become_ready(Instant now, SessionOutbox& out) {
   up.replaced = known_ && !is_same_process(new_info_);
   // The master drops its connections at a reload and says nothing of the old worker.
   if (up.replaced && options_.is_master) retire_process(now, out);
+  // Where nobody has listened in between, HAProxy was started again and not reloaded.
+  const bool missed_reload = up.replaced && !was_retired_ && nobody_since_ == kNever;
+  if (missed_reload) watch_id_ = static_cast<std::uint32_t>(rng_.next()) | 1;
+  if (missed_reload || !known_) watch_is_new_until_ = now + kWatchIsNewFor;
+  was_retired_ = false;
   if (up.replaced) {
     ++replacements_;
     files_told_nothing_ = files_told_nothing_ || is_calm(now);
@@ -327,6 +334,7 @@ void RuntimeSession::retire_process(Instant now, SessionOutbox& out) {
   auto& main = out.at(Stream::kMain);
   // Commands that the shell does not have yet would have to be taken back; that never comes together.
   if (!options_.is_master && main.size_bytes > 0) return out.close(Stream::kMain);
+  was_retired_ = true;
   const std::size_t slot = find_free_slot(out);
   RetiredProcess& retired = retired_[slot];
   SessionEvent event{SessionEvent::Kind::kRetired};
@@ -379,6 +387,12 @@ bool RuntimeSession::has_old() const {
     if (retired_[i].is_active()) return true;
   }
   return false;
+}
+
+std::uint32_t RuntimeSession::oldest_process() const {
+  const Info* process = &info_;
+  for (const RetiredProcess& old : retired_) process = old.is_active() ? &old.process() : process;
+  return known_ ? static_cast<std::uint32_t>(mix64(process->pid << 32 ^ process->start_time_sec)) | 1 : 0;
 }
 
 bool RuntimeSession::has_unanswered_changes() const {
@@ -540,6 +554,7 @@ std::string_view RuntimeSession::silence() const {
 
 void RuntimeSession::on_deadline(Instant now, SessionOutbox& out) {
   SHOAL_ASSERT(out.events.empty());
+  if (now >= watch_is_new_until_) watch_id_ = 0;
   if (now >= answer_until_) {
     lost_silent_ = lost_silent_ || stage_ == Stage::kReady;
     lose(now, silence(), false, out);

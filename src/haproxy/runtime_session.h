@@ -171,6 +171,11 @@ class RuntimeSession final {
   // Old processes, by slot.
   [[nodiscard]] bool has_old() const;
   [[nodiscard]] bool has_old(std::size_t slot) const { return retired_[slot].is_active(); }
+  /// Not 0 while a process that this session does not watch may still finish requests: for ten minutes after the first
+  /// connect, and after a reload that was missed. Another number each time.
+  [[nodiscard]] std::uint32_t watch_id() const { return watch_id_; }
+  /// Stands for an old process that it watches, else for the present one; 0 before the first connect.
+  [[nodiscard]] std::uint32_t oldest_process() const;
   /// On kRetired: asks that process for its table, once. kOldTable follows, if it answers.
   void read_old_table(std::size_t slot) { retired_[slot].read_table(); }
   /// Counts the server's requests in an old process from the next deadline on: kOldCount, until none is left. False
@@ -289,6 +294,9 @@ class RuntimeSession final {
   Instant touched_until_{};
 
   FixedVector<RetiredProcess> retired_;
+  bool was_retired_ = false;  // The process in info_.
+  std::uint32_t watch_id_;
+  Instant watch_is_new_until_ = kNever;
 
   Histogram command_times_;
   std::uint64_t reconnects_ = 0;

@@ -133,8 +133,16 @@ TcpConnection read_connection(const char* bytes, std::size_t size) {
   if (size < sizeof socket) return out;
   std::memcpy(&socket, bytes, sizeof socket);
   out.id = std::uint64_t{socket.id.idiag_cookie[1]} << 32 | socket.id.idiag_cookie[0];
+  const auto address = [&](const __be32* raw) {
+    const Bytes whole(reinterpret_cast<const std::uint8_t*>(raw), socket.idiag_family == AF_INET ? 4 : 16);
+    return IpAddress::from_raw(whole).value_or(IpAddress{});
+  };
+  out.local = {address(socket.id.idiag_src), ntohs(socket.id.idiag_sport)};
+  out.peer = address(socket.id.idiag_dst);
+  out.inode = socket.idiag_inode;
+  out.peer_closed = socket.idiag_state == kCloseWait;
   // The end that the peer has said stands in the queue like a byte until it is read.
-  const bool has_end = socket.idiag_state == kCloseWait && socket.idiag_rqueue > 0;
+  const bool has_end = out.peer_closed && socket.idiag_rqueue > 0;
   out.unread = socket.idiag_rqueue - (has_end ? 1 : 0);
   out.unsent = socket.idiag_wqueue;
   nlattr head;

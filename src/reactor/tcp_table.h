@@ -35,7 +35,11 @@ enum class Connections : std::uint8_t {
 
 /// What the kernel tells of a connection that is open on our side: its tcp_info.
 struct TcpConnection {
-  std::uint64_t id = 0;                // Of this connection alone, as long as the host runs.
+  std::uint64_t id = 0;  // Of this connection alone, as long as the host runs.
+  Endpoint local;
+  IpAddress peer;
+  ino_t inode = 0;  // 0 = not accepted yet.
+  bool peer_closed = false;
   std::uint64_t received = 0;          // Bytes of the peer's, ever.
   std::uint32_t packets_received = 0;  // Those with data.
   std::uint32_t packets_sent = 0;

@@ -38,7 +38,7 @@ WorkerSockets::WorkerSockets(const std::vector<pid_t>& processes) {
       link[size] = '\0';
       if (std::string_view(link) == kEpollLink) epolls_.push_back(epoll_of(pid, fd));
       if (std::string_view(link).substr(0, kSocketLink.size()) != kSocketLink) return;
-      held_.push_back({pid, std::strtoull(link + kSocketLink.size(), nullptr, 10)});
+      held_.push_back({pid, std::strtoull(link + kSocketLink.size(), nullptr, 10), fd});
     });
     const bool is_gone = !listed && (errno == ENOENT || errno == ESRCH);
     if (is_gone) continue;
@@ -94,7 +94,8 @@ std::vector<ListeningSocket> WorkerSockets::listeners(std::uint64_t ours) const 
   const std::string net = "/proc/" + std::to_string(any) + "/net";
   each_tcp_socket(net, [&](const TcpSocket& socket) {
     const pid_t owner = socket.listens && socket.inode != ours ? listener_of(socket) : 0;
-    if (owner != 0) out.push_back({owner, socket.local, {}});
+    const Held* const held = holder_of(socket.inode);
+    if (owner != 0) out.push_back({owner, socket.local, {}, held != nullptr ? held->descriptor : -1});
     return socket.listens;  // They come first.
   });
   return out.empty() ? unix_listeners(net) : out;

@@ -23,7 +23,8 @@ enum class Holds : std::uint8_t {
 struct ListeningSocket {
   pid_t pid = 0;
   Endpoint at;
-  std::string path;  // Of a unix socket, which has no `at`.
+  std::string path;     // Of a unix socket, which has no `at`.
+  int descriptor = -1;  // In that process, of a TCP socket; -1 where it is hidden.
 };
 
 /// What some processes had open at one moment.
@@ -51,6 +52,7 @@ class WorkerSockets {
   struct Held {
     pid_t pid = 0;
     std::uint64_t inode = 0;
+    int descriptor = -1;
   };
   [[nodiscard]] const Held* holder_of(std::uint64_t inode) const;
   [[nodiscard]] pid_t listener_of(const TcpSocket& socket) const;

@@ -16,6 +16,7 @@ AnyAnswer begin(const announce::Standing& standing) {
   answer.server = standing.server;
   answer.proxies_up = standing.proxies_up;
   answer.proxies_total = standing.proxies_total;
+  answer.watch = standing.watch;
   return answer;
 }
 

@@ -17,7 +17,11 @@ announce::Standing Core::standing(std::string_view node, const announce::Generat
 announce::Standing Core::standing(const TaskRecord& record, const announce::Generation& generation) const {
   Standing result;
   result.proxies_total = static_cast<std::uint32_t>(proxies_.size());
-  for (const HaproxyInstance& proxy : proxies_) result.proxies_up += proxy.session().is_up() ? 1 : 0;
+  for (const HaproxyInstance& proxy : proxies_) {
+    result.proxies_up += proxy.session().is_up() ? 1 : 0;
+    result.watch.id += proxy.session().watch_id();
+    result.watch.oldest_process += proxy.session().oldest_process();
+  }
   if (!record.announcement.exists()) {
     because(result, Reason::kRetry, "the sidecar has no word of this node");
     return result;

@@ -1,73 +1,131 @@
 #include "task/drain.h"
 
+#include <utility>
+
 #include "base/check.h"
 
 namespace shoal::task {
 namespace {
 
-// Two seconds in all: a leave has been heard by then, and HAProxy has had time to send what it was about to.
-constexpr Duration kPortCheckInterval = 500ms;
-constexpr std::uint32_t kIdleChecksNeeded = 5;
+constexpr Duration kPortCheckInterval = 100ms;
+constexpr Duration kDecisiveCheckInterval = 25ms;
+// A sidecar has been asked three times by then. A block delays requests, so a lost datagram must not cause one.
+constexpr Duration kBlockAfter = 2s;
+// With the default server options: 2 s until the next check, and three that time out after 1 s.
+constexpr Duration kCheckFailsWithin = 6s;
+// A leave has been heard by then, and HAProxy has had time to send what it was about to.
+constexpr Duration kUnconnectedFor = 2s;
+constexpr Duration kBusyInRotationFor = 2s;
+constexpr Duration kBusyWithdrawnFor = 5s;
+
+bool has_lasted(Instant since, Duration duration, Instant now) { return since != kNever && now - since >= duration; }
 
 }  // namespace
 
 void Drain::set_phase(Instant now, Phase phase) {
   if (phase == phase_) return;
+  const auto is_withdrawal = [](Phase p) { return p == Phase::kWithdraw || p == Phase::kWithdrawn; };
+  // The result of an earlier departure says nothing about this one.
+  const bool continues = phase == Phase::kLeaveFirst || (is_withdrawal(phase) && is_withdrawal(phase_));
+  if (!continues) sidecars_ = Sidecars::kWaiting;
+  const bool was_departing = is_departing();
   phase_ = phase;
-  verdict_.reset();
-  idle_checks_ = 0;
-  next_port_check_ = phase == Phase::kLeaveFirst ? now : kNever;
-  // LeaveFirst continues the departure. Otherwise the result of an earlier one says nothing about this phase.
-  if (phase != Phase::kLeaveFirst) sidecars_ = Sidecars::kWaiting;
+  if (!was_departing || !is_departing()) {
+    began_ = now;
+    blocked_since_ = kNever;
+    block_failed_ = false;
+  }
+  is_judged_ = is_decisive_ = false;
+  traffic_.reset();
+  only_short_since_ = unconnected_since_ = kNever;
+  next_port_check_ = phase == Phase::kNone || phase == Phase::kWithdrawn ? kNever : now + kPortCheckInterval;
 }
 
 void Drain::on_sidecars_drained(bool confirmed) {
   sidecars_ = confirmed ? Sidecars::kDrained : Sidecars::kCannotConfirm;
 }
 
-void Drain::on_port_check(Instant now, bool idle) {
-  if (now < next_port_check_) return;
-  idle_checks_ = idle ? idle_checks_ + 1 : 0;
-  next_port_check_ = now + kPortCheckInterval;
-}
-
 void Drain::on_gossip_left() {
   if (leave_ == Leave::kMember) leave_ = Leave::kLeftGossip;
 }
 
-std::optional<Drain::Verdict> Drain::poll(const Witnesses& witnesses) {
+bool Drain::have_senders_stopped() const {
+  if (!is_departing() || !witnesses_.etcd_aside) return false;
+  return sidecars_ == Sidecars::kDrained || (sidecars_ == Sidecars::kCannotConfirm && phase_ == Phase::kWithdraw);
+}
+
+bool Drain::has_check_failed(Instant now) const { return has_lasted(blocked_since_, kCheckFailsWithin, now); }
+
+Drain::Criteria Drain::criteria(Instant now) const {
+  if (!is_departing()) return {Evidence::kCurrent, Evidence::kCurrent, is_decisive_};
+  if (witnesses_.sidecar_unsure) return {Evidence::kOpen, Evidence::kOpen, is_decisive_};
+  const bool is_confirmed = !witnesses_.uses_etcd && sidecars_ != Sidecars::kCannotConfirm;
+  const Evidence usual = is_confirmed ? Evidence::kClear : Evidence::kLikely;
+  if (!witnesses_.sidecar_lost) return {usual, usual, is_decisive_};
+  // Until its check has failed, that HAProxy sends new requests over the connections that it has.
+  return {usual, has_check_failed(now) ? Evidence::kLikely : Evidence::kOpen, is_decisive_};
+}
+
+void Drain::on_port_check(Instant now, const Traffic& traffic) {
+  if (now < next_port_check_) return;
+  traffic_ = traffic;
+  only_short_since_ = is_decisive_ && !traffic.has_long_request ? earlier(only_short_since_, now) : kNever;
+  unconnected_since_ = traffic.has_connection ? kNever : earlier(unconnected_since_, now);
+  next_port_check_ = now + (is_decisive_ ? kDecisiveCheckInterval : kPortCheckInterval);
+}
+
+void Drain::follow_senders(Instant now) {
+  const bool is_overdue = is_departing() && now - began_ >= kBlockAfter;
+  const bool blocks = witnesses_.sidecar_lost ? is_overdue || have_senders_stopped() || blocks_connections()
+                                              : is_overdue && !witnesses_.sidecars_aside;
+  const bool begins_to_block = blocks && !blocks_connections();
+  blocked_since_ = blocks ? earlier(blocked_since_, now) : kNever;
+
+  const bool is_decisive = phase_ == Phase::kInRotation || have_senders_stopped();
+  const bool became_decisive = !std::exchange(is_decisive_, is_decisive) && is_decisive;
+  if (became_decisive || begins_to_block) {  // A request may have come since the last check.
+    traffic_.reset();
+    next_port_check_ = now;
+  }
+  // Idle ports stand in for a sidecar that cannot confirm, not for others whose HAProxy may still send requests.
+  if (!witnesses_.etcd_aside || witnesses_.sidecar_silent) unconnected_since_ = kNever;
+}
+
+std::optional<Drain::Verdict> Drain::poll(Instant now, const Witnesses& witnesses) {
   if (leave_ == Leave::kLeftGossip && witnesses.etcd_left) {
     leave_ = Leave::kReported;
     return Verdict::kLeft;
   }
-  if (verdict_) return std::nullopt;
-  // Idle ports stand in for a sidecar that cannot confirm, not for others whose HAProxy may still send requests.
-  if (!witnesses.etcd_drained || witnesses.sidecar_silent) idle_checks_ = 0;
-  verdict_ = judge(witnesses);
-  return verdict_;
+  if (is_judged_) return std::nullopt;
+  witnesses_ = witnesses;
+  follow_senders(now);
+  const std::optional<Verdict> verdict = judge(now);
+  traffic_.reset();
+  // A withdrawal goes on where the worker that was to be renewed has to be restarted instead.
+  is_judged_ = verdict.has_value() && phase_ != Phase::kWithdraw;
+  return verdict;
 }
 
-std::optional<Drain::Verdict> Drain::judge(const Witnesses& witnesses) const {
-  const bool all_drained = sidecars_ == Sidecars::kDrained && witnesses.etcd_drained;
-  switch (phase_) {
-    case Phase::kNone: return std::nullopt;
-    case Phase::kStepAside:
-      if (witnesses.sidecars_aside && witnesses.etcd_aside) return Verdict::kAside;
-      return std::nullopt;
-    case Phase::kWithdraw:
-      if (sidecars_ == Sidecars::kWaiting || !witnesses.etcd_drained) return std::nullopt;
-      return all_drained ? Verdict::kDrained : Verdict::kUnconfirmed;
-    case Phase::kDepart:
-      if (all_drained) return Verdict::kDrained;
-      // Without waiting for etcd: such a sidecar goes on sending requests until it hears the leave.
-      if (sidecars_ == Sidecars::kCannotConfirm) return Verdict::kUnconfirmed;
-      return std::nullopt;
-    case Phase::kLeaveFirst:
-      if (all_drained) return Verdict::kDrained;
-      if (idle_checks_ >= kIdleChecksNeeded) return Verdict::kPortsIdle;
-      return std::nullopt;
+std::optional<Drain::Verdict> Drain::judge(Instant now) const {
+  if (phase_ == Phase::kStepAside || phase_ == Phase::kInRotation) {
+    if (witnesses_.sidecars_aside && witnesses_.etcd_aside) return Verdict::kAside;
   }
-  SHOAL_UNREACHABLE();
+  // Without waiting for etcd: such a sidecar goes on sending requests until it hears the leave.
+  if (phase_ == Phase::kDepart && sidecars_ == Sidecars::kCannotConfirm) return Verdict::kUnconfirmed;
+  if (!traffic_) return std::nullopt;
+  if (is_decisive_ && traffic_->requests == 0) {
+    return sidecars_ == Sidecars::kCannotConfirm ? Verdict::kUnconfirmed : Verdict::kDrained;
+  }
+  if (phase_ == Phase::kInRotation && has_lasted(only_short_since_, kBusyInRotationFor, now)) {
+    return Verdict::kStillBusy;
+  }
+  if (phase_ == Phase::kWithdraw) {
+    if (has_lasted(only_short_since_, kBusyWithdrawnFor, now)) return Verdict::kStillBusy;
+    // Nobody is connected and nobody can connect. A stop waits on, so that a sidecar that returns can be told.
+    if (has_check_failed(now) && !block_failed_ && !traffic_->has_connection) return Verdict::kUnconfirmed;
+  }
+  if (phase_ == Phase::kLeaveFirst && has_lasted(unconnected_since_, kUnconnectedFor, now)) return Verdict::kPortsIdle;
+  return std::nullopt;
 }
 
 }  // namespace shoal::task

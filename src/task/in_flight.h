@@ -13,8 +13,8 @@
 //                                                                   never sent anything. Else unclear: in flight for
 //                                                                   some seconds
 //
-// A connection that HAProxy keeps for later is in flight for no more than a moment after its last answer. What it takes
-// for one although it is not: HTTP/2, whose clients have the last word after each answer.
+// A connection that HAProxy keeps for later is in flight for no more than a moment after its last answer. With HTTP/2
+// none of this holds: a request may wait behind any number of answers, and the client sends after each answer.
 #pragma once
 
 #include <cstdint>
@@ -35,10 +35,26 @@ struct Conversation {
   Duration since_acked{};
   /// Since a look that found the client waiting.
   Duration since_waiting = Duration::max();
+  bool is_accepted = true;
+  bool client_closed = false;
+  bool is_multiplexed = false;  // The worker speaks HTTP/2.
+};
+
+/// What it takes for a connection to count as a request.
+enum class Evidence : std::uint8_t {
+  kClear,    // A request that no protocol explains otherwise: for where HAProxy has counted none.
+  kCurrent,  // As kLikely, without the moment after an answer: for finding a gap while requests keep coming.
+  kLikely,   // By the table above; any open connection of HTTP/2.
+  kOpen,     // That it is open.
 };
 
 /// The client had the last word.
 [[nodiscard]] bool is_waiting(const Conversation& it);
 [[nodiscard]] bool has_request(const Conversation& it);
+/// The client has given up before the worker accepted it, as a check does with a worker that hangs.
+[[nodiscard]] inline bool is_abandoned(const Conversation& it) { return it.client_closed && !it.is_accepted; }
+[[nodiscard]] bool counts_as_request(const Conversation& it, Evidence evidence);
+/// Of one that counts: it may be more than a request of a few milliseconds.
+[[nodiscard]] bool is_long(const Conversation& it, Evidence evidence);
 
 }  // namespace shoal::task

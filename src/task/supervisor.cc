@@ -7,8 +7,6 @@
 namespace shoal::task {
 namespace {
 
-// How long a worker that is to be replaced may finish what it has, before it is told to stop and finishes the rest.
-constexpr Duration kEmptyMost = 5s;
 // See the header.
 constexpr Duration kReturnMost = 1s;
 // For HAProxy to see that the old generation's connections are closed: it keeps them over a maintenance, and would send
@@ -132,12 +130,12 @@ void Supervisor::request_stop(Instant now, SupervisorOutbox& out) {
 
 void Supervisor::on_verdict(Instant now, Drain::Verdict verdict, SupervisorOutbox& out) {
   tick(now, out);
-  if (verdict == Drain::Verdict::kDrained || verdict == Drain::Verdict::kUnconfirmed) is_empty_ = true;
   switch (verdict) {
     case Drain::Verdict::kAside: return happen(now, Event::kAside, out);
     case Drain::Verdict::kDrained:
     case Drain::Verdict::kPortsIdle: return happen(now, Event::kDrained, out);
     case Drain::Verdict::kUnconfirmed: return happen(now, Event::kDrainedUnconfirmed, out);
+    case Drain::Verdict::kStillBusy: return happen(now, Event::kDrainShareUsed, out);
     case Drain::Verdict::kLeft: return happen(now, Event::kLeft, out);
   }
 }
@@ -174,8 +172,12 @@ Drain::Phase Supervisor::drain_phase() const {
   if (state_ == State::kDraining) return Drain::Phase::kDepart;
   if (state_ == State::kLeavingFirst) return Drain::Phase::kLeaveFirst;
   if (is_stopping()) return Drain::Phase::kNone;
-  if (state_ == State::kChanging && said_ == Said::kUnready) return Drain::Phase::kStepAside;
-  return said_ == Said::kWithdrawn ? Drain::Phase::kWithdraw : Drain::Phase::kNone;
+  if (state_ == State::kChanging && said_ == Said::kUnready) {
+    return is_set(Timer::kAside) ? Drain::Phase::kStepAside : Drain::Phase::kInRotation;
+  }
+  if (said_ != Said::kWithdrawn) return Drain::Phase::kNone;
+  const bool worker_waits = state_ == State::kChanging || (state_ == State::kEnding && !worker_.told);
+  return worker_waits ? Drain::Phase::kWithdraw : Drain::Phase::kWithdrawn;
 }
 
 // The worker, and those who are told of our leave, stood still like we did, or had no way to reach us.
@@ -248,7 +250,7 @@ void Supervisor::lose_worker(Instant now, SupervisorOutbox& out) {
   if (!is_restarted_after(input_.exit)) return end_task_with_worker(now, out);
   take_exit(now, out);
   deadline(Timer::kReady) = kNever;
-  deadline(Timer::kReturn) = kNever;
+  deadline(Timer::kReturn) = deadline(Timer::kAside) = deadline(Timer::kDrainShare) = kNever;
   if (options_.backlog_wait == Duration{} || said_ != Said::kReady) {
     withdraw(now, out);
   } else if (deadline(Timer::kBacklogWait) == kNever) {
@@ -315,7 +317,6 @@ void Supervisor::withdraw(Instant now, SupervisorOutbox& out) {
   deadline(Timer::kReturn) = kNever;
   if (said_ != Said::kReady && said_ != Said::kUnready) return;
   said_ = Said::kWithdrawn;
-  is_empty_ = false;
   out.note(Kind::kWithdrawn, now - worker_.since);
   out.add(Withdraw{budget_.drain_share});
 }
@@ -323,6 +324,7 @@ void Supervisor::withdraw(Instant now, SupervisorOutbox& out) {
 void Supervisor::withdraw_overdue(Instant now, SupervisorOutbox& out) { withdraw(now, out); }
 
 void Supervisor::become_unhealthy(Instant /*now*/, SupervisorOutbox& out) {
+  worker_.health = Event::kUnhealthy;
   state_ = State::kUnhealthy;
   deadline(Timer::kReturn) = kNever;
   said_ = Said::kUnready;
@@ -330,22 +332,26 @@ void Supervisor::become_unhealthy(Instant /*now*/, SupervisorOutbox& out) {
 }
 
 void Supervisor::become_healthy(Instant /*now*/, SupervisorOutbox& out) {
+  worker_.health = Event::kHealthy;
   state_ = State::kReady;
-  worker_.is_unwanted = false;
   say_ready(out);
 }
 
 void Supervisor::replace(Instant now, SupervisorOutbox& out) {
+  worker_.health = Event::kReplace;
   out.note(Kind::kRestartWanted, now - worker_.since);
-  worker_.is_unwanted = true;
   withdraw(now, out);
   if (renewal_.is_coming()) {  // A replacement is on its way; should it fail, `other_gone` returns here.
     state_ = State::kUnhealthy;
     return;
   }
   state_ = State::kEnding;
-  if (is_empty_) return tell_ending(now, out);
-  deadline(Timer::kDrainShare) = now + std::min(budget_.drain_share, kEmptyMost);
+  limit_drain(now, budget_.drain_share);
+}
+
+void Supervisor::cut_ending(Instant now, SupervisorOutbox& out) {
+  if (!worker_.told) note_cut(now, out);
+  tell_ending(now, out);
 }
 
 void Supervisor::tell_ending(Instant now, SupervisorOutbox& out) {
@@ -390,31 +396,39 @@ void Supervisor::begin_remembered(Instant now, SupervisorOutbox& out) {
 
 void Supervisor::step_aside(Instant now, SupervisorOutbox& out) {
   renewal_.on_ready();
-  if (said_ != Said::kReady) return change(now, false, out);  // Out of rotation anyhow, or about to return.
   state_ = State::kChanging;
-  said_ = Said::kUnready;
+  deadline(Timer::kReturn) = kNever;
+  if (said_ == Said::kWithdrawn) return limit_drain(now, budget_.drain_share);
+  limit_drain(now, options_.aside_most + budget_.drain_share);
   deadline(Timer::kAside) = now + options_.aside_most;
-  out.add(SayUnready{});
+  if (std::exchange(said_, Said::kUnready) == Said::kReady) out.add(SayUnready{});
 }
 
 void Supervisor::wait_until_empty(Instant now, SupervisorOutbox& out) {
-  if (said_ != Said::kUnready) return;
+  deadline(Timer::kAside) = kNever;
   withdraw(now, out);
-  deadline(Timer::kAside) = now + kEmptyMost;
 }
 
+void Supervisor::remember_health(Instant /*now*/, SupervisorOutbox& /*out*/) { worker_.health = input_.event; }
+
 void Supervisor::hand_over(Instant now, SupervisorOutbox& out) {
-  deadline(Timer::kAside) = kNever;
   if (renewal_.is_coming()) return change(now, false, out);
-  state_ = State::kReady;  // It has exited meanwhile.
-  // Health reports each change once, and the worker that it is about stays.
-  if (input_.event == Event::kUnhealthy || input_.event == Event::kReplace) return happen(now, input_.event, out);
-  return_to_ready(now, out);
+  // It has exited meanwhile. Health reports each change once, and the worker that it is about stays.
+  deadline(Timer::kAside) = deadline(Timer::kDrainShare) = kNever;
+  state_ = State::kReady;
+  if (worker_.health == Event::kHealthy) return return_to_ready(now, out);
+  begin_remembered(now, out);
+  happen(now, worker_.health, out);
+}
+
+void Supervisor::cut_change(Instant now, SupervisorOutbox& out) {
+  if (renewal_.is_coming()) note_cut(now, out);
+  hand_over(now, out);
 }
 
 /// The new generation becomes the serving one. It is announced again when the old one is gone.
 void Supervisor::change(Instant now, bool old_has_exited, SupervisorOutbox& out) {
-  deadline(Timer::kAside) = kNever;
+  deadline(Timer::kAside) = deadline(Timer::kDrainShare) = kNever;
   const Renewal::NewServing next = renewal_.take_over(now, worker_.generation, old_has_exited, out);
   worker_ = {};
   worker_.generation = next.generation;
@@ -431,7 +445,7 @@ void Supervisor::other_gone(Instant now, SupervisorOutbox& out) {
     return;
   }
   begin_remembered(now, out);
-  const bool awaits_restart = state_ == State::kUnhealthy && worker_.is_unwanted;
+  const bool awaits_restart = state_ == State::kUnhealthy && worker_.health == Event::kReplace;
   if (awaits_restart && !renewal_.is_coming()) replace(now, out);
 }
 
@@ -455,6 +469,16 @@ void Supervisor::old_died_in_change(Instant now, SupervisorOutbox& out) {
 }
 
 // --- what the cells are made of ----------------------------------------------------------------------------------
+
+void Supervisor::limit_drain(Instant now, Duration limit) {
+  drain_began_ = now;
+  deadline(Timer::kDrainShare) = now + limit;
+}
+
+void Supervisor::note_cut(Instant now, SupervisorOutbox& out) {
+  const Instant began = std::exchange(drain_began_, kNever);
+  if (began != kNever) out.note(Kind::kDrainCutShort, now - began);
+}
 
 void Supervisor::signal_worker(std::int32_t signal, SupervisorOutbox& out) {
   if (worker_.life != Life::kRuns) return;

@@ -29,9 +29,10 @@
 //
 // A renewal's change. Both generations accept on one listener, but a connection that HAProxy keeps belongs to the old
 // one, and a request that goes out on it while the old one closes it is lost. So the task steps aside first: it says
-// `unready`, which a pool that has nobody else does not act on (haproxy.removal_floor). Where it is out of rotation
-// within aside_most, the change is made when it is drained, at most kEmptyMost later, and it returns shortly after the
-// old generation has ended, at most kReturnMost after the change. Where it is not, the change is made in rotation.
+// `unready`, which a pool that has nobody else does not act on (haproxy.removal_floor). Once it is out of rotation it
+// withdraws. Where it is not within aside_most, a gap between the old generation's requests is waited for meanwhile.
+// The change is made when the drain (drain.h) says so, or its share of a stop's budget is over, as for a worker that is
+// replaced. The task returns shortly after the old generation has ended, at most kReturnMost after the change.
 //
 // When a leader has exited, what is left of its process group gets SIGKILL: at once when it has exited by itself, when
 // the time is up in a stop.
@@ -190,6 +191,8 @@ class Supervisor final {
   [[nodiscard]] bool has_ready_worker() const { return state_ >= State::kReady && state_ <= State::kChanging; }
   /// The generation that serves or is to serve next; 0 = none. Changes with a restart and a renewal.
   [[nodiscard]] std::uint32_t generation() const { return worker_.generation; }
+  /// The generation that takes over when the present drain ends; 0 = none.
+  [[nodiscard]] std::uint32_t successor() const { return state_ == State::kChanging ? renewal_.generation() : 0; }
   [[nodiscard]] bool is_stopping() const { return stop_began_ != kNever; }
   /// What the drain is to judge now.
   [[nodiscard]] Drain::Phase drain_phase() const;
@@ -245,6 +248,7 @@ class Supervisor final {
   void become_healthy(Instant now, SupervisorOutbox& out);
   void replace(Instant now, SupervisorOutbox& out);
   void tell_ending(Instant now, SupervisorOutbox& out);
+  void cut_ending(Instant now, SupervisorOutbox& out);
   void ending_exited(Instant now, SupervisorOutbox& out);
   void kill_ending(Instant now, SupervisorOutbox& out);
   void back_off(Instant now, SupervisorOutbox& out);
@@ -254,7 +258,9 @@ class Supervisor final {
   void begin_remembered(Instant now, SupervisorOutbox& out);
   void step_aside(Instant now, SupervisorOutbox& out);
   void wait_until_empty(Instant now, SupervisorOutbox& out);
+  void remember_health(Instant now, SupervisorOutbox& out);
   void hand_over(Instant now, SupervisorOutbox& out);
+  void cut_change(Instant now, SupervisorOutbox& out);
   void other_gone(Instant now, SupervisorOutbox& out);
   void return_to_ready(Instant now, SupervisorOutbox& out);
   void old_died_in_change(Instant now, SupervisorOutbox& out);
@@ -287,6 +293,8 @@ class Supervisor final {
   // What the cells are made of.
   void spawn(Instant now, SupervisorOutbox& out);
   void withdraw(Instant now, SupervisorOutbox& out);
+  void limit_drain(Instant now, Duration limit);
+  void note_cut(Instant now, SupervisorOutbox& out);
   void say_ready(SupervisorOutbox& out);
   void change(Instant now, bool old_has_exited, SupervisorOutbox& out);
   void end_worker_by_force(Instant now, SupervisorOutbox& out);
@@ -308,6 +316,7 @@ class Supervisor final {
   [[nodiscard]] bool is_restarted_after(WorkerExit exit) const;
   [[nodiscard]] Duration since_stop(Instant now) const { return now - (is_stopping() ? stop_began_ : started_); }
   [[nodiscard]] std::int32_t exit_code() const;
+  [[nodiscard]] bool is_set(Timer t) const { return deadlines_[static_cast<std::size_t>(t)] != kNever; }
   Instant& deadline(Timer t) { return deadlines_[static_cast<std::size_t>(t)]; }
   void tick(Instant now, const SupervisorOutbox& out);
 
@@ -325,9 +334,9 @@ class Supervisor final {
     Life life = Life::kNone;
     bool told = false;  // To stop.
     bool killed = false;
-    bool is_unwanted = false;  // Health wants another one.
     Instant since{};  // Its start.
     Instant ready_at = kNever;
+    Event health = Event::kHealthy;  // What health has said last: kHealthy, kUnhealthy or kReplace.
   } worker_;
   Renewal renewal_;
   bool renewal_wanted_ = false;
@@ -337,7 +346,7 @@ class Supervisor final {
   bool has_run_ = false;  // Some worker could be executed.
   bool was_announced_ = false;
   Said said_ = Said::kNothing;
-  bool is_empty_ = false;  // Drained since it was withdrawn.
+  Instant drain_began_ = kNever;  // kNever once its cut has been noted.
   bool listener_closed_ = false;
   struct {
     std::int32_t signal = 0;

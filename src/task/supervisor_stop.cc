@@ -42,7 +42,7 @@ void Supervisor::begin_drain(Instant now, SupervisorOutbox& out) {
     return send_stop_signal(now, out);
   }
   state_ = State::kDraining;
-  deadline(Timer::kDrainShare) = now + budget_.drain_share;
+  limit_drain(now, budget_.drain_share);
   out.add(Depart{budget_.drain_share});
 }
 
@@ -89,12 +89,12 @@ void Supervisor::drained_unconfirmed(Instant now, SupervisorOutbox& out) {
 }
 
 void Supervisor::cut_drain(Instant now, SupervisorOutbox& out) {
-  out.note(Kind::kDrainCutShort, since_stop(now));
+  note_cut(now, out);
   send_stop_signal(now, out);
 }
 
 void Supervisor::cut_drain_leave_first(Instant now, SupervisorOutbox& out) {
-  out.note(Kind::kDrainCutShort, since_stop(now));
+  note_cut(now, out);
   leave_first(now, out);
 }
 

@@ -55,11 +55,11 @@ struct Supervisor::Table {
     // Changing
     {kNo, kNo, kNo, kOk, &S::old_died_in_change, kNo,
      &S::other_gone, kOk, &S::wait_until_empty,
-     &S::hand_over, kOk, &S::hand_over, &S::remember_renewal,
+     &S::remember_health, &S::remember_health, &S::remember_health, &S::remember_renewal,
      &S::begin_drain, &S::begin_drain,
      &S::hand_over, &S::hand_over, kNo, &S::pass_signal_on,
-     kNo, kNo, kNo, &S::hand_over, kNo,
-     kNo, kNo, kNo, kNo, kNo, kNo},
+     kNo, kNo, kNo, kOk, kNo,
+     &S::cut_change, kNo, kNo, kNo, kNo, kNo},
     // Ending: a new start follows anyhow, so a renewal asks for nothing.
     {kNo, &S::kill_late_starter, &S::back_off, kOk, &S::ending_exited, &S::back_off,
      kOk, kNo, kNo,
@@ -67,7 +67,7 @@ struct Supervisor::Table {
      &S::stop_ending, &S::stop_ending,
      &S::tell_ending, &S::tell_ending, kNo, &S::pass_signal_on,
      kNo, kNo, &S::withdraw_overdue, kNo, kNo,
-     &S::tell_ending, kNo, kNo, &S::kill_ending, kNo, kNo},
+     &S::cut_ending, kNo, kNo, &S::kill_ending, kNo, kNo},
     // BackingOff: an exec that failed is told twice, by the pipe and by the child's exit.
     {kNo, kNo, kOk, kOk, kOk, kOk,
      kOk, kNo, kNo,
@@ -88,10 +88,10 @@ struct Supervisor::Table {
     {kNo, kNo, kNo, kOk, &S::died_in_stop, kNo,
      kOk, kOk, kNo,
      kOk, kOk, kOk, kOk,
-     &S::send_stop_signal, &S::send_stop_signal,
+     &S::cut_drain, &S::cut_drain,
      &S::send_stop_signal, kOk, &S::note_left, &S::pass_signal_on,
      kNo, kNo, kNo, kNo, kNo,
-     kNo, &S::send_stop_signal, &S::cut_leave, kNo, &S::kill, &S::abandon},
+     kNo, &S::cut_drain, &S::cut_leave, kNo, &S::kill, &S::abandon},
     // Stopping
     {kNo, &S::stop_late_starter, &S::not_started_in_stop, kOk, &S::stopped, &S::gone_in_stop,
      &S::finish_or_leave, kNo, kNo,

@@ -47,6 +47,7 @@ class Announcements {
   [[nodiscard]] std::size_t sidecars_here() const { return set_.sidecars_here(); }
   [[nodiscard]] bool is_confirmed(Instant since) const { return set_.is_confirmed(since); }
   [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since = {}) const { return set_.proxies_in_rotation(since); }
+  [[nodiscard]] const announce::SidecarHistory& history() const { return set_.history(); }
   /// In the order of backends_of.
   [[nodiscard]] const std::vector<Backend>& backends() const { return set_.backends(); }
 

@@ -62,8 +62,7 @@ void EtcdKeys::move_to(const IpAddress& addr) {
   drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.set_host(now, addr); });
 }
 
-void EtcdKeys::depart(const std::function<std::uint16_t(std::size_t)>& port_of, EtcdRegistrar::Depart how) {
-  for (std::size_t i = 0; i < keys_.size(); ++i) keys_[i]->set_port(port_of(backends_[i].service));
+void EtcdKeys::depart(EtcdRegistrar::Depart how) {
   drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.depart(now, how); });
 }
 
@@ -78,10 +77,6 @@ void EtcdKeys::leave() {
 bool EtcdKeys::is_aside() const {
   return std::all_of(keys_.begin(), keys_.end(),
                      [&](const auto& one) { return one->key().is_out_of_rotation(loop_.now()); });
-}
-
-bool EtcdKeys::is_drained() const {
-  return std::all_of(keys_.begin(), keys_.end(), [](const auto& one) { return one->key().is_drained(); });
 }
 
 bool EtcdKeys::is_over() const {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string_view>
 #include <vector>
@@ -30,14 +29,12 @@ class EtcdKeys {
   void step_aside() { step_aside(kAllServices); }
   /// The task advertises this address now. A service that is bound to one address keeps that.
   void move_to(const IpAddress& addr);
-  /// `port_of(service)`: where its last requests are waited for.
-  void depart(const std::function<std::uint16_t(std::size_t service)>& port_of, EtcdRegistrar::Depart how);
+  void depart(EtcdRegistrar::Depart how);
   void set_wish(bool is_out);
   void leave();
 
   // Of all keys.
   [[nodiscard]] bool is_aside() const;
-  [[nodiscard]] bool is_drained() const;
   [[nodiscard]] bool is_over() const;
   /// The worst of them, and the first trouble.
   [[nodiscard]] admin::Registered registered() const;

@@ -7,12 +7,8 @@ namespace shoal::app {
 EtcdRegistrar::EtcdRegistrar(reactor::Loop& loop, Log& log, EtcdLink& link, const etcd::ServiceKey::Options& options,
                              Rng rng)
     : loop_(loop), log_(log), link_(link), key_(options, link.calls(), rng, loop.now()), timer_(loop, [this] {
-        on_timer();
+        key_.on_deadline(loop_.now());
       }) {}
-
-void EtcdRegistrar::on_timer() {
-  if (key_.on_deadline(loop_.now())) key_.on_requests(loop_.now(), requests_.any(loop_.now(), port_));
-}
 
 void EtcdRegistrar::settle() {
   key_.on_answers(loop_.now());

@@ -1,4 +1,4 @@
-// Runs one etcd::ServiceKey on the loop, asks the kernel about requests in flight for it, and logs what becomes of it.
+// Runs one etcd::ServiceKey on the loop and logs what becomes of it.
 #pragma once
 
 #include <string>
@@ -6,7 +6,6 @@
 
 #include "admin/status.h"
 #include "app/etcd/etcd_link.h"
-#include "app/worker/worker_requests.h"
 #include "base/log.h"
 #include "base/rng.h"
 #include "etcd/service_key.h"
@@ -24,8 +23,6 @@ class EtcdRegistrar {
 
   /// Call `settle` after an input, and at the end of each turn.
   [[nodiscard]] etcd::ServiceKey& key() { return key_; }
-  /// The port of this host at which a drain waits for requests.
-  void set_port(std::uint16_t port) { port_ = port; }
   void settle();
 
   [[nodiscard]] admin::Registered registered() const;
@@ -34,7 +31,6 @@ class EtcdRegistrar {
   [[nodiscard]] admin::EtcdKey status() const;
 
  private:
-  void on_timer();
   void tell(admin::Registered now_is);
 
   reactor::Loop& loop_;
@@ -42,8 +38,6 @@ class EtcdRegistrar {
   EtcdLink& link_;
   etcd::ServiceKey key_;
   reactor::Timer timer_;
-  std::uint16_t port_ = 0;
-  WorkerRequests requests_;
   bool was_there_ = false;
   admin::Registered told_ = admin::Registered::kUnwanted;
   std::string trouble_told_;

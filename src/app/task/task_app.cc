@@ -16,12 +16,12 @@
 #include "app/task/announcements.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/supervisor_log.h"
+#include "app/task/task_drain.h"
 #include "app/task/task_services.h"
 #include "app/task/task_view.h"
 #include "app/worker/worker_processes.h"
 #include "config/cli.h"
 #include "reactor/signals.h"
-#include "task/drain.h"
 #include "task/supervisor.h"
 
 namespace shoal::app {
@@ -82,7 +82,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         supervisor_timer_(
             loop_,
             [this] { drive_supervisor([this](Instant now) { supervisor_.on_deadline(now, supervisor_out_); }); }),
-        port_check_timer_(loop_, [this] { drain_.on_port_check(loop_.now(), services_.are_idle()); }) {}
+        drain_(loop_, log_, announcements_, etcd_, services_, workers_) {}
 
   int run() {
     for (const std::string& warning : config_.warnings) log_.warn(warning);
@@ -326,7 +326,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     }
     supervisor_out_.clear();
     supervisor_timer_.at(supervisor_.next_deadline());
-    drain_.set_phase(loop_.now(), supervisor_.drain_phase());
+    drain_.follow(supervisor_);
     // Before the effects: an announcement of a new worker has the weight that it begins with.
     follow_worker();
     if (std::exchange(carrying_out_, true)) return;
@@ -381,9 +381,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       stop_requested_ = stop_requested_ || note->kind == task::Note::Kind::kStopRequested;
       if (supervisor_.is_stopping()) service_manager_.stopping();
       announce::Announcer::InFlight left = announcements_.in_flight();
-      if (etcd_.is_on() && note->kind == task::Note::Kind::kDrainCutShort) {
-        left.requests = std::max(left.requests, services_.requests_in_flight());
-      }
+      if (note->kind == task::Note::Kind::kDrainCutShort) left.requests = drain_.on_cut_short();
       log_note(log_, *note,
                {.stopping = stop_requested_,
                 .advice = services_.first().advice(),
@@ -408,7 +406,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
             etcd_.registered(),
             etcd_.trouble(),
             worker_fault(),
-            wish_ != announce::Wish::kNone};
+            wish_ != announce::Wish::kNone,
+            drain_.drains_cut(),
+            drain_.requests_cut()};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {
@@ -463,7 +463,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   void depart(Duration timeout, EtcdRegistrar::Depart how) {
-    etcd_.depart([this](std::size_t service) { return services_.sockets()[service].bound().port; }, how);
+    etcd_.depart(how);
     announcements_.depart(timeout, how == EtcdRegistrar::Depart::kForAWhile);
   }
 
@@ -491,22 +491,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
     }
-    while (const auto verdict = poll_drain()) {
-      if (*verdict == task::Drain::Verdict::kPortsIdle) {
-        log_.info("nobody is connected to the service port any more", {{"port", services_.first().bound().port}});
-      }
+    while (const auto verdict = drain_.poll()) {
       drive_supervisor([&](Instant now) { supervisor_.on_verdict(now, *verdict, supervisor_out_); });
     }
-    port_check_timer_.at(drain_.next_port_check());
-  }
-
-  std::optional<task::Drain::Verdict> poll_drain() {
-    if (const auto confirmed = announcements_.take_drained()) drain_.on_sidecars_drained(*confirmed);
-    return drain_.poll({.sidecars_aside = announcements_.is_aside(),
-                        .sidecar_silent = announcements_.in_flight().sidecars_silent > 0,
-                        .etcd_aside = etcd_.is_aside(),
-                        .etcd_drained = etcd_.is_drained(),
-                        .etcd_left = etcd_.is_over()});
   }
 
   // GossipHandler
@@ -565,8 +552,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   task::SupervisorOutbox supervisor_out_;
   Ring<task::SupervisorEffect> effects_{2 * task::SupervisorOutbox::kEffectsMax};
   reactor::Timer supervisor_timer_;
-  task::Drain drain_;
-  reactor::Timer port_check_timer_;
+  TaskDrain drain_;
   announce::Wish wish_ = announce::Wish::kNone;
   std::string_view state_tag_ = "starting";
   struct HealthNews {

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 
-#include "app/worker/worker_requests.h"
 #include "reactor/listener.h"
-#include "reactor/tcp_table.h"
 
 namespace shoal::app {
 
@@ -48,18 +46,6 @@ void TaskServices::stop_serving() {
 
 std::uint16_t TaskServices::port(std::size_t service) const {
   return config_.task.services[service].advertise_port.value_or(sockets_[service].bound().port);
-}
-
-bool TaskServices::are_idle() const {
-  return std::all_of(sockets_.begin(), sockets_.end(), [](const ServiceSocket& socket) {
-    return reactor::connections_at(socket.bound().port) == reactor::Connections::kNone;
-  });
-}
-
-std::uint64_t TaskServices::requests_in_flight() const {
-  std::uint64_t requests = 0;
-  for (const ServiceSocket& socket : sockets_) requests += WorkerRequests::count(socket.bound().port);
-  return requests;
 }
 
 void TaskServices::advertised_at(const IpAddress& address) {

@@ -35,10 +35,6 @@ class TaskServices {
   [[nodiscard]] const ServiceSocket& first() const { return sockets_.front(); }
   /// That HAProxy is to use.
   [[nodiscard]] std::uint16_t port(std::size_t service) const;
-  /// Nobody is connected to any of their ports. False where the kernel does not say. REQUIRES: they are listened on.
-  [[nodiscard]] bool are_idle() const;
-  /// By the kernel's view of the connections (task/in_flight.h).
-  [[nodiscard]] std::uint64_t requests_in_flight() const;
 
   void advertised_at(const IpAddress& address);
   /// See WorkerWatch::follow. `accepts`: a bit for each service at which this generation was seen to accept.

@@ -388,6 +388,10 @@ void TaskView::measure(Instant now, admin::Exposition& out) const {
   out.value(facts.worker == admin::WorkerPhase::kReady ? 1 : 0);
   out.counter("shoal_worker_restarts_total", "Workers that were started in the place of one that had ended.");
   out.value(task.restarts);
+  out.counter("shoal_task_drains_cut_total", "Drains that ended before their last request.");
+  out.value(facts.drains_cut);
+  out.counter("shoal_task_requests_cut_total", "Requests that may have been in flight then.");
+  out.value(facts.requests_cut);
   out.gauge("shoal_task_state", "1 for the state that the task is in.");
   for (auto state = task::Supervisor::State::kIdle; state < task::Supervisor::State::kCount;
        state = static_cast<task::Supervisor::State>(static_cast<int>(state) + 1)) {

@@ -31,6 +31,8 @@ class TaskView final : public RoleView {
     std::string_view etcd_trouble;  // Borrowed until the next turn.
     std::string_view worker_fault;  // Why it is unhealthy or not ready; may be empty. Likewise.
     bool has_wish = false;          // `shoal drain` or `shoal maint`.
+    std::uint64_t drains_cut = 0;
+    std::uint64_t requests_cut = 0;
   };
   /// What the app knows. `facts` is asked at each turn and allocates nothing; `fill` sets all of TaskStatus but what
   /// the sidecars have answered.

@@ -220,6 +220,13 @@ std::uint32_t WorkerProcesses::accepted_beside(std::uint32_t generation) const {
   return services;
 }
 
+std::vector<pid_t> WorkerProcesses::processes_of(std::uint32_t generation) const {
+  for (const Generation& one : generations_) {
+    if (one.number == generation && !one.exited) return reactor::family_of(one.pid, probes_.front()->mark());
+  }
+  return {};
+}
+
 std::uint32_t WorkerProcesses::accepts(std::uint32_t generation) const {
   for (const Generation& one : generations_) {
     if (one.number == generation) return one.accepts;

@@ -78,6 +78,8 @@ class WorkerProcesses {
   /// Why its ready check last failed, where that is a command or on another port; else empty.
   [[nodiscard]] std::string_view ready_check_failure() const { return probes_.front()->check_failure(); }
   [[nodiscard]] CheckContext& checks() { return checks_; }
+  /// Its leader and what that has started; none where it has exited. For the generation that was started last.
+  [[nodiscard]] std::vector<pid_t> processes_of(std::uint32_t generation) const;
   /// The leader of some generation runs.
   [[nodiscard]] bool any_runs() const;
   /// What runs on of the last worker that went into the background.

@@ -2,60 +2,69 @@
 
 #include <algorithm>
 
-#include "reactor/tcp_table.h"
-#include "task/in_flight.h"
-
 namespace shoal::app {
-namespace {
 
-task::Conversation conversation_of(const reactor::TcpConnection& it) {
-  task::Conversation out;
-  out.received = it.received;
-  out.packets_received = it.packets_received;
-  out.packets_sent = it.packets_sent;
-  out.unread = it.unread;
-  out.unsent = it.unsent;
-  out.since_received = it.since_received;
-  out.since_sent = it.since_sent;
-  out.since_acked = it.since_acked;
-  return out;
-}
+task::Conversation WorkerRequests::follow(Instant now, const reactor::TcpConnection& connection) {
+  task::Conversation it;
+  it.received = connection.received;
+  it.packets_received = connection.packets_received;
+  it.packets_sent = connection.packets_sent;
+  it.unread = connection.unread;
+  it.unsent = connection.unsent;
+  it.since_received = connection.since_received;
+  it.since_sent = connection.since_sent;
+  it.since_acked = connection.since_acked;
+  it.is_accepted = connection.inode != 0;
+  it.client_closed = connection.peer_closed;
+  it.is_multiplexed = speaks_http2_.value_or(false);
 
-}  // namespace
-
-bool WorkerRequests::any(Instant now, std::uint16_t port) {
-  bool any = false;
-  for (Waiting& one : waiting_) one.is_there = false;
-  const bool is_told = reactor::each_connection_at(port, [&](const reactor::TcpConnection& connection) {
-    task::Conversation it = conversation_of(connection);
-    auto known =
-        std::find_if(waiting_.begin(), waiting_.end(), [&](const Waiting& w) { return w.connection == connection.id; });
-    if (known != waiting_.end()) known->is_there = true;
-    if (task::is_waiting(it)) {
-      if (known != waiting_.end()) {
-        known->seen_at = now;
-      } else if (!waiting_.full()) {
-        waiting_.push_back({connection.id, now, true});
-      }
-    } else if (known != waiting_.end()) {
-      it.since_waiting = now - known->seen_at;
-    }
-    any = any || task::has_request(it);
-    return !any || !waiting_.full();
-  });
-  for (std::size_t i = waiting_.size(); i-- > 0;) {
-    if (!waiting_[i].is_there) waiting_.swap_erase(i);
+  const auto known =
+      std::find_if(waiting_.begin(), waiting_.end(), [&](const Waiting& w) { return w.connection == connection.id; });
+  if (known != waiting_.end()) {
+    known->is_there = true;
+    if (task::is_waiting(it)) known->seen_at = now;
+    it.since_waiting = now - known->seen_at;
+  } else if (task::is_waiting(it) && waiting_.size() < kFollowed) {
+    waiting_.push_back({connection.id, now, true});
   }
-  return is_told ? any : reactor::connections_at(port) != reactor::Connections::kNone;
+  return it;
 }
 
-std::uint64_t WorkerRequests::count(std::uint16_t port) {
-  std::uint64_t count = 0;
-  static_cast<void>(reactor::each_connection_at(port, [&count](const reactor::TcpConnection& connection) {
-    count += task::has_request(conversation_of(connection)) ? 1 : 0;
+void WorkerRequests::count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of,
+                           task::Drain::Traffic& traffic) {
+  speaks_http2_ = probe_.poll(now);
+  idle_at_.reset();
+  for (Waiting& one : waiting_) one.is_there = false;
+  const bool is_told = reactor::each_connection_at(port_, [&](const reactor::TcpConnection& connection) {
+    const task::Conversation it = follow(now, connection);
+    if (task::is_abandoned(it)) return true;
+    traffic.has_connection = true;
+    const std::optional<task::Evidence> evidence = evidence_of(connection);
+    if (!evidence) return true;
+    if (task::counts_as_request(it, *evidence)) {
+      ++traffic.requests;
+      traffic.has_long_request = traffic.has_long_request || task::is_long(it, *evidence);
+    } else if (*evidence != task::Evidence::kClear && it.received > 0) {
+      idle_at_ = connection.local;
+    }
     return true;
-  }));
-  return count;
+  });
+  std::erase_if(waiting_, [](const Waiting& one) { return !one.is_there; });
+  if (is_told || reactor::connections_at(port_) == reactor::Connections::kNone) return;
+  traffic.has_connection = true;
+  if (strictest == task::Evidence::kClear) return;
+  ++traffic.requests;
+  traffic.has_long_request = true;
+}
+
+bool WorkerRequests::is_in_doubt(Instant now, reactor::ConnectionBlock& block) {
+  if (!idle_at_ || speaks_http2_.has_value()) return false;
+  if (probe_.was_started()) return true;
+  block.suspend(true);  // A connection to this host is made within the call.
+  probe_.start(now, *idle_at_);
+  block.suspend(false);
+  probe_.poll(now);
+  return true;
 }
 
 }  // namespace shoal::app

@@ -1,28 +1,50 @@
-// Whether the worker has requests in flight, by the kernel's word on each connection to its port (task/in_flight.h).
+// Counts the requests in flight at one service port, from what the kernel says of each connection (task/in_flight.h).
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
 
-#include "base/containers.h"
 #include "base/time.h"
+#include "reactor/connection_block.h"
+#include "reactor/http2_probe.h"
+#include "reactor/tcp_table.h"
+#include "task/drain.h"
 
 namespace shoal::app {
 
+/// For one drain.
 class WorkerRequests {
  public:
   static constexpr std::size_t kFollowed = 256;  // Of more that wait at once the others count as in flight for longer.
 
-  /// Of the connections to `port` of this host. Where the kernel does not tell of single ones: whether there are any.
-  [[nodiscard]] bool any(Instant now, std::uint16_t port);
-  [[nodiscard]] static std::uint64_t count(std::uint16_t port);
+  /// What makes this connection count; nothing if it is another worker's.
+  using EvidenceOf = std::function<std::optional<task::Evidence>(const reactor::TcpConnection&)>;
+
+  explicit WorkerRequests(std::uint16_t port) : port_(port) {}
+
+  /// Adds this port to `traffic`. Where the kernel does not tell of single connections, any counts as one request,
+  /// unless `strictest` asks for clear evidence.
+  void count(Instant now, task::Evidence strictest, const EvidenceOf& evidence_of, task::Drain::Traffic& traffic);
+  /// Whether the last count has taken a connection for idle that may not be if the worker speaks HTTP/2. Asks the
+  /// worker, once, and is true until the count after its answer.
+  [[nodiscard]] bool is_in_doubt(Instant now, reactor::ConnectionBlock& block);
 
  private:
   struct Waiting {
     std::uint64_t connection = 0;
-    Instant seen_at;  // The last look that found its client waiting.
+    Instant seen_at;  // The last check that found its client waiting.
     bool is_there = true;
   };
-  FixedVector<Waiting> waiting_{kFollowed};
+
+  [[nodiscard]] task::Conversation follow(Instant now, const reactor::TcpConnection& connection);
+
+  std::uint16_t port_;
+  std::vector<Waiting> waiting_;
+  std::optional<Endpoint> idle_at_;  // Our end of such a connection.
+  reactor::Http2Probe probe_;
+  std::optional<bool> speaks_http2_;
 };
 
 }  // namespace shoal::app

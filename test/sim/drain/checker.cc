@@ -5,12 +5,12 @@
 namespace shoal::test::drain {
 namespace {
 
-constexpr Duration kWithdrawalTimeout = 5s;
 constexpr Duration kLeaveHeadStart = 1s;
 constexpr Duration kAsideDelayMax = 200ms;    // A round trip, or one poll of the key.
 constexpr Duration kDrainedDelayMax = 700ms;  // One poll of a sidecar, with jitter and a round trip.
 constexpr Duration kPrototypeTries = 1900ms;  // Three departs without an answer.
 constexpr Duration kPortsIdleMax = 2500ms;
+constexpr Duration kLongRequest = 500ms;
 
 }  // namespace
 
@@ -27,7 +27,11 @@ void Checker::fail(std::string_view what) {
 
 void Checker::on_stop_signal(bool fast) {
   const Worker* const serving = world_.serving_worker();
-  stop_drains_ = !is_stopping() && !fast && serving != nullptr && serving->ready;
+  if (is_stopping()) {
+    second_stop_signal_ = timeline_.now();
+    return;
+  }
+  stop_drains_ = !fast && serving != nullptr && serving->ready;
   begin_stop();
 }
 
@@ -43,9 +47,8 @@ void Checker::begin_stop() {
 void Checker::on_worker_ready(std::uint32_t generation) {
   const Worker* const serving = world_.serving_worker();
   if (serving->generation == generation) return;
-  replacement_wanted_ = timeline_.now();
-  renewal_steps_aside_ = announced_ == Announced::kReady;
-  const Duration limit = scenario_.supervisor.aside_most + kWithdrawalTimeout;
+  replacement_wanted_ = renewal_ready_ = timeline_.now();
+  const Duration limit = scenario_.supervisor.aside_most + budget_.drain_share;
   timeline_.after(limit + 1ms, [this, generation, old = serving->generation] {
     if (!is_stopping() && world_.worker(old).in_service() && world_.worker(generation).alive) {
       fail("never: a renewal has not replaced the old worker");
@@ -59,11 +62,11 @@ void Checker::on_restart_wanted(std::uint32_t generation) {
 }
 
 void Checker::expect_restart(std::uint32_t generation) {
-  timeline_.after(kWithdrawalTimeout + 1ms, [this, generation] {
+  timeline_.after(budget_.drain_share + 1ms, [this, generation] {
     if (is_stopping() || !world_.worker(generation).in_service()) return;
     const Worker& newest = world_.workers().back();
     const bool is_being_renewed = newest.generation != generation && newest.alive;
-    if (is_being_renewed || timeline_.now() - replacement_wanted_ <= kWithdrawalTimeout)
+    if (is_being_renewed || timeline_.now() - replacement_wanted_ <= budget_.drain_share)
       return expect_restart(generation);
     fail("never: an unhealthy worker is not restarted");
   });
@@ -101,16 +104,19 @@ void Checker::on_effect(const task::SupervisorEffect& effect) {
     check_exit();
   } else if (const auto* note = std::get_if<task::Note>(&effect)) {
     if (note->kind == task::Note::Kind::kUnexpected) fail("unexpected event " + std::to_string(note->number));
+    if (note->kind == task::Note::Kind::kDrainCutShort) check_cut();
   }
 }
 
 bool Checker::may_still_send(const Proxy& proxy) const {
   if (proxy.source == Source::kPrototype) return !is_stopping();
+  if (proxy.source == Source::kSidecar) return !scenario_.can_block && world_.host_of(proxy).is_dead;
   return proxy.source == Source::kEtcd && world_.key().removal_timed_out(timeline_.now());
 }
 
 /// From when on neither gossip nor etcd explains a delay of something that `began` then.
 Instant Checker::witnesses_settled(Instant began) const {
+  if (world_.has_lost_sidecar()) return kNever;
   const Instant gossip = std::max(began, world_.gossip_disturbed_until());
   return scenario_.has_etcd ? std::max(gossip, world_.key().aside_at()) : gossip;
 }
@@ -120,51 +126,82 @@ void Checker::check_withdrawal() {
   const Worker* const serving = world_.serving_worker();
   if (serving == nullptr || !serving->healthy || serving_worker_died_ == timeline_.now() || !serving->ready) return;
   for (const Proxy& proxy : world_.proxies()) {
-    if (proxy.in_rotation && !may_still_send(proxy)) fail("too early: a renewal withdraws a task that is in rotation");
+    const Proxy& host = world_.host_of(proxy);
+    if (!proxy.in_rotation || may_still_send(proxy) || host.is_dead || host.sidecar_starts > 1) continue;
+    fail("too early: a renewal withdraws a task that is in rotation");
   }
-  if (timeline_.now() > witnesses_settled(announced_at_) + kAsideDelayMax) fail("too late: the renewal's withdrawal");
+  const Instant began = std::max(announced_at_, replacement_wanted_);
+  if (timeline_.now() - kAsideDelayMax > witnesses_settled(began)) fail("too late: the renewal's withdrawal");
+}
+
+void Checker::check_cut() {
+  const Instant now = cut_at_ = timeline_.now();
+  const Instant began = is_stopping() ? stop_began_ : replacement_wanted_;
+  if (now >= began + budget_.drain_share || now == second_stop_signal_) return;
+  // The time of a restart also runs while a renewal that it waited for is failing.
+  if (!is_stopping() && now >= announced_at_ + budget_.drain_share) return;
+  const std::uint32_t generation = world_.serving_worker()->generation;
+  bool may_be_cut = false;
+  for (std::size_t proxy = 0; proxy < world_.proxies().size(); ++proxy)
+    may_be_cut |= world_.proxies()[proxy].in_rotation;
+  for (const Connection& connection : world_.connections()) {
+    for (const Request& request : connection.requests) {
+      const bool is_long = request.ends > now && now - request.began > kLongRequest && !request.pauses;
+      if (is_long && connection.generation == generation) may_be_cut = false;
+    }
+  }
+  if (is_stopping() || !may_be_cut) fail("too early: a drain is cut short before its time is up");
 }
 
 void Checker::check_signal(const Worker& worker) {
   const Instant now = timeline_.now();
   if (!worker.in_service() || serving_worker_died_ == now) return;
   if (is_stopping()) {
-    if (stop_drains_ && worker.accepts) check_drain(worker, stop_began_, stop_began_ + budget_.drain_share);
+    if (!stop_drains_ || !worker.accepts) return;
+    check_in_time(stop_began_);
+    if (cut_at_ == kNever || cut_at_ < stop_began_) check_requests(worker, false);
     return;
   }
-  const Worker& newest = world_.workers().back();
-  const bool is_renewal = &newest != &worker && newest.in_service();
-  if (is_renewal && (!worker.healthy || !renewal_steps_aside_)) return;
-  if (announced_ == Announced::kWithdrawn) {
-    const Duration limit = is_renewal ? kWithdrawalTimeout : std::min(kWithdrawalTimeout, budget_.drain_share);
-    return check_drain(worker, std::max(announced_at_, replacement_wanted_), announced_at_ + limit);
+  const bool is_in_rotation = announced_ != Announced::kWithdrawn;
+  if (is_in_rotation) {
+    const Worker& newest = world_.workers().back();
+    const bool is_renewal = &newest != &worker && newest.in_service();
+    const bool is_held = scenario_.is_alone_in_backend && scenario_.has(Source::kSidecar);
+    const bool could_not_step_aside = is_held || now - kAsideDelayMax <= witnesses_settled(announced_at_);
+    if (!is_renewal || now < renewal_ready_ + scenario_.supervisor.aside_most || !could_not_step_aside) {
+      fail("too early: a worker is signalled without a drain");
+    }
+  } else {
+    check_in_time(std::max(announced_at_, replacement_wanted_));
   }
-  const bool is_held = scenario_.is_alone_in_backend && scenario_.has(Source::kSidecar);
-  const bool could_not_step_aside = is_held || now <= witnesses_settled(announced_at_) + kAsideDelayMax;
-  if (!is_renewal || now < announced_at_ + scenario_.supervisor.aside_most || !could_not_step_aside) {
-    fail("too early: a worker is signalled without a drain");
-  }
+  if (cut_at_ != now) check_requests(worker, is_in_rotation);
 }
 
-void Checker::check_drain(const Worker& worker, Instant began, Instant time_up) {
-  const Instant now = timeline_.now();
+void Checker::check_in_time(Instant began) {
   Instant agreed = std::max(witnesses_settled(began), world_.busy_until());
+  if (agreed == kNever) return;
+  if (scenario_.has_etcd || scenario_.has(Source::kPrototype)) agreed = std::max(agreed, world_.connected_until());
   if (scenario_.has(Source::kPrototype)) {
     agreed = std::max(agreed, began + kPrototypeTries);
-    if (is_stopping()) agreed = std::max(agreed + kDrainedDelayMax, world_.connected_until()) + kPortsIdleMax;
+    if (is_stopping()) agreed += kDrainedDelayMax + kPortsIdleMax;
   }
-  if (now > agreed + kDrainedDelayMax) fail("too late: the worker is signalled long after it was drained");
-  if (now >= time_up) return;
+  if (timeline_.now() > agreed + kDrainedDelayMax) fail("too late: the worker is signalled long after it was drained");
+}
 
-  for (const Proxy& proxy : world_.proxies()) {
-    if (proxy.in_rotation && !may_still_send(proxy)) fail("too early: a worker is signalled while in rotation");
+void Checker::check_requests(const Worker& worker, bool is_in_rotation) {
+  for (std::size_t proxy = 0; proxy < world_.proxies().size(); ++proxy) {
+    if (is_in_rotation || !world_.can_send(proxy, worker.generation) || may_still_send(world_.proxies()[proxy]))
+      continue;
+    fail("too early: a worker is signalled while in rotation");
   }
-  for (const Request& request : world_.requests()) {
-    if (request.generation != worker.generation || request.ends <= now) continue;
-    const Proxy& proxy = world_.proxies()[request.proxy];
-    const bool came_in_time =
-        proxy.source == Source::kEtcd && request.began < world_.key().removal_asked + Key::kRemovalTimeout;
-    if (came_in_time || !may_still_send(proxy)) fail("too early: a worker is signalled with a request in flight");
+  for (const Connection& connection : world_.connections()) {
+    const Proxy& host = world_.host_of(world_.proxies()[connection.proxy]);
+    const bool is_counted = !is_in_rotation && host.source == Source::kSidecar && !host.is_dead;
+    for (const Request& request : connection.requests) {
+      if (connection.generation != worker.generation || request.ends <= timeline_.now()) continue;
+      if (request.pauses && !is_counted && !scenario_.is_multiplexed) continue;
+      fail("too early: a worker is signalled with a request in flight");
+    }
   }
 }
 

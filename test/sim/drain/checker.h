@@ -1,18 +1,23 @@
 // What must hold in every drain, judged by the world and by what the task does to it.
 //
-//   too early   A worker is signalled only when no HAProxy has the task in rotation and it has no request in flight.
-//               A renewal withdraws the task only where it is out of rotation already. The task exits after its leave.
-//   too late    Once that is so, the signal or the exit follows within the witnesses' polling intervals.
+//   too early   A worker is signalled only when no HAProxy can send it a request and it has none in flight, in any
+//               process. A renewal withdraws the task only where it is out of rotation already. The task exits after
+//               its leave.
+//   too late    Once that is so, the signal or the exit follows within the witnesses' polling intervals. Idle
+//               connections explain a delay only with etcd or the prototype; a sidecar's death explains any.
 //   never       Every drain ends within its time limit.
 //
 // A worker may be signalled too early in these cases, and no others:
-//   - the drain's time is up, or a renewal could not step aside in its time;
-//   - SIGQUIT or a second stop signal;
-//   - the serving worker has died, or none was ready when the stop began;
-//   - a renewal replaces a worker that is unhealthy or not announced.
-// These HAProxys may still send requests:
+//   - the cut is noted, and the drain's time is up, or a second stop signal has come, or outside a stop a HAProxy goes
+//     on sending and no request is a long one;
+//   - SIGQUIT;
+//   - the serving worker has died, or none was ready when the stop began.
+// These HAProxys may still send requests, though none may be in flight:
+//   - any, in a renewal that could not step aside in its time;
 //   - the prototype's, unless the task stops: only a leave takes the task out there;
-//   - those that read etcd, once etcd has not confirmed the key's removal for 5 s.
+//   - those that read etcd, once etcd has not confirmed the key's removal for 5 s;
+//   - one whose sidecar has died, where the task cannot block new connections.
+// An HTTP/1 answer that pauses looks finished. It may be cut only where no sidecar was asked to count it.
 #pragma once
 
 #include <cstdint>
@@ -45,7 +50,9 @@ class Checker {
   void begin_stop();
   void check_withdrawal();
   void check_signal(const Worker& worker);
-  void check_drain(const Worker& worker, Instant began, Instant time_up);
+  void check_cut();
+  void check_in_time(Instant began);
+  void check_requests(const Worker& worker, bool is_in_rotation);
   void check_exit();
   void expect_restart(std::uint32_t generation);
   [[nodiscard]] bool is_stopping() const { return stop_began_ != kNever; }
@@ -61,7 +68,9 @@ class Checker {
   Announced announced_ = Announced::kNothing;
   Instant announced_at_{};
   Instant replacement_wanted_{};  // When a new generation was ready or died, or health asked for a restart.
-  bool renewal_steps_aside_ = false;
+  Instant renewal_ready_{};
+  Instant cut_at_ = kNever;
+  Instant second_stop_signal_ = kNever;
   Instant stop_began_ = kNever;
   bool stop_drains_ = false;
   Instant serving_worker_died_ = kNever;

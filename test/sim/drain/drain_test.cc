@@ -32,12 +32,20 @@ TEST_CASE("canary: each planted fault is found") {
       {Plant::kPortsNeverChecked, "too late: the worker is signalled"},
       {Plant::kIdlePortsOverruleEtcd, "too early: a worker is signalled while in rotation"},
       {Plant::kIdlePortsOverruleSilentSidecar, "too early: a worker is signalled while in rotation"},
-      {Plant::kPrototypeOverrulesEtcd, "too early: a worker is signalled with a request in flight"},
+      {Plant::kPrototypeOverrulesEtcd, "too early: a worker is signalled while in rotation"},
       {Plant::kStopSignalsNewGenerationAtOnce, "too early: a worker is signalled"},
       {Plant::kExitsBeforeKeyIsGone, "too early: the task exits"},
       {Plant::kNoTimeLimit, "never: the drain of a stop"},
       {Plant::kNoTimeLimit, "never: a renewal"},
       {Plant::kNoTimeLimit, "never: an unhealthy worker"},
+      {Plant::kForgetsDeadSidecars, "too early: a worker is signalled while in rotation"},
+      {Plant::kTrustsRestartedSidecar, "too early: a worker is signalled with a request in flight"},
+      {Plant::kTrustsEveryPeer, "too early: a worker is signalled"},
+      {Plant::kNeverBlocks, "too early: a worker is signalled while in rotation"},
+      {Plant::kIgnoresMultiplexing, "too early: a worker is signalled with a request in flight"},
+      {Plant::kCountsIdleConnections, "too late: the worker is signalled"},
+      {Plant::kAllRequestsAreShort, "too early: a drain is cut short"},
+      {Plant::kCutsSilently, "too early: a worker is signalled with a request in flight"},
   };
   for (const Row& row : rows) {
     bool is_found = false;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "announce/announcer.h"
+#include "announce/announcer_set.h"
 #include "sim/drain/checker.h"
 #include "sim/drain/world.h"
 #include "task/drain.h"
@@ -14,10 +14,15 @@ namespace {
 
 using task::Drain;
 using Effects = task::SupervisorOutbox;
-using Queries = announce::AnnouncerOutbox;
+using task::Evidence;
 
-constexpr std::size_t kSidecarsMax = 4;
 constexpr Duration kKeyPollInterval = 100ms;
+
+std::vector<announce::AnnouncerSet::Target> targets_of(const Scenario& scenario) {
+  std::vector<announce::AnnouncerSet::Target> targets{{0, "first"}};
+  if (scenario.has_two_backends) targets.push_back({0, "second"});
+  return targets;
+}
 
 class Simulation {
  public:
@@ -28,15 +33,11 @@ class Simulation {
         world_(scenario_, timeline_, rng_.fork()),
         checker_(scenario_, world_, timeline_),
         supervisor_(scenario_.supervisor, rng_.fork(), Instant{}),
-        announcer_({.start_id = 1, .sidecars_max = kSidecarsMax}, rng_.fork(), Instant{}) {}
+        announcer_(targets_of(scenario_), 1, rng_.fork(), Instant{}) {}
 
   std::string run() {
-    for (std::size_t proxy = 0; proxy < scenario_.proxies.size(); ++proxy) {
-      const Source source = scenario_.proxies[proxy];
-      if (source == Source::kEtcd) continue;
-      drive_announcer([&](Queries& out) {
-        announcer_.on_sidecar(now(), std::to_string(proxy), {}, MemberStatus::kAlive, source == Source::kSidecar, out);
-      });
+    for (const Proxy& proxy : world_.proxies()) {
+      if (proxy.source != Source::kEtcd && proxy.backend == 0) on_sidecar(proxy.host, MemberStatus::kAlive);
     }
     drive([&](Effects& out) { supervisor_.start(now(), out); });
     plan();
@@ -74,16 +75,48 @@ class Simulation {
 
   void incident() {
     const Duration duration = rng_.below(Duration(rng_.one_in(4) ? 40s : 8s));
+    if (scenario_.has_dead_sidecars && rng_.one_in(2)) return proxy_incident(duration);
     switch (rng_.below(std::uint64_t{8})) {
       case 0: return worker_exits(rng_.one_in(2) ? supervisor_.generation() : world_.workers().back().generation, 1);
       case 1:
       case 2: return fall_ill(supervisor_.generation(), duration);
       case 3: return world_.stall_etcd(duration);
       case 4:
-        if (!scenario_.proxies.empty()) world_.freeze_sidecar(rng_.below(scenario_.proxies.size()), duration);
+        if (!scenario_.proxies.empty()) world_.freeze_sidecar(any_host(), duration);
         return;
       default: return drive([&](Effects& out) { supervisor_.renew(now(), out); });
     }
+  }
+
+  [[nodiscard]] std::size_t any_host() { return world_.proxies()[rng_.below(world_.proxies().size())].host; }
+
+  /// A reload, a sidecar that is dead for a while or for ever while its HAProxy serves on, or both.
+  void proxy_incident(Duration duration) {
+    if (scenario_.proxies.empty()) return;
+    const std::size_t host = any_host();
+    if (rng_.one_in(2)) world_.reload(host);
+    const Proxy& proxy = world_.proxies()[host];
+    if (proxy.source != Source::kSidecar || proxy.is_dead || rng_.one_in(4)) return;
+    world_.kill_sidecar(host);
+    const auto gossip_says = [&](Duration after, MemberStatus status) {
+      timeline_.after(after, [this, host, status, starts = proxy.sidecar_starts] {
+        if (world_.proxies()[host].sidecar_starts == starts) on_sidecar(host, status);
+      });
+    };
+    const bool leaves = rng_.one_in(3);
+    const Duration noticed = rng_.below(Duration(leaves ? 500ms : 8s));
+    gossip_says(noticed, leaves ? MemberStatus::kLeft : MemberStatus::kFailed);
+    if (rng_.one_in(2)) gossip_says(noticed + 1ms + rng_.below(Duration(5s)), MemberStatus::kReaped);
+    if (rng_.one_in(3)) return;
+    timeline_.after(rng_.one_in(2) ? duration / 20 : duration, [this, host] {
+      world_.start_sidecar(host);
+      on_sidecar(host, MemberStatus::kAlive);
+    });
+  }
+
+  void on_sidecar(std::size_t host, MemberStatus status) {
+    const std::uint32_t version = world_.proxies()[host].source == Source::kSidecar ? 2 : 0;
+    send(announcer_.on_sidecar(now(), std::to_string(host), world_.endpoint_of(host), status, version));
   }
 
   [[nodiscard]] bool is_watched(std::uint32_t generation) const {
@@ -149,8 +182,34 @@ class Simulation {
     if (timeline_.next() < due) return timeline_.run_next();
     timeline_.pass_to(std::max(now(), due));
     if (due == supervisor_due) return drive([&](Effects& out) { supervisor_.on_deadline(now(), out); });
-    if (due != ports_due) return drive_announcer([&](Queries& out) { announcer_.on_deadline(now(), out); });
-    drain_.on_port_check(now(), plant_ == Plant::kPortsAlwaysIdle || world_.connected_until() <= now());
+    if (due != ports_due) return send(announcer_.on_deadline(now()));
+    drain_.on_port_check(now(), plant_ == Plant::kPortsAlwaysIdle ? Drain::Traffic{} : count_requests());
+  }
+
+  // A model of app::TaskDrain and app::WorkerRequests.
+  Drain::Traffic count_requests() {
+    const Drain::Criteria criteria = drain_.criteria(now());
+    Drain::Traffic traffic;
+    for (Connection& connection : world_.connections()) {
+      traffic.has_connection = true;
+      task::Conversation it = connection.conversation(now());
+      it.is_multiplexed = scenario_.is_multiplexed && plant_ != Plant::kIgnoresMultiplexing;
+      if (task::is_waiting(it)) connection.seen_waiting = now();
+      if (connection.generation == supervisor_.successor()) continue;
+      const IpAddress peer = world_.endpoint_of(world_.proxies()[connection.proxy].host).addr;
+      const bool is_covered = announcer_.history().covers(peer) || plant_ == Plant::kTrustsEveryPeer;
+      Evidence evidence = is_covered ? criteria.from_live_sidecars : criteria.from_others;
+      if (plant_ == Plant::kCountsIdleConnections) evidence = Evidence::kOpen;
+      if (!task::counts_as_request(it, evidence)) continue;
+      ++traffic.requests;
+      traffic.has_long_request |= task::is_long(it, evidence) && plant_ != Plant::kAllRequestsAreShort;
+    }
+    return traffic;
+  }
+
+  void update_block() {
+    if (drain_.blocks_connections() && !scenario_.can_block) drain_.on_block_failed();
+    world_.set_blocked(drain_.blocks_connections() && plant_ != Plant::kNeverBlocks);
   }
 
   void drive(const std::function<void(Effects&)>& input) {
@@ -158,22 +217,23 @@ class Simulation {
     input(out);
     drain_.set_phase(now(), supervisor_.drain_phase());
     for (const task::SupervisorEffect& effect : out) carry_out(effect);
+    update_block();
   }
 
   void carry_out(const task::SupervisorEffect& effect) {
+    const auto* const note = std::get_if<task::Note>(&effect);
+    if (plant_ == Plant::kCutsSilently && note != nullptr && note->kind == task::Note::Kind::kDrainCutShort) return;
     checker_.on_effect(effect);
     if (const auto* new_worker = std::get_if<task::SpawnWorker>(&effect)) {
       spawn(new_worker->generation);
     } else if (const auto* signal = std::get_if<task::SignalWorker>(&effect)) {
       signal_worker(*signal);
     } else if (std::holds_alternative<task::AnnounceReady>(effect)) {
-      announce::Announcement announcement;
-      announcement.port = 8080;
-      drive_announcer([&](Queries& out) { announcer_.set_ready(now(), announcement, out); });
-      set_key(KeyState::kReady);
+      send(announcer_.set_ready(now(), 0, 8080, 100));
+      set_key(true);
     } else if (std::holds_alternative<task::SayUnready>(effect)) {
-      drive_announcer([&](Queries& out) { announcer_.set_unready(now(), out); });
-      set_key(KeyState::kAside);
+      send(announcer_.set_unready(now(), {}));
+      set_key(false);
     } else if (const auto* withdraw = std::get_if<task::Withdraw>(&effect)) {
       depart(withdraw->timeout, true);
     } else if (const auto* for_good = std::get_if<task::Depart>(&effect)) {
@@ -188,74 +248,68 @@ class Simulation {
   }
 
   void depart(Duration timeout, bool returns) {
-    set_key(KeyState::kDeparting);
-    drive_announcer([&](Queries& out) { announcer_.depart(now(), timeout, out, returns); });
+    set_key(false);
+    send(announcer_.depart(now(), timeout, returns));
     if (plant_ == Plant::kIgnoresSidecars) drain_.on_sidecars_drained(true);
   }
 
-  void drive_announcer(const std::function<void(Queries&)>& input) {
-    input(announcer_out_);
-    for (const announce::AnnouncerEffect& effect : announcer_out_.effects()) {
-      if (const auto* query = std::get_if<announce::SendQuery>(&effect)) {
-        const std::string name(query->sidecar.view());
-        world_.send_query(std::stoul(name), *query, [this, name, token = query->token](Bytes payload) {
-          drive_announcer([&](Queries& out) { announcer_.on_response(now(), token, name, payload, out); });
-        });
-      } else if (const auto* all = std::get_if<announce::AllDrained>(&effect)) {
-        if (plant_ != Plant::kLosesSidecarsResult) drain_.on_sidecars_drained(all->confirmed);
-      }
+  void send(announce::AnnouncerSet::Effects effects) {
+    for (const announce::AnnouncerSet::Effect& effect : effects) {
+      const auto* const query = std::get_if<announce::SendQuery>(&effect.what);
+      if (query == nullptr) continue;
+      const std::string name(query->sidecar.view());
+      world_.send_query(std::stoul(name), *query, [this, name, token = query->token](Bytes payload) {
+        send(announcer_.on_response(now(), token, name, payload));
+      });
     }
-    announcer_out_.clear();
   }
 
   // The task's side of etcd: a model of app::EtcdKeys.
-  enum class KeyState : std::uint8_t { kReady, kAside, kDeparting, kDrained };
-
-  void set_key(KeyState state) {
-    const bool keeps_result = plant_ == Plant::kKeepsEtcdsEarlierResult && key_was_drained_;
-    key_state_ = keeps_result && state == KeyState::kDeparting ? KeyState::kDrained : state;
-    world_.set_key(state == KeyState::kReady);
+  void set_key(bool wanted) {
+    world_.set_key(wanted);
     if (scenario_.has_etcd) poll_key(++key_polls_);
   }
 
   void poll_key(std::uint64_t series) {
-    if (series != key_polls_) return;
-    const bool is_aside = world_.key().aside_at() <= now();
-    if (key_state_ == KeyState::kDeparting && is_aside && world_.busy_until() <= now()) {
-      key_state_ = KeyState::kDrained;
-      key_was_drained_ = true;
-    }
-    if (key_state_ == KeyState::kDeparting || (key_state_ == KeyState::kAside && !is_aside)) {
-      timeline_.after(kKeyPollInterval, [this, series] { poll_key(series); });
-    }
+    if (series != key_polls_ || world_.key().wanted) return;
+    key_was_aside_ = key_was_aside_ || (series > 1 && world_.key().aside_at() <= now());
+    if (world_.key().aside_at() > now()) timeline_.after(kKeyPollInterval, [this, series] { poll_key(series); });
   }
 
   [[nodiscard]] Drain::Witnesses witnesses() const {
     const Key& key = world_.key();
     const bool no_etcd = !scenario_.has_etcd;
     Drain::Witnesses it;
-    it.sidecars_aside = announcer_.sidecars_accepted() == announcer_.sidecars_here();
+    it.sidecar_lost = announcer_.history().has_lost() && plant_ != Plant::kForgetsDeadSidecars;
+    it.sidecar_unsure = announcer_.history().is_unsure(now()) && plant_ != Plant::kTrustsRestartedSidecar;
+    it.sidecars_aside = announcer_.is_accepted_everywhere() && !(it.sidecar_lost && announcer_.sidecars_here() == 0);
     it.sidecar_silent = announcer_.in_flight().sidecars_silent > 0;
+    it.uses_etcd = scenario_.has_etcd;
     it.etcd_aside = no_etcd || key.aside_at() <= now();
-    it.etcd_drained = no_etcd || key_state_ == KeyState::kDrained;
     it.etcd_left = no_etcd || key.removed != kNever || key.removal_timed_out(now());
 
     const Drain::Phase phase = supervisor_.drain_phase();
+    const bool steps_aside = phase == Drain::Phase::kStepAside || phase == Drain::Phase::kInRotation;
     it.sidecars_aside |= plant_ == Plant::kStepsAsideWithoutSidecars;
     it.sidecars_aside &= plant_ != Plant::kNeverStepsAside;
     it.sidecar_silent &= plant_ != Plant::kIdlePortsOverruleSilentSidecar;
-    it.etcd_aside |= plant_ == Plant::kStepsAsideWithoutEtcd;
-    it.etcd_drained |= plant_ == Plant::kIgnoresEtcd;
-    it.etcd_drained |= plant_ == Plant::kIdlePortsOverruleEtcd && phase == Drain::Phase::kLeaveFirst &&
-                       scenario_.has(Source::kPrototype);
-    it.etcd_drained |= plant_ == Plant::kPrototypeOverrulesEtcd && phase == Drain::Phase::kWithdraw &&
-                       scenario_.has(Source::kPrototype);
+    it.etcd_aside |= plant_ == (steps_aside ? Plant::kStepsAsideWithoutEtcd : Plant::kIgnoresEtcd);
+    it.etcd_aside |= plant_ == Plant::kKeepsEtcdsEarlierResult && key_was_aside_ && !steps_aside;
+    it.etcd_aside |= plant_ == Plant::kIdlePortsOverruleEtcd && phase == Drain::Phase::kLeaveFirst &&
+                     scenario_.has(Source::kPrototype);
+    it.etcd_aside |= plant_ == Plant::kPrototypeOverrulesEtcd && phase == Drain::Phase::kWithdraw &&
+                     scenario_.has(Source::kPrototype);
     it.etcd_left |= plant_ == Plant::kExitsBeforeKeyIsGone;
     return it;
   }
 
   void settle() {
-    while (const auto verdict = drain_.poll(witnesses())) {
+    for (;;) {
+      const std::optional<bool> confirmed = announcer_.take_drained();
+      if (confirmed && plant_ != Plant::kLosesSidecarsResult) drain_.on_sidecars_drained(*confirmed);
+      const auto verdict = drain_.poll(now(), witnesses());
+      update_block();
+      if (!verdict) return;
       drive([&](Effects& out) { supervisor_.on_verdict(now(), *verdict, out); });
     }
   }
@@ -268,10 +322,8 @@ class Simulation {
   Checker checker_;
   task::Supervisor supervisor_;
   Drain drain_;
-  announce::Announcer announcer_;
-  Queries announcer_out_{kSidecarsMax};
-  KeyState key_state_ = KeyState::kAside;
-  bool key_was_drained_ = false;
+  announce::AnnouncerSet announcer_;
+  bool key_was_aside_ = false;
   std::uint64_t key_polls_ = 0;  // Only the newest series of polls goes on.
 };
 

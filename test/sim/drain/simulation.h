@@ -1,5 +1,6 @@
 // One task's life on virtual time: the real supervisor, drain and announcer, wired as in the program. The seed chooses
-// the set-up, the traffic, and crashes, restarts, renewals, frozen sidecars and stalls of etcd up to and during a stop.
+// the set-up, the traffic, and crashes, restarts, renewals, reloads, frozen, dead and restarted sidecars and stalls of
+// etcd up to and during a stop.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +26,14 @@ enum class Plant : std::uint8_t {
   kStopSignalsNewGenerationAtOnce,
   kExitsBeforeKeyIsGone,
   kNoTimeLimit,
+  kForgetsDeadSidecars,
+  kTrustsRestartedSidecar,
+  kTrustsEveryPeer,
+  kNeverBlocks,
+  kIgnoresMultiplexing,
+  kCountsIdleConnections,
+  kAllRequestsAreShort,
+  kCutsSilently,
 };
 
 /// What the checker has found; empty if nothing.

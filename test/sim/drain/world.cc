@@ -10,6 +10,8 @@ namespace shoal::test::drain {
 namespace {
 
 constexpr Duration kDepartRetryMax = 2500ms;  // The announcer's longest wait for an answer, with jitter.
+constexpr Duration kCheckFailsWithin = 5600ms;
+constexpr Duration kAckDelay = 40ms;
 
 template <typename Message>
 std::vector<std::uint8_t> encoded(const Message& message) {
@@ -40,6 +42,12 @@ Scenario Scenario::draw(Rng& rng) {
   if (rng.one_in(4)) s.loss_ppm = static_cast<std::uint32_t>(rng.below(std::uint64_t{300'000}));
   s.request_gap = rng.one_in(2) ? 1s : 10s;
   if (rng.one_in(3)) s.keep_alive = rng.below(Duration(5s));
+  s.is_multiplexed = rng.one_in(4);
+  s.has_one_host = rng.one_in(2);
+  s.can_block = !rng.one_in(8);
+  s.has_dead_sidecars = rng.one_in(3);
+  s.has_two_backends = rng.one_in(4);
+  if (s.has_dead_sidecars && rng.one_in(2)) s.keep_alive = rng.below(Duration(20s));
   return s;
 }
 
@@ -57,35 +65,118 @@ bool Key::removal_timed_out(Instant now) const {
 World::World(const Scenario& scenario, Timeline& timeline, Rng rng)
     : scenario_(scenario), timeline_(timeline), rng_(rng) {
   for (const Source source : scenario.proxies) {
-    proxies_.push_back({.source = source});
-    next_request(proxies_.size() - 1);
+    const std::size_t host = proxies_.size();
+    proxies_.push_back({.source = source, .host = host});
+    if (source == Source::kSidecar && scenario.has_two_backends) proxies_.push_back({.backend = 1, .host = host});
   }
+  for (std::size_t proxy = 0; proxy < proxies_.size(); ++proxy) next_request(proxy);
+}
+
+Endpoint World::endpoint_of(std::size_t host) const {
+  const auto number = static_cast<std::uint8_t>(host + 1);
+  return {IpAddress::v4(10, 0, 0, scenario_.has_one_host ? 1 : number), number};
 }
 
 // --- HAProxy and the worker
 
-void World::next_request(std::size_t proxy) {
-  timeline_.after(rng_.below(scenario_.request_gap), [this, proxy] { next_request(proxy); });
-  if (!proxies_[proxy].in_rotation) return;
+Instant Connection::busy_until() const {
+  Instant last{};
+  for (const Request& request : requests) last = std::max(last, request.ends);
+  return last;
+}
+
+task::Conversation Connection::conversation(Instant now) const {
+  task::Conversation it;
+  Instant sent = requests.front().began;
+  for (const Request& request : requests) {
+    const Instant answered = request.ends <= now ? request.ends : request.pauses ? request.began + 1us : kNever;
+    if (answered > now) continue;
+    sent = std::max(sent, answered);
+    ++it.packets_sent;
+  }
+  it.received = it.packets_received = static_cast<std::uint32_t>(requests.size());
+  it.since_received = now - requests.back().began;
+  it.since_sent = now - sent;
+  it.since_acked =
+      it.since_sent < kAckDelay ? it.since_received : std::min(it.since_received, it.since_sent - kAckDelay);
+  if (seen_waiting != kNever) it.since_waiting = now - seen_waiting;
+  return it;
+}
+
+std::vector<Connection>& World::connections() {
+  std::erase_if(connections_, [this](const Connection& connection) {
+    if (connection.closes > timeline_.now()) return false;
+    closed_requests_ended_ = std::max(closed_requests_ended_, connection.busy_until());
+    return true;
+  });
+  return connections_;
+}
+
+bool World::can_send(std::size_t proxy, std::uint32_t generation) {
+  const Proxy& host = host_of(proxies_[proxy]);
+  if (!proxies_[proxy].in_rotation || host.check_fails) return false;
+  const std::vector<Connection>& open = connections();
+  return !is_blocked_ || std::any_of(open.begin(), open.end(), [&](const Connection& it) {
+    return it.proxy == proxy && it.process == host.process && it.generation == generation;
+  });
+}
+
+/// One that is kept, or a new one. Null: the request goes to another server.
+Connection* World::connection_for(std::size_t proxy) {
+  const Proxy& host = host_of(proxies_[proxy]);
+  if (!proxies_[proxy].in_rotation || host.check_fails) return nullptr;
+  for (Connection& it : connections()) {
+    const bool is_free = scenario_.is_multiplexed || it.busy_until() <= timeline_.now();
+    if (it.proxy == proxy && it.process == host.process && is_free && worker(it.generation).in_service()) return &it;
+  }
   // During a renewal both generations accept on one listener.
   const Worker* accepting = nullptr;
   for (const Worker& worker : workers_) {
     if (worker.in_service() && worker.accepts && (accepting == nullptr || rng_.one_in(2))) accepting = &worker;
   }
-  if (accepting == nullptr) return;
+  if (accepting == nullptr || is_blocked_) return nullptr;
+  Connection& made = connections_.emplace_back();
+  made.proxy = proxy;
+  made.process = host.process;
+  made.generation = accepting->generation;
+  return &made;
+}
+
+void World::next_request(std::size_t proxy) {
+  timeline_.after(rng_.below(scenario_.request_gap), [this, proxy] { next_request(proxy); });
+  Connection* const connection = connection_for(proxy);
+  if (connection == nullptr) return;
   const Instant now = timeline_.now();
-  std::erase_if(requests_, [&](const Request& request) {
-    if (request.ends <= now) forgotten_requests_ended_ = std::max(forgotten_requests_ended_, request.ends);
-    return request.ends <= now;
-  });
   const Duration longest = rng_.one_in(60) ? 40s : rng_.one_in(5) ? 5s : 200ms;
-  requests_.push_back({proxy, accepting->generation, now, now + rng_.below(longest)});
+  connection->requests.push_back({now, now + 1ms + rng_.below(longest), rng_.one_in(10)});
+  connection->closes = connection->busy_until() + scenario_.keep_alive;
+}
+
+void World::reload(std::size_t host) {
+  for (Connection& it : connections()) {
+    if (proxies_[it.proxy].host != host || it.process != proxies_[host].process) continue;
+    it.closes = it.busy_until();
+    it.is_watched = !proxies_[host].is_dead;
+  }
+  ++proxies_[host].process;
+}
+
+void World::set_blocked(bool is_blocked) {
+  if (!scenario_.can_block || std::exchange(is_blocked_, is_blocked) == is_blocked) return;
+  const std::uint64_t block = ++blocks_;
+  for (std::size_t host = 0; host < proxies_.size(); ++host) {
+    timeline_.after(rng_.below(is_blocked ? kCheckFailsWithin : 200ms), [this, host, block] {
+      if (block == blocks_) proxies_[host].check_fails = is_blocked_;
+    });
+  }
 }
 
 void World::end_worker(std::uint32_t generation) {
   worker(generation).alive = false;
-  for (Request& request : requests_) {
-    if (request.generation == generation) request.ends = earlier(request.ends, timeline_.now());
+  for (Connection& it : connections()) {
+    if (it.generation != generation) continue;
+    it.closes = timeline_.now();
+    for (Request& request : it.requests) request.ends = earlier(request.ends, it.closes);
   }
 }
 
@@ -95,8 +186,8 @@ const Worker* World::serving_worker() const {
 }
 
 Instant World::busy_until() const {
-  Instant last = forgotten_requests_ended_;
-  for (const Request& request : requests_) last = std::max(last, request.ends);
+  Instant last = closed_requests_ended_;
+  for (const Connection& it : connections_) last = std::max(last, it.busy_until());
   return last;
 }
 
@@ -108,64 +199,93 @@ void World::set_rotation(std::size_t proxy, std::uint64_t version, bool in_rotat
 
 // --- sidecars
 
-void World::freeze_sidecar(std::size_t proxy, Duration duration) {
-  if (proxies_[proxy].source != Source::kSidecar) return;
-  Instant& until = proxies_[proxy].frozen_until;
+void World::freeze_sidecar(std::size_t host, Duration duration) {
+  if (proxies_[host].source != Source::kSidecar) return;
+  Instant& until = proxies_[host].frozen_until;
   until = std::max(until, timeline_.now() + duration);
   gossip_disturbed_until_ = std::max(gossip_disturbed_until_, until);
 }
 
-void World::when_thawed(std::size_t proxy, const std::function<void()>& action) {
-  if (timeline_.now() >= proxies_[proxy].frozen_until) return action();
-  timeline_.at(proxies_[proxy].frozen_until, [this, proxy, action] { when_thawed(proxy, action); });
+void World::kill_sidecar(std::size_t host) {
+  proxies_[host].is_dead = has_lost_sidecar_ = true;
+  for (Connection& it : connections()) {
+    if (proxies_[it.proxy].host == host && it.process != proxies_[host].process) it.is_watched = false;
+  }
 }
 
-void World::transmit(std::size_t proxy, std::function<void()> arrive) {
+void World::start_sidecar(std::size_t host) {
+  proxies_[host].is_dead = false;
+  ++proxies_[host].sidecar_starts;
+}
+
+announce::ProcessWatch World::watch_of(std::size_t host) {
+  std::uint32_t oldest = proxies_[host].process;
+  for (const Connection& it : connections()) {
+    if (proxies_[it.proxy].host == host && it.is_watched) oldest = std::min(oldest, it.process);
+  }
+  return {proxies_[host].sidecar_starts, static_cast<std::uint32_t>(host) * 1000 + oldest};
+}
+
+void World::when_thawed(std::size_t host, const std::function<void()>& action) {
+  if (proxies_[host].is_dead) return;
+  if (timeline_.now() >= proxies_[host].frozen_until) return action();
+  timeline_.at(proxies_[host].frozen_until, [this, host, action] { when_thawed(host, action); });
+}
+
+void World::transmit(std::size_t host, std::function<void()> arrive) {
   // The announcer keeps its last few queries only: after a long freeze the answers to the first ones are void.
   const bool is_lost = rng_.chance_ppm(scenario_.loss_ppm);
-  if (is_lost || timeline_.now() < proxies_[proxy].frozen_until) {
-    const Instant retry = std::max(timeline_.now(), proxies_[proxy].frozen_until) + kDepartRetryMax;
+  if (is_lost || timeline_.now() < proxies_[host].frozen_until) {
+    const Instant retry = std::max(timeline_.now(), proxies_[host].frozen_until) + kDepartRetryMax;
     gossip_disturbed_until_ = std::max(gossip_disturbed_until_, retry);
   }
   if (!is_lost) timeline_.after(1ms + rng_.below(Duration(20ms)), std::move(arrive));
 }
 
-void World::send_query(std::size_t proxy, const announce::SendQuery& query, std::function<void(Bytes)> on_answer) {
+void World::send_query(std::size_t host, const announce::SendQuery& query, std::function<void(Bytes)> on_answer) {
   const bool is_depart = query.query == announce::kDepartQuery;
-  if (is_depart && proxies_[proxy].source == Source::kPrototype) return;
-  const auto handle = [this, proxy, is_depart, on_answer = std::move(on_answer),
+  if (is_depart && proxies_[host].source == Source::kPrototype) return;
+  const auto handle = [this, host, is_depart, on_answer = std::move(on_answer),
                        payload = Payload(query.payload.begin(), query.payload.end())] {
-    const Payload reply = is_depart ? answer(proxy, *announce::decode_departure(payload))
-                                    : answer(proxy, *announce::decode_announcement(payload));
-    transmit(proxy, [on_answer, reply] { on_answer(reply); });
+    const Payload reply = is_depart ? answer(host, *announce::decode_departure(payload))
+                                    : answer(host, *announce::decode_announcement(payload));
+    transmit(host, [on_answer, reply] { on_answer(reply); });
   };
-  transmit(proxy, [this, proxy, handle] { when_thawed(proxy, handle); });
+  transmit(host, [this, host, handle] { when_thawed(host, handle); });
 }
 
-World::Payload World::answer(std::size_t proxy, const announce::Announcement& announcement) {
-  const bool wants_in = announcement.state == announce::TaskState::kReady || proxies_[proxy].source != Source::kSidecar;
+World::Payload World::answer(std::size_t host, const announce::Announcement& announcement) {
+  const bool is_shoal = proxies_[host].source == Source::kSidecar;
+  const bool wants_in = announcement.state == announce::TaskState::kReady || !is_shoal;
   const bool is_held = !wants_in && scenario_.is_alone_in_backend;
-  if (!is_held) set_rotation(proxy, announcement.generation.seq, wants_in);
+  if (!is_held) set_rotation(proxy_of(host, announcement.further), announcement.generation.seq, wants_in);
   announce::AnnounceAnswer reply;
   reply.accepted = !is_held;
   reply.pending = is_held;
+  if (is_shoal) reply.watch = watch_of(host);
   return encoded(reply);
 }
 
-World::Payload World::answer(std::size_t proxy, const announce::Departure& departure) {
+World::Payload World::answer(std::size_t host, const announce::Departure& departure) {
+  const std::size_t proxy = proxy_of(host, departure.further);
   set_rotation(proxy, departure.generation.seq, false);
   announce::DepartAnswer reply;
   reply.accepted = true;
-  for (const Request& request : requests_) reply.in_flight += request.proxy == proxy && request.ends > timeline_.now();
+  for (const Connection& it : connections()) {
+    if (it.proxy != proxy || !it.is_watched) continue;
+    for (const Request& request : it.requests) reply.in_flight += request.ends > timeline_.now() ? 1 : 0;
+  }
   reply.drained = reply.in_flight == 0;
+  reply.watch = watch_of(host);
   return encoded(reply);
 }
 
 void World::gossip_leave() {
   for (std::size_t proxy = 0; proxy < proxies_.size(); ++proxy) {
     if (proxies_[proxy].source == Source::kEtcd) continue;
-    timeline_.after(rng_.below(Duration(1s)),
-                    [this, proxy] { when_thawed(proxy, [this, proxy] { set_rotation(proxy, UINT64_MAX, false); }); });
+    timeline_.after(rng_.below(Duration(1s)), [this, proxy] {
+      when_thawed(proxies_[proxy].host, [this, proxy] { set_rotation(proxy, UINT64_MAX, false); });
+    });
   }
 }
 

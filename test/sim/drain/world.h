@@ -31,6 +31,11 @@ struct Scenario {
   std::uint32_t loss_ppm = 0;        // Of queries and their answers.
   Duration request_gap{};            // The longest between two requests of one HAProxy.
   Duration keep_alive{};             // How long HAProxy keeps a connection after its request.
+  bool is_multiplexed = false;       // HTTP/2: one connection carries any number of requests.
+  bool has_one_host = false;         // All HAProxys connect from the same address.
+  bool can_block = true;             // The task can make its listener drop new connections.
+  bool has_dead_sidecars = false;
+  bool has_two_backends = false;
 
   [[nodiscard]] static Scenario draw(Rng& rng);
   [[nodiscard]] bool has(Source source) const;
@@ -38,16 +43,35 @@ struct Scenario {
 
 struct Proxy {
   Source source = Source::kSidecar;
+  std::size_t backend = 0;  // Where the task has two, each has a Proxy of its own.
+  std::size_t host = 0;     // The first Proxy of the same HAProxy, which has what follows `version`.
   bool in_rotation = false;
   std::uint64_t version = 0;  // Of the last statement or key change that it has acted on.
   Instant frozen_until{};     // Its sidecar; HAProxy serves on.
+  bool is_dead = false;       // The same.
+  std::uint32_t sidecar_starts = 1;
+  std::uint32_t process = 1;  // One more with each reload.
+  bool check_fails = false;
 };
 
 struct Request {
-  std::size_t proxy = 0;
-  std::uint32_t generation = 0;
   Instant began;
   Instant ends;
+  bool pauses = false;  // The head of its answer comes at once, and then nothing until its end.
+};
+
+struct Connection {
+  std::size_t proxy = 0;
+  std::uint32_t process = 0;
+  bool is_watched = true;  // A sidecar can ask its process.
+  std::uint32_t generation = 0;
+  std::vector<Request> requests;  // In the order of their begin.
+  Instant closes;
+  Instant seen_waiting = kNever;  // By the task.
+
+  [[nodiscard]] Instant busy_until() const;
+  /// As the kernel shows it.
+  [[nodiscard]] task::Conversation conversation(Instant now) const;
 };
 
 struct Worker {
@@ -81,14 +105,18 @@ class World {
   World(const Scenario& scenario, Timeline& timeline, Rng rng);
 
   // What the task does.
-  void send_query(std::size_t proxy, const announce::SendQuery& query, std::function<void(Bytes)> on_answer);
+  void send_query(std::size_t host, const announce::SendQuery& query, std::function<void(Bytes)> on_answer);
   void set_key(bool wanted);
   void gossip_leave();
+  void set_blocked(bool is_blocked);
   void add_worker(std::uint32_t generation) { workers_.push_back({.generation = generation}); }
   void end_worker(std::uint32_t generation);
 
   // Faults.
-  void freeze_sidecar(std::size_t proxy, Duration duration);
+  void freeze_sidecar(std::size_t host, Duration duration);
+  void kill_sidecar(std::size_t host);
+  void start_sidecar(std::size_t host);
+  void reload(std::size_t host);
   void stall_etcd(Duration duration) { etcd_stalls_until_ = timeline_.now() + duration; }
 
   [[nodiscard]] const std::vector<Proxy>& proxies() const { return proxies_; }
@@ -97,8 +125,14 @@ class World {
   /// The oldest one in service, or null.
   [[nodiscard]] const Worker* serving_worker() const;
   [[nodiscard]] const Key& key() const { return key_; }
-  /// Includes some that have ended.
-  [[nodiscard]] const std::vector<Request>& requests() const { return requests_; }
+  [[nodiscard]] const Proxy& host_of(const Proxy& proxy) const { return proxies_[proxy.host]; }
+  [[nodiscard]] Endpoint endpoint_of(std::size_t host) const;
+  /// The open ones.
+  [[nodiscard]] std::vector<Connection>& connections();
+  /// It may send a new request that reaches this generation.
+  [[nodiscard]] bool can_send(std::size_t proxy, std::uint32_t generation);
+  /// A sidecar has died at some time.
+  [[nodiscard]] bool has_lost_sidecar() const { return has_lost_sidecar_; }
   /// When the last request so far ends or has ended.
   [[nodiscard]] Instant busy_until() const;
   [[nodiscard]] Instant connected_until() const { return busy_until() + scenario_.keep_alive; }
@@ -109,19 +143,25 @@ class World {
   using Payload = std::vector<std::uint8_t>;
 
   void next_request(std::size_t proxy);
-  void transmit(std::size_t proxy, std::function<void()> arrive);
-  void when_thawed(std::size_t proxy, const std::function<void()>& action);
+  [[nodiscard]] Connection* connection_for(std::size_t proxy);
+  [[nodiscard]] announce::ProcessWatch watch_of(std::size_t host);
+  [[nodiscard]] std::size_t proxy_of(std::size_t host, bool further) const { return host + (further ? 1 : 0); }
+  void transmit(std::size_t host, std::function<void()> arrive);
+  void when_thawed(std::size_t host, const std::function<void()>& action);
   void set_rotation(std::size_t proxy, std::uint64_t version, bool in_rotation);
-  [[nodiscard]] Payload answer(std::size_t proxy, const announce::Announcement& announcement);
-  [[nodiscard]] Payload answer(std::size_t proxy, const announce::Departure& departure);
+  [[nodiscard]] Payload answer(std::size_t host, const announce::Announcement& announcement);
+  [[nodiscard]] Payload answer(std::size_t host, const announce::Departure& departure);
 
   const Scenario& scenario_;
   Timeline& timeline_;
   Rng rng_;
   std::vector<Proxy> proxies_;
   std::vector<Worker> workers_;
-  std::vector<Request> requests_;
-  Instant forgotten_requests_ended_{};
+  std::vector<Connection> connections_;
+  Instant closed_requests_ended_{};
+  bool is_blocked_ = false;
+  std::uint64_t blocks_ = 0;
+  bool has_lost_sidecar_ = false;
   Key key_;
   Instant etcd_stalls_until_{};
   Instant gossip_disturbed_until_{};

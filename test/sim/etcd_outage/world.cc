@@ -192,11 +192,11 @@ class World {
     Instant next = earlier(now() + kTick, agenda_.begin()->first);
     for (Task& task : tasks_) {
       if (!task.key) continue;
-      if (task.key->on_deadline(now())) task.key->on_requests(now(), false);
+      task.key->on_deadline(now());
       task.link.run(now(), of_cluster);
       task.key->on_answers(now());
       next = std::min({next, task.key->next_deadline(), task.link.next_deadline(now())});
-      if (task.key->is_drained() && task.key->may_exit(now())) task.key.reset();
+      if (task.key->is_out_of_rotation(now()) && task.key->may_exit(now())) task.key.reset();
     }
     source_->turn(now(), incident_);
     return earlier(next, source_->next_deadline(now()));

@@ -28,7 +28,7 @@ struct Task {
       const Instant next = earlier(key.next_deadline(), calls.next_deadline());
       if (next > end) return void(now = end);
       now = std::max(now, next);
-      if (key.on_deadline(now)) key.on_requests(now, has_requests);
+      key.on_deadline(now);
     }
   }
   /// What the store has.
@@ -44,7 +44,6 @@ struct Task {
   }
 
   Instant now = Instant{} + 1h;
-  bool has_requests = false;
   test::EtcdStore store;
   test::EtcdCalls calls{store};
   ServiceKey key;
@@ -122,24 +121,19 @@ TEST_CASE("an unready key is out of rotation a second after etcd confirms it, an
   t.pass(100ms);
   CHECK(t.key.is_out_of_rotation(t.now));
   CHECK(t.key.next_deadline() == kNever);
-  CHECK_FALSE(t.key.is_drained());
 }
 
-TEST_CASE("a drain waits for the readers of etcd and for the last request") {
+TEST_CASE("a drain waits for the readers of etcd") {
   for (const bool is_json : {kPlain, kJson}) {
     Task t(is_json);
     t.key.depart(t.now, Depart::kForAWhile);
     t.pass(900ms);
-    CHECK_FALSE(t.key.is_drained());
-    t.has_requests = true;
-    t.pass(1min);
-    CHECK_FALSE(t.key.is_drained());
-    t.has_requests = false;
+    CHECK_FALSE(t.key.is_out_of_rotation(t.now));
     t.pass(100ms);
-    CHECK(t.key.is_drained());
+    CHECK(t.key.is_out_of_rotation(t.now));
     t.ready();
     t.key.depart(t.now, Depart::kForGood);
-    CHECK_FALSE(t.key.is_drained());
+    CHECK_FALSE(t.key.is_out_of_rotation(t.now));
   }
 }
 
@@ -148,10 +142,10 @@ TEST_CASE("an etcd that does not answer delays a drain and the exit for 5 s") {
   t.calls.connect(false);
   t.key.depart(t.now, Depart::kForGood);
   t.pass(4900ms);
-  CHECK_FALSE(t.key.is_drained());
+  CHECK_FALSE(t.key.is_out_of_rotation(t.now));
   CHECK_FALSE(t.key.may_exit(t.now));
   t.pass(100ms);
-  CHECK(t.key.is_drained());
+  CHECK(t.key.is_out_of_rotation(t.now));
   CHECK(t.key.may_exit(t.now));
 }
 

@@ -2,6 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "supervisor_trace.h"
 
 namespace shoal::task::drain_test {
@@ -10,138 +13,234 @@ namespace {
 using Phase = Drain::Phase;
 using Verdict = Drain::Verdict;
 
-constexpr Drain::Witnesses kAllAgree{
-    .sidecars_aside = true, .etcd_aside = true, .etcd_drained = true, .etcd_left = true};
-constexpr Drain::Witnesses kEtcdWaits{.sidecars_aside = true};
+using Witnesses = Drain::Witnesses;
 
-Drain in_phase(Phase phase) {
-  Drain drain;
-  drain.set_phase(Instant{}, phase);
-  return drain;
-}
+constexpr Witnesses kAllAgree{.sidecars_aside = true, .etcd_aside = true, .etcd_left = true};
+constexpr Witnesses kEtcdWaits{.sidecars_aside = true, .uses_etcd = true};
+constexpr Witnesses kOneSilent{.sidecar_silent = true, .etcd_aside = true};
+constexpr Witnesses kOneLost{.sidecars_aside = true, .sidecar_lost = true, .etcd_aside = true};
 
-/// Makes the next `count` port checks, each when it is due.
-void check_ports(Drain& drain, int count, bool idle) {
-  for (int i = 0; i < count; ++i) {
-    REQUIRE(drain.next_port_check() != kNever);
-    drain.on_port_check(drain.next_port_check(), idle);
+constexpr Drain::Traffic kNobody{};
+constexpr Drain::Traffic kIdle{.has_connection = true};
+constexpr Drain::Traffic kShort{.requests = 1, .has_connection = true};
+constexpr Drain::Traffic kLong{.requests = 1, .has_long_request = true, .has_connection = true};
+
+struct Run {
+  explicit Run(Phase phase) { enter(phase); }
+  void enter(Phase phase) { drain.set_phase(now, phase); }
+
+  /// Makes each port check that is due within `time`, until there is a verdict.
+  std::optional<Verdict> pass(Duration time, const Witnesses& witnesses, const Drain::Traffic& traffic = kIdle) {
+    for (const Instant end = now + time;;) {
+      if (const auto verdict = drain.poll(now, witnesses)) return verdict;
+      now = std::max(now, earlier(end, drain.next_port_check()));
+      if (now < drain.next_port_check()) return drain.poll(now, witnesses);
+      drain.on_port_check(now, traffic);
+    }
   }
-}
+
+  Instant now{};
+  Drain drain;
+};
 
 }  // namespace
 
-TEST_CASE("outside a drain there is no verdict") {
-  Drain drain;
-  drain.on_sidecars_drained(true);
-  CHECK_FALSE(drain.poll(kAllAgree));
-  CHECK(drain.next_port_check() == kNever);
+TEST_CASE("outside a drain there is no verdict, no check and no block") {
+  for (const Phase phase : {Phase::kNone, Phase::kWithdrawn}) {
+    Run run(phase);
+    run.drain.on_sidecars_drained(true);
+    CHECK_FALSE(run.pass(1min, kOneLost));
+    CHECK(run.drain.next_port_check() == kNever);
+    CHECK_FALSE(run.drain.blocks_connections());
+  }
 }
 
 TEST_CASE("the task is aside when both the sidecars and etcd say so, once") {
-  Drain drain = in_phase(Phase::kStepAside);
-  CHECK_FALSE(drain.poll({.sidecars_aside = true}));
-  CHECK_FALSE(drain.poll({.etcd_aside = true}));
-  CHECK(drain.poll(kAllAgree) == Verdict::kAside);
-  drain.set_phase(Instant{1s}, Phase::kStepAside);
-  CHECK_FALSE(drain.poll(kAllAgree));
+  Run run(Phase::kStepAside);
+  CHECK_FALSE(run.pass(1s, {.sidecars_aside = true}));
+  CHECK_FALSE(run.pass(1s, {.etcd_aside = true}));
+  CHECK(run.pass(0s, kAllAgree) == Verdict::kAside);
+  run.enter(Phase::kStepAside);
+  CHECK_FALSE(run.pass(1s, kAllAgree));
 }
 
-TEST_CASE("the task is drained when both the sidecars and etcd say so, in either order") {
+TEST_CASE("the task is drained at once when the sidecars, etcd and its connections say so, in any order") {
   for (const Phase phase : {Phase::kWithdraw, Phase::kDepart, Phase::kLeaveFirst}) {
     CAPTURE(phase);
-    Drain etcd_first = in_phase(phase);
-    CHECK_FALSE(etcd_first.poll(kAllAgree));
-    etcd_first.on_sidecars_drained(true);
-    CHECK(etcd_first.poll(kAllAgree) == Verdict::kDrained);
-    CHECK_FALSE(etcd_first.poll(kAllAgree));
+    Run etcd_first(phase);
+    CHECK_FALSE(etcd_first.pass(1s, kAllAgree));
+    etcd_first.drain.on_sidecars_drained(true);
+    CHECK(etcd_first.pass(0s, kAllAgree) == Verdict::kDrained);
+    CHECK_FALSE(etcd_first.pass(0s, kAllAgree));
 
-    Drain sidecars_first = in_phase(phase);
-    sidecars_first.on_sidecars_drained(true);
-    CHECK_FALSE(sidecars_first.poll(kEtcdWaits));
-    CHECK(sidecars_first.poll(kAllAgree) == Verdict::kDrained);
+    Run sidecars_first(phase);
+    sidecars_first.drain.on_sidecars_drained(true);
+    CHECK_FALSE(sidecars_first.pass(1s, kEtcdWaits));
+    CHECK_FALSE(sidecars_first.pass(1min, kAllAgree, kLong));
+    CHECK(sidecars_first.pass(25ms, kAllAgree) == Verdict::kDrained);
   }
+}
+
+TEST_CASE("a check from before the senders stopped does not count") {
+  Run run(Phase::kDepart);
+  run.drain.on_port_check(run.now += 100ms, kNobody);
+  run.drain.on_sidecars_drained(true);
+  CHECK_FALSE(run.drain.poll(run.now, kAllAgree));
+  CHECK(run.drain.next_port_check() == run.now);
 }
 
 TEST_CASE("the sidecars' result counts for its own departure only") {
-  Drain drain = in_phase(Phase::kWithdraw);
-  drain.on_sidecars_drained(true);
-  CHECK_FALSE(drain.poll(kEtcdWaits));
+  Run run(Phase::kWithdraw);
+  run.drain.on_sidecars_drained(true);
+  CHECK_FALSE(run.pass(1s, kEtcdWaits));
   SUBCASE("not for the next withdrawal") {
-    drain.set_phase(Instant{1s}, Phase::kNone);
-    drain.set_phase(Instant{2s}, Phase::kWithdraw);
-    CHECK_FALSE(drain.poll(kAllAgree));
+    run.enter(Phase::kNone);
+    run.enter(Phase::kWithdraw);
+    CHECK_FALSE(run.pass(1s, kAllAgree));
+  }
+  SUBCASE("for the next worker of the same withdrawal") {
+    run.enter(Phase::kWithdrawn);
+    run.enter(Phase::kWithdraw);
+    CHECK(run.pass(0s, kAllAgree) == Verdict::kDrained);
   }
   SUBCASE("not for a stop, but from there on into its leave") {
-    drain.set_phase(Instant{1s}, Phase::kDepart);
-    CHECK_FALSE(drain.poll(kAllAgree));
-    drain.on_sidecars_drained(true);
-    drain.set_phase(Instant{2s}, Phase::kLeaveFirst);
-    CHECK(drain.poll(kAllAgree) == Verdict::kDrained);
+    run.enter(Phase::kDepart);
+    CHECK_FALSE(run.pass(1s, kAllAgree));
+    run.drain.on_sidecars_drained(true);
+    run.enter(Phase::kLeaveFirst);
+    CHECK(run.pass(0s, kAllAgree) == Verdict::kDrained);
   }
 }
 
 TEST_CASE("in a stop, a sidecar that cannot confirm gets the leave without waiting for etcd") {
-  Drain drain = in_phase(Phase::kDepart);
-  drain.on_sidecars_drained(false);
-  CHECK(drain.poll(kEtcdWaits) == Verdict::kUnconfirmed);
-  drain.set_phase(Instant{1s}, Phase::kLeaveFirst);
-  CHECK_FALSE(drain.poll(kAllAgree));
+  Run run(Phase::kDepart);
+  run.drain.on_sidecars_drained(false);
+  CHECK(run.pass(0s, kEtcdWaits) == Verdict::kUnconfirmed);
+  run.enter(Phase::kLeaveFirst);
+  CHECK_FALSE(run.pass(1min, kAllAgree));
 }
 
-TEST_CASE("in a withdrawal, a sidecar that cannot confirm does not end the wait for etcd") {
-  Drain drain = in_phase(Phase::kWithdraw);
-  drain.on_sidecars_drained(false);
-  CHECK_FALSE(drain.poll(kEtcdWaits));
-  CHECK(drain.poll(kAllAgree) == Verdict::kUnconfirmed);
+TEST_CASE("in a withdrawal, a sidecar that cannot confirm ends neither the wait for etcd nor that for requests") {
+  Run run(Phase::kWithdraw);
+  run.drain.on_sidecars_drained(false);
+  CHECK_FALSE(run.pass(1s, kEtcdWaits));
+  CHECK_FALSE(run.pass(1min, kAllAgree, kLong));
+  CHECK(run.drain.criteria(run.now).from_others == Evidence::kLikely);
+  CHECK(run.pass(25ms, kAllAgree) == Verdict::kUnconfirmed);
 }
 
-TEST_CASE("idle ports count only while etcd is drained and no sidecar is silent") {
-  for (const Drain::Witnesses& objection : {kEtcdWaits, {.sidecar_silent = true, .etcd_drained = true}}) {
-    Drain drain = in_phase(Phase::kLeaveFirst);
-    check_ports(drain, 5, true);
-    CHECK_FALSE(drain.poll(objection));
-    check_ports(drain, 4, true);
-    CHECK_FALSE(drain.poll(kAllAgree));
-    check_ports(drain, 1, true);
-    CHECK(drain.poll(kAllAgree) == Verdict::kPortsIdle);
+TEST_CASE("idle ports count only while etcd has had its time and no sidecar is silent") {
+  for (const Witnesses& objection : {kEtcdWaits, kOneSilent}) {
+    Run run(Phase::kLeaveFirst);
+    CHECK_FALSE(run.pass(5s, objection, kNobody));
+    CHECK_FALSE(run.pass(1900ms, kAllAgree, kNobody));
+    CHECK(run.pass(200ms, kAllAgree, kNobody) == Verdict::kPortsIdle);
   }
 }
 
 TEST_CASE("after the leave, two seconds without a connection end the drain") {
-  Drain drain = in_phase(Phase::kLeaveFirst);
-  CHECK(drain.next_port_check() == Instant{});
-  check_ports(drain, 4, true);
-  CHECK_FALSE(drain.poll(kAllAgree));
-  CHECK(drain.next_port_check() == Instant{2s});
-  SUBCASE("at the fifth check") {
-    check_ports(drain, 1, true);
-    CHECK(drain.poll(kAllAgree) == Verdict::kPortsIdle);
-  }
+  Run run(Phase::kLeaveFirst);
+  CHECK_FALSE(run.pass(2s, kAllAgree, kNobody));
+  SUBCASE("at the next check") { CHECK(run.pass(100ms, kAllAgree, kNobody) == Verdict::kPortsIdle); }
   SUBCASE("a connection restarts the count") {
-    check_ports(drain, 1, false);
-    check_ports(drain, 4, true);
-    CHECK_FALSE(drain.poll(kAllAgree));
-    check_ports(drain, 1, true);
-    CHECK(drain.poll(kAllAgree) == Verdict::kPortsIdle);
+    CHECK_FALSE(run.pass(100ms, kAllAgree, kIdle));
+    CHECK_FALSE(run.pass(2s, kAllAgree, kNobody));
+    CHECK(run.pass(100ms, kAllAgree, kNobody) == Verdict::kPortsIdle);
   }
   SUBCASE("a check that is not due does not count") {
-    drain.on_port_check(Instant{1999ms}, true);
-    CHECK_FALSE(drain.poll(kAllAgree));
+    run.drain.on_port_check(run.now + 99ms, kNobody);
+    CHECK_FALSE(run.drain.poll(run.now + 100ms, kAllAgree));
   }
   SUBCASE("the checks end with the phase") {
-    drain.set_phase(Instant{2s}, Phase::kNone);
-    CHECK(drain.next_port_check() == kNever);
+    run.enter(Phase::kNone);
+    CHECK(run.drain.next_port_check() == kNever);
+  }
+}
+
+TEST_CASE("the less the sidecars can confirm, the less it takes for a connection to count") {
+  const auto criteria = [](const Witnesses& witnesses, Duration after = 0s) {
+    Run run(Phase::kDepart);
+    run.drain.on_sidecars_drained(true);
+    CHECK_FALSE(run.pass(after, witnesses, kLong));
+    const Drain::Criteria it = run.drain.criteria(run.now);
+    return std::pair(it.from_live_sidecars, it.from_others);
+  };
+  CHECK(criteria(kAllAgree) == std::pair(Evidence::kClear, Evidence::kClear));
+  CHECK(criteria(kEtcdWaits) == std::pair(Evidence::kLikely, Evidence::kLikely));
+  CHECK(criteria({.sidecar_unsure = true}) == std::pair(Evidence::kOpen, Evidence::kOpen));
+  CHECK(criteria(kOneLost, 5999ms) == std::pair(Evidence::kClear, Evidence::kOpen));
+  CHECK(criteria(kOneLost, 6s) == std::pair(Evidence::kClear, Evidence::kLikely));
+}
+
+TEST_CASE("new connections are blocked while a sidecar does not act, from two seconds on") {
+  Run run(Phase::kDepart);
+  CHECK_FALSE(run.pass(1900ms, kOneSilent));
+  CHECK_FALSE(run.drain.blocks_connections());
+  CHECK_FALSE(run.pass(100ms, kOneSilent));
+  CHECK(run.drain.blocks_connections());
+  SUBCASE("until it does") { CHECK_FALSE(run.pass(0s, kAllAgree)); }
+  SUBCASE("until the drain is over") { run.enter(Phase::kNone); }
+  CHECK_FALSE(run.drain.blocks_connections());
+}
+
+TEST_CASE("for a lost sidecar they are blocked when the others have stopped sending, before the last check") {
+  Run run(Phase::kDepart);
+  CHECK_FALSE(run.pass(1s, kOneLost));
+  CHECK_FALSE(run.drain.blocks_connections());
+  run.drain.on_sidecars_drained(true);
+  CHECK_FALSE(run.drain.poll(run.now, kOneLost));
+  CHECK(run.drain.blocks_connections());
+  CHECK(run.pass(0s, kOneLost) == Verdict::kDrained);
+}
+
+TEST_CASE("a withdrawal does not wait for a silent sidecar once nobody is or can get connected") {
+  Run run(Phase::kWithdraw);
+  CHECK_FALSE(run.pass(7900ms, kOneSilent, kNobody));
+  SUBCASE("then") { CHECK(run.pass(100ms, kOneSilent, kNobody) == Verdict::kUnconfirmed); }
+  SUBCASE("not with a connection") { CHECK_FALSE(run.pass(1min, kOneSilent, kIdle)); }
+  SUBCASE("not without the block") {
+    run.drain.on_block_failed();
+    CHECK_FALSE(run.pass(1min, kOneSilent, kNobody));
+  }
+}
+
+TEST_CASE("in rotation a gap between requests is waited for, and not for long where all of them are short") {
+  Run run(Phase::kInRotation);
+  CHECK_FALSE(run.pass(1min, {}, kLong));
+  CHECK(run.drain.criteria(run.now).from_others == Evidence::kCurrent);
+  CHECK_FALSE(run.drain.blocks_connections());
+  CHECK_FALSE(run.pass(2s, {}, kShort));
+  SUBCASE("a gap") { CHECK(run.pass(25ms, {}) == Verdict::kDrained); }
+  SUBCASE("none") { CHECK(run.pass(25ms, {}, kShort) == Verdict::kStillBusy); }
+  SUBCASE("out of rotation after all") { CHECK(run.pass(0s, kAllAgree, kLong) == Verdict::kAside); }
+}
+
+TEST_CASE("short requests that keep coming end a withdrawal after five seconds, and never a stop") {
+  for (const Phase phase : {Phase::kWithdraw, Phase::kDepart}) {
+    Run run(phase);
+    run.drain.on_sidecars_drained(true);
+    CHECK_FALSE(run.pass(4900ms, kAllAgree, kShort));
+    CHECK((run.pass(100ms, kAllAgree, kShort) == Verdict::kStillBusy) == (phase == Phase::kWithdraw));
   }
 }
 
 TEST_CASE("the task has left when it is out of both the cluster and etcd, once") {
-  Drain drain;
-  CHECK_FALSE(drain.poll(kAllAgree));
-  drain.on_gossip_left();
-  CHECK_FALSE(drain.poll(kEtcdWaits));
-  CHECK(drain.poll(kAllAgree) == Verdict::kLeft);
-  drain.on_gossip_left();
-  CHECK_FALSE(drain.poll(kAllAgree));
+  Run run(Phase::kNone);
+  CHECK_FALSE(run.pass(0s, kAllAgree));
+  run.drain.on_gossip_left();
+  CHECK_FALSE(run.pass(0s, kEtcdWaits));
+  CHECK(run.pass(0s, kAllAgree) == Verdict::kLeft);
+  run.drain.on_gossip_left();
+  CHECK_FALSE(run.pass(0s, kAllAgree));
+}
+
+TEST_CASE("a drain whose time runs out after the leave is noted as cut, once") {
+  const auto cuts = [](const Trace& t) {
+    return std::count_if(t.notes.begin(), t.notes.end(), [](Note n) { return n.kind == Note::Kind::kDrainCutShort; });
+  };
+  CHECK(cuts(serving().stop().all_drained(false).after(21s)) == 1);
+  CHECK(cuts(serving().stop().all_drained(false).stop()) == 1);
+  CHECK(cuts(serving().stop().after(21s)) == 1);
 }
 
 TEST_CASE("the supervisor names the phase") {
@@ -154,7 +253,9 @@ TEST_CASE("the supervisor names the phase") {
   CHECK(phase() == Phase::kStepAside);
   t.aside();
   CHECK(phase() == Phase::kWithdraw);
-  t.all_drained().exited(0).after(100ms);
+  t.all_drained();
+  CHECK(phase() == Phase::kWithdrawn);
+  t.exited(0).after(100ms);
   CHECK(phase() == Phase::kNone);
   t.replace();
   CHECK(phase() == Phase::kWithdraw);

@@ -85,5 +85,41 @@ TEST_CASE("an answer that took long is over soon for who has seen it being made"
 
 TEST_CASE("an upload is in flight while it pauses, too") { CHECK(has_request(seen(5'000'000, 5s, 20s, 5s))); }
 
+TEST_CASE("where HAProxy has counted no request, only a clear one counts") {
+  CHECK(counts_as_request(seen(68, 1s, 3s, 1s), Evidence::kClear));
+  CHECK_FALSE(counts_as_request(seen(68, 996ms, 1s, 996ms), Evidence::kClear));  // HTTP/2's reply to an answer.
+  CHECK_FALSE(counts_as_request(seen(68, 4ms, 4ms, 4ms), Evidence::kClear));
+  CHECK_FALSE(counts_as_request(seen(0, 1s, 3s, 1s), Evidence::kClear));
+  Conversation first = seen(68, 0ms, 0ms, 0ms);
+  first.packets_sent = 0;
+  CHECK(counts_as_request(first, Evidence::kClear));
+  first.client_closed = true;
+  CHECK_FALSE(counts_as_request(first, Evidence::kClear));
+  CHECK(counts_as_request(first, Evidence::kLikely));
+  CHECK_FALSE(is_abandoned(first));
+  first.is_accepted = false;
+  CHECK(is_abandoned(first));
+}
+
+TEST_CASE("between requests that keep coming, an answer ends a request at once") {
+  CHECK_FALSE(counts_as_request(seen(68, 4ms, 4ms, 4ms), Evidence::kCurrent));
+  CHECK_FALSE(counts_as_request(seen(68, 100ms, 96ms, 60ms), Evidence::kCurrent));
+  CHECK(counts_as_request(seen(68, 0ms, 4ms, 0ms), Evidence::kCurrent));
+  CHECK(counts_as_request(seen(68, 100ms, 100ms, 100ms), Evidence::kCurrent));
+  CHECK(counts_as_request(seen(2938, 60s, 15s, 15s), Evidence::kCurrent));
+  CHECK_FALSE(is_long(seen(68, 0ms, 4ms, 0ms), Evidence::kCurrent));
+  CHECK(is_long(seen(68, 0ms, 1s, 0ms), Evidence::kCurrent));  // An upload.
+}
+
+TEST_CASE("a connection that looks idle counts if it carries HTTP/2, or if any open one does") {
+  Conversation it = seen(68, 9s, 8s, 8s);
+  CHECK_FALSE(counts_as_request(it, Evidence::kLikely));
+  CHECK(counts_as_request(it, Evidence::kOpen));
+  it.is_multiplexed = true;
+  CHECK(counts_as_request(it, Evidence::kLikely));
+  CHECK(counts_as_request(it, Evidence::kCurrent));
+  CHECK_FALSE(counts_as_request(it, Evidence::kClear));
+}
+
 }  // namespace
 }  // namespace shoal::task::in_flight_test

@@ -47,7 +47,10 @@ TEST_CASE("neither sidecars nor a slow old generation keep the new one out of ro
   t.started(2).ready(2).after(999ms);
   CHECK(t.take() == "unready");
   t.after(1ms);  // The pool has nobody else, or no sidecar answers.
+  CHECK(t.supervisor.drain_phase() == Drain::Phase::kInRotation);
+  t.all_drained();
   CHECK(t.take() == "signal 15");
+  CHECK_FALSE(t.has_note(Note::Kind::kDrainCutShort));
   t.after(999ms);
   CHECK(t.take() == "");
   t.after(1ms);
@@ -66,14 +69,31 @@ TEST_CASE("a new generation that is ready in time is not given up while the chan
   CHECK(t.supervisor.generation() == 2);
 }
 
-TEST_CASE("a request that takes long keeps the new one out of rotation for 5 s at most") {
+TEST_CASE("a request that takes long keeps the new one out of rotation for the drain's share, and its cut is noted") {
   Trace t = renewing();
-  t.started(2).ready(2).aside().after(4999ms);
+  t.started(2).ready(2).aside().after(20'999ms);
   CHECK(t.take() == "unready, withdraw");
   t.after(1ms);
   CHECK(t.take() == "signal 15");
+  CHECK(t.has_note(Note::Kind::kDrainCutShort));
   t.after(1s);
   CHECK(t.take() == "announce");
+}
+
+TEST_CASE("a task that stays in rotation waits for the old generation's requests too") {
+  Trace t = renewing();
+  t.started(2).ready(2).after(20'999ms);
+  CHECK(t.take() == "unready");
+  CHECK(t.supervisor.successor() == 2);
+  SUBCASE("until the share is over") {
+    CHECK(t.after(1ms).take() == "signal 15");
+    CHECK(t.has_note(Note::Kind::kDrainCutShort));
+  }
+  SUBCASE("until it is plain that they never pause") {
+    CHECK(t.verdict(Drain::Verdict::kStillBusy).take() == "signal 15");
+    CHECK(t.has_note(Note::Kind::kDrainCutShort));
+  }
+  SUBCASE("and withdraws when it is out of rotation after all") { CHECK(t.aside().take() == "withdraw"); }
 }
 
 TEST_CASE("what ends during the change") {
@@ -124,14 +144,24 @@ TEST_CASE("what ends during the change") {
     CHECK(withdrawn.supervisor.state() == State::kUnhealthy);
     Trace restarted = renewing();
     restarted.started(2).ready(2).leader_exited(3, 2).take();
-    restarted.replace().all_drained();
+    restarted.replace().gone(2).all_drained();
     CHECK(restarted.take() == "withdraw, signal 15");
   }
-  SUBCASE("the old one's health: it is replaced at once") {
+  SUBCASE("the old one's health: its requests are still waited for") {
     Trace t = renewing();
     t.started(2).ready(2).take();
-    t.unhealthy();
-    CHECK(t.take() == "signal 15");
+    CHECK(t.unhealthy().replace().take() == "");
+    CHECK(t.aside().all_drained().take() == "withdraw, signal 15");
+  }
+  SUBCASE("the new one, after the old one has recovered") {
+    Trace t = renewing();
+    t.unhealthy().started(2).ready(2).healthy().exited(3, 2);
+    CHECK(t.supervisor.is_serving());
+  }
+  SUBCASE("the new one, and then the old one: no timer of the change is left") {
+    Trace t = renewing({.restart = Restart::kAlways});
+    t.started(2).ready(2).leader_exited(3, 2).exited(3).after(30s);
+    CHECK_FALSE(t.has_note(Note::Kind::kUnexpected));
   }
 }
 
@@ -273,7 +303,8 @@ TEST_CASE("with restart = never the old generation's end is nothing, the present
 TEST_CASE("a new generation brings an unhealthy task back") {
   Trace t = serving();
   t.unhealthy().renew().started(2).ready(2);
-  CHECK(t.take() == "unready, spawn of 2, signal 15");
+  CHECK(t.take() == "unready, spawn of 2");
+  CHECK(t.aside().all_drained().take() == "withdraw, signal 15");
   t.exited(0).after(100ms);
   CHECK(t.take() == "announce");
   CHECK(t.supervisor.is_serving());

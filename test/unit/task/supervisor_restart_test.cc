@@ -247,26 +247,27 @@ TEST_CASE(
     t.started(2).ready(2);
     CHECK(t.take() == "announce");
   }
-  SUBCASE("after 5 s when it does not get empty") {
+  SUBCASE("after the drain's share when it does not get empty") {
     Trace t = serving();
-    t.replace().after(4999ms);
+    t.replace().after(19'999ms);
     CHECK(t.take() == "withdraw");
     t.after(1ms);
     CHECK(t.take() == "signal 15");
+    CHECK(t.has_note(Note::Kind::kDrainCutShort));
     t.after(24'999ms);
     CHECK(t.take() == "");
     t.after(1ms);
     CHECK(t.take() == "signal 9");
   }
-  SUBCASE("at once when it is empty already") {
+  SUBCASE("when the renewal that was to replace it has failed") {
     Trace t = serving();
-    t.renew().started(2).replace().all_drained().exited(1, 2);  // The renewal that was to replace it failed.
+    t.renew().started(2).replace().exited(1, 2).all_drained();
     CHECK(t.take() == "spawn of 2, withdraw, signal 9 of 2, signal 15");
   }
-  SUBCASE("at once when the drain of a renewal has just emptied it") {
+  SUBCASE("without another departure right after a renewal") {
     Trace t = serving();
     t.renew().started(2).ready(2).aside().all_drained().take();
-    t.replace();
+    t.replace().all_drained();
     CHECK(t.take() == "signal 15 of 2");
   }
   SUBCASE("when the last of the renewals that were to replace it has failed") {
@@ -295,7 +296,7 @@ TEST_CASE(
     t.replace();
     CHECK(t.take() == "withdraw");
     CHECK(t.supervisor.state() == State::kUnhealthy);
-    t.ready(2).exited(0).after(100ms);
+    t.ready(2).all_drained().exited(0).after(100ms);
     CHECK(t.take() == "signal 15, announce");
   }
 }

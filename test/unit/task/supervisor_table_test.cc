@@ -26,7 +26,7 @@ TEST_CASE("the whole table: where each event leads from each state") {
       {State::kStarting, "..LRK.", "...", "....", "PP", "...."},
       {State::kReady, "....K.", "...", "U.E.", "DP", "...."},
       {State::kUnhealthy, "....K.", "...", ".RE.", "DP", "...."},
-      {State::kChanging, "....R.", "R..", "R.R.", "DP", "RR.."},
+      {State::kChanging, "....R.", "R..", "....", "DP", "RR.."},
       {State::kEnding, "..B..B", "...", "....", "DP", "...."},
       {State::kBackingOff, "......", "...", "...S", "LL", "...."},
       {State::kDraining, "....K.", "...", "....", "PP", "PF.."},

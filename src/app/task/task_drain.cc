@@ -1,0 +1,125 @@
+#include "app/task/task_drain.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "reactor/worker_sockets.h"
+
+namespace shoal::app {
+
+using task::Drain;
+using task::Evidence;
+
+TaskDrain::TaskDrain(reactor::Loop& loop, Log& log, Announcements& announcements, const EtcdKeys& etcd,
+                     TaskServices& services, const WorkerProcesses& workers)
+    : loop_(loop),
+      log_(log),
+      announcements_(announcements),
+      etcd_(etcd),
+      services_(services),
+      workers_(workers),
+      timer_(loop, [this] { check_ports(); }) {}
+
+void TaskDrain::follow(const task::Supervisor& supervisor) {
+  drain_.set_phase(loop_.now(), supervisor.drain_phase());
+  update_block();
+  const bool is_draining = drain_.next_port_check() != kNever;
+  if (!std::exchange(is_draining_, is_draining) && is_draining) {
+    generation_ = supervisor.generation();
+    successor_ = workers_.processes_of(supervisor.successor());
+    criteria_ = {};
+    ports_.clear();
+    for (const ServiceSocket& socket : services_.sockets()) ports_.emplace_back(socket.bound().port);
+  }
+  if (is_draining && supervisor.successor() == 0) successor_.clear();
+}
+
+std::optional<Drain::Verdict> TaskDrain::poll() {
+  if (const auto confirmed = announcements_.take_drained()) drain_.on_sidecars_drained(*confirmed);
+  const announce::SidecarHistory& history = announcements_.history();
+  const bool are_all_lost = history.has_lost() && announcements_.sidecars_here() == 0;
+  const auto verdict = drain_.poll(loop_.now(), {.sidecars_aside = announcements_.is_aside() && !are_all_lost,
+                                                 .sidecar_silent = announcements_.in_flight().sidecars_silent > 0,
+                                                 .sidecar_lost = history.has_lost(),
+                                                 .sidecar_unsure = history.is_unsure(loop_.now()),
+                                                 .uses_etcd = etcd_.is_on(),
+                                                 .etcd_aside = etcd_.is_aside(),
+                                                 .etcd_left = etcd_.is_over()});
+  update_block();
+  timer_.at(drain_.next_port_check());
+  if (verdict == Drain::Verdict::kPortsIdle) {
+    log_.info("nobody is connected to the service port any more", {{"port", services_.first().bound().port}});
+  }
+  return verdict;
+}
+
+void TaskDrain::check_ports() {
+  const Instant now = loop_.now();
+  const Drain::Criteria before = std::exchange(criteria_, drain_.criteria(now));
+  Drain::Traffic traffic = count(criteria_);
+  if (criteria_.is_decisive && !traffic.has_long_request) {
+    for (WorkerRequests& port : ports_) {
+      if (port.is_in_doubt(now, block_)) traffic.requests = std::max<std::uint64_t>(traffic.requests, 1);
+    }
+  }
+  if (criteria_.from_live_sidecars == Evidence::kOpen && before.from_live_sidecars != Evidence::kOpen) {
+    log_.info("a sidecar cannot ask an old HAProxy process; the drain waits until all connections are closed",
+              {{"connections", traffic.requests}});
+  }
+  drain_.on_port_check(now, traffic);
+}
+
+Drain::Traffic TaskDrain::count(const Drain::Criteria& criteria) {
+  const reactor::WorkerSockets of_successor(successor_);
+  const auto evidence_of = [&](const reactor::TcpConnection& connection) -> std::optional<Evidence> {
+    if (of_successor.holds(connection.inode) == reactor::Holds::kYes) return std::nullopt;
+    return announcements_.history().covers(connection.peer) ? criteria.from_live_sidecars : criteria.from_others;
+  };
+  Drain::Traffic traffic;
+  for (WorkerRequests& port : ports_) port.count(loop_.now(), criteria.from_others, evidence_of, traffic);
+  return traffic;
+}
+
+std::uint64_t TaskDrain::on_cut_short() {
+  const announce::Announcer::InFlight reported = announcements_.in_flight();
+  Drain::Criteria criteria = criteria_;
+  // A HAProxy that still sends has connections without requests, and one whose sidecar is silent has counted nothing.
+  const bool is_uncounted = reported.sidecars_silent > 0 || announcements_.history().has_lost();
+  if (is_uncounted && criteria.from_live_sidecars != Evidence::kOpen) criteria = {Evidence::kLikely, Evidence::kLikely};
+  const std::uint64_t requests = std::max(reported.requests, count(criteria).requests);
+  ++drains_cut_;
+  requests_cut_ += requests;
+  return requests;
+}
+
+void TaskDrain::update_block() {
+  if (std::exchange(is_blocking_, drain_.blocks_connections()) == drain_.blocks_connections()) return;
+  if (!is_blocking_) return block_.clear();
+  for (const ServiceSocket& socket : services_.sockets()) {
+    const Field port{"port", socket.bound().port};
+    if (block(socket)) {
+      log_.info("a HAProxy cannot be told of the drain; new connections are dropped so that its check fails", {port});
+      continue;
+    }
+    drain_.on_block_failed();
+    log_.info(
+        "a HAProxy cannot be told of the drain, and new connections cannot be dropped; use worker.socket = pass, or "
+        "allow shoal to trace the worker (CAP_SYS_PTRACE)",
+        {port});
+  }
+}
+
+bool TaskDrain::block(const ServiceSocket& socket) {
+  if (socket.is_passed()) return block_.add(socket.listener());
+  std::size_t found = 0;
+  std::size_t blocked = 0;
+  for (const reactor::ListeningSocket& listener :
+       reactor::WorkerSockets(workers_.processes_of(generation_)).listeners(0)) {
+    if (listener.at.port != socket.bound().port) continue;
+    ++found;
+    blocked += block_.add(listener.pid, listener.descriptor) ? 1 : 0;
+  }
+  return found > 0 && blocked == found;
+}
+
+}  // namespace shoal::app

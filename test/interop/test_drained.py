@@ -1,0 +1,315 @@
+"""However a worker is stopped, no request is in flight then; or the log says how many were. The workers die at once
+on SIGTERM, and the requests are POSTs, which HAProxy does not repeat."""
+import contextlib
+import http.client
+import json
+import os
+import signal
+import socket
+import sys
+import threading
+import time
+
+import etcd
+from harness import HERE, POOL, PYTHON, HAProxy, check, free_port, is_running, merged, test, wait_until
+from reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
+
+H2 = {"haproxy": {"server_options": "proto h2 check inter 2s pool-max-conn -1 pool-purge-delay 1s"}}
+HEALTH = {"health": "http:/status", "health_interval": "100ms", "health_fall": 1}
+CUT = "drain cut short"
+
+
+def abrupt_task(scene, join, name, *words, more=None):
+    command = [PYTHON, os.path.join(HERE, "abrupt_worker.py"), name, scene.path(f"{name}.worker"), *words]
+    return scene.task(join, name, more=merged({"task": {"drain_timeout": None}, **(more or {})},
+                                              {"worker": {"command": command}}))
+
+
+class Client(threading.Thread):
+    """POSTs on one connection: a request for each number of milliseconds in `times`."""
+
+    def __init__(self, port, times, query="", pool=POOL, pause=0.0):
+        super().__init__(daemon=True)
+        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=40)
+        self.times, self.query, self.pool, self.pause = times, query, pool, pause
+        self.failures, self.workers, self.stopped = [], [], False
+        sys.audit("shoal.request")  # verdict.py
+        self.start()
+
+    def run(self):
+        with contextlib.closing(self.connection):
+            for ms in self.times:
+                try:
+                    self.connection.request("POST", f"/?ms={ms}{self.query}", b"x", {"Host": self.pool})
+                    answer = self.connection.getresponse()
+                    answer.read()
+                    self.workers.append(answer.getheader("x-worker"))
+                    self.failures += [answer.status] if answer.status != 200 else []
+                except (OSError, http.client.HTTPException) as error:
+                    self.failures.append(repr(error))
+                    self.connection.close()
+                if self.stopped:
+                    return
+                time.sleep(self.pause)
+
+
+def requests_at(task, ms):
+    return [line for line in task.worker.lines("request") if line["ms"] == ms]
+
+
+def long_requests(haproxy, task, ms, count=1, **options):
+    """Sends requests until the task has `count` of them."""
+    clients = []
+    while len(requests_at(task, ms)) < count:
+        check(len(clients) < 20, f"{task.name} gets no requests")
+        before = haproxy.sessions(options.get("pool", POOL))
+        clients.append(Client(haproxy.http_port, [ms], **options))
+        wait_until(lambda n=before: haproxy.sessions(options.get("pool", POOL)) > n, 10, "the request in HAProxy")
+        time.sleep(0.1)
+    return clients
+
+
+def check_all_answered(clients, task):
+    for client in clients:
+        client.stopped = True
+    for client in clients:
+        client.join(45)
+    failures = [failure for client in clients for failure in client.failures]
+    check(not failures and not any(client.is_alive() for client in clients), f"requests failed: {failures}")
+    check(not task.log.find(CUT), "the drain's time ran out")
+
+
+def stop_without_loss(task, clients):
+    check(task.stop(45) == 0, "not 0")
+    check_all_answered(clients, task)
+
+
+def drained_after_ms(task):
+    return json.loads(task.log.find('"event":"drained"'))["elapsed_ms"]
+
+
+def first_worker(task):
+    return task.worker.lines("start")[0]["pid"]
+
+
+def wait_replaced(task):
+    wait_until(lambda: not is_running(first_worker(task)), 40, "the end of the first worker")
+
+
+def make_sick(task):
+    with open(f"{task.worker.log.path}.{first_worker(task)}.sick", "w", encoding="ascii"):
+        pass
+
+
+# --- an old HAProxy process that no sidecar can ask
+
+
+def stop_after_reload_and_restart(scene, way, *words, more=None, query="", name="proxy"):
+    haproxy = ReloadedHAProxy(scene, way).start()
+    sidecar = scene.sidecar(haproxy, more=more)
+    _, go = (abrupt_task(scene, sidecar, name, *words) for name in ("stay", "go"))
+    haproxy.wait_in_rotation("stay", "go")
+    go.log.wait_for('"event":"accepted"', 15)
+    clients = long_requests(haproxy, go, 7000, query=query)
+    haproxy.reload()
+    sidecar.kill()
+    scene.sidecar(haproxy, name=name, more=merged({"gossip": {"bind": sidecar.gossip}}, more))
+    haproxy.wait_in_rotation("stay", "go")
+    stop_without_loss(go, clients)
+
+
+@test(seconds=60)
+def test_a_request_in_an_old_process_is_waited_for_after_a_restart_of_the_sidecar(scene):
+    stop_after_reload_and_restart(scene, BY_MASTER[0])
+
+
+@test(seconds=60)
+def test_an_answer_that_pauses_in_an_old_process_is_waited_for_after_a_restart_of_the_sidecar(scene):
+    stop_after_reload_and_restart(scene, BY_HAND[0], query="&early")
+
+
+@test(seconds=60)
+def test_an_http2_request_in_an_old_process_is_waited_for_after_a_restart_of_the_sidecar(scene):
+    stop_after_reload_and_restart(scene, BY_MASTER[0], "h2", more=H2)
+
+
+# --- a HAProxy whose sidecar is gone
+
+
+def stop_with_a_lost_sidecar(scene, lose, more=None, stop=stop_without_loss):
+    """Requests keep coming through the HAProxy that nobody steers, on connections that it keeps."""
+    haproxies = [scene.haproxy(name=name) for name in ("one", "two")]
+    live = scene.sidecar(haproxies[0], name="live")
+    lost = scene.sidecar(haproxies[1], name="lost", more={"gossip": {"join": [live.gossip]}})
+    _, go = (abrupt_task(scene, [live.gossip, lost.gossip], name, more=more) for name in ("stay", "go"))
+    for haproxy in haproxies:
+        haproxy.wait_in_rotation("stay", "go")
+    lose(lost, go)
+    clients = [Client(haproxies[1].http_port, [700 + 100 * i] * 60) for i in range(6)]
+    clients += [Client(haproxies[1].http_port, [5] * 2000, pause=0.02)]
+    wait_until(lambda: len(go.worker.lines("request")) > 10, 15, "requests at the task")
+    stop(go, clients)
+
+
+def kill(sidecar, task):
+    sidecar.kill()
+    task.wait_status(sidecar.name, "failed", 30)
+
+
+def let_leave(sidecar, task):
+    for _ in range(2):  # The second one: although HAProxy lives.
+        sidecar.signal(signal.SIGTERM)
+        sidecar.log.wait_for('"event":"stop', 10)
+    wait_until(lambda: task.status_of(sidecar.name) in ("left", "failed"), 30, "the sidecar's leave", every=0.1)
+
+
+@test(seconds=90)
+def test_a_haproxy_whose_sidecar_is_dead_loses_no_request_in_a_stop(scene):
+    stop_with_a_lost_sidecar(scene, kill)
+
+
+@test(seconds=90)
+def test_a_haproxy_whose_sidecar_has_left_loses_no_request_of_a_worker_that_binds_its_port(scene):
+    stop_with_a_lost_sidecar(scene, let_leave, more={"worker": {"socket": "reserve"}})
+
+
+@test(seconds=90)
+def test_a_haproxy_whose_sidecar_has_left_loses_no_request_in_a_renewal(scene):
+    def renew(task, clients):
+        task.signal(signal.SIGHUP)
+        wait_replaced(task)
+        new = task.worker.lines("start")[1]["pid"]
+        wait_until(lambda: any(r["pid"] == new for r in task.worker.lines("request")), 20, "requests at the new worker")
+        check_all_answered(clients, task)
+    stop_with_a_lost_sidecar(scene, let_leave, stop=renew)
+
+
+# --- etcd, whose readers confirm nothing
+
+
+@test(seconds=60)
+def test_a_long_http2_request_behind_short_ones_is_waited_for_with_etcd_alone(scene):
+    cluster = etcd.Cluster(scene)
+    haproxy = HAProxy(scene)
+    with open(haproxy.config, "r+", encoding="utf-8") as f:  # So that all requests share one connection.
+        text = f.read().replace("http-reuse safe  ", "http-reuse always")
+        f.seek(0)
+        f.write(text)
+    scene.sidecar(haproxy.add_global("nbthread 1").start(), more=merged(cluster.settings(), H2))
+    _, go = (abrupt_task(scene, [], name, "h2", more=cluster.settings()) for name in ("stay", "go"))
+    wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 2, 20, "both in rotation")
+    clients = long_requests(haproxy, go, 6000) + [Client(haproxy.http_port, [20] * 1000)]
+    wait_until(lambda: len(requests_at(go, 20)) > 3, 10, "short requests at the task")
+    stop_without_loss(go, clients)
+
+
+# --- restart and renewal
+
+
+def with_long_request(scene, names, more=None, ms=7000):
+    haproxy = scene.haproxy()
+    sidecar = scene.sidecar(haproxy)
+    tasks = [abrupt_task(scene, sidecar, name, more=more) for name in names]
+    haproxy.wait_in_rotation(*names)
+    return tasks[0], long_requests(haproxy, tasks[0], ms), haproxy
+
+
+def renew_without_loss(task, clients):
+    task.signal(signal.SIGHUP)
+    wait_replaced(task)
+    check_all_answered(clients, task)
+
+
+@test(seconds=60)
+def test_a_renewal_waits_for_a_long_request(scene):
+    task, clients, haproxy = with_long_request(scene, ["go", "stay"])
+    renew_without_loss(task, clients)
+    haproxy.wait_in_rotation("go")
+
+
+@test(seconds=60)
+def test_a_renewal_of_the_only_task_waits_for_a_long_request_in_rotation(scene):
+    task, clients, haproxy = with_long_request(scene, ["alone"], ms=5000)
+    task.signal(signal.SIGHUP)
+    wait_until(lambda: len(task.worker.lines("start")) == 2, 15, "the new generation")
+    time.sleep(1.5)  # It has tried to step aside.
+    check(haproxy.in_rotation("alone"), "the backend is empty")
+    wait_replaced(task)
+    check_all_answered(clients, task)
+
+
+@test(seconds=60)
+def test_a_renewal_of_an_unhealthy_worker_waits_for_a_long_request(scene):
+    task, clients, haproxy = with_long_request(scene, ["go", "stay"], {"worker": HEALTH}, ms=4000)
+    make_sick(task)
+    haproxy.wait_out_of_rotation("go")
+    renew_without_loss(task, clients)
+    haproxy.wait_in_rotation("go")
+
+
+@test(seconds=60)
+def test_a_restart_of_an_unhealthy_worker_waits_for_a_long_request(scene):
+    more = {"worker": {**HEALTH, "health_action": "restart"}}
+    task, clients, haproxy = with_long_request(scene, ["go", "stay"], more)
+    make_sick(task)
+    wait_replaced(task)
+    check_all_answered(clients, task)
+    haproxy.wait_in_rotation("go")
+
+
+@test(seconds=60)
+def test_a_renewal_whose_time_runs_out_warns_and_counts_what_it_cuts(scene):
+    port = free_port()
+    more = {"task": {"drain_timeout": "3s"}, "http": {"bind": f"127.0.0.1:{port}"}}
+    task, clients, _ = with_long_request(scene, ["alone"], more, ms=30000)
+    task.signal(signal.SIGHUP)
+    line = json.loads(task.log.wait_for(CUT, 20))
+    check(line["level"] == "warn" and line["in_flight"] == 1, f"{line}")
+    clients[0].join(10)
+    check(clients[0].failures == [502], f"{clients[0].failures}")
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=10)) as connection:
+        connection.request("GET", "/metrics")
+        metrics = connection.getresponse().read().decode().splitlines()
+    for name in ("shoal_task_drains_cut_total", "shoal_task_requests_cut_total"):
+        check(f"{name} 1" in metrics, f"{name} is not 1")
+
+
+# --- the task's own view
+
+
+@test(seconds=60)
+def test_a_request_that_no_sidecar_counts_is_waited_for_at_every_service(scene):
+    haproxy = scene.haproxy(pools=(POOL, "other"))
+    services = [{"name": name, "backend": name, "listen": "127.0.0.1:0"} for name in (POOL, "other")]
+    sidecar = scene.sidecar(haproxy)
+    task = abrupt_task(scene, sidecar, "go", more={"task": {"backend": None, "listen": None, "service": services}})
+    haproxy.wait_in_rotation("go", pool="other")
+    client = Client(task.worker.first("start")["ports"][1], [3000])
+    task.worker.wait_for("request")
+    stop_without_loss(task, [client])
+
+
+def stop_with_idle_connections(scene, *words, more=None):
+    haproxy = scene.haproxy()
+    sidecar = scene.sidecar(haproxy, more=more)
+    _, go = (abrupt_task(scene, sidecar, name, *words) for name in ("stay", "go"))
+    haproxy.wait_in_rotation("stay", "go")
+    go.log.wait_for('"event":"accepted"', 15)
+    sidecar.kill()  # Without a reload, its successor knows all.
+    sidecar.start()
+    clients = [Client(haproxy.http_port, [5] * 5000, pause=0.005) for _ in range(4)]
+    wait_until(lambda: len(go.worker.lines("request")) > 50, 20, "requests at the task")
+    wait_until(lambda: "serving" in sidecar.command("servers") and sidecar.status_of("go") == "alive", 20, "the task")
+    with socket.create_connection(("127.0.0.1", go.worker.first("start")["ports"][0]), 10):  # As a check does.
+        stop_without_loss(go, clients)
+    scene.say(f"drained after {drained_after_ms(go)} ms")
+
+
+@test(seconds=60)
+def test_idle_connections_do_not_hold_up_a_stop(scene):
+    stop_with_idle_connections(scene)
+
+
+@test(seconds=60)
+def test_idle_http2_connections_do_not_hold_up_a_stop(scene):
+    stop_with_idle_connections(scene, "h2", more=H2)
