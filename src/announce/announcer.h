@@ -93,6 +93,11 @@ class Announcer final {
   void on_send_failed(Instant now, std::uint64_t token, AnnouncerOutbox& out);
   /// Always answered, with the present statement; before there is one with port 0 and "unready".
   void on_solicit(Instant now, std::uint64_t query_ref, std::string_view from, Bytes payload, AnnouncerOutbox& out);
+  /// What those answers say besides: see Announcement.
+  void describe_task(std::uint16_t bound_port, std::uint16_t backends) {
+    what_.bound_port = bound_port;
+    what_.backends = backends;
+  }
   /// The task has answered a solicit of this sidecar: what that means for the statement of this announcer.
   void on_solicit_answered(Instant now, std::string_view from, AnnouncerOutbox& out);
   void on_deadline(Instant now, AnnouncerOutbox& out);

@@ -42,6 +42,10 @@ class AnnouncerSet {
   // Inputs, as those of Announcer. `version` is the sidecar's tag `shoal`; 0 for another program.
   [[nodiscard]] Effects on_sidecar(Instant now, std::string_view name, const Endpoint& gossip, MemberStatus status,
                                    std::uint32_t version);
+  /// The port of the first service, so that sidecars know of it before the worker is ready.
+  void set_bound_port(std::uint16_t port) {
+    backends_[0].announcer->describe_task(port, static_cast<std::uint16_t>(backends_.size()));
+  }
   [[nodiscard]] Effects on_solicit(Instant now, std::uint64_t query_ref, std::string_view from, Bytes payload);
   [[nodiscard]] Effects on_response(Instant now, std::uint64_t token, std::string_view from, Bytes payload);
   [[nodiscard]] Effects on_send_failed(Instant now, std::uint64_t token);

@@ -154,6 +154,8 @@ Bytes encode(const Announcement& message, MutableBytes memory) {
   raw.seq = message.generation.seq;
   raw.nonce = message.nonce;
   raw.further = message.further;
+  raw.bound_port = message.bound_port;
+  raw.backends = message.backends;
   return encode(memory, shoal_v1_AnnounceRequest_fields, raw);
 }
 
@@ -164,6 +166,7 @@ std::optional<Announcement> decode_announcement(Bytes payload) {
   }
   if (!decode(payload, shoal_v1_AnnounceRequest_fields, raw)) return std::nullopt;
   if (raw.port > kPortMax || raw.weight > kWeightMax) return std::nullopt;
+  if (raw.bound_port > kPortMax || raw.backends > UINT16_MAX) return std::nullopt;
   Announcement out;
   out.port = static_cast<std::uint16_t>(raw.port);
   if (!read_pool(raw.backend, out.pool)) return std::nullopt;
@@ -172,6 +175,8 @@ std::optional<Announcement> decode_announcement(Bytes payload) {
   out.generation = {raw.start_id, raw.seq};
   out.nonce = raw.nonce;
   out.further = raw.further;
+  out.bound_port = static_cast<std::uint16_t>(raw.bound_port);
+  out.backends = static_cast<std::uint16_t>(raw.backends);
   return out;
 }
 

@@ -44,6 +44,9 @@ struct Announcement {
   Generation generation;
   std::uint64_t nonce = 0;  // Only in the answer to a solicit.
   bool further = false;     // Of a backend beside the task's first one. There is one for each `pool`.
+  // These count only in the answer to a solicit; 0 = not said.
+  std::uint16_t bound_port = 0;  // The port that the task will announce, if `port` is still 0.
+  std::uint16_t backends = 0;    // How many it joins.
 };
 
 struct Departure {

@@ -13,12 +13,13 @@ bool KeyTable::has_place(std::size_t more_keys, std::size_t more_bytes) const {
   return size_ + more_keys <= limits_.keys_max && bytes_ + more_bytes <= limits_.bytes_max;
 }
 
-void KeyTable::put(std::string_view name, std::string_view value, bool created) {
+void KeyTable::put(std::string_view name, std::string_view value, bool created, bool has_lease) {
   Key* key = find(name);
   const bool too_long = value.size() > limits_.value_bytes_max;
   const std::size_t bytes = too_long ? 0 : value.size();
   if (key != nullptr) {
     const std::size_t before = key->value.size();
+    key->has_lease = has_lease;
     return set(*key, value, too_long || (bytes > before && !has_place(0, bytes - before)));
   }
   if (name.size() > kNameBytesMax || !has_place(1, name.size() + bytes)) {
@@ -26,7 +27,9 @@ void KeyTable::put(std::string_view name, std::string_view value, bool created) 
     return;
   }
   if (!created && left_out_ > 0) --left_out_;
-  set(add(name), value, too_long);
+  key = &add(name);
+  key->has_lease = has_lease;
+  set(*key, value, too_long);
 }
 
 void KeyTable::remove(std::string_view name) {
@@ -86,7 +89,7 @@ void KeyTable::begin_reading() {
   seen_ = new_keys_ = new_bytes_ = 0;
 }
 
-void KeyTable::read(std::string_view name, std::string_view value) {
+void KeyTable::read(std::string_view name, std::string_view value, bool has_lease) {
   Key* const key = find(name);
   bool too_long = value.size() > limits_.value_bytes_max;
   std::size_t bytes = too_long ? 0 : value.size();
@@ -102,7 +105,7 @@ void KeyTable::read(std::string_view name, std::string_view value) {
     ++new_keys_;
   }
   new_bytes_ += bytes;
-  news_.push_back({std::string(name), too_long ? std::string() : std::string(value), too_long});
+  news_.push_back({std::string(name), too_long ? std::string() : std::string(value), too_long, has_lease});
 }
 
 bool KeyTable::has_read_enough() const { return seen_ == size_ && size_ + new_keys_ >= limits_.keys_max; }
@@ -112,6 +115,7 @@ void KeyTable::end_reading(std::size_t total) {
     Key* const known = find(news.name);
     Key& key = known != nullptr ? *known : add(news.name);
     key.reading = reading_;
+    key.has_lease = news.has_lease;
     set(key, news.value, news.too_long);
   }
   news_ = {};

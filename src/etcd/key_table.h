@@ -31,6 +31,7 @@ class KeyTable {
     std::string value;
     bool too_long = false;
     bool removed = false;
+    bool has_lease = false;
     // The table's own.
     bool is_queued = false;
     bool was_told = false;
@@ -40,12 +41,12 @@ class KeyTable {
   KeyTable(const Limits& limits, std::uint64_t seed) : limits_(limits), index_(0, Hash{seed}) {}
 
   /// The store has this now. `created`: it had no such key before.
-  void put(std::string_view name, std::string_view value, bool created);
+  void put(std::string_view name, std::string_view value, bool created, bool has_lease = false);
   void remove(std::string_view name);
 
   // A whole reading: changes nothing until its end. No `put` and no `remove` between begin and end.
   void begin_reading();
-  void read(std::string_view name, std::string_view value);
+  void read(std::string_view name, std::string_view value, bool has_lease = false);
   /// All that are known have been seen and no other one finds a place: the rest need not be read.
   [[nodiscard]] bool has_read_enough() const;
   /// The store has `total` keys. Those that the reading did not meet are removed.
@@ -70,6 +71,7 @@ class KeyTable {
     std::string name;
     std::string value;
     bool too_long = false;
+    bool has_lease = false;
   };
 
   [[nodiscard]] Key* find(std::string_view name);

@@ -42,6 +42,7 @@ class Watcher final : private CallHandler {
     std::string_view value;
     bool removed = false;   // `value` is empty then.
     bool too_long = false;  // And here.
+    bool has_lease = false;
   };
   /// What has changed since it was last asked, each key once and as it is now; false when there is nothing more. After
   /// a gap in the history too: only what differs. Nothing before `has_read` or `has_old_copy`.

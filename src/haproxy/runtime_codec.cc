@@ -41,6 +41,10 @@ void read_check_columns(const std::array<std::string_view, kStateColumnsRead>& c
   row.checks_elsewhere = port != 0 && port != row.address.port;
   if (status == kLayer4Ok) row.check_kind = CheckKind::kConnect;
   if (status >= kFirstOfLayer7) row.check_kind = CheckKind::kApplication;
+  // Errors of real requests, a socket error, a timeout or error of layer 4; the failure of an external program.
+  constexpr std::uint32_t kFirstResult = 4, kUnreachable = 1U << 4 | 1U << 5 | 1U << 7 | 1U << 8 | 1U << 18 | 1U << 19;
+  if (status >= kFirstResult && status < 32)
+    row.check_reach = (kUnreachable >> status & 1U) != 0 ? CheckReach::kUnreachable : CheckReach::kConnected;
 }
 
 void put_server(ByteWriter& out, const Command& command) {
@@ -146,6 +150,7 @@ void put_command(ByteWriter& out, const Command& command) {
     case CommandKind::kShowTlsFiles: out.put("show ssl "); return out.put(word_of(command.files));
     case CommandKind::kAddServer: return put_add(out, command);
     case CommandKind::kEnableHealth: out.put("enable health "); return put_server(out, command);
+    case CommandKind::kDisableHealth: out.put("disable health "); return put_server(out, command);
     case CommandKind::kEnableServer: out.put("enable server "); return put_server(out, command);
     case CommandKind::kEnableCookies:
       if (command.backend.empty()) return out.fail();
@@ -417,6 +422,7 @@ Outcome judge(CommandKind kind, std::string_view reply) {
     case CommandKind::kDelServer: return has_line(text, "Server deleted.") ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kSetAddress: return is_address_taken(text) ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kEnableHealth:
+    case CommandKind::kDisableHealth:
     case CommandKind::kEnableServer:
     case CommandKind::kEnableCookies:
     case CommandKind::kSetCookieKey:
@@ -567,6 +573,12 @@ std::optional<Counters> parse_counters(std::string_view reply, std::string_view 
                   parse_number((*value)[4], out.used) && parse_number((*value)[5], out.idle);
   if (!ok) return std::nullopt;
   return out;
+}
+
+bool was_down_by_check(std::string_view reply, std::string_view backend, std::string_view server) {
+  // Maintenance counts as `chkdown` too.
+  const auto value = find_row<4>(reply, {"# pxname", "svname", "chkfail", "chkdown"}, backend, server);
+  return value && number_or_zero((*value)[2]) > 0 && number_or_zero((*value)[3]) > 0;
 }
 
 }  // namespace shoal::haproxy

@@ -101,6 +101,7 @@ enum class CommandKind : std::uint8_t {
   // crashes; not with one that has had a weight before.
   kAddServer,
   kEnableHealth,
+  kDisableHealth,
   kEnableServer,
   kEnableCookies,  // Of `backend`: its servers without a cookie get the one of `cookie ... dynamic`, if it has that.
   kSetCookieKey,   // Of `backend`, for `cookie` without `dynamic`: kEnableCookies then gives its servers one too.
@@ -186,6 +187,9 @@ enum class CheckKind : std::uint8_t {
   kApplication,  // It speaks the application's protocol, or runs a program.
 };
 
+/// Whether a server's last health check got a connection, whatever was said on it.
+enum class CheckReach : std::uint8_t { kUnknown, kConnected, kUnreachable };
+
 /// A server's row of `show servers state`; views into the reply.
 struct ServerRow {
   std::string_view backend;
@@ -202,6 +206,7 @@ struct ServerRow {
   bool has_passed_check = false;    // The last one.
   bool checks_elsewhere = false;    // At another port than the server's.
   CheckKind check_kind = CheckKind::kUnknown;
+  CheckReach check_reach = CheckReach::kUnknown;
 };
 
 /// `disabled` in the configuration: the bit stays when the server has been enabled, and says nothing any more then.
@@ -292,5 +297,8 @@ struct Counters {
 /// for `server` (ids are reused: the name decides) or a column is missing.
 [[nodiscard]] std::optional<Counters> parse_counters(std::string_view reply, std::string_view backend,
                                                      std::string_view server);
+
+/// By its row of `show stat`, failed checks have taken the server down at some time.
+[[nodiscard]] bool was_down_by_check(std::string_view reply, std::string_view backend, std::string_view server);
 
 }  // namespace shoal::haproxy

@@ -82,7 +82,11 @@ void Core::on_cluster_ready(Instant now, Outbox& out) {
 
 void Core::remember(Instant now, const LastServer& server, Outbox& out) {
   begin_input(now, out);
-  if (registry_.remember(now, server) != Registry::kNone) has_remembered_ = true;
+  const std::uint32_t index = registry_.remember(now, server);
+  if (index != Registry::kNone) {
+    has_remembered_ = true;
+    probe_gossip_address(index);
+  }
   pump(now, out);
 }
 
@@ -102,7 +106,8 @@ void Core::take_changed_facts(Instant now) {
   if (shared_.changes.backends) {
     shared_.changes.backends = false;
     for (std::uint32_t i = 0; i < registry_.size(); ++i) {
-      if (registry_[i].used && registry_[i].announcement.exists()) registry_.set_servable(i, is_servable(registry_[i]));
+      if (registry_[i].used && registry_[i].announcement.exists())
+        registry_.set_servable(now, i, is_servable(registry_[i]));
     }
   }
   std::uint32_t index = 0;
@@ -120,10 +125,12 @@ void Core::fact_changed(Instant now, std::uint32_t index) {
   if (needs_probe(goal)) ask_place(now, index);
   if (record.membership.status() == MemberStatus::kReaped && record.membership.is_known())
     facts_at_ = earlier(facts_at_, now + 1ms);
-  if (record.announcement.exists()) registry_.set_servable(index, is_servable(record));
+  if (record.announcement.exists()) registry_.set_servable(now, index, is_servable(record));
   const bool left_a_server = std::exchange(record.server_changed, false);
-  if (!record.announcement.exists() || record.name_taken) return;
-  for (HaproxyInstance& proxy : proxies_) proxy.on_task_changed(now, index, goal, left_a_server);
+  for (HaproxyInstance& proxy : proxies_) {
+    if (record.has_server()) proxy.on_task_changed(now, index, goal, left_a_server);
+    proxy.identity().on_task_changed(now, record);
+  }
 }
 
 /// False only when it is sure that no HAProxy will take it as it is.
@@ -149,7 +156,7 @@ bool Core::is_kept(const TaskRecord& record) const {
 }
 
 bool Core::is_for_last_pool(const TaskRecord& record) const {
-  if (!record.announcement.exists()) return false;
+  if (!record.announcement.exists() || record.needs_confirmation()) return false;
   const Goal goal = wanted(record, options_.policy, shared_.now).goal;
   if (wants_rotation(goal)) return true;
   return record.announcement->state == announce::TaskState::kReady && is_kept(record);

@@ -154,6 +154,8 @@ class Core final {
   [[nodiscard]] std::span<const Stranger> strangers() const { return shared_.strangers.all(); }
   [[nodiscard]] const Registry& registry() const { return registry_; }
   [[nodiscard]] Registry& registry() { return registry_; }  // What is put there is acted upon with the next input.
+  /// Of the last input.
+  [[nodiscard]] Instant now() const { return shared_.now; }
   [[nodiscard]] const Counts& counts() const { return shared_.changes.counts; }
   [[nodiscard]] const Times& times() const { return shared_.changes.times; }
   /// The change that took the record's server out of rotation, in words.
@@ -178,6 +180,7 @@ class Core final {
   void tell_announced(TaskRecord& record, Outbox& out);
 
   // core_connects.cc
+  void probe_gossip_address(std::uint32_t index);
   void ask_place(Instant now, std::uint32_t index);
   [[nodiscard]] bool waits(const Connect& connect, Connects::Asker asker) const;
   void begin_connects(Instant now, Outbox& out);

@@ -6,7 +6,8 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kSoon = 10ms;  // Never at once.
+constexpr Duration kSoon = 10ms;               // Never at once.
+constexpr std::uint32_t kOfGossipAddress = 1;  // As Asker::proxy of a connect before a server comes.
 
 }  // namespace
 
@@ -22,8 +23,20 @@ void Core::ask_place(Instant now, std::uint32_t index) {
   if (reach.has_failed()) facts_at_ = earlier(facts_at_, std::max(reach.retry_at(), now + kSoon));
 }
 
+/// A task from the state file has to confirm its server, unless its gossip address is silent. That a firewall keeps
+/// gossip out is no reason to keep the server out; that the address refuses, or somebody there does not answer, is one.
+void Core::probe_gossip_address(std::uint32_t index) {
+  const TaskRecord& record = registry_[index];
+  if (!record.is_unproven || record.is_further() ||
+      objection(record.peer.endpoint.addr, options_.policy.allow_loopback) != Objection::kNone)
+    return;
+  if (shared_.connects.ask(Connect::Before::kComing, {index, kOfGossipAddress}, record.peer.endpoint) == 0)
+    registry_.on_gossip_silent(index);
+}
+
 bool Core::waits(const Connect& connect, Connects::Asker asker) const {
   if (connect.before == Connect::Before::kLeaving) return proxies_[asker.proxy].floor().waits_for(asker.row, connect);
+  if (asker.proxy == kOfGossipAddress) return registry_[asker.row].is_unproven;
   return registry_[asker.row].reachability.waits_for(connect.id);
 }
 
@@ -46,10 +59,17 @@ void Core::take_result(Instant now, const Connects::Question& asked, ConnectResu
   for (const Connects::Asker asker : asked.askers) {
     if (!waits(asked.connect, asker)) continue;
     if (asked.connect.before == Connect::Before::kLeaving) {
-      proxies_[asker.proxy].floor().on_probe_result(now, asker.row, asked.connect, result);
+      proxies_[asker.proxy].on_probe_result(now, asker.row, asked.connect, result);
+      continue;
+    }
+    if (asker.proxy == kOfGossipAddress) {
+      if (result == ConnectResult::kTimedOut || result == ConnectResult::kUnreachable)
+        registry_.on_gossip_silent(asker.row);
       continue;
     }
     TaskRecord& record = registry_[asker.row];
+    // What accepts after a failure may be somebody else.
+    if (result == ConnectResult::kConnected && record.reachability.failures() > 0) registry_.doubt(now, asker.row);
     record.reachability.on_result(now, result, rng_);
     fact_changed(now, asker.row);
     if (result != ConnectResult::kConnected) tell_unreachable(record, out);

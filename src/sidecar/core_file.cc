@@ -22,7 +22,7 @@ InFile Core::in_file(const TaskRecord& record) const {
     stands = stands || server->floor.is_kept() || (!server->floor.is_asked() && server->observed().in_rotation());
   }
   if (goal.goal == Goal::kNone) return InFile::kAsItWas;
-  if (goal.goal == Goal::kUnverified) return stands ? InFile::kYes : InFile::kAsItWas;
+  if (goal.goal == Goal::kUnverified) return stands ? InFile::kYes : is_let_go ? InFile::kNo : InFile::kAsItWas;
   if (goal.ask == Ask::kNothing) return InFile::kNo;
   if (stands) return InFile::kYes;
   return is_let_go ? InFile::kNo : InFile::kSilent;

@@ -12,6 +12,7 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   const std::uint32_t index = registry_.on_member(now, node, said.value.place.addr, said.status);
   if (index != Registry::kNone) registry_[index].doubted_until = said.doubted_until;
   if (index == Registry::kNone || said.status != MemberStatus::kAlive) return pump(now, out);
+  registry_[index].owner = said.value.owner;
   if (said.value.draining) {
     announce::Departure word;
     word.port = said.value.place.port;

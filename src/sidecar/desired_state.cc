@@ -18,7 +18,8 @@ Wanted out(Goal goal, Ask ask = Ask::kNothing) {
 
 Wanted in_rotation(const TaskRecord& record, const Policy& policy) {
   Wanted result;
-  const bool reached = record.reachability.is_reached() || !policy.verify;
+  const bool reached =
+      (record.reachability.is_reached() || !policy.verify) && !record.needs_confirmation() && !record.is_unproven;
   result.goal = reached ? Goal::kInRotation : Goal::kUnverified;
   result.weight = record.announcement->weight;
   return result;
@@ -53,6 +54,7 @@ Wanted of_one_that_is_back(const TaskRecord& record, Instant now) {
 
 Wanted of_a_member_that_is_there(const TaskRecord& record, const Policy& policy, Instant now) {
   if (record.shadowed || record.wish == announce::Wish::kMaint) return out(Goal::kOut);
+  if (now < record.suspended_until) return {.goal = Goal::kOut, .changes_at = record.suspended_until};
   if (record.announcement.is_outdated())
     return record.wish == announce::Wish::kNone ? of_one_that_is_back(record, now) : out(Goal::kOut);
   switch (record.announcement->state) {

@@ -13,6 +13,7 @@
 //   another alive task announced the place later  in maintenance, kept
 //   an operator wants it drained, or out          in HAProxy's drain; in maintenance; kept
 //
+// While a task has to confirm its endpoint (identity.h), nothing is added for it or brought back.
 // "Not below the floor": `ask` says what has to be asked before it leaves rotation, and floor.h what the answers mean.
 #pragma once
 
@@ -67,6 +68,7 @@ struct Wanted {
   Ask ask = Ask::kNothing;      // With kOut and kAbsent: before it leaves rotation.
   std::uint16_t weight = 0;     // 1-256 for kInRotation and kUnverified.
   bool is_verified = false;     // With kDrain: its endpoint has answered, so a server may be added for it.
+  bool is_unconfirmed = false;  // Its endpoint has lapsed (identity.h): the floor does not hold it.
   Instant changes_at = kNever;  // When the answer changes by time alone.
 };
 

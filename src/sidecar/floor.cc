@@ -8,6 +8,7 @@ void PlaceAnswer::take(Instant now, ConnectResult said) {
   const bool silent = said == ConnectResult::kTimedOut || said == ConnectResult::kUnreachable;
   if (!silent) silent_since = kNever;
   if (silent && silent_since == kNever) silent_since = now;
+  silences = silent ? silences + 1 : 0;
   connect = 0;
   answered = true;
   result = said;

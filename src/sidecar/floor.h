@@ -12,6 +12,7 @@
 // Enough is `haproxy.removal_floor` of the pool, and never less than one server. The pool is what is wanted in
 // rotation, and what has left or is held for these reasons without having been refused, so that it does not shrink
 // while its members fail one after the other. Who departed or left is not asked about.
+// A server whose endpoint has lapsed is not held (identity.h).
 #pragma once
 
 #include <cstdint>
@@ -25,6 +26,8 @@ inline constexpr Duration kAskAgainHeld = 5s;
 inline constexpr Duration kAskAgainOut = 10s;       // While it is in maintenance: one that answers is not deleted.
 inline constexpr Duration kSilentMost = 5min;       // Of time-outs, until a server leaves below the floor.
 inline constexpr Duration kAnswerIsFreshFor = 15s;  // What was seen before says nothing of now.
+
+inline constexpr std::uint32_t kSilencesForLapse = 3;  // Time-outs in a row that are more than lost packets.
 
 /// What has to be asked before a server leaves rotation.
 enum class Ask : std::uint8_t {
@@ -40,6 +43,7 @@ struct PlaceAnswer {
   ConnectResult result = ConnectResult::kConnected;
   Instant at;                     // Of the last result.
   Instant silent_since = kNever;  // The first of the time-outs without another result between them.
+  std::uint32_t silences = 0;     // How many those are.
 
   void take(Instant now, ConnectResult said);
   [[nodiscard]] bool is_fresh(Instant now) const { return answered && now - at <= kAnswerIsFreshFor; }

@@ -41,6 +41,7 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       slots_(shared.goal_inputs(), table_, drains_, schedule_),
       backends_(options_, options_.sockets[number], session_, table_, slots_.slots()),
       floor_(shared.goal_inputs(), table_, shared.connects, schedule_),
+      identity_(shared.registry, table_, schedule_),
       old_(shared.goal_inputs(), table_),
       saved_(shared.goal_inputs(), table_, slots_.slots(), schedule_),
       adoption_(shared.goal_inputs(), table_, shared.strangers),
@@ -50,7 +51,7 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       positions_(table_, registry_),
       reader_(shared.goal_inputs(), table_, backends_, slots_, adoption_, drains_, floor_, old_),
       batch_(options_, session_, table_, backends_),
-      replies_(registry_, retry_policy_, session_, table_, slots_, batch_, counts_),
+      replies_(positions_, retry_policy_, session_, table_, slots_, batch_, counts_),
       next_read_at_(now),
       next_batch_at_(now) {}
 
@@ -110,6 +111,7 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
   if (slot != SlotTable::kNone) slots_.adopt(now, slot, row);
   if (old_row != ServerTable::kNone) old_.take_over(row, old_row);
   table_.claim(row, record);
+  IdentityGuard::on_claimed(server, task);
 
   server.retry.retry_at_once();
   const Observed& observed = server.observed();
@@ -119,11 +121,17 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
     RemovalFloor::forget_probe(server);
   }
   const NextStep next = next_step(goal, task.endpoint(), observed, now);
-  if (next.step != Step::kNone || (goal.is_verified && !observed.present) || is_asked || server.floor.is_asked())
+  if (next.step != Step::kNone || (goal.is_verified && !observed.present) || is_asked || server.floor.is_asked() ||
+      task.is_contested || server.identity.is_check_stopped())
     schedule_.plan(row);
   if (slots_.has_left_inherited_mark(server)) schedule_.plan(row);
   schedule_.plan_all_at(earlier(next.not_before, goal.changes_at));
   if (observed.is_draining()) drains_.poll_soon(now);
+}
+
+void HaproxyInstance::on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result) {
+  identity_.on_probe_result(now, table_[row], result);
+  floor_.on_probe_result(now, row, connect, result);
 }
 
 void HaproxyInstance::advance(Instant now, Outbox& out) {
@@ -217,6 +225,7 @@ void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
     HealthChecks::on_process_replaced(server);
     SlowStart::on_process_replaced(server);
     server.traffic.on_process_replaced();
+    IdentityGuard::on_process_replaced(server);
     server.observe_absence();
   }
   slots_.reset();
@@ -245,6 +254,7 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kShowStat: return on_stat_row(now, event, report);
     case Kind::kAddServer:
     case Kind::kEnableHealth:
+    case Kind::kDisableHealth:
     case Kind::kEnableServer:
     case Kind::kEnableCookies:
     case Kind::kSetCookieKey:
@@ -265,10 +275,12 @@ void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& re
   backends_.report_configured_fault(report);
   schedule_.plan_all();
   checks_.on_table();
+  identity_.on_table(now, sent_at_);
   const bool is_address_pending = result == TableReader::Result::kAddressPending;
   saved_.set_addresses_pending(is_address_pending);
   next_read_at_ =
       is_address_pending ? now + kAddressPoll : earlier(checks_.next_poll(now), now + options_.reconcile_interval);
+  next_read_at_ = earlier(next_read_at_, identity_.next_poll(now));
 }
 
 /// One row of `show stat`: asked for after a step, as a drain poll, or for details.
@@ -283,6 +295,7 @@ void HaproxyInstance::on_stat_row(Instant now, const haproxy::SessionEvent& even
   if (event.outcome != haproxy::Outcome::kDone || !server.used) return;
   if (!server.observed().in_maintenance()) {
     if (follows_step) return;
+    identity_.on_history(now, server, event.text);
     if (server.observed().in_rotation()) return backends_.on_cookie_row(server, event.text, report);
     return checks_.on_failing_row(server, event.text, report);
   }
@@ -312,20 +325,21 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
     batch_.query_table();
     next_read_at_ = now + options_.reconcile_interval;  // If the batch breaks off, the next session reads at once.
   }
-  if (reads_table && has_read_) query_details();
+  if (reads_table && has_read_) query_details(now);
   const bool polls_all = reads_table || now >= drains_.next_deadline();
   const bool has_polls = (has_steps || polls_all) && drains_.add_polls(now, polls_all, batch_);
   const bool has_counts = has_read_ && requests_.add_queries(now, reads_table, backends_, session_);
   const bool has_shutdowns = has_read_ && shutdowns_.add_commands(session_);
   if (!has_steps && !has_shutdowns && !reads_table && !has_polls && !has_counts) return;
   const std::size_t commands = batch_.send(now, out.session(number_));
+  sent_at_ = now;
   counts_.commands += commands;
   report.counts().commands += commands;
   ++report.counts().batches;
 }
 
-/// What `show servers state` does not say: why a check fails, and whether cookies work.
-void HaproxyInstance::query_details() {
+/// What `show servers state` does not say: why a check fails, whether one has failed before, and whether cookies work.
+void HaproxyInstance::query_details(Instant now) {
   const bool tests_cookies = backends_.has_untested_cookies();
   std::size_t queries = 0;
   for (std::uint32_t row = 0; row < table_.size() && queries < kDetailQueriesMax; ++row) {
@@ -334,7 +348,7 @@ void HaproxyInstance::query_details() {
     if (server.id() == 0 || !observed.is_enabled() || server.retry.is_taken_out_by(batch_.number())) continue;
     const bool is_wanted =
         observed.in_rotation() ? tests_cookies && backends_.begin_cookie_test(row) : observed.has_check;
-    if (is_wanted && batch_.query_row(row, server.id())) ++queries;
+    if ((is_wanted || identity_.wants_history(now, server)) && batch_.query_row(row, server.id())) ++queries;
   }
 }
 
@@ -394,8 +408,10 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   if (server.adoption.is_foreign()) adoption_.update(now, server, report);
   const TaskRecord* const task = task_of(server, registry_);
   if (task == nullptr) abandon(now, server, registry_);
-  const bool waits = task != nullptr && task->shadowed && waits_for_successor(server, table_, registry_);
-  Wanted goal = waits ? stay_in_rotation(*task) : goal_of(now, server, shared_.goal_inputs());
+  const Step check_step = options_.may_change_haproxy() ? identity_.check_step(now, server) : Step::kNone;
+  if (check_step != Step::kNone) return {row, 0, check_step};
+  const bool waits = (task == nullptr || task->shadowed) && waits_for_successor(server, table_, registry_);
+  Wanted goal = !waits ? goal_of(now, server, shared_.goal_inputs()) : task ? stay_in_rotation(*task) : Wanted{};
   if (waits || goal.ask != Ask::kNothing || server.adoption.is_foreign()) schedule_.plan_with_others(row);
   goal = floor_.apply(now, row, goal, report);
   goal = ejector_.apply(now, row, goal);
@@ -459,6 +475,7 @@ void HaproxyInstance::add_step(Instant now, const PlannedStep& planned) {
   server.retry.on_step(now, planned.step, batch_.number(), retry_policy_);
   checks_.on_step(server, planned.step);
   SavedStates::on_step(server, planned.step);
+  if (identity_.on_step(now, server, planned.step)) next_read_at_ = now;
   if (brings_in(planned.step)) crashes_.comes(batch_.number(), server.backend_number);
   if (planned.step == Step::kTakeOut) drains_.watch(planned.row);
   if (planned.step == Step::kPurgeIdle) server.count_delete_refusal();  // So that the next step is a delete again.

@@ -15,6 +15,7 @@
 #include "sidecar/drain_poller.h"
 #include "sidecar/ejector.h"
 #include "sidecar/health_checks.h"
+#include "sidecar/identity.h"
 #include "sidecar/old_processes.h"
 #include "sidecar/outbox.h"
 #include "sidecar/plan_schedule.h"
@@ -50,6 +51,8 @@ class HaproxyInstance final {
 
   /// A task's record has changed, and wants `goal`. `left_a_server`: its previous server is nobody's now.
   void on_task_changed(Instant now, std::uint32_t record, const Wanted& goal, bool left_a_server);
+  /// REQUIRES: floor().waits_for(row, connect).
+  void on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result);
   /// Any server may need another step than before.
   void plan_all() { schedule_.plan_all(); }
   /// Asks HAProxy for its servers' request counts, with the next batch.
@@ -67,7 +70,7 @@ class HaproxyInstance final {
   [[nodiscard]] Instant next_deadline() const;
 
   [[nodiscard]] BackendOptions& backend_options() { return backends_.options(); }
-  [[nodiscard]] RemovalFloor& floor() { return floor_; }
+  [[nodiscard]] IdentityGuard& identity() { return identity_; }
   [[nodiscard]] const RemovalFloor& floor() const { return floor_; }
   [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }
   [[nodiscard]] const ServerTable& table() const { return table_; }
@@ -106,7 +109,7 @@ class HaproxyInstance final {
   // What it is told.
   [[nodiscard]] Instant batch_not_before() const;
   void send_batch(Instant now, Outbox& out, Reporter& report);
-  void query_details();
+  void query_details(Instant now);
   [[nodiscard]] bool plan_steps(Instant now, Reporter& report);
   [[nodiscard]] bool plan_server(Instant now, std::uint32_t row, Reporter& report);
   [[nodiscard]] PlannedStep choose_step(Instant now, std::uint32_t row, Reporter& report);
@@ -129,6 +132,7 @@ class HaproxyInstance final {
   SlotAllocator slots_;
   BackendCatalog backends_;
   RemovalFloor floor_;
+  IdentityGuard identity_;
   OldProcesses old_;
   SavedStates saved_;
   Adoption adoption_;
@@ -144,6 +148,7 @@ class HaproxyInstance final {
 
   bool has_read_ = false;
   Instant read_at_ = kNever;
+  Instant sent_at_{};  // The last batch.
   Instant next_read_at_;
   Instant next_batch_at_;
   // What has been reported already.

@@ -168,4 +168,10 @@ std::string_view KeyFacts::key_of(std::string_view node) const {
   return known == nodes_.end() ? std::string_view() : std::string_view(known->second.key);
 }
 
+std::uint64_t owner_of_key(std::string_view key, std::string_view backend) {
+  const std::size_t size = key.size() - backend.size();
+  if (key.size() > backend.size() && key.ends_with(backend) && key[size - 1] == '.') key = key.substr(0, size - 1);
+  return hash64(as_bytes(key)) | 1;
+}
+
 }  // namespace shoal::sidecar

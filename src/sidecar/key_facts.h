@@ -30,8 +30,12 @@ struct KeyValue {
   announce::PoolName pool;  // Empty: the sidecar's default pool.
   std::uint16_t weight = 100;
   bool draining = false;
+  std::uint64_t owner = 0;  // The same for all keys of one task (owner_of_key); 0 = the key has no lease.
   friend bool operator==(const KeyValue&, const KeyValue&) = default;
 };
+
+/// A task's keys are NODE and NODE.BACKEND. Never 0.
+[[nodiscard]] std::uint64_t owner_of_key(std::string_view key, std::string_view backend);
 
 /// One word for Core::on_key.
 struct KeyFact {

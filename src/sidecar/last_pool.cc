@@ -24,6 +24,8 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
       r.text(addr);
     } else if (key == "port") {
       r.number(word.port);
+    } else if (key == "gossip_port") {
+      r.number(out.gossip_port);
     } else if (key == "weight") {
       r.number(word.weight);
     } else if (key == "start_id") {
@@ -61,6 +63,7 @@ std::string to_json(const LastPool& pool) {
     w.text("addr", to_text(server.addr).view());
     w.number("port", server.word.port);
     w.number("weight", server.word.weight);
+    if (server.gossip_port != 0) w.number("gossip_port", server.gossip_port);
     if (server.word.further) w.boolean("further", true);
     w.end_object();
   }

@@ -2,10 +2,11 @@
 // together with its HAProxy serves from it until gossip has found the tasks again; from then on only gossip counts.
 //
 //   {"version": 1, "written_ms": 1700000000000, "servers": [{"node": "web-1", "pool": "web", "start_id": "5",
-//     "addr": "10.0.0.7", "port": 8080, "weight": 100}]}
+//     "addr": "10.0.0.7", "port": 8080, "weight": 100, "gossip_port": 7947}]}
 //
 // A backend beside its task's first one has "further": true, which an older sidecar passes over.
-// Nothing in it is believed unseen: each place is connected to before HAProxy hears of it (haproxy.verify).
+// Nothing in it is believed unseen: each place is connected to before HAProxy hears of it (haproxy.verify), and each
+// task asked at its gossip port.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,8 @@ namespace shoal::sidecar {
 struct LastServer {
   announce::NodeName node;
   IpAddress addr;
-  announce::Announcement word;  // Its state is kReady, its seq 0: any word of that start is newer.
+  announce::Announcement word;    // Its state is kReady, its seq 0: any word of that start is newer.
+  std::uint16_t gossip_port = 0;  // Where its task answers solicits; 0 = not known, or it does not.
 };
 
 struct LastPool {

@@ -6,6 +6,7 @@ sidecar_sources = files('admission.cc', 'adoption.cc', 'answers.cc', 'backend_ca
   'ring_positions.cc', 'ejector.cc', 'outliers.cc', 'traffic.cc',
   'ring_positions.cc',
   'session_shutdowns.cc', 'silent_hosts.cc',
+'confirmations.cc', 'identity.cc',
   'saved_states.cc', 'server.cc', 'server_goal.cc', 'server_retry.cc', 'server_status.cc', 'server_table.cc',
   'sidecar.cc', 'slot_allocator.cc', 'slots.cc', 'slow_start.cc', 'solicits.cc', 'standing.cc', 'step_commands.cc', 'step_replies.cc',
   'stop.cc', 'table_reader.cc', 'task_record.cc', 'waiting_queries.cc')

@@ -8,6 +8,9 @@
 namespace shoal::sidecar {
 namespace {
 
+constexpr Duration kPutTogetherWithin = 500ms;  // Keys of one worker, whatever they are called.
+constexpr Duration kLeaseEndsWithin = 30s;
+
 /// Of each backend the key that was told first. A port is in few backends; what is told for more has no place.
 class FirstKeys {
  public:
@@ -56,19 +59,16 @@ std::uint64_t Registry::place_key(const Endpoint& place) {
 }
 
 void Registry::set_place_key(std::uint32_t index) {
-  const TaskRecord& record = records_[index];
-  place_keys_[index] =
-      record.announcement.exists() && record.announcement->port != 0 && !record.membership.address().empty()
-          ? place_key(record.endpoint())
-          : 0;
+  const Endpoint place = records_[index].endpoint();
+  place_keys_[index] = place.port != 0 && !place.addr.empty() ? place_key(place) : 0;
 }
 
 bool Registry::speaks(const TaskRecord& record) {
-  return record.is_present() && record.servable && !record.announcement.is_outdated();
+  return record.is_present() && record.servable && !record.announcement.is_outdated() && !record.is_displaced;
 }
 
 bool Registry::wants_its_place(const TaskRecord& record) {
-  return speaks(record) && !record.announcement.has_departed() &&
+  return speaks(record) && record.announcement.exists() && !record.announcement.has_departed() &&
          record.announcement->state == announce::TaskState::kReady;
 }
 
@@ -79,6 +79,17 @@ bool Registry::is_taken(const Endpoint& place) const {
     if (place_keys_[i] == key && speaks(records_[i])) return true;
   }
   return false;
+}
+
+std::uint32_t Registry::find_occupant(const Endpoint& place) const {
+  const std::uint64_t key = place_key(place);
+  std::uint32_t found = kNone;
+  for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
+    if (place_keys_[i] != key || !records_[i].occupies_endpoint()) continue;
+    if (!records_[i].by_key) return i;
+    found = i;
+  }
+  return found;
 }
 
 std::uint32_t Registry::find_place(std::string_view pool, const Endpoint& place) const {
@@ -93,65 +104,115 @@ std::uint32_t Registry::find_place(std::string_view pool, const Endpoint& place)
   return found;
 }
 
-/// The highest order of a key at this task's place that says nothing new beside the task's own word: of one that is
-/// there all keys', of one that failed those that were there before. 0 = none.
-std::uint64_t Registry::keys_overruled(const TaskRecord& record) {
-  if (record.by_key || !record.announcement.exists() || !record.servable) return 0;
-  if (record.is_present()) return UINT64_MAX;
-  return record.membership.has_failed() && !record.announcement.has_departed() ? record.membership.order_when_gone()
-                                                                               : 0;
+/// The key says nothing new beside the task's own word. A task that is there overrules all keys at its endpoint. One
+/// that has failed or is only remembered overrules those of its own backend, if they were there before it failed.
+bool Registry::overrules(const TaskRecord& task, const TaskRecord& key) {
+  if (task.by_key || !task.servable || task.is_displaced) return false;
+  if (task.is_present() && !task.is_remembered()) return true;
+  if (task.announcement->pool != key.announcement->pool) return false;
+  return task.is_present() || (task.membership.has_failed() && !task.announcement.has_departed() &&
+                               key.order <= task.membership.order_when_gone());
+}
+
+bool Registry::is_overruled(const TaskRecord& key) const {
+  return std::any_of(at_place_.begin(), at_place_.end(), [&](std::uint32_t i) { return overrules(records_[i], key); });
 }
 
 /// Among the tasks that are there and want requests at one place, the one that announced last has it; among keys of one
-/// backend that no task overrules the first, so that it does not go from one to the other.
-void Registry::settle_places(const Endpoint& place) {
+/// backend that no task overrules the first, so that it does not go from one to the other. A record that is gone,
+/// remembered or unready loses it to any later occupant, ready or not and of whichever backend: what answers there is
+/// that one.
+void Registry::settle_places(Instant now, const Endpoint& place) {
   if (place.port == 0 || place.addr.empty()) return;
   const std::uint64_t key = place_key(place);
-  const auto counts = [](const TaskRecord& record) { return wants_its_place(record); };
-  // One that departs keeps its place until it has left: who else announced it before is not there any more, whatever
-  // answers there now.
-  const auto holds = [&](const TaskRecord& record) { return counts(record) || (speaks(record) && record.departs()); };
-  std::uint64_t last = 0;
-  std::uint64_t overruled = 0;
+  at_place_.clear();
+  for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
+    if (place_keys_[i] == key) at_place_.push_back(i);
+  }
+  std::uint64_t last = 0;           // Of the tasks that want the place.
+  std::uint64_t last_task = 0;      // Of the tasks that occupy it,
+  std::uint64_t last_occupant = 0;  // and of the keys too.
+  bool has_keys = false;
   Serving serving;
-  for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
-    if (place_keys_[i] != key || records_[i].by_key) continue;
-    if (holds(records_[i])) last = std::max(last, records_[i].order);
-    overruled = std::max(overruled, keys_overruled(records_[i]));
-    if (counts(records_[i])) serving.take(records_[i]);
+  FirstKeys first_keys;  // That have the place.
+  for (const std::uint32_t i : at_place_) {
+    const TaskRecord& record = records_[i];
+    has_keys = has_keys || record.by_key;
+    if (record.by_key && is_overruled(record)) continue;
+    const bool counts = wants_its_place(record);
+    if (counts) serving.take(record);
+    if (record.occupies_endpoint()) last_occupant = std::max(last_occupant, record.order);
+    if (record.by_key) {
+      if (counts) first_keys.take(record);
+      continue;
+    }
+    if (record.occupies_endpoint()) last_task = std::max(last_task, record.order);
+    // One that departs keeps its place until it has left: who else announced it before is not there any more.
+    if (counts || (speaks(record) && record.departs())) last = std::max(last, record.order);
   }
-  FirstKeys first_keys;                   // That have the place.
-  std::uint64_t oldest_key = UINT64_MAX;  // That is there at all.
-  for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
-    if (place_keys_[i] != key || !records_[i].by_key || !counts(records_[i])) continue;
-    oldest_key = std::min(oldest_key, records_[i].order);
-    if (records_[i].order <= overruled) continue;
-    first_keys.take(records_[i]);
-    serving.take(records_[i]);
-  }
-  for (std::uint32_t i = 0; i < place_keys_.size(); ++i) {
-    if (place_keys_[i] != key) continue;
+  for (const std::uint32_t i : at_place_) {
     TaskRecord& record = records_[i];
-    const bool vouched = oldest_key != UINT64_MAX && oldest_key <= keys_overruled(record);
+    const bool vouched =
+        has_keys && !record.by_key && std::any_of(at_place_.begin(), at_place_.end(), [&](std::uint32_t k) {
+          return records_[k].by_key && wants_its_place(records_[k]) && overrules(record, records_[k]);
+        });
     if (std::exchange(record.vouched, vouched) != vouched) mark_changed(i);
-    // Who is gone has no place that another one serves: what answers there is that other one.
-    const bool is_beaten = record.by_key ? !first_keys.has(record) : record.order < last;
-    // Nor one that a later task departs from: held by the floor, its server would send requests to that task.
-    const bool is_anothers = serving.has_others_than(record) || (!record.by_key && record.order < last);
-    const bool shadowed =
-        counts(record) ? is_beaten : is_anothers && !speaks(record) && !record.announcement.has_departed();
+    bool shadowed = record.is_displaced;
+    if (wants_its_place(record) && record.by_key) {
+      shadowed = !first_keys.has(record) || (record.is_remembered() && last_task != 0);
+    } else if (wants_its_place(record)) {
+      shadowed = record.order < (record.is_remembered() ? std::max(last, last_task) : last);
+    } else if (!record.departs() || !speaks(record)) {
+      // A later key may be the same task's, for another of its backends, while a key vouches for this one.
+      const std::uint64_t later = speaks(record) || vouched ? last_task : last_occupant;
+      shadowed = shadowed || serving.has_others_than(record) || record.order < std::max(last, later) ||
+                 (last_task != 0 && (record.by_key || !record.occupies_endpoint()) && last_task != record.order);
+    }
+    shadowed = shadowed && record.announcement.exists() && !record.announcement.has_departed();
     if (shadowed == record.shadowed) continue;
     record.shadowed = shadowed;
     record.reachability.reset();  // Who answers there now is another question than before.
+    if (!shadowed && record.is_present()) doubt(now, i);
     mark_changed(i);
   }
 }
 
-void Registry::set_servable(std::uint32_t index, bool servable) {
+/// A key outlasts its task until its lease ends, and cannot be asked. If it is still there after that, both are true.
+void Registry::suspend_keys(Instant now, const TaskRecord& later) {
+  for (const std::uint32_t i : at_place_) {
+    TaskRecord& record = records_[i];
+    const Instant since = record.announcement.ready_since();
+    if (record.owner == 0 || record.owner == later.owner || record.announcement->pool == later.announcement->pool ||
+        since == kNever || now - since < kPutTogetherWithin)
+      continue;
+    record.suspended_until = now + kLeaseEndsWithin;
+    record.reachability.reset();
+    mark_changed(i);
+  }
+}
+
+/// The record has just named its endpoint. Other tasks that count as there, and keep it, have to show that they live.
+/// REQUIRES: that endpoint was the last to be settled.
+void Registry::contest_endpoint(Instant now, std::uint32_t index) {
+  const TaskRecord& later = records_[index];
+  if (!later.occupies_endpoint() || place_keys_[index] == 0) return;
+  if (later.owner != 0) suspend_keys(now, later);
+  for (const std::uint32_t i : at_place_) {
+    const TaskRecord& record = records_[i];
+    if (record.by_key || record.shadowed || !record.is_present()) continue;
+    bool is_its_own = first_of(i) == first_of(index);
+    each_of_node(first_of(i), [&](std::uint32_t k) {
+      is_its_own = is_its_own || (later.by_key && records_[k].announcement->pool == later.announcement->pool);
+    });
+    if (!is_its_own && record.announcement.exists()) contest(now, i);
+  }
+}
+
+void Registry::set_servable(Instant now, std::uint32_t index, bool servable) {
   TaskRecord& record = records_[index];
   if (record.servable == servable) return;
   record.servable = servable;
-  settle_places(record.endpoint());
+  settle_places(now, record.endpoint());
 }
 
 }  // namespace shoal::sidecar

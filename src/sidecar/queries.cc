@@ -53,7 +53,7 @@ void Queries::on_member(Instant now, const Member& member, TaskOutbox& out) {
   if (!was_alive || has_moved) record.peer.alive_since = now;
   if (has_moved) registry_.forget_answer(index);
   record.peer.may_speak = true;
-  record.peer.endpoint = member.gossip;
+  registry_.set_gossip_address(now, index, member.gossip);
   record.peer.is_shoal = member.is_shoal;
   record.peer.is_task = member.is_task;
   registry_.each_of_node(index, [&](std::uint32_t i) { registry_[i].tags = member.tags; });
@@ -61,7 +61,10 @@ void Queries::on_member(Instant now, const Member& member, TaskOutbox& out) {
   if (has_moved || has_other_tags) registry_.revoke_confirmations(index);
   if (!record.is_present()) solicits_.stop(index);
   const bool is_new = !was_there || has_moved || became_task || has_other_tags;
-  if (record.is_present() && is_new && record.peer.is_task) solicits_.want(index, false);
+  if (record.is_present() && is_new && record.peer.is_task) {
+    if (known == Registry::kNone) solicits_.stop(index);  // Asked from the state file: that answer announces nothing.
+    solicits_.want(index, false);
+  }
   release_held(now, index, out);
   solicits_.start_wanted(now, out);
 }

@@ -55,6 +55,8 @@ void Observed::copy_from(const haproxy::ServerRow& row) {
   has_passed_check = row.has_passed_check;
   checks_elsewhere = row.checks_elsewhere;
   check_kind = row.check_kind;
+  check_reach = row.check_reach;
+  unchanged_sec = row.unchanged_sec;
 }
 
 NextStep next_step(const Wanted& wanted, const Endpoint& place, const Observed& observed, Instant now) {

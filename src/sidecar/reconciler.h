@@ -30,6 +30,8 @@ struct Observed {
   bool has_passed_check = false;
   bool checks_elsewhere = false;
   haproxy::CheckKind check_kind = haproxy::CheckKind::kUnknown;
+  haproxy::CheckReach check_reach = haproxy::CheckReach::kUnknown;
+  std::uint32_t unchanged_sec = 0;     // Since its state last changed.
   bool is_slot = false;                // It is not deleted but freed, and need not be quiet for that.
   Instant maintenance_since = kNever;  // First seen in maintenance without a break; kNever when not in it.
   bool drained = false;                // Seen without a request in flight since then.
@@ -49,6 +51,10 @@ struct Observed {
   /// Its health check keeps requests away, or an operator's `set server ... health`.
   [[nodiscard]] bool is_down() const { return present && !in_maintenance() && !is_up(); }
   [[nodiscard]] bool in_rotation() const { return is_enabled() && is_up(); }
+  /// HAProxy checks it, and has it as up.
+  [[nodiscard]] bool passes_check() const { return present && has_check && !is_check_disabled && is_up(); }
+  /// It is down because HAProxy's check got no connection.
+  [[nodiscard]] bool is_unreachable() const { return is_down() && check_reach == haproxy::CheckReach::kUnreachable; }
   [[nodiscard]] bool fails_check() const { return is_enabled() && !in_rotation(); }
   [[nodiscard]] haproxy::AdminState admin_state() const {
     using haproxy::AdminState;
@@ -66,6 +72,8 @@ enum class Step : std::uint8_t {
   kDrain,      // weight 0, drain.
   kDelete,     // Of a slot: it is free for another task.
   kPurgeIdle,  // drain, maintenance: on 2.6 a request that ended after the maintenance left its connection in the pool.
+  kStopCheck,  // disable health: it is down, and its check must not bring it up (identity.h).
+  kStartCheck,  // enable health.
 };
 
 /// The step may bring the server into rotation.

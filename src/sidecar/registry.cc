@@ -9,6 +9,9 @@
 namespace shoal::sidecar {
 namespace {
 
+/// A key or a member that stays for so long after its endpoint lapsed was alive: leases and gossip are quicker.
+constexpr Duration kOutlivesLapseAfter = 60s;
+
 FixedString<20> in_base(std::uint64_t value, int base) {
   char digits[20];
   const auto [end, error] = std::to_chars(digits, digits + sizeof digits, value, base);
@@ -35,6 +38,7 @@ LastServer to_last_server(const TaskRecord& record) {
   LastServer out{record.node, record.membership.address(), *record.announcement};
   out.word.generation.seq = 0;
   out.word.nonce = 0;
+  if (record.peer.is_shoal && record.peer.is_task) out.gossip_port = record.peer.endpoint.port;
   return out;
 }
 
@@ -42,6 +46,9 @@ Registry::Registry(const RegistryOptions& options)
     : options_(options),
       records_(options.members_max),
       place_keys_(options.members_max),
+      gossip_keys_(options.members_max),
+      at_place_(options.members_max),
+      doubted_(options.members_max),
       changed_(options.members_max),
       by_node_(options.members_max),
       by_server_(options.members_max),
@@ -140,13 +147,15 @@ void Registry::set_member(Instant now, std::uint32_t index, const IpAddress& add
   const Endpoint old_place = record.endpoint();
   const bool was_there = record.is_present();
   const bool was_gone = record.membership.gone_since() != kNever;
+  const bool was_remembered = record.is_remembered();
+  if (record.lapsed_at != kNever && !record.needs_confirmation() && now - record.lapsed_at >= kOutlivesLapseAfter)
+    end_doubt(now, index);
   record.membership.update(now, addr, status, announced_);
   if (!(old_place == record.endpoint())) {
     record.reachability.reset();
     record.confirmation.revoke();
     record.confirmation.set_answered_start(0);
   }
-  set_place_key(index);
   mark_changed(index);
   if (record.is_present()) {
     if (was_gone && record.announcement->generation.start_id == 0)
@@ -158,9 +167,13 @@ void Registry::set_member(Instant now, std::uint32_t index, const IpAddress& add
     record.cut_since = kNever;
     record.reachability.reset();
   }
-  if (record.announcement.exists() && (was_there != record.is_present() || !(old_place == record.endpoint()))) {
-    settle_places(old_place);
-    settle_places(record.endpoint());
+  if (!record.announcement.exists() && !record.is_present()) record.announcement.set_bound_port(0);
+  set_place_key(index);
+  const bool is_other = was_there != record.is_present() || was_remembered != record.is_remembered();
+  if (old_place.port != 0 && (is_other || !(old_place == record.endpoint()))) {
+    settle_places(now, old_place);
+    settle_places(now, record.endpoint());
+    if (!(old_place == record.endpoint())) contest_endpoint(now, index);
   }
 }
 
@@ -181,6 +194,13 @@ std::uint32_t Registry::remember(Instant now, const LastServer& server) {
   if (index != kNone && server.word.further) index = find_or_add_further(index, server.word.pool);
   if (index == kNone || records_[index].announcement.exists()) return kNone;
   take_word(now, index, server.word);
+  if (server.gossip_port != 0 && !records_[index].is_further()) {
+    GossipPeer& peer = records_[index].peer;
+    peer.is_shoal = peer.is_task = true;
+    set_gossip_address(now, index, {server.addr, server.gossip_port});
+    doubted_.insert(index);
+  }
+  records_[index].is_unproven = records_[first_of(index)].peer.is_task;
   return index;
 }
 
@@ -304,7 +324,7 @@ void Registry::take(Instant now, std::uint32_t index, const announce::Departure&
     record.announcement.set_departed(true);
     bury(now, record);
   }
-  settle_places(record.endpoint());
+  settle_places(now, record.endpoint());
 }
 
 /// Some word of this start, of whichever backend of the node, has been confirmed and counts; or the start has answered
@@ -383,12 +403,13 @@ bool Registry::confirm_one(Instant now, std::uint32_t index, std::uint64_t start
 }
 
 void Registry::accept(Instant now, std::uint32_t index, const announce::Announcement& word) {
+  end_doubt(now, index);
   take_word(now, index, word);
   if (word.state != announce::TaskState::kDeparting) return;
   TaskRecord& record = records_[index];
   record.announcement.set_departed(true);
   bury(now, record);
-  settle_places(record.endpoint());
+  settle_places(now, record.endpoint());
 }
 
 announce::Announcement Registry::filled_in(announce::Announcement word) const {
@@ -411,6 +432,8 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
     record.silence.end();
     record.order = order_of(index, word.generation.start_id);
     record.reachability = Reachability{};
+    record.is_displaced = false;
+    record.suspended_until = {};
   }
   const bool had_word = record.announcement.exists();
   if (had_word && !(record.announcement->pool == word.pool)) record.server_changed = true;
@@ -425,8 +448,9 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
   set_place_key(index);
   mark_changed(index);
   if (!(old_place == record.endpoint())) record.reachability.reset();
-  if (had_word && !(old_place == record.endpoint())) settle_places(old_place);
-  settle_places(record.endpoint());
+  if (!(old_place == record.endpoint())) settle_places(now, old_place);
+  settle_places(now, record.endpoint());
+  if (!same_start) contest_endpoint(now, index);
   if (!same_start && !record.is_further()) end_other_starts(now, index);
 }
 
@@ -452,7 +476,7 @@ void Registry::end_other_starts(Instant now, std::uint32_t first) {
     record.announcement.set_departed(true);
     bury(now, record);
     mark_changed(i);
-    settle_places(record.endpoint());
+    settle_places(now, record.endpoint());
   }
 }
 
@@ -504,10 +528,12 @@ void Registry::forget(Instant now, std::uint32_t index) {
     by_node_.erase(record.node, [this](std::uint32_t i) { return records_[i].node.view(); });
   }
   changed_.erase(index);
+  doubted_.erase(index);
+  gossip_keys_[index] = 0;
   record = TaskRecord{};
   place_keys_[index] = 0;
   records_.take_away(index);
-  settle_places(place);
+  settle_places(now, place);
 }
 
 }  // namespace shoal::sidecar

@@ -108,6 +108,26 @@ class Registry {
     records_[index].reachability.reset();
     mark_changed(index);
   }
+
+  // confirmations.cc. `first` is a node's first record.
+  /// Somebody else may be at the record's endpoint: it needs its task's confirmation.
+  void doubt(Instant now, std::uint32_t index);
+  /// The same, for its servers in every HAProxy.
+  void contest(Instant now, std::uint32_t index);
+  /// Nodes that are to be asked for that: call until false.
+  [[nodiscard]] bool take_doubted(std::uint32_t& first);
+  [[nodiscard]] bool is_doubted(std::uint32_t first) const;
+  /// After each change of the member. One that is gone is displaced by a living one with the same address.
+  void set_gossip_address(Instant now, std::uint32_t first, const Endpoint& address);
+  /// The task has answered a solicit at its gossip address, with our nonce: so nobody else is there.
+  void on_answer(Instant now, std::uint32_t first, const announce::Announcement& answer);
+  /// The gossip address of a task from the state file is silent: it may be cut off, and cannot be waited for.
+  void on_gossip_silent(std::uint32_t first);
+  /// Somebody else has answered there.
+  void displace(Instant now, std::uint32_t first);
+  /// The record's task has no backend that it has not announced yet.
+  [[nodiscard]] bool knows_all_backends(std::uint32_t index) const;
+
   /// Some word of the node waits for that.
   [[nodiscard]] bool has_claim(std::uint32_t first) const;
   /// The member has named this start as the one that lives: what others have claimed is void.
@@ -120,11 +140,15 @@ class Registry {
   void forget_answer(std::uint32_t first) { records_[first].confirmation.set_answered_start(0); }
   /// Whether the record's word could be served: allowed, and its pool exists. The core knows; true until it says
   /// otherwise.
-  void set_servable(std::uint32_t index, bool servable);
+  void set_servable(Instant now, std::uint32_t index, bool servable);
   /// REQUIRES: it is reaped, nothing of it is left in HAProxy, and no further record is behind it.
   void forget(Instant now, std::uint32_t index);
   /// Whether this is the place of a task that is there, whatever it wants: who answers there is that one.
   [[nodiscard]] bool is_taken(const Endpoint& place) const;
+  /// A record that occupies this endpoint, a task's rather than a key's; kNone = none.
+  [[nodiscard]] std::uint32_t find_occupant(const Endpoint& place) const;
+  /// A hash of the endpoint; never 0.
+  [[nodiscard]] static std::uint64_t place_key(const Endpoint& place);
 
   /// The record that has, or had, this place in this pool: rather one that wants requests there, then one that has not
   /// departed.
@@ -189,9 +213,15 @@ class Registry {
   [[nodiscard]] ServerKey server_key(std::uint32_t index) const;
   void mark_changed(std::uint32_t index);
   void set_place_key(std::uint32_t index);
-  [[nodiscard]] static std::uint64_t place_key(const Endpoint& place);
-  void settle_places(const Endpoint& place);
-  [[nodiscard]] static std::uint64_t keys_overruled(const TaskRecord& record);
+  void settle_places(Instant now, const Endpoint& place);
+  void suspend_keys(Instant now, const TaskRecord& later);
+  void contest_endpoint(Instant now, std::uint32_t index);
+  [[nodiscard]] bool is_overruled(const TaskRecord& key) const;
+  [[nodiscard]] static bool overrules(const TaskRecord& task, const TaskRecord& key);
+  void end_doubt(Instant now, std::uint32_t index);
+  void set_displaced(Instant now, std::uint32_t index, bool is_displaced);
+  template <typename Visit>
+  void each_other_at_gossip_address(std::uint32_t first, Visit&& visit);
   [[nodiscard]] static bool speaks(const TaskRecord& record);
   [[nodiscard]] static bool wants_its_place(const TaskRecord& record);
   void bury(Instant now, const TaskRecord& record);
@@ -199,7 +229,10 @@ class Registry {
 
   RegistryOptions options_;
   Pool<TaskRecord> records_;
-  FixedVector<std::uint64_t> place_keys_;  // Of each record, side by side: searched on every new word.
+  FixedVector<std::uint64_t> place_keys_;   // Of each record, side by side: searched on every new word.
+  ZeroedArray<std::uint64_t> gossip_keys_;  // The same of each first record's gossip address.
+  FixedVector<std::uint32_t> at_place_;     // The records at the endpoint that is being settled.
+  IndexSet doubted_;
   IndexSet changed_;
   announce::NodeName refused_;  // Not told yet; empty = none.
   NameIndex by_node_;           // First records.

@@ -12,6 +12,8 @@ constexpr Duration kKeyOwnerStopsWithin = 60s;
 constexpr Duration kKeyProbeMin = 250ms;
 constexpr Duration kKeyProbePerServer = 10ms;  // A hundred connects a second in all.
 constexpr Duration kLifelineProbeMin = 5ms;
+constexpr Duration kProbeAgainUnsure = 100ms;
+constexpr Duration kProbeAgainAwaited = 500ms;
 
 /// Takes requests, and is not on its way out. One that HAProxy's own check shows down does not.
 bool is_staying(const Server& server) {
@@ -74,7 +76,23 @@ Wanted RemovalFloor::apply(Instant now, std::uint32_t row, const Wanted& goal, R
     forget_probe(server);
     report.file_changed();
   }
+  const TaskRecord* const task = task_of(server, inputs_.registry);
+  if (goal.is_unconfirmed && server.floor.is_kept()) {
+    server.floor.is_withheld_ = true;
+    release(server, kUnconfirmedText, report);
+    if (server.observed().in_rotation()) has_shares_ = false;
+  } else if (server.floor.is_withheld_ && task != nullptr && task->lapsed_at == kNever) {
+    server.floor.is_withheld_ = false;
+    server.floor.stage_ = Stage::kProbing;
+    report.file_changed();
+  }
   return server.floor.is_kept() ? apply_to_kept(now, row, goal, report) : apply_to_released(now, row, goal, report);
+}
+
+void RemovalFloor::release(Server& server, std::string_view why, Reporter& report) {
+  report.file_changed();
+  if (std::exchange(server.floor.stage_, Stage::kReleased) == Stage::kHeld)
+    report.log(EventKind::kServerHoldEnded, server, why);
 }
 
 void RemovalFloor::reset(Server& server, Reporter& report) {
@@ -103,7 +121,11 @@ Wanted RemovalFloor::apply_to_kept(Instant now, std::uint32_t row, const Wanted&
   if (!server.floor.probe_.answered && is_at_its_task(server, task) && task->silence.is_silent()) {
     server.floor.probe_.take(now, ConnectResult::kTimedOut);
   }
-  probe(now, row, kAskAgainHeld, report);
+  // Without HAProxy's check only these probes tell a lost packet from a host that is gone.
+  const std::uint32_t silences = server.floor.probe_.silences;
+  const bool is_unsure = silences > 0 && silences < kSilencesForLapse && !server.observed().has_check;
+  const bool is_awaited = silences > 0 && server.identity.is_check_stopped();
+  probe(now, row, is_unsure ? kProbeAgainUnsure : is_awaited ? kProbeAgainAwaited : kAskAgainHeld, report);
   PoolShare& share = share_of(now, server);
   // Backends beyond the limit share one number, so none of them has room.
   const bool is_counted = server.backend_number < ServerTable::kBackendsMax;
@@ -117,10 +139,7 @@ Wanted RemovalFloor::apply_to_kept(Instant now, std::uint32_t row, const Wanted&
   }
   if (ruling == Ruling::kWait || ruling == Ruling::kHold) return goal_while_kept(server);
   share = others;
-  report.file_changed();
-  if (std::exchange(server.floor.stage_, Stage::kReleased) == Stage::kHeld) {
-    report.log(EventKind::kServerHoldEnded, server, why_released(server, ruling));
-  }
+  release(server, why_released(server, ruling), report);
   return apply_to_released(now, row, goal, report);
 }
 
@@ -130,16 +149,27 @@ Wanted RemovalFloor::apply_to_released(Instant now, std::uint32_t row, const Wan
   const Server& server = table_[row];
   const PlaceAnswer& answer = server.floor.probe_;
   if (!server.observed().present || answer.refused()) return goal;
-  probe(now, row, kAskAgainOut, report);
+  const bool is_awaited = server.floor.is_withheld_ && is_needed_back(now, server);
+  probe(now, row, is_awaited ? kProbeAgainAwaited : kAskAgainOut, report);
   if (goal.goal != Goal::kAbsent) return goal;
   Wanted only_out = goal;
   only_out.goal = Goal::kOut;
-  if (!answer.is_fresh(now)) return only_out;
+  if (is_awaited || !answer.is_fresh(now)) return only_out;
   if (!answer.connected()) return goal;
   if (!is_forgotten(now, server)) return only_out;
   // Most likely somebody else has the address by now, unless it is this sidecar that is cut off.
   const PoolShare& share = share_of(now, server);
   return share.alive >= least_staying(share.whole, inputs_.options.policy.removal_floor) ? goal : only_out;
+}
+
+/// It is silent, and would be in rotation if its task confirmed it: the end of a partition is to be seen soon.
+bool RemovalFloor::is_needed_back(Instant now, const Server& server) {
+  const TaskRecord* const task = task_of(server, inputs_.registry);
+  const Instant silent_since = server.floor.probe_.silent_since;
+  if (task == nullptr || !task->can_confirm || silent_since == kNever || now - silent_since >= kSilentMost)
+    return false;
+  const PoolShare& share = share_of(now, server);
+  return task->is_present() || share.staying < least_staying(share.whole, inputs_.options.policy.removal_floor);
 }
 
 bool RemovalFloor::is_forgotten(Instant now, const Server& server) const {

@@ -3,9 +3,10 @@
 //
 //   not asked --in rotation--> probing --no room--> held
 //       |                         |                  |
-//       +-------- else --------> released <----------+   refused, room, or silent for too long
+//       +-------- else --------> released <----------+   refused, room, silent for too long, or lapsed
 //
-// From each stage back to "not asked" when the task is back, or has departed.
+// From each stage back to "not asked" when the task is back, or has departed. One that was released for a lapse
+// (identity.h) is probing again when its task has confirmed it, even if gossip still calls that failed.
 #pragma once
 
 #include <cstdint>
@@ -49,6 +50,8 @@ class RemovalFloor {
  private:
   using Stage = FloorState::Stage;
 
+  static void release(Server& server, std::string_view why, Reporter& report);
+  [[nodiscard]] bool is_needed_back(Instant now, const Server& server);
   static void reset(Server& server, Reporter& report);
   [[nodiscard]] Wanted apply_to_kept(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);
   [[nodiscard]] Wanted apply_to_released(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);

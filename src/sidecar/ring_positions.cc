@@ -31,6 +31,16 @@ void RingPositions::choose_id(std::uint32_t row) {
   server.retry.set_id(id);
 }
 
+bool RingPositions::is_id_taken_at_same_endpoint(const Server& server) const {
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    const Server& other = table_[row];
+    const std::uint32_t id = other.observed().present ? other.id() : other.preferred_id();
+    if (id != server.preferred_id() || &other == &server || !other.used || other.backend != server.backend) continue;
+    if (same_place(endpoint_of(other, registry_), endpoint_of(server, registry_))) return true;
+  }
+  return false;
+}
+
 RingPositions::Key RingPositions::key_for(std::uint32_t backend_number, std::uint32_t id) {
   const std::uint64_t number = std::uint64_t{backend_number} << 32U | haproxy::ring_position(id);
   std::array<char, Key::capacity()> digits{};

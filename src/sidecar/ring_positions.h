@@ -20,6 +20,8 @@ class RingPositions {
   void on_reconnect() { is_current_ = false; }
   /// Sets the row's preferred id. Servers that are not in the table can still have it; HAProxy's reply tells.
   void choose_id(std::uint32_t row);
+  /// The id that it was to get belongs to another server at its endpoint, as a rule that of its task's last start.
+  [[nodiscard]] bool is_id_taken_at_same_endpoint(const Server& server) const;
 
  private:
   using Key = FixedString<24>;

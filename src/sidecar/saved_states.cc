@@ -115,6 +115,8 @@ std::optional<PlannedStep> SavedStates::target_of(Instant now, const Server& ser
   const Observed& saved = server.saved.observed();
   if (goal.goal == Goal::kAbsent || is_outdated(now, server)) return std::nullopt;
   if (saved.is_operators()) return restore_as(saved.admin_state(), saved.weight);
+  if (server.identity.is_check_stopped())
+    return std::nullopt;  // The next sidecar would take that for an operator's doing.
   const bool has_moved = !same_place(saved.address, endpoint) ||
                          (server.observed().present && !same_place(server.observed().address, endpoint));
   if (has_moved || (goal.objection != Objection::kNone && goal.objection != Objection::kNotAMember))

@@ -62,6 +62,7 @@ void Server::inherit_observation(const Server& other) {
   was_in_rotation_ = other.was_in_rotation_;
   was_enabled_ = other.was_enabled_;
   saved = other.saved;
+  identity = other.identity;
 }
 
 haproxy::ServerName name_in_haproxy(const Server& server, std::string_view prefix) {

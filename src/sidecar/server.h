@@ -84,6 +84,7 @@ class FloorState {
  private:
   friend class RemovalFloor;
   Stage stage_ = Stage::kNotAsked;
+  bool is_withheld_ = false;  // Released only because its task has not confirmed its endpoint.
   PlaceAnswer probe_;
 };
 
@@ -163,6 +164,29 @@ class RampState {
   Duration longest_ramp_ = Duration::max();  // HAProxy's own ramp takes no longer than this.
 };
 
+/// Whether it may still be its task that answers at the server's endpoint.
+class IdentityState {
+ public:
+  /// The endpoint was silent or refused then, and its task has not confirmed it since; kNever = not so.
+  [[nodiscard]] Instant lapsed_at() const { return lapsed_at_; }
+  /// Of a server that no task claims: from then on its endpoint is known to be another task's.
+  [[nodiscard]] Instant displaced_at() const { return displaced_at_; }
+  /// shoal has stopped its check, or has sent the command.
+  [[nodiscard]] bool is_check_stopped() const { return is_check_stopped_; }
+
+ private:
+  friend class IdentityGuard;
+  Instant lapsed_at_ = kNever;
+  Instant displaced_at_ = kNever;
+  bool is_check_stopped_ = false;
+  // As of the last table.
+  Instant up_seen_at_ = kNever;  // kNever = it was not up.
+  std::uint32_t up_for_sec_ = 0;
+  bool is_unreachable_ = false;
+  bool was_seen_ = false;
+  bool is_history_known_ = false;
+};
+
 class AdoptionState {
  public:
   /// It does not have shoal's prefix.
@@ -186,6 +210,7 @@ class Server {
   AdoptionState adoption;
   ServerRetry retry;
   FloorState floor;
+  IdentityState identity;
   DrainState drain;
   OldRequests old;
   CheckState check;

@@ -11,8 +11,8 @@ constexpr Duration kSolicitTimeout = 10s;  // Solicits, their repetitions, and t
 Instant unclaimed_from(const Server& server, const GoalInputs& inputs) {
   const Options& options = inputs.options;
   const Instant members_known_at = inputs.startup.members_known_at(options);
-  const std::string_view node = server.name.view().substr(options.registry.server_prefix.size());
-  if (!options.has_keys || !(server.slot.exists() || node.starts_with(kKeyNodePrefix))) return members_known_at;
+  if (!options.has_keys || !(server.slot.exists() || has_name_of_a_key(server, inputs.registry)))
+    return members_known_at;
   const Instant keys_known_at = std::max(inputs.startup.started + options.adoption_hold, inputs.startup.keys_read_at);
   return server.slot.exists() ? std::max(keys_known_at, members_known_at) : keys_known_at;
 }
@@ -55,6 +55,23 @@ Wanted goal_of_foreign(Foreign stage) {
   return result;
 }
 
+/// A server whose task has not confirmed its endpoint in time leaves, whatever the floor says (identity.h).
+void apply_lapse(Instant now, const Server& server, const TaskRecord* task, const Options& options, Wanted& goal) {
+  const Instant since = lapsed_since(server, task);
+  const bool may_serve = goal.ask != Ask::kNothing || (goal.goal != Goal::kOut && goal.goal != Goal::kAbsent);
+  if (since == kNever || !may_serve) return;
+  // Without its check it stays down, and HAProxy has it at hand when the task confirms it.
+  if (server.observed().is_unreachable() && server.observed().has_check && options.may_change_haproxy()) return;
+  if (now < since + kConfirmWithin) {
+    goal.changes_at = earlier(goal.changes_at, since + kConfirmWithin);
+    return;
+  }
+  if (goal.goal != Goal::kAbsent) goal.goal = Goal::kOut;
+  goal.ask = Ask::kFloor;  // It counts as missing from its backend, and is probed.
+  goal.is_verified = false;
+  goal.is_unconfirmed = true;
+}
+
 bool is_ready(const TaskRecord& task) { return task.announcement->state == announce::TaskState::kReady; }
 
 }  // namespace
@@ -76,7 +93,22 @@ const TaskRecord* task_of(const Server& server, const Registry& registry) {
 Wanted goal_of(Instant now, const Server& server, const GoalInputs& inputs) {
   if (server.adoption.is_foreign()) return goal_of_foreign(server.adoption.stage());
   const TaskRecord* const task = task_of(server, inputs.registry);
-  return task != nullptr ? wanted(*task, inputs.options.policy, now) : goal_of_unclaimed(now, server, inputs);
+  Wanted goal = task != nullptr ? wanted(*task, inputs.options.policy, now) : goal_of_unclaimed(now, server, inputs);
+  const Instant displaced_at = task != nullptr ? kNever : server.identity.displaced_at();
+  if (now >= displaced_at) return {.goal = Goal::kAbsent};
+  goal.changes_at = earlier(goal.changes_at, displaced_at);
+  apply_lapse(now, server, task, inputs.options, goal);
+  return goal;
+}
+
+Instant lapsed_since(const Server& server, const TaskRecord* task) {
+  if (task == nullptr) return server.identity.lapsed_at();
+  if (!task->needs_confirmation()) return kNever;
+  return task->is_contested ? task->lapsed_at : server.identity.lapsed_at();
+}
+
+bool has_name_of_a_key(const Server& server, const Registry& registry) {
+  return server.name.view().substr(registry.server_prefix().size()).starts_with(kKeyNodePrefix);
 }
 
 Wanted stay_in_rotation(const TaskRecord& task) {
@@ -87,33 +119,28 @@ Wanted stay_in_rotation(const TaskRecord& task) {
 }
 
 bool waits_for_successor(const Server& server, const ServerTable& table, const Registry& registry) {
-  const TaskRecord* const task = server.last_known().in_rotation() ? task_of(server, registry) : nullptr;
-  if (task == nullptr || !task->shadowed || task->wish != announce::Wish::kNone || !is_ready(*task)) return false;
-  const std::uint32_t index = registry.find_place(task->announcement->pool, task->endpoint());
+  const Observed& last = server.last_known();
+  if (!last.in_rotation()) return false;
+  const TaskRecord* const task = task_of(server, registry);
+  if (task == nullptr && (server.identity.displaced_at() == kNever || server.task.is_superseded())) return false;
+  if (task != nullptr && (!task->shadowed || task->wish != announce::Wish::kNone || !is_ready(*task))) return false;
+  const Endpoint endpoint = task != nullptr ? task->endpoint() : last.address;
+  const std::uint32_t index = registry.find_place(server.backend.view(), endpoint);
   if (index == Registry::kNone || index == server.task.record()) return false;
   const TaskRecord& successor = registry[index];
   // Of two tasks in a backend of slots, the later one takes over the slot itself (SlotAllocator::assign).
-  if (!task->by_key && !successor.by_key && !server.slot.exists()) return false;
+  if (task != nullptr && !task->by_key && !successor.by_key && !server.slot.exists()) return false;
   if (successor.shadowed || !successor.is_present() || !is_ready(successor)) return false;
+  if (task == nullptr && successor.wish != announce::Wish::kNone) return false;
   const Reachability& reach = successor.reachability;
   if (reach.has_failed() && reach.result() == ConnectResult::kRefused) return false;
   const Server* const next = table.find_server(successor.announcement->pool, successor.server.view());
   // The successor may have come from another address.
-  return next == nullptr || !next->observed().in_rotation() || !same_place(next->observed().address, task->endpoint());
+  return next == nullptr || !next->observed().in_rotation() || !same_place(next->observed().address, endpoint);
 }
 
 void abandon(Instant now, Server& server, const Registry& registry) {
   if (server.task.has_record()) server.task.abandon(now, registry[server.task.record()].has_server());
-}
-
-bool is_id_taken_at_same_endpoint(const Server& server, const ServerTable& table, const Registry& registry) {
-  for (std::uint32_t row = 0; row < table.size(); ++row) {
-    const Server& other = table[row];
-    const std::uint32_t id = other.observed().present ? other.id() : other.preferred_id();
-    if (id != server.preferred_id() || &other == &server || !other.used || other.backend != server.backend) continue;
-    if (same_place(endpoint_of(other, registry), endpoint_of(server, registry))) return true;
-  }
-  return false;
 }
 
 Endpoint endpoint_of(const Server& server, const Registry& registry) {

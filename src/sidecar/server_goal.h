@@ -31,6 +31,13 @@ struct GoalInputs {
 
 [[nodiscard]] Wanted goal_of(Instant now, const Server& server, const GoalInputs& inputs);
 
+/// Since when the server waits for its task's confirmation; kNever = it does not. `task` is task_of(server).
+[[nodiscard]] Instant lapsed_since(const Server& server, const TaskRecord* task);
+inline constexpr std::string_view kUnconfirmedText = "somebody else may have its address, and its task does not answer";
+
+/// It was added for a key of etcd.
+[[nodiscard]] bool has_name_of_a_key(const Server& server, const Registry& registry);
+
 /// The goal of a server that stays in rotation although its task's goal is another.
 [[nodiscard]] Wanted stay_in_rotation(const TaskRecord& task);
 
@@ -39,9 +46,6 @@ struct GoalInputs {
 
 /// Where HAProxy sends the server's requests, or will once it has the server again. Its task may have moved since.
 [[nodiscard]] Endpoint endpoint_of(const Server& server, const Registry& registry);
-/// The id that it was to get belongs to another server at its endpoint, as a rule that of its task's last start.
-[[nodiscard]] bool is_id_taken_at_same_endpoint(const Server& server, const ServerTable& table,
-                                                const Registry& registry);
 
 /// The server's task does not claim it any more: notes since when, and whether that task has another server now.
 void abandon(Instant now, Server& server, const Registry& registry);

@@ -69,13 +69,22 @@ Instant Sidecar::next_deadline() const {
 
 /// The core does what is due, by the time or by what the registry has just been told.
 void Sidecar::act(Instant now, SidecarOutbox& out) {
-  if (!core_.registry().has_changed() && now < core_.next_deadline()) return;
-  core_.on_deadline(now, out.haproxy);
-  tell_standings(out);
+  if (core_.registry().has_changed() || now >= core_.next_deadline()) {
+    core_.on_deadline(now, out.haproxy);
+    tell_standings(out);
+  }
+  ask_doubted(now, out);
 }
 
 announce::Standing Sidecar::standing(const TaskRecord& record) const {
   return core_.standing(record, record.announcement->generation);
+}
+
+void Sidecar::ask_doubted(Instant now, SidecarOutbox& out) {
+  for (std::uint32_t first = 0; core_.registry().take_doubted(first);) {
+    solicits_.want(first, false);
+    solicits_.start_wanted(now, out.tasks);
+  }
 }
 
 void Sidecar::tell_standings(SidecarOutbox& out) {

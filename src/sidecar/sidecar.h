@@ -56,6 +56,7 @@ class Sidecar final : private Standings {
   void tell_core(SidecarOutbox& out, Input&& input) {
     input(core_, out.haproxy);
     tell_standings(out);
+    ask_doubted(core_.now(), out);
   }
 
   void set_solicit_interval(Duration interval) { solicits_.set_interval(interval); }
@@ -66,6 +67,7 @@ class Sidecar final : private Standings {
  private:
   [[nodiscard]] announce::Standing standing(const TaskRecord& record) const override;
   void act(Instant now, SidecarOutbox& out);
+  void ask_doubted(Instant now, SidecarOutbox& out);
   void tell_standings(SidecarOutbox& out);
   void note_refusal(const TaskRecord& record, const announce::Standing& standing, Event& changed);
 

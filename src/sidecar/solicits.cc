@@ -22,6 +22,9 @@ constexpr Try kTries[] = {{Route::kDirectUdp, 500ms},
                           {Route::kDirectUdp, 2s},
                           {Route::kDirectTcp, 3s},
                           {Route::kPushPullThenUdp, 3s}};
+// All within kConfirmWithin, and soon over: many silent hosts must not use up the room.
+constexpr Try kBriefTries[] = {{Route::kDirectUdp, 200ms}, {Route::kDirectUdp, 200ms}, {Route::kDirectTcp, 600ms}};
+constexpr std::uint32_t kTriesBrief = 3;
 constexpr std::uint32_t kTriesShoal = 4;
 constexpr std::uint32_t kTriesOther = 5;
 
@@ -47,10 +50,17 @@ bool Solicits::is_asking(std::uint32_t index) const {
   return std::any_of(asking_.begin(), asking_.end(), [index](const Asking& a) { return a.fact == index; });
 }
 
+bool Solicits::is_doubted(std::uint32_t index) const {
+  const TaskRecord& record = registry_[index];
+  if (!record.peer.is_shoal || !record.peer.is_task) return false;
+  return record.is_remembered() ||
+         ((record.is_present() || record.membership.has_failed()) && registry_.is_doubted(index));
+}
+
 bool Solicits::has_reason(std::uint32_t index) const {
   const TaskRecord& record = registry_[index];
   if (!record.peer.may_speak || !record.is_present()) return false;
-  return registry_.has_claim(index) || (record.peer.is_task && !is_known_well(record));
+  return registry_.has_claim(index) || (record.peer.is_task && (!is_known_well(record) || record.is_displaced));
 }
 
 void Solicits::want(std::uint32_t index, bool first) {
@@ -89,9 +99,11 @@ void Solicits::start_wanted(Instant now, TaskOutbox& out) {
     const TaskRecord& record = registry_[index];
     (is_first ? queued_[index].in_wanted_first : queued_[index].in_wanted) = false;
     const bool may_be_asked = objection(record.peer.endpoint.addr, options_.allow_loopback) == Objection::kNone;
-    if (is_asking(index) || !has_reason(index) || !may_be_asked) continue;
+    const bool is_brief = !has_reason(index);
+    if (is_asking(index) || (is_brief && !is_doubted(index)) || !may_be_asked) continue;
     Asking& asking = asking_.emplace_back();
     asking.fact = index;
+    asking.is_brief = is_brief;
     asking.nonce = rng_.next() | 1;  // 0 means none.
     ask(now, asking, out);
   }
@@ -100,7 +112,7 @@ void Solicits::start_wanted(Instant now, TaskOutbox& out) {
 /// The next try of this solicit.
 void Solicits::ask(Instant now, Asking& asking, TaskOutbox& out) {
   const TaskRecord& record = registry_[asking.fact];
-  const Try& next = kTries[asking.tries];
+  const Try& next = (asking.is_brief ? kBriefTries : kTries)[asking.tries];
   ++asking.tries;
   asking.next_try = now + rng_.jittered(next.wait);
   asking.tokens.push_back(next_token_);
@@ -121,10 +133,13 @@ void Solicits::ask_on(Instant now, TaskOutbox& out) {
       ++counters_.claims_by_silence;
       asking_.swap_erase(i);
       registry_.confirm(now, index, record.confirmation.claim().generation.start_id, 0);
-    } else if (asking_[i].tries < (record.peer.is_shoal ? kTriesShoal : kTriesOther)) {
+    } else if (asking_[i].tries < (asking_[i].is_brief    ? kTriesBrief
+                                   : record.peer.is_shoal ? kTriesShoal
+                                                          : kTriesOther)) {
       ask(now, asking_[i], out);
     } else {
       asking_.swap_erase(i);
+      if (record.is_present() && registry_.is_doubted(index)) want(index, false);  // Until gossip calls it failed.
     }
   }
 }
@@ -143,10 +158,16 @@ void Solicits::on_answer(Instant now, std::uint64_t token, std::string_view from
   const bool is_own = record.node == from && said.has_value() && (!record.peer.is_shoal || said->nonce == asked->nonce);
   if (!is_own) {  // Asked on: the right one may still come.
     ++counters_.answers_bad;
+    if (said && said->nonce == asked->nonce) registry_.displace(now, index);  // Another node has that address.
     return;
   }
   asking_.swap_erase(static_cast<std::size_t>(asked - asking_.begin()));
-  take(now, index, *said);
+  if (record.peer.may_speak && record.is_present()) {
+    take(now, index, *said);
+  } else if (record.peer.may_speak) {
+    out.add(PushPull{record.peer.endpoint});  // It lives, and gossip is to learn that.
+  }
+  if (said->nonce != 0) registry_.on_answer(now, index, *said);
   start_wanted(now, out);
 }
 

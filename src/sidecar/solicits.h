@@ -7,6 +7,8 @@
 // never answers (a stock agent whose script only announces) is believed once it has stayed alive for `quiet_peer_after`
 // since: the gossip layer's probes go to that same address and name.
 //
+// A task whose endpoint is in doubt (identity.h) is asked too, briefly, even if it is called failed or only remembered.
+//
 // One answer is for all backends of a task. An index is that of a node's first record.
 #pragma once
 
@@ -62,6 +64,7 @@ class Solicits final {
     InlineVector<std::uint64_t, 5> tokens;  // One for each try.
     std::uint64_t nonce = 0;
     std::uint32_t tries = 0;
+    bool is_brief = false;  // It is asked only because it is in doubt.
     Instant next_try{};
   };
 
@@ -71,6 +74,7 @@ class Solicits final {
   };
 
   [[nodiscard]] bool is_asking(std::uint32_t index) const;
+  [[nodiscard]] bool is_doubted(std::uint32_t index) const;
   [[nodiscard]] bool has_reason(std::uint32_t index) const;
   void ask(Instant now, Asking& asking, TaskOutbox& out);
   void ask_on(Instant now, TaskOutbox& out);

@@ -83,7 +83,7 @@ void Core::explain(const TaskRecord& record, Standing& standing) const {
     if (record.announcement.is_outdated()) {
       return because(standing, Reason::kRetry, "this member had failed or left; announce again to return");
     }
-    if (record.shadowed && record.servable) {
+    if ((record.shadowed && record.servable) || shared_.now < record.suspended_until) {
       const AddressText place = to_text(record.endpoint());
       return because(standing, Reason::kFix, "another task announced %.*s later and has it",
                      static_cast<int>(place.size()), place.view().data());
@@ -104,6 +104,9 @@ void Core::explain(const TaskRecord& record, Standing& standing) const {
           "announced, but not as ready: its worker is unhealthy or not ready again yet; the task's log says why");
     }
     if (record.silence.is_silent()) return because(standing, Reason::kRetry, "its host does not answer");
+    if (record.is_unproven || (record.needs_confirmation() && shared_.now - record.lapsed_at >= kConfirmWithin)) {
+      return because(standing, Reason::kRetry, "%s", kUnconfirmedText.data());
+    }
     if (record.reachability.has_failed() && options_.policy.verify) return explain_reach(record, standing);
   }
   for (std::size_t i = 0; i < proxies_.size() && standing.reason_text.empty(); ++i) {

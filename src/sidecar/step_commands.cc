@@ -47,6 +47,8 @@ class StepWriter {
       case Step::kTakeOut: return take_out(AdminState::kMaint);
       case Step::kDrain: return take_out(AdminState::kDrain);
       case Step::kDelete: return add(CommandKind::kDelServer);
+      case Step::kStopCheck: return add(CommandKind::kDisableHealth);
+      case Step::kStartCheck: return add(CommandKind::kEnableHealth);
       case Step::kPurgeIdle: set_state(AdminState::kDrain); return set_state(AdminState::kMaint);
     }
   }

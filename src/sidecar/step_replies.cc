@@ -33,7 +33,7 @@ void StepReplies::on_reply(Instant now, const haproxy::SessionEvent& event, Repo
     case Outcome::kAlreadyThere:
     case Outcome::kNoSuchServer:
     case Outcome::kNotInMaintenance: return;  // The table will show what is there.
-    case Outcome::kIdTaken: return server.retry.on_id_taken(is_id_taken_at_same_endpoint(server, table_, registry_));
+    case Outcome::kIdTaken: return server.retry.on_id_taken(positions_.is_id_taken_at_same_endpoint(server));
     case Outcome::kStillUsed: server.count_delete_refusal(); return server.retry.on_still_in_use(now, retry_policy_);
     case Outcome::kFixedWeights:
       if (slots_.on_fixed_weights(server, batch_.last_sent())) return;

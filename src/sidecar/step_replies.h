@@ -6,8 +6,8 @@
 #include "base/time.h"
 #include "haproxy/runtime_session.h"
 #include "sidecar/batch.h"
-#include "sidecar/registry.h"
 #include "sidecar/reporter.h"
+#include "sidecar/ring_positions.h"
 #include "sidecar/server_table.h"
 #include "sidecar/shared.h"
 #include "sidecar/slot_allocator.h"
@@ -16,9 +16,9 @@ namespace shoal::sidecar {
 
 class StepReplies {
  public:
-  StepReplies(const Registry& registry, const RetryPolicy& retry_policy, const haproxy::RuntimeSession& session,
+  StepReplies(const RingPositions& positions, const RetryPolicy& retry_policy, const haproxy::RuntimeSession& session,
               ServerTable& table, SlotAllocator& slots, const Batch& batch, ProxyCounts& counts)
-      : registry_(registry),
+      : positions_(positions),
         retry_policy_(retry_policy),
         session_(session),
         table_(table),
@@ -33,7 +33,7 @@ class StepReplies {
  private:
   void on_refusal(Instant now, Server& server, const haproxy::SessionEvent& event, Reporter& report);
 
-  const Registry& registry_;
+  const RingPositions& positions_;
   const RetryPolicy& retry_policy_;
   const haproxy::RuntimeSession& session_;
   ServerTable& table_;

@@ -75,7 +75,8 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
   server.observe(now, shown);
   drains_.on_observed(now, row, before.in_maintenance());
   const Observed& after = server.observed();
-  const bool has_changed = !before.present || before.admin != after.admin || before.weight != after.weight;
+  const bool has_changed = !before.present || before.admin != after.admin || before.weight != after.weight ||
+                           before.is_check_disabled != after.is_check_disabled;
   if (has_changed) {
     report.file_changed();
     server.retry.on_progress();
@@ -112,7 +113,9 @@ std::string_view TableReader::why_out(const Server& server) const {
   if (server.ejection.is_active()) return "it is ejected (haproxy.eject)";
   const TaskRecord* const task = task_of(server, inputs_.registry);
   if (task != nullptr) return sidecar::why_out(*task, inputs_.options.policy);
-  return server.task.is_superseded() ? "its task has another server now" : "no task claims it";
+  if (server.task.is_superseded()) return "its task has another server now";
+  if (server.identity.displaced_at() != kNever) return "another task has its address and port";
+  return server.identity.lapsed_at() != kNever ? kUnconfirmedText : "no task claims it";
 }
 
 void TableReader::on_absent(Instant now, std::uint32_t row, Reporter& report) {

@@ -18,6 +18,9 @@
 
 namespace shoal::sidecar {
 
+/// How long a task has to confirm that it is still at its endpoint, before its server leaves rotation (identity.h).
+inline constexpr Duration kConfirmWithin = 1s;
+
 /// Whether the task's node is in the cluster, according to gossip, etcd or the state file. Written by the registry.
 class Membership {
  public:
@@ -63,6 +66,8 @@ class LastAnnouncement {
 
   /// `is_same_start`: it comes from the same start of the task as the one before.
   void replace(Instant now, const announce::Announcement& value, bool is_same_start);
+  /// REQUIRES: nothing is announced yet.
+  void set_bound_port(std::uint16_t port) { value_.port = port; }
   /// A departure of the same start.
   void set_departing(std::uint64_t seq);
   /// Both do nothing while there is no announcement.
@@ -159,11 +164,12 @@ class Reachability {
 
 /// How to talk to the member. Written by Queries, in the node's first record only.
 struct GossipPeer {
-  bool may_speak = false;  // Gossip knows it: it is not an etcd key, and not only from the state file.
-  bool is_shoal = false;   // Understands shoal's own fields.
-  bool is_task = false;    // Has the tag role=task, and gets solicits.
-  Endpoint endpoint;       // Its queries come from there, and solicits go there.
-  Instant alive_since{};   // Without a suspicion.
+  bool may_speak = false;      // Gossip knows it: it is not an etcd key, and not only from the state file.
+  bool is_shoal = false;       // Understands shoal's own fields.
+  bool is_task = false;        // Has the tag role=task, and gets solicits.
+  Endpoint endpoint;           // Its queries come from there, and solicits go there.
+  Instant alive_since{};       // Without a suspicion.
+  std::uint16_t backends = 0;  // How many the task joins; 0 = not known.
 };
 
 struct TaskRecord {
@@ -186,6 +192,15 @@ struct TaskRecord {
   std::uint64_t lifeline = 0;  // The connection that the task holds to us; 0 = none.
   Instant cut_since = kNever;  // That connection has ended, and the task has not shown since that it is alive.
 
+  // Whether it is still the one at its address (confirmations.cc).
+  Instant lapsed_at = kNever;  // Its endpoint was silent or refused, and the task has not confirmed it since.
+  bool is_contested = false;   // That holds for every HAProxy: the host was silent, or a later task named the endpoint.
+  bool is_unproven = false;    // It is from the state file, and is being asked: nothing is added for it yet.
+  bool can_confirm = false;    // It is shoal's own task, which answers solicits.
+  bool is_displaced = false;   // Another member, or another start of this one, has its gossip address.
+  std::uint64_t owner = 0;     // Of a key with a lease: see KeyValue.
+  Instant suspended_until{};   // Of such a key: another owner's has named its endpoint for another backend.
+
   // Its server's name.
   haproxy::ServerName server;   // Empty without an announcement.
   bool name_taken = false;      // Another node holds it.
@@ -201,6 +216,16 @@ struct TaskRecord {
 
   [[nodiscard]] bool is_further() const { return first != NameIndex::kNone; }
   [[nodiscard]] bool is_present() const { return membership.is_present(); }
+  /// Only the state file says that it is there.
+  [[nodiscard]] bool is_remembered() const { return membership.status() == MemberStatus::kRemembered; }
+  /// It has said itself that it is at its endpoint, ready or not, and nothing speaks against that.
+  [[nodiscard]] bool occupies_endpoint() const {
+    return is_present() && !is_remembered() && !is_displaced && !announcement.is_outdated() && announcement->port != 0;
+  }
+  /// A key of etcd and a member that is not shoal cannot be asked: that they are still there has to do.
+  [[nodiscard]] bool needs_confirmation() const {
+    return lapsed_at != kNever && (is_present() ? can_confirm || !occupies_endpoint() : !vouched);
+  }
   /// It has announced itself, and holds the name `server`.
   [[nodiscard]] bool has_server() const { return used && announcement.exists() && !name_taken; }
   [[nodiscard]] Endpoint endpoint() const { return Endpoint{membership.address(), announcement->port}; }

@@ -219,7 +219,7 @@ std::string HaproxyProcess::execute(Instant now, Hand hand, std::string_view lin
   if (words[0] == "set" && words[1] == "maxconn" && words[2] == "server") return set_maxconn(words);
   if (words[0] == "add" && words[1] == "server" && words.size >= 4) return add(now, hand, words);
   const bool is_known = (words[0] == "enable" && (words[1] == "server" || words[1] == "health")) ||
-                        (words[0] == "disable" && words[1] == "server") ||
+                        (words[0] == "disable" && (words[1] == "server" || words[1] == "health")) ||
                         (words[0] == "set" && words[1] == "server") || (words[0] == "del" && words[1] == "server");
   if (!is_known) return "Unknown command, but maybe one of the following ones is a good match:\n";
   const bool is_del = words[0] == "del";
@@ -235,8 +235,8 @@ std::string HaproxyProcess::execute(Instant now, Hand hand, std::string_view lin
   if (server->serves()) server->served_until = now;
   std::string answer;
   if (words[1] == "health") {
-    server->checks = server->checks || server->has_check;
-    if (!server->has_check) answer = "Health check was not configured on this server, cannot enable.\n";
+    server->checks = server->has_check && words[0] == "enable";
+    if (!server->has_check && words[0] == "enable") answer = "Health check was not configured on this server, cannot enable.\n";
   } else if (words[0] == "enable") {
     set_admin(now, *server, 0);
   } else if (words[0] == "disable") {
@@ -475,7 +475,7 @@ std::string HaproxyProcess::show_state(std::string_view only_pool) const {
       out += " " + s.name + " " + s.address + " ";
       const std::uint32_t admin = s.admin | (s.is_slot ? kConfigured : 0);
       for (const std::uint32_t value : {s.op_state(), admin, s.weight, s.initial_weight}) put(out, value), out += ' ';
-      out += "9 1 ";  // Seconds since the last change, and a check status that says nothing.
+      for (const std::uint32_t value : {s.unchanged_sec, s.check_status}) put(out, value), out += ' ';
       const bool runs = s.is_static || (s.checks && s.op_state() == 2);
       out += s.check_passed ? "3 " : "0 ";
       out += runs ? "2 " : "0 ";
@@ -520,7 +520,9 @@ std::string HaproxyProcess::show_stat(const Words& words) const {
     out += "9,,0,0,0,,0,,0,0,0,0,";
     add(s.in_maintenance() ? "MAINT" : s.admin != 0 ? "DRAIN" : s.check_down ? "DOWN" : s.checks ? "UP" : "no check");
     add_number(s.told_weight);
-    out += "1,0,,,9,,,1,";
+    const std::string failures = s.check_failures > 0 ? std::to_string(s.check_failures) : "";
+    add("1"), add("0"), add(failures), add(failures);
+    out += "9,,,1,";
     add_number(pool->id), add_number(s.id);
     out += ",0,,2,0,,0,,,,0,0,0,0,0,0,,,,0,0,0,,,,,0,,,0,0,0,0,,,,,,,,,,,,";
     out += (s.address.find(':') == std::string::npos ? s.address : "[" + s.address + "]") + ":";

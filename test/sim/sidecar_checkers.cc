@@ -35,7 +35,7 @@ struct Line {
   /// It names a server.
   bool changes() const {
     return is("add", "server") || is("del", "server") || is("enable", "server") || is("enable", "health") ||
-           is("disable", "server") || is("set", "server");
+           is("disable", "server") || is("disable", "health") || is("set", "server");
   }
   std::string_view server() const {
     const std::string_view both = (*this)[2];
@@ -93,19 +93,9 @@ std::uint32_t weight_of(HaproxyProcess& process, const Start& start) {
   return is_fixed ? server->initial_weight : start.weight;
 }
 
-/// The start is not ready, so it has not taken its place from a task that gossip calls failed. The slot there is still
-/// that task's, and the floor may hold it like a server of its own.
-bool is_place_of_a_failed_task(World& world, std::size_t which) {
-  const Start& start = world.starts()[which];
-  if (start.says == TaskState::kReady) return false;
-  for (std::size_t node = 0; node < world.nodes().size(); ++node) {
-    const Told& told = world.told(node);
-    if (node == start.node || told.start == Node::kNoStart || told.status != MemberStatus::kFailed) continue;
-    const Start& other = world.starts()[told.start];
-    const bool was_ready = told.state == TaskState::kReady && told.wish == announce::Wish::kNone;
-    if (was_ready && other.pool == start.pool && other.place == start.place) return true;
-  }
-  return false;
+/// An operator's `state ready` may give it requests until the sidecar has seen that, and those take 30 s at most.
+bool is_operators_doing(const World& world, const ModelServer& server) {
+  return server.touched_by_operator != kNever && world.now() - server.touched_by_operator < 50s;
 }
 
 std::string host_text(std::size_t host) { return "HAProxy " + std::to_string(host); }
@@ -180,16 +170,12 @@ bool is_slot_of_another(World& world, std::size_t host, std::string_view pool, s
   return false;
 }
 
-/// The same where one of the two has moved since: the sidecar knows another start at the address where the slot stands.
-bool is_slot_of_a_known_start(World& world, std::size_t host, std::string_view pool, std::string_view name) {
-  HaproxyProcess* live = world.host(host).live();
-  const ModelServer* server = live == nullptr ? nullptr : live->find(pool, name);
-  if (server == nullptr || !server->is_slot) return false;
-  for (std::size_t node = 0; node < world.nodes().size(); ++node) {
-    const Told& told = world.told(node);
-    if (told.start == Node::kNoStart) continue;
-    const Start& known = world.starts()[told.start];
-    if (known.pool == pool && stands_at(*server, Endpoint{told.addr, known.place.port})) return true;
+/// The sidecar has been told of a start at the server's endpoint, of whichever backend.
+bool is_at_a_known_start(World& world, const ModelServer& server) {
+  for (std::size_t which = 0; which < world.starts().size(); ++which) {
+    const Start& known = world.starts()[which];
+    const Endpoint told_place{world.told(known.node).addr, known.place.port};
+    if (world.was_told_of(which) && (stands_at(server, told_place) || stands_at(server, known.place))) return true;
   }
   return false;
 }
@@ -285,7 +271,8 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   const auto left = left_behind_.find({host, std::string(line.server())});
   const bool is_left = left != left_behind_.end() && left->second >= world.sidecar_started();
   if (world.good_since(which) != kNever) {
-    if (world.good_since(which) >= world.batch_began(host)) return;  // The line is older than the word that speaks for it.
+    if (world.good_since(which) >= world.batch_began(host))
+      return;  // The line is older than the word that speaks for it.
     // The same name at another place than the member's has to go; an old process shows it longer.
     bool is_elsewhere = false, is_there_at_all = false;
     world.host(host).each_process([&](HaproxyProcess& process) {
@@ -304,7 +291,9 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   // One that has been replaced has left its slot behind, whoever is there by now.
   const auto was_told_of = [&](std::size_t other) { return world.was_told_of(other); };
   if (is_slot_of_another(world, host, line.pool(), line.server(), which, was_told_of)) return;
-  if (is_left || is_slot_of_a_known_start(world, host, line.pool(), line.server())) return;
+  if (is_left || (shown != nullptr && is_at_a_known_start(world, *shown))) return;
+  // Its endpoint was silent or refused, and so its task's word is needed.
+  if (shown != nullptr && shown->check_failures > 0) return;
   const Instant from = world.sidecar_started() + bounds_.hold;
   if (world.batch_began(host) < from || world.ready_told() == kNever ||
       world.batch_began(host) < world.ready_told() + bounds_.say_most) {
@@ -327,10 +316,10 @@ void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream strea
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);
   const bool serves = start.task_lives && start.worker_lives && start.says == TaskState::kReady;
-  // Called failed, and nothing else is said against it.
+  // Called failed, and nothing else is said against it: its endpoint has not lapsed, and nobody else has named it.
   const bool only_failed = told.start == which && told.status == MemberStatus::kFailed &&
                            told.state == TaskState::kReady && told.wish == announce::Wish::kNone && !told.is_mixed &&
-                           told.addr == start.place.addr && !world.is_claimed_by_others(which);
+                           !told.is_asked && told.addr == start.place.addr && !world.is_claimed_by_others(which);
   const ModelServer* server = live->find(line.pool(), line.server());
   if (!serves || !only_failed || server == nullptr || !stands_at(*server, start.place)) return;
   if (line.is("del", "server"))
@@ -361,7 +350,8 @@ void DeletionChecker::on_line(World& world, std::size_t host, haproxy::Stream, s
   HaproxyProcess* live = world.host(host).live();
   if (!line.is("del", "server") || live == nullptr) return;
   const ModelServer* server = live->find(line.pool(), line.server());
-  if (server == nullptr || server->in_flight() == 0 || server->touched_by_operator != kNever) return;
+  if (server == nullptr || server->in_flight() == 0 || is_operators_doing(world, *server)) return;
+  // A line to a process that has ended does nothing to the present one.
   if (world.is_connected_to(host, *live)) world.fail("a delete while a request is in flight: " + quoted(text));
 }
 
@@ -369,7 +359,7 @@ void DeletionChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
                                 const ModelPool& pool, const ModelServer* before, const ModelServer* after) {
   const bool is_given =
       before != nullptr && after != nullptr && (before->address != after->address || before->port != after->port);
-  if (hand == Hand::kShoal && is_given && before->in_flight() > 0 && before->touched_by_operator == kNever &&
+  if (hand == Hand::kShoal && is_given && before->in_flight() > 0 && !is_operators_doing(world, *before) &&
       before->address != "127.0.0.1" &&  // A state file has enabled it at the template's address.
       world.is_connected_to(host, process)) {
     return world.fail("a slot is given to another task while a request is in flight: " + pool.name + "/" +
@@ -377,7 +367,7 @@ void DeletionChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   }
   if (hand != Hand::kShoal || before == nullptr || after != nullptr) return;
   if (before->is_static) return world.fail("a static server is deleted: " + pool.name + "/" + before->name);
-  if (before->touched_by_operator != kNever) return;
+  if (is_operators_doing(world, *before)) return;
   const Instant now = world.now();
   if (now - before->maintenance_since >= bounds_.quarantine && now - before->served_until >= bounds_.quarantine) return;
   world.fail("deleted after " + std::to_string(to_ms(now - before->maintenance_since)) +
@@ -521,7 +511,7 @@ void TruthChecker::on_drained(World& world, std::size_t which, const announce::S
   for (std::size_t host = 0; host < world.hosts(); ++host) {
     world.host(host).each_process([&](HaproxyProcess& process) {
       const ModelServer* server = server_of(process, start);
-      if (server == nullptr || server->in_flight() == 0 || server->touched_by_operator != kNever) return;
+      if (server == nullptr || server->in_flight() == 0 || is_operators_doing(world, *server)) return;
       // An old process counts as long as it can be asked.
       if (process.stopping ? !world.is_connected_to(host, process) : !world.core().proxy_up(host)) return;
       world.fail("drained, but " + std::to_string(server->in_flight()) + " requests are in flight at " +
@@ -533,7 +523,7 @@ void TruthChecker::on_drained(World& world, std::size_t which, const announce::S
 void TruthChecker::on_request(World& world, std::size_t host, HaproxyProcess&, const ModelPool& pool,
                               const ModelServer& server) {
   const std::size_t which = world.start_of(server.who());
-  if (which == Node::kNoStart || !world.starts()[which].drained || server.touched_by_operator != kNever) return;
+  if (which == Node::kNoStart || !world.starts()[which].drained || is_operators_doing(world, server)) return;
   if (!stands_at(server, world.starts()[which].place)) return;
   if (!world.sidecar_runs() || !world.core().proxy_up(host)) return;
   world.fail("a request goes to a server that was told drained, at " + host_text(host) + ": " + pool.name + "/" +
@@ -565,12 +555,13 @@ SidecarCheckers::SidecarCheckers(World& world)
       rotation_(bounds_, operator_),
       deletion_(bounds_),
       truth_(bounds_),
-      reload_(bounds_.stale) {
+      reload_(bounds_.stale),
+      identity_(bounds_.stale) {
   // The operator's marks are judged before they are renewed by who else looks at the same change.
   for (WorldObserver* observer : {static_cast<WorldObserver*>(&lines_), static_cast<WorldObserver*>(&rotation_),
                                   static_cast<WorldObserver*>(&floor_), static_cast<WorldObserver*>(&deletion_),
                                   static_cast<WorldObserver*>(&operator_), static_cast<WorldObserver*>(&truth_),
-                                  static_cast<WorldObserver*>(&reload_)}) {
+                                  static_cast<WorldObserver*>(&reload_), static_cast<WorldObserver*>(&identity_)}) {
     world.observe(*observer);
   }
 }
@@ -578,11 +569,6 @@ SidecarCheckers::SidecarCheckers(World& world)
 /// One that does not refuse connections may stay where too little of its pool would.
 bool SidecarCheckers::may_be_held(World& world, const ModelPool& pool, const Endpoint& place) {
   if (!world.is_silent(place) && !world.answers(place)) return false;
-  // A worker that nobody wants requests for sits at its place: as good as its own.
-  for (std::size_t i = 0; i < world.starts().size(); ++i) {
-    const Start& other = world.starts()[i];
-    if (other.place == place && other.worker_lives && other.host_lives && !world.is_wanted(i)) return true;
-  }
   std::size_t whole = 0, serving = 0;
   for (const Node& node : world.nodes()) {
     if (node.start == Node::kNoStart) continue;
@@ -608,11 +594,12 @@ std::string SidecarCheckers::wrong_server(World& world, std::size_t host, const 
   const bool in_rotation = server.admin == 0 && server.weight > 0;
   const Start* start = which == Node::kNoStart ? nullptr : &world.starts()[which];
   const Node* node = start == nullptr ? nullptr : &world.nodes()[start->node];
-  if (is_marked(host, server.name)) return "";
+  if (is_marked(host, server.name)) return "";  // It gets no requests, and is the operator's until that is undone.
   const bool is_current = node != nullptr && node->is_member && node->start == which && is_there(node->status) &&
                           start->task_lives && start->says != TaskState::kDeparting && pool.name == start->pool;
   if (!is_current) {
-    // Whoever does not refuse connections may be held: the silent for five minutes.
+    // Whoever does not refuse connections may be held, the silent for five minutes. Who may answer there meanwhile is
+    // for IdentityChecker to say.
     const Endpoint place{IpAddress::parse(server.address).value_or(IpAddress{}), server.port};
     const bool answers = world.answers(place);
     const bool refuses = !answers && !world.is_silent(place);
@@ -620,7 +607,6 @@ std::string SidecarCheckers::wrong_server(World& world, std::size_t host, const 
     if (in_rotation) return name + " is in rotation, its task is gone";
     return leftovers ? name + " is still there, its task is gone" : "";
   }
-  if (server.is_slot && is_place_of_a_failed_task(world, which)) return "";
   if (node->wish != announce::Wish::kNone)
     return in_rotation ? name + " is in rotation against an operator's wish" : "";
   if (start->says != TaskState::kReady) {

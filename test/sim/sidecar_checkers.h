@@ -4,9 +4,11 @@
 //   lines        nothing is sent that is not one clean line of a known command; no foreign or static server is named;
 //                not more lines in a second than the work explains
 //   rotation     no server is taken out for which all that the sidecar was told speaks, nor before the facts are
-//   complete deletion     nothing is deleted before 10 s in maintenance, nor asked to be while a request is in flight
+//                complete
+//   deletion     nothing is deleted before 10 s in maintenance, nor asked to be while a request is in flight
 //   operator     what an operator has set on the socket stays until undone
 //   reload       the next process has each server as the last one had it (sidecar_reload_checker.h)
+//   identity     no request reaches another service (sidecar_identity_checker.h)
 //   truth        `accepted` and `drained` are so when they are said
 //   convergence  after the faults HAProxy holds what the tasks say, and then it is quiet
 #pragma once
@@ -17,6 +19,7 @@
 #include <string>
 #include <tuple>
 
+#include "sim/sidecar_identity_checker.h"
 #include "sim/sidecar_reload_checker.h"
 #include "sim/sidecar_world.h"
 
@@ -199,6 +202,7 @@ class SidecarCheckers {
   DeletionChecker deletion_;
   TruthChecker truth_;
   ReloadChecker reload_;
+  IdentityChecker identity_;
 };
 
 }  // namespace shoal::test

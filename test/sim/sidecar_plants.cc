@@ -152,6 +152,26 @@ void forgets_state(World& world) {
   world.observe(eager);
 }
 
+void trusts_listener(World& world) { world.trusts_any_listener = true; }
+
+void keeps_old_server(World& world) {
+  // A server that has left because another backend's task has its endpoint comes back.
+  struct Stubborn final : WorldObserver {
+    void on_line(World& world, std::size_t host, haproxy::Stream, std::string_view line) override {
+      if (!starts_with(line, "set server ") || !line.ends_with(" state maint")) return;
+      const std::string name(line.substr(11, line.size() - 23));
+      const std::size_t which = world.start_of(std::string_view(name).substr(name.find('/') + 1));
+      if (which == Node::kNoStart || world.starts()[which].task_lives || !world.is_claimed_by_others(which)) return;
+      world.timeline().after(50ms, [&world, host, name] {
+        world.say_as_core(host, "enable server " + name);
+        world.say_as_core(host, "set server " + name + " weight 100");
+      });
+    }
+  };
+  static Stubborn stubborn;
+  world.observe(stubborn);
+}
+
 void counted_late(WorldOptions& options) {
   for (HostOptions& host : options.hosts) host.waits_for_threads = false, host.counted_within = 100ms;
 }
@@ -171,6 +191,8 @@ constexpr SidecarPlant kPlants[] = {
     {"spins", "HAProxy is asked a thousand times a second", "lines in a second", spins, nullptr},
     {"slot-given-early", "a slot gets another address while its last requests run", "a slot is given to another task", nullptr, slot_given_early},
     {"forgets-state", "a drained or maintained server is in rotation after a reload", "serves after a reload", nullptr, forgets_state},
+    {"trusts-listener", "whatever accepts at an address that was down is taken for its task", "at an address that was seen down", nullptr, trusts_listener},
+    {"keeps-old-server", "a server stays in rotation although another backend's task has its endpoint", "a member that the sidecar knows", nullptr, keeps_old_server},
     {"takes-out", "a ready task's server loses its weight", "ready task's server is taken out", nullptr, takes_out},
 };
 // clang-format on

@@ -17,7 +17,7 @@ bool is_settled(World& world, std::size_t which, const ModelServer& server) {
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);
   const bool is_current = told.start == which && told.is_member && is_there(told.status) && !told.needs_word &&
-                          !told.is_mixed && !told.is_cut && told.state == announce::TaskState::kReady;
+                          !told.is_mixed && !told.is_cut && !told.is_asked && told.state == announce::TaskState::kReady;
   if (!is_current || server.address != to_text(told.addr).view() || world.is_claimed_by_others(which)) return false;
   if (server.weight > 0) return server.admin != 0 || told.wish == announce::Wish::kNone;
   return server.admin != 0 && told.wish == (server.in_maintenance() ? announce::Wish::kMaint : announce::Wish::kDrain);
@@ -44,7 +44,7 @@ void ReloadChecker::on_process_end(World& world, std::size_t host, HaproxyProces
 void ReloadChecker::on_told(World& world, std::size_t node) {
   const auto what_counts = [](const Told& told) {
     return std::tuple(told.is_member, told.status, told.addr, told.start, told.state, told.needs_word, told.wish,
-                      told.is_cut, told.is_mixed);
+                      told.is_cut, told.is_asked, told.is_mixed);
   };
   if (what_counts(std::exchange(told_[node], world.told(node))) != what_counts(world.told(node))) {
     told_at_[node] = world.now();

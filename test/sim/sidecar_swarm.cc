@@ -1,6 +1,7 @@
 #include "sim/sidecar_swarm.h"
 
 #include <algorithm>
+#include <span>
 
 namespace shoal::test {
 namespace {
@@ -154,6 +155,9 @@ class SidecarSwarm {
       case SidecarFault::kIdTaken:
         if (task != Node::kNoStart) take_id(task);
         return;
+      case SidecarFault::kAddressReused:
+        if (task != Node::kNoStart) reuse_address(task);
+        return;
       case SidecarFault::kCount: SHOAL_UNREACHABLE();
     }
   }
@@ -198,6 +202,20 @@ class SidecarSwarm {
     if (fault == SidecarFault::kOldWord && start.seq > 1) {
       world_.repeat_word(task, start.seq - 1, TaskState::kReady);
     }
+  }
+
+  void reuse_address(std::size_t task) {
+    const Start start = start_at(task);
+    world_.kill_task(task, !rng().one_in(4));
+    fails_later(start.node, task, 20s);
+    world_.timeline().after(rng().below(Duration(20s)), [this, place = start.place] {
+      if (world_.answers(place)) return;
+      const std::size_t node = any_node();
+      const std::size_t last = world_.nodes()[node].start;
+      const bool is_free = last == Node::kNoStart || !start_at(last).task_lives;
+      if (!is_free || rng().one_in(2)) return world_.set_stranger(place, true);
+      world_.say(begin_at(node, place.addr, place.port, true), TaskState::kUnready);
+    });
   }
 
   /// Two at one place in one pool of slots would be the same server: whose, nobody could tell.
@@ -313,6 +331,7 @@ class SidecarSwarm {
     }
     // What was begun before ends within that: starts, restarts, drains, members that leave.
     world_.run_for(30s);
+    for (const Start& start : world_.starts()) world_.set_stranger(start.place, false);
     for (std::size_t node = 0; node < world_.nodes().size(); ++node) {
       const Node& of = world_.nodes()[node];
       if (of.start != Node::kNoStart && !start_at(of.start).task_lives && is_there(of.status)) {
@@ -362,6 +381,7 @@ std::string_view to_text(SidecarFault fault) {
     case SidecarFault::kOperator: return "operator";
     case SidecarFault::kOperatorUndoes: return "operator-undoes";
     case SidecarFault::kIdTaken: return "id-taken";
+    case SidecarFault::kAddressReused: return "address-reused";
     case SidecarFault::kCount: break;
   }
   SHOAL_UNREACHABLE();
@@ -413,7 +433,7 @@ SidecarSwarmOptions sidecar_swarm_options(std::uint64_t seed) {
   if (rng.one_in(3)) w.verify_wrong_ppm = static_cast<std::uint32_t>(rng.below(std::uint64_t{200'000}));
   w.has_lifelines = !rng.one_in(4);
   w.verify_is_sure = w.verify_lost_ppm == 0 && w.verify_wrong_ppm == 0;
-  for (std::uint32_t& weight : out.weights) {
+  for (std::uint32_t& weight : std::span(out.weights).first(static_cast<std::size_t>(SidecarFault::kAddressReused))) {
     const bool enabled = rng.one_in(2);
     const auto drawn = static_cast<std::uint32_t>(1 + rng.below(std::uint64_t{10}));
     weight = enabled ? drawn : 0;
@@ -422,6 +442,7 @@ SidecarSwarmOptions sidecar_swarm_options(std::uint64_t seed) {
     return out.weights[static_cast<std::size_t>(fault)];
   };
   weight_of(SidecarFault::kBegin) += 6;  // Otherwise nobody is left soon.
+  weight_of(SidecarFault::kAddressReused) = weight_of(SidecarFault::kHostDies);
   weight_of(SidecarFault::kStorm) = has_storms ? 2 : 0;
   out.tasks = rng.below(std::uint64_t{16});
   out.faults = 5 + rng.below(std::uint64_t{60});

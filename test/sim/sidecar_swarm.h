@@ -49,6 +49,8 @@ enum class SidecarFault : std::uint8_t {
   kOperator,
   kOperatorUndoes,
   kIdTaken,
+  // A host dies, and its address goes to something that is no member, or to a task that is not ready yet.
+  kAddressReused,
   kCount,
 };
 [[nodiscard]] std::string_view to_text(SidecarFault fault);

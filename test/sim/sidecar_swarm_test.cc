@@ -41,6 +41,8 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       65953,               // The floor held a failed task's server at the place of one that departed.
       22521,               // A refill whose result was not read yet undid an operator's new mark.
       56827,               // A refill restored the slot of a drained task whose node had started again meanwhile.
+      11268, 18741,        // The floor held a failed task's slot where an unready task listened.
+      116, 127,            // The same for a server, where that task had announced first.
       // Faults of the simulator.
       13406,               // Time went back.
       17132, 45470,        // The next start did not answer the solicit after the last one's lifeline had ended.
@@ -48,7 +50,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       74640,               // A line was judged by what the sidecar learned after it.
       9869, 37736, 81156,  // A slot that its task had left was taken for that of the next task at its place,
       47141,               // a slot for that of a task that had passed through its place,
-      18741, 32604,        // and a failed task's slot for that of the next task at its place.
+      32604,               // and a failed task's slot for that of the next task at its place.
       3759,                // An old process whose table the sidecar had never read.
       31802, 69459,        // A slot at a task's place was not taken for that task's.
       4006,                // The mark on a slot that its task had left was expected to stay.

@@ -35,10 +35,19 @@ bool World::is_ours(std::string_view server) const {
   return server.substr(0, prefix.size()) == prefix;
 }
 
+bool World::has_stranger(const Endpoint& place) const {
+  return std::find(strangers_.begin(), strangers_.end(), place) != strangers_.end();
+}
+
+void World::set_stranger(const Endpoint& place, bool listens) {
+  std::erase(strangers_, place);
+  if (listens) strangers_.push_back(place);
+}
+
 bool World::answers(const Endpoint& place) const {
-  return std::any_of(starts_.begin(), starts_.end(), [&](const Start& start) {
-    return start.worker_lives && start.host_lives && start.place == place;
-  });
+  return has_stranger(place) || std::any_of(starts_.begin(), starts_.end(), [&](const Start& start) {
+           return start.worker_lives && start.host_lives && start.place == place;
+         });
 }
 
 bool World::is_silent(const Endpoint& place) const {
@@ -61,6 +70,7 @@ std::size_t World::begin(std::size_t node, const IpAddress& addr, std::uint16_t 
   start.seq = 1;
   start.pool = pool;
   start.place = Endpoint{addr, port};
+  set_stranger(start.place, false);
   start.weight = weight;
   start.server = std::string(options_.core.registry.server_prefix.view()) + of.name + "-" + base_36(id);
   const std::size_t number = starts_.size();
@@ -137,6 +147,42 @@ void World::answer_solicit(std::size_t which, Duration delay) {
   });
 }
 
+/// What sidecar::Solicits does for a node whose endpoint is in doubt.
+void World::solicit_doubted() {
+  for (std::uint32_t first = 0; core_ && core_->registry().take_doubted(first);) {
+    const auto is_it = [&](const Node& node) { return node.name == core_->registry()[first].node.view(); };
+    const auto node = static_cast<std::size_t>(std::find_if(nodes_.begin(), nodes_.end(), is_it) - nodes_.begin());
+    if (std::exchange(told_[node].is_asked, true)) continue;
+    note_told(node);
+    solicit(node);
+  }
+}
+
+/// A task that gossip calls failed although it lives is cut off, and does not answer either.
+void World::solicit(std::size_t node) {
+  timeline_.after(word_delay(), [this, node, life = life_] {
+    if (life != life_ || !core_ || !told_[node].is_asked) return;
+    const std::size_t which = told_[node].start;
+    const bool is_reached = which != Node::kNoStart && starts_[which].task_lives && is_there(nodes_[node].status);
+    if (which == Node::kNoStart || (!is_reached && !trusts_any_listener)) {
+      return timeline_.after(1s, [this, node, life] { life == life_ ? solicit(node) : void(); });
+    }
+    give({[this, node] {
+            told_[node].is_asked = false;
+            note_told(node);
+            note(44, nodes_[node].name);
+          },
+          [this, node](sidecar::Core& core, Instant at, sidecar::Outbox& out) {
+            const std::uint32_t first = core.registry().find(nodes_[node].name);
+            if (first == sidecar::Registry::kNone) return;
+            announce::Announcement answer = *core.registry()[first].announcement;
+            answer.backends = 1;
+            core.registry().on_answer(at, first, answer);
+            core.on_deadline(at, out);
+          }});
+  });
+}
+
 /// The end of a stop: nobody waits for the worker any more. Then the member leaves.
 void World::stop_task(std::size_t which) {
   if (!starts_[which].task_lives) return;
@@ -173,6 +219,7 @@ void World::set_address(std::size_t node, const IpAddress& addr) {
     Start& start = starts_[of.start];
     for (const auto& host : hosts_) host->end_requests(to_text(start.place.addr), start.place.port);
     start.place.addr = addr;
+    set_stranger(start.place, false);
     relabel_slots();
     start.accepted = false;
     note_told(node);
@@ -215,7 +262,12 @@ void World::tell_member(std::size_t node, Duration delay) {
             note(40, nodes_[node].name);
           },
           [this, node, status, addr](sidecar::Core& core, Instant at, sidecar::Outbox& out) {
-            core.registry().on_member(at, nodes_[node].name, addr, status);
+            const std::uint32_t first = core.registry().on_member(at, nodes_[node].name, addr, status);
+            if (first != sidecar::Registry::kNone) {
+              sidecar::GossipPeer& peer = core.registry()[first].peer;
+              peer.is_shoal = peer.is_task = true;
+              peer.backends = 1;
+            }
             core.on_deadline(at, out);
           }});
     if (!core_) return;
@@ -343,7 +395,7 @@ bool World::is_good(std::size_t which) const {
   const Told& told = told_[start.node];
   if (!told.is_member || !is_there(told.status) || !(told.addr == start.place.addr)) return false;
   if (told.start != which || told.state != TaskState::kReady || told.needs_word || told.is_mixed) return false;
-  if (told.wish != announce::Wish::kNone) return false;
+  if (told.wish != announce::Wish::kNone || told.is_asked) return false;
   // Then it goes by what its place says, which may be wrong.
   if (told.is_cut && (!options_.verify_is_sure || !start.worker_lives)) return false;
   return !is_claimed_by_others(which);

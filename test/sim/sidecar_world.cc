@@ -72,10 +72,13 @@ void World::every_second() {
     if (live == nullptr) continue;
     for (ModelPool& pool : live->pools()) {
       for (ModelServer& server : pool.servers) {  // HAProxy's own checks.
+        ++server.unchanged_sec;
         if (!server.checks || server.in_maintenance()) continue;
         const auto addr = IpAddress::parse(server.address);
-        server.check_down = !addr || !answers(Endpoint{*addr, server.port});
-        server.check_passed = !server.check_down;
+        server.check_passed = addr && answers(Endpoint{*addr, server.port});
+        server.check_status = server.check_passed ? 6 : 8;
+        if (!server.check_passed && !server.check_down) ++server.check_failures;
+        if (std::exchange(server.check_down, !server.check_passed) == server.check_passed) server.unchanged_sec = 0;
       }
     }
   }
@@ -180,6 +183,7 @@ void World::drain() {
   }
   take_events();
   outbox_->clear();
+  solicit_doubted();
 }
 
 /// The main connection goes on as another stream.

@@ -84,6 +84,7 @@ struct Told {
   announce::Wish wish = announce::Wish::kNone;
   bool is_forgotten = false;  // It had a word, and is no member any more.
   bool is_cut = false;        // Its lifeline has ended, and it has not shown since that it is there.
+  bool is_asked = false;      // To confirm its endpoint, and has not answered yet.
   bool is_mixed = false;      // Of two starts in an order that leaves it open which one counts.
 };
 
@@ -151,6 +152,8 @@ class World {
   void kill_task(std::size_t start, bool host_too);
   /// Its connection to the sidecar, whoever lives.
   void end_lifeline(std::size_t start);
+  /// Something that is no member of the cluster listens there from now on, or no longer.
+  void set_stranger(const Endpoint& place, bool listens);
   /// What gossip says of the node, whatever is true.
   void set_status(std::size_t node, MemberStatus status);
   void set_address(std::size_t node, const IpAddress& addr);
@@ -160,6 +163,7 @@ class World {
   /// An old word that has been on its way for long.
   void repeat_word(std::size_t start, std::uint64_t seq, announce::TaskState state);
   [[nodiscard]] bool answers(const Endpoint& place) const;
+  [[nodiscard]] bool has_stranger(const Endpoint& place) const;
   /// The machine that had it last is dead: connects time out.
   [[nodiscard]] bool is_silent(const Endpoint& place) const;
 
@@ -207,6 +211,8 @@ class World {
   std::function<void(std::size_t host, haproxy::Stream stream, std::string& bytes)> tamper_answers;
   /// False: the core is never given it.
   std::function<bool(std::size_t start)> hears;
+  /// Whatever accepts at a task's endpoint is taken for the task, which is never asked.
+  bool trusts_any_listener = false;
   /// Called with each line that the core writes.
   std::function<void(std::size_t host, std::string_view line)> after_line;
   /// May change a standing before it is told.
@@ -250,6 +256,8 @@ class World {
   void tell_member(std::size_t node, Duration delay);
   void tell_word(std::size_t start, Duration delay, bool solicited);
   void answer_solicit(std::size_t start, Duration delay);
+  void solicit_doubted();
+  void solicit(std::size_t node);
   void hear_lifeline(std::size_t start, bool ends);
   void hear_word(std::size_t start, std::uint64_t seq, announce::TaskState state, std::uint16_t weight, bool solicited);
   void note_word(std::size_t start, std::uint64_t seq, announce::TaskState state, bool solicited);
@@ -280,6 +288,7 @@ class World {
   std::vector<Node> nodes_;
   std::vector<Start> starts_;
   std::map<std::string, std::size_t, std::less<>> servers_;
+  std::vector<Endpoint> strangers_;
   std::vector<Told> told_;
   std::vector<Instant> good_since_;  // By start; kNever = not good.
   std::vector<bool> was_told_of_;    // By start.

@@ -30,6 +30,9 @@ class FakeHaproxy {
     unsigned idle = 0;
     bool is_referred_to = false;  // By something else in the configuration: it cannot be deleted.
     bool init_down = false;       // `init-state down`: DOWN whenever it is enabled, until its check passes.
+    bool is_check_stopped = false;
+    int check_status = 1;  // srv_check_status: none yet; 6 = it has connected, 7 = timed out.
+    int unchanged_sec = 0;
   };
   struct Backend {
     bool dynamic_balance = true;
@@ -228,7 +231,8 @@ class FakeHaproxy {
       server->admin = 0;
       return "";
     }
-    if (words[0] == "enable" && words[1] == "health") {
+    if (words[1] == "health") {
+      server->is_check_stopped = words[0] == "disable";
       return server->has_check ? "" : "Health check was not configured on this server, cannot enable.\n";
     }
     if (words[0] == "set" && words[1] == "server" && words.size() == 5) return set(*server, words[3], words[4]);
@@ -350,8 +354,9 @@ class FakeHaproxy {
       for (const Server& s : backend.servers) {
         const bool runs = (s.admin & 1) == 0 && !s.check_down;
         out += std::to_string(number) + " " + name + " " + std::to_string(s.id) + " " + s.name + " " + s.addr + " " +
-               (runs ? "2 " : "0 ") + std::to_string(s.admin) + " " + std::to_string(s.weight) + " 0 0 1 0 1 " +
-               (s.has_check ? "6" : "0") + " 0 0 1 - " + std::to_string(s.port) + " - 0 0 - - 0\n";
+               (runs ? "2 " : "0 ") + std::to_string(s.admin) + " " + std::to_string(s.weight) + " 0 " +
+               std::to_string(s.unchanged_sec) + " " + std::to_string(s.check_status) + " 0 1 " +
+               (!s.has_check ? "0" : s.is_check_stopped ? "2" : "6") + " 0 0 1 - " + std::to_string(s.port) + " - 0 0 - - 0\n";
       }
     }
     return out;

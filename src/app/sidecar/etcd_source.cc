@@ -139,7 +139,9 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   const std::string wrong = etcd::read_backend_value(change.value, value);
   if (!wrong.empty()) return tell_unreadable(change.key, change.value, wrong);
   unreadable_.erase(hash64(as_bytes(change.key)));
-  tell_value(change.key, key_value(value));
+  sidecar::KeyValue told = key_value(value);
+  if (change.has_lease) told.owner = sidecar::owner_of_key(change.key, told.pool.view());
+  tell_value(change.key, told);
 }
 
 void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value) {

@@ -24,6 +24,7 @@ class Announcements {
   Announcements(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, Rng rng);
 
   void on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status, std::uint32_t version);
+  void set_bound_port(std::uint16_t port) { set_.set_bound_port(port); }
   void on_solicit(std::uint64_t ref, std::string_view from, Bytes payload) {
     apply(set_.on_solicit(loop_.now(), ref, from, payload));
   }

@@ -92,6 +92,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (!etcd.ok()) return bad_settings(etcd.error().message);
     const auto services = services_.open();
     if (!services.ok()) return unavailable(services.error().message);
+    announcements_.set_bound_port(services_.port(0));
     const auto bound = gossip_.bind();
     if (!bound.ok()) return unavailable(bound.error().message);
     const auto control = control_.open(services_.first().bound().port);
@@ -130,6 +131,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void start() {
     if (supervisor_.state() != task::Supervisor::State::kIdle) return;  // Stopped before it began.
     services_.advertised_at(gossip_.advertise().addr);
+    warn_of_other_addresses(config_, gossip_.advertise().addr, log_);
     for (const TaskBackend& backend : backends_of(config_.task)) {
       log_.info("task started", {{"node", config_.node.name},
                                  {"listen", to_text(services_.sockets()[backend.service].bound())},

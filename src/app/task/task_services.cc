@@ -17,6 +17,17 @@ etcd::Binding binding_of(const config::Config& config, std::size_t service) {
   return {its.listen.addr, advertise == Kind::kAuto ? Route::kUnknown : Route::kForwarded};
 }
 
+void warn_of_other_addresses(const config::Config& config, const IpAddress& advertised, Log& log) {
+  for (std::size_t i = 0; config.gossip.enabled && i < config.task.services.size(); ++i) {
+    const etcd::Binding binding = binding_of(config, i);
+    if (binding.route != etcd::Binding::Route::kDirect || same_host(binding.address(advertised), advertised)) continue;
+    log.warn("the service does not listen on the advertised address",
+             {{"listen", to_text(config.task.services[i].listen)},
+              {"addr", to_text(advertised)},
+              {"fix", "listen on that address or on all, or set gossip.advertise"}});
+  }
+}
+
 TaskServices::TaskServices(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, CheckContext& checks,
                            WorkerWatchHandler& handler)
     : config_(config) {

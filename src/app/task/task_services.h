@@ -17,6 +17,9 @@
 
 namespace shoal::app {
 
+/// Gossip announces only a port, so HAProxy sends the requests to whatever has that port at the advertised address.
+void warn_of_other_addresses(const config::Config& config, const IpAddress& advertised, Log& log);
+
 /// For the address of that service in etcd.
 [[nodiscard]] etcd::Binding binding_of(const config::Config& config, std::size_t service);
 

@@ -68,6 +68,7 @@ TEST_CASE("Every command is one line of checked words") {
   CHECK(line_of(add) == "add server web/shoal-a-1 [2001:db8::1]:80 weight 0 id 77 check inter 2s\n");
   add.address = *Endpoint::parse("[::ffff:10.0.0.1]:80");
   CHECK(line_of(add).substr(0, 38) == "add server web/shoal-a-1 10.0.0.1:80 w");
+  CHECK(line_of(command_for(CommandKind::kDisableHealth)) == "disable health web/shoal-a-1\n");
   CHECK(line_of(command_for(CommandKind::kEnableHealth)) == "enable health web/shoal-a-1\n");
   CHECK(line_of(command_for(CommandKind::kEnableServer)) == "enable server web/shoal-a-1\n");
   CHECK(line_of(command_for(CommandKind::kDelServer)) == "del server web/shoal-a-1\n");

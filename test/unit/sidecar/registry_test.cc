@@ -217,7 +217,7 @@ TEST_CASE("A place goes to the last one that announced it, and back") {
   r.on_member(now, "b", IpAddress::v4(10, 0, 0, 2), MemberStatus::kAlive);  // Moved away.
   CHECK(has_it("a"));
   CHECK(has_it("b"));
-  r.set_servable(r.find("a"), false);
+  r.set_servable(Instant{}, r.find("a"), false);
   CHECK(has_it("a"));
 }
 

@@ -1,0 +1,85 @@
+#include "sim/sidecar_identity_checker.h"
+
+#include <algorithm>
+
+namespace shoal::test {
+namespace {
+
+constexpr Duration kActsWithin = 3s;  // The time to confirm, and two of these looks.
+
+bool has_task_at(const World& world, const ModelPool& pool, const Endpoint& place) {
+  return std::any_of(world.starts().begin(), world.starts().end(), [&](const Start& start) {
+    return (start.task_lives || start.worker_lives) && start.pool == pool.name && start.place == place;
+  });
+}
+
+bool has_heard_of_a_member_at(const World& world, const Endpoint& place) {
+  for (std::size_t which = 0; which < world.starts().size(); ++which) {
+    const Start& start = world.starts()[which];
+    const Told& told = world.told(start.node);
+    const bool is_known = told.start == which && is_there(told.status) && !told.needs_word && !told.is_mixed;
+    if (is_known && start.task_lives && start.place == place && told.addr == place.addr) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+/// The next process has to be filled first.
+void IdentityChecker::on_process_end(World& world, std::size_t host, HaproxyProcess&) {
+  hindered_until_[host] = std::max(hindered_until_[host], world.now() + 1s);
+  for (auto& [key, watched] : watched_) {
+    if (key.first == host) watched.down_since = kNever;
+  }
+}
+
+bool IdentityChecker::can_act(World& world, std::size_t host) {
+  HaproxyProcess* live = world.host(host).live();
+  Instant& until = hindered_until_[host];
+  if (live != nullptr && live->permission_denied) until = world.now() + 40s;  // Refusals back off for so long.
+  return live != nullptr && world.now() >= until && world.sidecar_runs() && !world.sidecar_paused() &&
+         world.core().proxy_up(host) && world.is_connected_to(host, *live) && !world.host(host).wedged();
+}
+
+void IdentityChecker::on_second(World& world) {
+  for (std::size_t host = 0; host < world.hosts(); ++host) {
+    const bool is_able = can_act(world, host);
+    HaproxyProcess* live = world.host(host).live();
+    if (live == nullptr) continue;
+    for (const ModelPool& pool : live->pools()) {
+      for (const ModelServer& server : pool.servers) {
+        if (world.is_ours(server.name) && server.port > 1) judge(world, host, pool, server, is_able);
+      }
+    }
+  }
+}
+
+void IdentityChecker::judge(World& world, std::size_t host, const ModelPool& pool, const ModelServer& server,
+                            bool can_act) {
+  const Endpoint place{IpAddress::parse(server.address).value_or(IpAddress{}), server.port};
+  const std::pair key{host, pool.name + "/" + server.name};
+  if (server.in_maintenance() || has_task_at(world, pool, place)) {
+    watched_.erase(key);
+    return;
+  }
+  Watched& watched = watched_[key];
+  const bool is_down = server.check_down && server.check_status == 8;
+  watched.down_since = is_down ? std::min(watched.down_since, world.now()) : kNever;
+  const Instant read_at = can_act ? world.core().compared_at(host) : kNever;
+  // An answer of its task may be on its way for a while after the task has gone.
+  const Duration margin = stale_ + world.options().word_delay_max;
+  if (read_at != kNever && read_at - margin > watched.down_since) watched.seen_down_by = world.sidecar_started();
+
+  const bool is_misdirected = can_act && server.serves() && world.answers(place);
+  const bool has_heard = is_misdirected && has_heard_of_a_member_at(world, place);
+  const bool is_known = has_heard || (is_misdirected && watched.seen_down_by == world.sidecar_started());
+  watched.known_since = is_known ? std::min(watched.known_since, world.now()) : kNever;
+  // An operator's `state ready` is seen with the next table.
+  const bool by_hand = server.touched_by_operator != kNever &&
+                       world.now() - server.touched_by_operator < world.options().core.reconcile_interval + stale_;
+  if (!is_known || by_hand || world.now() - watched.known_since <= kActsWithin + 2 * stale_) return;
+  world.fail(std::string("requests reach another service, ") +
+             (has_heard ? "a member that the sidecar knows: " : "at an address that was seen down: ") + key.second);
+}
+
+}  // namespace shoal::test

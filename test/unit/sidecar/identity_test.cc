@@ -1,0 +1,247 @@
+#include "sidecar/identity.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "harness.h"
+
+namespace shoal::sidecar::identity_test {
+namespace {
+
+constexpr int kConnected = 6, kTimedOut = 7, kBadStatus = 17;  // Results of HAProxy's check.
+
+/// The task `a` at host 1 is shoal's own, and the only server of its backend. Something accepts at every address.
+struct Stage : Harness {
+  explicit Stage(const Options& options = default_options()) : Harness(options) {
+    haproxy().add_backend("other");
+    leaving_result = ConnectResult::kConnected;
+    task("a", 1);
+    announce("a", word(1, 1));
+    run(20ms);
+    REQUIRE(serves());
+  }
+  Registry& registry() { return core->registry(); }
+  void task(std::string_view node, int last, std::uint16_t gossip_port = 7947,
+            MemberStatus status = MemberStatus::kAlive) {
+    const std::uint32_t first = registry().on_member(now, node, host(last), status);
+    registry()[first].peer.is_shoal = registry()[first].peer.is_task = true;
+    registry().set_gossip_address(now, first, {host(last), gossip_port});
+    member(node, last, status);
+  }
+  void answer(std::string_view node, std::uint64_t start = 1, std::uint16_t bound_port = 0) {
+    announce::Announcement said = word(start, 0, 0);
+    said.bound_port = bound_port;
+    said.backends = 1;
+    registry().on_answer(now, registry().find(node), said);
+    act();
+    run(20ms);
+  }
+  void act() { wish("nobody", announce::Wish::kNone); }
+  test::FakeHaproxy::Server& server() { return *haproxy().find("shoal", "shoal-a-1"); }
+  bool serves() {
+    const auto* const shown = haproxy().find("shoal", "shoal-a-1");
+    return shown != nullptr && test::FakeHaproxy::serves(*shown);
+  }
+  void check(int status) {
+    server().check_status = status;
+    server().check_down = status != kConnected;
+    server().unchanged_sec = 0;
+  }
+  /// HAProxy's time since the last change runs along.
+  void pass(int seconds) {
+    for (; seconds > 0; --seconds) {
+      ++server().unchanged_sec;
+      run(1s);
+    }
+  }
+  bool is_asked() {
+    std::uint32_t first = 0;
+    return registry().take_doubted(first);
+  }
+};
+
+KeyFact leased_key(std::string_view name, std::string_view backend) {
+  KeyFact said;
+  said.node.assign_cut("etcd:" + std::string(name));
+  said.value.place = {Harness::host(2), 8080};
+  said.value.pool.assign_cut(backend);
+  said.value.owner = owner_of_key(name, backend);
+  return said;
+}
+
+}  // namespace
+
+TEST_CASE("A server that is unreachable stays down until its task confirms it, also under the next sidecar") {
+  Stage s;
+  s.check(kTimedOut);
+  s.pass(7);
+  CHECK(s.is_asked());
+  CHECK(s.server().is_check_stopped);
+  CHECK(s.server().admin == 0);
+  SUBCASE("the same sidecar") { s.answer("a"); }
+  SUBCASE("the next one") {
+    s.start_sidecar();
+    s.pass(3);
+    CHECK(s.server().is_check_stopped);
+    s.task("a", 1);
+    s.announce("a", Harness::word(1, 1));
+    s.run(20ms);
+  }
+  CHECK(!s.server().is_check_stopped);
+  CHECK(s.server().admin == 0);
+}
+
+TEST_CASE("A check that gets a bad answer says nothing against the address") {
+  Stage s;
+  s.check(kBadStatus);
+  s.pass(7);
+  s.check(kConnected);
+  s.pass(7);
+  CHECK(!s.is_asked());
+  CHECK(s.serves());
+}
+
+TEST_CASE(
+    "A server that was down between two readings leaves, the last of its backend too, and returns with its task") {
+  Stage s;
+  s.check(kConnected);
+  s.pass(12);
+  SUBCASE("while its member is alive") {}
+  SUBCASE("while the floor holds it") { s.task("a", 1, 7947, MemberStatus::kFailed); }
+  s.pass(12);
+  REQUIRE(s.serves());
+  s.check(kConnected);
+  s.pass(7);
+  CHECK(!s.serves());
+  s.answer("a");
+  s.run(1s);
+  CHECK(s.serves());
+}
+
+TEST_CASE("A held server without a check outlasts two lost probes, but not three") {
+  Options options = Harness::default_options();
+  options.server_options = *haproxy::ServerOptions::parse("");
+  Stage s(options);
+  s.time_outs_take_a_second = true;
+  s.leaving_result = ConnectResult::kTimedOut;
+  s.task("a", 1, 7947, MemberStatus::kFailed);
+  s.run(2s);
+  s.leaving_result = ConnectResult::kConnected;
+  s.run(20s);
+  CHECK(s.serves());
+  s.leaving_result = ConnectResult::kTimedOut;
+  s.run(1min);
+  s.leaving_result = ConnectResult::kConnected;
+  s.run(20s);
+  CHECK(!s.serves());
+  s.answer("a");
+  s.run(1s);
+  CHECK(s.serves());
+}
+
+TEST_CASE("An endpoint that refused is not added because something accepts there later") {
+  Stage s;
+  s.coming_result = ConnectResult::kRefused;
+  s.task("b", 2);
+  s.announce("b", Harness::word(1, 1));
+  s.coming_result = ConnectResult::kConnected;
+  s.run(10s);
+  CHECK(!s.standing("b").in_rotation);
+  s.answer("b");
+  CHECK(s.standing("b").in_rotation);
+}
+
+TEST_CASE("Another member at its gossip address or endpoint ends the server of a task, whatever the floor says") {
+  Stage s;
+  SUBCASE("it has failed, and another has its gossip address") {
+    s.task("a", 1, 7947, MemberStatus::kFailed);
+    s.task("b", 1);
+  }
+  SUBCASE("another answers at its gossip address") {
+    s.task("b", 1);
+    s.answer("b");
+  }
+  SUBCASE("its next start answers") { s.answer("a", 2); }
+  SUBCASE("it has failed, and a task that is starting has its port") {
+    s.task("a", 1, 7947, MemberStatus::kFailed);
+    s.task("b", 1, 7948);
+    s.answer("b", 1, 8080);
+  }
+  SUBCASE("it has failed, and a task of a backend that HAProxy lacks has its port") {
+    s.task("a", 1, 7947, MemberStatus::kFailed);
+    s.task("b", 1, 7948);
+    s.announce("b", Harness::word(1, 1, 8080, "nowhere"));
+  }
+  SUBCASE("it counts as alive, but does not answer when a task that is starting has its port") {
+    s.task("b", 1, 7948);
+    s.answer("b", 1, 8080);
+    s.run(kConfirmWithin);
+  }
+  s.run(20ms);
+  CHECK(!s.serves());
+}
+
+TEST_CASE("A task keeps its server beside another on its host, and against a later one if it answers") {
+  Stage s;
+  s.task("b", 1, 7948);
+  s.answer("b", 1, 8081);
+  CHECK(!s.is_asked());
+  s.task("c", 1, 7949);
+  s.answer("c", 1, 8080);
+  CHECK(s.is_asked());
+  s.answer("a");
+  s.run(10s);
+  CHECK(s.sent("state maint") == 0);
+}
+
+TEST_CASE("A server that no task claims ends when another task has its endpoint") {
+  Stage s;
+  s.start_sidecar();
+  s.run(1s);
+  s.task("b", 1);
+  SUBCASE("one of another backend") { s.announce("b", Harness::word(1, 1, 8080, "other")); }
+  SUBCASE("one that is starting") { s.answer("b", 1, 8080); }
+  SUBCASE("one of its own backend, once that serves") {
+    s.answer_coming = false;
+    s.announce("b", Harness::word(1, 1));
+    s.run(1s);
+    CHECK(s.serves());
+    s.answer_coming = true;
+    s.run(4s);
+    s.answer("b");
+  }
+  s.run(50ms);
+  CHECK(!s.serves());
+}
+
+TEST_CASE("A task from the state file has to confirm its server, unless its gossip address is silent") {
+  Stage s;
+  s.remember({announce::NodeName("b"), Harness::host(2), Harness::word(1, 0), 7947});
+  s.run(5s);
+  CHECK(s.is_asked());
+  CHECK(!s.standing("b").in_rotation);
+  SUBCASE("it answers") { s.answer("b"); }
+  SUBCASE("silent") {
+    s.registry().on_gossip_silent(s.registry().find("b"));
+    s.act();
+    s.run(20ms);
+  }
+  CHECK(s.standing("b").in_rotation);
+}
+
+TEST_CASE("A later key for another backend suspends an earlier one, unless both are one task's") {
+  Stage s;
+  s.key(leased_key("old", "shoal"));
+  s.run(5s);
+  s.key(leased_key("old.other", "other"));
+  s.run(1s);
+  CHECK(s.standing("etcd:old", 0).in_rotation);
+  s.key(leased_key("new", "other"));
+  s.run(20ms);
+  CHECK(!s.standing("etcd:old", 0).in_rotation);
+  s.run(31s);  // It has outlived a lease.
+  CHECK(s.standing("etcd:old", 0).in_rotation);
+}
+
+}  // namespace shoal::sidecar::identity_test
