@@ -85,9 +85,9 @@ void Node::on_stream_bytes(Instant now, swim::StreamId stream, Bytes bytes, Outb
   end();
 }
 
-void Node::on_stream_closed(Instant now, swim::StreamId stream, Outbox& out, std::string_view why) {
+void Node::on_stream_closed(Instant now, swim::StreamId stream, Outbox& out, std::string_view why, bool refused) {
   begin(now, out);
-  swim_.on_stream_closed(now, stream, out.net, why);
+  swim_.on_stream_closed(now, stream, out.net, why, refused);
   end();
 }
 
@@ -207,14 +207,24 @@ void Node::emit(MemberEventKind kind, std::string_view node, std::string_view sa
   event.said_by.assign_cut(said_by);
 }
 
-void Node::recall(Member& member) {
-  // It said that it leaves, long ago, and swim still has it alive: the word was not its own, or is outlived. Serf
-  // itself would call it leaving for ever when the join intent that contradicts carries the same time.
+bool Node::is_leave_overdue(const Member& member) const {
   const swim::Timing& timing = options_.swim.timing;
-  if (member.status != Status::kLeaving || member.name == name()) return;
-  if (now_ - member.gone_since <= 2 * (timing.broadcast_timeout + timing.leave_propagate_delay)) return;
+  return member.status == Status::kLeaving && member.name != name() &&
+         now_ - member.gone_since > 2 * (timing.broadcast_timeout + timing.leave_propagate_delay);
+}
+
+// It said that it leaves, long ago, and swim still has it alive: either we have missed its end, or the intent was not
+// its own or is outlived. A probe tells which.
+void Node::check_overdue_leave(const Member& member) {
+  if (!is_leave_overdue(member)) return;
   const swim::Slot slot = swim_.members().find(member.name.view());
-  if (slot == swim::kNoSlot || swim_.members()[slot].state != swim::State::kAlive) return;
+  if (slot != swim::kNoSlot && swim_.members()[slot].state == swim::State::kAlive) swim_.probe_soon(slot);
+}
+
+// It has answered a ping. Serf itself would call it leaving for ever when the join intent that contradicts carries the
+// same time.
+void Node::recall(Member& member) {
+  if (!is_leave_overdue(member)) return;
   member.status = Status::kAlive;
   member.prune_at = kNever;
   emit(MemberEventKind::kUpdate, member.name.view());
@@ -223,7 +233,7 @@ void Node::recall(Member& member) {
 void Node::reap() {
   for (std::size_t i = 0; i < members_.slots().size();) {
     const Slot slot = members_.slots()[i];
-    recall(members_[slot]);
+    check_overdue_leave(members_[slot]);
     const Member& member = members_[slot];
     const bool gone = member.status == Status::kFailed || member.status == Status::kLeft;
     // Serf prunes whoever is still leaving by then, dead or not. Whom swim has alive would be nobody's member from then
@@ -311,6 +321,7 @@ void Node::write_ping_payload(ByteWriter& out) {
 void Node::on_ping_payload(const swim::Record& record, Duration rtt, Bytes payload) {
   const Slot slot = members_.find(record.name.view());
   if (slot == kNoSlot) return;
+  recall(members_[slot]);
   wire::Coordinate told;
   switch (wire::decode_coordinate(payload, told)) {
     case wire::CoordinateStatus::kNone:

@@ -87,7 +87,8 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   [[nodiscard]] bool on_stream_accepted(Instant now, const Endpoint& from, swim::StreamId& stream, Outbox& out);
   void on_stream_connected(Instant now, swim::StreamId stream, Outbox& out);
   void on_stream_bytes(Instant now, swim::StreamId stream, Bytes bytes, Outbox& out);
-  void on_stream_closed(Instant now, swim::StreamId stream, Outbox& out, std::string_view why = {});
+  void on_stream_closed(Instant now, swim::StreamId stream, Outbox& out, std::string_view why = {},
+                        bool refused = false);
   /// Afterwards next_deadline() > now.
   void on_deadline(Instant now, Outbox& out);
 
@@ -238,6 +239,8 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
     news.push_back(event);
   }
   void reap();
+  [[nodiscard]] bool is_leave_overdue(const Member& member) const;
+  void check_overdue_leave(const Member& member);
   void recall(Member& member);
   void reconnect();
   void prune(Slot slot);

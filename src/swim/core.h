@@ -162,8 +162,10 @@ class Core final : private wire::MessageSink {
   void on_stream_connected(Instant now, StreamId stream, Outbox& out);
   void on_stream_bytes(Instant now, StreamId stream, Bytes bytes, Outbox& out);
   /// Closed by the peer, could not connect, or finished. Unknown ids are ignored. `why`: what the shell knows of a
-  /// stream that brought nothing, in words for people.
-  void on_stream_closed(Instant now, StreamId stream, Outbox& out, std::string_view why = {});
+  /// stream that brought nothing, in words for people. `refused`: the peer's host has said that nobody listens.
+  void on_stream_closed(Instant now, StreamId stream, Outbox& out, std::string_view why = {}, bool refused = false);
+  /// That member is the next to be probed.
+  void probe_soon(Slot slot);
   /// Afterwards next_deadline() > now.
   void on_deadline(Instant now, Outbox& out);
 
@@ -222,6 +224,7 @@ class Core final : private wire::MessageSink {
     std::uint32_t nacks_expected = 0;
     std::uint32_t nacks_received = 0;
     bool tcp_acked = false;
+    bool is_absent = false;     // Its host has answered, and it is not there.
     bool tick_pending = false;  // A tick fell into the running probe.
   };
 
@@ -316,6 +319,7 @@ class Core final : private wire::MessageSink {
   [[nodiscard]] Slot next_target();
   void start_probe(Slot target);
   void probe_indirectly();
+  void on_ping_unanswered(bool refused);
   void end_probe(bool acked);
   void reap();
   [[nodiscard]] Slot probed() const;

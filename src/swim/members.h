@@ -75,6 +75,7 @@ class Members {
   [[nodiscard]] std::size_t capacity() const { return table_.capacity(); }
   /// All slots in probe order.
   [[nodiscard]] std::span<const Slot> slots() const { return table_.slots(); }
+  [[nodiscard]] std::span<Slot> order() { return table_.order(); }
   void shuffle(Rng& rng) { rng.shuffle(table_.order()); }
 
  private:

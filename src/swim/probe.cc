@@ -1,5 +1,7 @@
 // One probe cycle (gossip-protocol facts 3.1): ping, then ask others and try TCP, then suspect. Round robin over a
 // shuffled list, so that every member is looked at once in 2n - 1 intervals at the latest.
+#include <algorithm>
+
 #include "swim/core.h"
 
 namespace shoal::swim {
@@ -35,6 +37,19 @@ Slot Core::next_target() {
   return kNoSlot;
 }
 
+void Core::probe_soon(Slot slot) {
+  const std::span<Slot> order = members_.order();
+  const auto at = std::find(order.begin(), order.end(), slot);
+  probe_at_ = std::min(probe_at_, order.size());
+  const auto next = order.begin() + static_cast<std::ptrdiff_t>(probe_at_);
+  if (at >= next) {
+    std::rotate(next, at, at + 1);
+  } else {
+    std::rotate(at, at + 1, next);
+    --probe_at_;
+  }
+}
+
 void Core::reap() {
   for (std::size_t i = 0; i < members_.size();) {
     const Slot slot = members_.slots()[i];
@@ -59,7 +74,7 @@ void Core::start_probe(Slot target) {
   probe_.end = now_ + awareness_.scale(options_.timing.probe_interval);
   probe_.nacks_expected = 0;
   probe_.nacks_received = 0;
-  probe_.tcp_acked = false;
+  probe_.tcp_acked = probe_.is_absent = false;
   probe_.tick_pending = false;
   deadline(Timer::kProbeTimeout) = now_ + options_.timing.probe_timeout;
   deadline(Timer::kProbeEnd) = probe_.end;
@@ -105,6 +120,21 @@ void Core::probe_indirectly() {
   if (record.versions()[1] >= 3) start_tcp_ping(record.endpoint(), record.name.view());
 }
 
+// Where many members have ended unheard, those who are asked to help have ended too. Lifeguard takes their missing
+// nacks for a fault of ours and stretches each probe to eight intervals, just when there is most to find out. But a
+// refusal, or a hang-up by the member that has the address now, shows that the fault is not ours.
+void Core::on_ping_unanswered(bool refused) {
+  const Slot target = probed();
+  if (target == kNoSlot) return;
+  const std::span<const Slot> slots = members_.slots();
+  const auto has_its_address = [&](Slot slot) {
+    return slot != target && !members_[slot].gone() && members_[slot].endpoint() == members_[target].endpoint();
+  };
+  if (!refused && std::none_of(slots.begin(), slots.end(), has_its_address)) return;
+  probe_.is_absent = true;
+  deadline(Timer::kProbeEnd) = earlier(probe_.end, probe_.sent + options_.timing.probe_interval);
+}
+
 void Core::end_probe(bool acked) {
   const Slot target = probed();
   const bool tick_pending = probe_.tick_pending;
@@ -117,7 +147,7 @@ void Core::end_probe(bool acked) {
   } else if (target != kNoSlot && !leaving()) {
     ++counters_.probes_failed;
     const int missed = static_cast<int>(probe_.nacks_expected) - static_cast<int>(probe_.nacks_received);
-    awareness_.apply(probe_.nacks_expected == 0 ? 1 : missed > 0 ? missed : 0);
+    if (!probe_.is_absent) awareness_.apply(probe_.nacks_expected == 0 ? 1 : missed > 0 ? missed : 0);
     const NodeName node = probe_.node;
     apply_suspect(wire::Suspect{members_[target].incarnation, node.view(), options_.name.view()});
   }

@@ -359,11 +359,12 @@ bool Core::is_known_to_others() const {
          });
 }
 
-void Core::on_stream_closed(Instant now, StreamId stream, Outbox& out, std::string_view why) {
+void Core::on_stream_closed(Instant now, StreamId stream, Outbox& out, std::string_view why, bool refused) {
   begin(now);
   Session* s = session(stream);
   if (s == nullptr) return;
   out_ = &out;
+  if (s->kind == Session::Kind::kPing && s->seq_no == probe_.seq_no) on_ping_unanswered(refused);
   const bool asked = s->kind == Session::Kind::kPushPull;
   const bool answered_nothing = s->in_size == 0;
   if (why.empty()) why = "no answer: connection refused or closed";

@@ -1,5 +1,8 @@
 """One thread, little memory."""
-from harness import check, children_of, resident_kib, test, threads_of
+import socket
+
+from gossip_wire import ALIVE, DEAD, VERSIONS, compound, message, pack
+from harness import check, children_of, free_port, private_kib, resident_kib, test, threads_of, wait_until
 from load import Load
 
 
@@ -28,3 +31,29 @@ def test_one_thread_in_both_roles_under_load_and_less_memory_than_a_serf_agent(s
     for task in tasks:
         check(len(children_of(task.pid)) == 1, f"{task.name} has the children {children_of(task.pid)}")
     check(children_of(proxy.pid) == [], f"the sidecar has the children {children_of(proxy.pid)}")
+
+
+def come_and_go(task, numbers):
+    """Members with new names join and leave, as the task hears it."""
+    port = free_port()
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
+        for number in numbers:
+            name = f"task-{number:08}"
+            alive = {"Addr": bytes([127, 0, 0, 1]), "Port": port, "Incarnation": 1, "Node": name, "Vsn": VERSIONS,
+                     "Meta": b"\xff" + pack({"role": "task", "id": name})}
+            s.sendto(compound(message(ALIVE, alive), message(DEAD, {"Incarnation": 1, "Node": name, "From": name})),
+                     ("127.0.0.1", task.port))
+            if number % 100 == 99:
+                wait_until(lambda: task.status_of(name), 20, f"{name} known")
+
+
+@test(seconds=120, alone=True)
+def test_members_that_come_and_go_cost_no_more_memory_once_the_table_is_full(scene):
+    task = scene.task([f"127.0.0.1:{free_port()}"], "stays",
+                      more={"gossip": {"members_max": 200}, "log": {"level": "warn"}})
+    task.wait_status("stays", "alive", 10)
+    come_and_go(task, range(1000))
+    full = private_kib(task.pid)
+    come_and_go(task, range(1000, 4000))
+    grown = private_kib(task.pid) - full
+    check(grown < 100, f"3,000 more members cost {grown} KiB")

@@ -5,6 +5,8 @@ import signal
 import subprocess
 
 from harness import POOL, PYTHON, SHOAL, check, children_of, free_port, hold_true, is_running, test, wait_until
+from release_program import is_static
+from test_pid1 import Container, compiled_worker
 from test_stopped_worker import health_of
 from test_worker_health import write_status
 
@@ -103,6 +105,21 @@ def test_a_command_that_hangs_floods_or_is_missing_fails_and_leaves_no_process(s
         pids = f.read().split()
     wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids), 10, "all to be killed and reaped")
     check(all(task.stop() == 0 for task in tasks.values()), "not 0")
+
+
+@test(seconds=60)
+def test_as_pid_1_commands_that_hang_are_killed_and_reaped(scene):
+    program = "/worker" if is_static(SHOAL) else compiled_worker(scene)
+    container = Container(scene, "init", more={**QUICK, "health_timeout": "200ms",
+                                               "health_command": [program, "orphans=2", "mute", "deaf"]})
+    worker = container.started()
+    container.log.wait_for('"the worker is unhealthy","reason":"the command did not end in time', 15)
+    seen = set()
+    def ten_have_run():
+        seen.update(children_of(container.pid))
+        return len(seen) > 10
+    wait_until(ten_have_run, 20, "more runs")
+    wait_until(lambda: seen & set(children_of(container.pid)) == {worker}, 10, "all of them reaped")
 
 
 @test(seconds=60)

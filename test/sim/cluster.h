@@ -281,7 +281,7 @@ class Cluster {
   };
   /// What waits to be read at one end of a stream.
   struct Arrival {
-    enum class Kind : std::uint8_t { kAccept, kConnected, kBytes, kEnd };
+    enum class Kind : std::uint8_t { kAccept, kConnected, kBytes, kEnd, kRefused };
     Kind kind = Kind::kBytes;
     std::vector<std::uint8_t> bytes;
   };

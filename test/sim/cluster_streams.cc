@@ -76,7 +76,7 @@ void Cluster::on_syn(Event& event) {
     return post(again, std::move(event));
   }
   if (!callee) {  // Nobody listens there: refused.
-    caller.inbox.push_back({Arrival::Kind::kEnd, {}});
+    caller.inbox.push_back({Arrival::Kind::kRefused, {}});
     ++caller.arrived;
     return read(event.stream, 0);
   }
@@ -195,9 +195,12 @@ void Cluster::read(std::uint32_t number, std::uint8_t side) {
         call(node, [&](serf::Node& core, serf::Outbox& out) { core.on_stream_bytes(now, id, arrival.bytes, out); });
         break;
       case Arrival::Kind::kEnd:
+      case Arrival::Kind::kRefused:
         put(number, other, {Arrival::Kind::kEnd, {}});
         end_over(number, side);
-        call(node, [&](serf::Node& core, serf::Outbox& out) { core.on_stream_closed(now, id, out); });
+        call(node, [&](serf::Node& core, serf::Outbox& out) {
+          core.on_stream_closed(now, id, out, {}, arrival.kind == Arrival::Kind::kRefused);
+        });
         break;
     }
   }

@@ -5,11 +5,12 @@ sim_lib = static_library('simulator', files('checkers.cc', 'cluster.cc', 'cluste
   '../support/allocation_counter.cc'),
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: serf_dep)
 sim_dep = declare_dependency(link_with: sim_lib, dependencies: serf_dep)
-sim_tests = executable('sim-tests', files('cluster_test.cc', 'crowd_test.cc', 'detection_test.cc', 'digest_test.cc',
+sim_tests = executable('sim-tests', files('churn_test.cc', 'cluster_test.cc', 'crowd_test.cc', 'detection_test.cc', 'digest_test.cc',
   'join_storm_test.cc', 'results_test.cc', 'scenario_test.cc', 'swarm_test.cc'), link_with: doctest_main,
   implicit_include_directories: false,
   cpp_args: doctest_args, dependencies: sim_dep)
 foreach name, cases : {
+  'churn': '--source-file=*churn_test.cc',
   'cluster': '--source-file=*cluster_test.cc',
   'crowd': '--source-file=*crowd_test.cc',
   'detection': '--source-file=*detection_test.cc',

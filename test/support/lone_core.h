@@ -121,8 +121,8 @@ class LoneCore final : public swim::Upper {
     core.on_stream_bytes(now, id, bytes, out_);
     drain();
   }
-  void stream_closed(swim::StreamId id) {
-    core.on_stream_closed(now, id, out_);
+  void stream_closed(swim::StreamId id, bool refused = false) {
+    core.on_stream_closed(now, id, out_, {}, refused);
     drain();
   }
   /// A whole exchange with an acceptor: its answer as lines.

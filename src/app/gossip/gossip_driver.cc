@@ -360,15 +360,15 @@ void GossipDriver::on_bytes(reactor::TcpStream& stream, Bytes bytes) {
   speaking_ = nullptr;
 }
 
-void GossipDriver::stream_over(reactor::TcpStream& stream, std::string_view why) {
+void GossipDriver::stream_over(reactor::TcpStream& stream, std::string_view why, bool refused) {
   const swim::StreamId id = std::exchange(stream_ids_[stream.index()], 0);
   peer_ended_[stream.index()] = false;
-  if (id != 0) drive([&](Instant now) { node_->on_stream_closed(now, id, outbox_, why); });
+  if (id != 0) drive([&](Instant now) { node_->on_stream_closed(now, id, outbox_, why, refused); });
   fail_lifeline(stream.index());
 }
 
 void GossipDriver::on_failed(reactor::TcpStream& stream, reactor::StreamEnd why) {
-  stream_over(stream, words_for_failed(why));
+  stream_over(stream, words_for_failed(why), why == reactor::StreamEnd::kRefused);
 }
 void GossipDriver::on_closed(reactor::TcpStream& stream, reactor::StreamEnd) {
   stream_over(stream, seed_reason::kHungUp);

@@ -223,7 +223,7 @@ class GossipDriver final : private reactor::StreamHandler {
   }
   void drain();
   void carry_out(const swim::StreamEffect& effect);
-  void stream_over(reactor::TcpStream& stream, std::string_view why);
+  void stream_over(reactor::TcpStream& stream, std::string_view why, bool refused = false);
   void end_stream(reactor::TcpStream& stream);
 
   // gossip_lifelines.cc

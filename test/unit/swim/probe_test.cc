@@ -245,6 +245,33 @@ TEST_CASE("each nack that was to come and did not costs a point of health; all n
   }
 }
 
+TEST_CASE("a refused TCP ping shows that the fault is not ours: no health is lost, and the probe is not stretched") {
+  for (const bool refused : {true, false}) {
+    Probing p;
+    p.ack(p.seq_no);
+    for (std::uint32_t i = 1; i <= 3; ++i) p.me.hear(test::suspect(i, "me", "x"));
+    p.next();
+    p.me.run_for(501ms);
+    p.me.stream_closed(p.pings_by_stream().at(0), refused);
+    p.me.run_for(400ms);
+    CHECK(p.me.state(p.target) == "alive");  // A helper's ack may still come.
+    p.me.run_for(200ms);
+    CHECK(p.me.state(p.target) == (refused ? "suspect" : "alive"));
+    CHECK(p.me.core.health_score() == 3);
+  }
+}
+
+TEST_CASE("a member can be probed out of turn, before or after its own") {
+  Probing p;
+  const std::string wanted = p.target;
+  for (int i = 0; i < 10; ++i) {
+    p.ack(p.seq_no);
+    if (i % 2 == 0) p.me.core.probe_soon(p.me.core.members().find(wanted));
+    p.next();
+    if (i % 2 == 0) CHECK(p.target == wanted);
+  }
+}
+
 TEST_CASE("what one probe heard does not count for the next") {
   Probing p;
   for (int round = 0; round < 3; ++round) {
