@@ -105,7 +105,7 @@ void Supervisor::on_healthy(Instant now, SupervisorOutbox& out) {
 void Supervisor::on_worker_paused(Instant now, SupervisorOutbox& out) {
   tick(now, out);
   if (state_ == State::kReady) state_ = State::kUnhealthy;
-  if (state_ == State::kChanging) happen(now, Event::kUnhealthy, out);
+  if (has_ready_worker() && worker_.health == Event::kHealthy) worker_.health = Event::kUnhealthy;
   if (state_ == State::kUnhealthy) withdraw(now, out);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/endpoint.h"
+#include "config/checks.h"
 #include "config/placeholders.h"
 #include "config/runtime_socket.h"
 #include "config/server_options.h"
@@ -89,6 +90,12 @@ void names(const std::string& text) {
   const std::vector<Service> services = {Service{.name = "http"}, Service{.name = "grpc"}};
   if (unknown_placeholder(text).empty() && placeholder_without_service(text, services).empty())
     (void)fill_placeholders(text, {"10.0.0.1", places});
+  for (const char* field : {"port", "host", "status", "command"}) {
+    Check check;
+    if (read_check(field, {std::string(text)}, check).empty()) {
+      SHOAL_ASSERT(!has_control_bytes(check.host) && check.statuses != StatusSet::none());
+    }
+  }
   std::vector<Service> read;
   if (read_services(services_from_text(text), read).empty()) SHOAL_ASSERT(read.size() <= kTaskServicesMax);
   // Options that the settings let pass must never be refused where the command is made.

@@ -263,6 +263,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void on_worker_ready(std::uint32_t generation, task::ReadyBy by) override {
     log_.info("worker accepts", {{"by", task::to_text(by)}, {"generation", generation}});
     drive_supervisor([&](Instant now) { supervisor_.on_worker_ready(now, generation, supervisor_out_); });
+    if (is_stopped(0)) on_stopped_or_continued();  // Right after it accepted.
   }
 
   void on_worker_exit(std::uint32_t generation, const reactor::ExitStatus& status, bool in_background) override {

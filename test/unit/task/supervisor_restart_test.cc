@@ -211,6 +211,19 @@ TEST_CASE("a stop is honoured in each state of a restart, inside the one budget"
   }
 }
 
+TEST_CASE("a stopped worker is withdrawn outright, unhealthy before or not, and returns when it continues") {
+  Trace t = serving();
+  t.paused().paused().unhealthy();
+  CHECK(t.take() == "withdraw");
+  t.healthy().unhealthy().paused();
+  CHECK(t.take() == "announce, unready, withdraw");
+  t.healthy();
+  CHECK(t.take() == "announce");
+  Trace starting;
+  starting.start().started().paused();
+  CHECK(starting.take() == "spawn");
+}
+
 TEST_CASE("an unhealthy worker is withdrawn and goes on; healthy, it returns") {
   Trace t = serving();
   t.unhealthy().unhealthy();

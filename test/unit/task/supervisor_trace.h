@@ -95,6 +95,7 @@ struct Trace {
     supervisor.on_worker_exit(now, g, {true, signal}, out);
     return drain(), gone(g);
   }
+  Trace& paused() { return supervisor.on_worker_paused(now, out), drain(), *this; }
   Trace& unhealthy() { return supervisor.on_unhealthy(now, out), drain(), *this; }
   Trace& healthy() { return supervisor.on_healthy(now, out), drain(), *this; }
   Trace& replace() { return supervisor.restart_worker(now, out), drain(), *this; }
