@@ -13,7 +13,7 @@ import os
 import sys
 import time
 
-# The manual's bounds (docs/failures.md), in seconds.
+# The manual's bounds, in seconds.
 NOTICE = 3       # A running sidecar needs so long to learn that an address has lost its task.
 NO_NEW_REQUEST = 2
 ANSWERED = 5

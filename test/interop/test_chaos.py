@@ -26,8 +26,7 @@ def run_chaos(scene, binary, sidecar_settings, seconds, faults=Faults.ALL, uses_
 
 
 def check_promises(scene, seconds, uses_etcd):
-    cluster, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": True}} if os.environ.get("EJ") else {}, seconds,
-                                uses_etcd=uses_etcd)
+    cluster, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": True}}, seconds, uses_etcd=uses_etcd)
     served = sum(request.status == 200 for request in ledger.requests)
     stalled = sum(fault.end - fault.start for fault in ledger.faults if fault.kind == "stall")
     scene.say(f"seed {SEED}: {len(ledger.lives)} tasks, {len(ledger.faults)} faults; {served} of "
