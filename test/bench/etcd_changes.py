@@ -1,8 +1,8 @@
 """How soon a change in etcd is felt by who sends requests: the sidecar, and beside it a controller that writes
-haproxy.cfg and reloads.
+haproxy.cfg and reloads, and Traefik.
 
-One etcd, two HAProxies in front of the same three servers, and a client at each that asks for ever, each time on a
-fresh connection. In each round a fourth server's key is put, and deleted two seconds later. Of both:
+One etcd, three proxies in front of the same three servers, and a client at each that asks for ever, each time on a
+fresh connection. In each round a fourth server's keys are put, and deleted two seconds later. Of each:
 
     put       from etcd's answer to the put until the first answer from the new server
     delete    from etcd's answer to the delete until the last answer from the old one; 0 where that came before
@@ -21,6 +21,8 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
 import etcd  # noqa: E402
+import traefik  # noqa: E402
+import ways  # noqa: E402
 from harness import Scene  # noqa: E402
 
 SECONDS_IN, SECONDS_OUT = 2.0, 2.0
@@ -67,10 +69,12 @@ class Gateway:
     def __init__(self, cluster):
         self._connection = http.client.HTTPConnection("127.0.0.1", cluster.nodes[0].port, timeout=5)
 
-    def do(self, what, **fields):
-        """When the answer was there."""
-        fields = {name: base64.b64encode(text.encode()).decode() for name, text in fields.items()}
-        self._connection.request("POST", f"/v3/kv/{what}", json.dumps(fields))
+    def do(self, what, entries):
+        """`put` or `delete_range` of all (key, value) in one transaction. When the answer was there."""
+        names = ("key", "value") if what == "put" else ("key",)
+        changes = [{f"request_{what}": {name: base64.b64encode(text.encode()).decode()
+                                        for name, text in zip(names, entry)}} for entry in entries]
+        self._connection.request("POST", "/v3/kv/txn", json.dumps({"success": changes}))
         answer = self._connection.getresponse()
         answer.read()
         assert answer.status == 200, answer.status
@@ -106,21 +110,30 @@ def measured(rounds):
         theirs = etcd.ControlledHAProxy(cluster, careful=False)
         for one in (haproxy, theirs):
             etcd.wait_served(one, *servers, fourth)
+        proxies, entries = {"sidecar": haproxy, "controller": theirs}, [(fourth.key, fourth.address)]
+        why = ways.why_not_here(ways.Traefik)
+        if not why:
+            proxy = proxies["Traefik"] = traefik.Proxy(cluster)
+            cluster.put_many(proxy.entry(server.name, server.address) for server in servers)
+            ways.wait_serving(proxy, len(servers))
+            entries.append(proxy.entry(fourth.name, fourth.address))
         gateway = Gateway(cluster)
-        gateway.do("deleterange", key=fourth.key)
-        time.sleep(SECONDS_OUT)  # Until both are at rest.
-        clients = {"sidecar": Client(haproxy.http_port, "fourth"), "controller": Client(theirs.http_port, "fourth")}
+        gateway.do("delete_range", entries)
+        time.sleep(SECONDS_OUT)  # Until all are at rest.
+        clients = {name: Client(proxy.http_port, "fourth") for name, proxy in proxies.items()}
         changes = []
         for _ in range(rounds):
-            put = gateway.do("put", key=fourth.key, value=fourth.address)
+            put = gateway.do("put", entries)
             time.sleep(SECONDS_IN)  # The time in which it has to answer.
-            deleted = gateway.do("deleterange", key=fourth.key)
+            deleted = gateway.do("delete_range", entries)
             time.sleep(SECONDS_OUT)  # And in which it has to fall silent.
             changes.append((put, deleted))
         times = {name: felt(client, changes) for name, client in clients.items()}
         rows = [row(f"{what}: {name}", both[i]) for i, what in enumerate((
             "put to the first answer of the new server", "delete to the last answer of the old one"))
                 for name, both in times.items() if both[i]]
+        if why:
+            rows.append(["Traefik", why, *[""] * 4])
         return ["ms", "least", "median", "90 %", "most", "rounds"], rows
     finally:
         scene.close(remove=True)

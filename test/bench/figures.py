@@ -46,6 +46,14 @@ def times(values, beside=None):
     return span(middle) + ratio + (f" ({len(values)}; at most {span(max(values))})" if len(values) > 1 else "")
 
 
+def counts(values):
+    """As `times`, of whole numbers."""
+    values = [value for value in values if value is not None]
+    if not values:
+        return "failed"
+    return f"{statistics.median_high(values):,}" + (f" ({len(values)}; at most {max(values):,})" if values[1:] else "")
+
+
 def table(head, rows):
     lines = [head, ["---"] * len(head), *rows]
     return "\n".join("| " + " | ".join(map(str, cells)) + " |" for cells in lines)

@@ -10,13 +10,14 @@ import sys
 import time
 
 import etcd_changes
+import faults
 import many_servers
 import ways
-from figures import cpu_ms, rounds, span, table, times
+from figures import counts, cpu_ms, rounds, span, table, times
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
 import etcd  # noqa: E402
-from harness import SHOAL, Failure, Say, Scene, resident_kib  # noqa: E402
+from harness import SHOAL, Failure, Say, Scene, Skip, resident_kib  # noqa: E402
 from load import Load  # noqa: E402
 
 
@@ -71,7 +72,7 @@ def rotation(quick):
     most, slow = (3, 1) if quick else (15, 4)  # Of those who take milliseconds, and of those who take seconds.
     with staged() as scene:
         beside = Beside(ways.ALL, scene)
-        turns = {ways.Shoal: most, ways.Serf: 2 * slow, ways.Etcd: 2 * slow, ways.Bare: most}
+        turns = {ways.Shoal: most, ways.Serf: 2 * slow, ways.Etcd: 2 * slow, ways.Traefik: 2 * slow, ways.Bare: most}
         servers = {kind: way.prepare(turns[kind]) for kind, way in beside.here.items()}
         time.sleep(2)  # Until the last of them is at rest.
         beside.take_turns("a server is ready: in rotation", turns, 60,
@@ -81,10 +82,10 @@ def rotation(quick):
             ways.Shoal: [tried(ways.Shoal, shoal.start) for _ in range(most)] if shoal else []})
 
         time.sleep(ways.HEALTHY_SECONDS)
-        turns = dict.fromkeys((ways.Shoal, ways.Serf, ways.Etcd), slow)
-        beside.take_turns("its processes are killed, the host stays up: out of rotation", turns, 200,
+        turns = dict.fromkeys(ways.COMPLETE, slow)
+        beside.take_turns("its processes are killed, the host stays up: out of rotation", turns, 60,
                           lambda way, number: way.kill(servers[type(way)][number]))
-        beside.take_turns("its worker alone is killed: out of rotation", turns, 60,
+        beside.take_turns("its worker alone is killed: out of rotation", turns, 40,
                           lambda way, number: way.kill(servers[type(way)][slow + number], whole=False))
         if shoal:
             crashing = shoal.prepare(slow, restart="on-failure")
@@ -115,23 +116,25 @@ def storm(quick):
 
 
 def restart(quick):
-    """HAProxy is killed and started again."""
-    most = 2 if quick else 10
-    found = {"shoal": [], "file": []}
+    """The proxy is killed and started again."""
     with staged() as scene:
         shoal = ways.Shoal(scene)
-        from_file = ways.with_servers_in_file(scene, shoal.swarm.service_port)
-        for _ in range(most):
-            for name, haproxy in (("shoal", shoal.haproxy), ("file", from_file)):
-                haproxy.kill()
+        proxies = {"shoal": shoal.haproxy,
+                   "servers in haproxy.cfg": ways.with_servers_in_file(scene, shoal.swarm.service_port)}
+        way, why = ways.set_up(ways.Traefik, scene)
+        proxies[ways.Traefik.title] = way and way.haproxy
+        found = {name: [] for name, proxy in proxies.items() if proxy}
+        for _ in range(2 if quick else 8):
+            for name, values in found.items():
+                proxies[name].kill()
                 since = time.monotonic()
-                haproxy.start(wait=False)
-                ways.wait_serving(haproxy, ways.KNOWN, every=0.001)
-                found[name].append(time.monotonic() - since)
+                proxies[name].start(wait=False)
+                ways.wait_serving(proxies[name], ways.KNOWN, every=0.001)
+                values.append(time.monotonic() - since)
             time.sleep(1)  # The sidecar's back-off begins anew.
-    return [table(["", "shoal", "servers in haproxy.cfg"], [
-        [f"HAProxy is killed and started: all {ways.KNOWN} in rotation, since its start",
-         *(times(values, found["shoal"]) for values in found.values())]])]
+    return [table(["", *proxies], [
+        [f"the proxy is killed and started: all {ways.KNOWN} in rotation, since its start",
+         *(times(found[name], found["shoal"]) if name in found else why for name in proxies)]])]
 
 
 def replaced(way, swaps):
@@ -150,9 +153,9 @@ def replaced(way, swaps):
 
 def replacement(quick):
     """Servers are replaced under load."""
-    swaps = 2 if quick else 8
+    swaps = 2 if quick else 4
     cells = {}
-    for kind in (ways.Shoal, ways.Serf, ways.Etcd):
+    for kind in ways.COMPLETE:
         with staged() as scene:
             way, why = ways.set_up(kind, scene, known=0, bare=True)
             if not way:
@@ -165,6 +168,45 @@ def replacement(quick):
                   [[words, *(cells[kind][i] for kind in cells)] for i, words in enumerate(what)])]
 
 
+def fault_round(fault, why):
+    """{kind: its requests}; `why` gets the reason for each that is missing."""
+    with faults.two_hosts() as hosts, staged() as scene:
+        failing, running = scene.path("failing"), {}
+        for kind in ways.COMPLETE:
+            way, why[kind] = ways.set_up(kind, scene, known=0, address=faults.NEAR)
+            if way and tried(kind, lambda way=way: faults.start_servers(way, hosts, failing)):
+                running[kind] = way
+        return faults.under_load(running, lambda: fault(hosts, failing))
+
+
+def fault_table(quick, fault, rows):
+    """`rows`: the words, what is taken from one round's requests, and `times` or `counts`."""
+    why = {}
+    try:
+        found = [fault_round(fault, why) for _ in rounds(1 if quick else 3, 110)]
+    except Skip as skip:
+        return [f"Not measured: {skip}."]
+
+    def values(kind, of):
+        return [of(one[kind]) if kind in one else None for one in found]
+    return [table(["", *(kind.title for kind in ways.COMPLETE)], [
+        [words, *(why[kind] or shown(values(kind, of)) for kind in ways.COMPLETE)] for words, of, shown in rows])]
+
+
+def silent_host(quick):
+    return fault_table(quick, faults.cut_link, [
+        ("silent host: the last new request goes there after", faults.last_delayed, times),
+        ("the slowest repeatable request (GET)", faults.slowest_get, times),
+        ("failed GETs", lambda requests: faults.failed(requests, "GET"), counts),
+        ("failed POSTs", lambda requests: faults.failed(requests, "POST"), counts)])
+
+
+def errors(quick):
+    return fault_table(quick, faults.answer_500, [
+        (f"answers 500: errors that got through, in {faults.RATE * faults.FAULT_SECONDS} requests", faults.failed,
+         counts)])
+
+
 def footprint(quick):
     """What it takes of a machine, with a hundred members and a hundred servers, and nothing to do."""
     seconds = 5 if quick else 60
@@ -172,13 +214,17 @@ def footprint(quick):
         shoal = ways.Shoal(scene)
         task = scene.task(shoal.proxy, "measured", more=ways.AS_USERS)
         task.log.wait_for(Say.ACCEPTED, 20)
-        columns = {"sidecar": (SHOAL, shoal.proxy), "task": (SHOAL, task)}
+        columns = {"sidecar": (SHOAL, shoal.proxy), "task": (SHOAL, task),
+                   "HAProxy": (shutil.which("haproxy"), shoal.haproxy.program)}
         if shutil.which("serf"):
             agent = scene.agent("agent", join=[shoal.proxy.gossip], profile="lan", extra=["-log-level=info"])
             columns["`serf agent`"] = (shutil.which("serf"), agent)
         if shutil.which("etcd"):
             node = etcd.Cluster(scene).nodes[0]
             columns["etcd, one node"] = (shutil.which("etcd"), node.program)
+        way, why = ways.set_up(ways.Traefik, scene)
+        if way:
+            columns["Traefik"] = (way.haproxy.program.argv[0], way.haproxy.program)
         # Until all have met, and nobody has read haproxy.cfg for a minute: from then on it is asked seldom.
         time.sleep(2 if quick else 80)
         since, before = time.monotonic(), {name: cpu_ms(program.pid) for name, (_, program) in columns.items()}
@@ -190,6 +236,8 @@ def footprint(quick):
             ["CPU, of a core", *(f"{(cpu_ms(program.pid) - before[name]) / ms:.2%}"
                                  for name, (_, program) in columns.items())],
         ]
+        if not way:
+            return [table(["", *columns, "Traefik"], [[*row, why] for row in rows])]
         return [table(["", *columns], rows)]
 
 
@@ -205,4 +253,4 @@ def changes_in_etcd(quick):
     """From a change in etcd to what a client sees who asks for ever on fresh connections."""
     if not shutil.which("etcd"):
         return ["no `etcd` here"]
-    return [table(*etcd_changes.measured(2 if quick else 10))]
+    return [table(*etcd_changes.measured(2 if quick else 8))]

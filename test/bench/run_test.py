@@ -5,9 +5,12 @@ import runpy
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import faults  # noqa: E402
 import figures  # noqa: E402
+import ways  # noqa: E402
 
 RUN = runpy.run_path(os.path.join(os.path.dirname(os.path.abspath(__file__)), "run"))
 
@@ -19,6 +22,41 @@ class Written(unittest.TestCase):
         self.assertEqual(figures.times([0.3], beside=[0.1, 0.1]), "300 ms, 3 ×")
         self.assertEqual(figures.times([30], beside=[0.01]), "30.0 s, 3,000 ×")
         self.assertEqual(figures.times([]), "–")
+
+    def test_counts_are_whole_numbers(self):
+        self.assertEqual(figures.counts([5]), "5")
+        self.assertEqual(figures.counts([0, None, 1200, 7]), "7 (3; at most 1,200)")
+        self.assertEqual(figures.counts([None]), "failed")
+
+    def test_requests_show_when_a_silent_host_got_its_last_one(self):
+        requests = [faults.Request(*fields) for fields in (
+            ("GET", -0.2, 30.3, True), ("POST", -0.1, 40, False), ("POST", 1.5, 1.3, True), ("GET", 9, 0.31, True))]
+        self.assertEqual(faults.last_delayed(requests), 1.5)
+        self.assertEqual(faults.last_delayed(requests[:2]), 0)
+        self.assertEqual(faults.slowest_get(requests), 30.3)
+        self.assertEqual([faults.failed(requests, method) for method in ("GET", "POST", None)], [0, 1, 1])
+
+    def test_traefik_is_named_when_it_is_missing_and_not_started_in_the_machines_network(self):
+        with unittest.mock.patch.object(ways.Traefik, "needs", ("/nowhere/traefik",)):
+            self.assertEqual(ways.set_up(ways.Traefik, None), (None, "no `traefik` here"))
+        with unittest.mock.patch.object(ways.Traefik, "needs", ()):
+            self.assertEqual(ways.set_up(ways.Traefik, None), (None, "no network namespace here"))
+
+    def test_the_comparison_leaves_the_other_tables_as_they_are(self):
+        write_parts = RUN["write_parts"]
+        with open(os.path.join(RUN["ROOT"], "docs", "benchmarks.md"), encoding="utf-8") as f:
+            before = f.read()
+        with tempfile.NamedTemporaryFile("w+", suffix=".md", encoding="utf-8") as page:
+            page.write(before)
+            page.flush()
+            with unittest.mock.patch.dict(write_parts.__globals__, PAGE=page.name, machine=lambda: "a machine"):
+                write_parts({name: f"measured: {name}" for name in RUN["COMPARED"]}, 0)
+            page.seek(0)
+            after = page.read()
+        growth = before[before.index("### From ten to ten thousand"):before.index("`test/bench/run growth`")]
+        self.assertIn(growth, after)
+        self.assertEqual(after.count("measured: "), len(RUN["COMPARED"]))
+        self.assertEqual(*(text.partition("<!-- end: written by test/bench/run -->")[2] for text in (before, after)))
 
     def test_a_page_keeps_all_that_is_written_by_hand(self):
         with tempfile.NamedTemporaryFile("w+", suffix=".md") as page:

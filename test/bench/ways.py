@@ -1,18 +1,21 @@
-"""The ways to keep HAProxy's list of servers that are measured beside each other, each with a HAProxy of its own and
+"""The ways to keep a proxy's list of servers that are measured beside each other, each with a proxy of its own and
 KNOWN servers that it knows already:
 
     Shoal     tasks and a sidecar
     Serf      `serf agent` with the handler of serf's own load balancer recipe, which writes haproxy.cfg and reloads
     Etcd      keys with a lease, and a controller that writes haproxy.cfg and reloads (interop/etcd_controller.py)
+    Traefik   the same keys with a lease, read by Traefik, which takes HAProxy's place
     Bare      a client that says to HAProxy's socket what the sidecar would say, and nothing else: the floor
 
 `prepare(count)` gives servers that do not serve yet; `arrive` lets one serve and gives the seconds until it is in
 rotation; `kill` ends all of one at once, or its worker alone, and gives the seconds until it is out. `storm` lets all
 `members` arrive at one moment. `begin` and `end` are for a rolling replacement: the first returns when the server is in
-rotation, the second ends it in the way that its own people advise.
+rotation, the second ends it in the way that its own people advise. `serve_at` starts a plain_worker.py at an
+address, which may be another host's; the proxy's own host is `address`.
 """
 import base64
 import os
+import random
 import re
 import shutil
 import signal
@@ -23,22 +26,26 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
 import etcd  # noqa: E402
+import traefik  # noqa: E402
 from appended import seen_at  # noqa: E402
 from etcd_backend import Store  # noqa: E402
 from tasks import Tasks  # noqa: E402
-from harness import (POOL, PYTHON, Failure, HAProxy, Relay, Say, check, children_of, free_port,  # noqa: E402
-                     runtime, wait_until)
+from harness import (POOL, PYTHON, Failure, HAProxy, Relay, Say, accepts_tcp, check,  # noqa: E402
+                     children_of, free_port, merged, runtime, wait_until)
 from reloads import BY_MASTER, ReloadedHAProxy  # noqa: E402
 from rpc import Rpc  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 INTEROP = os.path.join(os.path.dirname(HERE), "interop")
+PLAIN_WORKER = [PYTHON, os.path.join(HERE, "plain_worker.py")]
 KNOWN = 100
 LEASE_SECONDS = 10
 HEALTHY_SECONDS = 8  # Until HAProxy's checks have passed so often that one failure takes nobody out.
 LINGER_SECONDS = 2  # A server that has said good-bye serves on for so long where nobody tells it that it is out.
 # As users run it: the settings' own profile, and a log that is not for tests.
 AS_USERS = {"gossip": {"profile": "lan", "members_max": 12000}, "log": {"level": "info"}}
+# As packaging/systemd/sidecar.toml, without the short intervals of the tests.
+AS_SHIPPED = {"haproxy": {"eject": True, "grace": None, "reconcile_interval": None}}
 STATUS = 17  # Its column in `show stat`.
 
 
@@ -97,9 +104,9 @@ def rest_after_reload(haproxy):
 
 
 def wait_forgotten(haproxy, name, seconds=20):
-    """The reload that a death leads to is over, or does not come soon."""
+    """The reload that a death leads to is over, or does not come soon. `name` may be None."""
     end = time.monotonic() + seconds
-    while time.monotonic() < end and any(name in server.name for server in haproxy.servers() or []):
+    while name and time.monotonic() < end and any(name in server.name for server in haproxy.servers() or []):
         time.sleep(0.2)
 
 
@@ -111,13 +118,31 @@ def serve(scene, name):
     return program, port
 
 
+def serve_http(scene, name):
+    """A worker that ends in good order, for a replacement. (program, port)"""
+    port = free_port()
+    program = scene.run(name, [PYTHON, os.path.join(INTEROP, "worker.py"), "--name", name, "--bind", "plain"],
+                        env={"PATH": os.environ["PATH"], "SHOAL_PORT": str(port)})
+    wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}"), 10, f"{name} listens")
+    return program, port
+
+
+def serve_plain(scene, name, address="127.0.0.1", inside=(), failing="/nonexistent"):
+    """(program, port) of a plain_worker.py."""
+    port = free_port()
+    program = scene.run(f"{name}-{port}", [*inside, *PLAIN_WORKER, failing, port])
+    wait_until(lambda: accepts_tcp(f"{address}:{port}"), 10, f"{name} listens")
+    return program, port
+
+
 class Shoal:
     title, needs = "shoal", ()
 
-    def __init__(self, scene, known=KNOWN, members=0, bare=False):
+    def __init__(self, scene, known=KNOWN, members=0, bare=False, address="127.0.0.1"):
         self.scene, self.number = scene, 0
         self.haproxy = scene.haproxy(name="of-shoal", bare=bare)
-        self.proxy = scene.sidecar(self.haproxy, more=AS_USERS)
+        self.proxy = scene.sidecar(self.haproxy, more=merged({**AS_USERS, **AS_SHIPPED}, {
+            "gossip": {"bind": f"{address}:{free_port()}"}}))
         self.proxy.log.wait_for(Say.HAPROXY_UP, 10)
         if known or members:
             self.swarm = Tasks(self.proxy.port, known or members)
@@ -140,6 +165,13 @@ class Shoal:
     @staticmethod
     def end(task):
         check(task.stop() == 0, f"{task.name} did not stop with 0")
+
+    def serve_at(self, name, address, inside, failing):
+        task = self.scene.task(self.proxy, name, start=False, more=merged(AS_USERS, {
+            "gossip": {"bind": f"{address}:{free_port()}"}, "task": {"listen": f"{address}:0"},
+            "worker": {"command": [*PLAIN_WORKER, failing]}}))
+        task.inside = inside
+        task.start()
 
     def task(self, ready, restart="never"):
         self.number += 1
@@ -187,8 +219,9 @@ class Shoal:
 
 class Serf:
     title, needs = "serf agent with its recipe", ("serf",)
+    last_dead = None
 
-    def __init__(self, scene, known=KNOWN, members=0, bare=False):
+    def __init__(self, scene, known=KNOWN, members=0, bare=False, address="127.0.0.1"):
         self.scene, self.number = scene, 0
         self.haproxy = ReloadedHAProxy(scene, BY_MASTER[0], name="of-serf", hold=False, bare=bare).start()
         master = scene.path("of-serf.pid")
@@ -198,7 +231,7 @@ class Serf:
         self.swarm = Tasks(port, known or members or 1)
         handler = " ".join([os.path.join(HERE, "serf_handler.sh"), "{}", self.haproxy.config, master,
                             str(self.swarm.service_port)])
-        self.agent = scene.agent("balancer", port=port, profile="lan", tags={"role": "lb"}, extra=[
+        self.agent = scene.agent("balancer", port=port, profile="lan", tags={"role": "lb"}, address=address, extra=[
             "-log-level=info",
             f"-event-handler=member-join={handler.format('join')}",
             f"-event-handler=member-leave,member-failed={handler.format('gone')}"])
@@ -225,12 +258,15 @@ class Serf:
         return found
 
     def begin(self, name):
-        port = free_port()
-        agent = self.member(name, port, self.scene.run(
-            f"{name}-worker", [PYTHON, os.path.join(INTEROP, "worker.py"), "--name", name, "--bind", "plain"],
-            env={"PATH": os.environ["PATH"], "SHOAL_PORT": str(port)}))
+        worker, port = serve_http(self.scene, f"{name}-worker")
+        agent = self.member(name, port, worker)
         self.arrive(agent)
         return agent
+
+    def serve_at(self, name, address, inside, failing):
+        _, port = serve_plain(self.scene, name, address, inside, failing)
+        self.scene.agent(f"serf-{name}", profile="lan", tags={"role": "task", "port": port}, address=address,
+                         inside=inside, join=[self.agent.gossip], extra=["-log-level=info"])
 
     @staticmethod
     def end(agent):
@@ -245,70 +281,105 @@ class Serf:
         return seconds_until_in(self.haproxy, agent.name, since)
 
     def kill(self, agent, whole=True):
+        wait_forgotten(self.haproxy, self.last_dead)
         rest_after_reload(self.haproxy)
         since = time.monotonic()
         for program in [agent.program] * whole + [agent.worker]:
             os.kill(program.pid, signal.SIGKILL)
-        took = seconds_until_out(self.haproxy, agent.name, since)
-        if whole:
-            wait_forgotten(self.haproxy, agent.name)
-        return took
+        self.last_dead = agent.name if whole else None
+        return seconds_until_out(self.haproxy, agent.name, since)
 
 
 class Etcd:
     title, needs = "etcd and a controller", ("etcd", "etcdctl")
+    last_dead = None
 
-    def __init__(self, scene, known=KNOWN, members=0, bare=False):
+    def __init__(self, scene, known=KNOWN, members=0, bare=False, address="127.0.0.1"):
         self.scene, self.number, self.members = scene, 0, known or members
-        self.cluster = etcd.Cluster(scene)
-        self.haproxy = etcd.ControlledHAProxy(self.cluster, name="of-etcd", bare=bare)
-        self.swarm = Tasks(free_port(), 1)  # Its service alone.
+        options = []
+        self.cluster = etcd.Cluster(scene, name=f"etcd-for-{type(self).__name__}", options=options, start=False)
+        self.url = f"http://{address}:{self.cluster.nodes[0].port}"
+        options += ["--listen-client-urls", ",".join({self.url, *self.cluster.endpoints})]
+        self.haproxy, self.service_port = self.start_proxy(self.cluster.start(), bare)
         if known:
             self.storm()
 
+    @staticmethod
+    def start_proxy(cluster, bare):
+        """With the port at which the known servers pass its checks."""
+        return etcd.ControlledHAProxy(cluster, name="of-etcd", bare=bare), Tasks(free_port(), 1).service_port
+
+    def entry(self, name, address):
+        """A server's key and value."""
+        return etcd.PREFIX + name, address
+
+    def rest(self):
+        rest_after_reload(self.haproxy)
+
     def storm(self):
+        entries = [self.entry(f"known{i:04}", f"127.1.{i >> 8}.{i & 255}:{self.service_port}")
+                   for i in range(self.members)]
         since = time.monotonic()
-        self.cluster.put_many((f"{etcd.PREFIX}known{i:04}", f"127.1.{i >> 8}.{i & 255}:{self.swarm.service_port}")
-                              for i in range(self.members))
+        self.cluster.put_many(entries)
         wait_serving(self.haproxy, self.members)
         return time.monotonic() - since
 
     def begin(self, name):
-        backend = etcd.Backend(self.cluster, name, linger=LINGER_SECONDS)
-        seconds_until_in(self.haproxy, name, time.monotonic())
-        return backend
+        server = self.with_lease(name, *serve_http(self.scene, f"{name}-worker"))
+        self.arrive(server)
+        return server
 
-    @staticmethod
-    def end(backend):
-        backend.stop()
+    def end(self, server):
+        _, _, lease, worker, _ = server
+        self.cluster.revoke(lease)
+        time.sleep(LINGER_SECONDS)
+        worker.stop(20)
+
+    def serve_at(self, name, address, inside, failing):
+        _, port = serve_plain(self.scene, name, address, inside, failing)
+        lease = self.cluster.grant(LEASE_SECONDS)
+        self.scene.run(f"keep-{lease}", [*inside, "etcdctl", "--endpoints", self.url, "lease", "keep-alive", lease])
+        self.cluster.put(*self.entry(name, f"{address}:{port}"), lease)
+
+    def with_lease(self, name, worker, port):
+        lease = self.cluster.grant(LEASE_SECONDS)
+        return name, port, lease, worker, self.cluster.keep_alive(lease)
 
     def prepare(self, count):
-        found = []
-        for _ in range(count):
-            self.number += 1
-            name = f"fresh{self.number:03}"
-            program, port = serve(self.scene, f"{name}-worker")
-            lease = self.cluster.grant(LEASE_SECONDS)
-            found.append((name, port, lease, program, self.cluster.keep_alive(lease)))
-        return found
+        names = [f"fresh{self.number + i + 1:03}" for i in range(count)]
+        self.number += count
+        return [self.with_lease(name, *serve(self.scene, f"{name}-of-{type(self).__name__}")) for name in names]
 
     def arrive(self, server):
         name, port, lease, _, _ = server
-        key, value = (base64.b64encode(text.encode()).decode() for text in (etcd.PREFIX + name, f"127.0.0.1:{port}"))
+        key, value = (base64.b64encode(text.encode()).decode() for text in self.entry(name, f"127.0.0.1:{port}"))
         since = time.monotonic()
         Store(self.cluster.endpoints).ask("kv/put", key=key, value=value, lease=int(lease, 16))
         return seconds_until_in(self.haproxy, name, since)
 
     def kill(self, server, whole=True):
         name, _, _, worker, keeper = server
-        rest_after_reload(self.haproxy)
+        wait_forgotten(self.haproxy, self.last_dead)
+        self.rest()
         since = time.monotonic()
         for program in [keeper] * whole + [worker]:
             os.kill(program.pid, signal.SIGKILL)
-        took = seconds_until_out(self.haproxy, name, since)
-        if whole:
-            wait_forgotten(self.haproxy, name)
-        return took
+        self.last_dead = name if whole else None
+        return seconds_until_out(self.haproxy, name, since)
+
+
+class Traefik(Etcd):
+    title, needs = "Traefik with etcd", (traefik.PROGRAM, *Etcd.needs)
+
+    @staticmethod
+    def start_proxy(cluster, bare):
+        return traefik.Proxy(cluster, bare), serve_plain(cluster.scene, "known")[1]
+
+    def entry(self, name, address):
+        return self.haproxy.entry(name, address)
+
+    def rest(self):
+        time.sleep(random.uniform(0, 2))  # Each change starts its checks' interval anew.
 
 
 class Bare:
@@ -394,14 +465,22 @@ def with_servers_in_file(scene, service_port):
     return haproxy.start()
 
 
-ALL = (Shoal, Serf, Etcd, Bare)
+COMPLETE = (Shoal, Serf, Etcd, Traefik)  # Those that also take servers out.
+ALL = (*COMPLETE, Bare)
+
+
+def why_not_here(kind):
+    """Empty if it can run."""
+    missing = next((program for program in kind.needs if not shutil.which(program)), None)
+    if missing:
+        return f"no `{os.path.basename(missing)}` here"
+    return "no network namespace here" if kind is Traefik and traefik.has_way_out() else ""
 
 
 def set_up(kind, *arguments, **options):
     """(the way, "") or (None, why it is not here)."""
-    missing = next((program for program in kind.needs if not shutil.which(program)), None)
-    if missing:
-        return None, f"no `{missing}` here"
+    if why := why_not_here(kind):
+        return None, why
     try:
         return kind(*arguments, **options), ""
     except Failure as failure:

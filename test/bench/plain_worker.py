@@ -1,0 +1,49 @@
+#!/usr/bin/python3
+"""An HTTP worker that can be made to fail.
+
+    plain_worker.py FILE         a task's child, on descriptor 3
+    plain_worker.py FILE PORT    without a task, at that port of every address
+
+While FILE exists it answers 500 at once, except at /health: the fault is one that a health check does not see.
+"""
+import http.server
+import os
+import socket
+import sys
+import time
+
+ANSWER_SECONDS = 0.3  # So that a fault always meets some requests in flight.
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
+
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        is_check = self.path == "/health"
+        fails = not is_check and os.path.exists(sys.argv[1])
+        if not is_check and not fails:
+            time.sleep(ANSWER_SECONDS)
+        self.send_response(500 if fails else 200)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    do_POST = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+class Server(http.server.ThreadingHTTPServer):
+    def handle_error(self, *_):
+        pass  # Proxies reset idle connections.
+
+
+def main():
+    server = Server(None, Handler, bind_and_activate=False)
+    server.socket = socket.create_server(("", int(sys.argv[2]))) if sys.argv[2:] else socket.socket(fileno=3)
+    server.serve_forever()
+
+
+if __name__ == "__main__":
+    main()
