@@ -122,8 +122,11 @@ def under_load(running, fault):
 
 
 def last_delayed(requests):
-    """When the last request began that went to the silent host."""
-    return max([0, *(r.began for r in requests if not r.ok or r.seconds >= DELAYED_SECONDS)])
+    """When the last request began that went to the silent host. One that is as slow as those right behind it has
+    met a pause of this machine."""
+    def is_alone(slow):
+        return any(0 < r.began - slow.began < 0.1 and r.seconds < slow.seconds - 0.2 for r in requests)
+    return max([0, *(r.began for r in requests if not r.ok or (r.seconds >= DELAYED_SECONDS and is_alone(r)))])
 
 
 def slowest_get(requests):

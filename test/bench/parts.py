@@ -253,4 +253,4 @@ def changes_in_etcd(quick):
     """From a change in etcd to what a client sees who asks for ever on fresh connections."""
     if not shutil.which("etcd"):
         return ["no `etcd` here"]
-    return [table(*etcd_changes.measured(2 if quick else 8))]
+    return [table(*etcd_changes.measured(2 if quick else 6))]

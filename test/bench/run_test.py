@@ -30,7 +30,8 @@ class Written(unittest.TestCase):
 
     def test_requests_show_when_a_silent_host_got_its_last_one(self):
         requests = [faults.Request(*fields) for fields in (
-            ("GET", -0.2, 30.3, True), ("POST", -0.1, 40, False), ("POST", 1.5, 1.3, True), ("GET", 9, 0.31, True))]
+            ("GET", -0.2, 30.3, True), ("POST", -0.1, 40, False), ("POST", 1.5, 1.3, True),
+            ("GET", 1.53, 0.3, True), ("GET", 9, 0.9, True), ("GET", 9.03, 0.87, True))]
         self.assertEqual(faults.last_delayed(requests), 1.5)
         self.assertEqual(faults.last_delayed(requests[:2]), 0)
         self.assertEqual(faults.slowest_get(requests), 30.3)

@@ -8,7 +8,7 @@ import socket
 import subprocess
 
 from gossip_peer import Peer
-from harness import HERE, POOL, PYTHON, SHOAL, check, free_port, test, wait_until
+from harness import HERE, POOL, PYTHON, SHOAL, check, free_port, freeze, test, wait_until
 from test_doctor import of as findings
 from test_etcd_sidecar import Place, Stage
 from test_look import http, sample, with_http
@@ -113,11 +113,12 @@ def test_explain_gives_a_reason_for_each_task_that_does_not_serve_and_doctor_agr
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     answer = scene.path("answer")
-    scene.task(proxy, "ill", worker=["--status-file", answer],
-               more={"worker": {"health": "http:/status", "health_interval": "200ms"}})
+    ill = scene.task(proxy, "ill", worker=["--status-file", answer],
+                     more={"worker": {"health": "http:/status", "health_interval": "200ms"}})
     scene.task(proxy, "down")
+    stopped = scene.task(proxy, "stopped")
     late = scene.task(proxy, "late", worker=["--never-accept"], more={"worker": {"ready": "notify"}})
-    haproxy.wait_in_rotation("ill", "down")
+    haproxy.wait_in_rotation("ill", "down", "stopped")
     proxy.wait_status("late", "alive", 20)
     for shoal in (proxy, late):
         check(re.search("why .*not ready yet", shoal.command("explain", "late")), shoal.command("explain", "late"))
@@ -127,13 +128,16 @@ def test_explain_gives_a_reason_for_each_task_that_does_not_serve_and_doctor_agr
     with open(answer, "w", encoding="ascii") as f:
         f.write("503")
     check("unhealthy" in wait_state(proxy, "ill", "out")["reason"], row_of(proxy, "ill"))
+    check("it says  the worker is unhealthy" in ill.command("explain", "ill"), ill.command("explain", "ill"))
+    freeze(stopped.worker.pid)
+    check("stopped" in wait_state(proxy, "stopped", "out")["reason"], row_of(proxy, "stopped"))
     server = f"{POOL}/{haproxy.server_of('down').name}"
     haproxy.tell(f"set server {server} check-port {free_port()}")
     check("check" in wait_state(proxy, "down", "waiting")["reason"], row_of(proxy, "down"))
     scene.task(proxy, "closed", more={"task": {"advertise_port": free_port()}})
     wait_state(proxy, "closed", "refused")
     found = {f["about"]: f["severity"] for f in faults(proxy)}
-    check(found == {"ill": "warning", "down": "warning", "closed": "error"}, found)
+    check(found == {"ill": "warning", "down": "warning", "stopped": "warning", "closed": "error"}, found)
     numbers = told(proxy, "status")["sidecar"]["proxies"][0]
     check((numbers["in_rotation"], numbers["missing"], numbers["by_hand"]) == (0, 2, 0), numbers)
 

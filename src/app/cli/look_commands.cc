@@ -75,8 +75,7 @@ ControlOutcome explain(const Command& command, const std::string& socket, const 
     servers.push_back(server);
   }
   const std::vector<ShownEvent> about = events_about(events, names);
-  std::string why;
-  if (servers.empty()) why = own_trouble(socket, name);
+  std::string why = own_trouble(socket, name);
   if (servers.empty() && why.empty()) why = why_no_server(socket, name);
   if (servers.empty() && about.empty() && why.empty()) {
     std::vector<std::string_view> known;
@@ -92,12 +91,13 @@ ControlOutcome explain(const Command& command, const std::string& socket, const 
     for (const ShownEvent& event : about) list += (list.empty() ? "" : ",") + event_json(event);
     std::string json = admin::to_json(servers);
     json.pop_back();
-    if (servers.empty()) json += ",\"reason\":" + config::in_quotes(why);
+    if (!why.empty()) json += ",\"reason\":" + config::in_quotes(why);
     out.out = json + ",\"events\":[" + list + "]}\n";
     return out;
   }
   for (const admin::Server& server : servers) out.out += server_lines(server, command.has_colours);
-  if (servers.empty()) out.out += plain_text(name) + " has no server now\n  why      " + plain_text(why) + "\n";
+  if (servers.empty()) out.out += plain_text(name) + " has no server now\n";
+  if (!why.empty()) out.out += (servers.empty() ? "  why      " : "  it says  ") + plain_text(why) + "\n";
   out.out += "\n";
   for (const ShownEvent& event : about) out.out += event_text(event, command.has_colours);
   if (about.empty()) out.out += "no event about it is remembered\n";

@@ -56,17 +56,22 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
   }
   // A HAProxy that is away is a finding of its own.
   const bool is_stuck = standing.proxies_up > 0 && (standing.reason == announce::Reason::kRetry || !is_ready);
+  // A stopped worker, a restart or a renewal. The last is expected for as long as it waits for requests.
+  const bool is_withdrawn = !has_ended && record.departs() && !record.by_key;
   if (is_intended) {
     row.severity = admin::kInfo;
   } else if (row.state == "refused") {
     row.severity = admin::kError;
-  } else if (shown.is_held || needs_a_fix || (is_stuck && !is_leaving)) {
+  } else if (shown.is_held || needs_a_fix || (is_stuck && !is_leaving) || (is_withdrawn && row.state == "out")) {
     row.severity = admin::kWarning;
   }
   if (shown.is_held) {
     row.reason = std::string(core.why_out(record)) + "; haproxy.removal_floor keeps it";
     if (shown.in_rotation == 0) row.reason += ", but HAProxy's own check keeps requests away";
-  } else if (row.reason.empty() && is_leaving) {
+  } else if (row.reason.empty() && is_withdrawn) {
+    row.reason = "its task has withdrawn it: the worker is stopped, or is being restarted or renewed";
+  } else if ((row.reason.empty() && is_leaving) ||
+             (record.cut_since != kNever && row.state == "gone" && !is_intended && !needs_a_fix)) {
     row.reason = core.why_out(record);
   } else if (row.reason.empty() && !standing.in_rotation) {
     const bool is_probed = record.reachability.state() == sidecar::Reachability::State::kProbing;
