@@ -207,6 +207,8 @@ def fields(data):
             size, at = varint(at)
             out[key >> 3] = data[at:at + size]
             at += size
+        elif key & 7 == 5:
+            out[key >> 3], at = int.from_bytes(data[at:at + 4], "little"), at + 4
         else:
             raise ValueError(f"wire type {key & 7}")
     return out
