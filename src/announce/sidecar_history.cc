@@ -76,11 +76,11 @@ bool SidecarHistory::is_unsure(Instant now) const {
                      [now](const Sidecar& s) { return s.is_here && now < s.unsure_until; });
 }
 
-bool SidecarHistory::covers(const IpAddress& peer) const {
+bool SidecarHistory::covers(Instant now, const IpAddress& peer) const {
   bool is_covered = false;
   for (const Sidecar& sidecar : sidecars_) {
     if (!same_host(sidecar.gossip.addr, peer)) continue;
-    if (!sidecar.is_here) return false;
+    if (!sidecar.is_here || now < sidecar.unsure_until) return false;
     is_covered = true;
   }
   return is_covered;

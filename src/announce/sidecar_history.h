@@ -32,8 +32,8 @@ class SidecarHistory {
 
   [[nodiscard]] bool has_lost() const;
   [[nodiscard]] bool is_unsure(Instant now) const;
-  /// A live sidecar has this address, and no lost one: its count covers the connections from there.
-  [[nodiscard]] bool covers(const IpAddress& peer) const;
+  /// A live sidecar has this address, and none that is lost or unsure: its count covers the connections from there.
+  [[nodiscard]] bool covers(Instant now, const IpAddress& peer) const;
 
  private:
   struct Sidecar {

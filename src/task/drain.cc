@@ -58,9 +58,9 @@ bool Drain::has_check_failed(Instant now) const { return has_lasted(blocked_sinc
 
 Drain::Criteria Drain::criteria(Instant now) const {
   if (!is_departing()) return {Evidence::kCurrent, Evidence::kCurrent, is_decisive_};
-  if (witnesses_.sidecar_unsure) return {Evidence::kOpen, Evidence::kOpen, is_decisive_};
   const bool is_confirmed = !witnesses_.uses_etcd && sidecars_ != Sidecars::kCannotConfirm;
   const Evidence usual = is_confirmed ? Evidence::kClear : Evidence::kLikely;
+  if (witnesses_.sidecar_unsure) return {usual, Evidence::kOpen, is_decisive_};
   if (!witnesses_.sidecar_lost) return {usual, usual, is_decisive_};
   // Until its check has failed, that HAProxy sends new requests over the connections that it has.
   return {usual, has_check_failed(now) ? Evidence::kLikely : Evidence::kOpen, is_decisive_};

@@ -52,7 +52,7 @@ class Drain final {
   };
   /// What makes a connection count as a request, by where it comes from.
   struct Criteria {
-    Evidence from_live_sidecars = Evidence::kClear;  // From hosts that have a live sidecar and no lost one.
+    Evidence from_live_sidecars = Evidence::kClear;  // From hosts whose sidecars are all live and sure.
     Evidence from_others = Evidence::kClear;
     bool is_decisive = false;  // A result without requests ends the drain.
   };

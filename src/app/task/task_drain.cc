@@ -28,6 +28,7 @@ void TaskDrain::follow(const task::Supervisor& supervisor) {
     generation_ = supervisor.generation();
     successor_ = workers_.processes_of(supervisor.successor());
     criteria_ = {};
+    doubt_logged_ = false;
     ports_.clear();
     for (const ServiceSocket& socket : services_.sockets()) ports_.emplace_back(socket.bound().port);
   }
@@ -55,14 +56,15 @@ std::optional<Drain::Verdict> TaskDrain::poll() {
 
 void TaskDrain::check_ports() {
   const Instant now = loop_.now();
-  const Drain::Criteria before = std::exchange(criteria_, drain_.criteria(now));
+  criteria_ = drain_.criteria(now);
   Drain::Traffic traffic = count(criteria_);
   if (criteria_.is_decisive && !traffic.has_long_request) {
     for (WorkerRequests& port : ports_) {
       if (port.is_in_doubt(now, block_)) traffic.requests = std::max<std::uint64_t>(traffic.requests, 1);
     }
   }
-  if (criteria_.from_live_sidecars == Evidence::kOpen && before.from_live_sidecars != Evidence::kOpen) {
+  const bool waits_for_close = criteria_.from_others == Evidence::kOpen && traffic.requests > 0;
+  if (waits_for_close && announcements_.history().is_unsure(now) && !std::exchange(doubt_logged_, true)) {
     log_.info("a sidecar cannot ask an old HAProxy process; the drain waits until all connections are closed",
               {{"connections", traffic.requests}});
   }
@@ -73,7 +75,8 @@ Drain::Traffic TaskDrain::count(const Drain::Criteria& criteria) {
   const reactor::WorkerSockets of_successor(successor_);
   const auto evidence_of = [&](const reactor::TcpConnection& connection) -> std::optional<Evidence> {
     if (of_successor.holds(connection.inode) == reactor::Holds::kYes) return std::nullopt;
-    return announcements_.history().covers(connection.peer) ? criteria.from_live_sidecars : criteria.from_others;
+    return announcements_.history().covers(loop_.now(), connection.peer) ? criteria.from_live_sidecars
+                                                                         : criteria.from_others;
   };
   Drain::Traffic traffic;
   for (WorkerRequests& port : ports_) port.count(loop_.now(), criteria.from_others, evidence_of, traffic);
@@ -85,7 +88,8 @@ std::uint64_t TaskDrain::on_cut_short() {
   Drain::Criteria criteria = criteria_;
   // A HAProxy that still sends has connections without requests, and one whose sidecar is silent has counted nothing.
   const bool is_uncounted = reported.sidecars_silent > 0 || announcements_.history().has_lost();
-  if (is_uncounted && criteria.from_live_sidecars != Evidence::kOpen) criteria = {Evidence::kLikely, Evidence::kLikely};
+  if (is_uncounted && !announcements_.history().is_unsure(loop_.now()))
+    criteria = {Evidence::kLikely, Evidence::kLikely};
   const std::uint64_t requests = std::max(reported.requests, count(criteria).requests);
   ++drains_cut_;
   requests_cut_ += requests;

@@ -47,6 +47,7 @@ class TaskDrain {
   task::Drain drain_;
   reactor::Timer timer_;
   bool is_draining_ = false;
+  bool doubt_logged_ = false;
   task::Drain::Criteria criteria_;     // Of the last check.
   std::vector<WorkerRequests> ports_;  // One for each service, from the first drain on.
   std::uint32_t generation_ = 0;

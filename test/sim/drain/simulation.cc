@@ -197,7 +197,7 @@ class Simulation {
       if (task::is_waiting(it)) connection.seen_waiting = now();
       if (connection.generation == supervisor_.successor()) continue;
       const IpAddress peer = world_.endpoint_of(world_.proxies()[connection.proxy].host).addr;
-      const bool is_covered = announcer_.history().covers(peer) || plant_ == Plant::kTrustsEveryPeer;
+      const bool is_covered = announcer_.history().covers(now(), peer) || plant_ == Plant::kTrustsEveryPeer;
       Evidence evidence = is_covered ? criteria.from_live_sidecars : criteria.from_others;
       if (plant_ == Plant::kCountsIdleConnections) evidence = Evidence::kOpen;
       if (!task::counts_as_request(it, evidence)) continue;

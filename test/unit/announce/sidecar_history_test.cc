@@ -24,11 +24,11 @@ TEST_CASE("a sidecar that was told of the task is lost from its end until it ret
   history.on_member("never told", at(2), false);
   history.on_answer(at(2), {12, 102});
   CHECK_FALSE(history.has_lost());
-  CHECK(history.covers(at(1).addr));
-  CHECK_FALSE(history.covers(at(2).addr));
+  CHECK(history.covers(kNow, at(1).addr));
+  CHECK_FALSE(history.covers(kNow, at(2).addr));
   history.on_member("a", {}, false);
   CHECK(history.has_lost());
-  CHECK_FALSE(history.covers(at(1).addr));
+  CHECK_FALSE(history.covers(kNow, at(1).addr));
   SUBCASE("under its name") { history.on_member("a", at(1), true); }
   SUBCASE("under another, whatever becomes of the first") {
     history.on_member("b", at(1), true);
@@ -39,7 +39,7 @@ TEST_CASE("a sidecar that was told of the task is lost from its end until it ret
     history.on_answer(at(1, 7947), {12, 101});
   }
   CHECK_FALSE(history.has_lost());
-  CHECK(history.covers(at(1).addr));
+  CHECK(history.covers(kNow, at(1).addr));
 }
 
 TEST_CASE("a sidecar elsewhere, or of another HAProxy, is no successor") {
@@ -50,8 +50,8 @@ TEST_CASE("a sidecar elsewhere, or of another HAProxy, is no successor") {
   history.on_announced_to("b", at(1, 7947));
   history.on_answer(at(1, 7947), {13, 103});
   CHECK(history.has_lost());
-  CHECK(history.covers(at(2).addr));
-  CHECK_FALSE(history.covers(at(1).addr));
+  CHECK(history.covers(kNow, at(2).addr));
+  CHECK_FALSE(history.covers(kNow, at(1).addr));
 }
 
 TEST_CASE("a new watch of another process leaves doubt until it is old") {
@@ -65,6 +65,7 @@ TEST_CASE("a new watch of another process leaves doubt until it is old") {
   history.on_answer(at(1), {13, 103});
   history.on_answer(at(1), {13, 104});
   CHECK(history.is_unsure(kNow));
+  CHECK_FALSE(history.covers(kNow, at(1).addr));
   history.on_answer(at(1), {0, 104});
   CHECK_FALSE(history.is_unsure(kNow));
 }
@@ -84,11 +85,11 @@ TEST_CASE("a full history forgets its oldest lost sidecar, and no live one") {
   SidecarHistory history = with_one(2);
   history.on_announced_to("b", at(2));
   history.on_announced_to("c", at(3));
-  CHECK_FALSE(history.covers(at(3).addr));
+  CHECK_FALSE(history.covers(kNow, at(3).addr));
   history.on_member("a", {}, false);
   history.on_announced_to("c", at(3));
-  CHECK(history.covers(at(2).addr));
-  CHECK(history.covers(at(3).addr));
+  CHECK(history.covers(kNow, at(2).addr));
+  CHECK(history.covers(kNow, at(3).addr));
   CHECK_FALSE(history.has_lost());
 }
 

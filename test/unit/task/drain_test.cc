@@ -167,7 +167,7 @@ TEST_CASE("the less the sidecars can confirm, the less it takes for a connection
   };
   CHECK(criteria(kAllAgree) == std::pair(Evidence::kClear, Evidence::kClear));
   CHECK(criteria(kEtcdWaits) == std::pair(Evidence::kLikely, Evidence::kLikely));
-  CHECK(criteria({.sidecar_unsure = true}) == std::pair(Evidence::kOpen, Evidence::kOpen));
+  CHECK(criteria({.sidecar_unsure = true}) == std::pair(Evidence::kClear, Evidence::kOpen));
   CHECK(criteria(kOneLost, 5999ms) == std::pair(Evidence::kClear, Evidence::kOpen));
   CHECK(criteria(kOneLost, 6s) == std::pair(Evidence::kClear, Evidence::kLikely));
 }
