@@ -184,6 +184,7 @@ void retired(fuzz::Input& in) {
   Info info;
   info.pid = 7;
   info.start_time_sec = 9;
+  info.version.assign_cut("2.6.12");
   RetiredProcess process{RetiredOptions{}};
   const bool is_master = in.flag();
   const std::string prompt = is_master ? "\nmaster> " : "\n> ";
@@ -197,7 +198,10 @@ void retired(fuzz::Input& in) {
     const std::uint8_t what = in.u8();
     switch (what % 8) {
       case 0: (void)process.watch(now, *BackendName::parse("shoal"), *ServerName::parse("v8"), 8, what); break;
-      case 1: process.on_connected(now, out); break;
+      case 1:
+        process.on_connected(now, out);
+        (void)process.shut_down(what - 1U);
+        break;
       case 2:
         now = std::max(now, process.next_deadline());
         process.on_deadline(now, out, effects);

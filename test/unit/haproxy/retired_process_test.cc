@@ -2,8 +2,13 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <array>
+#include <sstream>
 #include <string>
 #include <vector>
+
+#include "base/rng.h"
 
 namespace retired_process_test {
 
@@ -117,6 +122,54 @@ TEST_CASE("A watched server's requests are counted until none is left, which is 
   b.say(info_of(1) + "\n> ");
   CHECK(!b.effects.ended);
   CHECK(b.pass(250ms) == "show info\n");
+}
+
+TEST_CASE("The sessions of a watched server are shut down one by one, in releases that retry them") {
+  Bench b;
+  b.info.version.assign_cut("3.0.11");
+  b.process.take_over(b.now, b.info, 0);
+  REQUIRE(b.watch("one", 7, 1));
+  CHECK(!b.process.shut_down(1));
+  b.info.version.assign_cut("2.6.12-1+deb12u4");
+  b.process.take_over(b.now, b.info, 0);
+  REQUIRE(b.watch("one", 7, 1));
+  REQUIRE(b.watch("two", 8, 2));
+  CHECK(!b.process.shut_down(3));
+  CHECK(b.process.shut_down(1));
+  CHECK(b.pass(1ms) == "show sess\n");
+  const auto line = [](const std::string& id, const std::string& names) {
+    return id + ": proto=tcpv4 src=10.0.0.9:4711 fe=www " + names + " ts=00 epoch=0x2 age=3s\n";
+  };
+  std::string many;
+  for (int i = 0; i < 70; ++i) many += line("0x7f" + std::to_string(100 + i), "be=web srv=one");
+  const std::string first = b.say(many + "\n> ");
+  CHECK(std::count(first.begin(), first.end(), '\n') == 64);
+  for (int i = 0; i < 64; ++i) b.say("\n> ");
+  CHECK(b.pass(1ms) == "show sess\n");
+  CHECK(b.say(line("0x55a1", "be=web srv=two") + line("0x55a2", "be=web srv=one") + line("0x55a3", "be=api srv=one") +
+              line("0x55a4", "be=web srv=one1") + line("0x5;quit", "be=web srv=one") + line("0x", "be=web srv=one") +
+              "0x55\n\n> ") == "shutdown session 0x55a2\n");
+  b.say("\n> ");
+  CHECK(b.pass(1ms).starts_with("show fd 0\n"));
+}
+
+TEST_CASE("Whatever a list of sessions holds, only an address in hex is sent back") {
+  constexpr std::array kPieces = {"0x", "7f", ":", " be=web srv=one ", "\n", ";", " ", "0x1: be=web srv=one \n"};
+  Rng rng(28);
+  for (int round = 0; round < 500; ++round) {
+    Bench b;
+    b.info.version.assign_cut("2.6.12");
+    b.process.take_over(b.now, b.info, 0);
+    REQUIRE((b.watch("one", 7, 1) && b.process.shut_down(1)));
+    b.pass(1ms);
+    std::string list;
+    for (int i = 0; i < 30; ++i) list += kPieces[rng.below(kPieces.size())];
+    std::istringstream said(b.say(list + "\n> "));
+    for (std::string line; std::getline(said, line);) {
+      CHECK(line.starts_with("shutdown session 0x"));
+      CHECK((line.size() > 19 && line.find_first_not_of("0123456789abcdef", 19) == line.npos));
+    }
+  }
 }
 
 TEST_CASE("A row of another server has none of its requests, and what is no table says nothing") {

@@ -1,0 +1,164 @@
+#include "sidecar/silent_hosts.h"
+
+#include <doctest/doctest.h>
+
+#include "silent_stage.h"
+
+namespace silent_hosts_test {
+
+using namespace shoal;
+using namespace shoal::sidecar;
+
+namespace {
+
+constexpr std::string_view kShutdown = "shutdown sessions server shoal/shoal-web-0-1";
+
+/// Without a request at any server HAProxy has no traffic.
+void end_requests(SilentStage& s) {
+  for (std::size_t i = 0; i < s.hosts.size(); ++i) s.server(static_cast<int>(i)).sessions = 0;
+  s.run(32s);
+}
+
+}  // namespace
+
+TEST_CASE("silent hosts: under traffic the server is out within 2 s, its requests are aborted, and it returns") {
+  SilentStage s(3);
+  s.run(2s);
+  s.hosts[0].is_up = false;
+  s.run(1200ms);
+  CHECK(!s.is_out(0));
+  s.run(700ms);
+  CHECK(s.is_out(0));
+  CHECK(s.h.core->why_out(s.record(0)) == "its host does not answer");
+  CHECK(s.h.standing("web-0").reason_text == "its host does not answer");
+  CHECK(s.hosts[0].aborts.empty());
+  s.run(1500ms);
+  CHECK(s.hosts[0].aborts.size() == 1);
+  s.run(10s);
+  CHECK(s.hosts[0].aborts.size() == 3);  // The fake's request never ends.
+  s.hosts[0].is_up = true;
+  s.run(2500ms);
+  CHECK(!s.is_out(0));
+}
+
+TEST_CASE("silent hosts: without traffic no worker is probed, and the lifeline tells within 3 s") {
+  SilentStage s(2);
+  end_requests(s);
+  const int before = s.hosts[0].probes;
+  s.run(5s);
+  CHECK(s.hosts[0].probes == before);
+  s.hosts[0].is_up = false;
+  s.run(3s);
+  CHECK(s.is_out(0));
+  s.run(5s);
+  CHECK(s.hosts[0].aborts.empty());  // It has no request.
+}
+
+TEST_CASE("silent hosts: no rounds for many servers, nor for a worker that expects more than a connect") {
+  SilentStage many(SilentHosts::kRoundServersMax + 1);
+  const int before = many.hosts[0].probes;
+  many.run(3s);
+  CHECK(many.hosts[0].probes == before);
+  for (const char* words : {"", "check inter 10s", "check ssl verify none", "check send-proxy", "check port 81"}) {
+    CAPTURE(words);
+    Options options = Harness::default_options();
+    options.server_options = *haproxy::ServerOptions::parse(words);
+    SilentStage s(0, true, 1, options);
+    s.h.member("web-0", 1);
+    s.h.announce("web-0", Harness::word(1, 1));
+    s.hosts.emplace_back().has_lifeline = false;
+    s.h.run(1s);
+    s.server(0).check_down = false;
+    s.server(0).sessions = 1;
+    s.h.run(6s);
+    s.run(3s);
+    CHECK(s.hosts[0].probes == 0);
+  }
+}
+
+TEST_CASE("silent hosts: among many without a lifeline, HAProxy's failed check is the reason to ask") {
+  SilentStage s(SilentHosts::kRoundServersMax + 1, false);
+  s.run(2s);
+  s.hosts[0].is_up = false;
+  s.server(0).check_down = true;
+  s.run(2500ms);
+  CHECK(s.record(0).silence.is_silent());
+  CHECK(s.is_out(0));
+}
+
+TEST_CASE("silent hosts: a full listen queue is no silence while the lifeline answers") {
+  SilentStage s(2);
+  s.hosts[0].takes_connections = false;
+  s.run(10s, [&] { REQUIRE(!s.is_out(0)); });
+}
+
+TEST_CASE("silent hosts: a cut of gossip alone takes nobody out, and is no witness for an abort later") {
+  SilentStage s(2);
+  s.hosts[0].passes_gossip = false;
+  s.run(5s, [&] { REQUIRE(!s.is_out(0)); });
+  s.hosts[0].takes_connections = false;
+  s.run(10s);
+  CHECK(s.is_out(0));
+  CHECK(s.hosts[0].aborts.empty());
+}
+
+TEST_CASE("silent hosts: without a lifeline only connections that are all stuck are aborted") {
+  using Survey = SilentHosts::Survey;
+  for (const Survey survey : {Survey{0, 0, 0}, Survey{2, 1, 1}, Survey{2, 0, 1}, Survey{2, 0, 2}}) {
+    SilentStage s(2, false);
+    s.run(2s);
+    s.hosts[0].is_up = false;
+    s.hosts[0].connections = survey;
+    s.run(5s);
+    CHECK(s.is_out(0));
+    CHECK(s.hosts[0].aborts.empty() == (survey.stuck != 2));
+  }
+}
+
+TEST_CASE("silent hosts: whoever accepts at the address later is not the task until that answers itself") {
+  SilentStage s(2);
+  s.run(2s);
+  s.hosts[0].is_up = s.hosts[0].passes_gossip = false;
+  s.run(2s);
+  s.hosts[0].is_up = true;
+  s.run(5s, [&] { REQUIRE(s.is_out(0)); });
+  CHECK(s.hosts[0].aborts.empty());
+}
+
+TEST_CASE("silent hosts: when all are silent the floor holds, and no request is aborted") {
+  SilentStage s(4);
+  s.run(2s);
+  for (auto& host : s.hosts) host.is_up = false;
+  s.run(4500ms);
+  CHECK(s.h.haproxy().serving("shoal") == 2);
+  for (const auto& host : s.hosts) CHECK(host.aborts.empty());
+}
+
+TEST_CASE("silent hosts: HAProxy is asked to shut sessions down only where it retries them") {
+  for (const std::string version : {"2.6.12-1+deb12u4", "2.6.23", "3.0.11-1", "3.2.26-1"}) {
+    CAPTURE(version);
+    SilentStage s(2);
+    s.kernel_aborts = false;
+    s.h.haproxy().set_version(version);
+    s.run(2s);
+    s.hosts[0].is_up = false;
+    s.run(3400ms);
+    CHECK(s.h.sent(kShutdown) == (version.starts_with("2.6.12") ? 1 : 0));
+    CHECK(s.h.sent("shutdown") == s.h.sent(kShutdown));
+  }
+}
+
+TEST_CASE("silent hosts: a HAProxy that may be on another host keeps its requests") {
+  Options options = Harness::default_options();
+  options.sockets[0].assign_cut("ipv4@10.0.0.200:9999");
+  SilentStage s(2, true, 1, options);
+  s.kernel_aborts = false;
+  s.run(2s);
+  s.hosts[0].is_up = false;
+  s.hosts[0].connections = {};
+  s.run(6s);
+  CHECK(s.is_out(0));
+  CHECK(s.h.sent("shutdown") == 0);
+}
+
+}  // namespace silent_hosts_test

@@ -1,0 +1,147 @@
+// SilentHosts and the core on virtual time, with hosts that lose packets or fall silent. It stands for the kernel and
+// for app/sidecar/silence_monitor. Host N has the task web-N, whose record is number N.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "harness.h"
+#include "sidecar/silent_hosts.h"
+
+namespace shoal::sidecar {
+
+class SilentStage {
+ public:
+  struct Host {
+    bool has_lifeline = true;  // Else it is known as a key of etcd is, and cannot speak.
+    bool is_up = true;
+    bool takes_connections = true;
+    bool passes_gossip = true;
+    Duration round_trip = 1ms;
+    SilentHosts::Survey connections{2, 0, 2};  // HAProxy's, while it is not up.
+    int probes = 0;
+    std::vector<Instant> aborts;
+
+    Instant heard_at{};  // On its lifeline.
+    Instant keep_alive_at{};
+    bool is_quiet = false;
+  };
+
+  explicit SilentStage(int count, bool has_lifelines = true, std::uint64_t seed = 1,
+                       const Options& options = Harness::default_options())
+      : h(options), rng_(seed), solicits_({}, h.core->registry(), Rng(3), h.now), silent_(*h.core, solicits_) {
+    h.time_outs_take_a_second = true;
+    for (int i = 0; i < count; ++i) {
+      h.serve(node(i), i + 1);
+      h.haproxy().find("shoal", "shoal-" + node(i) + "-1")->sessions = 1;
+      Host& host = hosts.emplace_back();
+      host.has_lifeline = has_lifelines;
+      host.heard_at = h.now;
+      host.keep_alive_at = h.now + rng_.below(Duration(1s));
+      if (!has_lifelines) continue;
+      record(i).lifeline = 1;
+      record(i).peer = {true, true, true, Endpoint{Harness::host(i + 1), 7946}, h.now};
+    }
+  }
+
+  static std::string node(int host) { return "web-" + std::to_string(host); }
+  TaskRecord& record(int host) { return h.core->registry()[static_cast<std::uint32_t>(host)]; }
+  test::FakeHaproxy::Server& server(int host) { return *h.haproxy().find("shoal", "shoal-" + node(host) + "-1"); }
+  bool is_out(int host) { return server(host).admin != 0 || server(host).weight == 0; }
+
+  /// Calls `each_step` every 10 ms.
+  void run(Duration duration, const std::function<void()>& each_step = {}) {
+    for (const Instant end = h.now + duration; h.now < end;) {
+      for (std::size_t i = 0; i < hosts.size(); ++i) step_host(static_cast<int>(i));
+      if (is_paused) {
+        h.now += 10ms;
+      } else {
+        step_sidecar();
+        h.run(10ms);
+      }
+      if (each_step) each_step();
+    }
+  }
+
+  Harness h;
+  std::vector<Host> hosts;
+  std::uint32_t loss_ppm = 0;  // Each way.
+  bool is_paused = false;      // The sidecar.
+  bool kernel_aborts = true;
+  Duration tick_gap = 1s;
+  // Faults for a simulator to find.
+  bool reads_lifelines = true;
+  bool hears_quick_probes = true;
+
+ private:
+  struct Answer {
+    SilentHosts::Probe probe;
+    ConnectResult result;
+  };
+
+  bool passes(const Host& host) { return host.is_up && !rng_.chance_ppm(loss_ppm) && !rng_.chance_ppm(loss_ppm); }
+
+  void step_host(int i) {
+    Host& host = hosts[static_cast<std::size_t>(i)];
+    h.host_result[i + 1] = host.is_up && host.takes_connections ? ConnectResult::kConnected : ConnectResult::kTimedOut;
+    if (!host.has_lifeline || h.now < host.keep_alive_at) return;
+    host.keep_alive_at = h.now + 1020ms;
+    if (!host.passes_gossip || !passes(host)) return;
+    host.heard_at = h.now;
+  }
+
+  void step_sidecar() {
+    for (; !answers_.empty() && answers_.begin()->first <= h.now; answers_.erase(answers_.begin())) {
+      const Answer& answer = answers_.begin()->second;
+      silent_.on_probe_result(h.now, answer.probe.record, answer.probe.to, answer.result);
+    }
+    if (h.now >= earlier(silent_.next_deadline(), ticked_at_ + tick_gap)) tick();
+    asked_.clear();
+    solicits_.start_wanted(h.now, asked_);
+    if (h.now >= solicits_.next_deadline()) solicits_.on_deadline(h.now, asked_);
+    for (const TaskEffect& effect : asked_.effects()) {
+      const std::uint32_t index = h.core->registry().find(std::get<Solicit>(effect).node.view());
+      if (!hosts[index].passes_gossip || !passes(hosts[index])) continue;
+      solicits_.stop(index);
+      h.core->registry().confirm(h.now, index, 1, 1);
+    }
+    if (h.core->registry().has_changed()) h.wish("", announce::Wish::kNone);  // Any input has the core act.
+  }
+
+  void tick() {
+    ticked_at_ = h.now;
+    for (std::uint32_t i = 0; reads_lifelines && i < hosts.size(); ++i) {
+      Host& host = hosts[i];
+      const bool is_quiet = host.has_lifeline && h.now >= host.heard_at + 1100ms;
+      if (std::exchange(host.is_quiet, is_quiet) || is_quiet)
+        silent_.on_lifeline(h.now, i, is_quiet ? host.heard_at + 1080ms : kNever);
+    }
+    SilentHosts::Effects out;
+    silent_.on_tick(h.now, out);
+    for (const SilentHosts::Probe& probe : out.probes) {
+      Host& host = hosts[probe.record];
+      ++host.probes;
+      const bool is_heard = hears_quick_probes || probe.timeout == Connect::kDeadline;
+      const bool connects = host.takes_connections && host.round_trip < probe.timeout && is_heard && passes(host);
+      answers_.insert({h.now + (connects ? host.round_trip : probe.timeout),
+                       {probe, connects ? ConnectResult::kConnected : ConnectResult::kTimedOut}});
+    }
+    for (const std::uint32_t index : out.surveys) {
+      Host& host = hosts[index];
+      const SilentHosts::Survey survey = host.is_up ? SilentHosts::Survey{2, 0, 0} : host.connections;
+      if (!silent_.on_survey(index, survey)) continue;
+      if (kernel_aborts || silent_.shut_down_sessions(index, survey)) host.aborts.push_back(h.now);
+    }
+  }
+
+  Rng rng_;
+  Solicits solicits_;
+  TaskOutbox asked_{TalkOptions{}};
+  SilentHosts silent_;
+  std::multimap<Instant, Answer> answers_;
+  Instant ticked_at_{};
+};
+
+}  // namespace shoal::sidecar
