@@ -79,7 +79,8 @@ bool SilentHosts::on_tick(Instant now, Effects& out) {
   bool has_new_table = false;
   for (std::size_t i = 0; i < core_.proxies(); ++i) {
     const Instant traffic_at = core_.session(i).traffic_at();
-    has_traffic = has_traffic || (traffic_at != kNever && now < traffic_at + kTrafficLasts);
+    has_traffic =
+        has_traffic || core_.session(i).has_old() || (traffic_at != kNever && now < traffic_at + kTrafficLasts);
     has_new_table = has_new_table || (core_.compared_at(i) != kNever && core_.compared_at(i) > scanned_at_);
   }
   const bool is_scan_due = has_traffic ? next_round_at_ == kNever || now >= next_round_at_ : has_new_table;

@@ -58,9 +58,14 @@ class SilentHosts {
   [[nodiscard]] bool on_survey(std::uint32_t index, const Survey& survey);
   /// Has HAProxy end the requests, where the kernel would not. False if no HAProxy would retry them after that.
   bool shut_down_sessions(std::uint32_t index, const Survey& survey);
-  /// To be called at `next_deadline`, and at least once a second. True if the core has something new to do.
+  /// To be called at `next_deadline`, and about once a second. True if the core has something new to do.
   bool on_tick(Instant now, Effects& out);
   [[nodiscard]] Instant next_deadline() const { return next_at_; }
+  /// Whether to ask the kernel about so many lifelines before a tick. That costs 2 us a second for each, too much for
+  /// a large cluster without a client: there gossip finds a silent host.
+  [[nodiscard]] bool reads_lifelines(std::size_t count) const {
+    return count <= kRoundServersMax || next_at_ != kNever;
+  }
 
  private:
   using Stage = Silence::Stage;

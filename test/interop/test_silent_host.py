@@ -46,7 +46,8 @@ class Cluster:
         self.frees_requests = self.haproxy.version().startswith("2.6.12") or (privileged and can_abort_connections())
         at = (lambda host, port: f"[{net}{host}]:{port}") if ":" in net else (lambda host, port: f"{net}{host}:{port}")
         settings = {"role": "sidecar", "node": {"name": "proxy"}, "gossip": {"bind": at(1, 7946)},
-                    "haproxy": {"socket": self.haproxy.socket, "backend": POOL}}
+                    "haproxy": {"socket": self.haproxy.socket, "backend": POOL,
+                                "method": "slots" if options.get("slots") else "auto"}}
         store = etcd.Cluster(scene) if by_etcd else None
         self.proxy = shoal_on(scene, hosts, 1, "proxy", merged(settings, store.settings() if store else {}))
         self.proxy.inside = [] if privileged else WITHOUT_NET_ADMIN

@@ -39,13 +39,18 @@ void SilenceMonitor::poll() {
   if (loop_.now() >= ticked_at_ + kTickGapMin) tick();
 }
 
-void SilenceMonitor::arm() { timer_.at(earlier(hosts_.next_deadline(), ticked_at_ + kTickGapMax)); }
+void SilenceMonitor::arm() {
+  const bool has_lifelines_to_read = lifelines_.size() > 0 && hosts_.reads_lifelines(lifelines_.size());
+  timer_.at(earlier(hosts_.next_deadline(), has_lifelines_to_read ? ticked_at_ + kTickGapMax : kNever));
+}
 
 void SilenceMonitor::tick() {
   const Instant now = ticked_at_ = loop_.now();
-  lifelines_.each_quiet(now, [&](reactor::HangUps::Id id, std::uint32_t owner, Instant quiet_since) {
-    if (registry_[owner].lifeline == id) hosts_.on_lifeline(loop_.now(), owner, quiet_since);
-  });
+  if (hosts_.reads_lifelines(lifelines_.size())) {
+    lifelines_.each_quiet(now, [&](reactor::HangUps::Id id, std::uint32_t owner, Instant quiet_since) {
+      if (registry_[owner].lifeline == id) hosts_.on_lifeline(loop_.now(), owner, quiet_since);
+    });
+  }
   sidecar::SilentHosts::Effects out;
   const bool has_changed = hosts_.on_tick(now, out);
   for (const sidecar::SilentHosts::Probe& probe : out.probes) {

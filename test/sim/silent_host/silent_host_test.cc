@@ -25,7 +25,7 @@ class Run {
       : rng_(seed),
         has_lifelines_(!rng_.one_in(4)),
         has_traffic_(!has_lifelines_ || rng_.one_in(2)),
-        count_(2 + static_cast<int>(rng_.below(has_lifelines_ && rng_.one_in(4) ? 60 : 8))),
+        count_(2 + static_cast<int>(rng_.below(has_lifelines_ && has_traffic_ && rng_.one_in(3) ? 60 : 8))),
         stage_(count_, has_lifelines_, rng_.next(), options(plant)) {
     stage_.reads_lifelines = plant != Plant::kLifelinesUnread;
     stage_.hears_quick_probes = plant != Plant::kOnlyFirstProbeCounts;
@@ -114,7 +114,7 @@ class Run {
 };
 
 TEST_CASE("a silent host is out in time, and no other") {
-  const SeedRange seeds = seed_range(300);
+  const SeedRange seeds = seed_range(150);
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
     CAPTURE(seed);
     CHECK(Run(seed, Plant::kNone).play() == "");

@@ -112,7 +112,8 @@ class SilentStage {
 
   void tick() {
     ticked_at_ = h.now;
-    for (std::uint32_t i = 0; reads_lifelines && i < hosts.size(); ++i) {
+    const bool reads = reads_lifelines && silent_.reads_lifelines(hosts.size());
+    for (std::uint32_t i = 0; reads && i < hosts.size(); ++i) {
       Host& host = hosts[i];
       const bool is_quiet = host.has_lifeline && h.now >= host.heard_at + 1100ms;
       if (std::exchange(host.is_quiet, is_quiet) || is_quiet)
