@@ -512,7 +512,8 @@ void TruthChecker::on_drained(World& world, std::size_t which, const announce::S
     world.host(host).each_process([&](HaproxyProcess& process) {
       const ModelServer* server = server_of(process, start);
       if (server == nullptr || server->in_flight() == 0 || is_operators_doing(world, *server)) return;
-      // An old process counts as long as it can be asked.
+      // The core answers only for the processes that it can ask. For the others the task's own connections are the
+      // witness, which sim/drain checks.
       if (process.stopping ? !world.is_connected_to(host, process) : !world.core().proxy_up(host)) return;
       world.fail("drained, but " + std::to_string(server->in_flight()) + " requests are in flight at " +
                  host_text(host) + ": " + start.server);
@@ -525,6 +526,7 @@ void TruthChecker::on_request(World& world, std::size_t host, HaproxyProcess&, c
   const std::size_t which = world.start_of(server.who());
   if (which == Node::kNoStart || !world.starts()[which].drained || is_operators_doing(world, server)) return;
   if (!stands_at(server, world.starts()[which].place)) return;
+  // A state file can enable a slot again, and only a sidecar that is connected can undo that.
   if (!world.sidecar_runs() || !world.core().proxy_up(host)) return;
   world.fail("a request goes to a server that was told drained, at " + host_text(host) + ": " + pool.name + "/" +
              server.name);
