@@ -58,5 +58,6 @@ executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories
 
 # One folder for each further simulator.
 foreach folder : ['config_file', 'drain', 'etcd_outage', 'silent_host']
+'ejection', 'etcd_outage']
   subdir(folder)
 endforeach

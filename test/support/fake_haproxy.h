@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <functional>
 #include <map>
 #include <memory>
 #include <sstream>
@@ -119,8 +120,10 @@ class FakeHaproxy {
   bool wedged = false;   // Reads, answers nothing.
   int break_after = -1;  // Answers so many bytes more in all, then closes.
   bool admin_level = true;
-  std::string dies_of;                // A line with this ends the process, and what it had answered is lost.
-  bool keeps_weights = false;         // Says yes to a weight and keeps its own, as with an agent check.
+  std::string dies_of;         // A line with this ends the process, and what it had answered is lost.
+  bool keeps_weights = false;  // Says yes to a weight and keeps its own, as with an agent check.
+  /// May change the answer to a line, for what a test models by itself.
+  std::function<void(const std::string& line, std::string& answer)> amend;
   std::string received;               // Every byte, of all connections.
   std::vector<std::string> commands;  // Every line but `show ...` and `prompt`.
 
@@ -150,7 +153,9 @@ class FakeHaproxy {
         answer.bytes += "\n> ";
         continue;
       }
-      answer.bytes += execute(*connection.process, line);
+      std::string text = execute(*connection.process, line);
+      if (amend) amend(line, text);
+      answer.bytes += text;
       if (connection.interactive) answer.bytes += "\n> ";
       if (!connection.interactive) answer.bytes += "\n";
     }
@@ -372,7 +377,8 @@ class FakeHaproxy {
 
   static std::string show_stat(Process& process, const std::string& pool, const std::string& id) {
     if (process.backends.count(pool) == 0) return "No such proxy.\n";
-    std::string out = "# pxname,svname,qcur,qmax,scur,smax,status,sid,idle_conn_cur,safe_conn_cur,used_conn_cur,uweight,addr,\n";
+    std::string out =
+        "# pxname,svname,qcur,qmax,scur,smax,status,sid,idle_conn_cur,safe_conn_cur,used_conn_cur,uweight,addr,\n";
     for (const Server& s : process.backends[pool].servers) {
       if (std::to_string(s.id) != id) continue;
       const char* status = (s.admin & 0x67) != 0 ? "MAINT" : s.check_down ? "DOWN" : s.admin != 0 ? "DRAIN" : "UP";

@@ -1,0 +1,66 @@
+#include <algorithm>
+#include <string_view>
+
+#include "doctest/doctest.h"
+#include "sim/ejection/steady_errors.h"
+#include "sim/ejection/world.h"
+#include "support/seed_range.h"
+
+namespace shoal::test::ejection {
+namespace {
+
+TEST_CASE("failing servers leave and return, the others stay, and the floor holds") {
+  const SeedRange seeds = seed_range(100);
+  for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
+    CAPTURE(seed);
+    const std::string failure = run(seed);
+    CHECK_MESSAGE(failure.empty(), failure);
+  }
+}
+
+TEST_CASE("of one of four that fails everything, at most ten errors get through; one that fails 30 % is out in 10 s") {
+  Detection worst;
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    worst.errors = std::max(worst.errors, fail_one_of_four(seed, 100, seed % 2 == 0).errors);
+    worst.took = std::max(worst.took, fail_one_of_four(seed, 30, seed % 2 == 0).took);
+  }
+  MESSAGE("at worst ", worst.errors, " errors, and ", to_ms(worst.took), " ms");
+  CHECK(worst.errors <= 10);
+  CHECK(worst.took < 10s);
+}
+
+TEST_CASE("a day of evenly spread errors has no outlier") {
+  // Read as often as the sidecar would.
+  for (const Steady& load : {Steady{2, 1}, Steady{2, 100, 10'000, 100ms}, Steady{4, 40}, Steady{4, 400, 10'000, 100ms},
+                             Steady{4, 40, 50'000, 100ms}, Steady{8, 10'000, 10'000, 100ms}, Steady{30, 300},
+                             Steady{200, 2000, 10'000, 1s}}) {
+    CAPTURE(load.servers);
+    CAPTURE(load.rate);
+    CHECK(count_outliers(load, seed_range(1).first) == 0);
+  }
+}
+
+TEST_CASE("each planted fault is found") {
+  const struct {
+    Plant plant;
+    std::string_view found_as;
+  } plants[] = {
+      {Plant::kNoFloor, "below the floor"},
+      {Plant::kBlindToChecks, "below the floor"},
+      {Plant::kBlindToErrors, "a failing server stays"},
+      {Plant::kBlindToRetries, "a failing server stays"},
+      {Plant::kBlamesTheFirst, "a server like its peers is ejected"},
+      {Plant::kForgetsAtReload, "an ejected server serves"},
+      {Plant::kKeepsWeight, "it looks like an operator's"},
+      {Plant::kNeverEnables, "a server stays out"},
+  };
+  for (const auto& planted : plants) {
+    CAPTURE(planted.plant);
+    std::uint64_t seed = 1;
+    while (seed <= 100 && !run(seed, planted.plant).starts_with(planted.found_as)) ++seed;
+    CHECK(seed <= 100);
+  }
+}
+
+}  // namespace
+}  // namespace shoal::test::ejection
