@@ -30,6 +30,26 @@ groups:
         annotations:
           summary: "{{ $value }} servers of {{ $labels.backend }} serve although gossip calls their tasks gone"
           description: "The sidecar, or these tasks, may be cut off from the cluster: look at `shoal members`."
+      - alert: ShoalBackendErrors
+        expr: rate(shoal_backend_errors_total[5m]) > 0.05 * rate(shoal_backend_requests_total[5m])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "More than 5 % of the requests to {{ $labels.backend }} fail at {{ $labels.instance }}"
+          description: "`shoal servers {{ $labels.backend }}` has each server's errors."
+      - alert: ShoalServersFailing
+        expr: shoal_servers_failing > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} servers of {{ $labels.backend }} fail many requests, or complete none"
+          description: "`shoal doctor` names them."
+      - alert: ShoalServersEjected
+        expr: avg_over_time(shoal_servers{state="ejected"}[10m]) > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "Servers of {{ $labels.backend }} are ejected again and again"
+          description: "`shoal servers {{ $labels.backend }}` says which, and why."
       - alert: ShoalTableNotCompared
         expr: time() - shoal_last_reconcile_timestamp_seconds > 60
         for: 1m

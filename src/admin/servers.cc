@@ -5,6 +5,17 @@
 namespace shoal::admin {
 
 template <typename V>
+void visit(V& v, Traffic& x) {
+  v("window_ms", x.window_ms);
+  v("requests", x.requests);
+  v("errors", x.errors);
+  v("retries", x.retries);
+  v("response_ms", x.response_ms);
+  v("past_requests", x.past_requests);
+  v("past_failures", x.past_failures);
+}
+
+template <typename V>
 void visit(V& v, Server& x) {
   v("node", x.node);
   v("pool", x.pool);
@@ -16,6 +27,7 @@ void visit(V& v, Server& x) {
   v("proxies_in_rotation", x.proxies_in_rotation);
   v("requests_now", x.requests_now);
   v("requests", x.requests);
+  v("traffic", x.traffic);
   v("reason", x.reason);
   v("key", x.key);
   v("told_by", x.told_by);

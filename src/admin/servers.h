@@ -10,6 +10,18 @@
 
 namespace shoal::admin {
 
+/// A server's attempts that have ended in the last `window_ms`, in all HAProxies.
+struct Traffic {
+  std::uint32_t window_ms = 0;  // 0 without requests.
+  std::uint32_t requests = 0;   // The next two among them.
+  std::uint32_t errors = 0;
+  std::uint32_t retries = 0;
+  std::optional<std::uint32_t> response_ms;  // HAProxy's moving average; the highest of several.
+  // For each 10 s of the last minutes, the oldest first. Empty without requests, and at other members than the sidecar.
+  std::vector<std::uint32_t> past_requests;
+  std::vector<std::uint32_t> past_failures;  // Errors and retries.
+};
+
 /// A task in one backend; of a task, one row for each sidecar that serves it there.
 struct Server {
   std::string node;  // The task's. Empty: a key of etcd tells of it, or no task claims it.
@@ -19,14 +31,15 @@ struct Server {
   std::uint32_t weight = 0;
   // serving; held: by the floor, although its task is called gone; waiting: to be served, and not yet; refused: not
   // before somebody changes something; draining: out, with requests left; out: kept out of rotation; gone: to be
-  // deleted.
+  // deleted; ejected: out for a while, because it fails requests.
   std::string state;
   std::uint32_t proxies = 0;  // HAProxies that answer.
   std::uint32_t proxies_in_rotation = 0;
-  std::optional<std::uint64_t> requests_now;  // That it has in all of them. Not told of more than 2,000 servers.
+  std::optional<std::uint64_t> requests_now;  // That it has in all of them. Not told of more than 5,000 servers.
   std::optional<std::uint64_t> requests;      // That it has got since these HAProxies have it.
-  std::string reason;                         // Why it does not serve.
-  std::string key;                            // Of etcd, behind the prefix.
+  std::optional<Traffic> traffic;
+  std::string reason;    // Why it does not serve, or serves badly.
+  std::string key;       // Of etcd, behind the prefix.
   std::string told_by;   // gossip, etcd, gossip and etcd, last pool; of a task's own rows: the sidecar's name.
   bool by_hand = false;  // Taken out on purpose: `shoal drain` or `maint`, HAProxy's socket, or its key in etcd.
 };

@@ -355,6 +355,12 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.requests = note.requests;
     set_text(to.key, note.key);
     set_text(to.told_by, note.told_by);
+    to.is_measured = note.is_measured;
+    to.window_ms = note.window_ms;
+    to.recent_requests = note.recent_requests;
+    to.recent_errors = note.recent_errors;
+    to.recent_retries = note.recent_retries;
+    to.response_ms_plus_one = note.response_ms_plus_one;
     to.by_hand = note.by_hand;
   }
   pb_ostream_t stream = pb_ostream_from_buffer(memory.data(), std::min(memory.size(), kServersBytesMax));
@@ -384,6 +390,12 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.requests = from.requests;
     note.key.assign_cut(text_in(from.key));
     note.told_by.assign_cut(text_in(from.told_by));
+    note.is_measured = from.is_measured;
+    note.window_ms = from.window_ms;
+    note.recent_requests = from.recent_requests;
+    note.recent_errors = from.recent_errors;
+    note.recent_retries = from.recent_retries;
+    note.response_ms_plus_one = from.response_ms_plus_one;
     note.by_hand = from.by_hand;
   }
   return out;

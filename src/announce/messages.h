@@ -142,6 +142,12 @@ struct ServerNote {
   std::uint64_t requests = 0;
   FixedString<255> key;
   FixedString<23> told_by;
+  bool is_measured = false;  // The next five are known.
+  std::uint32_t window_ms = 0;
+  std::uint32_t recent_requests = 0;
+  std::uint32_t recent_errors = 0;
+  std::uint32_t recent_retries = 0;
+  std::uint32_t response_ms_plus_one = 0;
   bool by_hand = false;
 };
 

@@ -121,6 +121,7 @@ class Core final {
   [[nodiscard]] std::size_t proxies() const { return proxies_.size(); }
   [[nodiscard]] HaproxyInstance& instance(std::size_t proxy) { return proxies_[proxy]; }
   [[nodiscard]] const Options& options() const { return options_; }
+  [[nodiscard]] const HaproxyInstance& instance(std::size_t proxy) const { return proxies_[proxy]; }
   [[nodiscard]] bool proxy_up(std::size_t proxy) const { return proxies_[proxy].session().is_up(); }
   /// HAProxy answers there, or an old process of it may still have requests.
   [[nodiscard]] bool proxy_alive(std::size_t proxy) const {

@@ -10,6 +10,8 @@ namespace {
 // Thresholds of the two tests. The logarithm of the number of servers is added, since each of them is tested.
 constexpr double kEvidenceInWindow = 9.5;
 constexpr double kEvidenceWithHistory = 19;
+constexpr double kEvidenceOfChange = 2;
+constexpr double kEvidenceOfRecovery = 6;
 constexpr double kFailuresMin = 5;
 constexpr double kExcessShareMin = 0.1;
 constexpr double kOddsRatioMin = 3;
@@ -71,29 +73,38 @@ void OutlierDetector::add_to(BackendSample& backend, Instant now, const ServerTr
 Outlier OutlierDetector::judge(Instant now, const ServerTraffic& traffic, const BackendSample& backend,
                                bool is_on_trial) {
   const Outcomes last = outcomes_of(traffic.last());
-  const bool is_failing = fails(now, last, backend);
+  extend_window(now, last, backend.last - last);
+  is_proven_ = fails(last, backend);
   const Duration elapsed = now - std::exchange(judged_at_, now);
   const double kept =
       static_cast<double>(kHistoryFadesIn.count()) / static_cast<double>((kHistoryFadesIn + elapsed).count());
   history_ = Outcomes{history_.requests * kept, history_.failures * kept} + last;
   if (stalls(now, traffic, backend, is_on_trial)) return Outlier::kStalls;
-  return is_failing ? Outlier::kFails : Outlier::kNo;
+  return is_proven_ ? Outlier::kFails : Outlier::kNo;
 }
 
-bool OutlierDetector::fails(Instant now, const Outcomes& last, const BackendSample& backend) {
-  if (own_.failures == 0 || now - opened_at_ > kWindowMax) {
-    own_ = peers_ = {};
+void OutlierDetector::extend_window(Instant now, const Outcomes& last, const Outcomes& peers_last) {
+  if (std::exchange(is_proven_, false) || own_.failures == 0 || now - opened_at_ > kWindowMax) {
+    own_ = peers_ = better_tail_ = {};
     opened_at_ = now;
   }
-  const Outcomes peers_last = backend.last - last;
   own_ = own_ + last;
   peers_ = peers_ + peers_last;
-  if (!is_much_worse(own_, peers_)) own_ = {};
-  // A server that has stopped failing is not ejected for what it did while there was no room.
-  if (last.failures == 0 || own_.failures < kFailuresMin) return false;
+  better_tail_ = better_tail_ + last;
+  if (2 * better_tail_.share() >= own_.share()) better_tail_ = {};
+  const bool has_recovered =
+      better_tail_.requests > 0 && log_likelihood_ratio(own_ - better_tail_, better_tail_) > kEvidenceOfRecovery;
+  if (has_recovered || !is_much_worse(own_, peers_)) own_ = {};
+}
+
+bool OutlierDetector::fails(const Outcomes& last, const BackendSample& backend) const {
+  if (last.failures == 0 || better_tail_.requests > 0 || own_.failures < kFailuresMin) return false;
   if (backend.hashes_urls && own_.share() < kShareMinByUrl) return false;
-  const Outcomes history = backend.history - history_ + peers_last;
-  const Outcomes& longer = history.requests > peers_.requests ? history : peers_;
+  const Outcomes history = backend.history - history_ + backend.last - last;
+  // Their past does not speak for peers that fail more now.
+  const bool have_changed =
+      peers_.share() > history.share() && log_likelihood_ratio(peers_, history) > kEvidenceOfChange;
+  const Outcomes& longer = history.requests > peers_.requests && !have_changed ? history : peers_;
   const double margin = natural_log(backend.servers);
   return is_much_worse(own_, longer) && log_likelihood_ratio(own_, peers_) >= kEvidenceInWindow + margin &&
          log_likelihood_ratio(own_, longer) >= kEvidenceWithHistory + margin;

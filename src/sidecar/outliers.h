@@ -1,11 +1,11 @@
 // Whether a server is clearly worse than its peers, and for how long it is ejected then. Pure.
 //
 // Failures. A window opens with a server's first failure, and counts its requests and those of its peers over the same
-// time. It closes as soon as the server does not look much worse in it. The server is an outlier when chance explains
-// the difference neither
+// time. It closes as soon as the server does not look much worse in it, or has recovered. The server is an outlier when
+// chance explains the difference neither
 //   - against the peers in the window, which keeps all in when they begin to fail together, nor
 //   - with far greater certainty against the peers' last seconds, which keeps all in under a steady share of errors.
-// Both are likelihood-ratio tests, so a server that fails everything is found after five or six requests at any rate.
+// Both are likelihood-ratio tests, so a server that fails everything is found after a handful of requests at any rate.
 //
 // Stalls. A server that has answered none of several requests, for much longer than the backend's responses take, is an
 // outlier if at least half of the servers with traffic do answer.
@@ -61,14 +61,17 @@ class OutlierDetector {
   [[nodiscard]] const Outcomes& peers() const { return peers_; }
 
  private:
-  [[nodiscard]] bool fails(Instant now, const Outcomes& last, const BackendSample& backend);
+  void extend_window(Instant now, const Outcomes& last, const Outcomes& peers_last);
+  [[nodiscard]] bool fails(const Outcomes& last, const BackendSample& backend) const;
   [[nodiscard]] bool stalls(Instant now, const ServerTraffic& traffic, const BackendSample& backend, bool is_on_trial);
 
   Outcomes history_;  // Fades with time.
   Outcomes own_;
   Outcomes peers_;
+  Outcomes better_tail_;  // The end of `own_`, while that has less than half its share of failures.
   Instant judged_at_{};
   Instant opened_at_{};
+  bool is_proven_ = false;  // If it stays for want of room, it is judged afresh.
   bool is_stalled_ = false;
 };
 

@@ -3,12 +3,17 @@ import concurrent.futures
 import json
 import os
 import random
+import re
 import signal
+import subprocess
 import threading
 import time
+import urllib.request
 
+import etcd
 from harness import HERE, POOL, PYTHON, check, free_port, hold_true, http_get, merged, test, toml_text, wait_until
 from reloads import ReloadedHAProxy
+from test_look import sample
 
 NAMES = ("t1", "t2", "t3", "t4")
 EJECT = {"haproxy": {"eject": True}}
@@ -207,3 +212,72 @@ def test_eject_sees_errors_that_were_retried_and_is_set_by_backend_while_running
         set_eject(False)
         cluster.sidecar.log.wait_for("haproxy.eject is off now", 10)
         cluster.wait_serving(4)
+
+
+@test()
+def test_eject_works_for_each_haproxy_with_tasks_from_etcd(scene):
+    by_etcd = etcd.Cluster(scene).settings()
+    first, second = scene.haproxy(), scene.haproxy(name="second")
+    sockets = {"haproxy": {"eject": True, "socket": [first.socket, second.socket]}}
+    cluster = Cluster(scene, first, more=merged(sockets, by_etcd), task=by_etcd)
+    check_ejects(cluster)
+    check(sum(s.in_rotation for s in second.servers()) == 4, "the HAProxy without traffic has ejected one")
+    shown = cluster.sidecar.command("servers")
+    check(re.search(r"serving 1/2 .* ejected for \d+ s more", shown), shown)
+
+
+def metrics_at(port):
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with direct.open(f"http://127.0.0.1:{port}/metrics", timeout=10) as answer:
+        return answer.read().decode()
+
+
+def findings(shoal):
+    control = shoal.settings["control"]["socket"]
+    done = subprocess.run([shoal.binary, "doctor", "-o", "json", "--control-socket", control],
+                          capture_output=True, timeout=20, check=False, text=True)
+    return {one["about"]: one["seen"] for one in json.loads(done.stdout)["findings"] if one["about"] in NAMES}
+
+
+@test()
+def test_eject_off_still_reports_a_server_that_fails_and_one_that_hangs(scene):
+    port = free_port()
+    cluster = Cluster(scene, more={"http": {"bind": f"127.0.0.1:{port}"}})
+
+    def metric(name):
+        return sample(metrics_at(port), name, backend=POOL)
+
+    cluster.set(100, "t2")
+    with cluster.traffic() as traffic:
+        traffic.wait(120)
+        for asked in (cluster.sidecar, cluster.tasks["t1"]):
+            of = {name: row["traffic"] for name, row in cluster.rows(asked).items()}
+            check(of["t2"]["errors"] == of["t2"]["requests"] > 20 and of["t1"]["errors"] == 0, f"{of}")
+            check(2 < 1000 * of["t1"]["requests"] / of["t1"]["window_ms"] < 15 and "response_ms" in of["t1"], f"{of}")
+            shown = asked.command("servers") + asked.command("explain", "t2")
+            check(re.search(r"t2 .* serving .* 100% +0% +\d+ms +it fails requests", shown), shown)
+            check("requests a second, errors 100%, retries 0%" in shown, shown)
+        check(set(findings(cluster.sidecar)) == {"t2"}, f"{findings(cluster.sidecar)}")
+        cluster.set("hang", "t3")
+        wait_until(lambda: "completes none" in findings(cluster.sidecar).get("t3", ""), 20, "t3 is named", every=0.3)
+        check(metric("shoal_servers_failing") == 2 and cluster.serving() == 4, "two fail, and all stay")
+        cluster.haproxy.tell("clear counters all")
+        errors = metric("shoal_backend_errors_total")
+        cluster.set(0, "t3")
+        wait_until(lambda: metric("shoal_backend_errors_total") > errors, 10, "more errors", every=0.2)
+        wait_until(lambda: set(findings(cluster.sidecar)) == {"t2"}, 20, "t3 is well again", every=0.3)
+    check(30 <= errors <= len(traffic.failed()) + 2, f"{errors} errors are counted of {len(traffic.failed())}")
+
+
+@test()
+def test_eject_is_said_in_servers_explain_doctor_and_metrics(scene):
+    port = free_port()
+    cluster = Cluster(scene, more=merged(EJECT, {"http": {"bind": f"127.0.0.1:{port}"}}))
+    check_ejects(cluster)
+    metrics = metrics_at(port)
+    shown = cluster.tasks["t1"].command("servers") + cluster.sidecar.command("explain", "t2")
+    check(re.search(r"t2 .* ejected .* s more: it failed \d+ of \d+ requests", shown), shown)
+    check(f"t2 in the backend {POOL}: ejected" in shown and "server ejected" in shown, shown)
+    check(set(findings(cluster.sidecar)) == {"t2"}, f"{findings(cluster.sidecar)}")
+    check((sample(metrics, "shoal_servers", state="ejected"), sample(metrics, "shoal_ejections_total"),
+           sample(metrics, "shoal_server_drift")) == (1, 1, 0), f"{metrics}")

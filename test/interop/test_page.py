@@ -3,6 +3,7 @@ import os
 
 from browser import Browser
 from harness import POOL, check, free_port, test, wait_until
+from test_eject import Cluster
 
 PICTURES = os.environ.get("SHOAL_TEST_PICTURES")  # A folder for what the page looks like.
 
@@ -51,6 +52,24 @@ def browser_at(scene, port):
 
 def states(browser):
     return {row[0]: row[4] for row in browser.look(ROWS)}
+
+
+@test(seconds=120)
+def test_the_page_shows_each_servers_errors_with_a_plot(scene):
+    port = free_port()
+    cluster = Cluster(scene, more={"http": {"bind": str(port)}})
+    cluster.set(100, "t2")
+    with cluster.traffic():
+        browser = browser_at(scene, port)
+        labels = "[...document.querySelectorAll('#servers svg')].map(plot => plot.getAttribute('aria-label'))"
+        wait_until(lambda: len(browser.look(labels)) == 4 and browser.look(ROWS)[0][0] == "t2", 40, "four plots",
+                   every=0.5)
+        rows, plots = browser.look(ROWS), browser.look(labels)
+        if PICTURES:
+            browser.picture(os.path.join(PICTURES, "page-traffic.png"))
+    check([row[7] for row in rows] == ["100 %", "0 %", "0 %", "0 %"] and "fails requests" in rows[0][-1], f"{rows}")
+    check([plot.endswith(" 0 failed") for plot in plots] == [False, True, True, True], f"{plots}")
+    check(browser.errors() == [], f"errors: {browser.errors()}")
 
 
 @test(seconds=120)

@@ -361,7 +361,10 @@ class FakeHaproxy {
         out += std::to_string(number) + " " + name + " " + std::to_string(s.id) + " " + s.name + " " + s.addr + " " +
                (runs ? "2 " : "0 ") + std::to_string(s.admin) + " " + std::to_string(s.weight) + " 0 " +
                std::to_string(s.unchanged_sec) + " " + std::to_string(s.check_status) + " 0 1 " +
-               (!s.has_check ? "0" : s.is_check_stopped ? "2" : "6") + " 0 0 1 - " + std::to_string(s.port) + " - 0 0 - - 0\n";
+               (!s.has_check         ? "0"
+                : s.is_check_stopped ? "2"
+                                     : "6") +
+               " 0 0 1 - " + std::to_string(s.port) + " - 0 0 - - 0\n";
       }
     }
     return out;

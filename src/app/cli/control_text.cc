@@ -103,18 +103,36 @@ std::string members_text(const std::vector<admin::Member>& members, bool has_col
   return columns(rows);
 }
 
+TrafficText traffic_text(const std::optional<admin::Traffic>& traffic) {
+  TrafficText out;
+  if (!traffic) return out;
+  const auto tenths = [](std::uint64_t dividend, std::uint64_t divisor) {
+    const std::uint64_t value = (dividend * 10 + divisor / 2) / std::max<std::uint64_t>(divisor, 1);
+    if (dividend == 0 || value >= 1000) return std::to_string((value + 5) / 10);
+    return value == 0 ? "<0.1" : std::to_string(value / 10) + "." + std::to_string(value % 10);
+  };
+  out.rate = tenths(std::uint64_t{traffic->requests} * 1000, traffic->window_ms);
+  if (traffic->requests == 0) return out;
+  out.errors = tenths(std::uint64_t{traffic->errors} * 100, traffic->requests) + "%";
+  out.retries = tenths(std::uint64_t{traffic->retries} * 100, traffic->requests) + "%";
+  if (traffic->response_ms) out.response = std::to_string(*traffic->response_ms) + "ms";
+  return out;
+}
+
 std::string servers_text(const std::vector<admin::Server>& servers, bool has_colours) {
-  std::vector<std::vector<std::string>> rows = {
-      {"TASK", "BACKEND", "ADDRESS", "WEIGHT", "STATE", "NOW", "REQUESTS", "WHY"}};
+  std::vector<std::vector<std::string>> rows = {{"TASK", "BACKEND", "ADDRESS", "WEIGHT", "STATE", "NOW", "REQUESTS",
+                                                 "REQ/S", "ERRORS", "RETRIES", "TIME", "WHY"}};
   for (const admin::Server& server : servers) {
     const std::string& name = !server.node.empty() ? server.node : !server.key.empty() ? server.key : server.server;
     std::string state = plain_text(server.state);
     const bool is_part = server.proxies_in_rotation > 0 && server.proxies_in_rotation < server.proxies;
     if (is_part) state += " " + of_all(server.proxies_in_rotation, server.proxies);
+    const TrafficText traffic = traffic_text(server.traffic);
     rows.push_back({plain_text(name), server.pool.empty() ? "(default)" : plain_text(server.pool),
                     plain_text(server.address), std::to_string(server.weight),
                     toned(state, tone_of_state(server.state), has_colours), number_or_dash(server.requests_now),
-                    number_or_dash(server.requests), plain_text(server.reason)});
+                    number_or_dash(server.requests), traffic.rate, traffic.errors, traffic.retries, traffic.response,
+                    plain_text(server.reason)});
   }
   return columns(rows);
 }

@@ -26,6 +26,13 @@ enum class Tone : std::uint8_t { kGood, kWarn, kBad, kQuiet };
 [[nodiscard]] std::string_view tag_of(const admin::Member& member, std::string_view name);
 
 [[nodiscard]] std::string members_text(const std::vector<admin::Member>& members, bool has_colours = false);
+struct TrafficText {
+  std::string rate = "-";  // Requests a second.
+  std::string errors = "-";
+  std::string retries = "-";
+  std::string response = "-";
+};
+[[nodiscard]] TrafficText traffic_text(const std::optional<admin::Traffic>& traffic);
 [[nodiscard]] std::string servers_text(const std::vector<admin::Server>& servers, bool has_colours = false);
 /// `list`: the keys; else how many have done what was asked.
 [[nodiscard]] std::string keys_text(const admin::KeysAnswer& answer, bool list);

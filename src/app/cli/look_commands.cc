@@ -36,6 +36,11 @@ std::string server_lines(const admin::Server& server, bool has_colours) {
     out += "  requests " + std::to_string(server.requests_now.value_or(0)) + " now, " +
            std::to_string(*server.requests) + " so far\n";
   }
+  if (server.traffic && server.traffic->requests > 0) {
+    const TrafficText traffic = traffic_text(server.traffic);
+    out += "  traffic  " + traffic.rate + " requests a second, errors " + traffic.errors + ", retries " +
+           traffic.retries + ", response time " + traffic.response + "\n";
+  }
   out += "  told by  " + plain_text(server.told_by) + "\n";
   return out;
 }

@@ -25,6 +25,14 @@ announce::ServerNote note_of(const admin::Server& server) {
   out.is_counted = server.requests.has_value();
   out.requests_now = server.requests_now.value_or(0);
   out.requests = server.requests.value_or(0);
+  if (const auto& traffic = server.traffic) {
+    out.is_measured = true;
+    out.window_ms = traffic->window_ms;
+    out.recent_requests = traffic->requests;
+    out.recent_errors = traffic->errors;
+    out.recent_retries = traffic->retries;
+    if (traffic->response_ms) out.response_ms_plus_one = *traffic->response_ms + 1;
+  }
   out.key.assign_cut(std::string_view(server.key).substr(0, kReasonCut));
   out.told_by.assign_cut(server.told_by);
   out.by_hand = server.by_hand;
@@ -44,6 +52,10 @@ admin::Server server_of(const announce::ServerNote& note) {
   out.proxies_in_rotation = note.proxies_in_rotation;
   if (note.is_counted) out.requests_now = note.requests_now;
   if (note.is_counted) out.requests = note.requests;
+  if (note.is_measured) {
+    out.traffic = {note.window_ms, note.recent_requests, note.recent_errors, note.recent_retries, {}, {}, {}};
+    if (note.response_ms_plus_one > 0) out.traffic->response_ms = note.response_ms_plus_one - 1;
+  }
   out.key = note.key.view();
   out.told_by = note.told_by.view();
   out.by_hand = note.by_hand;
@@ -92,7 +104,11 @@ void ServersTeller::answer(const Waiting& waiting) {
     more.servers.push_back(note_of(servers_[i]));
     more.next = i + 1 == all ? 0 : static_cast<std::uint32_t>(i + 1);
     std::array<std::uint8_t, announce::kServersBytesMax> next_memory;
-    const Bytes longer = announce::encode(more, next_memory);
+    Bytes longer = announce::encode(more, next_memory);
+    if (longer.empty() && out.servers.empty()) {  // The longest names leave less room for the reason.
+      more.servers[0].reason.assign_cut(std::string_view(servers_[i].reason).substr(0, kReasonCut / 2));
+      longer = announce::encode(more, next_memory);
+    }
     if (longer.empty()) break;
     out = more;
     memory = next_memory;

@@ -4,6 +4,8 @@
 #include <unordered_map>
 #include <utility>
 
+#include "app/sidecar/traffic_report.h"
+
 namespace shoal::app {
 namespace {
 
@@ -17,9 +19,11 @@ struct Shown {
   std::uint32_t in_rotation = 0;
   std::uint64_t requests_now = 0;
   std::uint64_t requests = 0;
+  TrafficReport report;
 
-  void add(const sidecar::ServerView& server, const ServerCondition& condition) {
-    is_there = is_there || server.observed.present || server.old_in_flight > 0;
+  void add(Instant now, const sidecar::ServerView& server, const ServerCondition& condition) {
+    report.add(now, *server.row);
+    is_there = is_there || server.is_ejected || server.observed.present || server.old_in_flight > 0;
     is_held = is_held || server.held;
     by_hand = by_hand || condition.by_hand;
     in_rotation += server.observed.in_rotation() ? 1 : 0;
@@ -29,6 +33,7 @@ struct Shown {
 
   /// `otherwise`: the word for one that is out of rotation and has no request.
   [[nodiscard]] std::string_view state(std::string_view otherwise) const {
+    if (report.is_ejected && in_rotation == 0) return "ejected";
     if (is_held) return "held";
     if (in_rotation > 0) return "serving";
     const bool wants_requests = otherwise == "waiting" || otherwise == "refused";
@@ -107,7 +112,7 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
   const bool has_task = server.fact != sidecar::Registry::kNone;
   ServerCondition out;
   out.by_hand = server.observed.is_operators() || (!serves && has_task && is_task_out_by_hand(core, server.fact));
-  out.missing = sidecar::wants_rotation(server.wanted.goal) && !serves && !out.by_hand;
+  out.missing = sidecar::wants_rotation(server.wanted.goal) && !serves && !out.by_hand && !server.is_ejected;
   // Only a server in maintenance is polled: one in HAProxy's drain is not, and one that is back keeps its last count.
   const std::uint64_t polled = server.observed.is_draining() ? server.in_flight - server.old_in_flight : 0;
   const std::uint64_t counted = has_counts && server.observed.present ? server.requests_now : 0;
@@ -132,22 +137,28 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
   core.each_server(now, [&](const sidecar::ServerView& server) {
     if (!core.proxy_up(server.proxy)) return;  // Of one that is away nothing is known now.
     const ServerCondition condition = condition_of(core, server, has_counts);
-    if (server.fact != sidecar::Registry::kNone) return of_fact[server.fact].add(server, condition);
+    if (server.fact != sidecar::Registry::kNone) return of_fact[server.fact].add(now, server, condition);
     if (!server.observed.present) return;
     auto& [row, shown] = of_nobody[std::string(server.pool) + "/" + std::string(server.server)];
     row.pool = server.pool;
     row.server = server.server;
     row.address = to_text(server.place).view();
     row.weight = server.observed.weight;
-    shown.add(server, condition);
+    shown.add(now, server, condition);
   });
   std::vector<ListedServer> out;
-  const auto finish = [&](admin::Server& row, const Shown& shown) {
+  const auto finish = [&](ListedServer& row, const Shown& shown) {
+    if (shown.report.severity != nullptr) {
+      row.reason = row.severity == nullptr ? shown.report.reason : row.reason + "; " + shown.report.reason;
+      row.fails_requests = row.severity == nullptr;
+      if (row.state != "refused") row.severity = shown.report.severity;
+    }
     row.proxies = proxies;
     row.proxies_in_rotation = shown.in_rotation;
     if (!has_counts || !shown.is_there) return;
     row.requests_now = shown.requests_now;
     row.requests = shown.requests;
+    row.traffic = shown.report.traffic;
   };
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];

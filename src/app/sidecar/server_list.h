@@ -37,6 +37,7 @@ struct ServerCondition {
 
 struct ListedServer : admin::Server {
   const char* severity = nullptr;  // Of `reason`, for `shoal doctor`; null if it is nothing to report.
+  bool fails_requests = false;     // That is the reason.
 };
 
 /// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims. `key_of`: etcd's

@@ -37,7 +37,11 @@ admin::Finding finding_of(const ListedServer& server) {
                      server.severity,
                      server.pool};
   out.intended = out.severity == admin::kInfo;
-  if (server.state == "held") {
+  if (server.fails_requests) {
+    if (server.proxies_in_rotation > 0) out.matters = "requests to the backend " + server.pool + " fail or wait";
+    out.fix = "see the log of its worker, and whether that hangs or is stopped";
+    if (server.state != "ejected") out.fix += "; haproxy.eject takes such a server out if its peers do better";
+  } else if (server.state == "held") {
     out.matters = "its requests go to a task that may be gone";
     out.fix = "can this sidecar and the task reach each other by UDP?";
   } else if (server.proxies_in_rotation > 0) {

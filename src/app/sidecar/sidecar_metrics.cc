@@ -1,12 +1,15 @@
 #include "app/sidecar/sidecar_metrics.h"
 
+#include <algorithm>
 #include <array>
+#include <bitset>
 #include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "app/sidecar/server_list.h"
+#include "app/sidecar/traffic_report.h"
 
 namespace shoal::app {
 namespace {
@@ -14,12 +17,26 @@ namespace {
 constexpr std::size_t kBackendsMax = 64;  // With a label of their own, for each HAProxy; the rest are `other`.
 constexpr std::string_view kOther = "other";
 
-enum ServerState : std::size_t { kServing, kHeld, kDraining, kOut, kByHand, kStates };
-constexpr std::array<std::string_view, kStates> kStateNames = {"serving", "held", "draining", "out", "by_hand"};
+enum ServerState : std::size_t { kServing, kHeld, kDraining, kOut, kByHand, kEjected, kStates };
+constexpr std::array<std::string_view, kStates> kStateNames = {"serving", "held",    "draining",
+                                                               "out",     "by_hand", "ejected"};
+
+enum TrafficCount : std::size_t { kRequests, kErrors, kRetries, kEjections, kTrafficCounts };
+constexpr std::array<std::array<std::string_view, 2>, kTrafficCounts> kTrafficCounters = {{
+    {"shoal_backend_requests_total",
+     "Requests that shoal's servers have ended, each attempt; in TCP mode connections."},
+    {"shoal_backend_errors_total", "Of those, the ones with a 5xx or without a whole response."},
+    {"shoal_backend_retries_total", "Of those, the ones that failed and were tried again."},
+    {"shoal_ejections_total", "How often a server was ejected."},
+}};
 
 struct Backend {
   std::array<std::uint64_t, kStates> servers{};
   std::uint64_t missing = 0;
+  std::uint64_t failing = 0;
+  std::array<std::uint64_t, kTrafficCounts> counts{};
+  std::uint64_t recent_requests = 0;
+  std::uint64_t response_ms = 0;  // Summed over those.
 };
 using Backends = std::map<std::string, Backend, std::less<>>;
 
@@ -31,13 +48,45 @@ Backend& backend_of(Backends& backends, std::string_view pool) {
 
 void count(const sidecar::ServerView& server, const ServerCondition& condition, Backend& out) {
   if (condition.missing) ++out.missing;
-  if (!server.observed.present) return;
-  const auto state = server.held                                    ? kHeld
+  if (!server.observed.present && !server.is_ejected) return;
+  const auto state = server.is_ejected                              ? kEjected
+                     : server.held                                  ? kHeld
                      : server.observed.in_rotation()                ? kServing
                      : condition.requests > 0 && !condition.missing ? kDraining
                      : condition.by_hand                            ? kByHand
                                                                     : kOut;
   ++out.servers[state];
+}
+
+void count_traffic(Instant now, const sidecar::Server& server, Backend& out) {
+  const std::uint64_t requests = server.traffic.recent(now).requests;
+  out.failing += is_failing(now, server) ? 1 : 0;
+  out.recent_requests += requests;
+  out.response_ms += requests * server.traffic.response_ms();
+}
+
+void add_totals(const sidecar::HaproxyInstance& instance, std::uint32_t backend_number, Backend& out) {
+  const sidecar::BackendTotals& totals = instance.requests().totals(backend_number);
+  out.counts[kRequests] += totals.requests;
+  out.counts[kErrors] += totals.errors;
+  out.counts[kRetries] += totals.retries;
+  out.counts[kEjections] += instance.ejector().ejections(backend_number);
+}
+
+/// For each HAProxy. Of one that is away nothing is known now.
+std::vector<Backends> count_backends(const sidecar::Core& core, Instant now) {
+  std::vector<Backends> backends(core.proxies());
+  std::array<std::bitset<sidecar::ServerTable::kBackendsMax + 1>, sidecar::Options::kProxiesMax> has_totals;
+  core.each_server(now, [&](const sidecar::ServerView& server) {
+    if (!core.proxy_up(server.proxy)) return;
+    Backend& backend = backend_of(backends[server.proxy], server.pool);
+    count(server, condition_of(core, server, core.has_counts(server.proxy)), backend);
+    count_traffic(now, *server.row, backend);
+    const std::uint32_t number = server.row->backend_number;
+    if (!has_totals[server.proxy][number]) add_totals(core.instance(server.proxy), number, backend);
+    has_totals[server.proxy][number] = true;
+  });
+  return backends;
 }
 
 }  // namespace
@@ -50,13 +99,7 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
   out.gauge("shoal_haproxy_connected", "1 while HAProxy's runtime socket answers.");
   each([&](std::size_t i, std::string_view socket) { out.value({{"socket", socket}}, core.proxy_up(i) ? 1 : 0); });
 
-  std::vector<Backends> backends(core.proxies());
-  const bool has_counts = has_request_counts(core, now);
-  core.each_server(now, [&](const sidecar::ServerView& server) {
-    // Of a HAProxy that is away nothing is known now.
-    if (!core.proxy_up(server.proxy)) return;
-    count(server, condition_of(core, server, has_counts), backend_of(backends[server.proxy], server.pool));
-  });
+  const std::vector<Backends> backends = count_backends(core, now);
   const auto each_backend = [&](auto&& visit) {
     each([&](std::size_t i, std::string_view socket) {
       for (const auto& [name, backend] : backends[i]) visit(socket, name, backend);
@@ -71,6 +114,21 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
   out.gauge("shoal_server_drift", "Servers that are wanted in rotation and are not, though nobody took them out.");
   each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
     out.value({{"socket", socket}, {"backend", name}}, backend.missing);
+  });
+  out.gauge("shoal_servers_failing", "Servers in rotation that fail a tenth of their requests, or complete none.");
+  each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
+    out.value({{"socket", socket}, {"backend", name}}, backend.failing);
+  });
+  for (std::size_t i = 0; i < kTrafficCounts; ++i) {
+    out.counter(kTrafficCounters[i][0], kTrafficCounters[i][1]);
+    each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
+      out.value({{"socket", socket}, {"backend", name}}, backend.counts[i]);
+    });
+  }
+  out.gauge("shoal_backend_response_seconds", "HAProxy's average response time, of the servers with recent requests.");
+  each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
+    const std::chrono::milliseconds mean(backend.response_ms / std::max<std::uint64_t>(backend.recent_requests, 1));
+    out.seconds({{"socket", socket}, {"backend", name}}, mean);
   });
   out.counter("shoal_removals_held_total", "How often the floor has kept a server in rotation.");
   out.value(core.counts().holds);

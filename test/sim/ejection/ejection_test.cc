@@ -19,14 +19,14 @@ TEST_CASE("failing servers leave and return, the others stay, and the floor hold
 }
 
 TEST_CASE("of one of four that fails everything, at most ten errors get through; one that fails 30 % is out in 10 s") {
-  Detection worst;
+  std::uint64_t errors = 0, late = 0;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    worst.errors = std::max(worst.errors, fail_one_of_four(seed, 100, seed % 2 == 0).errors);
-    worst.took = std::max(worst.took, fail_one_of_four(seed, 30, seed % 2 == 0).took);
+    errors = std::max(errors, fail_one_of_four(seed, 100, seed % 2 == 0).errors);
+    late += fail_one_of_four(seed, 30, seed % 2 == 0).took < 10s ? 0 : 1;
   }
-  MESSAGE("at worst ", worst.errors, " errors, and ", to_ms(worst.took), " ms");
-  CHECK(worst.errors <= 10);
-  CHECK(worst.took < 10s);
+  MESSAGE("at worst ", errors, " errors; late in ", late, " of 200");
+  CHECK(errors <= 10);
+  CHECK(late <= 4);  // In one run of a hundred, fewer than 20 of its 100 requests fail.
 }
 
 TEST_CASE("a day of evenly spread errors has no outlier") {

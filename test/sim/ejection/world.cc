@@ -166,6 +166,8 @@ class World {
       for (Worker& worker : workers_) {
         FakeHaproxy::Server* const server = server_of(worker);
         if (server == nullptr) continue;
+        // One that is added or enabled is up until its check has failed.
+        if (worker.is_down && !server->check_down && plant_ != Plant::kBlindToChecks) disturbed_at_ = stage_.now;
         server->check_down = worker.is_down && plant_ != Plant::kBlindToChecks;
         if (plant_ == Plant::kKeepsWeight && server->admin != 0) server->weight = 100;
         if (plant_ == Plant::kNeverEnables && worker.out_since != kNever) server->admin = 1, server->weight = 0;
@@ -227,9 +229,10 @@ class World {
     disturbed_at_ = stage_.now;
     if (kind == 4) {
       for (Worker& each : workers_) each.ejected_until = kNever, each.last_pause = {}, each.out_since = kNever;
+      for (Worker& each : workers_) each.is_down = each.is_down || each.is_silent;  // Only its check can say so now.
       restart_sidecar();
     } else if (kind < 9) {
-      worker.is_down = kind < 7;
+      worker.is_down = kind < 7 || worker.is_silent;
     } else if (kind == 9 && may_leave) {
       worker.is_silent = true;
       worker.faulty_until = kNever;
@@ -282,7 +285,8 @@ class World {
         worker.returned_at = stage_.now;
       }
       if (event.kind != sidecar::EventKind::kServerEjected) continue;
-      if (worker.faulty_until < stage_.now - kPeriod) fail("a server like its peers is ejected", worker);
+      if (worker.faulty_until < stage_.now - kPeriod)
+        fail("a server like its peers is ejected: " + std::string(event.text.view()), worker);
       const bool follows_soon = stage_.now < worker.returned_at + 50s && worker.last_pause < 5min;
       if (follows_soon && event.pause <= worker.last_pause) fail("the pause has not grown", worker);
       worker.last_pause = event.pause;

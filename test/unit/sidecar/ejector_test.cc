@@ -72,6 +72,17 @@ TEST_CASE_FIXTURE(Ejecting, "Failures need peers that do better at the same time
   CHECK(logged(EventKind::kServerEjected) == 0);
 }
 
+TEST_CASE_FIXTURE(Ejecting, "What a server did without peers, or without room, is not held against it later") {
+  run("f---", 10s);
+  run("gggg", 2s);
+  run("fggg", 200ms);
+  options.policy.removal_floor = 100;
+  run("fggg", 10s);
+  options.policy.removal_floor = 50;
+  run("ffff", 10s);
+  CHECK(logged(EventKind::kServerEjected) == 0);
+}
+
 TEST_CASE_FIXTURE(Ejecting, "Ejections stop at the floor, and end early when another server goes down") {
   run("gggg", 5s);
   run("fffg", 5s);

@@ -1,0 +1,26 @@
+// A server's traffic and ejection, as people see them.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "admin/servers.h"
+#include "base/time.h"
+#include "sidecar/server.h"
+
+namespace shoal::app {
+
+/// Over all HAProxies. Where they differ, the reason is the gravest.
+struct TrafficReport {
+  admin::Traffic traffic;
+  bool is_ejected = false;
+  std::string reason;              // Empty if nothing is wrong.
+  const char* severity = nullptr;  // Of that.
+
+  void add(Instant now, const sidecar::Server& server);
+};
+
+/// It is in rotation, and fails many of its requests or completes none.
+[[nodiscard]] bool is_failing(Instant now, const sidecar::Server& server);
+
+}  // namespace shoal::app
