@@ -115,6 +115,7 @@ def test_as_pid_1_commands_that_hang_are_killed_and_reaped(scene):
     worker = container.started()
     container.log.wait_for('"the worker is unhealthy","reason":"the command did not end in time', 15)
     seen = set()
+
     def ten_have_run():
         seen.update(children_of(container.pid))
         return len(seen) > 10
