@@ -577,6 +577,11 @@ bool SidecarCheckers::may_be_held(World& world, const ModelPool& pool, const End
     const Start& other = world.starts()[node.start];
     if (other.pool != pool.name) continue;
     ++whole;
+    const auto is_held_by_hand = [&](const ModelServer& server) {
+      return server.who() == other.server && server.admin != 0 && server.weight > 0;
+    };
+    if (std::any_of(pool.servers.begin(), pool.servers.end(), is_held_by_hand)) continue;
+    if (world.is_claimed_by_others(node.start)) continue;  // The other one may have its endpoint.
     const bool is_well = node.is_member && is_there(node.status) && other.task_lives && other.worker_lives;
     serving += is_well && other.says == TaskState::kReady && node.wish == announce::Wish::kNone ? 1 : 0;
   }

@@ -13,8 +13,12 @@ bool has_task_at(const World& world, const ModelPool& pool, const Endpoint& plac
   });
 }
 
-bool has_heard_of_a_member_at(const World& world, const Endpoint& place) {
-  for (std::size_t which = 0; which < world.starts().size(); ++which) {
+/// Only in the simulator can a task begin where another still listens. If that later one dies, no gap and no newcomer
+/// tell of it, but gossip alone.
+bool has_heard_of_a_member_at(const World& world, const ModelServer& server, const Endpoint& place) {
+  const std::size_t own = world.start_of(server.who());
+  const bool counts_as_alive = own != Node::kNoStart && is_there(world.told(world.starts()[own].node).status);
+  for (std::size_t which = counts_as_alive ? own + 1 : 0; which < world.starts().size(); ++which) {
     const Start& start = world.starts()[which];
     const Told& told = world.told(start.node);
     const bool is_known = told.start == which && is_there(told.status) && !told.needs_word && !told.is_mixed;
@@ -71,7 +75,7 @@ void IdentityChecker::judge(World& world, std::size_t host, const ModelPool& poo
   if (read_at != kNever && read_at - margin > watched.down_since) watched.seen_down_by = world.sidecar_started();
 
   const bool is_misdirected = can_act && server.serves() && world.answers(place);
-  const bool has_heard = is_misdirected && has_heard_of_a_member_at(world, place);
+  const bool has_heard = is_misdirected && has_heard_of_a_member_at(world, server, place);
   const bool is_known = has_heard || (is_misdirected && watched.seen_down_by == world.sidecar_started());
   watched.known_since = is_known ? std::min(watched.known_since, world.now()) : kNever;
   // An operator's `state ready` is seen with the next table.
