@@ -61,7 +61,8 @@ def test_servers_events_and_explain_tell_a_tasks_whole_way(scene):
         check((row["state"], row["pool"], row["proxies_in_rotation"]) == ("serving", POOL, 1), f"row: {row}")
     check(sum(row["requests"] for row in rows.values()) >= load["ok"], f"{load['ok']} requests, and rows {rows}")
     text = proxy.command("servers", "a")
-    check(re.search(rf"^a +{POOL} +\S+ +100 +serving +\d+ +\d+$", text, re.M) and "\nb " not in text, f"text: {text}")
+    line = rf"^a +{POOL} +\S+ +100 +serving +\d+ +\d+ +[\d.]+ +0% +0% +\d+ms$"
+    check(re.search(line, text, re.M) and "\nb " not in text, f"text: {text}")
     # A task asks a sidecar.
     check({row["node"]: row["state"] for row in json.loads(a.command("servers", "-o", "json"))["servers"]} ==
           {"a": "serving", "b": "serving"}, "the same from a task")

@@ -85,7 +85,7 @@ TEST_CASE_FIXTURE(Ejecting, "What a server did without peers, or without room, i
 
 TEST_CASE_FIXTURE(Ejecting, "Ejections stop at the floor, and end early when another server goes down") {
   run("gggg", 5s);
-  run("fffg", 5s);
+  run("fffg", 8s);
   CHECK(logged(EventKind::kServerEjected) == 2);
   haproxy::ServerRow down = shown_at(4);
   down.op_state = 0;
