@@ -59,6 +59,8 @@ class Faults:
         self._ledger.task_ended(task.name)
         if how == "kill":
             yield from self._pause(0, 2)  # The host refuses connections.
+            with self._ledger.fault("vanish", task):
+                task.host.unplug()
         self._cluster.remove_task(task)
 
     def _start(self, backend):
@@ -194,7 +196,7 @@ class Faults:
     def stranger_takes_address(self, task):
         yield from self._end(task, self._rng.choice(("kill", "vanish", "vanish")))
         address = self._cluster.free_addresses.pop()
-        yield from self._pause(0, 5)
+        yield from self._pause(2, 6)
         self._cluster.free_addresses.append(address)
         stranger = self._cluster.start_task(task.backend, is_stranger=True)
         yield from self._start_in_place_of(task)

@@ -15,11 +15,16 @@ import time
 
 # The manual's bounds, in seconds.
 NOTICE = 3       # A running sidecar needs so long to learn that an address has lost its task.
+NOTICE_A_STRANGER = 5
+GAP = 2          # An address that is empty for less may not be seen to be.
+UNSEEN_GAP = 60  # Then a task of another cluster is found out only when the old one is called failed.
+LEASE = 10
 NO_NEW_REQUEST = 2
 ANSWERED = 5
 EJECTED = 5
 SLACK = 1        # For a busy machine.
 CONNECT_TIMEOUT = 1
+SERVER_TIMEOUT = 30
 
 UNREACHABLE = ("vanish", "silent", "partition")
 FROZEN = ("frozen worker", "frozen task")
@@ -83,7 +88,10 @@ def entries_of(folder, name):
 
 
 class Ledger:
-    def __init__(self):
+    """`aborts_requests`: the sidecar has a way to make this HAProxy repeat the requests that a silent host has."""
+
+    def __init__(self, uses_etcd=False, aborts_requests=True):
+        self.uses_etcd, self.aborts_requests = uses_etcd, aborts_requests
         self.faults, self.lives, self.requests = [], {}, []
         self._to_unix_time = time.time() - time.monotonic()
 
@@ -102,13 +110,13 @@ class Ledger:
 
     def save(self, folder):
         with open(os.path.join(folder, "faults.ledger"), "w", encoding="ascii") as f:
-            json.dump([self.faults, self.lives], f, default=dataclasses.asdict)
+            json.dump([self.faults, self.lives, self.uses_etcd, self.aborts_requests], f, default=dataclasses.asdict)
 
     @classmethod
     def load(cls, folder):
         """With the entries of the clients and the workers."""
-        ledger, requests = cls(), {}
-        faults, lives = entries_of(folder, "faults.ledger")[0]
+        faults, lives, *conditions = entries_of(folder, "faults.ledger")[0]
+        ledger, requests = cls(*conditions), {}
         ledger.faults = [Fault(**fault) for fault in faults]
         ledger.lives = {name: Life(**life) for name, life in lives.items()}
         for entry in entries_of(folder, "clients.ledger"):
@@ -150,10 +158,8 @@ class Ledger:
 
 
 class Judge:
-    """`answered`: the time within which this HAProxy repeats a request that a silent host has."""
-
-    def __init__(self, ledger, answered=ANSWERED):
-        self._ledger, self._answered = ledger, answered
+    def __init__(self, ledger):
+        self._ledger = ledger
 
     def _faults(self, request, kinds, start, end):
         return [fault for fault in self._ledger.faults
@@ -163,14 +169,14 @@ class Judge:
         """The sidecar was not there or heard nobody, or the machine stood still, in the time before the request."""
         return bool(self._faults(request, BLIND, request.sent - seconds, request.sent))
 
-    def _had_time_to_notice(self, request, since):
-        """The sidecar has run, undisturbed, for long enough at a stretch."""
+    def _had_time_to_notice(self, request, since, seconds):
+        """The sidecar has run undisturbed for so long at a stretch."""
         pauses = sorted(self._faults(request, BLIND, since, request.sent), key=lambda fault: fault.start)
         for pause in pauses:
-            if pause.start - since >= NOTICE + SLACK:
+            if pause.start - since >= seconds + SLACK:
                 return True
             since = max(since, pause.end)
-        return request.sent - since >= NOTICE + SLACK
+        return request.sent - since >= seconds + SLACK
 
     def _strangers_reached(self, request):
         return [name for name in request.received_by if self._ledger.lives[name].backend != request.backend]
@@ -181,9 +187,16 @@ class Judge:
         for newcomer in map(lives.get, self._strangers_reached(request)):
             ends = [life.end for life in lives.values() if life.address == newcomer.address and
                     life.backend == request.backend and life.start < newcomer.start]
-            if not ends or self._had_time_to_notice(request, max(ends)):
+            if not ends or self._had_time_to_notice(request, max(ends), self._window(max(ends), newcomer)):
                 return True
         return False
+
+    def _window(self, end, newcomer):
+        if newcomer.backend is None and newcomer.start - end < GAP + SLACK:
+            return UNSEEN_GAP
+        if self._ledger.uses_etcd:
+            return LEASE + NOTICE
+        return NOTICE if newcomer.backend else NOTICE_A_STRANGER
 
     def was_cut_by_a_stop(self, request):
         """Exempt: a request that HAProxy had given up before, because the host did not answer."""
@@ -209,7 +222,10 @@ class Judge:
                 if fault.start > request.sent - NO_NEW_REQUEST - SLACK]
         if not cuts:
             return request.retries > 0 and not self._is_blind(request, NOTICE + SLACK)
-        return request.ended - max(request.sent, *(fault.start for fault in cuts)) > self._answered + SLACK
+        last_cut = max(fault.start for fault in cuts)
+        is_aborted = self._ledger.aborts_requests and not self._faults(request, BLIND, cuts[0].start - NOTICE,
+                                                                       request.ended)
+        return request.ended - max(request.sent, last_cut) > (ANSWERED if is_aborted else SERVER_TIMEOUT + 1) + SLACK
 
     def _is_unfilled(self, request):
         """HAProxy was reloaded while its sidecar was away: it has no servers until that is back."""

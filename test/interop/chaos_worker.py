@@ -43,7 +43,7 @@ class Worker:
                 await asyncio.sleep(float(seconds))
                 self._in_flight.discard(request)
                 writer.write(f"HTTP/1.1 {self._status} X\r\nx-task: {self._task}\r\ncontent-length: 0\r\n\r\n".encode())
-        except (asyncio.IncompleteReadError, OSError):
+        except (asyncio.IncompleteReadError, OSError, ValueError):
             writer.close()
 
     async def run(self):

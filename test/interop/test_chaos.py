@@ -5,6 +5,7 @@ from chaos_cluster import BACKENDS, PROXY_ADDRESSES, Cluster
 from chaos_faults import Faults
 from chaos_ledger import CUT, FAILED, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Fault, Judge, Ledger, Life, Request
 from harness import HERE, PYTHON, SHOAL, Skip, check, need_namespaces, test, wait_until
+from test_silent_host import can_abort_connections
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
 SEED = os.environ.get("SHOAL_TEST_SEED", "1")
@@ -13,7 +14,7 @@ TO_SETTLE = 300  # The longest that the start, the last faults and the last requ
 
 def run_chaos(scene, binary, sidecar_settings, seconds, faults=Faults.ALL, uses_etcd=False):
     need_namespaces("--net")
-    ledger = Ledger()
+    ledger = Ledger(uses_etcd, can_abort_connections())
     cluster = Cluster(scene, ledger, binary, sidecar_settings, uses_etcd)
     clients = scene.run("clients", [PYTHON, "-S", os.path.join(HERE, "chaos_client.py"), scene.path("clients.ledger"),
                                     SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES)])
