@@ -39,7 +39,7 @@ services:
     image: shoal-haproxy
     build: {context: .., dockerfile: haproxy.Dockerfile}
     environment:
-      SHOAL_ETCD_ENDPOINTS: &etcd etcd1:2379,etcd2:2379,etcd3:2379
+      SHOAL_ETCD_ENDPOINTS: &endpoints etcd1:2379,etcd2:2379,etcd3:2379
       SHOAL_GOSSIP_ENABLED: "false"
       SHOAL_HAPROXY_EJECT: "true"
       SHOAL_LOG_FORMAT: text
@@ -61,7 +61,7 @@ services:
     image: shoal-worker
     build: {context: .., dockerfile: compose/worker.Dockerfile}
     environment:
-      SHOAL_ETCD_ENDPOINTS: *etcd
+      SHOAL_ETCD_ENDPOINTS: *endpoints
       SHOAL_GOSSIP_ENABLED: "false"
       SHOAL_LOG_FORMAT: text
     # Stopped before both, which answer it then.
