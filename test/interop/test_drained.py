@@ -198,8 +198,11 @@ def test_a_long_http2_request_behind_short_ones_is_waited_for_with_etcd_alone(sc
     scene.sidecar(haproxy.add_global("nbthread 1").start(), more=merged(cluster.settings(), H2))
     _, go = (abrupt_task(scene, [], name, "h2", more=cluster.settings()) for name in ("stay", "go"))
     wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 2, 20, "both in rotation")
-    clients = long_requests(haproxy, go, 6000) + [Client(haproxy.http_port, [20] * 1000)]
-    wait_until(lambda: len(requests_at(go, 20)) > 3, 10, "short requests at the task")
+    clients = [Client(haproxy.http_port, [20] * 1000)]
+    go.worker.wait_for("request")
+    clients += long_requests(haproxy, go, 8000)
+    short = len(requests_at(go, 20))
+    wait_until(lambda: len(requests_at(go, 20)) > short + 3, 10, "short requests behind the long one")
     stop_without_loss(go, clients)
 
 

@@ -484,8 +484,17 @@ bool TruthChecker::was_in_rotation(World& world, std::size_t host, const Start& 
   });
 }
 
+/// As the start's task judges the answers that it has got.
+bool TruthChecker::is_unsure(World& world, std::size_t which, const announce::Standing& standing) {
+  announce::SidecarHistory& history = histories_.try_emplace(which, 1).first->second;
+  history.on_announced_to("sidecar", {});
+  history.on_answer({}, standing.watch);
+  return history.is_unsure(world.now());
+}
+
 void TruthChecker::on_accepted(World& world, std::size_t which, const announce::Standing& standing) {
   ++accepted;
+  is_unsure(world, which, standing);
   const Start& start = world.starts()[which];
   std::size_t connected = 0;
   for (std::size_t host = 0; host < world.hosts(); ++host) {
@@ -505,16 +514,16 @@ void TruthChecker::on_accepted(World& world, std::size_t which, const announce::
   if (standing.proxies_up != connected) world.fail("the standing counts other HAProxies than there are");
 }
 
-void TruthChecker::on_drained(World& world, std::size_t which, const announce::Standing&) {
+void TruthChecker::on_drained(World& world, std::size_t which, const announce::Standing& standing) {
   ++drained;
   const Start& start = world.starts()[which];
+  const bool task_is_unsure = is_unsure(world, which, standing) || !start.ever_accepted;
   for (std::size_t host = 0; host < world.hosts(); ++host) {
     world.host(host).each_process([&](HaproxyProcess& process) {
       const ModelServer* server = server_of(process, start);
       if (server == nullptr || server->in_flight() == 0 || is_operators_doing(world, *server)) return;
-      // The core answers only for the processes that it can ask. For the others the task's own connections are the
-      // witness, which sim/drain checks.
-      if (process.stopping ? !world.is_connected_to(host, process) : !world.core().proxy_up(host)) return;
+      // The task does not rely on such an answer: it waits until its connections are closed.
+      if (process.stopping && !world.is_connected_to(host, process) && task_is_unsure) return;
       world.fail("drained, but " + std::to_string(server->in_flight()) + " requests are in flight at " +
                  host_text(host) + ": " + start.server);
     });

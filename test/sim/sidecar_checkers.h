@@ -19,6 +19,7 @@
 #include <string>
 #include <tuple>
 
+#include "announce/sidecar_history.h"
 #include "sim/sidecar_identity_checker.h"
 #include "sim/sidecar_reload_checker.h"
 #include "sim/sidecar_world.h"
@@ -164,8 +165,10 @@ class TruthChecker final : public WorldObserver {
  private:
   /// The live process had the start's server in rotation at some moment of the last `within`.
   [[nodiscard]] bool was_in_rotation(World& world, std::size_t host, const Start& start, Duration within) const;
+  bool is_unsure(World& world, std::size_t start, const announce::Standing& standing);
   void note_loss(std::size_t host, const ModelPool& pool, const ModelServer& server, Instant at);
   SidecarBounds bounds_;
+  std::map<std::size_t, announce::SidecarHistory> histories_;  // By start.
   std::map<std::pair<std::size_t, std::string>, Instant> lost_at_;
   /// By host, pool, address and port.
   std::map<std::tuple<std::size_t, std::string, std::string, std::uint16_t>, Instant> slot_lost_at_;

@@ -90,6 +90,10 @@ void add_is_enough(World& world) {
   };
 }
 
+void hides_restart(World& world) {
+  world.tamper_standing = [](std::size_t, announce::Standing& standing) { standing.watch = {}; };
+}
+
 void deaf(World& world) {
   world.hears = [&world](std::size_t start) { return world.starts()[start].node % 4 != 1; };
 }
@@ -184,6 +188,7 @@ constexpr SidecarPlant kPlants[] = {
     {"counted-late", "a request is given to a server and not counted yet when its counters are read", "a request is in flight|requests are in flight", counted_late, nullptr},
     {"no-flight", "requests in flight are read as none", "requests are in flight|a request is in flight", nullptr, no_flight},
     {"add-is-enough", "accepted is said before HAProxy has the server in rotation", "accepted, but", nullptr, add_is_enough},
+    {"hides-restart", "drained is said as if an old process that cannot be asked had no request", "drained, but", nullptr, hides_restart},
     {"deaf", "the words of some tasks are lost", "no convergence", nullptr, deaf},
     {"overrules", "what an operator holds is enabled", "operator's mark", nullptr, overrules},
     {"foreign", "a static server is taken out", "not ours", nullptr, foreign},
