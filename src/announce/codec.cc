@@ -190,7 +190,7 @@ Bytes encode(const AnnounceAnswer& message, MutableBytes memory) {
   raw.proxies_up = message.proxies_up;
   raw.proxies_total = message.proxies_total;
   raw.watch_id = message.watch.id;
-  raw.oldest_process = message.watch.oldest_process;
+  raw.processes = message.watch.processes;
   raw.proxies_in_rotation = message.proxies_in_rotation;
   raw.takes_lifelines = message.takes_lifelines;
   return encode(memory, shoal_v1_AnnounceResponse_fields, raw);
@@ -208,7 +208,7 @@ std::optional<AnnounceAnswer> decode_announce_answer(Bytes payload) {
   if (!out.server.assign(text_in(raw.server))) return std::nullopt;
   out.proxies_up = raw.proxies_up;
   out.proxies_total = raw.proxies_total;
-  out.watch = {raw.watch_id, raw.oldest_process};
+  out.watch = {raw.watch_id, raw.processes};
   out.proxies_in_rotation = raw.proxies_in_rotation;
   out.takes_lifelines = raw.takes_lifelines;
   return out;
@@ -255,7 +255,7 @@ Bytes encode(const DepartAnswer& message, MutableBytes memory) {
   raw.proxies_up = message.proxies_up;
   raw.proxies_total = message.proxies_total;
   raw.watch_id = message.watch.id;
-  raw.oldest_process = message.watch.oldest_process;
+  raw.processes = message.watch.processes;
   return encode(memory, shoal_v1_DepartResponse_fields, raw);
 }
 
@@ -273,7 +273,7 @@ std::optional<DepartAnswer> decode_depart_answer(Bytes payload) {
   if (!out.server.assign(text_in(raw.server))) return std::nullopt;
   out.proxies_up = raw.proxies_up;
   out.proxies_total = raw.proxies_total;
-  out.watch = {raw.watch_id, raw.oldest_process};
+  out.watch = {raw.watch_id, raw.processes};
   return out;
 }
 

@@ -63,7 +63,7 @@ enum class Reason : std::uint8_t { kNone, kRetry, kFix };
 /// Which HAProxy processes a sidecar's counts cover: see DepartResponse in shoal.proto. Zeros from an older sidecar.
 struct ProcessWatch {
   std::uint32_t id = 0;
-  std::uint32_t oldest_process = 0;
+  std::uint32_t processes = 0;
 };
 
 /// What a sidecar knows of one task's server, over all its HAProxy processes. Both answers are made from it.

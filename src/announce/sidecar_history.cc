@@ -48,15 +48,15 @@ void SidecarHistory::on_answer(const Endpoint& gossip, const ProcessWatch& watch
   if (sidecar == nullptr) return;
   const bool is_new_watch = sidecar->has_answered && watch.id != 0 && watch.id != sidecar->watch.id;
   sidecar->has_answered = true;
-  if (is_new_watch && watch.oldest_process != sidecar->watch.oldest_process) {
+  if (is_new_watch && watch.processes != sidecar->watch.processes) {
     sidecar->unsure_until = kNever;  // Until a later answer ends the doubt.
-  } else if (watch.oldest_process != 0 || watch.id != 0) {
+  } else if (watch.processes != 0 || watch.id != 0) {
     sidecar->unsure_until = Instant{};
     sidecar->watch = watch;
   }
   const auto is_succeeded = [&](const Sidecar& s) {
-    return !s.is_here && s.gossip != gossip && same_host(s.gossip.addr, gossip.addr) && watch.oldest_process != 0 &&
-           s.watch.oldest_process == watch.oldest_process;
+    return !s.is_here && s.gossip != gossip && same_host(s.gossip.addr, gossip.addr) && watch.processes != 0 &&
+           s.watch.processes == watch.processes;
   };
   const auto kept = std::remove_if(sidecars_.begin(), sidecars_.end(), is_succeeded) - sidecars_.begin();
   while (sidecars_.size() > static_cast<std::size_t>(kept)) sidecars_.swap_erase(sidecars_.size() - 1);
@@ -64,7 +64,7 @@ void SidecarHistory::on_answer(const Endpoint& gossip, const ProcessWatch& watch
 
 void SidecarHistory::on_forgotten_by(Instant now, const Endpoint& gossip) {
   Sidecar* const sidecar = find(gossip);
-  if (sidecar != nullptr && sidecar->watch.oldest_process == 0) sidecar->unsure_until = now + kUnsureAfterRestart;
+  if (sidecar != nullptr && sidecar->watch.processes == 0) sidecar->unsure_until = now + kUnsureAfterRestart;
 }
 
 bool SidecarHistory::has_lost() const {

@@ -3,8 +3,8 @@
 //   lost     A sidecar that was told of the task is gone. Its HAProxy may serve on for ever, so it is remembered long
 //            after gossip has forgotten it, until a successor takes its place: one at the same gossip address, or one
 //            on the same host that watches the same HAProxy process.
-//   unsure   A sidecar has lately begun to watch another HAProxy process than the one that had the task (ProcessWatch).
-//            That one may still finish requests, and nobody can ask it.
+//   unsure   A sidecar has lately begun to watch, and other HAProxy processes than those that had the task
+//            (ProcessWatch). Those may still finish requests, and nobody can ask them.
 #pragma once
 
 #include <cstddef>

@@ -95,6 +95,7 @@ void RuntimeSession::on_closed(Instant now, Stream stream, SessionOutbox& out) {
   if (is_old(stream)) {
     RetiredEffects effects;
     retired_[slot_of(stream)].on_closed(now, effects);
+    if (effects.ended && !options_.is_master) begin_watch(now);  // Most likely it has exited, but that is not known.
     return apply(slot_of(stream), effects, out);
   }
   if (stream == Stream::kProbe) {
@@ -285,9 +286,8 @@ void RuntimeSession::become_ready(Instant now, SessionOutbox& out) {
   // The master drops its connections at a reload and says nothing of the old worker.
   if (up.replaced && options_.is_master) retire_process(now, out);
   // Where nobody has listened in between, HAProxy was started again and not reloaded.
-  const bool missed_reload = up.replaced && !was_retired_ && nobody_since_ == kNever;
-  if (missed_reload) watch_id_ = static_cast<std::uint32_t>(rng_.next()) | 1;
-  if (missed_reload || !known_) watch_is_new_until_ = now + kWatchIsNewFor;
+  if (up.replaced && !was_retired_ && nobody_since_ == kNever) begin_watch(now);
+  if (!known_) watch_is_new_until_ = now + kWatchIsNewFor;
   was_retired_ = false;
   if (up.replaced) {
     ++replacements_;
@@ -389,10 +389,16 @@ bool RuntimeSession::has_old() const {
   return false;
 }
 
-std::uint32_t RuntimeSession::oldest_process() const {
-  const Info* process = &info_;
-  for (const RetiredProcess& old : retired_) process = old.is_active() ? &old.process() : process;
-  return known_ ? static_cast<std::uint32_t>(mix64(process->pid << 32 ^ process->start_time_sec)) | 1 : 0;
+std::uint32_t RuntimeSession::processes() const {
+  const auto hash = [](const Info& process) { return mix64(process.pid << 32 ^ process.start_time_sec); };
+  std::uint64_t sum = hash(info_);
+  for (const RetiredProcess& old : retired_) sum += old.is_active() ? hash(old.process()) : 0;
+  return known_ ? static_cast<std::uint32_t>(sum) | 1 : 0;
+}
+
+void RuntimeSession::begin_watch(Instant now) {
+  watch_id_ += static_cast<std::uint32_t>(mix64(static_cast<std::uint64_t>(to_ms(now - Instant{})))) | 1;
+  watch_is_new_until_ = now + kWatchIsNewFor;
 }
 
 bool RuntimeSession::has_unanswered_changes() const {

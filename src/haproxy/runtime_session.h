@@ -172,10 +172,10 @@ class RuntimeSession final {
   [[nodiscard]] bool has_old() const;
   [[nodiscard]] bool has_old(std::size_t slot) const { return retired_[slot].is_active(); }
   /// Not 0 while a process that this session does not watch may still finish requests: for ten minutes after the first
-  /// connect, and after a reload that was missed. Another number each time.
+  /// connect, a missed reload or the loss of an old process. Another number each time.
   [[nodiscard]] std::uint32_t watch_id() const { return watch_id_; }
-  /// Stands for an old process that it watches, else for the present one; 0 before the first connect.
-  [[nodiscard]] std::uint32_t oldest_process() const;
+  /// A hash of the processes that it watches; 0 before the first connect.
+  [[nodiscard]] std::uint32_t processes() const;
   /// On kRetired: asks that process for its table, once. kOldTable follows, if it answers.
   void read_old_table(std::size_t slot) { retired_[slot].read_table(); }
   /// Counts the server's requests in an old process from the next deadline on: kOldCount, until none is left. False
@@ -227,6 +227,7 @@ class RuntimeSession final {
   /// `is_alive`: the process goes on and may have requests.
   [[nodiscard]] bool has_unanswered_changes() const;
   void lose(Instant now, std::string_view why, bool soon, SessionOutbox& out, bool is_alive = false);
+  void begin_watch(Instant now);
   void retire_process(Instant now, SessionOutbox& out);
   [[nodiscard]] std::size_t find_free_slot(SessionOutbox& out);
   void apply(std::size_t slot, const RetiredEffects& effects, SessionOutbox& out);

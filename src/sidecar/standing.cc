@@ -20,7 +20,7 @@ announce::Standing Core::standing(const TaskRecord& record, const announce::Gene
   for (const HaproxyInstance& proxy : proxies_) {
     result.proxies_up += proxy.session().is_up() ? 1 : 0;
     result.watch.id += proxy.session().watch_id();
-    result.watch.oldest_process += proxy.session().oldest_process();
+    result.watch.processes += proxy.session().processes();
   }
   if (!record.announcement.exists()) {
     because(result, Reason::kRetry, "the sidecar has no word of this node");

@@ -219,11 +219,11 @@ void World::start_sidecar(std::size_t host) {
 }
 
 announce::ProcessWatch World::watch_of(std::size_t host) {
-  std::uint32_t oldest = proxies_[host].process;
+  std::uint32_t processes = 1U << proxies_[host].process;
   for (const Connection& it : connections()) {
-    if (proxies_[it.proxy].host == host && it.is_watched) oldest = std::min(oldest, it.process);
+    if (proxies_[it.proxy].host == host && it.is_watched) processes |= 1U << it.process;
   }
-  return {proxies_[host].sidecar_starts, static_cast<std::uint32_t>(host) * 1000 + oldest};
+  return {proxies_[host].sidecar_starts, static_cast<std::uint32_t>(host) << 24 | processes};
 }
 
 void World::when_thawed(std::size_t host, const std::function<void()>& action) {
