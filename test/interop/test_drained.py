@@ -292,14 +292,17 @@ def test_a_request_that_no_sidecar_counts_is_waited_for_at_every_service(scene):
     stop_without_loss(task, [client])
 
 
-def stop_with_idle_connections(scene, *words, more=None):
-    haproxy = scene.haproxy()
+def stop_with_idle_connections(scene, *words, more=None, reloads=False):
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[0]).start()
     sidecar = scene.sidecar(haproxy, more=more)
     _, go = (abrupt_task(scene, sidecar, name, *words) for name in ("stay", "go"))
     haproxy.wait_in_rotation("stay", "go")
     go.log.wait_for('"event":"accepted"', 15)
-    sidecar.kill()  # Without a reload, its successor knows all.
-    sidecar.start()
+    if reloads:  # Neither this nor a restart of the sidecar leaves any doubt by itself.
+        haproxy.wait_gone(haproxy.reload(), 15)
+    else:
+        sidecar.kill()
+        sidecar.start()
     clients = [Client(haproxy.http_port, [5] * 5000, pause=0.005) for _ in range(4)]
     wait_until(lambda: len(go.worker.lines("request")) > 50, 20, "requests at the task")
     wait_until(lambda: "serving" in sidecar.command("servers") and sidecar.status_of("go") == "alive", 20, "the task")
@@ -311,6 +314,11 @@ def stop_with_idle_connections(scene, *words, more=None):
 @test(seconds=60)
 def test_idle_connections_do_not_hold_up_a_stop(scene):
     stop_with_idle_connections(scene)
+
+
+@test(seconds=60)
+def test_idle_connections_do_not_hold_up_a_stop_after_a_reload(scene):
+    stop_with_idle_connections(scene, reloads=True)
 
 
 @test(seconds=60)
