@@ -292,6 +292,7 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   const auto was_told_of = [&](std::size_t other) { return world.was_told_of(other); };
   if (is_slot_of_another(world, host, line.pool(), line.server(), which, was_told_of)) return;
   if (is_left || (shown != nullptr && is_at_a_known_start(world, *shown))) return;
+  if (shown == nullptr && world.is_claimed_by_others(which)) return;  // The same, in a process that has just ended.
   // Its endpoint was silent or refused, and so its task's word is needed.
   if (shown != nullptr && shown->check_failures > 0) return;
   const Instant from = world.sidecar_started() + bounds_.hold;

@@ -46,6 +46,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       // Faults of the simulator.
       2589, 2692,          // The death of a task that had begun where another listened was expected to be seen.
       3088,                // A server that an operator held was counted for the floor.
+      5413,                // A server at another task's endpoint was looked for in the next process.
       13406,               // Time went back.
       17132, 45470,        // The next start did not answer the solicit after the last one's lifeline had ended.
       16537,               // A line to a process that had ended was judged by the next one's table.
