@@ -33,11 +33,11 @@ void Drain::set_phase(Instant now, Phase phase) {
   if (!was_departing || !is_departing()) {
     began_ = now;
     blocked_since_ = kNever;
-    block_failed_ = false;
+    block_failed_ = is_reader_lost_ = false;
   }
   is_judged_ = is_decisive_ = false;
   traffic_.reset();
-  only_short_since_ = unconnected_since_ = kNever;
+  decisive_since_ = only_short_since_ = unconnected_since_ = kNever;
   next_port_check_ = phase == Phase::kNone || phase == Phase::kWithdrawn ? kNever : now + kPortCheckInterval;
 }
 
@@ -69,6 +69,9 @@ Drain::Criteria Drain::criteria(Instant now) const {
 void Drain::on_port_check(Instant now, const Traffic& traffic) {
   if (now < next_port_check_) return;
   traffic_ = traffic;
+  // Only in a stop. In a withdrawal the floor may hold the server on purpose, and a new worker is to serve there.
+  const bool is_stop_overdue = phase_ >= Phase::kDepart && has_lasted(decisive_since_, kBlockAfter, now);
+  is_reader_lost_ = is_reader_lost_ || (witnesses_.uses_etcd && is_stop_overdue && traffic.has_fresh_request);
   only_short_since_ = is_decisive_ && !traffic.has_long_request ? earlier(only_short_since_, now) : kNever;
   unconnected_since_ = traffic.has_connection ? kNever : earlier(unconnected_since_, now);
   next_port_check_ = now + (is_decisive_ ? kDecisiveCheckInterval : kPortCheckInterval);
@@ -77,12 +80,13 @@ void Drain::on_port_check(Instant now, const Traffic& traffic) {
 void Drain::follow_senders(Instant now) {
   const bool is_overdue = is_departing() && now - began_ >= kBlockAfter;
   const bool blocks = witnesses_.sidecar_lost ? is_overdue || have_senders_stopped() || blocks_connections()
-                                              : is_overdue && !witnesses_.sidecars_aside;
+                                              : is_reader_lost_ || (is_overdue && !witnesses_.sidecars_aside);
   const bool begins_to_block = blocks && !blocks_connections();
   blocked_since_ = blocks ? earlier(blocked_since_, now) : kNever;
 
   const bool is_decisive = phase_ == Phase::kInRotation || have_senders_stopped();
   const bool became_decisive = !std::exchange(is_decisive_, is_decisive) && is_decisive;
+  decisive_since_ = is_decisive ? earlier(decisive_since_, now) : kNever;
   if (became_decisive || begins_to_block) {  // A request may have come since the last check.
     traffic_.reset();
     next_port_check_ = now;

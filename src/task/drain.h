@@ -1,7 +1,8 @@
 // Decides when a worker may be stopped. One rule serves a stop, a restart and a renewal; it has two witnesses:
 //
 //   1. No HAProxy sends new requests. The sidecars confirm that, and the readers of etcd are given time. Where a
-//      sidecar is dead or cannot act, the listener drops new connections, so that HAProxy's check fails.
+//      sidecar is dead or cannot act, the listener drops new connections, so that HAProxy's check fails. Of a reader
+//      of etcd only the requests that keep coming say so.
 //   2. After that, no connection to the worker has a request (in_flight.h). The less the sidecars can confirm, the less
 //      it takes for a connection to count.
 //
@@ -61,6 +62,7 @@ class Drain final {
     std::uint64_t requests = 0;
     bool has_long_request = false;
     bool has_connection = false;  // Also where the kernel does not say.
+    bool has_fresh_request = false;
   };
 
   /// After each input to the supervisor, before its effects are carried out. The same phase again changes nothing.
@@ -99,7 +101,9 @@ class Drain final {
   Leave leave_ = Leave::kMember;
   Instant blocked_since_ = kNever;
   bool block_failed_ = false;
-  bool is_decisive_ = false;  // Nothing but the connections is left to wait for.
+  Instant decisive_since_ = kNever;
+  bool is_reader_lost_ = false;  // A reader of etcd has not acted on the stop: requests keep coming.
+  bool is_decisive_ = false;     // Nothing but the connections is left to wait for.
   Instant next_port_check_ = kNever;
   std::optional<Traffic> traffic_;  // Of the last check, until `poll` has judged it.
   Instant only_short_since_ = kNever;

@@ -63,6 +63,8 @@ bool counts_as_request(const Conversation& it, Evidence evidence) {
   SHOAL_UNREACHABLE();
 }
 
+bool is_fresh(const Conversation& it) { return it.received > 0 && it.since_received < kPause; }
+
 bool is_long(const Conversation& it, Evidence evidence) {
   return evidence == Evidence::kOpen || it.is_multiplexed || std::max(it.since_received, it.since_sent) >= kLongRequest;
 }

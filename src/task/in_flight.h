@@ -54,6 +54,8 @@ enum class Evidence : std::uint8_t {
 /// The client has given up before the worker accepted it, as a check does with a worker that hangs.
 [[nodiscard]] inline bool is_abandoned(const Conversation& it) { return it.client_closed && !it.is_accepted; }
 [[nodiscard]] bool counts_as_request(const Conversation& it, Evidence evidence);
+/// Its client has just sent something.
+[[nodiscard]] bool is_fresh(const Conversation& it);
 /// Of one that counts: it may be more than a request of a few milliseconds.
 [[nodiscard]] bool is_long(const Conversation& it, Evidence evidence);
 

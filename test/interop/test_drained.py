@@ -206,6 +206,20 @@ def test_a_long_http2_request_behind_short_ones_is_waited_for_with_etcd_alone(sc
     stop_without_loss(go, clients)
 
 
+@test(seconds=60)
+def test_a_stop_behind_a_dead_reader_of_etcd_cuts_no_request(scene):
+    cluster = etcd.Cluster(scene)
+    haproxy = scene.haproxy()
+    sidecar = scene.sidecar(haproxy, more=cluster.settings())
+    _, go = (abrupt_task(scene, [], name, more=cluster.settings()) for name in ("stay", "go"))
+    wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 2, 20, "both in rotation")
+    sidecar.kill()
+    clients = [Client(haproxy.http_port, [700 + 100 * i] * 60) for i in range(6)]
+    clients += [Client(haproxy.http_port, [5] * 2000, pause=0.02)]
+    wait_until(lambda: len(go.worker.lines("request")) > 10, 15, "requests at the task")
+    stop_without_loss(go, clients)
+
+
 # --- restart and renewal
 
 

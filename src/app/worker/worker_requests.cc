@@ -44,6 +44,7 @@ void WorkerRequests::count(Instant now, task::Evidence strictest, const Evidence
     if (task::counts_as_request(it, *evidence)) {
       ++traffic.requests;
       traffic.has_long_request = traffic.has_long_request || task::is_long(it, *evidence);
+      traffic.has_fresh_request = traffic.has_fresh_request || task::is_fresh(it);
     } else if (*evidence != task::Evidence::kClear && it.received > 0) {
       idle_at_ = connection.local;
     }

@@ -202,6 +202,7 @@ class Simulation {
       if (plant_ == Plant::kCountsIdleConnections) evidence = Evidence::kOpen;
       if (!task::counts_as_request(it, evidence)) continue;
       ++traffic.requests;
+      traffic.has_fresh_request |= task::is_fresh(it);
       traffic.has_long_request |= task::is_long(it, evidence) && plant_ != Plant::kAllRequestsAreShort;
     }
     return traffic;

@@ -224,6 +224,24 @@ TEST_CASE("short requests that keep coming end a withdrawal after five seconds, 
   }
 }
 
+TEST_CASE("a stop drops new connections when requests keep coming after the readers of etcd have had their time") {
+  constexpr Witnesses kEtcdAside{.sidecars_aside = true, .uses_etcd = true, .etcd_aside = true};
+  constexpr Drain::Traffic kFresh{
+      .requests = 1, .has_long_request = true, .has_connection = true, .has_fresh_request = true};
+  for (const Phase phase : {Phase::kDepart, Phase::kWithdraw}) {
+    CAPTURE(phase);
+    Run run(phase);
+    run.drain.on_sidecars_drained(true);
+    CHECK_FALSE(run.pass(1s, kEtcdAside, kFresh));
+    CHECK_FALSE(run.pass(3s, kEtcdAside, kLong));
+    CHECK_FALSE(run.drain.blocks_connections());
+    CHECK_FALSE(run.pass(100ms, kEtcdAside, kFresh));
+    CHECK_FALSE(run.pass(1s, kEtcdAside, kLong));
+    CHECK(run.drain.blocks_connections() == (phase == Phase::kDepart));
+    CHECK(run.pass(100ms, kEtcdAside, kIdle) == Verdict::kDrained);
+  }
+}
+
 TEST_CASE("the task has left when it is out of both the cluster and etcd, once") {
   Run run(Phase::kNone);
   CHECK_FALSE(run.pass(0s, kAllAgree));
