@@ -57,8 +57,8 @@ def test_a_worker_that_accepts_late_gets_no_request_before_its_check_has_passed(
     scene.task(proxy, "early")
     haproxy.wait_in_rotation("early")
     load = Load(haproxy.http_port, seconds=30)
-    # Listens, and so is announced, at once; accepts four seconds after its start.
-    late = scene.task(proxy, "late", worker=["--bind", "reuse", "--accept-after", "4"],
+    # Accepts once, and so is announced, at once; then not for four seconds.
+    late = scene.task(proxy, "late", worker=["--bind", "reuse", "--pause-after-first", "4"],
                       more={"worker": {"socket": "reserve"}})
     row = wait_until(lambda: haproxy.server_of("late"), 10, "its server in the table")
     begun = time.monotonic()
@@ -89,7 +89,7 @@ def test_a_server_whose_check_never_passes_never_gets_a_request_and_its_task_is_
     scene.task(proxy, "good")
     haproxy.wait_in_rotation("good")
     load = Load(haproxy.http_port, seconds=30, clients=4)
-    bad = scene.task(proxy, "bad", worker=["--bind", "reuse", "--accept-after", "600"],
+    bad = scene.task(proxy, "bad", worker=["--bind", "reuse", "--pause-after-first", "600"],
                      more={"worker": {"socket": "reserve"}})
     bad.log.wait_for("own check of .* has not passed yet", 15)
     hold_true(lambda: not haproxy.in_rotation("bad"), 3, "not in rotation")

@@ -5,7 +5,7 @@ happened to it.
     worker.py --name NAME [--log FILE] [--slow MS] [--ask-on-term SOCKET POOL] [--exit-after SECONDS --status N]
               [--never-accept] [--accept-after SECONDS] [--notify] [--ignore-term] [--bind reuse|plain]
               [--status-file FILE] [--listen-elsewhere PORT] [--one-at-a-time] [--notify-after SECONDS]
-              [--further N] [--further-after SECONDS] [--hang-file FILE]
+              [--further N] [--further-after SECONDS] [--hang-file FILE] [--pause-after-first SECONDS]
 
 Answers every request with its name and process id. `/slow?ms=N` answers after N milliseconds, `/exit?status=N` exits
 with that status after the answer, `/status` has the status that stands in --status-file (200 without one),
@@ -91,6 +91,9 @@ class Server:
                 self.serve(connection)
                 continue
             threading.Thread(target=self.serve, args=(connection,), daemon=True).start()
+            if self.options.pause_after_first:
+                time.sleep(self.options.pause_after_first)
+                self.options.pause_after_first = 0
 
     def serve(self, connection):
         rest, is_new = b"", True
@@ -251,6 +254,8 @@ def main():
     parser.add_argument("--further", type=int, default=0, metavar="N", help="serves on descriptors behind 3, too")
     parser.add_argument("--further-after", type=float, default=0, metavar="SECONDS")
     parser.add_argument("--hang-file", help="accepts nothing while this file exists")
+    parser.add_argument("--pause-after-first", type=float, default=0, metavar="SECONDS",
+                        help="accepts one connection, which makes it ready, and then none for so long")
     options = parser.parse_args()
     book = Book(options.log)
     # Every thread inherits the mask; only the main one takes signals, by asking for them.
