@@ -300,13 +300,6 @@ std::optional<std::array<std::string_view, kSize>> find_row(std::string_view rep
   return find_row(reply, place, backend, server);
 }
 
-/// "Key: value" of `show info`.
-std::optional<std::string_view> info_value(std::string_view line, std::string_view key) {
-  if (line.size() < key.size() + 2 || line.substr(0, key.size()) != key) return std::nullopt;
-  if (line.substr(key.size(), 2) != ": ") return std::nullopt;
-  return line.substr(key.size() + 2);
-}
-
 }  // namespace
 
 std::optional<Framing::End> Framing::find(std::string_view text, std::size_t from) const {
@@ -436,28 +429,33 @@ Outcome judge(CommandKind kind, std::string_view reply) {
 }
 
 std::optional<Info> parse_info(std::string_view reply) {
+  using namespace std::string_view_literals;
   Info info;
   bool has_pid = false;
   bool has_start = false;
   bool has_version = false;
   while (!reply.empty()) {
     const std::string_view line = take_line(reply);
-    if (const auto pid = info_value(line, "Pid")) {
-      has_pid = parse_number(*pid, info.pid);
-    } else if (const auto start = info_value(line, "Start_time_sec")) {
-      has_start = parse_number(*start, info.start_time_sec);
-    } else if (const auto version = info_value(line, "Version")) {
-      info.version.assign_cut(*version);
+    const std::size_t colon = line.find(": ");
+    if (colon == std::string_view::npos) continue;
+    const std::string_view key = line.substr(0, colon);
+    const std::string_view value = line.substr(colon + 2);
+    if (key == "Pid"sv) {
+      has_pid = parse_number(value, info.pid);
+    } else if (key == "Start_time_sec"sv) {
+      has_start = parse_number(value, info.start_time_sec);
+    } else if (key == "Version"sv) {
+      info.version.assign_cut(value);
       has_version = true;
-    } else if (const auto connections = info_value(line, "CurrConns")) {
-      std::uint64_t value = 0;
-      if (parse_number(*connections, value)) info.connections = value;
-    } else if (const auto rate = info_value(line, "ConnRate")) {
-      info.connection_rate = number_or_zero(*rate);
-    } else if (const auto streams = info_value(line, "CumReq")) {
-      info.streams = number_or_zero(*streams);
-    } else if (const auto stopping = info_value(line, "Stopping")) {
-      info.stopping = *stopping != "0";
+    } else if (key == "CurrConns"sv) {
+      std::uint64_t connections = 0;
+      if (parse_number(value, connections)) info.connections = connections;
+    } else if (key == "ConnRate"sv) {
+      info.connection_rate = number_or_zero(value);
+    } else if (key == "CumReq"sv) {
+      info.streams = number_or_zero(value);
+    } else if (key == "Stopping"sv) {
+      info.stopping = value != "0";
     }
   }
   if (!has_pid || !has_start || !has_version) return std::nullopt;
