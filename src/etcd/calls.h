@@ -15,6 +15,7 @@ enum class Method : std::uint8_t {
   kPut,
   kLeaseGrant,
   kLeaseRevoke,
+  kLeaseTimeToLive,
   kAuthenticate,
   // Streams: any number of requests and answers, until somebody ends them.
   kLeaseKeepAlive,

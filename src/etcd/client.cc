@@ -29,6 +29,7 @@ std::string_view path_of(Method method) {
     case Method::kPut: return "/etcdserverpb.KV/Put";
     case Method::kLeaseGrant: return "/etcdserverpb.Lease/LeaseGrant";
     case Method::kLeaseRevoke: return "/etcdserverpb.Lease/LeaseRevoke";
+    case Method::kLeaseTimeToLive: return "/etcdserverpb.Lease/LeaseTimeToLive";
     case Method::kAuthenticate: return "/etcdserverpb.Auth/Authenticate";
     case Method::kLeaseKeepAlive: return "/etcdserverpb.Lease/LeaseKeepAlive";
     case Method::kWatch: return "/etcdserverpb.Watch/Watch";

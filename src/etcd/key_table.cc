@@ -9,17 +9,22 @@ KeyTable::Key* KeyTable::find(std::string_view name) {
   return at == index_.end() || at->second->removed ? nullptr : &*at->second;
 }
 
+std::int64_t KeyTable::lease_of(std::string_view name) {
+  const Key* const key = find(name);
+  return key == nullptr ? 0 : key->lease;
+}
+
 bool KeyTable::has_place(std::size_t more_keys, std::size_t more_bytes) const {
   return size_ + more_keys <= limits_.keys_max && bytes_ + more_bytes <= limits_.bytes_max;
 }
 
-void KeyTable::put(std::string_view name, std::string_view value, bool created, bool has_lease) {
+void KeyTable::put(std::string_view name, std::string_view value, bool created, std::int64_t lease) {
   Key* key = find(name);
   const bool too_long = value.size() > limits_.value_bytes_max;
   const std::size_t bytes = too_long ? 0 : value.size();
   if (key != nullptr) {
     const std::size_t before = key->value.size();
-    key->has_lease = has_lease;
+    key->lease = lease;
     return set(*key, value, too_long || (bytes > before && !has_place(0, bytes - before)));
   }
   if (name.size() > kNameBytesMax || !has_place(1, name.size() + bytes)) {
@@ -28,7 +33,7 @@ void KeyTable::put(std::string_view name, std::string_view value, bool created, 
   }
   if (!created && left_out_ > 0) --left_out_;
   key = &add(name);
-  key->has_lease = has_lease;
+  key->lease = lease;
   set(*key, value, too_long);
 }
 
@@ -89,12 +94,13 @@ void KeyTable::begin_reading() {
   seen_ = new_keys_ = new_bytes_ = 0;
 }
 
-void KeyTable::read(std::string_view name, std::string_view value, bool has_lease) {
+void KeyTable::read(std::string_view name, std::string_view value, std::int64_t lease) {
   Key* const key = find(name);
   bool too_long = value.size() > limits_.value_bytes_max;
   std::size_t bytes = too_long ? 0 : value.size();
   if (key != nullptr) {
     key->reading = reading_;
+    key->lease = lease;
     ++seen_;
     if (key->too_long == too_long && key->value == value.substr(0, bytes)) return;
     too_long = too_long || !has_place(0, new_bytes_ + bytes);
@@ -105,7 +111,7 @@ void KeyTable::read(std::string_view name, std::string_view value, bool has_leas
     ++new_keys_;
   }
   new_bytes_ += bytes;
-  news_.push_back({std::string(name), too_long ? std::string() : std::string(value), too_long, has_lease});
+  news_.push_back({std::string(name), too_long ? std::string() : std::string(value), too_long, lease});
 }
 
 bool KeyTable::has_read_enough() const { return seen_ == size_ && size_ + new_keys_ >= limits_.keys_max; }
@@ -115,7 +121,7 @@ void KeyTable::end_reading(std::size_t total) {
     Key* const known = find(news.name);
     Key& key = known != nullptr ? *known : add(news.name);
     key.reading = reading_;
-    key.has_lease = news.has_lease;
+    key.lease = news.lease;
     set(key, news.value, news.too_long);
   }
   news_ = {};

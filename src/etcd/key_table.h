@@ -31,7 +31,7 @@ class KeyTable {
     std::string value;
     bool too_long = false;
     bool removed = false;
-    bool has_lease = false;
+    std::int64_t lease = 0;  // 0: none. Another lease alone is no change.
     // The table's own.
     bool is_queued = false;
     bool was_told = false;
@@ -41,12 +41,12 @@ class KeyTable {
   KeyTable(const Limits& limits, std::uint64_t seed) : limits_(limits), index_(0, Hash{seed}) {}
 
   /// The store has this now. `created`: it had no such key before.
-  void put(std::string_view name, std::string_view value, bool created, bool has_lease = false);
+  void put(std::string_view name, std::string_view value, bool created, std::int64_t lease = 0);
   void remove(std::string_view name);
 
   // A whole reading: changes nothing until its end. No `put` and no `remove` between begin and end.
   void begin_reading();
-  void read(std::string_view name, std::string_view value, bool has_lease = false);
+  void read(std::string_view name, std::string_view value, std::int64_t lease = 0);
   /// All that are known have been seen and no other one finds a place: the rest need not be read.
   [[nodiscard]] bool has_read_enough() const;
   /// The store has `total` keys. Those that the reading did not meet are removed.
@@ -56,6 +56,8 @@ class KeyTable {
   /// next call of anything here.
   [[nodiscard]] const Key* take_change();
 
+  /// 0: it has none, or there is no such key.
+  [[nodiscard]] std::int64_t lease_of(std::string_view name);
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::size_t left_out() const { return left_out_; }
   /// Some are left out, and others have gone since: a reading would find some of them a place.
@@ -71,7 +73,7 @@ class KeyTable {
     std::string name;
     std::string value;
     bool too_long = false;
-    bool has_lease = false;
+    std::int64_t lease = 0;
   };
 
   [[nodiscard]] Key* find(std::string_view name);

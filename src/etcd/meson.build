@@ -5,6 +5,7 @@ etcd_sources = files(
   'grpc_connection.cc',
   'grpc_status.cc',
   'key_table.cc',
+  'lease_probe.cc',
   'messages.cc',
   'outage.cc',
   'quorum_probe.cc',

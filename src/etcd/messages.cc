@@ -100,6 +100,12 @@ std::string encode(const LeaseKeepAliveRequest& request) {
   return out;
 }
 
+std::string encode(const LeaseTimeToLiveRequest& request) {
+  std::string out;
+  FieldWriter(out).number(1, request.id);
+  return out;
+}
+
 std::string encode(const WatchCreateRequest& request) {
   std::string create;
   FieldWriter writer(create);
@@ -175,6 +181,14 @@ bool decode(Bytes message, LeaseKeepAliveResponse& out) {
   return read_answer(message, out, [&out](FieldReader& reader) {
     if (reader.field() == 2) out.id = reader.number();
     if (reader.field() == 3) out.ttl = reader.number();
+  });
+}
+
+bool decode(Bytes message, LeaseTimeToLiveResponse& out) {
+  return read_answer(message, out, [&out](FieldReader& reader) {
+    if (reader.field() == 2) out.id = reader.number();
+    if (reader.field() == 3) out.ttl = reader.number();
+    if (reader.field() == 4) out.granted_ttl = reader.number();
   });
 }
 

@@ -37,6 +37,9 @@ struct LeaseRevokeRequest {
 struct LeaseKeepAliveRequest {
   std::int64_t id = 0;
 };
+struct LeaseTimeToLiveRequest {
+  std::int64_t id = 0;
+};
 struct WatchCreateRequest {
   std::string_view key;
   std::string_view range_end;
@@ -54,6 +57,7 @@ struct AuthenticateRequest {
 [[nodiscard]] std::string encode(const LeaseGrantRequest& request);
 [[nodiscard]] std::string encode(const LeaseRevokeRequest& request);
 [[nodiscard]] std::string encode(const LeaseKeepAliveRequest& request);
+[[nodiscard]] std::string encode(const LeaseTimeToLiveRequest& request);
 [[nodiscard]] std::string encode(const WatchCreateRequest& request);  // As the WatchRequest that holds it.
 [[nodiscard]] std::string encode(const AuthenticateRequest& request);
 
@@ -118,6 +122,12 @@ struct LeaseKeepAliveResponse {
   std::int64_t id = 0;
   std::int64_t ttl = 0;  // 0: there is no such lease (any more).
 };
+struct LeaseTimeToLiveResponse {
+  ResponseHeader header;
+  std::int64_t id = 0;
+  std::int64_t ttl = 0;  // Whole seconds that remain; -1: there is no such lease.
+  std::int64_t granted_ttl = 0;
+};
 struct WatchResponse {
   ResponseHeader header;
   std::int64_t watch_id = 0;  // -1: an answer that belongs to no watch.
@@ -137,6 +147,7 @@ struct AuthenticateResponse {
 [[nodiscard]] bool decode(Bytes message, PutResponse& out);
 [[nodiscard]] bool decode(Bytes message, LeaseGrantResponse& out);
 [[nodiscard]] bool decode(Bytes message, LeaseKeepAliveResponse& out);
+[[nodiscard]] bool decode(Bytes message, LeaseTimeToLiveResponse& out);
 [[nodiscard]] bool decode(Bytes message, WatchResponse& out);
 [[nodiscard]] bool decode(Bytes message, AuthenticateResponse& out);
 

@@ -176,7 +176,7 @@ bool Watcher::Impl::take_page(RangeResponse& page) {
   bool is_empty = true;
   for (KeyValue kv; page.kvs.next(kv); is_empty = false) {
     if (!is_ours(kv.key) || kv.key < next_key) return false;
-    table.read(name_of(kv.key), kv.value, kv.lease != 0);
+    table.read(name_of(kv.key), kv.value, kv.lease);
     next_key = kv.key;
     next_key += '\0';  // The first one behind it.
   }
@@ -276,7 +276,7 @@ bool Watcher::Impl::take_events(WatchResponse& answer) {
     if (!is_ours(kv.key) || kv.mod_revision <= 0) return false;
     last = kv.mod_revision;
     event.removed ? table.remove(name_of(kv.key))
-                  : table.put(name_of(kv.key), kv.value, kv.create_revision == kv.mod_revision, kv.lease != 0);
+                  : table.put(name_of(kv.key), kv.value, kv.create_revision == kv.mod_revision, kv.lease);
   }
   // With events the header's revision is the store's, which may be far ahead of what we have been told. A fragment may
   // end within a revision, which is asked for once more then.
@@ -328,10 +328,11 @@ bool Watcher::take_change(Change& change) {
             .value = key->value,
             .removed = key->removed,
             .too_long = key->too_long,
-            .has_lease = key->has_lease};
+            .has_lease = key->lease != 0};
   return true;
 }
 
+std::int64_t Watcher::lease_of(std::string_view key) const { return impl_->table.lease_of(key); }
 bool Watcher::has_old_copy() const { return impl_->has_old_copy; }
 bool Watcher::has_read() const { return impl_->has_read; }
 bool Watcher::is_current() const { return impl_->is_current; }

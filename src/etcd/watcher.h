@@ -47,6 +47,8 @@ class Watcher final : private CallHandler {
   /// What has changed since it was last asked, each key once and as it is now; false when there is nothing more. After
   /// a gap in the history too: only what differs. Nothing before `has_read` or `has_old_copy`.
   [[nodiscard]] bool take_change(Change& change);
+  /// The lease that the key has now; 0: none. The same value under another lease is not given as a change.
+  [[nodiscard]] std::int64_t lease_of(std::string_view key) const;
 
   /// Nothing has been read yet, but a member that has lost the others gave what it last knew: that is told meanwhile,
   /// since old backends are better than none. What is not among it may be there all the same.

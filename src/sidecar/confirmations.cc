@@ -8,13 +8,17 @@ namespace shoal::sidecar {
 void Registry::doubt(Instant now, std::uint32_t index) {
   TaskRecord& record = records_[index];
   const std::uint32_t first = first_of(index);
-  record.can_confirm = records_[first].peer.is_shoal && records_[first].peer.is_task;
+  const bool is_task = records_[first].peer.is_shoal && records_[first].peer.is_task;
+  const bool has_lease = record.owner != 0 && record.is_present() && can_ask_leases_;
+  const bool is_new_wait = has_lease && !record.awaits_renewal();
+  if (is_new_wait) ++lease_doubts_;
+  record.can_confirm = is_task || has_lease;
   // Of one that cannot be asked the last lapse counts: see set_member.
-  if (record.lapsed_at == kNever || !record.can_confirm) {
+  if (record.lapsed_at == kNever || !record.can_confirm || is_new_wait) {
     record.lapsed_at = now;
     mark_changed(index);
   }
-  if (record.can_confirm) doubted_.insert(first);
+  if (is_task) doubted_.insert(first);
 }
 
 void Registry::contest(Instant now, std::uint32_t index) {
@@ -45,6 +49,40 @@ void Registry::end_doubt(Instant now, std::uint32_t index) {
   // Its server may be in maintenance by now, and HAProxy takes one that leaves it as up, whatever its check had said.
   if (now - since >= kConfirmWithin && record.can_confirm) record.reachability.reset();
   mark_changed(index);
+}
+
+void Registry::on_renewal(Instant now, std::uint32_t index) {
+  records_[index].wait_ended_at = now;
+  records_[index].reachability.reset();
+  end_doubt(now, index);
+}
+
+/// The lapse is kept, as for a key without a lease: if the key goes, the floor does not hold its server.
+void Registry::stop_waiting(Instant now, std::uint32_t index) {
+  TaskRecord& record = records_[index];
+  if (!record.awaits_renewal()) return;
+  record.can_confirm = false;
+  record.wait_ended_at = now;
+  record.reachability.reset();
+  mark_changed(index);
+}
+
+void Registry::set_can_ask_leases(Instant now, bool can_ask) {
+  can_ask_leases_ = can_ask;
+  for (std::uint32_t i = 0; !can_ask && i < records_.size(); ++i) stop_waiting(now, i);
+}
+
+void Registry::on_long_wait(Instant now, std::uint32_t index) {
+  std::uint32_t all = 0;
+  std::uint32_t left = 0;
+  for (std::uint32_t i = 0; i < records_.size(); ++i) {
+    const TaskRecord& other = records_[i];
+    if (!wants_its_place(other) || other.shadowed || other.announcement->pool != records_[index].announcement->pool)
+      continue;
+    ++all;
+    if (!other.needs_confirmation() && !other.silence.is_silent() && !other.reachability.has_failed()) ++left;
+  }
+  if (2 * left < all) stop_waiting(now, index);
 }
 
 void Registry::on_gossip_silent(std::uint32_t first) {

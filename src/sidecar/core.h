@@ -58,6 +58,7 @@ class Core final {
   void on_wish(Instant now, std::string_view node, announce::Wish wish, Outbox& out);
   /// What a key of a store says: as a node that is there and has announced or departed, or that is gone.
   void on_key(Instant now, const KeyFact& said, Outbox& out);
+  void on_lease(Instant now, const LeaseFact& fact, Outbox& out);
   /// All keys of the store have been told once. Before that nothing is done to a server that may be a key's.
   void on_keys_read(Instant now, Outbox& out);
   /// Somebody wants to know how many requests the servers have.

@@ -69,7 +69,8 @@ void Core::take_result(Instant now, const Connects::Question& asked, ConnectResu
     }
     TaskRecord& record = registry_[asker.row];
     // What accepts after a failure may be somebody else.
-    if (result == ConnectResult::kConnected && record.reachability.failures() > 0) registry_.doubt(now, asker.row);
+    if (result == ConnectResult::kConnected && record.reachability.failures() > 0 && !record.has_just_waited(now))
+      registry_.doubt(now, asker.row);
     record.reachability.on_result(now, result, rng_);
     fact_changed(now, asker.row);
     if (result != ConnectResult::kConnected) tell_unreachable(record, out);

@@ -25,6 +25,19 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
     word.weight = said.value.weight;
     static_cast<void>(registry_.on_announcement(now, node, word));
   }
+  // It may just have got its endpoint back from another, which is a reason for doubt unless the key is new.
+  if (registry_[index].awaits_renewal()) registry_.on_renewal(now, index);
+  pump(now, out);
+}
+
+void Core::on_lease(Instant now, const LeaseFact& fact, Outbox& out) {
+  begin_input(now, out);
+  switch (fact.kind) {
+    case LeaseFact::Kind::kCanAsk: registry_.set_can_ask_leases(now, true); break;
+    case LeaseFact::Kind::kCannotAsk: registry_.set_can_ask_leases(now, false); break;
+    case LeaseFact::Kind::kRenewed: registry_.on_renewal(now, fact.record); break;
+    case LeaseFact::Kind::kLongWait: registry_.on_long_wait(now, fact.record); break;
+  }
   pump(now, out);
 }
 

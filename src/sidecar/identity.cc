@@ -12,7 +12,8 @@ constexpr Duration kStopCheckAfter = 250ms;    // A task that lives has answered
 // A check that is under way when it is stopped can still bring the server up.
 constexpr Duration kLastCheckWithin = 3s;
 constexpr Duration kLastCheckPoll = 250ms;
-constexpr Duration kClaimedWithin = 3s;  // After a restart of the sidecar, as a rule.
+constexpr Duration kCheckPassesWithin = 10s;  // From its restart until a table shows that.
+constexpr Duration kClaimedWithin = 3s;       // After a restart of the sidecar, as a rule.
 constexpr Duration kRevivedWithin = 10min;
 constexpr Duration kAnyCheckFailsWithin = 2min;  // Of a silence, however rarely it runs.
 
@@ -50,8 +51,15 @@ bool IdentityGuard::has_lapsed(Instant now, Instant asked_at, Server& server, co
   }
   if (observed.check_reach == haproxy::CheckReach::kUnknown) return false;
   const bool is_unreachable = observed.is_unreachable();
-  if (std::exchange(state.is_unreachable_, is_unreachable) != is_unreachable) return true;
-  if (is_unreachable) return task != nullptr && !task->is_present() && !task->needs_confirmation();
+  if (std::exchange(state.is_unreachable_, is_unreachable) != is_unreachable) {
+    return is_unreachable || task == nullptr || task->reachability.has_failed() ||
+           !task->has_just_waited(now, kCheckPassesWithin);
+  }
+  if (is_unreachable) {
+    if (task == nullptr || task->needs_confirmation()) return false;
+    // A key's answer takes seconds: it is better awaited with the check stopped than after the server is up again.
+    return !task->is_present() || (task->by_key && task->can_confirm && task->reachability.has_failed());
+  }
   // It was down between two readings: HAProxy's time since the last change, in whole seconds, has started again.
   return is_running && up_seen_at != kNever &&
          (observed.unchanged_sec < up_for || std::chrono::seconds(observed.unchanged_sec) + 1s < asked_at - up_seen_at);
@@ -80,6 +88,7 @@ void IdentityGuard::on_probe_result(Instant now, Server& server, ConnectResult r
     const TaskRecord* const task = task_of(server, registry_);
     const bool was_silent =
         (silences >= kSilencesForLapse && !was_reached) || (task != nullptr && task->silence.is_silent());
+    if (task != nullptr && task->has_just_waited(now)) return;
     if (was_silent || server.identity.lapsed_at_ != kNever) note_lapse(now, server);
   } else if (result != ConnectResult::kRefused && silences + 1 == kSilencesForLapse) {
     // While its check passes HAProxy reaches it, and it is the sidecar that is cut off or starved.

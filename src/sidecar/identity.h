@@ -4,7 +4,7 @@
 //   lapse        The endpoint was silent or refused, for HAProxy's check or for the floor's probes. The task is asked
 //                (Registry::doubt), and only its answer brings the server back. Until then a server that is down
 //                stays down: its check is stopped. Any other goes into maintenance after kConfirmWithin, whatever the
-//                floor says.
+//                floor says. A key's answer is the renewal of its lease (LeaseFact).
 //   displaced    No task claims the server, and another task has its endpoint: it is removed at once. For a server that
 //                a task claims, places.cc decides that.
 //

@@ -45,6 +45,18 @@ struct KeyFact {
   Instant doubted_until{};  // With kFailed: the store has just been away, and whoever lives may be on his way back.
 };
 
+/// For Core::on_lease. A key with a lease confirms its endpoint by a renewal (identity.h).
+struct LeaseFact {
+  enum class Kind : std::uint8_t {
+    kCanAsk,     // Of all leases.
+    kCannotAsk,  // Likewise: etcd is away, or refuses.
+    kRenewed,    // Since the record's lapse; or its key was put again.
+    kLongWait,   // Its next renewal may be far off.
+  };
+  Kind kind = Kind::kCannotAsk;
+  std::uint32_t record = 0;
+};
+
 class KeyFacts {
  public:
   struct Options {

@@ -177,7 +177,7 @@ void Registry::settle_places(Instant now, const Endpoint& place) {
   }
 }
 
-/// A key outlasts its task until its lease ends, and cannot be asked. If it is still there after that, both are true.
+/// A key outlasts its task until its lease ends. If it is still there after that, and renewed, both are true.
 void Registry::suspend_keys(Instant now, const TaskRecord& later) {
   for (const std::uint32_t i : at_place_) {
     TaskRecord& record = records_[i];
@@ -187,6 +187,7 @@ void Registry::suspend_keys(Instant now, const TaskRecord& later) {
       continue;
     record.suspended_until = now + kLeaseEndsWithin;
     record.reachability.reset();
+    if (can_ask_leases_ && record.is_present()) contest(now, i);
     mark_changed(i);
   }
 }

@@ -117,6 +117,14 @@ class Registry {
   /// Nodes that are to be asked for that: call until false.
   [[nodiscard]] bool take_doubted(std::uint32_t& first);
   [[nodiscard]] bool is_doubted(std::uint32_t first) const;
+  /// Grows when a record begins to await the renewal of its key's lease.
+  [[nodiscard]] std::uint64_t lease_doubts() const { return lease_doubts_; }
+  [[nodiscard]] bool can_ask_leases() const { return can_ask_leases_; }
+  /// While they cannot be asked, no key waits for a renewal.
+  void set_can_ask_leases(Instant now, bool can_ask);
+  void on_renewal(Instant now, std::uint32_t index);
+  /// The key stops waiting if less than half of its backend is left.
+  void on_long_wait(Instant now, std::uint32_t index);
   /// After each change of the member. One that is gone is displaced by a living one with the same address.
   void set_gossip_address(Instant now, std::uint32_t first, const Endpoint& address);
   /// The task has answered a solicit at its gossip address, with our nonce: so nobody else is there.
@@ -219,6 +227,7 @@ class Registry {
   [[nodiscard]] bool is_overruled(const TaskRecord& key) const;
   [[nodiscard]] static bool overrules(const TaskRecord& task, const TaskRecord& key);
   void end_doubt(Instant now, std::uint32_t index);
+  void stop_waiting(Instant now, std::uint32_t index);
   void set_displaced(Instant now, std::uint32_t index, bool is_displaced);
   template <typename Visit>
   void each_other_at_gossip_address(std::uint32_t first, Visit&& visit);
@@ -242,6 +251,8 @@ class Registry {
   std::uint64_t changes_ = 0;
   std::uint64_t refused_full_ = 0;
   std::uint64_t stale_words_ = 0;
+  std::uint64_t lease_doubts_ = 0;
+  bool can_ask_leases_ = false;
 };
 
 }  // namespace shoal::sidecar

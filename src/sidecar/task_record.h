@@ -196,10 +196,11 @@ struct TaskRecord {
   Instant lapsed_at = kNever;  // Its endpoint was silent or refused, and the task has not confirmed it since.
   bool is_contested = false;   // That holds for every HAProxy: the host was silent, or a later task named the endpoint.
   bool is_unproven = false;    // It is from the state file, and is being asked: nothing is added for it yet.
-  bool can_confirm = false;    // It is shoal's own task, which answers solicits.
+  bool can_confirm = false;    // It is shoal's own task, which answers solicits, or a key whose lease is asked.
   bool is_displaced = false;   // Another member, or another start of this one, has its gossip address.
   std::uint64_t owner = 0;     // Of a key with a lease: see KeyValue.
-  Instant suspended_until{};   // Of such a key: another owner's has named its endpoint for another backend.
+  Instant wait_ended_at = kNever;  // Of such a key: when it last stopped waiting for a renewal.
+  Instant suspended_until{};       // Of such a key: another owner's has named its endpoint for another backend.
 
   // Its server's name.
   haproxy::ServerName server;   // Empty without an announcement.
@@ -222,9 +223,14 @@ struct TaskRecord {
   [[nodiscard]] bool occupies_endpoint() const {
     return is_present() && !is_remembered() && !is_displaced && !announcement.is_outdated() && announcement->port != 0;
   }
-  /// A key of etcd and a member that is not shoal cannot be asked: that they are still there has to do.
+  /// A key without a lease and a member that is not shoal cannot be asked: that they are still there has to do.
   [[nodiscard]] bool needs_confirmation() const {
     return lapsed_at != kNever && (is_present() ? can_confirm || !occupies_endpoint() : !vouched);
+  }
+  [[nodiscard]] bool awaits_renewal() const { return by_key && can_confirm && lapsed_at != kNever && is_present(); }
+  /// Then an endpoint that accepts again is the end of the same outage, and no reason to wait for another renewal.
+  [[nodiscard]] bool has_just_waited(Instant now, Duration within = 2s) const {
+    return wait_ended_at != kNever && now - wait_ended_at < within;
   }
   /// It has announced itself, and holds the name `server`.
   [[nodiscard]] bool has_server() const { return used && announcement.exists() && !name_taken; }

@@ -92,6 +92,16 @@ std::string written(const LeaseKeepAliveResponse& answer) {
   return out;
 }
 
+std::string written(const LeaseTimeToLiveResponse& answer) {
+  std::string out;
+  FieldWriter writer(out);
+  writer.message(1, written(answer.header));
+  writer.number(2, answer.id);
+  writer.number(3, answer.ttl);
+  writer.number(4, answer.granted_ttl);
+  return out;
+}
+
 std::string written(WatchResponse answer) {
   std::string out;
   FieldWriter writer(out);
@@ -131,6 +141,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   message<PutResponse>(bytes);
   message<LeaseGrantResponse>(bytes);
   message<LeaseKeepAliveResponse>(bytes);
+  message<LeaseTimeToLiveResponse>(bytes);
   message<WatchResponse>(bytes);
   message<AuthenticateResponse>(bytes);
   value(text);

@@ -187,14 +187,19 @@ class Judge:
         for newcomer in map(lives.get, self._strangers_reached(request)):
             ends = [life.end for life in lives.values() if life.address == newcomer.address and
                     life.backend == request.backend and life.start < newcomer.start]
-            if not ends or self._had_time_to_notice(request, max(ends), self._window(max(ends), newcomer)):
+            if not ends or self._had_time_to_notice(request, max(ends), self._window(request, max(ends), newcomer)):
                 return True
         return False
 
-    def _window(self, end, newcomer):
+    def _saw_gap(self, request, end, newcomer):
+        """The sidecar ran from the old task's end on, and the address was empty for long enough. A new sidecar takes
+        each key that it reads for true."""
+        return newcomer.start - end >= GAP + SLACK and not self._faults(request, BLIND, end - NOTICE, request.sent)
+
+    def _window(self, request, end, newcomer):
         if newcomer.backend is None and newcomer.start - end < GAP + SLACK:
             return UNSEEN_GAP
-        if self._ledger.uses_etcd:
+        if self._ledger.uses_etcd and not self._saw_gap(request, end, newcomer):
             return LEASE + NOTICE
         return NOTICE if newcomer.backend else NOTICE_A_STRANGER
 

@@ -29,15 +29,15 @@ print(json.dumps(seen))
 
 
 class Stage:
-    def __init__(self, scene, hosts, slots=0, **haproxy_settings):
+    def __init__(self, scene, hosts, slots=0, more=None, **haproxy_settings):
         self.scene, self.hosts = scene, hosts
         self.haproxy = HAProxy(scene, pools=(POOL, OTHER), hold=False, slots=slots)
         self.start_haproxy()
         method = {"method": "slots"} if slots else {}
-        self.proxy = shoal_on(scene, hosts, 1, "proxy", {
+        self.proxy = shoal_on(scene, hosts, 1, "proxy", merged({
             "role": "sidecar", "node": {"name": "proxy"}, "gossip": {"profile": "local"},
             "haproxy": {"socket": self.haproxy.socket, "backend": POOL, "grace": "10s", "reconcile_interval": "1s",
-                        **method, **haproxy_settings}}).start()
+                        **method, **haproxy_settings}}, more or {})).start()
 
     def start_haproxy(self):
         self.haproxy.program = self.scene.run("haproxy", self.hosts.on(1, "haproxy", "-db", "-f", self.haproxy.config))

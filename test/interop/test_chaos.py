@@ -64,10 +64,12 @@ def test_chaos_finds_the_faults_of_a81b911(scene):
 
 @test(seconds=10)
 def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_):
-    def verdict(*faults, **fields):
+    def verdict(*faults, etcd_gap=None, **fields):
         """Of one request at second 100. `api` has had the address of `old` since second 91."""
         ledger = Ledger()
         ledger.lives = {"old": Life("web", "a", 0, 90), "api": Life("api", "a", 91), "web": Life("web", "b", 0)}
+        if etcd_gap:
+            ledger.uses_etcd, ledger.lives["api"].start = True, 90 + etcd_gap
         ledger.faults = [Fault(kind, task, task and "web", *rest) for kind, task, *rest in faults]
         ledger.requests = [Request(**{"id": "1", "proxy": "p", "backend": "web", "method": "GET", "seconds": 0,
                                       "sent": 100, "ended": 100.1, "status": 200, "task": "web", "retries": 0,
@@ -82,6 +84,9 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([WRONG_SERVICE], verdict(("sidecar away", None, "p", 89, 93), received_by=["api"])),
         ([WRONG_SERVICE], verdict(("sidecar away", None, "p", 97, 105), received_by=["api"])),
         ([WRONG_SERVICE], verdict(("sidecar away", None, "other proxy", 89, 99), received_by=["api"])),
+        ([WRONG_SERVICE], verdict(etcd_gap=4, received_by=["api"])),
+        ([], verdict(etcd_gap=1, received_by=["api"])),
+        ([], verdict(("sidecar away", None, "p", 89, 93), etcd_gap=4, received_by=["api"])),
         ([CUT], verdict(cut_by=["web"], **lost)),
         ([CUT], verdict(("sidecar away", None, "p", 89, 105), cut_by=["web"])),
         ([], verdict(("silent", "web", None, 100.05, 105), cut_by=["web"], **lost)),

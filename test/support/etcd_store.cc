@@ -152,6 +152,7 @@ EtcdStore::Answer EtcdStore::answer(Instant now, Method method, Bytes request) {
     case Method::kLeaseGrant: return grant(now, request);
     case Method::kLeaseRevoke: return revoke(request);
     case Method::kLeaseKeepAlive: return keep_alive(now, request);
+    case Method::kLeaseTimeToLive:
     case Method::kAuthenticate:
     case Method::kWatch: break;
   }

@@ -49,11 +49,13 @@ bool is_local(const config::Etcd& etcd) {
   });
 }
 
-EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, Tell tell)
+EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, Tell tell,
+                       OnLease on_lease)
     : loop_(loop),
       config_(config),
       log_(log),
       tell_(std::move(tell)),
+      on_lease_(std::move(on_lease)),
       link_(loop, config, log, rng.fork()),
       rng_(rng.fork()),
       facts_(facts_options(config)),
@@ -71,6 +73,7 @@ void EtcdSource::start(const sidecar::Core& core) {
   link_.start();
   watcher_->start(loop_.now());
   outage_ = std::make_unique<etcd::Outage>(config_.etcd.prefix, link_.calls(), loop_.now());
+  leases_ = std::make_unique<etcd::LeaseProbe>(link_.calls(), rng_.fork());
 }
 
 void EtcdSource::close() {
@@ -82,6 +85,7 @@ void EtcdSource::close() {
 void EtcdSource::wake() {
   watcher_->on_deadline(loop_.now());
   outage_->on_deadline(loop_.now());
+  leases_->on_deadline(loop_.now());
   facts_.on_deadline(loop_.now());
   if (loop_.now() >= tell_again_at_) {
     tell_again_at_ = kNever;
@@ -107,6 +111,7 @@ void EtcdSource::settle(Instant tell_from) {
   }
   facts_.end_moves([this](std::string_view node) { return core_->standing(node, announce::Generation()).in_rotation; });
   drain();
+  check_leases();
   if (watcher_->left_out() > 0 && !std::exchange(is_left_out_told_, true)) {
     log_.warn("there are more keys in etcd than gossip.members_max, or longer ones than 1024 bytes: some are left out",
               {{"keys", watcher_->keys()}, {"left_out", watcher_->left_out()}});
@@ -116,7 +121,36 @@ void EtcdSource::settle(Instant tell_from) {
     tell_again_at_ = earlier(tell_again_at_, loop_.now() + kTellAgainEvery);
   }
   const Instant own = earlier(facts_.next_deadline(), earlier(tell_again_at_, may_tell ? kNever : tell_from));
-  timer_.at(std::min({watcher_->next_deadline(), outage_->next_deadline(), own}));
+  timer_.at(std::min({watcher_->next_deadline(), outage_->next_deadline(), leases_->next_deadline(), own}));
+}
+
+std::int64_t EtcdSource::lease_of(const sidecar::TaskRecord& record) const {
+  return watcher_->lease_of(facts_.key_of(record.node));
+}
+
+/// Polls the leases of the keys whose endpoint is in doubt.
+void EtcdSource::check_leases() {
+  using Finding = etcd::LeaseProbe::Finding;
+  using Kind = sidecar::LeaseFact::Kind;
+  const sidecar::Registry& registry = core_->registry();
+  const bool can_ask = has_told_ && watcher_->is_current() && leases_->is_available();
+  if (can_ask != registry.can_ask_leases()) on_lease_({can_ask ? Kind::kCanAsk : Kind::kCannotAsk});
+  if (!can_ask) return leases_->clear();
+  for (etcd::LeaseProbe::Result result; leases_->take_result(result);) {
+    const auto [index, lease, since] = result.subject;
+    const auto waits = [&record = registry[index], at = since] {
+      return record.awaits_renewal() && record.lapsed_at == at;
+    };
+    // A key that has another lease by now, or none, was put again.
+    if (waits() && (result.finding == Finding::kRenewed || lease == 0 || lease != lease_of(registry[index])))
+      on_lease_({Kind::kRenewed, index});
+    if (waits() && result.finding == Finding::kLongWait) on_lease_({Kind::kLongWait, index});
+    if (!registry[index].awaits_renewal()) leases_->remove(index);
+  }
+  if (std::exchange(lease_doubts_, registry.lease_doubts()) == registry.lease_doubts()) return;
+  for (std::uint32_t i = 0; i < registry.size(); ++i) {
+    if (registry[i].awaits_renewal()) leases_->add(loop_.now(), {i, lease_of(registry[i]), registry[i].lapsed_at});
+  }
 }
 
 void EtcdSource::drain() {

@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "base/rng.h"
 #include "config/config.h"
+#include "etcd/lease_probe.h"
 #include "etcd/outage.h"
 #include "etcd/watcher.h"
 #include "reactor/loop.h"
@@ -29,8 +30,9 @@ namespace shoal::app {
 class EtcdSource {
  public:
   using Tell = std::function<void(const sidecar::KeyFact&)>;
-  /// `tell` gives a word to the core.
-  EtcdSource(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, Tell tell);
+  using OnLease = std::function<void(const sidecar::LeaseFact&)>;
+  /// Both give their input to the core.
+  EtcdSource(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, Tell tell, OnLease on_lease);
 
   /// The error names setting, file and fix.
   [[nodiscard]] Result<void> open();
@@ -52,6 +54,8 @@ class EtcdSource {
   void tell_unreadable(std::string_view key, std::string_view value, std::string_view why);
   void drain();
   void update_outage();
+  void check_leases();
+  [[nodiscard]] std::int64_t lease_of(const sidecar::TaskRecord& record) const;
   void wake();
   [[nodiscard]] std::string_view trouble() const;
 
@@ -59,10 +63,13 @@ class EtcdSource {
   const config::Config& config_;
   Log& log_;
   Tell tell_;
+  OnLease on_lease_;
   EtcdLink link_;
   Rng rng_;
-  std::unique_ptr<etcd::Watcher> watcher_;  // From `start` on.
-  std::unique_ptr<etcd::Outage> outage_;    // Likewise.
+  std::unique_ptr<etcd::Watcher> watcher_;    // From `start` on.
+  std::unique_ptr<etcd::Outage> outage_;      // Likewise.
+  std::unique_ptr<etcd::LeaseProbe> leases_;  // Likewise.
+  std::uint64_t lease_doubts_ = 0;            // The registry's count, as last seen.
   sidecar::KeyFacts facts_;
   const sidecar::Core* core_ = nullptr;
   bool has_told_ = false;

@@ -84,8 +84,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         gossip_(loop_, config, log_, *this),
         etcd_(config.etcd.endpoints.empty()
                   ? nullptr
-                  : std::make_unique<EtcdSource>(loop_, config, log_, rng_.fork(),
-                                                 [this](const sidecar::KeyFact& said) { tell_key(said); })),
+                  : std::make_unique<EtcdSource>(
+                        loop_, config, log_, rng_.fork(), [this](const sidecar::KeyFact& said) { tell_key(said); },
+                        [this](const sidecar::LeaseFact& fact) { on_lease(fact); })),
         configs_(loop_, config.haproxy, log_, rng_.fork(), core_, *this),
         view_(config, core_, etcd_, stop_, configs_,
               [this] { tell_core([](auto& core, Instant now, auto& out) { core.count_requests(now, out); }); }),
@@ -413,6 +414,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
 
   void tell_key(const sidecar::KeyFact& said) {
     tell_core([&](auto& core, Instant now, auto& out) { core.on_key(now, said, out); });
+  }
+
+  void on_lease(const sidecar::LeaseFact& fact) {
+    tell_core([&](auto& core, Instant now, auto& out) { core.on_lease(now, fact, out); });
   }
 
   /// `input(core, now, outbox)`

@@ -97,4 +97,18 @@ TEST_CASE("no more bytes than there is room for: a value that grows is too long,
   CHECK(table.left_out() == 0);
 }
 
+TEST_CASE("another lease under the same value is known, and is no change") {
+  KeyTable table(kLimits, 1);
+  table.put("a", "1", true, 7);
+  CHECK(!changes(table).empty());
+  table.put("a", "1", false, 8);
+  CHECK(table.lease_of("a") == 8);
+  table.begin_reading();
+  table.read("a", "1", 9);
+  table.end_reading(1);
+  CHECK(table.lease_of("a") == 9);
+  CHECK(table.lease_of("b") == 0);
+  CHECK(changes(table).empty());
+}
+
 }  // namespace shoal::etcd::key_table_test

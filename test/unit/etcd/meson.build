@@ -9,6 +9,7 @@ unit_etcd_sources = files(
   'etcd_store_test.cc',
   'grpc_connection_test.cc',
   'key_table_test.cc',
+  'lease_probe_test.cc',
   'messages_test.cc',
   'outage_test.cc',
   'quorum_probe_test.cc',

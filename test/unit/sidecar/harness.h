@@ -79,6 +79,10 @@ class Harness {
     core->on_key(now, said, outbox_);
     settle();
   }
+  void lease(LeaseFact::Kind kind, std::string_view node = {}) {
+    core->on_lease(now, {kind, core->registry().find(node)}, outbox_);
+    settle();
+  }
   /// Its lifeline has ended; and it has answered a solicit since.
   void cut(std::string_view node) {
     static_cast<void>(core->registry().cut(now, core->registry().find(node)));

@@ -244,4 +244,83 @@ TEST_CASE("A later key for another backend suspends an earlier one, unless both 
   CHECK(s.standing("etcd:old", 0).in_rotation);
 }
 
+TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or cannot be asked") {
+  using Kind = LeaseFact::Kind;
+  Stage s;
+  s.lease(Kind::kCanAsk);
+  s.key(leased_key("k", "shoal"));
+  s.run(1s);
+  auto& server = *s.haproxy().find("shoal", "shoal-etcd:k-8080");
+  server.check_status = kTimedOut;
+  server.check_down = true;
+  s.run(7s);
+  REQUIRE(server.is_check_stopped);
+  CHECK(s.registry().lease_doubts() == 1);
+  CHECK(!s.is_asked());
+  s.lease(Kind::kLongWait, "etcd:k");  // Half of the backend is left.
+  s.run(1s);
+  CHECK(server.is_check_stopped);
+  SUBCASE("renewed") { s.lease(Kind::kRenewed, "etcd:k"); }
+  SUBCASE("put again") { s.key(leased_key("k", "shoal")); }
+  SUBCASE("etcd is away") { s.lease(Kind::kCannotAsk); }
+  SUBCASE("a long lease, and no other server is left") {
+    s.registry().contest(s.now, s.registry().find("a"));
+    s.lease(Kind::kLongWait, "etcd:k");
+  }
+  s.run(1s);
+  CHECK(!server.is_check_stopped);
+  CHECK(!s.registry()[s.registry().find("etcd:k")].awaits_renewal());
+}
+
+TEST_CASE("A check that passes just after a renewal needs no second one, but after a longer outage it does") {
+  Stage s;
+  s.lease(LeaseFact::Kind::kCanAsk);
+  s.key(leased_key("k", "shoal"));
+  s.run(1s);
+  auto& server = *s.haproxy().find("shoal", "shoal-etcd:k-8080");
+  server.check_status = kTimedOut;
+  server.check_down = true;
+  s.run(7s);
+  bool is_soon = true;
+  SUBCASE("soon") {}
+  SUBCASE("later") { is_soon = false; }
+  s.lease(LeaseFact::Kind::kRenewed, "etcd:k");
+  s.run(is_soon ? 1s : 20s);
+  server.check_status = kConnected;
+  server.check_down = false;
+  s.run(7s);
+  CHECK(test::FakeHaproxy::serves(server) == is_soon);
+}
+
+TEST_CASE("A key that is renewed while its endpoint stays silent waits for the next renewal") {
+  Stage s;
+  s.lease(LeaseFact::Kind::kCanAsk);
+  s.key(leased_key("k", "shoal"));
+  s.run(1s);
+  auto& server = *s.haproxy().find("shoal", "shoal-etcd:k-8080");
+  server.check_status = kTimedOut;
+  server.check_down = true;
+  s.run(7s);
+  s.coming_result = ConnectResult::kTimedOut;
+  s.lease(LeaseFact::Kind::kRenewed, "etcd:k");
+  s.run(7s);
+  CHECK(server.is_check_stopped);
+  CHECK(s.registry().lease_doubts() == 2);
+}
+
+TEST_CASE("A key without a lease, and any while etcd is away, waits for nothing") {
+  Stage s;
+  KeyFact key = leased_key("k", "shoal");
+  SUBCASE("no lease") {
+    s.lease(LeaseFact::Kind::kCanAsk);
+    key.value.owner = 0;
+  }
+  SUBCASE("away") {}
+  s.key(key);
+  s.registry().contest(s.now, s.registry().find("etcd:k"));
+  s.act();
+  s.run(5s);
+  CHECK(s.standing("etcd:k", 0).in_rotation);
+}
+
 }  // namespace shoal::sidecar::identity_test

@@ -1,0 +1,120 @@
+#include "etcd/lease_probe.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/backoff.h"
+
+namespace shoal::etcd {
+namespace {
+
+constexpr Duration kPollGapMin = 300ms;  // It grows to a tenth of the time waited.
+constexpr Duration kPollGapMax = 2s;
+constexpr Duration kPollGapPerLease = 5ms;  // 200 calls a second, however many are polled.
+constexpr Duration kClockSlack = 250ms;
+constexpr Duration kPauseAfterFailure = 2s;
+constexpr Duration kPauseAfterFailureMax = 30s;
+constexpr std::int64_t kRenewalsPerTtl = 3;          // As etcd's own client does it.
+constexpr std::int64_t kRemainingMax = 100'000'000;  // Seconds. A leader that has just stepped down says 292 years.
+
+}  // namespace
+
+void LeaseProbe::add(Instant now, const Subject& subject) {
+  const auto known = polls_.find(subject.id);
+  if (known != polls_.end() && known->second.subject.since == subject.since) return;
+  remove(subject.id);
+  polls_[subject.id] = {.subject = subject, .at = now};
+  next_at_ = now;
+}
+
+void LeaseProbe::remove(std::uint32_t id) {
+  const auto known = polls_.find(id);
+  if (known == polls_.end()) return;
+  if (known->second.call != 0) {
+    calls_.cancel(known->second.call);
+    --open_;
+    next_at_ = earlier(next_at_, known->second.at);  // Another may wait for its turn.
+  }
+  polls_.erase(known);
+}
+
+void LeaseProbe::clear() {
+  while (!polls_.empty()) remove(polls_.begin()->first);
+  results_.clear();
+  next_at_ = kNever;
+}
+
+bool LeaseProbe::take_result(Result& out) {
+  if (results_.empty()) return false;
+  out = results_.back();
+  results_.pop_back();
+  return true;
+}
+
+void LeaseProbe::on_deadline(Instant now) {
+  if (now < next_deadline()) return;
+  retry_at_ = next_at_ = kNever;
+  while (open_ < kCallsMax) {
+    Poll* first = nullptr;
+    for (auto& [id, poll] : polls_) {
+      if (poll.call == 0 && (first == nullptr || poll.at < first->at)) first = &poll;
+    }
+    if (first == nullptr) return;
+    if (now >= first->at) {
+      const std::string request = encode(LeaseTimeToLiveRequest{.id = first->subject.lease});
+      first->call = calls_.start(now, Method::kLeaseTimeToLive, as_bytes(request), *this);
+      first->at = first->call != 0 ? now : now + kPollGapMin;
+    }
+    if (first->call == 0) {
+      next_at_ = first->at;
+      return;
+    }
+    ++open_;
+  }
+}
+
+LeaseProbe::Poll* LeaseProbe::find(CallId call) {
+  for (auto& [id, poll] : polls_) {
+    if (poll.call == call) return &poll;
+  }
+  return nullptr;
+}
+
+LeaseProbe::Finding LeaseProbe::judge(Instant now, Poll& poll, const LeaseTimeToLiveResponse& answer) {
+  // A follower's term may lag behind the leader that it has asked, but only a new leader leaves the whole TTL.
+  const bool is_new_term = std::exchange(poll.term, answer.header.raft_term) != answer.header.raft_term;
+  if (is_new_term || answer.ttl >= answer.granted_ttl) poll.expires_by = kNever;
+  if (answer.ttl >= 0 && answer.ttl <= kRemainingMax) {
+    const Duration remaining = std::chrono::seconds(answer.ttl);
+    // 0 is also said of a lease that has just expired.
+    if (answer.ttl > 0 && poll.at + remaining - kClockSlack > poll.expires_by) return Finding::kRenewed;
+    poll.expires_by = earlier(poll.expires_by, now + remaining + 1s);
+  }
+  const bool is_long = answer.granted_ttl > kRenewalsPerTtl * (kLongWait / 1s);
+  return is_long && now - poll.subject.since >= kLongWait ? Finding::kLongWait : Finding::kNotRenewed;
+}
+
+void LeaseProbe::on_message(Instant now, CallId call, Bytes message) {
+  Poll* const poll = find(call);
+  LeaseTimeToLiveResponse answer;
+  if (poll == nullptr || poll->is_answered || !decode(message, answer) || answer.id != poll->subject.lease) return;
+  poll->is_answered = true;
+  results_.push_back({poll->subject, judge(now, *poll, answer)});
+}
+
+void LeaseProbe::on_end(Instant now, CallId call, const CallEnd&) {
+  Poll* const poll = find(call);
+  if (poll == nullptr) return;
+  poll->call = 0;
+  --open_;
+  next_at_ = now;
+  const Duration gap = std::clamp((now - poll->subject.since) / 10, kPollGapMin, kPollGapMax);
+  poll->at = now + rng_.jittered(std::max(gap, kPollGapPerLease * static_cast<int>(polls_.size())));
+  if (std::exchange(poll->is_answered, false)) {
+    failures_ = 0;
+  } else if (is_available()) {
+    retry_at_ = now + rng_.jittered(wait_after(failures_++, kPauseAfterFailure, kPauseAfterFailureMax));
+  }
+}
+
+}  // namespace shoal::etcd

@@ -1,0 +1,56 @@
+"""With etcd alone, a server whose address was silent returns only when its key's lease is renewed.
+
+Host 1 has etcd, HAProxy and the sidecar, host 2 the address that is reused, host 3 the task that stays."""
+import os
+
+from harness import hold_true, merged, test, wait_until
+from test_address_reuse import Stage
+from test_network import Hosts
+
+URL = "http://10.77.0.1:2379"
+
+
+class EtcdStage(Stage):
+    def __init__(self, scene, hosts, ttl):
+        argv = ["etcd", "--data-dir", scene.path("etcd.data"), "--listen-client-urls", URL,
+                "--advertise-client-urls", URL]
+        self.etcd = scene.run("etcd", hosts.on(1, *argv), env={"PATH": os.environ["PATH"], "GOMAXPROCS": "2"})
+        self._settings = {"gossip": {"enabled": False}, "etcd": {"endpoints": [URL], "ttl": ttl}}
+        super().__init__(scene, hosts, more=self._settings)
+
+    def task(self, host, name, *args, **more):
+        return super().task(host, name, *args, **merged(self._settings, more))
+
+    def wait_down(self):
+        """For long enough that the sidecar sees it."""
+        wait_until(lambda: not self.serves(2), 20, "the silent server out of rotation")
+        hold_true(lambda: not self.serves(2), 2, "the silent server out of rotation")
+
+
+@test(seconds=120)
+def test_etcd_lease_of_a_dead_task_does_not_bring_its_server_back_for_another_clusters_task(scene):
+    with Hosts(3) as hosts:
+        stage = EtcdStage(scene, hosts, "120s")
+        old = stage.serving_task(2, "old")
+        stage.serving_task(3, "stays")
+        stage.vanish(old)
+        stage.task(2, "new", etcd={"prefix": "/other/"})
+        stage.wait_answers("new")
+        stage.wait_down()
+        hosts.heal(2)
+        stage.check_not_reached(8)
+
+
+@test(seconds=150)
+def test_etcd_lease_brings_a_server_back_when_it_is_renewed_or_cannot_be_asked(scene):
+    with Hosts(2) as hosts:
+        stage = EtcdStage(scene, hosts, "24s")
+        stage.serving_task(2, "old")
+        for is_etcd_away in (False, True):
+            hosts.drop(2, "")
+            stage.wait_down()
+            if is_etcd_away:
+                stage.etcd.kill()
+            hosts.heal(2)
+            wait_until(lambda: "old" in stage.answers(0.2), 40, "an answer of the task")
+        hold_true(lambda: stage.serves(2), 3, "the server in rotation")
