@@ -19,6 +19,7 @@ NOTICE_A_STRANGER = 5
 GAP = 2          # An address that is empty for less may not be seen to be.
 UNSEEN_GAP = 60  # Then a task of another cluster is found out only when the old one is called failed.
 LEASE = 10
+DRAIN = 20
 NO_NEW_REQUEST = 2
 ANSWERED = 5
 EJECTED = 5
@@ -204,9 +205,13 @@ class Judge:
         return NOTICE if newcomer.backend else NOTICE_A_STRANGER
 
     def was_cut_by_a_stop(self, request):
-        """Exempt: a request that HAProxy had given up before, because the host did not answer."""
-        lost = [fault.task for fault in self._faults(request, UNREACHABLE, request.sent, request.ended)]
-        return any(task not in lost for task in request.cut_by)
+        """Exempt: a request that HAProxy had given up before, because the host did not answer. With etcd also a
+        renewal whose time has run out behind an absent sidecar: to the task that looks like the floor holding it."""
+        exempt = [fault.task for fault in self._faults(request, UNREACHABLE, request.sent, request.ended)]
+        exempt += [fault.task for fault in self._faults(request, ("renew",), request.sent, request.ended)
+                   if self._ledger.uses_etcd and request.ended - fault.start >= DRAIN and
+                   self._faults(request, BLIND, fault.start, request.sent)]
+        return any(task not in exempt for task in request.cut_by)
 
     def went_to_a_failing_server(self, request):
         """No exemption for the floor: half of the backend is sound at any time."""
