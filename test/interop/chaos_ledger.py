@@ -23,6 +23,9 @@ DRAIN = 20
 NO_NEW_REQUEST = 2
 ANSWERED = 5
 EJECTED = 5
+FIRST_PAUSE = 10
+DELETED = 45     # Until a dead task is called failed, and haproxy.grace.
+FORGOTTEN = 600  # gossip.reap_after
 SLACK = 1        # For a busy machine.
 CONNECT_TIMEOUT = 1
 SERVER_TIMEOUT = 30
@@ -214,11 +217,26 @@ class Judge:
         return any(task not in exempt for task in request.cut_by)
 
     def went_to_a_failing_server(self, request):
-        """No exemption for the floor: half of the backend is sound at any time."""
+        """Exempt: the trial after the first pause, and a backend in which the floor may need the server."""
         since = request.sent - EJECTED - SLACK
-        return any(fault.task in request.received_by and fault.start < since and
-                   not self._faults(request, ("sidecar away", "stall"), since, request.sent)
+        if request.retries > 0 or self._faults(request, ("sidecar away", "stall"), since, request.sent):
+            return False
+        return any(fault.task in request.received_by and request.sent - FIRST_PAUSE < fault.start < since and
+                   len(self._missing_tasks(request, since) - {fault.task}) < 2
                    for fault in self._faults(request, ("500", "frozen worker"), request.sent, request.sent))
+
+    def _missing_tasks(self, request, since):
+        """Those that the floor may count as missing from the backend: the dead too, for a while."""
+        return {fault.task for fault in self._ledger.faults if fault.task and fault.concerns(request) and
+                fault.overlaps(since - self._counts_for(fault, since), request.sent)}
+
+    def _counts_for(self, fault, now):
+        if fault.kind not in ("kill", "vanish"):
+            return 0
+        address = self._ledger.lives[fault.task].address
+        is_reused = any(life.backend and life.address == address and fault.start < life.start < now
+                        for life in self._ledger.lives.values())
+        return DELETED if is_reused else FORGOTTEN
 
     def waited_for_a_silent_host(self, request):
         """Exempt: a request that a frozen or starting worker has, which its host acknowledges and keeps alive."""
