@@ -35,17 +35,14 @@ def test_the_release_has_the_compilers_protections_in_shoals_own_code(scene):
 
         names = {address: name for name, address, _ in release.functions()}
         code = ""
-        for function in ("shoal::reactor::spawn", "shoal::assertion_failed"):
+        for function in ("shoal::reactor::spawn", "shoal::assertion_failed", "shoal::swim::Core::send_sealed"):
             address, size = release.function(function)
             code += release.tool("objdump", "-d", f"--start-address={address}", f"--stop-address={address + size}",
                                  release.path)
         called = " ".join(names.get(int(address, 16), "?") for address in CALL.findall(code))
-        for wanted in ("__stack_chk_fail", "__fprintf_chk"):
+        for wanted in ("__stack_chk_fail", "__fprintf_chk", "__glibcxx_assert_fail"):
             check(wanted in called, f"{release.architecture}: no call of {wanted} among {called}")
         check(LANDING_PAD[release.architecture] in code, f"{release.architecture}: no control-flow protection")
-        with open(release.path, "rb") as f:
-            # What a failed check of the standard library would print.
-            check(re.search(rb"::operator\[\]\(size_type\)[^\0]*= shoal::", f.read()), "no _GLIBCXX_ASSERTIONS")
 
 
 @test(seconds=60)
