@@ -42,7 +42,7 @@ class Stage:
         if what != "go":
             self.living.append(self.come())
         if what != "come":
-            if len(self.living) < 2:
+            if len(self.living) < 3:  # One that is in rotation already has to stay, or the backend is empty.
                 self.living.append(self.come())
             self.go()
 
