@@ -23,11 +23,13 @@ DRAIN = 20
 NO_NEW_REQUEST = 2
 ANSWERED = 5
 EJECTED = 5
+TO_JUDGE = 15    # Requests: about twice what an ejection takes.
 FIRST_PAUSE = 10
 DELETED = 45     # Until a dead task is called failed, and haproxy.grace.
 FORGOTTEN = 600  # gossip.reap_after
 SLACK = 1        # For a busy machine.
 CONNECT_TIMEOUT = 1
+KEEP_ALIVE = 10
 SERVER_TIMEOUT = 30
 
 UNREACHABLE = ("vanish", "silent", "partition")
@@ -222,8 +224,16 @@ class Judge:
         if request.retries > 0 or self._faults(request, ("sidecar away", "stall"), since, request.sent):
             return False
         return any(fault.task in request.received_by and request.sent - FIRST_PAUSE < fault.start < since and
-                   len(self._missing_tasks(request, since) - {fault.task}) < 2
+                   len(self._missing_tasks(request, since) - {fault.task}) < 2 and
+                   self._requests_before(request, fault) >= TO_JUDGE
                    for fault in self._faults(request, ("500", "frozen worker"), request.sent, request.sent))
+
+    def _requests_before(self, request, fault):
+        """That the faulty task has had through this proxy and its present sidecar, which judges it from the start."""
+        restarts = self._faults(request, ("sidecar away",), fault.start, request.sent)
+        since = max([fault.start, *(away.end for away in restarts)])
+        return sum(since <= other.sent < request.sent and other.proxy == request.proxy and
+                   fault.task in other.received_by for other in self._ledger.requests)
 
     def _missing_tasks(self, request, since):
         """Those that the floor may count as missing from the backend: the dead too, for a while."""
@@ -244,6 +254,9 @@ class Judge:
             return False
         if self._faults(request, (*FROZEN, "stall"), request.sent, request.ended) or self._is_unfilled(request):
             return False
+        if any(fault.task in request.received_by
+               for fault in self._faults(request, ("start",), request.sent, request.ended)):
+            return False
         if not self._faults(request, UNREACHABLE, request.sent - 60, request.ended):
             return False
         cuts = [fault for fault in self._faults(request, UNREACHABLE, request.sent - 60, request.ended)
@@ -256,9 +269,17 @@ class Judge:
         return request.ended - max(request.sent, last_cut) > (ANSWERED if is_aborted else SERVER_TIMEOUT + 1) + SLACK
 
     def _is_unfilled(self, request):
-        """HAProxy was reloaded while its sidecar was away: it has no servers until that is back."""
-        return any(self._faults(request, ("reload",), away.start - SLACK, min(away.end + NOTICE, request.ended))
+        """While the sidecar was away, HAProxy was reloaded or lost the last of the servers that it had."""
+        return any(self._faults(request, ("reload",), away.start - SLACK, min(away.end + NOTICE, request.ended)) or
+                   not self._sound_tasks(request, away.start)
                    for away in self._faults(request, ("sidecar away",), request.sent - NOTICE - SLACK, request.ended))
+
+    def _sound_tasks(self, request, known_by):
+        """Of the backend's tasks that served at that time, those that could take the request."""
+        unfit = {fault.task for fault in self._faults(request, ("start", "recovery", "renew"), known_by, known_by) +
+                 self._faults(request, (*BROKEN, "stop"), request.sent, request.ended)}
+        return [name for name, life in self._ledger.lives.items() if name not in unfit and
+                life.backend == request.backend and life.start < known_by and life.end > request.ended]
 
     def failed(self, request):
         """Exempt: the worker's own 500; a request that cannot be repeated and met a broken task."""
@@ -269,6 +290,10 @@ class Judge:
         if request.method == "GET":
             return True
         broken = self._faults(request, BROKEN, request.sent - NO_NEW_REQUEST - SLACK, request.ended)
+        if self._is_blind(request, NOTICE + SLACK):
+            # HAProxy alone keeps connections to a silent host until their keep-alive fails, whoever has the address.
+            broken = [fault for fault in self._ledger.faults
+                      if fault.kind in BROKEN and fault.overlaps(request.sent - KEEP_ALIVE - SLACK, request.ended)]
         return not any(fault.task in request.received_by or not request.received_by for fault in broken)
 
     def breaches(self):

@@ -65,15 +65,15 @@ def test_chaos_finds_the_faults_of_a81b911(scene):
 @test(seconds=10)
 def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_):
     def verdict(*faults, etcd_gap=None, **fields):
-        """Of one request at second 100. `api` has had the address of `old` since second 91."""
+        """Of a request at second 100. `api` has had the address of `old` since second 91."""
         ledger = Ledger()
         ledger.lives = {"old": Life("web", "a", 0, 90), "api": Life("api", "a", 91), "web": Life("web", "b", 0)}
         if etcd_gap:
             ledger.uses_etcd, ledger.lives["api"].start = True, 90 + etcd_gap
         ledger.faults = [Fault(kind, task, task and "web", *rest) for kind, task, *rest in faults]
-        ledger.requests = [Request(**{"id": "1", "proxy": "p", "backend": "web", "method": "GET", "seconds": 0,
-                                      "sent": 100, "ended": 100.1, "status": 200, "task": "web", "retries": 0,
-                                      "received_by": ["web"], **fields})]
+        usual = {"id": "1", "proxy": "p", "backend": "web", "method": "GET", "seconds": 0, "sent": 100, "ended": 100.1,
+                 "status": 200, "task": "web", "retries": 0, "received_by": ["web"]}
+        ledger.requests = [Request(**{**usual, "sent": 93, "ended": 93})] * 20 + [Request(**{**usual, **fields})]
         return list(Judge(ledger).breaches())
 
     lost = {"method": "POST", "status": 502, "task": None}
