@@ -201,8 +201,9 @@ class Faults:
         stranger = self._cluster.start_task(task.backend, is_stranger=True)
         yield from self._start_in_place_of(task)
         yield from self._pause(5, 10)
-        stranger.kill()
-        self._cluster.remove_task(stranger)
+        with self._ledger.fault("vanish", stranger):  # A HAProxy without a sidecar may have it in rotation.
+            stranger.kill()
+            self._cluster.remove_task(stranger)
 
     ALL = (stop, kill, vanish, renew, silence, freeze_worker, freeze_task, answer_500, partition, cut_gossip, reload,
            reload, restart_sidecar, stop_after_reload_and_restart, stop_while_sidecar_is_away,

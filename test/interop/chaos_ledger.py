@@ -237,7 +237,8 @@ class Judge:
 
     def _missing_tasks(self, request, since):
         """Those that the floor may count as missing from the backend: the dead too, for a while."""
-        return {fault.task for fault in self._ledger.faults if fault.task and fault.concerns(request) and
+        return {fault.task for fault in self._ledger.faults
+                if fault.task and self._ledger.lives[fault.task].backend == request.backend and
                 fault.overlaps(since - self._counts_for(fault, since), request.sent)}
 
     def _counts_for(self, fault, now):
