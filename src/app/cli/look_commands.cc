@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "admin/servers.h"
+#include "admin/status.h"
 #include "app/cli/control_client.h"
 #include "app/cli/control_text.h"
 #include "app/cli/event_text.h"

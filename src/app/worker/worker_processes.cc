@@ -9,6 +9,7 @@
 
 #include "config/placeholders.h"
 #include "config/services.h"
+#include "reactor/process_info.h"
 
 namespace shoal::app {
 namespace {
