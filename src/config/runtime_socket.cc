@@ -26,7 +26,8 @@ std::string_view address_in_line(std::string_view text) {
   constexpr std::array<std::string_view, 12> kOptions = {"level",   "mode",   "user", "group",
                                                          "uid",     "gid",    "name", "expose-fd",
                                                          "process", "thread", "ssl",  "severity-output"};
-  if (take_front(text, "stats socket ")) text = trimmed(text);
+  text = trimmed(text);
+  while (take_front(text, "stats socket ")) text = trimmed(text);
   for (std::size_t space = text.find(' '); space != std::string_view::npos; space = text.find(' ', space + 1)) {
     const std::string_view rest = text.substr(space + 1);
     const std::string_view word = rest.substr(0, rest.find(' '));
