@@ -30,7 +30,7 @@ TEST_CASE("counters are found in any order, among other columns with quoted comm
       head += name + ",";
       line += name == "other" ? "\"a, \"\"b\"\"\"," : is_empty ? "," : std::to_string(value[name]) + ",";
     }
-    const std::string reply = head + "\n" + line + "\n\n";
+    const std::string reply = std::string(head).append("\n").append(line).append("\n\n");
     CountReader reader(reply);
     CountRow row;
     REQUIRE(reader.next(row));

@@ -70,7 +70,7 @@ TEST_CASE_FIXTURE(Reading, "The rate is right from the first seconds on, however
     for (Duration gone{}; gone < 4min; gone += pause) {
       read(pause, static_cast<std::uint64_t>(pause / 10ms));
       if (pause > 1s && gone < 20s) continue;
-      const auto rate = traffic.recent(now).requests * 1000 / to_ms(traffic.recent_span(now));
+      const auto rate = traffic.recent(now).requests * std::int64_t{1000} / to_ms(traffic.recent_span(now));
       if (gone >= 1s) CHECK((rate >= 98 && rate <= 102));
     }
     CHECK(traffic.bucket(now, ServerTraffic::kBuckets - 1).requests >= 990);
