@@ -116,13 +116,12 @@ class World {
       ++worker.in_flight;
     } else if (worker.is_silent || worker.is_down) {
       ++worker.totals.redispatches;
-    } else if (!rng_.chance_ppm(worker.errors_ppm) || plant_ == Plant::kBlindToErrors) {
+    } else if (!rng_.chance_ppm(worker.errors_ppm) || plant_ == Plant::kBlindToErrors ||
+               (worker.is_retried && plant_ == Plant::kBlindToRetries)) {
       ++worker.totals.answered;
-    } else if (worker.is_retried && plant_ != Plant::kBlindToRetries) {
+    } else if (worker.is_retried) {
       ++worker.totals.retries;
       ++worker.totals.redispatches;
-    } else if (worker.is_retried) {
-      ++worker.totals.answered;
     } else {
       ++(plant_ == Plant::kBlamesTheFirst ? *serving[0] : worker).totals.status_5xx;
     }
