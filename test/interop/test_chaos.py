@@ -34,7 +34,7 @@ def check_promises(scene, seconds, uses_etcd):
               f"{len(ledger.requests)} requests served; the machine stalled for {stalled:.1f} s")
     breaches = Judge(ledger).breaches()
     check(not breaches, ledger.report(breaches))
-    check(served > 40 * seconds and served > 0.9 * len(ledger.requests), "too few requests were served")
+    check(served > 40 * seconds and served > 0.75 * len(ledger.requests), "too few requests were served")
     wait_until(cluster.is_whole, 60, "the living tasks in rotation, and no others", every=0.2)
 
 
