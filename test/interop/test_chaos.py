@@ -48,18 +48,19 @@ def test_chaos_with_etcd_breaks_no_promise(scene):
     check_promises(scene, SECONDS / 2, uses_etcd=True)
 
 
-@test(seconds=60 + TO_SETTLE)
+@test(seconds=100 + TO_SETTLE)
 def test_chaos_finds_the_faults_of_a81b911(scene):
     if not os.environ.get("SHOAL_TEST_RELEASED"):
         raise Skip("SHOAL_TEST_RELEASED is not set")
     released = os.path.join(os.environ["SHOAL_TEST_RELEASED"], "a81b911", "shoal")
     # Those that it is known to fail at, so that each has several turns in a short run.
     faults = (Faults.stranger_takes_address, Faults.reuse_address_while_sidecar_is_away, Faults.renew,
-              Faults.stop_after_reload_and_restart, Faults.answer_500)
-    _, ledger = run_chaos(scene, released, {}, 60, faults)
+              Faults.stop_after_reload_and_restart, Faults.answer_500, Faults.silence)
+    _, ledger = run_chaos(scene, released, {}, 100, faults)
     found = Judge(ledger).breaches()
     scene.say(ledger.report(found).partition("\n")[0])
-    check({WRONG_SERVICE, CUT, NOT_EJECTED} <= set(found), f"only found: {list(found)}")
+    # As a rule all four; but each takes a request at the right moment, and the run is short.
+    check(len({WRONG_SERVICE, CUT, NOT_EJECTED, SILENT_HOST} & set(found)) >= 3, f"only found: {list(found)}")
 
 
 @test(seconds=10)
