@@ -2,6 +2,7 @@
 import os
 import re
 import shutil
+import statistics
 
 from gossip_swarm import Swarm
 from harness import SHOAL, Say, check, resident_kib, test, wait_until
@@ -45,26 +46,35 @@ def test_the_release_has_the_compilers_protections_in_shoals_own_code(scene):
         check(LANDING_PAD[release.architecture] in code, f"{release.architecture}: no control-flow protection")
 
 
-@test(seconds=60)
-def test_the_release_is_within_its_budget_of_size_and_memory(scene):
-    for release in releases():
-        size = os.path.getsize(release.path)
-        scene.say(f"{release.architecture}: {size} bytes")
-        check(size <= 5_000_000, f"{release.architecture} has {size} bytes")
+def resident_mib(scene, program, number):
+    """Of a task and of a sidecar, among 100 members."""
     usual = {"gossip": {"profile": "lan"}, "log": {"level": "info"}}
-    haproxy = scene.haproxy()
-    sidecar = scene.sidecar(haproxy, more=usual, start=False)
-    task = scene.task(sidecar, "task", more=usual, start=False)
-    # A fresh copy: a file that another program has read from disk is cached in larger pages, which count as resident.
-    sidecar.binary = task.binary = shutil.copy(SHOAL, scene.dir)
+    haproxy = scene.haproxy(name=f"haproxy{number}")
+    sidecar = scene.sidecar(haproxy, name=f"proxy{number}", more=usual, start=False)
+    task = scene.task(sidecar, f"task{number}", more=usual, start=False)
+    sidecar.binary = task.binary = program
     sidecar.start().log.wait_for(Say.HAPROXY_UP, 10)
     swarm = Swarm(sidecar.port, 100)
     swarm.join()
     swarm.announce(swarm.members)
     task.start().log.wait_for(Say.ACCEPTED, 20)
     wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 101, 30, "101 servers", every=0.2)
-    for shoal, budget in ((task, 2.5), (sidecar, 3.5)):
-        mib = resident_kib(shoal.pid) / 1024
-        scene.say(f"{shoal.settings['role']}: {mib:.2f} MiB resident")
-        check(mib <= budget, f"{shoal.name} has {mib:.2f} MiB; if code was added or renamed, run test/bench/order")
+    resident = {shoal.settings["role"]: resident_kib(shoal.pid) / 1024 for shoal in (task, sidecar)}
     check(len(task.members()) == 102, "the task did not know all members")
+    return resident
+
+
+@test(seconds=60)
+def test_the_release_is_within_its_budget_of_size_and_memory(scene):
+    for release in releases():
+        size = os.path.getsize(release.path)
+        scene.say(f"{release.architecture}: {size} bytes")
+        check(size <= 5_000_000, f"{release.architecture} has {size} bytes")
+    # A fresh copy: a file that another program has read from disk is cached in larger pages, which count as resident.
+    program = shutil.copy(SHOAL, scene.dir)
+    # One start differs from the next by up to 0.15 MiB, so the median counts.
+    starts = [resident_mib(scene, program, number) for number in range(5)]
+    for role, budget in (("task", 2.5), ("sidecar", 3.5)):
+        mib = statistics.median(start[role] for start in starts)
+        scene.say(f"{role}: {mib:.2f} MiB resident, at most {max(start[role] for start in starts):.2f}")
+        check(mib <= budget, f"the {role} has {mib:.2f} MiB; if code was added or renamed, run test/bench/order")
