@@ -1,7 +1,9 @@
 """One scenario, four members: a stock serf agent and shoal, each without and with encryption. What holds for the agent
 shows that the test tells the truth about memberlist; what holds for shoal as well shows that nobody can tell the two
 apart."""
+import contextlib
 import functools
+import glob
 import threading
 import traceback
 
@@ -45,9 +47,26 @@ class Subject:
         """All that it knows, by a push/pull that tells it nothing new."""
         return peer.exchange(self.port, join=False)
 
+    def wait_for_its_queue(self):
+        """After this, the next datagram is handled after all earlier ones. An agent takes the newest of those that
+        wait first; none waits once all its threads are asleep and stay so."""
+        def threads():
+            found = []
+            for path in sorted(glob.glob(f"/proc/{self.program.pid}/task/*/status")):
+                with contextlib.suppress(OSError), open(path, encoding="ascii") as f:
+                    found.append([line.split()[1] for line in f if line.startswith(("State:", "voluntary_ctxt"))])
+            return found
+
+        def asleep():
+            first = threads()
+            return all(state == "S" for state, _ in first) and threads() == first
+        if self.is_agent:
+            wait_until(asleep, 5, f"{self.what}: nothing left to do")
+
     def settled(self, peer):
         """Its state once all that was sent to it by datagram has been taken: a user event is sent after it, and seen
         to arrive."""
+        self.wait_for_its_queue()
         now = self.state(peer).serf["EventLTime"]
         peer.send(event(now, "settled"), self.port)
         wait_until(lambda: self.state(peer).serf["EventLTime"] > now, 5, f"{self.what}: an event taken")

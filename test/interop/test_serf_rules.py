@@ -25,6 +25,7 @@ def is_acked(subject, asker, **changes):
     """A query's ack is sent before the query's successor is: one more query shows that none will come."""
     number, data = ping_query(asker, LTime=subject.state(asker).serf["QueryLTime"], **changes)
     asker.send(data, subject.port)
+    subject.wait_for_its_queue()
     last, data = ping_query(asker, LTime=subject.state(asker).serf["QueryLTime"])
     asker.send(data, subject.port)
     wait_until(lambda: last in asker.acked, 5, f"{subject.what}: the ack of a query without filters")
@@ -148,6 +149,7 @@ def test_a_query_for_others_is_told_on_as_it_came_and_not_acked(subject):
     check(other.wait_for(USER, SERF_QUERY, where=lambda h: h.data == data), "the query was not told on to the byte")
     quiet, data = ping_query(peer, Filters=nobody, LTime=21, Flags=ACK_WANTED | NO_BROADCAST)
     peer.send(data, subject.port)
+    subject.wait_for_its_queue()
     last, marker = ping_query(peer, LTime=22)
     peer.send(marker, subject.port)
     check(other.wait_for(USER, SERF_QUERY, where=lambda h: h.body["ID"] == last), "the last query was not told on")
@@ -165,6 +167,7 @@ def test_a_query_is_answered_at_the_address_that_it_names_and_once(subject):
     ack = desk.wait_for(USER, SERF_RESPONSE)
     check(ack and (ack.body["ID"], ack.body["LTime"], ack.body["Flags"], ack.body["From"])
           == (number, 30, 1, subject.name.encode()), f"the ack is {ack and ack.body}")
+    subject.wait_for_its_queue()
     last, data = ping_query(peer, Port=desk.port, LTime=31)
     peer.send(data, subject.port)
     wait_until(lambda: last in desk.acked, 5, "the next query's ack")
