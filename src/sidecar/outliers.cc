@@ -1,17 +1,18 @@
 #include "sidecar/outliers.h"
 
 #include <algorithm>
-#include <bit>
+#include <cmath>
 #include <utility>
 
 namespace shoal::sidecar {
 namespace {
 
-// Thresholds of the two tests. The logarithm of the number of servers is added, since each of them is tested.
-constexpr double kEvidenceInWindow = 9.5;
-constexpr double kEvidenceWithHistory = 19;
-constexpr double kEvidenceOfChange = 2;
-constexpr double kEvidenceOfRecovery = 6;
+// Evidence is a log-likelihood ratio: chance alone reaches x about once in e^x tries. To the first two the logarithm of
+// the number of servers is added, since each of them is tested.
+constexpr double kEvidenceInWindow = 9.5;    // It fails more than its peers have in the same time,
+constexpr double kEvidenceWithHistory = 19;  // and more than they have lately, where that is the larger sample.
+constexpr double kEvidenceOfChange = 2;      // The peers fail more than they used to.
+constexpr double kEvidenceOfRecovery = 6;    // Its latest requests fail less than the rest of its window.
 constexpr double kFailuresMin = 5;
 constexpr double kExcessShareMin = 0.1;
 constexpr double kOddsRatioMin = 3;
@@ -25,18 +26,8 @@ constexpr Duration kStallMinWithoutPeers = 5s;
 constexpr int kStallResponseTimes = 10;
 constexpr Duration kAnswerCountsFor = 60s;
 
-/// Without libm. REQUIRES: x is positive and normal.
-double natural_log(double x) {
-  const auto bits = std::bit_cast<std::uint64_t>(x);
-  const auto mantissa = std::bit_cast<double>((bits & ((1ULL << 52) - 1)) | (1023ULL << 52));
-  const double z = (mantissa - 1) / (mantissa + 1);  // Below 1/3; the logarithm is twice its artanh.
-  double sum = 0;
-  for (int k = 25; k > 0; k -= 2) sum = sum * z * z + 1.0 / k;
-  return 2 * z * sum + (static_cast<int>(bits >> 52) - 1023) * 0.6931471805599453;
-}
-
 double log_likelihood(const Outcomes& outcomes) {
-  const auto term = [](double x) { return x > 1e-9 ? x * natural_log(x) : 0; };
+  const auto term = [](double x) { return x > 1e-9 ? x * std::log(x) : 0; };
   return term(outcomes.failures) + term(outcomes.requests - outcomes.failures) - term(outcomes.requests);
 }
 
@@ -105,7 +96,7 @@ bool OutlierDetector::fails(const Outcomes& last, const BackendSample& backend) 
   const bool have_changed =
       peers_.share() > history.share() && log_likelihood_ratio(peers_, history) > kEvidenceOfChange;
   const Outcomes& longer = history.requests > peers_.requests && !have_changed ? history : peers_;
-  const double margin = natural_log(backend.servers);
+  const double margin = std::log(backend.servers);
   return is_much_worse(own_, longer) && log_likelihood_ratio(own_, peers_) >= kEvidenceInWindow + margin &&
          log_likelihood_ratio(own_, longer) >= kEvidenceWithHistory + margin;
 }
