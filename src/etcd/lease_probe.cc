@@ -32,7 +32,7 @@ void LeaseProbe::remove(std::uint32_t id) {
   if (known == polls_.end()) return;
   if (known->second.call != 0) {
     calls_.cancel(known->second.call);
-    --open_;
+    open_.erase(known->second.call);
     next_at_ = earlier(next_at_, known->second.at);  // Another may wait for its turn.
   }
   polls_.erase(known);
@@ -54,7 +54,7 @@ bool LeaseProbe::take_result(Result& out) {
 void LeaseProbe::on_deadline(Instant now) {
   if (now < next_deadline()) return;
   retry_at_ = next_at_ = kNever;
-  while (open_ < kCallsMax) {
+  while (open_.size() < kCallsMax) {
     Poll* first = nullptr;
     for (auto& [id, poll] : polls_) {
       if (poll.call == 0 && (first == nullptr || poll.at < first->at)) first = &poll;
@@ -69,15 +69,13 @@ void LeaseProbe::on_deadline(Instant now) {
       next_at_ = first->at;
       return;
     }
-    ++open_;
+    open_[first->call] = first;
   }
 }
 
 LeaseProbe::Poll* LeaseProbe::find(CallId call) {
-  for (auto& [id, poll] : polls_) {
-    if (poll.call == call) return &poll;
-  }
-  return nullptr;
+  const auto found = open_.find(call);
+  return found != open_.end() ? found->second : nullptr;
 }
 
 LeaseProbe::Finding LeaseProbe::judge(Instant now, Poll& poll, const LeaseTimeToLiveResponse& answer) {
@@ -106,7 +104,7 @@ void LeaseProbe::on_end(Instant now, CallId call, const CallEnd&) {
   Poll* const poll = find(call);
   if (poll == nullptr) return;
   poll->call = 0;
-  --open_;
+  open_.erase(call);
   next_at_ = now;
   const Duration gap = std::clamp((now - poll->subject.since) / 10, kPollGapMin, kPollGapMax);
   poll->at = now + rng_.jittered(std::max(gap, kPollGapPerLease * static_cast<int>(polls_.size())));

@@ -74,8 +74,8 @@ class LeaseProbe final : private CallHandler {
   Rng rng_;
   std::map<std::uint32_t, Poll> polls_;
   std::vector<Result> results_;
-  std::size_t open_ = 0;
-  std::uint32_t failures_ = 0;  // In a row.
+  std::map<CallId, Poll*> open_;  // Those of `polls_` that wait for an answer.
+  std::uint32_t failures_ = 0;    // In a row.
   Instant next_at_ = kNever;
   Instant retry_at_ = kNever;
 };
