@@ -540,7 +540,11 @@ Announcer::InFlight Announcer::in_flight() const {
   for (const Sidecar& sidecar : sidecars_) {
     if (!still_counts(now_, sidecar)) continue;
     out.requests += sidecar.in_flight.value_or(0);
-    if (!sidecar.in_flight) ++out.sidecars_silent;
+    // A task that is renewed in rotation sends no depart, and the `pending` for its announcement takes 4 s.
+    const bool is_silent = statement_ == Statement::kDeparting
+                               ? !sidecar.in_flight
+                               : !is_here(sidecar.status) || sidecar.unanswered > kDatagramTries;
+    if (is_silent) ++out.sidecars_silent;
   }
   return out;
 }

@@ -562,6 +562,22 @@ TEST_CASE("a query that could not be sent is tried on the next route sooner") {
   t.announcer.on_send_failed(t.now, 12345, t.out);  // Nobody's.
 }
 
+TEST_CASE("a sidecar is silent about an unready task only when its `pending` is overdue") {
+  Trace t;
+  serve(t, 2);
+  t.announcer.set_unready(t.now, t.out);
+  t.drain();
+  const auto sent = t.take_sent();
+  REQUIRE(sent.size() == 2);
+  t.answer(sent[0], yes());
+  t.after(4s);
+  CHECK(t.announcer.in_flight().sidecars_silent == 0);
+  t.after(4s);
+  CHECK(t.announcer.in_flight().sidecars_silent == 1);
+  t.answer(t.take_sent().back(), not_yet());
+  CHECK(t.announcer.in_flight().sidecars_silent == 0);
+}
+
 TEST_CASE("a drain ends when every sidecar has said so") {
   Trace t;
   serve(t, 2);
