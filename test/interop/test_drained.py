@@ -28,10 +28,10 @@ def abrupt_task(scene, join, name, *words, more=None):
 class Client(threading.Thread):
     """POSTs on one connection: a request for each number of milliseconds in `times`."""
 
-    def __init__(self, port, times, query="", pool=POOL, pause=0.0):
+    def __init__(self, port, times, query="", pause=0.0):
         super().__init__(daemon=True)
         self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=40)
-        self.times, self.query, self.pool, self.pause = times, query, pool, pause
+        self.times, self.query, self.pause = times, query, pause
         self.failures, self.workers, self.stopped = [], [], False
         sys.audit("shoal.request")  # verdict.py
         self.start()
@@ -40,7 +40,7 @@ class Client(threading.Thread):
         with contextlib.closing(self.connection):
             for ms in self.times:
                 try:
-                    self.connection.request("POST", f"/?ms={ms}{self.query}", b"x", {"Host": self.pool})
+                    self.connection.request("POST", f"/?ms={ms}{self.query}", b"x", {"Host": POOL})
                     answer = self.connection.getresponse()
                     answer.read()
                     self.workers.append(answer.getheader("x-worker"))
@@ -57,15 +57,14 @@ def requests_at(task, ms):
     return [line for line in task.worker.lines("request") if line["ms"] == ms]
 
 
-def long_requests(haproxy, task, ms, count=1, **options):
-    """Sends requests until the task has `count` of them."""
+def long_requests(haproxy, tasks, ms, query=""):
+    """Sends one request after the other until the first of the backend's tasks has one."""
     clients = []
-    while len(requests_at(task, ms)) < count:
-        check(len(clients) < 20, f"{task.name} gets no requests")
-        before = haproxy.sessions(options.get("pool", POOL))
-        clients.append(Client(haproxy.http_port, [ms], **options))
-        wait_until(lambda n=before: haproxy.sessions(options.get("pool", POOL)) > n, 10, "the request in HAProxy")
-        time.sleep(0.1)
+    while not requests_at(tasks[0], ms):
+        check(len(clients) < 20, f"{tasks[0].name} gets no requests")
+        clients.append(Client(haproxy.http_port, [ms], query))
+        wait_until(lambda: sum(len(requests_at(task, ms)) for task in tasks) == len(clients), 10,
+                   "the request at a worker")
     return clients
 
 
@@ -107,10 +106,10 @@ def make_sick(task):
 def stop_after_reload_and_restart(scene, way, *words, more=None, query="", name="proxy"):
     haproxy = ReloadedHAProxy(scene, way).start()
     sidecar = scene.sidecar(haproxy, more=more)
-    _, go = (abrupt_task(scene, sidecar, name, *words) for name in ("stay", "go"))
+    stay, go = (abrupt_task(scene, sidecar, name, *words) for name in ("stay", "go"))
     haproxy.wait_in_rotation("stay", "go")
     go.log.wait_for('"event":"accepted"', 15)
-    clients = long_requests(haproxy, go, 7000, query=query)
+    clients = long_requests(haproxy, [go, stay], 7000, query)
     haproxy.reload()
     sidecar.kill()
     scene.sidecar(haproxy, name=name, more=merged({"gossip": {"bind": sidecar.gossip}}, more))
@@ -196,11 +195,11 @@ def test_a_long_http2_request_behind_short_ones_is_waited_for_with_etcd_alone(sc
         f.seek(0)
         f.write(text)
     scene.sidecar(haproxy.add_global("nbthread 1").start(), more=merged(cluster.settings(), H2))
-    _, go = (abrupt_task(scene, [], name, "h2", more=cluster.settings()) for name in ("stay", "go"))
+    stay, go = (abrupt_task(scene, [], name, "h2", more=cluster.settings()) for name in ("stay", "go"))
     wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 2, 20, "both in rotation")
     clients = [Client(haproxy.http_port, [20] * 1000)]
     go.worker.wait_for("request")
-    clients += long_requests(haproxy, go, 8000)
+    clients += long_requests(haproxy, [go, stay], 8000)
     short = len(requests_at(go, 20))
     wait_until(lambda: len(requests_at(go, 20)) > short + 3, 10, "short requests behind the long one")
     stop_without_loss(go, clients)
@@ -228,7 +227,7 @@ def with_long_request(scene, names, more=None, ms=7000):
     sidecar = scene.sidecar(haproxy)
     tasks = [abrupt_task(scene, sidecar, name, more=more) for name in names]
     haproxy.wait_in_rotation(*names)
-    return tasks[0], long_requests(haproxy, tasks[0], ms), haproxy
+    return tasks[0], long_requests(haproxy, tasks, ms), haproxy
 
 
 def renew_without_loss(task, clients):
@@ -281,7 +280,7 @@ def test_a_renewal_whose_time_runs_out_warns_and_counts_what_it_cuts(scene):
     task, clients, _ = with_long_request(scene, ["alone"], more, ms=30000)
     task.signal(signal.SIGHUP)
     line = json.loads(task.log.wait_for(CUT, 20))
-    check(line["level"] == "warn" and line["in_flight"] == 1, f"{line}")
+    check((line["level"], line["in_flight"], line["sidecars_silent"]) == ("warn", 1, 0), f"{line}")
     clients[0].join(10)
     check(clients[0].failures == [502], f"{clients[0].failures}")
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=10)) as connection:

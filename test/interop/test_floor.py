@@ -77,7 +77,7 @@ def test_a_pool_of_one_serves_while_gossip_alone_is_cut(scene):
 
 
 @test(seconds=180)
-def test_a_dead_host_that_is_silent_leaves_a_second_after_its_member_and_the_floor_holds_the_next(scene):
+def test_a_dead_host_that_is_silent_leaves_about_when_its_member_fails_and_the_floor_holds_the_next(scene):
     with Hosts(4) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         sidecar = sidecar_on(scene, hosts, haproxy)
@@ -87,8 +87,9 @@ def test_a_dead_host_that_is_silent_leaves_a_second_after_its_member_and_the_flo
         hosts.drop(3, "")
         failed = sidecar.log.wait_for(r'"event":"member failed".*"node":"b"', 30)
         out = sidecar.log.wait_for(r'"event":"server out of rotation".*"node":"b"', 5)
+        # Before that, where the lifeline's keep-alive has told.
         took = seconds_of(out) - seconds_of(failed)
-        check(0 <= took < 1.5, f"out of rotation {took:.2f} s after its member failed")
+        check(took < 1.5, f"out of rotation {took:.2f} s after its member failed")
         # Two of three have to stay: the next one is held, and HAProxy's own check keeps requests from it.
         hosts.drop(4, "")
         sidecar.log.wait_for(r'"event":"server held in rotation.*"node":"c"', 40)
