@@ -15,6 +15,7 @@
 -- That holds only right after HAProxy's start. Later an empty backend shows the page at once.
 
 local LONGEST_MS = 5000 -- Then the request goes on, to the 503 it would have got at once.
+local SETTLE_MS = 10 -- The servers get their weights one by one. Otherwise the first could get all that have waited.
 
 local function now_ms()
   local now = core.now()
@@ -35,22 +36,41 @@ local function has_to_wait(txn, pool)
   return (stopping == false or stopping == 0) and not has_server(txn, pool)
 end
 
-local function wait_for_server(txn, pool, begun)
+--- How long to wait before the next look, or nil. Looks often as long as a rebuild takes, then seldom.
+local function next_pause_ms(txn, pool, begun)
   local waited = now_ms() - begun
-  local has_slept = false
-  while waited < LONGEST_MS and has_to_wait(txn, pool) do
-    core.msleep(waited < 500 and 10 or 50) -- Looks often as long as a rebuild takes, then seldom.
-    waited = now_ms() - begun
-    has_slept = true
+  if waited < LONGEST_MS and has_to_wait(txn, pool) then return waited < 500 and 10 or 50 end
+end
+
+local function wait_for_server(txn, pool, begun)
+  local pause = next_pause_ms(txn, pool, begun)
+  if not pause then return end
+  while pause do
+    core.msleep(pause)
+    pause = next_pause_ms(txn, pool, begun)
   end
-  -- The servers get their weights one by one. Otherwise the first could get all the requests that have waited.
-  if has_slept then core.msleep(10) end
+  core.msleep(SETTLE_MS)
+end
+
+--- The same without core.msleep, whose timer a busy HAProxy 2.6 or 2.7 loses in a `tcp-request` rule: the connection
+--- would wait until `inspect-delay` ends. After act.YIELD HAProxy calls the action again.
+--- Only for `mode tcp`: an action that returns nothing gets the result of the one before, so a hold that HAProxy cuts
+--- short would make a later HTTP action yield for ever.
+local function yield_for_server(txn, pool)
+  local begun = txn:get_var("txn.shoal_held_since") or now_ms()
+  local pause = next_pause_ms(txn, pool, begun)
+  if not pause and txn:get_var("txn.shoal_waits") ~= 1 then return act.CONTINUE end
+  txn:set_var("txn.shoal_held_since", begun)
+  txn:set_var("txn.shoal_waits", pause and 1 or 0)
+  act.wake_time(pause or SETTLE_MS)
+  return act.YIELD
 end
 
 local started_ms = 0
 core.register_init(function() started_ms = now_ms() end)
 
 core.register_action("shoal_hold", { "tcp-req", "http-req" }, function(txn)
+  if not txn.http then return yield_for_server(txn, txn.f:be_name()) end
   wait_for_server(txn, txn.f:be_name(), now_ms())
 end)
 

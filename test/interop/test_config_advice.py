@@ -189,7 +189,7 @@ def status_when_a_server_comes(haproxy, port, path, backend):
 
     def request():
         try:
-            status.append(http_get(port, path)[0])
+            status.append(http_get(port, path, timeout=15)[0])  # Longer than any `inspect-delay` here.
         except OSError:
             status.append(None)
     haproxy.start()

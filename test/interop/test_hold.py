@@ -1,6 +1,7 @@
 """packaging/hold.lua and its line in packaging/haproxy.cfg, on HAProxy alone."""
 import collections
 import re
+import select
 import socket
 import time
 
@@ -65,3 +66,45 @@ def test_a_request_for_a_full_server_is_queued_and_not_held(scene):
         wait_until(lambda: column(30) == "1", 5, "the first request at the server")  # lbtot
         send(second, "web")
         wait_until(lambda: column(2) == "1", 4, "the second in the queue, before a hold would end")  # qcur
+
+
+def held_by_a_slow_haproxy(scene, mode, server_port):
+    """HAProxy loses 30 ms right before the hold, as on a busy machine. Returns it and a client that is held."""
+    port, rule = free_port(), {"tcp": "tcp-request content", "http": "http-request"}[mode]
+    with open(scene.path("slow.lua"), "w", encoding="ascii") as f:
+        f.write('core.register_action("slow", { "tcp-req", "http-req" }, function() os.execute("sleep 0.03") end)\n')
+    haproxy = HAProxy(scene, extra_backends=f"""
+listen held
+    mode {mode}
+    bind 127.0.0.1:{port}
+    timeout connect 1s
+    tcp-request inspect-delay 30s
+    {rule} lua.slow
+    {rule} lua.shoal_hold
+    server one 127.0.0.1:{server_port} disabled
+""").add_global("insecure-fork-wanted", f"lua-load {scene.path('slow.lua')}").start()
+    client = socket.create_connection(("127.0.0.1", port), 15)
+    if mode == "http":  # Over TCP it waits for a greeting: whatever it sent would wake the hold.
+        send(client, "held")
+    wait_until(lambda: "lua.shoal_hold" in haproxy.tell("show sess all"), 4, "the client in the hold")
+    return haproxy, client
+
+
+@test(seconds=60)
+def test_a_busy_haproxy_ends_the_hold_when_a_server_comes(scene):
+    for mode in ("tcp", "http"):
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            haproxy, client = held_by_a_slow_haproxy(scene, mode, server.getsockname()[1])
+            haproxy.tell("enable server held/one")
+            with client:
+                check(select.select([server], [], [], 10)[0], f"mode {mode}: the client does not reach the server")
+            haproxy.kill()
+
+
+@test(seconds=60)
+def test_a_tcp_hold_ends_by_itself_when_no_server_comes(scene):
+    began = time.monotonic()
+    _, client = held_by_a_slow_haproxy(scene, "tcp", free_port())
+    with client:
+        check(select.select([client], [], [], 15)[0], "it holds until the end of `inspect-delay`")
+    check(time.monotonic() - began > 4, "it has not waited")
