@@ -17,8 +17,8 @@ import subprocess
 
 import yaml
 from container import Container, machine_root
-from harness import (PYTHON, ROOT, SHOAL, HAProxy, check, http_get, own_network, runtime, servers_in, test,
-                     wait_until)
+from harness import (PYTHON, ROOT, SHOAL, HAProxy, accepts_tcp, check, http_get, own_network, runtime, servers_in,
+                     test, wait_until)
 from load import Load
 from release_program import releases
 from reloads import wait_for_master
@@ -372,18 +372,10 @@ def test_compose_haproxy_in_one_container_with_shoal_reloads_scales_and_stops_so
         half = HalfARequest(admin)
         haproxy.tell(signal.SIGTERM)
         haproxy.log.wait_for('"event":"stop of HAProxy requested"', 5)
-        wait_until(lambda: not accepts(8080), 10, "no new connection")
+        wait_until(lambda: not accepts_tcp("127.0.0.1:8080"), 10, "no new connection")
         check(half.rest() == 200, "the request in flight was cut")
         check(haproxy.outer.wait(20) == 0, "HAProxy's container did not end with 0")
         scene.say(f"{result['ok']} requests through a scaling up, a reload and a scaling down, none failed")
-
-
-def accepts(port):
-    try:
-        socket.create_connection(("127.0.0.1", port), 2).close()
-        return True
-    except ConnectionRefusedError:
-        return False
 
 
 @test(seconds=60)
@@ -417,7 +409,7 @@ def test_compose_haproxy_and_the_sidecar_in_two_containers_share_the_admin_socke
         wait_for_master(haproxy.pid)
         half = HalfARequest(admin)
         haproxy.tell(getattr(signal, compose.services["haproxy"]["stop_signal"]))
-        wait_until(lambda: not accepts(8080), 10, "no new connection")
+        wait_until(lambda: not accepts_tcp("127.0.0.1:8080"), 10, "no new connection")
         sidecar.tell(signal.SIGTERM)
         check(half.rest() == 200, "the request in flight was cut")
         check(haproxy.outer.wait(20) == 0 and sidecar.outer.wait(20) == 0, "not both ended with 0")
