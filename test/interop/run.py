@@ -19,6 +19,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 RETRIES_MAX = 2  # More failures than this are no accident.
 sys.path[:0] = [HERE, os.path.dirname(HERE)]
+sys.dont_write_bytecode = False  # Otherwise each test's process compiles the harness again.
 import harness  # noqa: E402
 import schedule  # noqa: E402
 from count import Tally  # noqa: E402
