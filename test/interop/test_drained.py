@@ -219,6 +219,25 @@ def test_a_stop_behind_a_dead_reader_of_etcd_cuts_no_request(scene):
     stop_without_loss(go, clients)
 
 
+@test(seconds=60)
+def test_a_stopping_task_that_the_floor_holds_serves_until_the_one_before_it_has_drained(scene):
+    cluster = etcd.Cluster(scene)
+    haproxy = scene.haproxy(bare=True)
+    sidecar = scene.sidecar(haproxy, more=cluster.settings())
+    first, second, stay = (abrupt_task(scene, [], name, more=cluster.settings()) for name in ("one", "two", "stay"))
+    wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 3, 20, "all in rotation")
+    clients = long_requests(haproxy, [first, second, stay], 5000)
+    first.signal(signal.SIGTERM)
+    sidecar.log.wait_for("server out of rotation", 10)
+    second.signal(signal.SIGTERM)
+    while second.running():  # Each on a connection of its own.
+        clients.append(Client(haproxy.http_port, [300]))
+        time.sleep(0.1)
+    check(sidecar.log.find("server held in rotation"), "the floor has held nobody")
+    check(not second.log.find("new connections are dropped"), "it has refused what HAProxy had to send")
+    check_all_answered(clients, second)
+
+
 # --- restart and renewal
 
 

@@ -21,7 +21,7 @@ Result<void> EtcdKeys::open() {
   for (const TaskBackend& backend : backends_) {
     etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,
                                       .ttl = config_.etcd.ttl,
-                                      .is_json = config_.etcd.value == config::EtcdValue::kJson,
+                                      .is_json = is_json(),
                                       .backend = FixedString<64>(backend.pool),
                                       .binding = binding_of(config_, backend.service)};
     if (!keys_.empty()) options.key += "." + (backend.pool.empty() ? std::string("default") : backend.pool);

@@ -18,6 +18,7 @@ class EtcdKeys {
   EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng);
 
   [[nodiscard]] bool is_on() const { return link_ != nullptr; }
+  [[nodiscard]] bool is_json() const { return config_.etcd.value == config::EtcdValue::kJson; }
   /// The error names the setting, the file and the fix.
   [[nodiscard]] Result<void> open();
   void start();

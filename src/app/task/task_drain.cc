@@ -44,6 +44,7 @@ std::optional<Drain::Verdict> TaskDrain::poll() {
                                                  .sidecar_lost = history.has_lost(),
                                                  .sidecar_unsure = history.is_unsure(loop_.now()),
                                                  .uses_etcd = etcd_.is_on(),
+                                                 .etcd_says_draining = etcd_.is_json(),
                                                  .etcd_aside = etcd_.is_aside(),
                                                  .etcd_left = etcd_.is_over()});
   update_block();

@@ -225,7 +225,8 @@ TEST_CASE("short requests that keep coming end a withdrawal after five seconds, 
 }
 
 TEST_CASE("a stop drops new connections when requests keep coming after the readers of etcd have had their time") {
-  constexpr Witnesses kEtcdAside{.sidecars_aside = true, .uses_etcd = true, .etcd_aside = true};
+  constexpr Witnesses kEtcdAside{
+      .sidecars_aside = true, .uses_etcd = true, .etcd_says_draining = true, .etcd_aside = true};
   constexpr Drain::Traffic kFresh{
       .requests = 1, .has_long_request = true, .has_connection = true, .has_fresh_request = true};
   for (const Phase phase : {Phase::kDepart, Phase::kWithdraw}) {
@@ -240,6 +241,17 @@ TEST_CASE("a stop drops new connections when requests keep coming after the read
     CHECK(run.drain.blocks_connections() == (phase == Phase::kDepart));
     CHECK(run.pass(100ms, kEtcdAside, kIdle) == Verdict::kDrained);
   }
+}
+
+TEST_CASE("it does so later where its key is only deleted, since the floor may hold it") {
+  constexpr Witnesses kDeleted{.sidecars_aside = true, .uses_etcd = true, .etcd_aside = true};
+  constexpr Drain::Traffic kFresh{.requests = 1, .has_connection = true, .has_fresh_request = true};
+  Run run(Phase::kDepart);
+  run.drain.on_sidecars_drained(true);
+  CHECK_FALSE(run.pass(7s, kDeleted, kFresh));
+  CHECK_FALSE(run.drain.blocks_connections());
+  CHECK_FALSE(run.pass(2s, kDeleted, kFresh));
+  CHECK(run.drain.blocks_connections());
 }
 
 TEST_CASE("the task has left when it is out of both the cluster and etcd, once") {
