@@ -93,7 +93,7 @@ def test_a_stopped_worker_finishes_its_requests_and_takes_the_stop_signal(scene)
     freeze(task.worker.pid)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         answer = pool.submit(http_get, haproxy.http_port, timeout=15)
-        haproxy.wait_requests(1)
+        wait_until(haproxy.sessions, 10, "the request in HAProxy")
         check(task.stop(12) == 0 and answer.result()[0] == 200, "the request or the stop failed")
     # Without a drain, and with the signal for the leader alone.
     task = scene.task(proxy, "fast", more={"worker": {"signal_scope": "leader"}})
