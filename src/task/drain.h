@@ -48,7 +48,7 @@ class Drain final {
     bool sidecar_lost = false;    // One is gone, and its HAProxy may serve on.
     bool sidecar_unsure = false;  // One cannot know what an old HAProxy process still does.
     bool uses_etcd = false;
-    bool etcd_says_draining = false;  // The keys' values can, and no floor holds such a server.
+    bool etcd_says_draining = false;  // JSON values announce a stop, which no floor overrules.
     bool etcd_aside = false;          // The readers of etcd have had time to send requests elsewhere.
     bool etcd_left = false;           // The keys are deleted, or etcd has had its time.
   };

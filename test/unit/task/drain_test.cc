@@ -243,7 +243,7 @@ TEST_CASE("a stop drops new connections when requests keep coming after the read
   }
 }
 
-TEST_CASE("it does so later where its key is only deleted, since the floor may hold it") {
+TEST_CASE("a stop with a plain etcd value drops new connections later, since the floor may hold its server") {
   constexpr Witnesses kDeleted{.sidecars_aside = true, .uses_etcd = true, .etcd_aside = true};
   constexpr Drain::Traffic kFresh{.requests = 1, .has_connection = true, .has_fresh_request = true};
   Run run(Phase::kDepart);
