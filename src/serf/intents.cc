@@ -168,6 +168,13 @@ void Node::on_clocks(const wire::SerfStateClocks& clocks) {
 void Node::on_status(std::string_view node, std::uint64_t ltime, bool left) {
   if (left) {
     if (!clock_.witness_state(ltime + 1)) return void(++counters_.clock_jumps);
+    // The peer's swim records have just been merged. A member that is alive after that has restarted, and the peer
+    // has not heard yet; the time cannot tell, because it grows by one with each exchange. A probe covers the case
+    // that the peer's swim has forgotten it.
+    const swim::Slot slot = swim_.members().find(node);
+    if (node != name() && slot != swim::kNoSlot && swim_.members()[slot].state == swim::State::kAlive) {
+      return swim_.probe_soon(slot);
+    }
     apply_leave_intent({ltime + 1, node, false});
   } else {
     if (!clock_.witness_state(ltime)) return void(++counters_.clock_jumps);

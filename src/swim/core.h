@@ -339,6 +339,7 @@ class Core final : private wire::MessageSink {
   void answer_error(Session& session, std::string_view text);
   void merge(const wire::StreamReader& reader, bool joining);
   void merge_node(const wire::NodeState& node);
+  [[nodiscard]] bool is_about_another_address(const wire::NodeState& node) const;
   void on_bad_stream(Session& session, wire::StreamStatus status);
   void expire_streams();
   void start_tcp_ping(const Endpoint& to, std::string_view node);

@@ -340,12 +340,24 @@ void Core::merge_node(const wire::NodeState& node) {
       return apply_alive(AliveNews{.message = {node.incarnation, node.name, node.addr, node.port, node.meta, node.vsn},
                                    .from_datagram = false,
                                    .local = false});
-    case static_cast<std::uint8_t>(State::kLeft): return apply_dead(wire::Dead{node.incarnation, node.name, node.name});
+    case static_cast<std::uint8_t>(State::kLeft):
+      if (is_about_another_address(node)) return;
+      return apply_dead(wire::Dead{node.incarnation, node.name, node.name});
     case static_cast<std::uint8_t>(State::kDead):  // Hearsay: it gets the chance to refute.
     case static_cast<std::uint8_t>(State::kSuspect):
+      if (is_about_another_address(node)) return;
       return apply_suspect(wire::Suspect{node.incarnation, node.name, options_.name.view()});
     default: return refuse(Refusal::kMalformed);
   }
+}
+
+// A member that restarts elsewhere counts its incarnations from 1 again, so the end of its earlier run would outrank
+// it. Not for our own name: we refute that, because memberlist does not compare addresses.
+bool Core::is_about_another_address(const wire::NodeState& node) const {
+  const Slot slot = members_.find(node.name);
+  const auto addr = IpAddress::from_raw(node.addr);
+  if (slot == kNoSlot || slot == self_ || !addr) return false;
+  return !same_place(members_[slot].endpoint(), {*addr, node.port != 0 ? node.port : options_.advertise.port});
 }
 
 bool Core::is_exchanging_with(const Endpoint& place) const {

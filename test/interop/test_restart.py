@@ -3,8 +3,10 @@ import signal
 import threading
 import time
 
-from harness import (POOL, Failure, HAProxy, Log, RotationWatch, Say, accepts_tcp, check, hold_true, http_get, test,
-                     wait_until)
+from gossip_peer import Peer
+from gossip_wire import LEFT_STATE
+from harness import (POOL, Failure, HAProxy, Log, RotationWatch, Say, accepts_tcp, check, free_port, hold_true,
+                     http_get, test, wait_until)
 from load import Load
 from test_rotation import row_of
 
@@ -38,6 +40,26 @@ def test_the_pool_is_back_right_after_haproxy_was_killed(scene):
               f"{haproxy.version()} listened again")
     check(max(took) < 3000, f"the pool was back only after {max(took):.0f} ms")
     check(proxy.running(), "the sidecar has died")
+
+
+@test(seconds=60)
+def test_a_restarted_task_stays_in_rotation_when_a_member_still_has_it_as_left(scene):
+    haproxy = scene.haproxy()
+    proxy = scene.sidecar(haproxy)
+    first = scene.task(proxy, "task")
+    haproxy.wait_in_rotation("task")
+    first.stop()
+    mark = proxy.log.mark()
+    scene.task(proxy, "task")
+    proxy.log.wait_for('"event":"server in rotation"', 20, mark)
+    lagging = Peer("lagging", free_port())
+    try:
+        lagging.exchange(proxy.port, [lagging.entry(LEFT_STATE, Name="task", Port=first.port, Incarnation=9)],
+                         {"LTime": 100, "LeftMembers": ["task"], "StatusLTimes": {"task": 99}}, join=False)
+    finally:
+        lagging.close()
+    hold_true(lambda: haproxy.in_rotation("task"), 1, "the new task in rotation")
+    check(proxy.log.count('"event":"server out of rotation"') == 1, "the new task's server was out for a moment")
 
 
 @test(seconds=60)

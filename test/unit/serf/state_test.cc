@@ -77,6 +77,30 @@ TEST_CASE("a peer's members are joined at their times and its departed leave one
   CHECK(me.status_ltime("d") == 9);
 }
 
+TEST_CASE("a member that has come back stays alive when a peer still lists it as left, at whatever time") {
+  LoneNode me;
+  me.know("b", 2);
+  me.hear(user_of(wire::LeaveIntent{7, "b", false}));
+  me.hear(dead(1, "b", "b"));
+  me.know("b", 2, 2);
+  me.hear(user_of(wire::JoinIntent{9, "b"}));
+  me.forget();
+  // The peer has heard the join intent, and not yet the alive message.
+  me.exchange(test::push_pull({{"b", peer(2), 3, 1}}, false, encode_state({{{"b", 9}}, {"b"}, 0})));
+  CHECK(me.status("b") == "alive");
+  CHECK(me.events == Lines{});
+}
+
+TEST_CASE("a member whose leave we have missed leaves by a peer's state") {
+  // memberlist 0.1 has no state for those who left, and calls them dead.
+  for (const auto& [state, status] : {std::pair<std::uint8_t, std::string>{3, "left"}, {2, "leaving"}}) {
+    LoneNode me;
+    me.know("b", 2);
+    me.exchange(test::push_pull({{"b", peer(2), state, 1}}, false, encode_state({{{"b", 7}}, {"b"}, 0})));
+    CHECK(me.status("b") == status);
+  }
+}
+
 TEST_CASE("what a push/pull's state says is not told on") {
   LoneNode me;
   me.know("b", 2);

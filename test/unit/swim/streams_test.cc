@@ -77,6 +77,17 @@ TEST_CASE("hearsay of a death is a suspicion of our own, of a departure a depart
   }
 }
 
+TEST_CASE("an entry about the end of a name at another address does not touch its present bearer") {
+  for (const std::uint8_t state : std::initializer_list<std::uint8_t>{1, 2, 3}) {
+    CAPTURE(int{state});
+    LoneCore me;
+    me.know("b", 7, 1);  // Restarted there, and counts from 1 again.
+    me.exchange(test::push_pull({{"b", peer(2), state, 5}}, false));
+    CHECK(me.state("b") == "alive");
+    CHECK(me.ask() == Lines{});
+  }
+}
+
 TEST_CASE("an entry that calls us dead, left or suspect is refuted above its incarnation: we have come back") {
   for (const std::uint8_t state : std::initializer_list<std::uint8_t>{1, 2, 3}) {
     CAPTURE(int{state});
