@@ -402,7 +402,16 @@ class Server:
 
 
 def runtime(path, command, timeout=3):
-    """One command on its own connection to a runtime socket; the whole answer."""
+    """One command on its own connection to a runtime socket; the whole answer. An old process of HAProxy 3 drops a
+    connection that it has accepted just before a reload: a question is then put to the new one."""
+    if command.startswith("show "):
+        with contextlib.suppress(ConnectionResetError, BrokenPipeError):
+            if answer := _runtime_once(path, command, timeout):
+                return answer
+    return _runtime_once(path, command, timeout)
+
+
+def _runtime_once(path, command, timeout):
     with socket.socket(socket.AF_UNIX) as s:
         s.settimeout(timeout)
         s.connect(path)
@@ -529,8 +538,8 @@ class HAProxy:
         return next((s for s in self.servers(pool) or [] if s.belongs_to(node)), None)
 
     def in_rotation(self, node, pool=POOL):
-        server = self.server_of(node, pool)
-        return bool(server and server.in_rotation)
+        """A restarted task has two servers until the old one is deleted."""
+        return any(s.belongs_to(node) and s.in_rotation for s in self.servers(pool) or [])
 
     def sessions(self, pool=POOL):
         """So many have reached the pool since this process began."""
