@@ -208,19 +208,20 @@ void RetiredProcess::take_reply(Instant now, std::string_view reply, ByteWriter&
   }
   if (stage_ == Stage::kListing) return take_sessions(now, reply, out);
   if (std::exchange(waits_for_threads_, false)) return;
-  if (answered_ < asked_) return take_count(reply, effects);
+  if (answered_ < asked_) return take_count(now, reply, effects);
   take_info(now, reply, effects);
 }
 
-void RetiredProcess::take_count(std::string_view reply, RetiredEffects& effects) {
+void RetiredProcess::take_count(Instant now, std::string_view reply, RetiredEffects& effects) {
   Watched& watched = watched_[(first_asked_ + answered_++) % round_size_];
   const auto counters = parse_counters(reply, watched.backend.view(), watched.server.view());
   // Without a row this process never had the server; anything else that is no table counts as not known.
   if (!counters && judge(CommandKind::kShowStat, reply) != Outcome::kDone) return;
   const std::uint64_t in_flight = counters ? counters->queued + counters->sessions : 0;
-  const bool is_news = in_flight != watched.in_flight || in_flight == 0;
+  watched.is_idle = in_flight == 0;
+  watched.is_done = watched.is_idle && (!counters || now >= since_ + options_.clients_move);
+  const bool is_news = watched.is_idle ? watched.is_done : in_flight != watched.in_flight;
   watched.in_flight = in_flight;
-  watched.is_done = in_flight == 0;
   if (is_news) effects.counts.push_back({watched.tag, in_flight});
 }
 
@@ -232,13 +233,18 @@ void RetiredProcess::take_info(Instant now, std::string_view reply, RetiredEffec
   }
   process_.connections = info->connections;
   bool has_requests = false;
-  for (std::size_t i = 0; i < watched_.size(); ++i) has_requests = has_requests || !watched_[i].is_done;
+  bool waits_for_clients = false;
+  for (const Watched& watched : watched_) {
+    has_requests = has_requests || !watched.is_idle;
+    waits_for_clients = waits_for_clients || (watched.is_idle && !watched.is_done);
+  }
   if (info->stopping && info->connections == std::uint64_t{0} && !has_requests) {
     return end(true, "its last request has ended", effects);
   }
   first_asked_ += asked_;
-  poll_ = has_requests ? std::min(poll_ * 2, options_.poll_max) : options_.poll_max;
-  become_idle(now + poll_);
+  poll_ = has_requests || waits_for_clients ? std::min(poll_ * 2, options_.poll_max) : options_.poll_max;
+  const Instant moved_at = since_ + options_.clients_move;
+  become_idle(waits_for_clients && now < moved_at ? earlier(now + poll_, moved_at) : now + poll_);
 }
 
 void RetiredProcess::become_idle(Instant until) {

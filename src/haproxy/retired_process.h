@@ -8,6 +8,9 @@
 // A stopping process takes no change of its servers ("Proxy is disabled.", all versions), so it is only asked; it ends
 // its own keep-alive connections after their present request. Our open connection would keep it alive for ever (tried),
 // so it is closed as soon as no client's connection is left there, and after a bound of time whatever is left.
+//
+// Each connection that a client has kept there may bring one more request, for any server. Busy clients send it at
+// once, so a count of 0 is not told in the first moments.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +27,9 @@ struct RetiredOptions {
   Duration poll_min = 10ms;         // While requests of watched servers are in flight; doubles up to poll_max.
   Duration poll_max = 250ms;        // Also when nothing is watched.
   Duration lifetime_max = 1h;
-  Duration master_returns = 1s;  // A reload closes the master's socket for a moment. Away for longer: it has ended.
-  Duration connect_gap = 20ms;   // While it is away.
+  Duration clients_move = 500ms;  // Busy clients have moved to the new process by then.
+  Duration master_returns = 1s;   // A reload closes the master's socket for a moment. Away for longer: it has ended.
+  Duration connect_gap = 20ms;    // While it is away.
 };
 
 /// What one input of a retired process caused. At most kQuestionsMax counts.
@@ -96,7 +100,8 @@ class RetiredProcess {
     std::uint32_t tag = 0;
     std::uint32_t backend_id = 0;
     std::uint64_t in_flight = 0;
-    bool is_done = false;
+    bool is_idle = false;  // Its last count was 0.
+    bool is_done = false;  // That has been told.
     bool shuts_down = false;
   };
 
@@ -104,7 +109,7 @@ class RetiredProcess {
   void put_prefix(ByteWriter& out) const;
   void take_reply(Instant now, std::string_view reply, ByteWriter& out, RetiredEffects& effects);
   void take_sessions(Instant now, std::string_view reply, ByteWriter& out);
-  void take_count(std::string_view reply, RetiredEffects& effects);
+  void take_count(Instant now, std::string_view reply, RetiredEffects& effects);
   void take_info(Instant now, std::string_view reply, RetiredEffects& effects);
   void become_idle(Instant until);
   void end(bool is_finished, std::string_view why, RetiredEffects& effects);

@@ -1,4 +1,5 @@
 """HAProxy's old process after a reload: its requests count, and shoal does not keep it alive."""
+import http.client
 import signal
 import threading
 import time
@@ -66,6 +67,27 @@ def depart_after_a_reload(scene, haproxy, proxy, reloads=1):
 def test_a_request_in_the_old_worker_is_waited_for_after_a_master_worker_reload(scene):
     haproxy = ReloadedHAProxy(scene, BY_MASTER[0]).start()
     depart_after_a_reload(scene, haproxy, scene.sidecar(haproxy))
+
+
+@test(seconds=60)
+def test_a_worker_runs_on_while_busy_clients_move_from_the_old_process(scene):
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[0]).start()
+    proxy = scene.sidecar(haproxy)
+    scene.task(proxy, "stay")
+    go = scene.task(proxy, "go")
+    haproxy.wait_in_rotation("stay", "go")
+    go.log.wait_for('"event":"accepted"', 20)
+    kept = http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=20)
+    kept.request("GET", "/")
+    kept.getresponse().read()
+    reloaded = time.time()
+    haproxy.reload()
+    check(go.stop() == 0, "the task did not end well")
+    waited = go.worker.first("sigterm")["t"] - reloaded
+    check(waited > 0.45, f"the worker was stopped {waited:.3f} s after the reload")
+    check(not proxy.log.find(OLD_DONE), "the stop has waited for the idle connection to end")
+    kept.request("POST", "/", b"x")
+    check(kept.getresponse().getheader("x-worker") == "stay", "a later request was not served by the other task")
 
 
 @test(seconds=60)

@@ -109,6 +109,7 @@ TEST_CASE("A process without connections that is not stopping yet is not done: i
 TEST_CASE("A watched server's requests are counted until none is left, which is said once") {
   Bench b;
   b.process.take_over(b.now, b.info, 0);
+  b.now += 1s;
   CHECK(b.watch("s1", 7, 70));
   CHECK(b.pass(0ms) == "show fd 0\nshow stat web 4 7\nshow info\n");
   b.say(std::string(kHead) + row_of("s1", 1, 2) + "\n> " + info_of(4) + "\n> ");
@@ -122,6 +123,36 @@ TEST_CASE("A watched server's requests are counted until none is left, which is 
   b.say(info_of(1) + "\n> ");
   CHECK(!b.effects.ended);
   CHECK(b.pass(250ms) == "show info\n");
+}
+
+TEST_CASE("A count of 0 is not told in the first half second, in which kept connections bring their last requests") {
+  Bench b;
+  const auto answer = [&b](int sessions, int connections) {
+    b.say(std::string(kHead) + row_of("s1", 0, sessions) + "\n> " + info_of(connections) + "\n> ");
+    return b.counts();
+  };
+  const Instant retired = b.now;
+  b.process.take_over(b.now, b.info, 0);
+  CHECK(b.watch("s1", 7, 70));
+  b.pass(0ms);
+  CHECK(answer(0, 4).empty());
+  b.pass(20ms);
+  CHECK(answer(1, 4) == Counts{{70, 1}});
+  b.pass(470ms);
+  CHECK(answer(0, 3).empty());
+  CHECK(b.process.next_deadline() == retired + 500ms);
+  b.pass(10ms);
+  SUBCASE("idle clients are not waited for any longer") {
+    CHECK(answer(0, 3) == Counts{{70, 0}});
+    CHECK(!b.effects.ended);
+  }
+  SUBCASE("a process without clients is not waited for at all") {
+    b.process.take_over(b.now, b.info, 0);
+    CHECK(b.watch("s1", 7, 70));
+    b.pass(0ms);
+    answer(0, 0);
+    CHECK(b.effects.is_finished);
+  }
 }
 
 TEST_CASE("The sessions of a watched server are shut down one by one, in releases that retry them") {
@@ -239,6 +270,7 @@ TEST_CASE("Many servers are asked about in turns, also those that are added duri
 TEST_CASE("No more servers are watched than there is room for, and one that is done makes room") {
   Bench b;
   b.process.take_over(b.now, b.info, 0);
+  b.now += 1s;
   for (std::uint32_t i = 0; i < RetiredProcess::kWatchedMax; ++i) REQUIRE(b.watch("s1", 7, i));
   CHECK(!b.watch("s1", 7, 999));
   b.pass(0ms);
