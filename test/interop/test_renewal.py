@@ -1,5 +1,6 @@
 """SIGHUP: a new generation of the worker takes over on the same listener."""
 import os
+import re
 import shutil
 import signal
 import time
@@ -77,7 +78,10 @@ def test_a_task_that_is_alone_in_its_pool_is_renewed_in_rotation(scene):
     result = load.result(stop_now=True)
     scene.say(f"4 renewals under {result['ok']} requests on fresh connections, {result['failed']} failed")
     # What HAProxy sends on a connection that the old generation is about to close is lost: see docs/workers.md.
-    check(result["failed"] <= 4 and result["ok"] > 500, f"{result['failed']} of {result['ok']}: {result['errors']}")
+    # That is one request of each client in a renewal at most, and none that HAProxy may repeat.
+    check(result["failed"] <= 4 * 6 and result["ok"] > 500, f"{result['failed']} of {result['ok']}: {result['errors']}")
+    others = [error for error in result["errors"] if not re.search("POST close: (connection closed|status 502)", error)]
+    check(not others, f"failed in another way: {others}")
     check(task.stop() == 0, "not 0")
 
 
