@@ -42,8 +42,6 @@ RELEASED_FAULTS = {
     ("no_ssl", OPTIONS): "not on the list",
     ("hash_uri", OPTIONS): "restart a: keys moved",
 }
-# That fault lasts for a moment, which a busy machine's client may miss once.
-RELEASED_SCRIPTS = {"httpchk_unverified": ", stop d, ".join(["start-sick d"] * 3)}
 SAMPLE = [*RELEASED_FAULTS, ("ssl", INHERIT), ("state_file_for_slots", SLOTS), ("tcp", OPTIONS),
           ("maxconn", FILE), ("no_retries", OPTIONS),
           *(("shipped", way) for way in (OPTIONS, SLOTS, FILE, RELOAD))]
@@ -72,7 +70,7 @@ def expect_fault(faults, pattern):
 def released_case(example, way, pattern):
     def run(scene):
         pair = Pair(scene, example, way, os.path.join(os.environ["SHOAL_TEST_RELEASED"], "a81b911", "shoal"))
-        expect_fault(twin.run(pair, RELEASED_SCRIPTS.get(example.name, example.script), 5), pattern)
+        expect_fault(twin.run(pair, example.script, 5), pattern)
     return run
 
 

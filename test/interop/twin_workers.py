@@ -14,6 +14,7 @@ import ssl
 import struct
 import subprocess
 import threading
+import time
 
 from harness import free_port
 
@@ -187,7 +188,10 @@ class Worker:
         seen = {**seen, **{name.decode(): True for name in HEADERS_OF_INTEREST if name + b":" in head.lower()}}
         if action == "health":
             farm.checks[key, self.name] = seen
-            return farm.example.sick_status if self.is_sick else 200, b""
+            if not self.is_sick:
+                return 200, b""
+            time.sleep(0.4)  # A server that is in rotation before its first check gets requests meanwhile.
+            return farm.example.sick_status, b""
         farm.runs[request].append(self.name)
         if action == "drop":
             raise ConnectionError("as asked")
