@@ -251,8 +251,9 @@ def test_a_reload_that_fails_leaves_the_old_process_serving_and_is_tried_again(s
         port = taken.getsockname()[1]
         written.write_template(written.original + f"\nfrontend more\n    bind 127.0.0.1:{port}\n")
         proxy.log.wait_for('"event":"HAProxy is not reloaded', 50)
-        for _ in range(20):
-            check(http_get(haproxy.http_port)[0] == 200, "the old process does not serve")
+        # HAProxy pauses the old process's listeners while the new one tries to bind, and resumes them afterwards.
+        wait_until(lambda: accepts_tcp(f"127.0.0.1:{haproxy.http_port}"), 20, "the old process to listen again")
+        check(http_get(haproxy.http_port)[0] == 200, "the old process does not serve")
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}"), 60, "the port that has become free, by another try")
     check(haproxy.in_rotation("one"), "the server was lost")
 

@@ -230,8 +230,9 @@ def test_a_stopping_task_that_the_floor_holds_serves_until_the_one_before_it_has
     first.signal(signal.SIGTERM)
     sidecar.log.wait_for("server out of rotation", 10)
     second.signal(signal.SIGTERM)
-    while second.running():  # Each on a connection of its own.
-        clients.append(Client(haproxy.http_port, [300]))
+    # Each on a connection of its own, and so long that they overlap: nothing else tells the task that it is held.
+    while second.running():
+        clients.append(Client(haproxy.http_port, [1500]))
         time.sleep(0.1)
     check(sidecar.log.find("server held in rotation"), "the floor has held nobody")
     check(not second.log.find("new connections are dropped"), "it has refused what HAProxy had to send")
