@@ -589,6 +589,9 @@ class Relay:
         self._listener.listen(32)
         threading.Thread(target=self._accept, daemon=True).start()
 
+    def next_target(self):
+        return self._target
+
     def commands(self):
         with self._lock:
             return [line for _, line in self.lines]
@@ -631,7 +634,7 @@ class Relay:
             near, _ = self._listener.accept()
             far = socket.socket(socket.AF_UNIX)
             try:
-                far.connect(self._target)
+                far.connect(self.next_target())
             except OSError:
                 near.close()
                 far.close()

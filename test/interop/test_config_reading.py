@@ -9,8 +9,8 @@ import signal
 import subprocess
 import time
 
-from harness import (POOL, SHOAL, HAProxy, Skip, check, children_of, free_port, hold_true, need_namespaces, runtime,
-                     test, toml_text, wait_until)
+from harness import (POOL, SHOAL, HAProxy, Relay, Skip, check, children_of, free_port, hold_true, need_namespaces,
+                     runtime, test, toml_text, wait_until)
 from test_config_file import MARKER, REFUSED
 from test_doctor import CLEAN, doctor, of, wait_for
 
@@ -156,6 +156,15 @@ def test_each_reload_is_read_through_the_masters_socket_and_an_edit_is_not_taken
     haproxy.program.signal(signal.SIGUSR2)
     wait_until(lambda: not of(sidecar) and not status_of(sidecar)["findings"], 15, "no finding", every=0.2)
     check(sidecar.log.count(ERROR_LINE) == 1, "the error is not logged once")
+
+
+@test()
+def test_the_files_are_read_again_if_the_previous_process_has_answered_for_them(scene):
+    """During a reload the sidecar's second connection can reach the old process and its first the new one."""
+    old, new = Setup(scene, "old", fault="").run(), Setup(scene, "new").run()
+    relay, targets = Relay(scene, new), iter([new.socket, old.socket])
+    relay.next_target = lambda: next(targets, new.socket)
+    check_fault_is_reported(new, started(scene.sidecar(socket_path=relay.path)))
 
 
 @test()

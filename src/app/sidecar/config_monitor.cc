@@ -16,6 +16,10 @@ constexpr std::size_t kBytesPerSecond = 200'000;
 constexpr Duration kFirstRetry = 2s;
 constexpr Duration kMaxRetry = 5min;
 
+bool is_same_process(const haproxy::Info& a, const haproxy::Info& b) {
+  return a.pid == b.pid && a.start_time_sec == b.start_time_sec;
+}
+
 }  // namespace
 
 struct ConfigMonitor::Instance {
@@ -31,6 +35,7 @@ struct ConfigMonitor::Instance {
   bool is_holding = false;
   std::uint32_t failures = 0;
 
+  haproxy::Info driven;   // The process that the core was last seen to drive.
   haproxy::Info process;  // Whose configuration this is.
   LocatedConfig config;
   std::optional<admin::SidecarSetup> checked_with;  // Nothing: `findings` are out of date.
@@ -70,8 +75,7 @@ void ConfigMonitor::release(std::size_t proxy, bool is_wanted) {
 void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHaproxy>& running) {
   Instance& instance = *instances_[proxy];
   const haproxy::Info* const process = running ? &running->report.info : nullptr;
-  const bool is_same = process != nullptr && process->pid == instance.process.pid &&
-                       process->start_time_sec == instance.process.start_time_sec;
+  const bool is_same = process != nullptr && is_same_process(*process, instance.process);
   // What was read when the process was new is truer than what the files say now.
   if (process != nullptr && !(is_same && instance.config.is_found() && instance.config.problem.empty())) {
     instance.process = *process;
@@ -86,7 +90,7 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
   }
   // A file that the settings name may come later.
   const bool is_missing = !instance.config.problem.empty() && !settings_.config_paths.empty();
-  if (process == nullptr || is_missing) {
+  if (process == nullptr || is_missing || is_of_another_process(proxy)) {
     instance.retry_timer.at(loop_.now() + rng_.jittered(wait_after(instance.failures++, kFirstRetry, kMaxRetry)));
   } else {
     instance.failures = 0;
@@ -95,7 +99,19 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
   release(proxy);
 }
 
+// During a reload the query's connection can reach the old process and the core's the new one.
+bool ConfigMonitor::is_of_another_process(std::size_t proxy) const {
+  return core_ != nullptr && core_->proxy_up(proxy) &&
+         !is_same_process(core_->session(proxy).info(), instances_[proxy]->process);
+}
+
 void ConfigMonitor::poll() {
+  for (std::size_t i = 0; i < instances_.size(); ++i) {
+    Instance& instance = *instances_[i];
+    if (!core_->proxy_up(i) || is_same_process(core_->session(i).info(), instance.driven)) continue;
+    instance.driven = core_->session(i).info();
+    if (is_of_another_process(i)) instance.query.start();
+  }
   if (std::exchange(seen_changes_, core_->file_changes()) != seen_changes_)
     check_soon(kCheckInterval + check_interval_);
 }

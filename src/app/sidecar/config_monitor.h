@@ -55,6 +55,7 @@ class ConfigMonitor {
  private:
   struct Instance;
   void on_report(std::size_t proxy, const std::optional<RunningHaproxy>& running);
+  [[nodiscard]] bool is_of_another_process(std::size_t proxy) const;
   void check_soon(Duration delay);
   void check();
   void log_news(const Instance& instance, const std::vector<admin::Finding>& findings);
