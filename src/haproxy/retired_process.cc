@@ -228,9 +228,7 @@ void RetiredProcess::take_count(Instant now, std::string_view reply, RetiredEffe
 void RetiredProcess::take_info(Instant now, std::string_view reply, RetiredEffects& effects) {
   const auto info = parse_info(reply);
   if (!info) return end(false, "its `show info` cannot be read", effects);
-  if (info->pid != process_.pid || info->start_time_sec != process_.start_time_sec) {
-    return end(true, "another process answers", effects);
-  }
+  if (!is_same_process(*info, process_)) return end(true, "another process answers", effects);
   process_.connections = info->connections;
   bool has_requests = false;
   bool waits_for_clients = false;

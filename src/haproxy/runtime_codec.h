@@ -179,6 +179,9 @@ struct Info {
   FixedString<63> version;
 };
 [[nodiscard]] std::optional<Info> parse_info(std::string_view reply);
+[[nodiscard]] inline bool is_same_process(const Info& a, const Info& b) {
+  return a.pid == b.pid && a.start_time_sec == b.start_time_sec;
+}
 
 /// What the status of a server's last health check says of that check.
 enum class CheckKind : std::uint8_t {

@@ -217,9 +217,7 @@ void RuntimeSession::take_batch_reply(Instant now, std::string_view reply, Sessi
   out.events.push_back(SessionEvent{SessionEvent::Kind::kBatchDone});
 }
 
-bool RuntimeSession::is_same_process(const Info& info) const {
-  return info.pid == info_.pid && info.start_time_sec == info_.start_time_sec;
-}
+bool RuntimeSession::is_same_process(const Info& info) const { return haproxy::is_same_process(info, info_); }
 
 void RuntimeSession::take_info(Instant now, std::string_view reply, SessionOutbox& out) {
   const auto info = parse_info(reply);

@@ -16,10 +16,6 @@ constexpr std::size_t kBytesPerSecond = 200'000;
 constexpr Duration kFirstRetry = 2s;
 constexpr Duration kMaxRetry = 5min;
 
-bool is_same_process(const haproxy::Info& a, const haproxy::Info& b) {
-  return a.pid == b.pid && a.start_time_sec == b.start_time_sec;
-}
-
 }  // namespace
 
 struct ConfigMonitor::Instance {
