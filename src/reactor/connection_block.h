@@ -25,6 +25,8 @@ class ConnectionBlock {
   void suspend(bool is_suspended);
   /// Ends the block, and closes our copies of the listeners.
   void clear();
+  /// Closes our copies of the listeners, which stay blocked for as long as anybody has them open.
+  void make_final() { listeners_.clear(); }
 
  private:
   [[nodiscard]] bool keep(OwnedFd listener);

@@ -1,16 +1,18 @@
 #!/usr/bin/python3
 """A worker that dies at once on SIGTERM, so that whatever is in flight then fails.
 
-    abrupt_worker.py NAME LOG [h2]
+    abrupt_worker.py NAME LOG [h2] [late]
 
 Serves HTTP/1.1, or HTTP/2 without TLS, on each descriptor that it is given, else on SHOAL_PORT. `?ms=N` is answered
 after N milliseconds; with `&early` the head of the answer comes at once (HTTP/1.1). `/status` fails while the file
-LOG.PID.sick exists. LOG gets a line for the start and for each request.
+LOG.PID.sick exists. LOG gets a line for the start and for each request. With `late` it takes no notice of
+SIGTERM for two seconds, as a worker that is busy with something else.
 """
 import contextlib
 import json
 import os
 import re
+import signal
 import socket
 import struct
 import sys
@@ -83,9 +85,12 @@ def accept(listener):
 def main():
     listeners = [socket.socket(fileno=3 + i) for i in range(int(os.environ.get("LISTEN_FDS", 0)))]
     listeners = listeners or [socket.create_server(("127.0.0.1", int(os.environ["SHOAL_PORT"])))]
+    if "late" in sys.argv[3:]:
+        signal.signal(signal.SIGTERM, lambda *_: threading.Timer(2, os._exit, [0]).start())
     write("start", ports=[listener.getsockname()[1] for listener in listeners])
     for listener in listeners:
-        threading.Thread(target=accept, args=(listener,)).start()
+        threading.Thread(target=accept, args=(listener,), daemon=True).start()
+    threading.Event().wait()
 
 
 if __name__ == "__main__":

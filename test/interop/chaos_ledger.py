@@ -211,12 +211,18 @@ class Judge:
 
     def was_cut_by_a_stop(self, request):
         """Exempt: a request that HAProxy had given up before, because the host did not answer. With etcd also a
-        renewal whose time has run out behind an absent sidecar: to the task that looks like the floor holding it."""
+        renewal whose time has run out behind an absent sidecar: to the task that looks like the floor holding it.
+        And a task that has only inherited its address, behind a sidecar that has been away for all of its life."""
         exempt = [fault.task for fault in self._faults(request, UNREACHABLE, request.sent, request.ended)]
         exempt += [fault.task for fault in self._faults(request, ("renew",), request.sent, request.ended)
                    if self._ledger.uses_etcd and request.ended - fault.start >= DRAIN and
                    self._faults(request, BLIND, fault.start, request.sent)]
-        return any(task not in exempt for task in request.cut_by)
+        return any(task not in exempt and not self._never_met_sidecar(request, task) for task in request.cut_by)
+
+    def _never_met_sidecar(self, request, task):
+        start = self._ledger.lives[task].start
+        return any(fault.start < start - NOTICE and request.sent < fault.end + NOTICE
+                   for fault in self._faults(request, BLIND, start, start))
 
     def went_to_a_failing_server(self, request):
         """Exempt: the trial after the first pause, and a backend in which the floor may need the server."""

@@ -90,6 +90,8 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([], verdict(("sidecar away", None, "p", 89, 93), etcd_gap=4, received_by=["api"])),
         ([CUT], verdict(cut_by=["web"], **lost)),
         ([CUT], verdict(("sidecar away", None, "p", 89, 105), cut_by=["web"])),
+        ([], verdict(("sidecar away", None, "p", 80, 105), received_by=["api"], cut_by=["api"])),
+        ([CUT], verdict(("sidecar away", None, "p", 89, 105), received_by=["api"], cut_by=["api"])),
         ([], verdict(("silent", "web", None, 100.05, 105), cut_by=["web"], **lost)),
         ([NOT_EJECTED], verdict(("500", "web", None, 92, 105), status=500)),
         ([], verdict(("500", "web", None, 99, 105), status=500)),

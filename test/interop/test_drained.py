@@ -135,12 +135,12 @@ def test_an_http2_request_in_an_old_process_is_waited_for_after_a_restart_of_the
 # --- a HAProxy whose sidecar is gone
 
 
-def stop_with_a_lost_sidecar(scene, lose, more=None, stop=stop_without_loss):
+def stop_with_a_lost_sidecar(scene, lose, *words, more=None, stop=stop_without_loss):
     """Requests keep coming through the HAProxy that nobody steers, on connections that it keeps."""
     haproxies = [scene.haproxy(name=name) for name in ("one", "two")]
     live = scene.sidecar(haproxies[0], name="live")
     lost = scene.sidecar(haproxies[1], name="lost", more={"gossip": {"join": [live.gossip]}})
-    _, go = (abrupt_task(scene, [live.gossip, lost.gossip], name, more=more) for name in ("stay", "go"))
+    _, go = (abrupt_task(scene, [live.gossip, lost.gossip], name, *words, more=more) for name in ("stay", "go"))
     for haproxy in haproxies:
         haproxy.wait_in_rotation("stay", "go")
     lose(lost, go)
@@ -168,8 +168,13 @@ def test_a_haproxy_whose_sidecar_is_dead_loses_no_request_in_a_stop(scene):
 
 
 @test(seconds=90)
+def test_a_haproxy_whose_sidecar_is_dead_does_not_take_back_a_worker_that_is_slow_to_exit(scene):
+    stop_with_a_lost_sidecar(scene, kill, "late")
+
+
+@test(seconds=90)
 def test_a_haproxy_whose_sidecar_has_left_loses_no_request_of_a_worker_that_binds_its_port(scene):
-    stop_with_a_lost_sidecar(scene, let_leave, more={"worker": {"socket": "reserve"}})
+    stop_with_a_lost_sidecar(scene, let_leave, "late", more={"worker": {"socket": "reserve"}})
 
 
 @test(seconds=90)

@@ -22,6 +22,8 @@ TaskDrain::TaskDrain(reactor::Loop& loop, Log& log, Announcements& announcements
 
 void TaskDrain::follow(const task::Supervisor& supervisor) {
   drain_.set_phase(loop_.now(), supervisor.drain_phase());
+  // A worker that has been told to stop may go on accepting for a while. A check must not bring its server back.
+  if (supervisor.is_stopping() && supervisor.drain_phase() == Drain::Phase::kNone) block_.make_final();
   update_block();
   const bool is_draining = drain_.next_port_check() != kNever;
   if (!std::exchange(is_draining_, is_draining) && is_draining) {
