@@ -161,9 +161,10 @@ class Cluster:
         self.free_addresses.append(task.host.address)
 
     def serves(self, task):
-        """In every proxy that has a sidecar."""
-        return all(any(f"{task.name}-" in name for name in proxy.in_rotation(task.backend))
-                   for proxy in self.proxies if proxy.sidecar.running())
+        """In every proxy that has a sidecar, and there is one."""
+        steered = [proxy for proxy in self.proxies if proxy.sidecar.running()]
+        return bool(steered) and all(any(f"{task.name}-" in name for name in proxy.in_rotation(task.backend))
+                                     for proxy in steered)
 
     def is_whole(self):
         """Each proxy has the living tasks in rotation, and no others."""

@@ -19,6 +19,7 @@ NOTICE_A_STRANGER = 5
 GAP = 2          # An address that is empty for less may not be seen to be.
 UNSEEN_GAP = 60  # Then a task of another cluster is found out only when the old one is called failed.
 LEASE = 10
+KEY_GRACE = 8    # A sidecar that has just reached etcd keeps the server of a missing key for so long.
 DRAIN = 20
 NO_NEW_REQUEST = 2
 ANSWERED = 5
@@ -217,7 +218,16 @@ class Judge:
         exempt += [fault.task for fault in self._faults(request, ("renew",), request.sent, request.ended)
                    if self._ledger.uses_etcd and request.ended - fault.start >= DRAIN and
                    self._faults(request, BLIND, fault.start, request.sent)]
+        exempt += self._renewed_in_rotation(request)
         return any(task not in exempt and not self._never_met_sidecar(request, task) for task in request.cut_by)
+
+    def _renewed_in_rotation(self, request):
+        """With etcd a task cannot know that its server was kept, and changes its worker in a gap between requests.
+        The tasks that may have done so just as this one came."""
+        is_at_once = request.ended - request.sent - (request.seconds if request.task else 0) < SLACK
+        if not (self._ledger.uses_etcd and is_at_once and self._is_blind(request, KEY_GRACE + NOTICE)):
+            return []
+        return [fault.task for fault in self._faults(request, ("renew",), request.sent, request.ended)]
 
     def _never_met_sidecar(self, request, task):
         start = self._ledger.lives[task].start
@@ -296,6 +306,8 @@ class Judge:
             return False  # Other rules judge these.
         if request.method == "GET":
             return True
+        if not request.received_by and self._renewed_in_rotation(request):
+            return False
         broken = self._faults(request, BROKEN, request.sent - NO_NEW_REQUEST - SLACK, request.ended)
         if self._is_blind(request, NOTICE + SLACK):
             # HAProxy alone keeps connections to a silent host until their keep-alive fails, whoever has the address.

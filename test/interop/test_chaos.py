@@ -78,6 +78,7 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         return list(Judge(ledger).breaches())
 
     lost = {"method": "POST", "status": 502, "task": None}
+    renewal, restart = ("renew", "web", None, 95, 101), ("sidecar away", None, "p", 94, 95)
     cases = [
         ([], verdict()),
         ([WRONG_SERVICE], verdict(received_by=["api"])),
@@ -99,6 +100,11 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([], verdict(("silent", "old", None, 100, 130), ended=104, retries=1)),
         ([SILENT_HOST], verdict(("silent", "old", None, 94, 130), ended=101.1, retries=1)),
         ([FAILED], verdict(**lost)),
+        ([], verdict(renewal, restart, etcd_gap=4, received_by=[], **lost)),
+        ([], verdict(renewal, restart, etcd_gap=4, cut_by=["web"], **lost)),
+        ([CUT], verdict(renewal, restart, etcd_gap=4, cut_by=["web"], sent=97, **lost)),
+        ([FAILED], verdict(renewal, etcd_gap=4, received_by=[], **lost)),
+        ([FAILED], verdict(renewal, restart, received_by=[], **lost)),
         ([FAILED], verdict(("kill", "old", None, 100, 100), **lost)),
         ([], verdict(("kill", "web", None, 100, 100), **lost)),
         ([FAILED], verdict(("kill", "web", None, 100, 100), status=502, task=None)),
