@@ -37,6 +37,7 @@ UNREACHABLE = ("vanish", "silent", "partition")
 FROZEN = ("frozen worker", "frozen task")
 BLIND = ("sidecar away", "gossip cut", "stall")
 BROKEN = (*UNREACHABLE, *FROZEN, "kill")
+MAY_BE_OUT = (*BROKEN, "500", "start", "recovery", "renew")
 
 WRONG_SERVICE = "reached another service"
 CUT = "was cut by a stop"
@@ -293,7 +294,7 @@ class Judge:
 
     def _sound_tasks(self, request, known_by):
         """Of the backend's tasks that served at that time, those that could take the request."""
-        unfit = {fault.task for fault in self._faults(request, ("start", "recovery", "renew"), known_by, known_by) +
+        unfit = {fault.task for fault in self._faults(request, MAY_BE_OUT, known_by, known_by) +
                  self._faults(request, (*BROKEN, "stop"), request.sent, request.ended)}
         return [name for name, life in self._ledger.lives.items() if name not in unfit and
                 life.backend == request.backend and life.start < known_by and life.end > request.ended]
