@@ -86,11 +86,14 @@ def main():
     listeners = [socket.socket(fileno=3 + i) for i in range(int(os.environ.get("LISTEN_FDS", 0)))]
     listeners = listeners or [socket.create_server(("127.0.0.1", int(os.environ["SHOAL_PORT"])))]
     if "late" in sys.argv[3:]:
-        signal.signal(signal.SIGTERM, lambda *_: threading.Timer(2, os._exit, [0]).start())
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
     write("start", ports=[listener.getsockname()[1] for listener in listeners])
     for listener in listeners:
-        threading.Thread(target=accept, args=(listener,), daemon=True).start()
-    threading.Event().wait()
+        threading.Thread(target=accept, args=(listener,)).start()
+    if "late" in sys.argv[3:]:
+        signal.sigwait([signal.SIGTERM])
+        time.sleep(2)
+        os._exit(0)
 
 
 if __name__ == "__main__":
