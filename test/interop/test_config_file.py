@@ -255,7 +255,9 @@ def test_a_reload_that_fails_leaves_the_old_process_serving_and_is_tried_again(s
         wait_until(lambda: accepts_tcp(f"127.0.0.1:{haproxy.http_port}"), 20, "the old process to listen again")
         check(http_get(haproxy.http_port)[0] == 200, "the old process does not serve")
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}"), 60, "the port that has become free, by another try")
-    check(haproxy.in_rotation("one"), "the server was lost")
+    # After a failed reload HAProxy 3.2 binds its runtime socket anew, which then refuses for a moment.
+    servers = wait_until(haproxy.servers, 15, "the server, in the new process")
+    check(any(server.belongs_to("one") and server.in_rotation for server in servers), f"it was lost: {servers}")
 
 
 @test(seconds=90)
