@@ -160,6 +160,7 @@ def let_leave(sidecar, task):
         sidecar.signal(signal.SIGTERM)
         sidecar.log.wait_for('"event":"stop', 10)
     wait_until(lambda: task.status_of(sidecar.name) in ("left", "failed"), 30, "the sidecar's leave", every=0.1)
+    wait_until(lambda: not sidecar.running(), 30, "the sidecar's end")  # Until then it obeys a drain.
 
 
 @test(seconds=90)

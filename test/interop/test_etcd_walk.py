@@ -54,6 +54,8 @@ def test_the_walk_through_three_etcds_two_haproxies_and_tasks(scene):
     more = [task_of(scene, cluster, f"web-{number}") for number in (2, 3)]
     wait_all_serve(haproxies, first, *more)
     check(set(cluster.get()) == {etcd.PREFIX + f"web-{n}" for n in (1, 2, 3)}, f"etcdctl shows {cluster.get()}")
+    for haproxy in haproxies:
+        haproxy.wait_requests(200)
     for task in more:
         check(task.stop(timeout=30) == 0, f"{task.name} did not stop with 0")
         check(task.worker.first("end")["after_term"] == 0, f"{task.name}'s worker got requests after its SIGTERM")
