@@ -180,6 +180,11 @@ Drain::Phase Supervisor::drain_phase() const {
   return worker_waits ? Drain::Phase::kWithdraw : Drain::Phase::kWithdrawn;
 }
 
+bool Supervisor::awaits_old_workers_end() const {
+  if (drain_phase() != Drain::Phase::kWithdrawn) return false;
+  return state_ == State::kEnding || (state_ == State::kReady && renewal_.state() == Renewal::State::kEnding);
+}
+
 // The worker, and those who are told of our leave, stood still like we did, or had no way to reach us.
 void Supervisor::give_time_after_standstill(Instant now) {
   const Instant due = *std::min_element(deadlines_.begin(), deadlines_.end());

@@ -196,6 +196,8 @@ class Supervisor final {
   [[nodiscard]] bool is_stopping() const { return stop_began_ != kNever; }
   /// What the drain is to judge now.
   [[nodiscard]] Drain::Phase drain_phase() const;
+  /// The task has withdrawn, and the worker that it has told to stop is still there.
+  [[nodiscard]] bool awaits_old_workers_end() const;
   [[nodiscard]] std::uint32_t restarts() const { return restarts_; }
   /// A new generation is on its way, or is to be.
   [[nodiscard]] bool is_renewing() const { return !is_stopping() && (renewal_wanted_ || renewal_.is_coming()); }

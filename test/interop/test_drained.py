@@ -189,6 +189,16 @@ def test_a_haproxy_whose_sidecar_has_left_loses_no_request_in_a_renewal(scene):
     stop_with_a_lost_sidecar(scene, let_leave, stop=renew)
 
 
+@test(seconds=90)
+def test_a_haproxy_whose_sidecar_has_left_loses_no_request_in_the_restart_of_a_worker_that_is_slow_to_exit(scene):
+    def restart(task, clients):
+        make_sick(task)
+        wait_replaced(task)
+        check_all_answered(clients, task)
+    more = {"worker": {**HEALTH, "health_action": "restart"}}
+    stop_with_a_lost_sidecar(scene, let_leave, "late", more=more, stop=restart)
+
+
 # --- etcd, whose readers confirm nothing
 
 

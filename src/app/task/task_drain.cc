@@ -24,6 +24,7 @@ void TaskDrain::follow(const task::Supervisor& supervisor) {
   drain_.set_phase(loop_.now(), supervisor.drain_phase());
   // A worker that has been told to stop may go on accepting for a while. A check must not bring its server back.
   if (supervisor.is_stopping() && supervisor.drain_phase() == Drain::Phase::kNone) block_.make_final();
+  keeps_block_ = supervisor.awaits_old_workers_end();
   update_block();
   const bool is_draining = drain_.next_port_check() != kNever;
   if (!std::exchange(is_draining_, is_draining) && is_draining) {
@@ -100,7 +101,8 @@ std::uint64_t TaskDrain::on_cut_short() {
 }
 
 void TaskDrain::update_block() {
-  if (std::exchange(is_blocking_, drain_.blocks_connections()) == drain_.blocks_connections()) return;
+  const bool blocks = drain_.blocks_connections() || (is_blocking_ && keeps_block_);
+  if (std::exchange(is_blocking_, blocks) == blocks) return;
   if (!is_blocking_) return block_.clear();
   for (const ServiceSocket& socket : services_.sockets()) {
     const Field port{"port", socket.bound().port};

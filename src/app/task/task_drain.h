@@ -54,6 +54,7 @@ class TaskDrain {
   std::vector<pid_t> successor_;  // The processes of a renewal's new generation, whose requests nobody waits for.
   reactor::ConnectionBlock block_;
   bool is_blocking_ = false;
+  bool keeps_block_ = false;  // Beyond the drain.
   std::uint64_t drains_cut_ = 0;
   std::uint64_t requests_cut_ = 0;
 };

@@ -80,6 +80,17 @@ TEST_CASE("a request that takes long keeps the new one out of rotation for the d
   CHECK(t.take() == "announce");
 }
 
+TEST_CASE("the old generation's end is awaited from the change until it is gone, or the task returns") {
+  Trace t = renewing();
+  t.started(2).ready(2).aside();
+  CHECK_FALSE(t.supervisor.awaits_old_workers_end());
+  t.all_drained();
+  CHECK(t.after(900ms).supervisor.awaits_old_workers_end());
+  SUBCASE("gone") { t.exited(0, 1); }
+  SUBCASE("returns") { t.after(100ms); }
+  CHECK_FALSE(t.supervisor.awaits_old_workers_end());
+}
+
 TEST_CASE("a task that stays in rotation waits for the old generation's requests too") {
   Trace t = renewing();
   t.started(2).ready(2).after(20'999ms);
