@@ -502,7 +502,11 @@ bool Announcer::still_counts(Instant now, const Sidecar& sidecar) const {
 
 Announcer::Drain Announcer::drain() const {
   if (statement_ != Statement::kDeparting) return Drain::kNotAsked;
-  if (all_drained_) return Drain::kDone;
+  if (all_drained_) {
+    // One that has come since then may stand for a HAProxy whose requests nobody has counted.
+    const auto is_awaited = [&](const Sidecar& s) { return is_here(s.status) && still_counts(now_, s); };
+    return std::any_of(sidecars_.begin(), sidecars_.end(), is_awaited) ? Drain::kWaiting : Drain::kDone;
+  }
   bool somebody_had_us = lost_one_;
   for (const Sidecar& sidecar : sidecars_) {
     if (still_counts(now_, sidecar)) return Drain::kWaiting;

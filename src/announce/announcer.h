@@ -57,7 +57,7 @@ class Announcer final {
   /// Where the stop stands.
   enum class Drain : std::uint8_t {
     kNotAsked,
-    kWaiting,      // Some sidecar has not said `drained` yet.
+    kWaiting,      // Some sidecar has not said `drained` yet. Also after AllDrained, if one has come since.
     kUnreachable,  // A sidecar may have added us and none is here now: HAProxy may still send. Serve on.
     kDone,
   };

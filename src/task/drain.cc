@@ -55,6 +55,7 @@ void Drain::on_gossip_left() {
 
 bool Drain::have_senders_stopped() const {
   if (!is_departing() || !witnesses_.etcd_aside) return false;
+  if (witnesses_.sidecar_awaited) return false;
   return sidecars_ == Sidecars::kDrained || (sidecars_ == Sidecars::kCannotConfirm && phase_ == Phase::kWithdraw);
 }
 

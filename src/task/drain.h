@@ -43,10 +43,11 @@ class Drain final {
 
   /// What is known now of those who send requests.
   struct Witnesses {
-    bool sidecars_aside = false;  // Every live sidecar has the task out of rotation, and they are not all lost.
-    bool sidecar_silent = false;  // One that the departure waits for has not answered it.
-    bool sidecar_lost = false;    // One is gone, and its HAProxy may serve on.
-    bool sidecar_unsure = false;  // One cannot know what an old HAProxy process still does.
+    bool sidecars_aside = false;   // Every live sidecar has the task out of rotation, and they are not all lost.
+    bool sidecar_awaited = false;  // The departure waits for one, which may have come after the others' result.
+    bool sidecar_silent = false;   // Such a one has not answered it.
+    bool sidecar_lost = false;     // One is gone, and its HAProxy may serve on.
+    bool sidecar_unsure = false;   // One cannot know what an old HAProxy process still does.
     bool uses_etcd = false;
     bool etcd_says_draining = false;  // JSON values announce a stop, which no floor overrules.
     bool etcd_aside = false;          // The readers of etcd have had time to send requests elsewhere.

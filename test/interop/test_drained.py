@@ -199,6 +199,24 @@ def test_a_haproxy_whose_sidecar_has_left_loses_no_request_in_the_restart_of_a_w
     stop_with_a_lost_sidecar(scene, let_leave, "late", more=more, stop=restart)
 
 
+@test(seconds=90)
+def test_a_sidecar_that_returns_during_a_drain_is_asked_for_its_requests(scene):
+    haproxies = [scene.haproxy(name=name) for name in ("one", "two")]
+    live = scene.sidecar(haproxies[0], name="live")
+    lost = scene.sidecar(haproxies[1], name="lost", more={"gossip": {"join": [live.gossip]}})
+    go = abrupt_task(scene, [live.gossip, lost.gossip], "go")
+    for haproxy in haproxies:
+        haproxy.wait_in_rotation("go")
+    let_leave(lost, go)
+    # Right behind an answer, so that the connection alone does not clearly show a request.
+    client = Client(haproxies[1].http_port, [5, 5, 5, 8000])
+    wait_until(lambda: requests_at(go, 8000), 10, "the long request at the worker")
+    go.signal(signal.SIGTERM)
+    go.log.wait_for("new connections are dropped", 10)
+    scene.sidecar(haproxies[1], name="next", more={"gossip": {"bind": lost.gossip, "join": [live.gossip, go.gossip]}})
+    check_all_answered([client], go)
+
+
 # --- etcd, whose readers confirm nothing
 
 

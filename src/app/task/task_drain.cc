@@ -42,7 +42,9 @@ std::optional<Drain::Verdict> TaskDrain::poll() {
   if (const auto confirmed = announcements_.take_drained()) drain_.on_sidecars_drained(*confirmed);
   const announce::SidecarHistory& history = announcements_.history();
   const bool are_all_lost = history.has_lost() && announcements_.sidecars_here() == 0;
+  const bool awaits_sidecar = announcements_.drain() == announce::Announcer::Drain::kWaiting;
   const auto verdict = drain_.poll(loop_.now(), {.sidecars_aside = announcements_.is_aside() && !are_all_lost,
+                                                 .sidecar_awaited = awaits_sidecar,
                                                  .sidecar_silent = announcements_.in_flight().sidecars_silent > 0,
                                                  .sidecar_lost = history.has_lost(),
                                                  .sidecar_unsure = history.is_unsure(loop_.now()),

@@ -48,6 +48,7 @@ void Checker::on_worker_ready(std::uint32_t generation) {
   const Worker* const serving = world_.serving_worker();
   if (serving->generation == generation) return;
   replacement_wanted_ = renewal_ready_ = timeline_.now();
+  first_wanted_gone_.try_emplace(serving->generation, timeline_.now());
   const Duration limit = scenario_.supervisor.aside_most + budget_.drain_share;
   timeline_.after(limit + 1ms, [this, generation, old = serving->generation] {
     if (!is_stopping() && world_.worker(old).in_service() && world_.worker(generation).alive) {
@@ -58,6 +59,7 @@ void Checker::on_worker_ready(std::uint32_t generation) {
 
 void Checker::on_restart_wanted(std::uint32_t generation) {
   replacement_wanted_ = timeline_.now();
+  first_wanted_gone_.try_emplace(generation, timeline_.now());
   expect_restart(generation);
 }
 
@@ -138,9 +140,9 @@ void Checker::check_cut() {
   const Instant now = cut_at_ = timeline_.now();
   const Instant began = is_stopping() ? stop_began_ : replacement_wanted_;
   if (now >= began + budget_.drain_share || now == second_stop_signal_) return;
-  // The time of a restart also runs while a renewal that it waited for is failing.
-  if (!is_stopping() && now >= announced_at_ + budget_.drain_share) return;
+  // Where a restart and a renewal overlap, the time runs from the earlier one.
   const std::uint32_t generation = world_.serving_worker()->generation;
+  if (!is_stopping() && now >= earlier(announced_at_, first_wanted_gone_.at(generation)) + budget_.drain_share) return;
   bool may_be_cut = false;
   for (std::size_t proxy = 0; proxy < world_.proxies().size(); ++proxy)
     may_be_cut |= world_.proxies()[proxy].in_rotation;

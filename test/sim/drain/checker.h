@@ -21,6 +21,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -68,6 +69,7 @@ class Checker {
   Announced announced_ = Announced::kNothing;
   Instant announced_at_{};
   Instant replacement_wanted_{};  // When a new generation was ready or died, or health asked for a restart.
+  std::map<std::uint32_t, Instant> first_wanted_gone_;  // By generation.
   Instant renewal_ready_{};
   Instant cut_at_ = kNever;
   Instant second_stop_signal_ = kNever;

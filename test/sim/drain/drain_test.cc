@@ -40,6 +40,7 @@ TEST_CASE("canary: each planted fault is found") {
       {Plant::kNoTimeLimit, "never: an unhealthy worker"},
       {Plant::kForgetsDeadSidecars, "too early: a worker is signalled while in rotation"},
       {Plant::kTrustsRestartedSidecar, "too early: a worker is signalled with a request in flight"},
+      {Plant::kTrustsReturnedSidecar, "too early: a worker is signalled"},
       {Plant::kTrustsEveryPeer, "too early: a worker is signalled"},
       {Plant::kNeverBlocks, "too early: a worker is signalled while in rotation"},
       {Plant::kIgnoresMultiplexing, "too early: a worker is signalled with a request in flight"},

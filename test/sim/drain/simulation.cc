@@ -60,6 +60,9 @@ class Simulation {
       at += rng_.below(Duration(rng_.one_in(2) ? 1s : rng_.one_in(4) ? 20s : 6s));
     }
     timeline_.at(at, [this] { stop(rng_.one_in(20)); });
+    if (scenario_.has_dead_sidecars && rng_.one_in(2)) {  // One that may return during the drain.
+      timeline_.at(at - 2s, [this] { proxy_incident(2s + rng_.below(Duration(8s))); });
+    }
     if (rng_.one_in(3)) timeline_.at(at + rng_.below(Duration(4s)), [this] { incident(); });
     if (rng_.one_in(10)) timeline_.at(at + rng_.below(Duration(4s)), [this] { stop(false); });
   }
@@ -284,6 +287,7 @@ class Simulation {
     it.sidecar_lost = announcer_.history().has_lost() && plant_ != Plant::kForgetsDeadSidecars;
     it.sidecar_unsure = announcer_.history().is_unsure(now()) && plant_ != Plant::kTrustsRestartedSidecar;
     it.sidecars_aside = announcer_.is_accepted_everywhere() && !(it.sidecar_lost && announcer_.sidecars_here() == 0);
+    it.sidecar_awaited = announcer_.drain() == announce::Announcer::Drain::kWaiting;
     it.sidecar_silent = announcer_.in_flight().sidecars_silent > 0;
     it.uses_etcd = scenario_.has_etcd;
     it.etcd_aside = no_etcd || key.aside_at() <= now();
@@ -293,6 +297,8 @@ class Simulation {
     const bool steps_aside = phase == Drain::Phase::kStepAside || phase == Drain::Phase::kInRotation;
     it.sidecars_aside |= plant_ == Plant::kStepsAsideWithoutSidecars;
     it.sidecars_aside &= plant_ != Plant::kNeverStepsAside;
+    it.sidecar_awaited &= plant_ != Plant::kTrustsReturnedSidecar && plant_ != Plant::kIgnoresSidecars &&
+                          plant_ != Plant::kIdlePortsOverruleSilentSidecar;
     it.sidecar_silent &= plant_ != Plant::kIdlePortsOverruleSilentSidecar;
     it.etcd_aside |= plant_ == (steps_aside ? Plant::kStepsAsideWithoutEtcd : Plant::kIgnoresEtcd);
     it.etcd_aside |= plant_ == Plant::kKeepsEtcdsEarlierResult && key_was_aside_ && !steps_aside;

@@ -28,6 +28,7 @@ enum class Plant : std::uint8_t {
   kNoTimeLimit,
   kForgetsDeadSidecars,
   kTrustsRestartedSidecar,
+  kTrustsReturnedSidecar,
   kTrustsEveryPeer,
   kNeverBlocks,
   kIgnoresMultiplexing,

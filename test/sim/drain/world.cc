@@ -9,7 +9,9 @@
 namespace shoal::test::drain {
 namespace {
 
-constexpr Duration kDepartRetryMax = 2500ms;  // The announcer's longest wait for an answer, with jitter.
+// The announcer's longest waits for an answer, with jitter.
+constexpr Duration kDepartRetryMax = 2500ms;
+constexpr Duration kAnnounceRetryMax = 13s;
 constexpr Duration kCheckFailsWithin = 5600ms;
 constexpr Duration kAckDelay = 40ms;
 
@@ -48,6 +50,7 @@ Scenario Scenario::draw(Rng& rng) {
   s.has_dead_sidecars = rng.one_in(3);
   s.has_two_backends = rng.one_in(4);
   if (s.has_dead_sidecars && rng.one_in(2)) s.keep_alive = rng.below(Duration(20s));
+  s.has_follow_ups = s.keep_alive > Duration{} && rng.one_in(2);
   return s;
 }
 
@@ -144,12 +147,18 @@ Connection* World::connection_for(std::size_t proxy) {
 
 void World::next_request(std::size_t proxy) {
   timeline_.after(rng_.below(scenario_.request_gap), [this, proxy] { next_request(proxy); });
+  send_request(proxy, rng_.one_in(60) ? 40s : rng_.one_in(5) ? 5s : 200ms);
+}
+
+void World::send_request(std::size_t proxy, Duration longest) {
   Connection* const connection = connection_for(proxy);
   if (connection == nullptr) return;
   const Instant now = timeline_.now();
-  const Duration longest = rng_.one_in(60) ? 40s : rng_.one_in(5) ? 5s : 200ms;
   connection->requests.push_back({now, now + 1ms + rng_.below(longest), rng_.one_in(10)});
   connection->closes = connection->busy_until() + scenario_.keep_alive;
+  if (!scenario_.has_follow_ups || !rng_.one_in(3)) return;
+  timeline_.at(connection->requests.back().ends + 1ms + rng_.below(Duration(60ms)),
+               [this, proxy] { send_request(proxy, 10s); });
 }
 
 void World::reload(std::size_t host) {
@@ -232,11 +241,11 @@ void World::when_thawed(std::size_t host, const std::function<void()>& action) {
   timeline_.at(proxies_[host].frozen_until, [this, host, action] { when_thawed(host, action); });
 }
 
-void World::transmit(std::size_t host, std::function<void()> arrive) {
+void World::transmit(std::size_t host, Duration retry_within, std::function<void()> arrive) {
   // The announcer keeps its last few queries only: after a long freeze the answers to the first ones are void.
   const bool is_lost = rng_.chance_ppm(scenario_.loss_ppm);
   if (is_lost || timeline_.now() < proxies_[host].frozen_until) {
-    const Instant retry = std::max(timeline_.now(), proxies_[host].frozen_until) + kDepartRetryMax;
+    const Instant retry = std::max(timeline_.now(), proxies_[host].frozen_until) + retry_within;
     gossip_disturbed_until_ = std::max(gossip_disturbed_until_, retry);
   }
   if (!is_lost) timeline_.after(1ms + rng_.below(Duration(20ms)), std::move(arrive));
@@ -245,13 +254,14 @@ void World::transmit(std::size_t host, std::function<void()> arrive) {
 void World::send_query(std::size_t host, const announce::SendQuery& query, std::function<void(Bytes)> on_answer) {
   const bool is_depart = query.query == announce::kDepartQuery;
   if (is_depart && proxies_[host].source == Source::kPrototype) return;
-  const auto handle = [this, host, is_depart, on_answer = std::move(on_answer),
+  const Duration retry_within = is_depart ? kDepartRetryMax : kAnnounceRetryMax;
+  const auto handle = [this, host, is_depart, retry_within, on_answer = std::move(on_answer),
                        payload = Payload(query.payload.begin(), query.payload.end())] {
     const Payload reply = is_depart ? answer(host, *announce::decode_departure(payload))
                                     : answer(host, *announce::decode_announcement(payload));
-    transmit(host, [on_answer, reply] { on_answer(reply); });
+    transmit(host, retry_within, [on_answer, reply] { on_answer(reply); });
   };
-  transmit(host, [this, host, handle] { when_thawed(host, handle); });
+  transmit(host, retry_within, [this, host, handle] { when_thawed(host, handle); });
 }
 
 World::Payload World::answer(std::size_t host, const announce::Announcement& announcement) {

@@ -36,6 +36,7 @@ struct Scenario {
   bool can_block = true;             // The task can make its listener drop new connections.
   bool has_dead_sidecars = false;
   bool has_two_backends = false;
+  bool has_follow_ups = false;  // Requests right behind an answer: the hardest to see on a connection.
 
   [[nodiscard]] static Scenario draw(Rng& rng);
   [[nodiscard]] bool has(Source source) const;
@@ -143,10 +144,11 @@ class World {
   using Payload = std::vector<std::uint8_t>;
 
   void next_request(std::size_t proxy);
+  void send_request(std::size_t proxy, Duration longest);
   [[nodiscard]] Connection* connection_for(std::size_t proxy);
   [[nodiscard]] announce::ProcessWatch watch_of(std::size_t host);
   [[nodiscard]] std::size_t proxy_of(std::size_t host, bool further) const { return host + (further ? 1 : 0); }
-  void transmit(std::size_t host, std::function<void()> arrive);
+  void transmit(std::size_t host, Duration retry_within, std::function<void()> arrive);
   void when_thawed(std::size_t host, const std::function<void()>& action);
   void set_rotation(std::size_t proxy, std::uint64_t version, bool in_rotation);
   [[nodiscard]] Payload answer(std::size_t host, const announce::Announcement& announcement);

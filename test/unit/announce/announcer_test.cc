@@ -741,6 +741,22 @@ TEST_CASE("a sidecar that failed over a minute ago, or left, counts no more whil
   CHECK(t.take() == "drained a, all drained");
 }
 
+TEST_CASE("a sidecar that returns after the drain's end is waited for") {
+  Trace t;
+  serve(t, 2);
+  t.sidecar("b", MemberStatus::kLeft);
+  t.depart();
+  t.answer(t.take_one(), out_of_rotation(0));
+  REQUIRE(t.announcer.drain() == Announcer::Drain::kDone);
+  t.sidecar("b");
+  CHECK(t.announcer.drain() == Announcer::Drain::kWaiting);
+  t.answer(t.take_one(), out_of_rotation(1));
+  CHECK(t.announcer.drain() == Announcer::Drain::kWaiting);
+  t.until_next_query();
+  t.answer(t.take_one(), out_of_rotation(0));
+  CHECK(t.announcer.drain() == Announcer::Drain::kDone);
+}
+
 TEST_CASE("while no sidecar is reachable although one had accepted us the drain does not end") {
   for (const MemberStatus status : {MemberStatus::kFailed, MemberStatus::kLeft, MemberStatus::kReaped}) {
     CAPTURE(static_cast<int>(status));

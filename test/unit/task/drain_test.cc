@@ -89,6 +89,15 @@ TEST_CASE("a check from before the senders stopped does not count") {
   CHECK(run.drain.next_port_check() == run.now);
 }
 
+TEST_CASE("a sidecar that comes after the others' result is waited for") {
+  Run run(Phase::kDepart);
+  run.drain.on_sidecars_drained(true);
+  CHECK_FALSE(run.pass(3s, kOneLost, kLong));
+  CHECK_FALSE(run.pass(1s, {.sidecar_awaited = true, .etcd_aside = true}));
+  CHECK(run.drain.blocks_connections());
+  CHECK(run.pass(0s, kAllAgree) == Verdict::kDrained);
+}
+
 TEST_CASE("the sidecars' result counts for its own departure only") {
   Run run(Phase::kWithdraw);
   run.drain.on_sidecars_drained(true);
