@@ -280,11 +280,16 @@ class Judge:
         cuts = [fault for fault in self._faults(request, UNREACHABLE, request.sent - 60, request.ended)
                 if fault.start > request.sent - NO_NEW_REQUEST - SLACK]
         if not cuts:
-            return request.retries > 0 and not self._is_blind(request, NOTICE + SLACK)
+            return request.retries > 0 and not self._is_blind(request, self._retries_explained_for(request) + SLACK)
         last_cut = max(fault.start for fault in cuts)
         is_aborted = self._ledger.aborts_requests and not self._faults(request, BLIND, cuts[0].start - NOTICE,
                                                                        request.ended)
         return request.ended - max(request.sent, last_cut) > (ANSWERED if is_aborted else SERVER_TIMEOUT + 1) + SLACK
+
+    def _retries_explained_for(self, request):
+        """After the sidecar was away. A stopping task drops connections for as long as the key's grace keeps it."""
+        is_stopping = self._faults(request, ("stop",), request.sent, request.ended)
+        return NOTICE + (KEY_GRACE if self._ledger.uses_etcd and is_stopping else 0)
 
     def _is_unfilled(self, request):
         """While the sidecar was away, HAProxy was reloaded or lost the last of the servers that it had."""

@@ -79,6 +79,7 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
 
     lost = {"method": "POST", "status": 502, "task": None}
     renewal, restart = ("renew", "web", None, 95, 101), ("sidecar away", None, "p", 94, 95)
+    gone, stop = ("vanish", "old", None, 90, 90), ("stop", "web", None, 94, 104)
     cases = [
         ([], verdict()),
         ([WRONG_SERVICE], verdict(received_by=["api"])),
@@ -99,6 +100,9 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([SILENT_HOST], verdict(("silent", "old", None, 100, 130), ended=110, retries=1)),
         ([], verdict(("silent", "old", None, 100, 130), ended=104, retries=1)),
         ([SILENT_HOST], verdict(("silent", "old", None, 94, 130), ended=101.1, retries=1)),
+        ([SILENT_HOST], verdict(gone, restart, etcd_gap=4, ended=101.1, retries=1)),
+        ([SILENT_HOST], verdict(gone, restart, stop, ended=101.1, retries=1)),
+        ([], verdict(gone, restart, stop, etcd_gap=4, ended=101.1, retries=1)),
         ([FAILED], verdict(**lost)),
         ([], verdict(renewal, restart, etcd_gap=4, received_by=[], **lost)),
         ([], verdict(renewal, restart, etcd_gap=4, cut_by=["web"], **lost)),
