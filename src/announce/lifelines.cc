@@ -20,13 +20,16 @@ Lifelines::Line* Lifelines::find(std::uint64_t number) {
 
 void Lifelines::offer(Instant now, std::string_view sidecar, const Endpoint& at) {
   Line* line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return one.sidecar == sidecar; });
+  if (line != lines_.end() && same_place(line->at, at)) return;
+  // A successor under another name inherits the line. It would close one of two, and see our end when the other goes.
+  if (line == lines_.end())
+    line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return same_place(one.at, at); });
   if (line == lines_.end()) {
     if (lines_.full()) return;  // There gossip tells of our end, as it does to sidecars that offer none.
     line = &lines_.emplace_back();
-    line->sidecar.assign_cut(sidecar);
-  } else if (same_place(line->at, at)) {
-    return;
   }
+  line->sidecar.assign_cut(sidecar);
+  line->failures = 0;
   line->at = at;
   if (line->number == 0) line->next_try = now + rng_.jittered(kFirstWait);
 }

@@ -246,9 +246,9 @@ class Judge:
                    for fault in self._faults(request, ("500", "frozen worker"), request.sent, request.sent))
 
     def _requests_before(self, request, fault):
-        """That the faulty task has had through this proxy and its present sidecar, which judges it from the start."""
-        restarts = self._faults(request, ("sidecar away",), fault.start, request.sent)
-        since = max([fault.start, *(away.end for away in restarts)])
+        """That the faulty task has had through this proxy since its sidecar found it, which judges it afresh then."""
+        absences = self._faults(request, ("sidecar away", "gossip cut"), fault.start, request.sent)
+        since = max([fault.start, *(away.end for away in absences if away.end < request.sent)])
         return sum(since <= other.sent < request.sent and other.proxy == request.proxy and
                    fault.task in other.received_by for other in self._ledger.requests)
 

@@ -97,6 +97,8 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([], verdict(("silent", "web", None, 100.05, 105), cut_by=["web"], **lost)),
         ([NOT_EJECTED], verdict(("500", "web", None, 92, 105), status=500)),
         ([], verdict(("500", "web", None, 99, 105), status=500)),
+        ([], verdict(("500", "web", None, 92, 105), ("gossip cut", None, "p", 90, 98), status=500)),
+        ([NOT_EJECTED], verdict(("500", "web", None, 92, 105), ("gossip cut", None, "p", 90, 102), status=500)),
         ([SILENT_HOST], verdict(("silent", "old", None, 100, 130), ended=110, retries=1)),
         ([], verdict(("silent", "old", None, 100, 130), ended=104, retries=1)),
         ([SILENT_HOST], verdict(("silent", "old", None, 94, 130), ended=101.1, retries=1)),

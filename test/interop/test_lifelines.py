@@ -71,6 +71,18 @@ def test_a_restarted_sidecar_has_the_connections_again(scene):
     wait_out_before_gossip(scene, haproxy, proxy, tasks[1])
 
 
+@test(seconds=90)
+def test_a_sidecar_that_restarts_under_another_name_keeps_the_connections_when_the_old_name_fails(scene):
+    haproxy, proxy, port, tasks = cluster(scene, 6)
+    proxy.kill()
+    more = {"gossip": {**LAN["gossip"], "bind": proxy.gossip, "join": [tasks[0].gossip]}, "log": {"level": "debug"}}
+    successor = scene.sidecar(haproxy, name="successor", more={**more, **with_http(port)})
+    for task in tasks:
+        task.wait_status(proxy.name, "failed", 45)
+    wait_until(lambda: held(port) == len(tasks), 20, "a connection of each task")
+    check(not successor.log.find("a task's connection has ended"), "a living task has closed its connection")
+
+
 def http_or_none(port):
     try:
         return held(port)

@@ -84,9 +84,23 @@ TEST_CASE("lifelines: none to a sidecar that has gone; one that comes back is of
   CHECK(same_place(f.next()->to, other_at));
 }
 
+TEST_CASE("lifelines: a sidecar that restarts under another name has one line, which outlives the old name") {
+  Fixture f;
+  f.lines.offer(f.now, "old", proxy_at);
+  f.lines.on_end(f.now, f.next()->number);
+  const auto open = f.next();
+  REQUIRE(open.has_value());
+  f.lines.on_open(f.now, open->number);
+  f.lines.offer(f.now, "new", proxy_at);
+  CHECK(f.lines.next_deadline() == kNever);
+  CHECK(f.lines.withdraw("old") == 0);
+  CHECK(f.lines.withdraw("new") == open->number);
+}
+
 TEST_CASE("lifelines: more sidecars than there is room for do no harm") {
   Fixture f;
-  for (std::size_t i = 0; i <= Lifelines::kMost; ++i) f.lines.offer(f.now, "proxy-" + std::to_string(i), proxy_at);
+  for (std::uint16_t i = 0; i <= Lifelines::kMost; ++i)
+    f.lines.offer(f.now, "proxy-" + std::to_string(i), {proxy_at.addr, i});
   f.now += 1s;
   f.lines.on_deadline(f.now, f.opened);
   CHECK(f.opened.size() == Lifelines::kMost);
