@@ -212,15 +212,23 @@ class Judge:
         return NOTICE if newcomer.backend else NOTICE_A_STRANGER
 
     def was_cut_by_a_stop(self, request):
-        """Exempt: a request that HAProxy had given up before, because the host did not answer. With etcd also a
-        renewal whose time has run out behind an absent sidecar: to the task that looks like the floor holding it.
-        And a task that has only inherited its address, behind a sidecar that has been away for all of its life."""
+        """Exempt: a request that HAProxy had given up before, because the host did not answer. A renewal whose time
+        has run out in rotation. A task that has only inherited its address, behind a sidecar that has been away for
+        all of its life."""
         exempt = [fault.task for fault in self._faults(request, UNREACHABLE, request.sent, request.ended)]
         exempt += [fault.task for fault in self._faults(request, ("renew",), request.sent, request.ended)
-                   if self._ledger.uses_etcd and request.ended - fault.start >= DRAIN and
-                   self._faults(request, BLIND, fault.start, request.sent)]
+                   if request.ended - fault.start >= DRAIN and self._could_not_step_aside(request, fault.start)]
         exempt += self._renewed_in_rotation(request)
         return any(task not in exempt and not self._never_met_sidecar(request, task) for task in request.cut_by)
+
+    def _could_not_step_aside(self, request, since):
+        """With etcd one absent sidecar looks like the floor holding the task. With gossip both have to be absent."""
+        own = self._faults(request, BLIND, since, request.sent)
+        if self._ledger.uses_etcd:
+            return bool(own)
+        others = [fault for fault in self._ledger.faults if fault.kind in BLIND and fault.proxy != request.proxy]
+        return any(other.overlaps(max(since, fault.start), min(fault.end, request.sent))
+                   for fault in own for other in others if other.proxy and fault.proxy)
 
     def _renewed_in_rotation(self, request):
         """With etcd a task cannot know that its server was kept, and changes its worker in a gap between requests.

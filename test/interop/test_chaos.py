@@ -80,6 +80,7 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     lost = {"method": "POST", "status": 502, "task": None}
     renewal, restart = ("renew", "web", None, 95, 101), ("sidecar away", None, "p", 94, 95)
     gone, stop = ("vanish", "old", None, 90, 90), ("stop", "web", None, 94, 104)
+    long_renewal = ("renew", "web", None, 79, 101)
     cases = [
         ([], verdict()),
         ([WRONG_SERVICE], verdict(received_by=["api"])),
@@ -95,6 +96,9 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([], verdict(("sidecar away", None, "p", 80, 105), received_by=["api"], cut_by=["api"])),
         ([CUT], verdict(("sidecar away", None, "p", 89, 105), received_by=["api"], cut_by=["api"])),
         ([], verdict(("silent", "web", None, 100.05, 105), cut_by=["web"], **lost)),
+        ([CUT], verdict(long_renewal, ("sidecar away", None, "p", 75, 105), cut_by=["web"], **lost)),
+        ([], verdict(long_renewal, ("sidecar away", None, "p", 75, 105), ("gossip cut", None, "q", 75, 99),
+                     cut_by=["web"], **lost)),
         ([NOT_EJECTED], verdict(("500", "web", None, 92, 105), status=500)),
         ([], verdict(("500", "web", None, 99, 105), status=500)),
         ([], verdict(("500", "web", None, 92, 105), ("gossip cut", None, "p", 90, 98), status=500)),
