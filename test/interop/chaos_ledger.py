@@ -87,7 +87,8 @@ class Request:
 
     @property
     def delay(self):
-        return self.ended - self.sent - self.seconds
+        """A request that HAProxy repeats may take its time at each worker."""
+        return self.ended - self.sent - self.seconds * max(1, len(self.received_by))
 
 
 def entries_of(folder, name):
@@ -292,6 +293,8 @@ class Judge:
         last_cut = max(fault.start for fault in cuts)
         is_aborted = self._ledger.aborts_requests and not self._faults(request, BLIND, cuts[0].start - NOTICE,
                                                                        request.ended)
+        # What the floor holds in rotation is not aborted.
+        is_aborted = is_aborted and len(self._missing_tasks(request, cuts[0].start) - {cuts[-1].task}) < 2
         return request.ended - max(request.sent, last_cut) > (ANSWERED if is_aborted else SERVER_TIMEOUT + 1) + SLACK
 
     def _retries_explained_for(self, request):
