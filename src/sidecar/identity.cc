@@ -15,12 +15,14 @@ constexpr Duration kLastCheckPoll = 250ms;
 constexpr Duration kCheckPassesWithin = 10s;  // From its restart until a table shows that.
 constexpr Duration kClaimedWithin = 3s;       // After a restart of the sidecar, as a rule.
 constexpr Duration kRevivedWithin = 10min;
+// A reload erases a server's history, so it is read at once. With more servers only for those that stay unclaimed.
+constexpr std::size_t kEarlyHistoriesMax = 256;
 constexpr Duration kAnyCheckFailsWithin = 2min;  // Of a silence, however rarely it runs.
 
 }  // namespace
 
 void IdentityGuard::on_table(Instant now, Instant asked_at) {
-  has_unclaimed_ = false;
+  has_unclaimed_ = has_revived_ = lacks_history_ = false;
   first_table_at_ = earlier(first_table_at_, now);
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     Server& server = table_[row];
@@ -30,6 +32,9 @@ void IdentityGuard::on_table(Instant now, Instant asked_at) {
     has_unclaimed_ = has_unclaimed_ || key != 0;
     if (std::exchange(unclaimed_[row], key) != key && key != 0) judge_unclaimed(now, row);
     if (is_ours && server.observed().present && has_lapsed(now, asked_at, server, task)) note_lapse(now, server);
+    if (!is_ours) continue;
+    judge_history(now, server);
+    lacks_history_ = lacks_history_ || wants_history(now, server);
   }
 }
 
@@ -68,8 +73,7 @@ bool IdentityGuard::has_lapsed(Instant now, Instant asked_at, Server& server, co
 bool IdentityGuard::wants_history(Instant now, const Server& server) const {
   if (server.identity.is_history_known_ || server.adoption.is_foreign() || !server.observed().passes_check())
     return false;
-  const TaskRecord* const task = task_of(server, registry_);
-  return (task == nullptr || task->is_remembered()) && now - kClaimedWithin >= first_table_at_ &&
+  return !is_claimed(server) && (!awaits_claims(now) || table_.used() <= kEarlyHistoriesMax) &&
          std::chrono::seconds(server.observed().unchanged_sec) < kRevivedWithin;
 }
 
@@ -77,7 +81,25 @@ void IdentityGuard::on_history(Instant now, Server& server, std::string_view rep
   if (!wants_history(now, server)) return;
   server.identity.is_history_known_ = true;
   const haproxy::ServerName name = name_in_haproxy(server, registry_.server_prefix());
-  if (haproxy::was_down_by_check(reply, server.backend.view(), name.view())) note_lapse(now, server);
+  server.identity.was_revived_ = haproxy::was_down_by_check(reply, server.backend.view(), name.view());
+  judge_history(now, server);
+}
+
+void IdentityGuard::judge_history(Instant now, Server& server) {
+  if (!server.identity.was_revived_) return;
+  if (awaits_claims(now)) {
+    has_revived_ = true;
+    return;
+  }
+  server.identity.was_revived_ = false;
+  if (!is_claimed(server)) note_lapse(now, server);
+}
+
+bool IdentityGuard::awaits_claims(Instant now) const { return now - kClaimedWithin < first_table_at_; }
+
+bool IdentityGuard::is_claimed(const Server& server) const {
+  const TaskRecord* const task = task_of(server, registry_);
+  return task != nullptr && !task->is_remembered();
 }
 
 void IdentityGuard::on_probe_result(Instant now, Server& server, ConnectResult result) {
@@ -124,8 +146,9 @@ bool IdentityGuard::on_step(Instant now, Server& server, Step step) {
 }
 
 Instant IdentityGuard::next_poll(Instant now) const {
+  if (lacks_history_ && awaits_claims(now)) return now == first_table_at_ ? now : now + kLastCheckPoll;
   if (now < poll_until_) return now + kLastCheckPoll;
-  return has_unclaimed_ && now - kClaimedWithin < first_table_at_ ? first_table_at_ + kClaimedWithin : kNever;
+  return (has_unclaimed_ || has_revived_) && awaits_claims(now) ? first_table_at_ + kClaimedWithin : kNever;
 }
 
 void IdentityGuard::on_claimed(Server& server, const TaskRecord& task) {

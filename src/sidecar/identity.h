@@ -49,6 +49,10 @@ class IdentityGuard {
 
  private:
   [[nodiscard]] static bool has_lapsed(Instant now, Instant asked_at, Server& server, const TaskRecord* task);
+  void judge_history(Instant now, Server& server);
+  /// The sidecar has just started, and living tasks may not have spoken yet.
+  [[nodiscard]] bool awaits_claims(Instant now) const;
+  [[nodiscard]] bool is_claimed(const Server& server) const;
   void note_lapse(Instant now, Server& server);
   void judge_unclaimed(Instant now, std::uint32_t row);
 
@@ -57,6 +61,8 @@ class IdentityGuard {
   PlanSchedule& schedule_;
   ZeroedArray<std::uint64_t> unclaimed_;  // By row: the key of its endpoint if no task claimed it in the last table.
   bool has_unclaimed_ = false;
+  bool has_revived_ = false;
+  bool lacks_history_ = false;
   Instant poll_until_{};
   Instant first_table_at_ = kNever;
 };

@@ -185,6 +185,7 @@ class IdentityState {
   bool is_unreachable_ = false;
   bool was_seen_ = false;
   bool is_history_known_ = false;
+  bool was_revived_ = false;  // By HAProxy's check, before this sidecar ran. Until that is judged.
 };
 
 class AdoptionState {

@@ -4,6 +4,7 @@ Host 1 has HAProxy and the sidecar, host 2 the address that is reused, host 3 th
 import json
 import os
 import subprocess
+import time
 
 import etcd
 from harness import (HERE, POOL, PYTHON, HAProxy, Log, Worker, accepts_tcp, check, free_port, hold_true, merged, test,
@@ -39,8 +40,9 @@ class Stage:
             "haproxy": {"socket": self.haproxy.socket, "backend": POOL, "grace": "10s", "reconcile_interval": "1s",
                         **method, **haproxy_settings}}, more or {})).start()
 
-    def start_haproxy(self):
-        self.haproxy.program = self.scene.run("haproxy", self.hosts.on(1, "haproxy", "-db", "-f", self.haproxy.config))
+    def start_haproxy(self, *words):
+        command = self.hosts.on(1, "haproxy", "-db", "-f", self.haproxy.config, *words)
+        self.haproxy.program = self.scene.run("haproxy", command)
         wait_until(lambda: self.haproxy.servers() is not None, 10, "HAProxy's runtime socket")
 
     def task(self, host, name, backend=POOL, **more):
@@ -183,8 +185,7 @@ def test_reused_address_a_server_whose_check_was_stopped_returns_with_its_task_u
         wait_until(lambda: not stage.serves(2), 20, "HAProxy's check at work again")
 
 
-@test(seconds=120)
-def test_reused_address_a_new_sidecar_ends_a_server_that_haproxy_alone_has_revived(scene):
+def revived_by_haproxy_alone(scene, reloads):
     with Hosts(2) as hosts:
         stage = Stage(scene, hosts)
         old = stage.serving_task(2, "old")
@@ -193,9 +194,25 @@ def test_reused_address_a_new_sidecar_ends_a_server_that_haproxy_alone_has_reviv
         wait_until(lambda: not stage.serves(2), 20, "HAProxy's check to fail")
         stage.foreign_task()
         wait_until(lambda: stage.serves(2), 20, "HAProxy's check to pass")  # The window that remains.
+        mark = stage.proxy.log.mark()
         stage.proxy.start()
+        if reloads:
+            stage.proxy.log.wait_for("HAProxy connected", 10, mark)
+            time.sleep(1.5)  # It has read HAProxy by then, and still waits for the tasks to speak.
+            stage.start_haproxy("-sf", str(stage.haproxy.program.pid))
+            stage.proxy.log.wait_for("server out of rotation", 20, mark)  # The new process lacks it for a moment.
         wait_until(lambda: not stage.serves(2), 20, "the end of the old server")
         stage.check_not_reached(1)
+
+
+@test(seconds=120)
+def test_reused_address_a_new_sidecar_ends_a_server_that_haproxy_alone_has_revived(scene):
+    revived_by_haproxy_alone(scene, reloads=False)
+
+
+@test(seconds=120)
+def test_reused_address_a_reload_does_not_hide_that_haproxy_alone_has_revived_a_server(scene):
+    revived_by_haproxy_alone(scene, reloads=True)
 
 
 @test(seconds=120)
