@@ -16,6 +16,7 @@ import time
 # The manual's bounds, in seconds.
 NOTICE = 3       # A running sidecar needs so long to learn that an address has lost its task.
 NOTICE_A_STRANGER = 5
+NO_LIFELINE = 5  # About 4, and the start of a new sidecar, which has none to a silent host.
 GAP = 2          # An address that is empty for less may not be seen to be.
 UNSEEN_GAP = 60  # Then a task of another cluster is found out only when the old one is called failed.
 LEASE = 10
@@ -300,7 +301,7 @@ class Judge:
     def _retries_explained_for(self, request):
         """After the sidecar was away. A stopping task drops connections for as long as the key's grace keeps it."""
         is_stopping = self._faults(request, ("stop",), request.sent, request.ended)
-        return NOTICE + (KEY_GRACE if self._ledger.uses_etcd and is_stopping else 0)
+        return NOTICE + KEY_GRACE if self._ledger.uses_etcd and is_stopping else NO_LIFELINE
 
     def _is_unfilled(self, request):
         """While the sidecar was away, HAProxy was reloaded or lost the last of the servers that it had."""
@@ -315,6 +316,11 @@ class Judge:
         return [name for name, life in self._ledger.lives.items() if name not in unfit and
                 life.backend == request.backend and life.start < known_by and life.end > request.ended]
 
+    def _ran_out_of_retries(self, request):
+        """An old HAProxy process keeps the servers that it had, and two of them were broken."""
+        broken = {fault.task for fault in self._faults(request, (*UNREACHABLE, "kill"), request.sent, request.ended)}
+        return len(broken) >= 2 and bool(self._faults(request, ("reload",), request.sent - SLACK, request.ended))
+
     def failed(self, request):
         """Exempt: the worker's own 500; a request that cannot be repeated and met a broken task."""
         if request.status == 200 or (request.status == 500 and request.task) or self._is_unfilled(request):
@@ -322,7 +328,7 @@ class Judge:
         if request.cut_by or self._strangers_reached(request):
             return False  # Other rules judge these.
         if request.method == "GET":
-            return True
+            return not self._ran_out_of_retries(request)
         if not request.received_by and self._renewed_in_rotation(request):
             return False
         broken = self._faults(request, BROKEN, request.sent - NO_NEW_REQUEST - SLACK, request.ended)

@@ -81,6 +81,8 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     renewal, restart = ("renew", "web", None, 95, 101), ("sidecar away", None, "p", 94, 95)
     gone, stop = ("vanish", "old", None, 90, 90), ("stop", "web", None, 94, 104)
     long_renewal = ("renew", "web", None, 79, 101)
+    early_restart, reload = ("sidecar away", None, "p", 91, 92), ("reload", None, "p", 100, 100.5)
+    two_killed = [("kill", name, None, 100, 100) for name in ("old", "web")]
     cases = [
         ([], verdict()),
         ([WRONG_SERVICE], verdict(received_by=["api"])),
@@ -106,9 +108,12 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([SILENT_HOST], verdict(("silent", "old", None, 100, 130), ended=110, retries=1)),
         ([], verdict(("silent", "old", None, 100, 130), ended=104, retries=1)),
         ([SILENT_HOST], verdict(("silent", "old", None, 94, 130), ended=101.1, retries=1)),
-        ([SILENT_HOST], verdict(gone, restart, etcd_gap=4, ended=101.1, retries=1)),
-        ([SILENT_HOST], verdict(gone, restart, stop, ended=101.1, retries=1)),
-        ([], verdict(gone, restart, stop, etcd_gap=4, ended=101.1, retries=1)),
+        ([SILENT_HOST], verdict(gone, early_restart, etcd_gap=4, ended=101.1, retries=1)),
+        ([SILENT_HOST], verdict(gone, early_restart, stop, ended=101.1, retries=1)),
+        ([], verdict(gone, early_restart, stop, etcd_gap=4, ended=101.1, retries=1)),
+        ([FAILED], verdict(*two_killed, status=503, task=None)),
+        ([FAILED], verdict(two_killed[0], reload, status=503, task=None)),
+        ([], verdict(*two_killed, reload, status=503, task=None)),
         ([FAILED], verdict(**lost)),
         ([], verdict(renewal, restart, etcd_gap=4, received_by=[], **lost)),
         ([], verdict(renewal, restart, etcd_gap=4, cut_by=["web"], **lost)),
