@@ -21,7 +21,8 @@ Lifelines::Line* Lifelines::find(std::uint64_t number) {
 void Lifelines::offer(Instant now, std::string_view sidecar, const Endpoint& at) {
   Line* line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return one.sidecar == sidecar; });
   if (line != lines_.end() && same_place(line->at, at)) return;
-  // A successor under another name inherits the line. It would close one of two, and see our end when the other goes.
+  // A sidecar that has restarted under another name inherits the line. With a second line, closing the old name's would
+  // look to it like this task's death.
   if (line == lines_.end())
     line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return same_place(one.at, at); });
   if (line == lines_.end()) {

@@ -15,7 +15,8 @@ constexpr Duration kLastCheckPoll = 250ms;
 constexpr Duration kCheckPassesWithin = 10s;  // From its restart until a table shows that.
 constexpr Duration kClaimedWithin = 3s;       // After a restart of the sidecar, as a rule.
 constexpr Duration kRevivedWithin = 10min;
-// A reload erases a server's history, so it is read at once. With more servers only for those that stay unclaimed.
+// A reload resets HAProxy's count of failed checks, so up to this many servers have it read at the sidecar's start.
+// With more, it is read after kClaimedWithin, and only for the servers that no task has claimed.
 constexpr std::size_t kEarlyHistoriesMax = 256;
 constexpr Duration kAnyCheckFailsWithin = 2min;  // Of a silence, however rarely it runs.
 
