@@ -10,10 +10,6 @@ constexpr Duration kMargin = 1s;  // HAProxy's own delays, and until its end is 
 
 }  // namespace
 
-Crashes::Crashes(std::size_t pools_max) : pools_(pools_max) {
-  while (!pools_.full()) pools_.emplace_back();
-}
-
 void Crashes::comes(std::uint64_t batch, std::uint32_t pool) { pools_[pool].batch = batch; }
 
 void Crashes::checks_begin(Instant now, std::uint32_t pool, Duration first_within) {
@@ -42,7 +38,7 @@ Crashes::Verdict Crashes::up_again(Instant now) {
   std::uint32_t suspects = 0;
   std::uint32_t last = 0;
   const auto count = [&](auto&& is_suspect) {
-    for (std::uint32_t i = 0; i < pools_.size(); ++i) {
+    for (std::uint32_t i = 0; i < pools_.made(); ++i) {
       if (is_suspect(pools_[i])) ++suspects, last = i;
     }
   };

@@ -13,7 +13,7 @@
 
 #include <cstdint>
 
-#include "base/containers.h"
+#include "base/lazy_array.h"
 #include "base/time.h"
 
 namespace shoal::sidecar {
@@ -32,7 +32,7 @@ class Crashes {
     std::uint32_t without_checks = kNone;
   };
 
-  explicit Crashes(std::size_t pools_max);
+  explicit Crashes(std::size_t pools_max) : pools_(pools_max) {}
 
   // ---- what HAProxy is told
   void comes(std::uint64_t batch, std::uint32_t pool);  // Servers into rotation.
@@ -70,7 +70,7 @@ class Crashes {
     Duration pause{};
   };
 
-  FixedVector<Pool> pools_;
+  LazyArray<Pool> pools_;
   bool is_careful_ = false;
   Instant turn_until_{};
   Instant lost_at_ = kNever;

@@ -17,7 +17,7 @@ bool Outbox::empty() const {
 
 void Outbox::clear() {
   connects.clear();
-  events.clear();
+  events.clear_and_give_back();  // Hundreds when many tasks come at once, else a few.
   would_send.clear();
   for (haproxy::SessionOutbox& session : sessions_) session.clear();
 }

@@ -52,9 +52,11 @@ std::string_view why_released(const Server& server, Ruling ruling) {
 }  // namespace
 
 RemovalFloor::RemovalFloor(const GoalInputs& inputs, ServerTable& table, Connects& connects, PlanSchedule& schedule)
-    : inputs_(inputs), table_(table), connects_(connects), schedule_(schedule), shares_(ServerTable::kBackendsMax + 1) {
-  while (!shares_.full()) shares_.emplace_back();
-}
+    : inputs_(inputs),
+      table_(table),
+      connects_(connects),
+      schedule_(schedule),
+      shares_(ServerTable::kBackendsMax + 1) {}
 
 Wanted RemovalFloor::apply(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report) {
   Server& server = table_[row];
@@ -195,7 +197,7 @@ bool RemovalFloor::needs_row(Instant now, const Server& server, const Wanted& go
 
 PoolShare& RemovalFloor::share_of(Instant now, const Server& server) {
   if (!std::exchange(has_shares_, true)) {
-    std::fill(shares_.begin(), shares_.end(), PoolShare{});
+    shares_.reset();
     for (std::uint32_t row = 0; row < table_.size(); ++row) {
       const Server& each = table_[row];
       if (!each.used || each.adoption.is_foreign() || each.last_known().is_operators()) continue;

@@ -11,7 +11,7 @@
 
 #include <cstdint>
 
-#include "base/containers.h"
+#include "base/lazy_array.h"
 #include "base/time.h"
 #include "sidecar/connects.h"
 #include "sidecar/floor.h"
@@ -67,7 +67,7 @@ class RemovalFloor {
   ServerTable& table_;
   Connects& connects_;
   PlanSchedule& schedule_;
-  FixedVector<PoolShare> shares_;  // By backend number; counted when a pass first needs them.
+  LazyArray<PoolShare> shares_;  // By backend number; counted when a pass first needs them.
   bool has_shares_ = false;
 };
 

@@ -54,14 +54,12 @@ FixedString<255> no_slots_text(std::string_view backend, std::string_view prefix
   return FixedString<255>(text);
 }
 
-SlotTable::SlotTable(std::size_t pools_max) : notes_(pools_max + 1) {
-  while (!notes_.full()) notes_.emplace_back();
-}
+SlotTable::SlotTable(std::size_t pools_max) : notes_(pools_max + 1) {}
 
 void SlotTable::clear() {
   slots_.clear();
   index_.clear();
-  for (PoolNote& note : notes_) note = PoolNote{};
+  notes_.reset();
 }
 
 std::uint32_t SlotTable::find(std::uint32_t pool, std::uint32_t number) const {

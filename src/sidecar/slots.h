@@ -12,6 +12,7 @@
 
 #include "base/containers.h"
 #include "base/endpoint.h"
+#include "base/lazy_array.h"
 #include "base/time.h"
 #include "haproxy/runtime_codec.h"
 
@@ -83,7 +84,7 @@ class SlotTable {
  private:
   FixedVector<Slot> slots_{kSlotsMax};  // Indices stay until `clear`.
   NameIndex index_{kSlotsMax};
-  FixedVector<PoolNote> notes_;
+  LazyArray<PoolNote> notes_;
 };
 
 }  // namespace shoal::sidecar
