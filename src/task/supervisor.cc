@@ -332,6 +332,7 @@ void Supervisor::become_unhealthy(Instant /*now*/, SupervisorOutbox& out) {
   worker_.health = Event::kUnhealthy;
   state_ = State::kUnhealthy;
   deadline(Timer::kReturn) = kNever;
+  if (said_ == Said::kWithdrawn) return;  // Only "ready" ends a withdrawal, and the next drain builds on it.
   said_ = Said::kUnready;
   out.add(SayUnready{});
 }

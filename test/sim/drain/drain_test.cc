@@ -15,6 +15,10 @@ TEST_CASE("every drain ends, neither before its witnesses agree nor long after")
   }
 }
 
+TEST_CASE("seeds that once failed") {
+  for (const std::uint64_t seed : {40'279, 140'490}) CHECK_MESSAGE(simulate(seed).empty(), "seed " << seed);
+}
+
 TEST_CASE("canary: each planted fault is found") {
   struct Row {
     Plant plant;

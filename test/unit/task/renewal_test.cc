@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <string>
+
 #include "supervisor_trace.h"
 
 namespace shoal::task::renewal_test {
@@ -309,6 +311,22 @@ TEST_CASE("with restart = never the old generation's end is nothing, the present
   CHECK(t.exits == 0);
   t.exited(5, 2).left();
   CHECK(t.take() == "depart 0, close, signal 9 of 2, leave, exit 5");
+}
+
+TEST_CASE("a task that becomes unhealthy while it is withdrawn stays withdrawn") {
+  Trace t = renewing();
+  CHECK(t.started(2).ready(2).aside().take() == "unready, withdraw");
+  SUBCASE("the old generation, and the new one ends") { t.unhealthy().exited(3, 2); }
+  SUBCASE("the new generation, before the return") { t.all_drained().unhealthy().exited(0, 1); }
+  CHECK(t.take().find("unready") == std::string::npos);
+  REQUIRE(t.supervisor.state() == State::kUnhealthy);
+  CHECK(t.supervisor.drain_phase() == Drain::Phase::kWithdrawn);
+
+  Trace recovered = t;
+  CHECK(recovered.after(30s).healthy().take() == "announce");
+  t.renew().started(3).ready(3);
+  CHECK(t.take() == "spawn of 3");
+  CHECK(t.supervisor.drain_phase() == Drain::Phase::kWithdraw);  // It is out of rotation already.
 }
 
 TEST_CASE("a new generation brings an unhealthy task back") {
