@@ -213,6 +213,7 @@ void RotationChecker::on_told(World& world, std::size_t node) {
   const Told& told = world.told(node);
   const Told before = std::exchange(told_before_[node], told);
   if (told.start == Node::kNoStart) return;
+  named_at_[{std::string(to_text(told.addr).view()), world.starts()[told.start].place.port}] = world.now();
   const bool is_same_start = told.start == before.start;
   const bool departs = told.state == TaskState::kDeparting && !(is_same_start && before.state == told.state);
   const bool has_moved = is_same_start && !(told.addr == before.addr);
@@ -250,6 +251,21 @@ bool RotationChecker::was_elsewhere(World& world, std::size_t host, std::string_
     if (server != nullptr) return !stands_at(*server, start.place) || pool != start.pool;
   }
   return false;
+}
+
+/// This sidecar has heard a task name the server's endpoint, even if that task has moved on since.
+bool RotationChecker::was_named_by_a_task(const World& world, const ModelServer& server) const {
+  const auto named = named_at_.find({server.address, server.port});
+  return named != named_at_.end() && named->second > world.sidecar_started();
+}
+
+/// A reload resets HAProxy's count, but the sidecar remembers what the last process showed.
+bool RotationChecker::has_failed_its_check(std::size_t host, std::string_view pool, const ModelServer& server) {
+  return server.check_failures > 0 ||
+         std::any_of(last_table_[host].begin(), last_table_[host].end(), [&](ModelPool& last) {
+           const ModelServer* before = last.name == pool ? last.find(server.name) : nullptr;
+           return before != nullptr && before->check_failures > 0;
+         });
 }
 
 void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view text) {
@@ -291,10 +307,11 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   // One that has been replaced has left its slot behind, whoever is there by now.
   const auto was_told_of = [&](std::size_t other) { return world.was_told_of(other); };
   if (is_slot_of_another(world, host, line.pool(), line.server(), which, was_told_of)) return;
-  if (is_left || (shown != nullptr && is_at_a_known_start(world, *shown))) return;
+  if (is_left) return;
+  if (shown != nullptr && (is_at_a_known_start(world, *shown) || was_named_by_a_task(world, *shown))) return;
   if (shown == nullptr && world.is_claimed_by_others(which)) return;  // The same, in a process that has just ended.
   // Its endpoint was silent or refused, and so its task's word is needed.
-  if (shown != nullptr && shown->check_failures > 0) return;
+  if (shown != nullptr && has_failed_its_check(host, line.pool(), *shown)) return;
   const Instant from = world.sidecar_started() + bounds_.hold;
   if (world.batch_began(host) < from || world.ready_told() == kNever ||
       world.batch_began(host) < world.ready_told() + bounds_.say_most) {

@@ -81,11 +81,14 @@ class RotationChecker final : public WorldObserver {
                                    const Start& start);
   [[nodiscard]] bool is_served_by_another_slot(World& world, std::size_t host, std::string_view pool,
                                                std::string_view name);
+  [[nodiscard]] bool was_named_by_a_task(const World& world, const ModelServer& server) const;
+  [[nodiscard]] bool has_failed_its_check(std::size_t host, std::string_view pool, const ModelServer& server);
   SidecarBounds bounds_;
   const OperatorChecker& marks_;
   MomentOfWeight moment_;
   std::map<std::pair<std::size_t, std::string>, Instant> going_;  // Slots beside others, by a line on its way.
   std::map<std::size_t, Told> told_before_;                       // By node.
+  std::map<std::pair<std::string, std::uint16_t>, Instant> named_at_;  // By address and port: a task's last word of it.
   /// Slots whose task has departed or moved, as far as the sidecar knows, and since when; until they are out.
   std::map<std::pair<std::size_t, std::string>, Instant> left_behind_;
   std::map<std::size_t, Instant> ended_at_;                  // By host: when its last process did.

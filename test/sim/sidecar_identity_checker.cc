@@ -13,21 +13,27 @@ bool has_task_at(const World& world, const ModelPool& pool, const Endpoint& plac
   });
 }
 
-/// Only in the simulator can a task begin where another still listens. If that later one dies, no gap and no newcomer
-/// tell of it, but gossip alone.
-bool has_heard_of_a_member_at(const World& world, const ModelServer& server, const Endpoint& place) {
+}  // namespace
+
+void IdentityChecker::on_told(World& world, std::size_t node) {
+  const std::size_t start = world.told(node).start;
+  if (heard_[node].start != start) heard_[node] = {start, world.now()};
+}
+
+/// Only in the simulator can a task begin where another still listens. If the one that the sidecar heard of later dies,
+/// no gap and no newcomer tell of it, but gossip alone.
+bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelServer& server, const Endpoint& place) {
   const std::size_t own = world.start_of(server.who());
   const bool counts_as_alive = own != Node::kNoStart && is_there(world.told(world.starts()[own].node).status);
   for (std::size_t which = counts_as_alive ? own + 1 : 0; which < world.starts().size(); ++which) {
     const Start& start = world.starts()[which];
     const Told& told = world.told(start.node);
+    if (counts_as_alive && heard_[start.node].since < heard_[world.starts()[own].node].since) continue;
     const bool is_known = told.start == which && is_there(told.status) && !told.needs_word && !told.is_mixed;
     if (is_known && start.task_lives && start.place == place && told.addr == place.addr) return true;
   }
   return false;
 }
-
-}  // namespace
 
 /// The next process has to be filled first.
 void IdentityChecker::on_process_end(World& world, std::size_t host, HaproxyProcess&) {

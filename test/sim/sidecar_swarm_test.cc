@@ -61,6 +61,9 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       25140,               // Restoring a drain on a slot without weight was taken for a removal.
       71273,               // A line to one HAProxy was judged by the time of a batch to the other.
       94248,               // The mark on a failed task's slot was taken for that of the next task at its address.
+      7760, 25924, 29602,  // The task that had displaced a server had moved on when that was taken out.
+      42290,               // A failed check that the sidecar had seen before a reload was not counted.
+      14839, 35437,        // Of two tasks at one place, a restarted sidecar had heard of the earlier one last.
   };
   // clang-format on
   for (const std::uint64_t seed : kSeeds) {
