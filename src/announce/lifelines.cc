@@ -21,8 +21,8 @@ Lifelines::Line* Lifelines::find(std::uint64_t number) {
 void Lifelines::offer(Instant now, std::string_view sidecar, const Endpoint& at) {
   Line* line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return one.sidecar == sidecar; });
   if (line != lines_.end() && same_place(line->at, at)) return;
-  // A sidecar that has restarted under another name inherits the line. With a second line, closing the old name's would
-  // look to it like this task's death.
+  // A sidecar that has restarted under another name inherits the line. It keeps one connection of a task, so two lines
+  // would replace each other's for as long as the old name lives.
   if (line == lines_.end())
     line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return same_place(one.at, at); });
   if (line == lines_.end()) {
@@ -35,14 +35,12 @@ void Lifelines::offer(Instant now, std::string_view sidecar, const Endpoint& at)
   if (line->number == 0) line->next_try = now + rng_.jittered(kFirstWait);
 }
 
-std::uint64_t Lifelines::withdraw(std::string_view sidecar) {
+void Lifelines::withdraw(std::string_view sidecar) {
   for (std::size_t i = 0; i < lines_.size(); ++i) {
     if (lines_[i].sidecar != sidecar) continue;
-    const std::uint64_t number = lines_[i].number;
     lines_.erase(i);
-    return number;
+    return;
   }
-  return 0;
 }
 
 void Lifelines::on_open(Instant now, std::uint64_t number) {
@@ -76,6 +74,10 @@ Instant Lifelines::next_deadline() const {
 std::size_t Lifelines::held() const {
   return static_cast<std::size_t>(
       std::count_if(lines_.begin(), lines_.end(), [](const Line& line) { return line.held_since != kNever; }));
+}
+
+bool Lifelines::is_wanted(std::uint64_t number) const {
+  return std::any_of(lines_.begin(), lines_.end(), [&](const Line& line) { return line.number == number; });
 }
 
 }  // namespace shoal::announce

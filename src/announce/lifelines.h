@@ -39,8 +39,9 @@ class Lifelines {
 
   /// This sidecar is there, and takes lifelines. Saying so again changes nothing, but where it has another address.
   void offer(Instant now, std::string_view sidecar, const Endpoint& at);
-  /// It has failed or left. Gives the number of the connection that is to be closed; 0 = none.
-  std::uint64_t withdraw(std::string_view sidecar);
+  /// It has failed or left, and gets no new connection. One that is held must not be closed for that: a sidecar may
+  /// still run at its other end, and would take the close for this task's death.
+  void withdraw(std::string_view sidecar);
 
   void on_open(Instant now, std::uint64_t number);
   /// It could not be opened, or the other side has ended it.
@@ -49,6 +50,8 @@ class Lifelines {
 
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] std::size_t held() const;
+  /// False for the connection to a sidecar that is withdrawn.
+  [[nodiscard]] bool is_wanted(std::uint64_t number) const;
 
  private:
   struct Line {

@@ -1,10 +1,11 @@
 """The connection that a task holds to its sidecar: its end tells that the task was killed, long before gossip does."""
 import re
+import signal
 import subprocess
 import time
 
 from gossip_swarm import Swarm
-from harness import GRACE_SECONDS, Skip, check, free_port, hold_true, private_kib, test, wait_until
+from harness import GRACE_SECONDS, Skip, check, free_port, freeze, hold_true, private_kib, test, wait_until
 from load import Load
 from test_look import http, sample, with_http
 
@@ -81,6 +82,19 @@ def test_a_sidecar_that_restarts_under_another_name_keeps_the_connections_when_t
         task.wait_status(proxy.name, "failed", 45)
     wait_until(lambda: held(port) == len(tasks), 20, "a connection of each task")
     check(not successor.log.find("a task's connection has ended"), "a living task has closed its connection")
+
+
+@test(seconds=90)
+def test_a_task_keeps_its_connection_to_a_sidecar_that_it_wrongly_calls_failed(scene):
+    haproxy, proxy, port, (task, other) = cluster(scene, 2)
+    freeze(proxy.pid)
+    task.wait_status(proxy.name, "failed", 45)
+    proxy.signal(signal.SIGCONT)
+    task.wait_status(proxy.name, "alive", 40)
+    hold_true(lambda: not proxy.log.find("a task's connection has ended"), 3, "no living task closes its connection")
+    wait_until(lambda: held(port) == 2 and proxy.status_of(other.name) == "alive", 20, "a connection of each task")
+    other.kill()
+    wait_out_before_gossip(scene, haproxy, proxy, other)
 
 
 def http_or_none(port):

@@ -20,14 +20,18 @@ void HeldLifelines::offer(std::string_view sidecar, const Endpoint& at) {
 }
 
 void HeldLifelines::withdraw(std::string_view sidecar) {
-  const std::uint64_t number = lines_.withdraw(sidecar);
+  lines_.withdraw(sidecar);
+  arm();
+}
+
+/// The connection to a withdrawn sidecar stays until that or the kernel's keep-alive ends it, or its room is needed.
+void HeldLifelines::close_an_unwanted_one() {
   for (std::size_t i = 0; i < held_.size(); ++i) {
-    if (held_[i].number != number) continue;
+    if (lines_.is_wanted(held_[i].number)) continue;
     hang_ups_.end(held_[i].connection);
     held_.swap_erase(i);
-    break;
+    return;
   }
-  arm();
 }
 
 void HeldLifelines::on_deadline() {
@@ -38,6 +42,7 @@ void HeldLifelines::on_deadline() {
 }
 
 void HeldLifelines::on_opened(std::uint64_t number, reactor::OwnedFd connection) {
+  if (held_.full() && connection.open()) close_an_unwanted_one();
   const reactor::HangUps::Id id = held_.full() ? 0 : hang_ups_.add(std::move(connection), 0);
   if (id != 0) {
     held_.push_back({number, id});

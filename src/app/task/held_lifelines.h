@@ -23,6 +23,7 @@ class HeldLifelines {
     std::uint64_t number = 0;  // As `lines_` calls it.
     reactor::HangUps::Id connection = 0;
   };
+  void close_an_unwanted_one();
   void on_deadline();
   void on_opened(std::uint64_t number, reactor::OwnedFd connection);
   void on_end(reactor::HangUps::Id connection);

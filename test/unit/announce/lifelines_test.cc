@@ -71,13 +71,15 @@ TEST_CASE("lifelines: none to a sidecar that has gone; one that comes back is of
   Fixture f;
   f.lines.offer(f.now, "proxy", proxy_at);
   f.lines.offer(f.now, "other", other_at);
-  CHECK(f.lines.withdraw("other") == 0);
+  f.lines.withdraw("other");
   const auto open = f.next();
   REQUIRE(open.has_value());
   CHECK(same_place(open->to, proxy_at));
   f.lines.on_open(f.now, open->number);
-  CHECK(f.lines.withdraw("nobody") == 0);
-  CHECK(f.lines.withdraw("proxy") == open->number);
+  f.lines.withdraw("nobody");
+  CHECK(f.lines.is_wanted(open->number));
+  f.lines.withdraw("proxy");
+  CHECK_FALSE(f.lines.is_wanted(open->number));
   f.lines.on_end(f.now, open->number);  // Too late: nobody waits for it.
   CHECK(f.lines.next_deadline() == kNever);
   f.lines.offer(f.now, "proxy", other_at);
@@ -93,8 +95,10 @@ TEST_CASE("lifelines: a sidecar that restarts under another name has one line, w
   f.lines.on_open(f.now, open->number);
   f.lines.offer(f.now, "new", proxy_at);
   CHECK(f.lines.next_deadline() == kNever);
-  CHECK(f.lines.withdraw("old") == 0);
-  CHECK(f.lines.withdraw("new") == open->number);
+  f.lines.withdraw("old");
+  CHECK(f.lines.is_wanted(open->number));
+  f.lines.withdraw("new");
+  CHECK_FALSE(f.lines.is_wanted(open->number));
 }
 
 TEST_CASE("lifelines: more sidecars than there is room for do no harm") {
