@@ -12,14 +12,18 @@ SEED = os.environ.get("SHOAL_TEST_SEED", "1")
 TO_SETTLE = 300  # The longest that the start, the last faults and the last requests take.
 
 
-def run_chaos(scene, binary, sidecar_settings, seconds, faults=Faults.ALL, uses_etcd=False):
+def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
+    """`rounds`: (seconds, faults), each after the last fault of the one before."""
+    seconds = sum(length for length, _ in rounds)
     need_namespaces("--net")
     ledger = Ledger(uses_etcd, can_abort_connections())
     cluster = Cluster(scene, ledger, binary, sidecar_settings, uses_etcd)
     clients = scene.run("clients", [PYTHON, "-S", os.path.join(HERE, "chaos_client.py"), scene.path("clients.ledger"),
                                     SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES)])
     try:
-        Faults(cluster, ledger, SEED).run(seconds, faults)
+        schedule = Faults(cluster, ledger, SEED)
+        for length, faults in rounds:
+            schedule.run(length, faults)
     finally:
         ledger.save(scene.dir)
         check(clients.stop(60) == 0, f"the clients: {clients.log.tail()}")
@@ -27,7 +31,7 @@ def run_chaos(scene, binary, sidecar_settings, seconds, faults=Faults.ALL, uses_
 
 
 def check_promises(scene, seconds, uses_etcd):
-    cluster, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": True}}, seconds, uses_etcd=uses_etcd)
+    cluster, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": True}}, [(seconds, Faults.ALL)], uses_etcd)
     served = sum(request.status == 200 for request in ledger.requests)
     stalled = sum(fault.end - fault.start for fault in ledger.faults if fault.kind == "stall")
     scene.say(f"seed {SEED}: {len(ledger.lives)} tasks, {len(ledger.faults)} faults; {served} of "
@@ -53,10 +57,11 @@ def test_chaos_finds_the_faults_of_a81b911(scene):
     if not os.environ.get("SHOAL_TEST_RELEASED"):
         raise Skip("SHOAL_TEST_RELEASED is not set")
     released = os.path.join(os.environ["SHOAL_TEST_RELEASED"], "a81b911", "shoal")
-    # Those that it is known to fail at, so that each has several turns in a short run.
+    # Those that it is known to fail at. The first two come while the backends are whole and both sidecars run: later
+    # the judge may excuse what they do.
     faults = (Faults.stranger_takes_address, Faults.reuse_address_while_sidecar_is_away, Faults.renew,
-              Faults.stop_after_reload_and_restart, Faults.answer_500, Faults.silence)
-    _, ledger = run_chaos(scene, released, {}, 100, faults)
+              Faults.stop_after_reload_and_restart)
+    _, ledger = run_chaos(scene, released, {}, [(1, (Faults.answer_500,)), (1, (Faults.silence,)), (60, faults)])
     found = Judge(ledger).breaches()
     scene.say(ledger.report(found).partition("\n")[0])
     # As a rule all four; but each takes a request at the right moment, and the run is short.
