@@ -28,7 +28,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from harness import HERE, POOL, PYTHON, Failure, HAProxy, Log, check, free_port, is_running, wait_until
+from harness import HERE, POOL, PYTHON, Failure, HAProxy, Log, check, descriptors_of, free_port, is_running, wait_until
 
 HEARTBEAT_MS, ELECTION_MS = 50, 500
 KEYS_AT_ONCE = 5000  # In one transaction of the harness; etcd's own limit is 128.
@@ -142,14 +142,7 @@ class Node:
 
 def connected_node(cluster, pid):
     """The node that a process talks to; None while there is none."""
-    inodes = set()
-    for fd in os.listdir(f"/proc/{pid}/fd"):
-        try:
-            target = os.readlink(f"/proc/{pid}/fd/{fd}")
-        except FileNotFoundError:
-            continue  # Closed meanwhile.
-        if target.startswith("socket:["):
-            inodes.add(target[8:-1])
+    inodes = {target[8:-1] for target in descriptors_of(pid) if target.startswith("socket:[")}
     with open(f"/proc/{pid}/net/tcp", encoding="ascii") as f:
         rows = [line.split() for line in f.readlines()[1:]]
     ports = {int(row[2].split(":")[1], 16) for row in rows if row[9] in inodes and row[3] == "01"}  # Established.

@@ -245,6 +245,15 @@ def private_kib(pid):
     return resident_kib(pid, "RssAnon")
 
 
+def descriptors_of(pid):
+    """What the open descriptors lead to, such as "socket:[123]"."""
+    targets = []
+    for fd in os.listdir(f"/proc/{pid}/fd"):
+        with contextlib.suppress(FileNotFoundError):  # Closed meanwhile.
+            targets.append(os.readlink(f"/proc/{pid}/fd/{fd}"))
+    return targets
+
+
 def threads_of(pid):
     return len(os.listdir(f"/proc/{pid}/task"))
 

@@ -216,6 +216,9 @@ class Stage:
             other.signal(signal.SIGSTOP)
         wait_until(lambda: json.loads(self.sidecar.command("status", "-o", "json"))["sidecar"]["held"], 40,
                    "a server that is held in rotation", every=0.1)
+        for one in (self.sidecar, self.task):  # `keys` fails while a member that counts as alive does not answer.
+            for other in others:
+                one.wait_status(other.name, "failed", 40)
 
     def ask(self, whom, words):
         """The answer's fields, and as "exit status" how the command ended, or HTTP's status."""

@@ -10,7 +10,7 @@ import subprocess
 import time
 
 from harness import (POOL, SHOAL, HAProxy, Relay, Skip, check, children_of, free_port, hold_true, need_namespaces,
-                     runtime, test, toml_text, wait_until)
+                     runtime, servers_in, test, toml_text, wait_until)
 from test_config_file import MARKER, REFUSED
 from test_doctor import CLEAN, doctor, of, wait_for
 
@@ -365,7 +365,7 @@ def test_the_reader_sees_the_backends_that_haproxy_sees_in_tricky_files(scene):
         path.write_text("\n".join(lines + [line for _ in range(10) for line in tricky_lines(rng)]) + "\n")
         haproxy = scene.run(f"haproxy{number}", [shutil.which("haproxy"), *["-W"][:number % 2], "-db", "-f", path],
                             env={"A": "a", "B": "b-", "E": "", "L": "backend  l"})
-        wait_until(lambda s=sock, h=haproxy: os.path.exists(s) or not h.running(), 15, "HAProxy's socket")
+        wait_until(lambda s=sock, h=haproxy: servers_in(s) is not None or not h.running(), 15, "HAProxy's socket")
         check(haproxy.running(), f"HAProxy refuses the file: {haproxy.log.tail()}")
         settings = pathlib.Path(scene.path("doctor.toml"))
         settings.write_text(toml_text({"role": "sidecar", "control": {"socket": scene.path("nobody")},

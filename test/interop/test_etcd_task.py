@@ -8,7 +8,7 @@ import threading
 import time
 
 import etcd
-from harness import Failure, check, hold_true, http_get, is_running, own_network, test, wait_until
+from harness import Failure, check, descriptors_of, hold_true, http_get, is_running, own_network, test, wait_until
 from load import Load
 from websocket import GOING_AWAY, TEXT, close_frame, frame, new_key
 
@@ -43,7 +43,7 @@ def wait_gone(cluster, task, timeout=15):
 
 def ports_of(pid):
     """("tcp" or "udp", port) of all sockets on which the process takes what others send."""
-    links = [os.readlink(f"/proc/{pid}/fd/{fd}") for fd in os.listdir(f"/proc/{pid}/fd")]
+    links = descriptors_of(pid)
     found = set()
     for kind, state in (("tcp", "0A"), ("udp", "07")):
         with open(f"/proc/{pid}/net/{kind}", encoding="ascii") as f:
