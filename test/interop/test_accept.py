@@ -1,4 +1,5 @@
 """`accepted` is true when it is said, and a refusal names what to change."""
+import pathlib
 import socket
 import time
 
@@ -18,8 +19,8 @@ class Service:
 
 
 def refusal(task, timeout=15):
-    """The first line in which a task says that it was refused."""
-    return task.log.wait_for(Say.REFUSED, timeout)
+    """The first line in which a task says that it was refused, by a sidecar that has read its HAProxy."""
+    return task.log.wait_for(Say.REFUSED + "(?!.*(HAProxy is away|has not been read yet))", timeout)
 
 
 @test(seconds=60)
@@ -55,8 +56,11 @@ def test_a_task_says_accepted_only_when_it_is_in_rotation(scene):
     haproxy = scene.haproxy()
     relay = Relay(scene, haproxy, hold=0.1)
     proxy = scene.sidecar(haproxy, socket_path=relay.path)
-    task = scene.task(proxy, "task", worker=["--accept-after", "1.5"])
+    hang = pathlib.Path(scene.path("hang"))
+    hang.touch()
+    task = scene.task(proxy, "task", worker=["--hang-file", hang])
     hold_true(lambda: not haproxy.server_of("task"), 1.2, "no server before the worker is ready")
+    hang.unlink()
     task.log.wait_for(Say.ACCEPTED, 15)
     check(haproxy.in_rotation("task"), "the task's log says accepted, HAProxy does not")
 

@@ -19,7 +19,7 @@ import collections, http.client, json, sys, time
 seen, end = collections.Counter(), time.monotonic() + float(sys.argv[3])
 while time.monotonic() < end:
     try:
-        connection = http.client.HTTPConnection(sys.argv[1], timeout=0.5)
+        connection = http.client.HTTPConnection(sys.argv[1], timeout=float(sys.argv[4]))
         connection.request("GET", "/", headers={"Host": sys.argv[2]})
         seen[connection.getresponse().headers["x-worker"] or "nobody"] += 1
     except OSError:
@@ -81,18 +81,18 @@ class Stage:
         row = self.row(host)
         return row is not None and row.in_rotation
 
-    def answers(self, seconds, backend=POOL, host=1, at=None):
+    def answers(self, seconds, backend=POOL, host=1, at=None, patience=0.5):
         at = at or f"127.0.0.1:{self.haproxy.http_port}"
-        return json.loads(subprocess.run(self.hosts.on(host, PYTHON, "-c", ASK, at, backend, str(seconds)), check=True,
-                                         capture_output=True, timeout=seconds + 30).stdout)
+        command = self.hosts.on(host, PYTHON, "-c", ASK, at, backend, str(seconds), str(patience))
+        return json.loads(subprocess.run(command, check=True, capture_output=True, timeout=seconds + 30).stdout)
 
     def vanish(self, task):
         """Its host falls silent, and is without it when it is back."""
         self.hosts.drop(2, "")
         task.kill()
 
-    def check_not_reached(self, seconds=3):
-        seen = self.answers(seconds)
+    def check_not_reached(self, seconds=3, patience=0.5):
+        seen = self.answers(seconds, patience=patience)
         check("new" not in seen, f"the backend's clients were answered by {seen}")
         return seen
 
@@ -109,7 +109,7 @@ def while_the_sidecar_is_away(scene, slots=0, is_ready=True):
         stage.proxy.wait_for_control_socket()
         stage.proxy.wait_status("new", "alive", 60)
         wait_until(lambda: not stage.serves(2), 10, "the end of the old server")
-        check(set(stage.check_not_reached(1)) == {"stays"}, "the backend's other server does not serve")
+        check(set(stage.check_not_reached(1, patience=2)) == {"stays"}, "the backend's other server does not serve")
         if is_ready:
             wait_until(lambda: "new" in stage.answers(0.2, OTHER), 10, "the new task in its own backend")
 

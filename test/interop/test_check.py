@@ -72,8 +72,7 @@ def test_a_worker_that_accepts_late_gets_no_request_before_its_check_has_passed(
     late.log.wait_for('"event":"accepted"', 6)
     told = time.monotonic() - begun
     wait_until(lambda: late.worker.log.text() and runtime(haproxy.socket, "show stat").count("late"), 2, "its row")
-    time_to_serve = time.monotonic()
-    hold_true(lambda: time.monotonic() - time_to_serve < 1, 0.9, "a second of requests")
+    haproxy.wait_requests(300)
     result = load.result(stop_now=True)
     check(result["failed"] == 0 and result["by_worker"].get("late", 0) > 10, f"{result}")
     check(result["slowest_ms"] < 900, f"one waited {result['slowest_ms']} ms: it went to a worker that did not accept")

@@ -38,8 +38,8 @@ class Churn:
         fresh = self.start(pool)
         self.haproxy.wait_in_rotation(fresh.name, pool=pool, timeout=30)
         oldest = self.living[pool].pop(0)
-        oldest.signal(15)
         oldest.told = time.time()
+        oldest.signal(15)
         self.leaving.append((pool, oldest))
         self.collect(LEAVING_MOST)
 

@@ -7,7 +7,7 @@ import signal
 import threading
 
 from harness import POOL, HAProxy, Skip, check, free_port, http_get, test, wait_until
-from reloads import BY_MASTER, ReloadedHAProxy
+from reloads import BY_MASTER, ReloadedHAProxy, wait_for_master
 from test_doctor import of, wait_for
 from test_hand_over import HTTP_BACKENDS, answers_across_a_reload, use_earlier_form, with_servers
 
@@ -103,6 +103,7 @@ def test_doctor_finds_a_hand_over_that_user_and_chroot_keep_from_its_socket(scen
     finding = finding_of(scene, haproxy, "may not connect", "warning")
     check(hand_over(haproxy) == [503], "the request got through")
     edit(haproxy, f"bind unix@{socket}", f"bind unix@{socket} {quoted(finding, 'user')[0]}")
+    wait_for_master(haproxy.pid)  # Else it dies at once, and its worker may outlive it.
     haproxy.program.signal(signal.SIGTERM)
     haproxy.program.wait(20)
     haproxy.start()

@@ -9,8 +9,10 @@ import subprocess
 import time
 
 import etcd
-from harness import POOL, HAProxy, accepts_tcp, check, hold_true, http_get, merged, own_tmpfs, test, wait_until
+from harness import (POOL, HAProxy, Server, accepts_tcp, check, hold_true, http_get, merged, own_tmpfs, runtime, test,
+                     wait_until)
 from load import Load
+from reloads import wait_for_master
 
 CHANGES = int(os.environ.get("SHOAL_TEST_CHANGES", "10"))  # 50 for docs/benchmarks.md.
 MARKER = "    # shoal: servers\n"
@@ -200,6 +202,27 @@ class ByCommand(Written):
                 pass  # It has ended by itself.
 
 
+def check_is_loaded(haproxy, node):
+    """A process that runs now has it in rotation. The one before answers too, until it notices its signal."""
+    def process_with_it():
+        try:
+            text = runtime(haproxy.socket, f"show info;show servers state {POOL}")
+        except OSError:
+            return None
+        servers = [Server(words) for words in map(str.split, text.splitlines()) if len(words) >= 19 and words[0] != "#"]
+        return any(s.belongs_to(node) and s.in_rotation for s in servers) and re.search(r"(?m)^Pid: (\d+)", text)[1]
+    running = os.listdir("/proc")
+    check(process_with_it() or wait_until(process_with_it, 5, f"{node} in rotation") in running,
+          "accepted before HAProxy was reloaded")
+
+
+def hold_without_reload(haproxy):
+    """Longer than the first back-off, and than the time between two comparisons with the file."""
+    wait_until(haproxy.info, 10, "HAProxy")
+    running = {None, *os.listdir("/proc")}  # The process before the last reload may still answer.
+    hold_true(lambda: haproxy.info().get("Pid") in running, 7, "no reload without a change", every=0.2)
+
+
 def change_under_load(scene, written, changes):
     """So many tasks come and go, each by a new file and a reload, while clients on kept and on fresh connections count
     what fails."""
@@ -210,7 +233,7 @@ def change_under_load(scene, written, changes):
     for number in range(3, 3 + changes // 2):
         tasks.append(scene.task(proxy, f"t{number}"))
         tasks[-1].log.wait_for('"event":"accepted"', 30)
-        check(haproxy.in_rotation(tasks[-1].name), "accepted, and not in rotation")
+        check_is_loaded(haproxy, tasks[-1].name)
         leaving = tasks.pop(0)
         check(leaving.stop(timeout=60) == 0, f"{leaving.name} did not stop with 0")
         check(not haproxy.in_rotation(leaving.name), "it has ended, and HAProxy has it in rotation")
@@ -272,7 +295,7 @@ def test_a_file_that_somebody_else_loads_is_written_and_what_haproxy_shows_is_to
     check(one.log.find("has not loaded the server from its configuration file yet"), "the task is not told why")
     os.kill(haproxy.pid, signal.SIGUSR2)
     one.log.wait_for('"event":"accepted"', 20)
-    check(haproxy.in_rotation("one"), "accepted, and not in rotation")
+    check_is_loaded(haproxy, "one")
 
 
 @test(seconds=90)
@@ -374,9 +397,7 @@ def check_only_the_first_is_reloaded(scene, first, proxy, other):
     scene.task(proxy, "one")
     first.wait_in_rotation("one", timeout=30)
     proxy.log.wait_for(LOADED, 40)
-    pid = wait_until(lambda: first.info().get("Pid"), 10, "HAProxy")
-    # Longer than the first back-off, and than the time between two comparisons with the file.
-    hold_true(lambda: first.info().get("Pid", pid) == pid, 7, "no reload without a change", every=0.2)
+    hold_without_reload(first)
     check(not proxy.log.find(NOT_RELOADED), "a reload that has worked is called a failure")
     check(proxy.log.count(OUT_OF_REACH) == 1 and other.socket in proxy.log.find(OUT_OF_REACH),
           "the log does not name the other HAProxy exactly once")
@@ -396,6 +417,7 @@ def test_a_reload_command_for_one_of_two_haproxies_is_not_repeated(scene):
     written = Reloading(scene)
     shutil.copy(written.template, written.file)  # The first reload is the task's.
     haproxy, other = written.start(), HAProxy(scene, name="other").start()
+    wait_for_master(haproxy.pid)
     proxy = scene.sidecar(haproxy, more=written.settings("reload", socket=[haproxy.socket, other.socket],
                                                          reload_command=["sh", "-c", f"kill -USR2 {haproxy.pid}"]))
     check_only_the_first_is_reloaded(scene, haproxy, proxy, other)
@@ -410,8 +432,7 @@ def test_a_master_that_is_away_costs_the_other_haproxy_no_reloads(scene):
     scene.task(proxy, "one")
     haproxy.wait_in_rotation("one", timeout=20)
     proxy.log.wait_for(LOADED, 10)
-    pid = wait_until(lambda: haproxy.info().get("Pid"), 10, "HAProxy")
-    hold_true(lambda: haproxy.info().get("Pid", pid) == pid, 7, "no reload without a change", every=0.2)
+    hold_without_reload(haproxy)
     check(away in proxy.log.wait_for(NOT_RELOADED, 10), "the log does not name the master that is away")
 
 
@@ -420,6 +441,7 @@ def test_the_next_reload_waits_for_a_reload_command_that_outlasts_its_reload(sce
     written, servers = Reloading(scene), Servers(scene)
     shutil.copy(written.template, written.file)  # The first reload is the first server's.
     haproxy, gate = written.start(), scene.path("gate")
+    wait_for_master(haproxy.pid)
     command = script(scene, "reload", f"kill -USR2 {haproxy.pid}; until [ -e {gate} ]; do sleep 0.1; done")
     proxy = scene.sidecar(haproxy, more=merged(written.settings("reload", reload_command=[command]),
                                                servers.cluster.settings()))

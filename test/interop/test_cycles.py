@@ -66,8 +66,9 @@ def test_start_and_stop_leave_no_process_descriptor_or_zombie(scene):
     # Zombies are children too, and what a task leaves behind becomes ours.
     left = set(children_of(os.getpid())) - stay
     check(not left, f"left behind: {[open(f'/proc/{pid}/stat', encoding='utf-8').read() for pid in left]}")
-    wait_until(lambda: descriptors(proxy.pid) == before, 10,
-               f"the sidecar's descriptors to be {before}; they are {descriptors(proxy.pid)}")
+    # Fewer are fine: a lifeline or a gossip stream of the first round may still have been open.
+    wait_until(lambda: not collections.Counter(descriptors(proxy.pid)) - collections.Counter(before), 10,
+               f"the sidecar's descriptors to be among {before}; they are {descriptors(proxy.pid)}")
     files = [name for name in os.listdir(scene.dir) if name.startswith("c") and name.endswith(".control")]
     left = abstract_names() - names
     check(not files and not left, f"sockets are left: {files} {left}")

@@ -3,7 +3,7 @@ import json
 import signal
 import time
 
-from harness import KEY_TEXT, PYTHON, check, free_port, test, wait_until
+from harness import KEY_TEXT, PYTHON, Say, check, free_port, test, wait_until
 from test_doctor import of, wait_for
 from test_health import own_run_directory
 from test_several_shoals import at_the_default_place, said
@@ -38,6 +38,7 @@ def test_a_task_without_its_sidecar_is_not_said_to_get_no_requests(scene):
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "a")
     haproxy.wait_in_rotation("a")
+    task.log.wait_for(Say.ACCEPTED, 15)  # The finding goes by what the task was told.
     proxy.signal(signal.SIGQUIT)
     check(proxy.wait(20) == 0, "the sidecar's stop")
     check(haproxy.in_rotation("a"), "HAProxy has lost its server")
@@ -96,6 +97,7 @@ def test_a_seed_with_another_label_is_told_from_one_with_another_key(scene):
     labelled = scene.sidecar(haproxy, more={"gossip": {"label": "blue"}})
     encrypted = scene.sidecar(scene.haproxy(name="other"), name="other", more={"gossip": {"key": KEY_TEXT}})
     for sidecar, right, wrong in ((labelled, "gossip.label", "gossip.key"), (encrypted, "gossip.key", "gossip.label")):
+        sidecar.log.wait_for(Say.SIDECAR_STARTED, 15)  # Else the first hint is about a closed port.
         task = scene.task(sidecar, f"of-{sidecar.name}")
         line = task.log.wait_for("cannot reach a seed yet", 10)
         told, _ = wait_for(task, "is not reached")

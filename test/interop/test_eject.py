@@ -251,6 +251,8 @@ def test_eject_off_still_reports_a_server_that_fails_and_one_that_hangs(scene):
     with cluster.traffic() as traffic:
         traffic.wait(120)
         for asked in (cluster.sidecar, cluster.tasks["t1"]):
+            # If HAProxy is slow to count, the list has the reading of a second ago.
+            wait_until(lambda a=asked: cluster.rows(a)["t2"]["traffic"]["requests"] > 20, 10, "the counts", every=0.2)
             of = {name: row["traffic"] for name, row in cluster.rows(asked).items()}
             check(of["t2"]["errors"] == of["t2"]["requests"] > 20 and of["t1"]["errors"] == 0, f"{of}")
             check(2 < 1000 * of["t1"]["requests"] / of["t1"]["window_ms"] < 15 and "response_ms" in of["t1"], f"{of}")

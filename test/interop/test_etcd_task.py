@@ -1,6 +1,7 @@
 """A task's own key in etcd: there only while the worker accepts, gone before the worker is stopped."""
 import json
 import os
+import pathlib
 import signal
 import socket
 import subprocess
@@ -8,7 +9,7 @@ import threading
 import time
 
 import etcd
-from harness import Failure, check, descriptors_of, hold_true, http_get, is_running, own_network, test, wait_until
+from harness import Failure, Say, check, descriptors_of, hold_true, http_get, is_running, own_network, test, wait_until
 from load import Load
 from websocket import GOING_AWAY, TEXT, close_frame, frame, new_key
 
@@ -74,11 +75,14 @@ def seconds_of(action):
 def test_a_key_stands_in_etcd_only_while_the_worker_accepts(scene):
     cluster = etcd.Cluster(scene)
     watch = cluster.watch()
-    task = task_of(scene, cluster, "web-1", wait=False, worker=["--accept-after", "2"])
+    hang = pathlib.Path(scene.path("hang"))
+    hang.touch()
+    task = task_of(scene, cluster, "web-1", wait=False, worker=["--hang-file", hang])
     task.worker.wait_for("start")
     hold_true(lambda: value_of(cluster, task) is None, 1, "no key before the worker accepts", every=0.1)
     green, words = health_of(task)
     check(not green, f"healthy before it is registered: {words}")
+    hang.unlink()
     value = wait_there(cluster, task)
     status, _, body = http_get(task.service)
     check(status == 200 and "web-1" in body, f"nobody serves at {value}: {body}")
@@ -320,6 +324,7 @@ def test_wishes_health_and_a_renewal_show_in_the_key(scene):
 
     watch = cluster.watch()
     check(rich.stop() == 0, "not 0")
+    watch.wait_for("DELETE", rich.key)
     seen = [json.loads(e[2])["state"] if e[0] == "PUT" else "gone" for e in watch.events() if e[1] == rich.key]
     check(seen == ["draining", "gone"], f"a stop showed as {seen}")
 
@@ -387,6 +392,7 @@ def test_with_gossip_beside_it_a_stop_waits_for_the_sidecar_and_for_who_reads_et
     stays, goes = (task_of(scene, cluster, name, gossip=True, join=proxy) for name in ("stays", "goes"))
     by_gossip.wait_in_rotation("stays", "goes")
     etcd.wait_served(by_etcd, stays.service, goes.service)
+    goes.log.wait_for(Say.ACCEPTED, 15)  # HAProxy knows it before the task does.
     green, words = health_of(goes, "--ready")
     check(green and "HAProxy" in words and "etcd" in words, f"ready says: {words}")
     loads = [Load(haproxy.http_port, seconds=60, clients=6, pause_ms=5) for haproxy in (by_gossip, by_etcd)]
