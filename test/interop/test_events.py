@@ -76,14 +76,15 @@ def test_events_have_serfs_limits_and_old_ones_are_not_heard_by_newcomers(scene)
     first = scene.member("first", join=[agent])
     first.wait_status("agent", "alive", 10)
     # 512 bytes with the field names and the type byte: 477 of payload behind a name of five letters.
-    for sender in (first, agent):
-        sender.command("event", "limit", "x" * 477)
+    for sender, letter in ((first, "x"), (agent, "y")):
+        sender.command("event", "limit", letter * 477)
         try:
             sender.command("event", "limit", "x" * 478)
             raise AssertionError(f"{sender.name} has sent an event of 513 bytes")
         except Failure as failure:
             check("512" in str(failure), str(failure))
     wait_until(lambda: agent.log.find("user-event: limit"), 10, "the event at the agent")
+    first.log.wait_for('"event":"user event".*limit.*yyy', 10)  # What the seed hears later is news to a newcomer.
     late = scene.member("late", join=[first])
     late.wait_status("first", "alive", 10)
     first.wait_status("late", "alive", 10)

@@ -20,6 +20,6 @@ def test_a_pool_with_external_checks_does_not_take_the_others_down_for_ever(scen
             scene.programs.remove(haproxy.program)  # Its crash is what the test is about.
             deaths += 1
             check(deaths <= 4, "HAProxy dies again and again")
-            haproxy.start()
+            haproxy.start(wait=False)  # It may die again before this test has had an answer.
     haproxy.wait_in_rotation("fine")
     hold_true(lambda: haproxy.running() and haproxy.in_rotation("fine"), 5, "the other pool in rotation")

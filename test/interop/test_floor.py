@@ -1,6 +1,7 @@
 """Members that are called failed while their workers serve, and hosts that really die: what the sidecar takes out of
 rotation, and what the floor holds there."""
-import re
+import datetime
+import json
 import time
 
 from harness import POOL, check, hold_true, test, wait_until
@@ -21,9 +22,8 @@ def serving(haproxy):
 
 
 def seconds_of(line):
-    """The time in a line of shoal's log, in seconds of that day."""
-    hours, minutes, seconds = re.search(r"T(\d+):(\d+):([\d.]+)", line).groups()
-    return int(hours) * 3600 + int(minutes) * 60 + float(seconds)
+    """The time in a line of shoal's log, as Unix time."""
+    return datetime.datetime.fromisoformat(json.loads(line)["time"]).timestamp()
 
 
 def cut_off(scene, size, stays):
@@ -116,7 +116,8 @@ def test_a_host_that_is_alive_refuses_for_its_killed_task_the_last_of_its_pool_t
         out = sidecar.log.wait_for(r'"event":"server out of rotation".*"node":"a"', 5)
         # Before that, where the end of the task's connection has told.
         took = seconds_of(out) - seconds_of(failed)
-        check(took < 0.3, f"out of rotation {took:.3f} s after its member failed")
+        # A refusal does not wait for the probe's timeout of 1 s.
+        check(took < 0.9, f"out of rotation {took:.3f} s after its member failed")
         check(not sidecar.log.find("server held"), "it was held")
         haproxy.wait_deleted("a", 25)
         scene.say(f"a refusing place was out {-took:.1f} s before its member was called failed")

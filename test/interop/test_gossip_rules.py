@@ -58,7 +58,7 @@ def test_a_ping_over_a_stream_is_acked_on_it(subject):
           "a ping for another name was answered")
 
 
-@on_every_member()
+@on_every_member(agents_may_say="fallback (TCP )?ping: EOF")
 def test_a_helper_passes_an_ack_on_and_says_when_it_heard_none(subject):
     asker, target = subject.peer("asker"), subject.peer("target")
     ask = {"Nack": True, "Node": "target", "Port": target.port, "SourceAddr": asker.address, "SourceNode": "asker",
@@ -255,6 +255,7 @@ def test_members_write_the_old_msgpack_alone(subject):
         first.send(message(PING, {"Node": subject.name, "SeqNo": number}), subject.port)
     second.silent = True
     check(first.wait_for(SUSPECT, where=lambda h: h.about("second"), timeout=15), "no suspicion was told")
+    check(first.wait_for(PING, timeout=15), "no ping came")  # So far it may have probed the silent one alone.
     state = subject.state(first)
     entries = state.raw
     for data, at in ((entries, 1), *((h.data, 1 if h.serf is None else 2) for h in first.all() + second.all())):

@@ -48,10 +48,14 @@ def wait_red(shoal, *words, timeout=15, because=""):
 @test(seconds=60)
 def test_health_is_red_before_the_first_rotation_and_green_through_the_loss_of_sidecar_and_haproxy(scene):
     haproxy = scene.haproxy()
-    task = scene.task([f"127.0.0.1:{free_port()}"], "task", worker=["--accept-after", "0.7"], start=False)
+    hang = scene.path("hang")
+    with open(hang, "w", encoding="ascii"):
+        pass
+    task = scene.task([f"127.0.0.1:{free_port()}"], "task", worker=["--hang-file", hang], start=False)
     proxy = scene.sidecar(haproxy, more={"gossip": {"bind": task.settings["gossip"]["join"][0]}}, start=False)
     task.start()
     wait_red(task, because="the worker is not ready yet")
+    os.remove(hang)
     wait_red(task, because="needs 1; no sidecar is known")
     proxy.start()
     wait_green(task)

@@ -2,6 +2,7 @@
 import json
 import os
 import random
+import select
 import socket
 import threading
 import time
@@ -120,6 +121,8 @@ def test_connections_that_say_nothing_do_not_shut_out_a_join(scene):
     idle = []
     for _ in range(40):
         idle.append(socket.create_connection(("127.0.0.1", lone.port), timeout=5))
+    # Their silence counts from when it has taken them, and by then it closes those for which it has no room.
+    check(select.select(idle, [], [], 5)[0], "it keeps all of them")
     time.sleep(1.2)
     peer = Peer("late", free_port())
     peer.join(lone.port, timeout=3)
@@ -128,6 +131,7 @@ def test_connections_that_say_nothing_do_not_shut_out_a_join(scene):
     for _ in range(16):
         idle.append(socket.create_connection(("127.0.0.1", lone.port), timeout=5))
         idle[-1].sendall(b"\x0a\0\0\0\x20")
+    check(select.select(idle[-1:], [], [], 5)[0], "no answer to garbage")
     time.sleep(1.5)
     other = Peer("later", free_port())
     other.join(lone.port, timeout=3)

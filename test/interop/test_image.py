@@ -17,7 +17,7 @@ import subprocess
 
 import yaml
 from container import Container, machine_root
-from harness import (PYTHON, ROOT, SHOAL, HAProxy, accepts_tcp, check, http_get, own_network, runtime, servers_in,
+from harness import (PYTHON, ROOT, SHOAL, HAProxy, Say, accepts_tcp, check, http_get, own_network, runtime, servers_in,
                      test, wait_until)
 from load import Load
 from release_program import releases
@@ -220,6 +220,7 @@ def test_image_runs_both_roles_as_pid_1_with_a_read_only_root_and_no_capability(
                       {**settings, "SHOAL_NODE_NAME": "contained"}, binds={compiled_worker(scene): "/worker"})
     _, check_of = Dockerfile("Dockerfile").health()
     haproxy.wait_in_rotation("contained")
+    task.log.wait_for(Say.ACCEPTED, 15)
     for one in (sidecar, task):
         one.check_confined()
         health = one.execute(check_of)

@@ -166,6 +166,7 @@ def test_a_shoal_lists_and_changes_the_keys_of_a_cluster_of_agents(scene):
     member = scene.member("member", join=[agents[0]], key=KEY_TEXT)
     for agent in agents:
         agent.wait_status("member", "alive", 10)
+        member.wait_status(agent.name, "alive", 10)
 
     def listed():
         answer = json.loads(member.command("keys", "list", "-o", "json"))
@@ -220,6 +221,7 @@ def test_members_with_a_label_are_a_cluster_of_their_own(scene):
         except Failure:
             pass
         other = scene.member(f"{tag}-other", join=[first], key=key, more={"gossip": {"label": "green"}})
+        other.wait_status(other.name, "alive", 10)
         first.log.wait_for('"level":"warn".*bad_label', 10)
         hold_true(lambda a=agent, t=tag: set(a.members()) == {f"{t}-agent"}, 1, "the agent alone")
         check(set(first.members()) == set(second.members()) == {f"{tag}-first", f"{tag}-second"}, "somebody came in")

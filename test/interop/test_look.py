@@ -11,7 +11,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from harness import HERE, POOL, SHOAL, check, free_port, hold_true, private_kib, test, wait_until
+from harness import HERE, POOL, SHOAL, Say, check, free_port, hold_true, private_kib, test, wait_until
 from load import Load
 
 
@@ -102,8 +102,10 @@ def test_any_member_shows_all_servers_and_without_a_sidecar_its_own(scene):
 
     def rows():
         return json.loads(tasks[0].command("servers", "-o", "json"))["servers"]
-    wait_until(lambda: [row["node"] for row in rows()] == names, 10, f"every task in its place: {rows()}", every=0.2)
-    check(all(row["state"] == "serving" and "requests" in row for row in rows()), f"rows: {rows()}")
+    # The sidecar's list may be older than HAProxy's table, and is given out for a while.
+    wanted = [(name, "serving", True) for name in names]
+    wait_until(lambda: [(row["node"], row["state"], "requests" in row) for row in rows()] == wanted, 10,
+               f"every task in its place, serving and counted: {rows()}", every=0.2)
     proxy.kill()
     check([(row["node"], row["told_by"]) for row in rows()] == [(names[0], "proxy")], f"alone: {rows()}")
 
@@ -115,9 +117,12 @@ def test_a_drain_warns_before_it_takes_the_last_server(scene):
     scene.task(proxy, "a")
     scene.task(proxy, "b")
     haproxy.wait_in_rotation("a", "b")
+    # The warning goes by what the sidecar has read back from HAProxy.
+    wait_until(lambda: proxy.command("servers").count(" serving ") == 2, 5, "both rows say that they serve")
     code, error = with_warning(proxy, "maint", "a")
     check((code, error) == (0, ""), f"one of two: {code} {error}")
     haproxy.wait_out_of_rotation("a")
+    wait_until(lambda: " out " in proxy.command("servers", "a"), 5, "the row says that it is out")
     code, error = with_warning(proxy, "drain", "b")
     check(code == 0 and "last server" in error and "shoal ready b" in error, f"the last one: {code} {error}")
 
@@ -145,6 +150,7 @@ def test_http_tells_what_the_control_socket_does_and_changes_nothing(scene):
     proxy = scene.sidecar(haproxy, more=with_http(port))
     task = scene.task(proxy, "t", more=with_http(task_port))
     haproxy.wait_in_rotation("t")
+    task.log.wait_for(Say.ACCEPTED, 15)
     for path in ("/livez", "/readyz", "/v1/health", "/v1/ready", "/v1/status", "/v1/members", "/v1/servers",
                  "/v1/events", "/v1/events?from=3", "/metrics", "/"):
         for where in (port, task_port):
@@ -230,9 +236,11 @@ def test_metrics_tell_what_has_happened(scene):
     port, task_port = free_port(), free_port()
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy, more=with_http(port))
-    scene.task(proxy, "a", more=with_http(task_port))
+    a = scene.task(proxy, "a", more=with_http(task_port))
     b = scene.task(proxy, "b")
     haproxy.wait_in_rotation("a", "b")
+    for task in (a, b):  # The sidecar counts a registration when it has read it back.
+        task.log.wait_for(Say.ACCEPTED, 15)
     check(b.stop() == 0, "b")
     haproxy.wait_out_of_rotation("b")
 

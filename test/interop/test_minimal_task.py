@@ -6,9 +6,11 @@ import sys
 
 from harness import POOL, ROOT, SHOAL, Say, check, free_port, http_get, test
 
-# As most servers are: it takes a port, and binds it with SO_REUSEADDR.
+# As most servers are: it takes a port, and binds it with SO_REUSEADDR. It waits for the file `go`.
 SERVER = f"""#!{sys.executable}
-import http.server, sys
+import http.server, os, sys, time
+while not os.path.exists(os.path.join(os.path.dirname(__file__), "go")):
+    time.sleep(0.01)
 http.server.HTTPServer(("127.0.0.1", int(sys.argv[sys.argv.index("--port") + 1])),
                        http.server.SimpleHTTPRequestHandler).serve_forever()
 """
@@ -26,6 +28,9 @@ def served(scene, name, argv):
            "SHOAL_TASK_BACKEND": POOL, "SHOAL_GOSSIP_PROFILE": "local", "PATH": os.environ["PATH"],
            "SHOAL_LOG_FORMAT": "json", "SHOAL_CONTROL_SOCKET": scene.path("task.sock")}
     task = scene.run(name, [SHOAL, *argv], env=own)
+    task.log.wait_for('"event":"joined"', 15)  # A worker that is ready before that is a reason to warn, too.
+    with open(scene.path("go"), "w", encoding="ascii"):
+        pass
     haproxy.wait_in_rotation(name)
     task.log.wait_for(Say.ACCEPTED, 15)
     check(http_get(haproxy.http_port)[0] == 200, "no page")

@@ -46,6 +46,7 @@ def test_any_member_knows_a_task_by_its_server_in_any_haproxy(scene):
     for asked in (sidecar, other):
         for member in (edge, task):
             asked.wait_status(member.name, "alive", 20)
+        task.wait_status(asked.name, "alive", 20)  # It obeys no stranger.
         for server in servers:
             asked.command("drain", server)
             check(wish_of(task) == "drain", f"{server} was not drained")
