@@ -28,6 +28,12 @@ def status_of(shoal):
     return json.loads(shoal.command("status", "-o", "json"))
 
 
+def wait_accepted(task):
+    """A task hears of its servers a moment after HAProxy has them."""
+    wait_until(lambda: all(row["proxies_in_rotation"] for row in status_of(task)["task"]["services"]), 15,
+               f"{task.name} to know that it is in rotation", every=0.05)
+
+
 GRPC_BACKEND = """
 frontend calls
     bind 127.0.0.1:{port} proto h2
@@ -87,6 +93,7 @@ def test_one_port_in_two_backends_and_another_port_in_a_third(scene):
     check(int(env["SHOAL_PORT"]) == int(env["SHOAL_PORT_HTTP"]) == ports[POOL], f"{env}")
     check(int(env["SHOAL_PORT_ADMIN"]) == ports["admin"], f"{env}")
 
+    wait_accepted(task)
     rows = status_of(task)["task"]["services"]
     check([(r["name"], r["pool"], r["port"], r["state"], r["proxies_in_rotation"]) for r in rows] ==
           [("http", POOL, ports[POOL], "ready", 1), ("http", "mobile", ports[POOL], "ready", 1),
@@ -128,6 +135,7 @@ def test_a_service_at_which_nobody_accepts_leaves_its_backend_alone(scene):
         check("backend `admin`" in str(red) and "does not accept" in str(red), f"not the reason: {red}")
     check([r["state"] for r in status_of(task)["task"]["services"]] == ["ready", "ready", "closed"], "not closed")
     haproxy.wait_in_rotation("t", pool="admin")
+    wait_accepted(task)
     check(task.command("health", "--ready"), "not ready")
 
 

@@ -96,7 +96,7 @@ def test_a_killed_sidecar_finds_its_slots_again_by_their_addresses(scene):
     haproxy.tell(f"set server web/{before['held']} state ready")
     wait_served(haproxy, held)
     result = load.result(stop_now=True)
-    check(result["failed"] <= 3, f"{result}")  # What the killed worker had in hand.
+    check(result["failed"] <= 4, f"{result}")  # What the killed worker had in hand: one of each client.
 
 
 @test(seconds=60)

@@ -54,7 +54,7 @@ def test_a_stock_agent_finds_the_cluster_by_our_snapshot(scene):
     shutil.copy(snapshot_of(writer), copy)
     reader = scene.agent("reader", profile="lan", extra=[f"-snapshot={copy}"])  # No seed.
     first.wait_status("reader", "alive", 10)
-    check(reader.log.find(ATTEMPT), "the agent did not take it from the snapshot")
+    reader.log.wait_for(ATTEMPT, 10)  # An agent holds its first lines back until after its RPC port answers.
     check(int(reader.stats()["event_time"]) >= 2, f"its event clock: {reader.stats()}")
     problem = reader.log.find("(?i)snapshot.*(fail|unrecog|error)|fail.*snapshot")
     check(not problem, f"the agent says: {problem}")

@@ -1,4 +1,5 @@
 """`shoal status`: what it says of a task and of a sidecar is what HAProxy's own table and the processes say."""
+import http.client
 import json
 import os
 import re
@@ -74,7 +75,7 @@ def test_the_status_of_a_task_is_what_its_processes_and_haproxy_say(scene):
 def test_the_status_of_a_task_shows_its_drain_and_its_accept_queue(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
-    task = scene.task(proxy, "task", worker=["--slow", "1500"])
+    task = scene.task(proxy, "task")
     wait_until(lambda: status(task)["ready"]["healthy"], 10, "ready")
     freeze(task.worker.pid)  # It accepts nothing more.
     waiting = [socket.create_connection(("127.0.0.1", status(task)["task"]["port"])) for _ in range(3)]
@@ -84,14 +85,16 @@ def test_the_status_of_a_task_shows_its_drain_and_its_accept_queue(scene):
     for connection in waiting:
         connection.close()
     wait_until(lambda: status(task)["task"]["accept_queue"]["depth"] == 0, 10, "an empty queue")
-    request = subprocess.Popen(["curl", "-s", f"http://127.0.0.1:{haproxy.http_port}/"], stdout=subprocess.DEVNULL)
+    request = http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=10)
+    request.request("POST", "/", headers={"Content-Length": "1"})  # In flight until its body is sent.
     wait_until(lambda: in_flight(haproxy) == 1, 5, "the request in flight")
     task.signal(signal.SIGTERM)
     draining = wait_until(lambda: next((s for s in [status(task)["task"]] if s["drain"] == "waiting"
                                         and s["sidecars"][0]["in_flight"] == 1), None), 5, "one request in flight")
     check(draining["state"] == "draining" and draining["proxies_in_rotation"] == 0, draining)
-    check("1 requests in flight" in task.command("status") or not task.running(), task.command("status"))
-    check(request.wait(10) == 0 and task.wait(20) == 0, "the stop failed")
+    check("1 requests in flight" in task.command("status"), task.command("status"))
+    request.send(b"x")
+    check(request.getresponse().status == 200 and task.wait(20) == 0, "the stop failed")
 
 
 @test(seconds=60)

@@ -42,7 +42,8 @@ def test_a_long_request_completes_and_a_websocket_is_cut_at_the_end_of_the_drain
     haproxy = scene.haproxy(pools=(POOL, "ws"))
     proxy = scene.sidecar(haproxy)
     slow = scene.task(proxy, "slow")
-    talk = scene.task(proxy, "talk", more={"task": {"backend": "ws", "drain_timeout": "4s"}})
+    # The worker has a tenth of the budget between SIGTERM and SIGKILL.
+    talk = scene.task(proxy, "talk", more={"task": {"backend": "ws", "drain_timeout": "8s"}})
     haproxy.wait_in_rotation("slow")
     haproxy.wait_in_rotation("talk", pool="ws")
     answer = []
@@ -59,17 +60,17 @@ def test_a_long_request_completes_and_a_websocket_is_cut_at_the_end_of_the_drain
     check(read_frame(lambda: sockets[0].recv(4096), b"")[1] == b"still there?", "the websocket is dead")
     kind, _, _ = read_frame(lambda: sockets[1].recv(4096), b"")
     cut_after = time.monotonic() - begun
-    check(kind == CLOSE and 2.3 < cut_after < 4, f"frame {kind}, {cut_after:.1f} s after SIGTERM; the drain has 2.4 s")
+    check(kind == CLOSE and 4.7 < cut_after < 8, f"frame {kind}, {cut_after:.1f} s after SIGTERM; the drain has 4.8 s")
     for s in sockets:
         s.close()
     check(talk.wait(10) == 0, "not 0")
-    check(time.monotonic() - begun < 4.5, f"{time.monotonic() - begun:.1f} s of 4 s")
+    check(time.monotonic() - begun < 8.5, f"{time.monotonic() - begun:.1f} s of 8 s")
     times, lines = phases(talk)
     cut = lines["drain cut short; requests may still be in flight"]
     check(cut["in_flight"] == 2 and cut["sidecars_silent"] == 0, f"{cut}")
     order = ["drain cut short; requests may still be in flight", "worker told to stop", "worker exited"]
     check(sorted(order, key=lambda e: times[e]) == order, f"{times}")
-    check(2300 < times[order[0]] <= times["left the cluster"] < 4000, f"{times}")
+    check(4700 < times[order[0]] <= times["left the cluster"] < 8000, f"{times}")
     asking.join(20)
     check(answer and answer[0][0] == 200, f"the request in flight ended with {answer}")
     check(slow.wait(20) == 0, "not 0")
@@ -77,7 +78,7 @@ def test_a_long_request_completes_and_a_websocket_is_cut_at_the_end_of_the_drain
     check("drain cut short; requests may still be in flight" not in times, f"{times}")
     check(4000 < times["drained"] <= times["worker told to stop"] <= times["worker exited"], f"{times}")
     scene.say(f"a request of 5 s: drained after {times['drained']} ms, worker exited after {times['worker exited']} "
-              f"ms; a websocket cut after {cut_after:.1f} s of a budget of 4 s")
+              f"ms; a websocket cut after {cut_after:.1f} s of a budget of 8 s")
 
 
 @test(seconds=60)
@@ -87,7 +88,7 @@ def test_sigterm_in_every_state_ends_inside_the_budget(scene):
                                             socket_path=None if name == "proxy" else scene.path("nobody.sock"))
                               for name in ("proxy", "frozen", "waiting"))
     loner = scene.agent("loner", tags={"role": "observer"})
-    most = 4.0
+    most = 7.0  # Behind a silent sidecar the worker has a tenth of it between SIGTERM and SIGKILL.
     budget = {"task": {"drain_timeout": f"{most:.0f}s"}}
     nobody = [f"127.0.0.1:{free_port()}"]
     states = {
@@ -104,6 +105,8 @@ def test_sigterm_in_every_state_ends_inside_the_budget(scene):
     for name, (_, _, event) in states.items():
         if event:
             tasks[name].log.wait_for(f'"event":"{event}', 15)
+        else:
+            tasks[name].wait_for_control_socket()  # By then it takes signals.
     held = threading.Thread(target=lambda: http_get(haproxy.http_port, "/slow?ms=2500", timeout=20))
     frozen.signal(signal.SIGSTOP)
     begun = {}

@@ -133,6 +133,7 @@ def test_a_worker_that_continues_stays_out_while_its_health_check_fails(scene):
     haproxy.wait_in_rotation("sick", "well")
     freeze(task.worker.pid)
     task.log.wait_for('"event":"the worker is stopped', 15)
+    haproxy.wait_out_of_rotation("sick")
     with open(status, "w", encoding="ascii") as f:
         f.write("500")
     os.kill(task.worker.pid, signal.SIGCONT)

@@ -69,6 +69,9 @@ def test_a_storm_of_announcements_and_leaves_loses_none_and_costs_each_command_o
     left = {row.name.split("-")[1] for row in haproxy.servers() if row.in_rotation}
     check(left == names, f"others than those who stayed are in rotation: {sorted(left ^ names)[:5]}")
 
+    # A change that falls on the periodic look is seen by the whole table, so this one comes right after a look.
+    since = time.monotonic()
+    wait_until(lambda: Sent(relay, since).looks, 10, "the next look at the table")
     last, begun = swarm.members[-1:], time.monotonic()
     swarm.depart(last)
     wait_until(lambda: not swarm.not_accepted(last), 10, "one more told that it is out")

@@ -1,4 +1,5 @@
 """`shoal sidecar -- haproxy …`: one parent for HAProxy and the sidecar, and neither ever takes the other along."""
+import contextlib
 import csv
 import os
 import random
@@ -10,7 +11,7 @@ import time
 
 from harness import (POOL, SHOAL, HAProxy, check, children_of, free_port, http_get, is_running, merged, need_namespaces,
                      runtime)
-from harness import Skip, private_kib, test, threads_of, wait_until
+from harness import Skip, private_kib, state_of, test, threads_of, wait_until
 from load import Load
 
 KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
@@ -206,7 +207,8 @@ def test_a_haproxy_that_is_killed_is_started_again_and_refilled(scene):
         scene.say(f"{what} killed: HAProxy answers after {up * 1000:.0f} ms, "
                   f"the pool is whole after {took * 1000:.0f} ms")
         check(http_get(s.haproxy.http_port)[0] == 200, "does not serve")
-        check(s.leader != before and not is_running(before) and not is_running(old), "the old one is still there")
+        check(s.leader != before and not is_running(before), "the old master is still there")
+        wait_until(lambda was=old: state_of(was) == "X", 5, "the old worker's end")  # It closes its sockets first.
     check(s.sidecar == sidecar, "the sidecar was restarted too")
     haproxies = [pid for pid in tree_of(s.shoal.pid) if command_name(pid) == "haproxy"]
     check(len(haproxies) == 2, f"more than a master and a worker: {haproxies}")
@@ -224,7 +226,8 @@ def test_whatever_is_killed_at_whatever_moment_there_is_one_of_each_again_and_th
 
     def kill(pid):
         if pid:
-            os.kill(pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # The last deed may just have ended it.
+                os.kill(pid, signal.SIGKILL)
     deeds = {"sidecar": lambda: kill(s.sidecar), "master": lambda: kill(s.leader),
              "worker": lambda: kill(s.answering()), "reload": lambda: s.shoal.signal(signal.SIGHUP),
              "both": lambda: (kill(s.sidecar), kill(s.leader))}
@@ -459,6 +462,8 @@ def test_a_haproxy_left_by_a_killed_parent_serves_on_and_is_adopted(scene):
         if words == MASTER_WORKER:
             s.shoal.signal(signal.SIGHUP)
             wait_until(lambda was=answering: s.answering() not in (None, was), 10, "a new worker of the adopted master")
+            # Else it could take the next request, which the new one would not count.
+            wait_until(lambda was=answering: not is_running(was), 30, "the old worker's end")
             check(is_running(leader), "the master did not survive")
             s.haproxy.wait_in_rotation(name, timeout=10)
         slow = SlowRequest(s.haproxy.http_port, 2)

@@ -152,6 +152,14 @@ def test_a_sidecar_of_today_serves_from_the_released_ones_last_pool_and_finds_it
     sidecar.log.wait_for(f'"event":"snapshot".*"known":{TASKS}', 10, mark)
 
 
+def is_green(shoal, *words):
+    try:
+        shoal.command("health", *words)
+        return True
+    except Failure:
+        return False
+
+
 def all_answer(shoal):
     """A query may be lost; then the command fails and says to run it again."""
     try:
@@ -169,6 +177,10 @@ def test_the_commands_of_the_release_and_of_today_ask_both_programs(scene, commi
     tasks = [task_of(scene, sidecar, "then", released), task_of(scene, sidecar, "now", SHOAL)]
     wait_for_pool(haproxy, tasks)
     names = [json.loads(task.command("status", "-o", "json"))["name"] for task in tasks]
+    for task in tasks:
+        wait_until(lambda one=task: is_green(one), 15, f"{task.name} to know that it is in rotation", every=0.1)
+        for name in names:  # One that has missed the other's join hears of it by the next push/pull.
+            task.wait_status(name, "alive", 35)
     # After a package's upgrade the commands are new and the processes old.
     for program in (SHOAL, released):
         for shoal in (sidecar, *tasks):
@@ -205,9 +217,10 @@ def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene, 
         check(task.stop() == 0, "not 0")
         return
     check(haproxies["old"].server_of("several", "api") is None, "a released sidecar was told of a further backend")
-    wait_until(lambda: task.command("health", "--ready"), 5, "ready, since some HAProxy has each backend")
+    wait_until(lambda: is_green(task, "--ready"), 5, "ready, since some HAProxy has each backend")
     new.signal(signal.SIGQUIT)  # At once, though its HAProxy lives.
     check(new.wait(10) == 0, "not 0")
+    wait_until(lambda: task.status_of("new-sidecar") in ("leaving", "left", "failed"), 30, "the task to miss it", 0.1)
     try:
         task.command("health", "--ready")
         raise Failure("ready although nobody serves one of its backends")

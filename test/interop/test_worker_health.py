@@ -69,7 +69,8 @@ def test_a_worker_that_is_not_ready_in_time_ends_the_task_with_75_in_each_mode(s
                                          ("deaf", "http:/status", ["--never-accept"]),
                                          ("mute", "notify", []))]
     for task in tasks:
-        worker = task.worker.pid
+        # A slow worker is stopped before it has written its own line.
+        worker = json.loads(task.log.wait_for('"event":"worker started"', 10))["pid"]
         check(task.wait(20) == 75, f"{task.name}: not 75")
         check(not is_running(worker), f"{task.name}: the worker lives on")
         check(task.log.find(Say.NOT_READY), f"{task.name}: the log does not say why")
@@ -154,6 +155,9 @@ def test_a_worker_that_stops_accepting_leaves_rotation_and_returns(scene):
     haproxy.wait_in_rotation("stuck", "well")
     port = stuck.worker.first("start")["port"]
     check(http_get(port)[0] == 200, "no answer")  # So it has accepted the sidecar's earlier connection, too.
+    # A look that has seen this request wait has joined the queue behind it.
+    wait_until(lambda: json.loads(stuck.command("status", "-o", "json"))["task"]["accept_queue"]["depth"] == 0, 10,
+               "an empty queue")
     write_status(scene, "", "hang")
     begun = time.monotonic()
     hold_true(lambda: haproxy.in_rotation("stuck"), 1, "in rotation while nobody waits")
@@ -250,6 +254,7 @@ def test_an_unhealthy_worker_is_started_anew_where_that_is_wanted(scene):
     haproxy.wait_in_rotation("sick", "well")
     worker = sick.worker.pid
     load = Load(haproxy.http_port, seconds=30, clients=4)
+    haproxy.wait_requests(110)
     write_status(scene, 500)
     sick.log.wait_for(UNHEALTHY, 5)
     haproxy.wait_out_of_rotation("sick", timeout=5)
