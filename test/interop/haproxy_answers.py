@@ -353,7 +353,7 @@ def play(scene):
             lines.append(step)
         elif step.startswith("! quiet"):
             client.close()
-            time.sleep(0.2)  # HAProxy closes idle connections a moment after the maintenance.
+            time.sleep(1)  # HAProxy closes idle connections a moment after the maintenance.
             lines.append(step)
         else:
             answer = masked(step, said(session.ask(real(step))))

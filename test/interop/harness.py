@@ -260,7 +260,8 @@ def threads_of(pid):
 
 def first_match(pattern, data):
     for line in data.decode("utf-8", "replace").splitlines():
-        if re.search(pattern, line):
+        is_half_written = line.startswith('{"time"') and not line.endswith("}") and data.endswith(line.encode())
+        if re.search(pattern, line) and not is_half_written:
             return line
     return None
 
@@ -786,10 +787,14 @@ class SerfAgent:
         """Also again, after a kill or a leave."""
         for address in () if self.inside else self.join:  # The agent gives up when its seed is not there yet.
             wait_until(lambda where=address: accepts_tcp(where), 10, f"somebody at {address}")
+        mark = Log(self.scene.path(f"{self._files}.log")).mark()
         self.program = self.scene.run(self._files, self.argv)
         self.log = self.program.log
         wait_until(lambda: self._try_members() is not None or not self.program.running(), 15, f"agent {self.name}")
         check(self.program.running(), f"the serf agent {self.name} did not start:\n" + self.log.tail())
+        # Its RPC port answers before it joins. Whether the join must succeed is for the test to say.
+        with contextlib.suppress(TimedOut):
+            wait_until(lambda: not self.join or self.log.find("Join completed", mark) or not self.running(), 3, "join")
         return self
 
     @property

@@ -48,22 +48,21 @@ def test_hostile_announcements_put_nothing_unexpected_on_the_admin_socket(scene)
     peer = Peer("hostile", free_port())
     peer.join(port)
     refused = 0
-    for number, pool in enumerate(HOSTILE, 1):
-        answer = peer.announce(port, announce(service, pool, start_id=5, seq=number), timeout=2)
+    for number, pool in enumerate(HOSTILE, 1):  # Each is a new start: one that has departed is refused for that.
+        answer = peer.announce(port, announce(service, pool, start_id=number, seq=1), timeout=2)
         # An empty name means the default pool, and that only; every other one is refused.
         check(pool == "" or not answer.get(1), f"the pool {pool!r} was accepted")
         refused += bool(answer.get(2))
-        peer.query(port, "depart", field(1, pool) + field(12, pool) + field(2, service) + field(10, 5)
-                   + field(11, number),
-                   timeout=0.3)
+        peer.query(port, "depart", field(1, pool) + field(12, pool) + field(2, service) + field(10, number)
+                   + field(11, 2), timeout=0.3)
     for state in HOSTILE:
-        _, data = peer.query_message("announce", announce(service, "web", state, start_id=6, seq=1))
+        _, data = peer.query_message("announce", announce(service, "web", state, start_id=106, seq=1))
         peer.send(data, port)
     for bad_port in (0, 65536, 1 << 31, 1 << 63):
-        answer = peer.announce(port, announce(bad_port, "web", start_id=7, seq=1), timeout=1)
+        answer = peer.announce(port, announce(bad_port, "web", start_id=107, seq=1), timeout=1)
         check(not answer.get(1), f"the port {bad_port} was accepted")
     for weight in (257, 1 << 31):
-        peer.announce(port, announce(service, "web", weight=weight, start_id=8, seq=1), timeout=1)
+        peer.announce(port, announce(service, "web", weight=weight, start_id=108, seq=1), timeout=1)
     check(relay.commands(), "the relay saw nothing at all")
     check(refused >= 5, f"only {refused} of {len(HOSTILE)} hostile pools were refused with a reason")
     scene.say(f"{refused} of {len(HOSTILE)} hostile pools refused with a reason; the others dropped")

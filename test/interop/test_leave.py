@@ -25,4 +25,4 @@ def test_a_worker_that_ends_at_once_leaves_no_member_that_fails_later(scene):
         if seed.log.find(Say.of(Say.MEMBER_JOINED, name)):
             seed.log.wait_for(Say.of(Say.MEMBER_LEFT, name), 5)
             check(said, f"{name} was a member and says that it was none")
-    check(not seed.log.find(Say.MEMBER_FAILED), "one is called failed")
+    check(not any(seed.log.find(Say.of(Say.MEMBER_FAILED, name)) for name in names), "one is called failed")

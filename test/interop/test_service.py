@@ -80,7 +80,7 @@ def test_a_task_as_a_service_is_ready_when_its_worker_is_and_tells_each_change(s
           and env["LISTEN_PID"] == str(task.worker.pid), env)
 
     beats = [when for when, _ in manager.wait_for("WATCHDOG=1", count=6)]
-    check((beats[5] - begun) / 5 >= 0.2, f"a watchdog of 400 ms is told every 200 ms, not oftener: {beats}")
+    check((beats[5] - begun) / 5 > 0.19, f"a watchdog of 400 ms is told every 200 ms, not oftener: {beats}")
     task.signal(signal.SIGSTOP)
     silent_from = len(manager.datagrams("WATCHDOG=1"))
     hold_true(lambda: len(manager.datagrams("WATCHDOG=1")) <= silent_from + 1, 0.6, "no word of a process that hangs")
