@@ -212,6 +212,8 @@ class Stage:
         self.sidecar = scene.sidecar(haproxy, "sidecar", more={"haproxy": {"socket": sockets}})
         self.task, *others = [scene.task(self.sidecar, name) for name in ("task", "second", "third")]
         haproxy.wait_in_rotation("task", "second", "third")
+        for other in others:  # Nobody calls a member failed of which it has not heard before.
+            self.task.wait_status(other.name, "alive", 40)
         for other in others:  # Their workers serve on: they are called gone, and held in rotation.
             other.signal(signal.SIGSTOP)
         wait_until(lambda: json.loads(self.sidecar.command("status", "-o", "json"))["sidecar"]["held"], 40,

@@ -18,6 +18,7 @@ class Slow(threading.Thread):
     def __init__(self, port, seconds):
         super().__init__(daemon=True)
         self.port, self.seconds, self.worker, self.error, self.ended = port, seconds, None, None, None
+        self.due = time.time() + seconds  # The worker cannot answer earlier; `ended` is late if this thread is.
         self.start()
 
     def run(self):
@@ -50,11 +51,11 @@ def depart_after_a_reload(scene, haproxy, proxy, reloads=1):
     for one in slow:
         one.join(20)
     check(all(one.error is None for one in slow), f"a request failed: {[one.error for one in slow]}")
-    ended = [one.ended for one in slow if one.worker == "go"]
-    check(ended, "no request went to the departing task")
+    due = [one.due for one in slow if one.worker == "go"]
+    check(due, "no request went to the departing task")
     told = go.worker.wait_for("sigterm")["t"]
-    scene.say(f"the worker was told to end {told - max(ended):.3f} s after its last request in the old process")
-    check(told > max(ended) - 0.05, f"drained was told {max(ended) - told:.3f} s before the last request had ended")
+    scene.say(f"the worker was told to end {told - max(due):.3f} s after its last request in the old process")
+    check(told > max(due), f"drained was told {max(due) - told:.3f} s before the last request had ended")
     check(go.worker.wait_for("end")["after_term"] == 0, "requests came after the worker's SIGTERM")
     begun = time.monotonic()
     wait_until(lambda: not is_running(old), 5, f"the old process {old} to end")

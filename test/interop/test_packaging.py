@@ -71,8 +71,8 @@ def in_fish(scene, line):
     return [row.split("\t")[0] for row in out.stdout.splitlines()]
 
 
-def in_zsh(scene, line):
-    """What a zsh with a terminal shows after the line and two tabs."""
+def in_zsh(scene, line, wanted):
+    """What a zsh with a terminal shows after the line and two tabs, until it has shown `wanted` or the time is up."""
     os.makedirs(scene.path("zsh"), exist_ok=True)
     shutil.copy(os.path.join(PACKAGING, "completion", "shoal.zsh"), scene.path("zsh/_shoal"))
     script = """
@@ -82,16 +82,16 @@ zpty -w z "fpath=($1 \\$fpath); autoload -Uz compinit; compinit -D; unsetopt LIS
 zpty -w z "LISTMAX=0; PS1='>'; stty cols 300"
 zpty -r -m z all '*stty cols 300*>*'
 zpty -w -n z "$2"$'\\t\\t'
-repeat 50; do
+repeat 150; do
   sleep 0.1
-  zpty -r -t z part && all=$part$all && n=0
-  (( ++n > 8 )) && break
+  zpty -r -t z part && all+=$part
+  [[ $all == *$3* ]] && break
 done
 print -r -- $all
 """
     env = {"HOME": scene.dir, "PATH": f"{os.path.dirname(SHOAL)}:/usr/bin:/bin", "TERM": "xterm", "LANG": "C.UTF-8"}
-    out = subprocess.run(["zsh", "-f", "-c", script, "zsh", scene.path("zsh"), line], capture_output=True, text=True,
-                         check=False, timeout=30, env=env, errors="replace")
+    out = subprocess.run(["zsh", "-f", "-c", script, "zsh", scene.path("zsh"), line, wanted], capture_output=True,
+                         text=True, check=False, timeout=30, env=env, errors="replace")
     return re.sub(r"\x1b\[[0-9;?]*[a-zA-Z]", "", out.stdout)
 
 
@@ -111,9 +111,9 @@ def test_members_are_completed_in_bash_zsh_and_fish(scene):
     check("drain" in in_fish(scene, "shoal dr") and "proxy-of-this-test" in in_fish(scene, "shoal drain pro"), "fish")
     check("--haproxy-method" in in_fish(scene, "shoal sidecar --haproxy-me"), "fish: flags")
     check("slots" in in_fish(scene, "shoal sidecar --haproxy-method s"), "fish: choices")
-    told = in_zsh(scene, "shoal drain pro")
+    told = in_zsh(scene, "shoal drain pro", "proxy-of-this-test")
     check("proxy-of-this-test" in told, f"zsh: {told!r}")
-    told = in_zsh(scene, "shoal sidecar --haproxy-met")
+    told = in_zsh(scene, "shoal sidecar --haproxy-met", "--haproxy-method")
     check("--haproxy-method" in told, f"zsh: {told!r}")
 
 

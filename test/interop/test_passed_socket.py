@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 
-from harness import HERE, PYTHON, Failure, check, free_port, hold_true, http_get, own_network, test
+from harness import HERE, PYTHON, Failure, check, free_port, hold_true, http_get, own_network, test, wait_until
 
 WORKER = os.path.join(HERE, "worker.py")
 NO_LOOK = ("setpriv", "--bounding-set=-sys_ptrace", "--inh-caps=-sys_ptrace", "--")
@@ -54,7 +54,8 @@ def test_a_worker_that_says_ready_and_serves_elsewhere_is_not_ready_and_told_why
     check(not any(is_ready(task) for task in (*tasks.values(), deaf)), "health --ready is green")
     good = scene.task(proxy, "good", more={"worker": {"command": ["/bin/sh", "-c", f"exec {wsgi(scene)} wsgi:app"]}})
     haproxy.wait_in_rotation("good")
-    check(http_get(haproxy.http_port)[0] == 200 and is_ready(good), "gunicorn on the passed socket does not serve")
+    check(http_get(haproxy.http_port)[0] == 200, "gunicorn on the passed socket does not serve")
+    wait_until(lambda: is_ready(good), 10, "health --ready")  # The task learns it after HAProxy.
 
 
 @test(seconds=40)

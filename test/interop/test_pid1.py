@@ -6,8 +6,8 @@ import signal
 import subprocess
 import time
 
-from harness import (HERE, SHOAL, check, children_of, free_port, http_get, is_running, need_namespaces, test, toml_text,
-                     wait_until)
+from harness import (HERE, SHOAL, check, children_of, free_port, http_get, is_running, need_namespaces, state_of, test,
+                     toml_text, wait_until)
 from release_program import is_static
 
 
@@ -78,7 +78,7 @@ class Container:
             except OSError:
                 pass  # Gone meanwhile; or a zombie, which has no namespace to be read.
         if zombies:
-            return [pid for pid in children_of(self.pid) if "Z" in self.status_line(pid, "State")]
+            return [pid for pid in children_of(self.pid) if state_of(pid) == "Z"]
         return found
 
     def signal(self, number):
@@ -122,17 +122,17 @@ def test_pid1_ends_a_deaf_worker_and_its_whole_tree_inside_the_budget(scene):
     begun = time.monotonic()
     deaf.signal(signal.SIGTERM)
     check(tree.stop() == 0, "not 0")
-    check(tree.log.find('"event":"stopped"') and not tree.processes(), f"{tree.processes()} are left")
     check(time.monotonic() - begun < 4, "the tree held its task up")
+    status = deaf.wait(10)
+    took = time.monotonic() - begun  # Before the looks at /proc, whose time is not shoal's.
+    check(tree.log.find('"event":"stopped"') and not tree.processes(), f"{tree.processes()} are left")
+    check(status == 128 + signal.SIGKILL, f"status {status}")
+    check(took < 4 and not deaf.processes(), f"{took:.1f} s of 4 s, and {deaf.processes()} are left")
+    check(deaf.log.find("worker did not stop in time; killed"), "the kill is not in the log")
     # What a container engine does at last: nobody is left to decide anything.
     dead.signal(signal.SIGKILL)
     dead.wait(5)
     check(not dead.log.find('"event":"stopped"') and not dead.processes(), "something outlived PID 1")
-    status = deaf.wait(10)
-    took = time.monotonic() - begun
-    check(status == 128 + signal.SIGKILL, f"status {status}")
-    check(took < 4 and not deaf.processes(), f"{took:.1f} s of 4 s, and {deaf.processes()} are left")
-    check(deaf.log.find("worker did not stop in time; killed"), "the kill is not in the log")
 
 
 @test(seconds=60)

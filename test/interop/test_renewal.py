@@ -167,9 +167,10 @@ def test_a_second_request_is_remembered_and_a_stop_ends_both_generations(scene):
     # Each generation needs a second until it accepts.
     task = scene.task(proxy, "twice", worker=["--accept-after", "1"])
     haproxy.wait_in_rotation("twice")
-    for _ in range(3):
+    for count in (1, 2, 3):  # Signals that are pending together count as one.
         task.signal(signal.SIGHUP)
-        time.sleep(0.1)
+        wait_until(lambda n=count: task.log.count("renewal: a new generation|renewal remembered") >= n, 5,
+                   f"request {count} taken")
     alive = [False, False, True]
     wait_until(lambda: [is_running(p) for p in generations(task)] == alive, 10,
                "two renewals after three requests")

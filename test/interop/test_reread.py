@@ -74,4 +74,4 @@ def test_a_task_finds_the_cluster_by_a_seed_that_its_file_got_later(scene):
     check(not haproxy.in_rotation("t"), "it has found the sidecar without a seed")
     rewrite(task, {"gossip": {"join": [seed]}})
     haproxy.wait_in_rotation("t")
-    check(json.loads(task.command("status", "-o", "json"))["ready"]["healthy"], "not ready")
+    wait_until(lambda: json.loads(task.command("status", "-o", "json"))["ready"]["healthy"], 10, "the task to know it")

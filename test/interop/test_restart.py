@@ -234,6 +234,7 @@ def test_a_task_is_drained_put_into_maintenance_and_readied_from_any_member(scen
     tasks = [scene.task(proxy, name) for name in names]
     haproxy.wait_in_rotation(*names)
     server = haproxy.server_of("t0").name
+    tasks[1].wait_status("t0", "alive", 20)  # By gossip, which may be later than HAProxy.
     tasks[1].command("drain", "t0")
     wait_until(lambda: haproxy.server_of("t0").admin & 8 and haproxy.server_of("t0").weight == 0, 10, "t0 in drain")
     tasks[0].command("maint", server)  # By the server's name, at the task itself.

@@ -29,6 +29,13 @@ MEMBER_KEYS = {"Addr", "DelegateCur", "DelegateMax", "DelegateMin", "Name", "Por
                "ProtocolMin", "Status", "Tags"}
 
 
+def open_stream(rpc, kinds):
+    """For events that come another way than by this connection: an agent answers before it listens for them."""
+    stream = rpc.ok("stream", {"Type": kinds})
+    rpc.ok("stats")
+    return stream
+
+
 class Subject(both.Subject):
     """The member whose RPC port is tried. Its name, and the tag `zone`, are the same whatever it is."""
 
@@ -136,7 +143,7 @@ class Subject(both.Subject):
     def check_alive(self, peer):
         """Its gossip goes on: an event that a peer sends comes out at a fresh stream."""
         with self.client() as rpc:
-            stream = rpc.ok("stream", {"Type": "user:alive"})
+            stream = open_stream(rpc, "user:alive")
             peer.send(event(self.state(peer).serf["EventLTime"], "alive"), self.port)
             check(rpc.record(stream)["Name"] == "alive", "another event came")
         check(self.program.running(), "it has ended")
@@ -209,9 +216,14 @@ def test_serf_info_has_the_sections_and_figures_of_an_agent(subject):
     subject.bury(lost)
     subject.bury(gone, leave=True)
     subject.wait_member("gone", "left")
-    info = json.loads(subject.serf("info", "-format=json")[1])
+
+    def in_good_health():
+        """A probe may have met a peer between its silence and its burial: that costs health for some seconds."""
+        told = json.loads(subject.serf("info", "-format=json")[1])
+        return told["serf"]["health_score"] == "0" and told
+    info = wait_until(in_good_health, 20, "a health_score of 0", every=0.2)
     # An agent counts those that are gone among its members, too.
-    for key, value in {"members": "4", "failed": "1", "left": "1", "encrypted": "false", "health_score": "0",
+    for key, value in {"members": "4", "failed": "1", "left": "1", "encrypted": "false",
                        "coordinate_resets": "0"}.items():
         check(info["serf"][key] == value, f"{key} is {info['serf'][key]}")
     state = subject.state(peer).serf
@@ -340,7 +352,7 @@ def test_serf_join_replays_old_events_when_it_is_told_to(subject):
     first, second = (Storyteller(name, free_port()) for name in ("first", "second"))
     first.story, second.story = (5, "wanted"), (20, "unwanted")
     with contextlib.closing(first), contextlib.closing(second), subject.client() as rpc:
-        stream = rpc.ok("stream", {"Type": "user"})
+        stream = open_stream(rpc, "user")
         subject.tells("join", "-replay", f"127.0.0.1:{first.port}", keep=False)
         record = rpc.record(stream)
         check((record["Name"], record["LTime"]) == ("wanted", 5), f"{record}")
@@ -814,9 +826,11 @@ def test_an_rpc_stream_brings_the_events_that_it_asks_for(subject):
         check("lost" in names_until(kinds["member-reap"], "member-reap", "lost"), "reaped")
         for name in ("deploy", "other", "deploy-more"):
             rpc.ok("event", {"Name": name, "Payload": b"v\0\xff", "Coalesce": False})
-        for name in ("uptime", "other"):
+        queries = []
+        for name in ("uptime", "other"):  # One at a time: of two datagrams that wait, an agent takes the newer first.
             number, data = peer.query_message(name, b"asked", LTime=subject.state(peer).serf["QueryLTime"])
             peer.send(data, subject.port)
+            queries += rpc.until(kinds["query"], lambda r, n=name: r["Name"] == n)
         rpc.ok("event", {"Name": "deploy", "Payload": b"", "Coalesce": True})
         last = lambda r: r["Event"] == "user" and r["Name"] == "deploy" and not r["Payload"]  # noqa: E731
         users = [r for r in rpc.until(kinds["user"], last) if r["Name"] != "settled"]
@@ -826,7 +840,6 @@ def test_an_rpc_stream_brings_the_events_that_it_asks_for(subject):
         times = [r["LTime"] for r in users]
         check(times == sorted(set(times)), f"times of the events: {times}")
         check(all(set(r) == {"Coalesce", "Event", "LTime", "Name", "Payload"} for r in users), f"{users}")
-        queries = [r for r in rpc.until(kinds["query"], lambda r: r["Name"] == "other")]
         check([(r["Name"], r["Payload"]) for r in queries] == [("uptime", b"asked"), ("other", b"asked")], f"{queries}")
         check(all(set(r) == {"Event", "ID", "LTime", "Name", "Payload"} and r["ID"] > 0 for r in queries), f"{queries}")
         few = rpc.until(some, last)
@@ -888,7 +901,7 @@ def test_an_rpc_client_answers_queries_once_and_in_time(subject):
     peer = subject.peer("peer")
     is_done = lambda r: r["Type"] == "done"  # noqa: E731
     with subject.client() as rpc, subject.client() as other:
-        stream = rpc.ok("stream", {"Type": "query:uptime"})
+        stream = open_stream(rpc, "query:uptime")
 
         def asked(seconds, payload=b"how long?"):
             number, data = peer.query_message("uptime", payload, Timeout=int(seconds * SECOND),
@@ -991,7 +1004,9 @@ def test_an_rpc_monitor_brings_the_log(subject):
         with subject.client() as other:
             other.until(other.ok("monitor", {"LogLevel": "DEBUG"}), lambda r: "hear-three" in r["Log"])
         rpc.ok("members")
-        check(len(rpc.records.get(3, [])) == count, "a line after the stop")
+        # An agent still sends the lines that it had queued before the stop.
+        late = [r for r in rpc.records.get(3, [])[count:] if not subject.is_agent or "hear-three" in r["Log"]]
+        check(not late, f"lines after the stop: {late}")
 
 
 @on_each_kind()
@@ -1002,14 +1017,14 @@ def test_a_slow_reader_of_an_rpc_stream_loses_records_and_nobody_else_anything(s
     with subject.client(receive_buffer=4096) as slow, subject.client() as quick, subject.client() as sender:
         for n in range(streams):
             slow.ok("stream", {"Type": "user"})
-        stream = quick.ok("stream", {"Type": "user"})
+        stream = open_stream(quick, "user")
         got = []
-        reader = threading.Thread(target=lambda: got.extend(quick.until(stream, lambda r: r["Name"] == "last", 40)))
-        reader.start()
         for n in range(events):
             sender.ok("event", {"Name": f"e{n}", "Payload": b"x" * 400, "Coalesce": False})
+            if n % 100 == 99:  # In step: an agent whose writer is paused keeps 512 events, and drops the others.
+                got += quick.until(stream, lambda r, name=f"e{n}": r["Name"] == name)
         sender.ok("event", {"Name": "last", "Payload": b"", "Coalesce": False})
-        reader.join()
+        got += quick.until(stream, lambda r: r["Name"] == "last")
         names = [r["Name"] for r in got]
         check(names == [f"e{n}" for n in range(events)] + ["last"], f"of {events + 1} events {len(got)} came")
         subject.check_size(before, 24)
