@@ -3,10 +3,11 @@ import os
 import signal
 import socket
 
-from harness import HAProxy, check, is_running, wait_until
+from harness import HAProxy, check, descriptors_of, is_running, wait_until
 
 BY_HAND = ("-sf", "-sf with -x")
 BY_MASTER = ("SIGUSR2 to the master", "reload on the master CLI")
+ACCEPTS_CONNECTIONS = 0x10000  # A flag in /proc/net/unix.
 
 
 def wait_for_master(master):
@@ -43,7 +44,7 @@ class ReloadedHAProxy(HAProxy):
         return 0 if pid in self._replaced else pid
 
     def reload(self):
-        """Done when a new process answers on the socket; the old one's pid."""
+        """Done when only a new process answers on the socket; the old one's pid."""
         old = wait_until(self._newest_pid, 20, "HAProxy's newest process")
         self._replaced.add(old)
         if self.way in BY_HAND:
@@ -55,9 +56,20 @@ class ReloadedHAProxy(HAProxy):
             wait_for_master(self.program.pid)
             os.kill(self.program.pid, signal.SIGUSR2)
         else:
+            wait_for_master(self.program.pid)  # Before that it starts anew, and drops the connections that wait.
             self._ask_the_master("reload")
         wait_until(self._newest_pid, 20, f"another process after {self.way}")
+        wait_until(lambda: not self._listens(old), 20, f"the old process {old} to close its runtime socket", 0.002)
         return old
+
+    def _listens(self, pid):
+        with open("/proc/net/unix", encoding="utf-8", errors="replace") as f:
+            rows = [line.split() for line in f if self.socket in line]
+        listeners = {f"socket:[{row[6]}]" for row in rows if int(row[3], 16) & ACCEPTS_CONNECTIONS}
+        try:
+            return bool(listeners.intersection(descriptors_of(pid)))
+        except OSError:
+            return False  # It has ended.
 
     def _ask_the_master(self, command):
         """The master answers a reload by hanging up (2.6) or by its result (3.x), and is away for a moment after it."""
