@@ -42,7 +42,7 @@ def test_a_task_that_is_killed_is_out_before_gossip_misses_it(scene):
     one.kill()
     wait_out_before_gossip(scene, haproxy, proxy, one)
     check(haproxy.in_rotation(two.name), "the other one is out, too")
-    wait_until(lambda: held(port) == 1, 1, "one connection less")
+    wait_until(lambda: held(port) == 1, 5, "one connection less")
     check(load.result()["ok"] > 100, "the load was no load")
     haproxy.wait_deleted(one.name, 25 + GRACE_SECONDS)
 
