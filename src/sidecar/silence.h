@@ -32,7 +32,8 @@ class Silence {
   Lifeline lifeline_ = Lifeline::kAnswers;  // In the node's first record.
   Instant since_{};                         // The first packet without an answer was sent by then.
   Instant probed_at_{};
-  Instant next_at_{};  // With Stage::kNone: when the last suspicion ended.
+  Instant next_at_{};       // With Stage::kNone: when the last suspicion ended.
+  Instant silent_until_{};  // Its last silence had ended by then.
 };
 
 }  // namespace shoal::sidecar

@@ -90,10 +90,11 @@ bool SilentHosts::on_tick(Instant now, Effects& out) {
 
   next_at_ = next_round_at_;
   watched_.erase_if([&](std::uint32_t index) {
-    const Silence& silence = registry_[index].silence;
+    Silence& silence = registry_[index].silence;
     if (silence.stage_ == Stage::kSuspected && now >= silence.next_at_) advance_suspected(now, index, out);
     if (silence.is_silent() && now >= silence.next_at_) advance_silent(now, index, out);
     if (silence.stage_ == Stage::kNone) return true;
+    if (silence.is_silent()) silence.silent_until_ = silence.next_at_;
     next_at_ = earlier(next_at_, silence.next_at_);
     return false;
   });
@@ -195,11 +196,12 @@ bool SilentHosts::may_have_requests(const TaskRecord& record) const {
   return false;
 }
 
-/// If all are silent it is more likely this host that is cut off, and the requests do better to wait.
+/// If all are silent it is more likely this host that is cut off, and the requests do better to wait. Hosts come
+/// back from such a cut one by one, so one that was silent counts only when the others have had their time.
 bool SilentHosts::can_retry_elsewhere(Instant now, const TaskRecord& record) const {
   const auto answers = [&](const Server& server) {
     const TaskRecord* const task = task_of(server, registry_);
-    if (task == nullptr || task->silence.is_silent()) return false;
+    if (task == nullptr || task->silence.is_silent() || now < task->silence.silent_until_ + kAbortAfter) return false;
     return task->silence.stage_ == Stage::kNone || now < task->silence.since_ + kOverdueAfter;
   };
   bool can_retry = false;

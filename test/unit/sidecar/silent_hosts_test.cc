@@ -134,6 +134,25 @@ TEST_CASE("silent hosts: when all are silent the floor holds, and no request is 
   for (const auto& host : s.hosts) CHECK(host.aborts.empty());
 }
 
+TEST_CASE("silent hosts: when the first of all answers again, the others get their time before an abort") {
+  for (const bool has_lifelines : {true, false}) {
+    for (Duration outage = 3s; outage < 5s; outage += 130ms) {
+      CAPTURE(has_lifelines);
+      CAPTURE(outage.count());
+      SilentStage s(4, has_lifelines);
+      s.run(2s);
+      for (auto& host : s.hosts) host.is_up = false;
+      s.run(outage);
+      s.hosts[0].is_up = true;
+      s.run(1s);  // For ARP.
+      s.hosts[1].is_up = s.hosts[2].is_up = true;
+      s.run(8s);
+      for (std::size_t host = 0; host < 3; ++host) CHECK(s.hosts[host].aborts.empty());
+      CHECK_FALSE(s.hosts[3].aborts.empty());
+    }
+  }
+}
+
 TEST_CASE("silent hosts: HAProxy is asked to shut sessions down only where it retries them") {
   for (const std::string version : {"2.6.12-1+deb12u4", "2.6.23", "3.0.11-1", "3.2.26-1"}) {
     CAPTURE(version);
