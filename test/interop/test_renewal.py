@@ -62,7 +62,8 @@ def test_twenty_hot_upgrades_under_load_lose_no_request(scene):
 
 @test(seconds=60)
 def test_a_task_that_is_alone_in_its_pool_is_renewed_in_rotation(scene):
-    haproxy = scene.haproxy()
+    # Each retry may meet another of the connections that the old generation is closing.
+    haproxy = scene.haproxy(extra_backends="    retries 20\n")
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "alone", worker=["--slow", "3"])
     haproxy.wait_in_rotation("alone")

@@ -43,7 +43,8 @@ def test_a_crashed_worker_is_out_of_rotation_and_back_when_the_next_is_ready(sce
 
 @test(seconds=60)
 def test_a_crash_inside_backlog_wait_fails_no_new_request(scene):
-    haproxy = scene.haproxy()
+    # Each retry may meet another of the connections that the worker is closing.
+    haproxy = scene.haproxy(extra_backends="    retries 20\n")
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "patient", more={"worker": {"restart": "always", "backlog_wait": "8s"}})
     haproxy.wait_in_rotation("patient")
