@@ -21,8 +21,8 @@ Lifelines::Line* Lifelines::find(std::uint64_t number) {
 void Lifelines::offer(Instant now, std::string_view sidecar, const Endpoint& at) {
   Line* line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return one.sidecar == sidecar; });
   if (line != lines_.end() && same_place(line->at, at)) return;
-  // A sidecar that has restarted under another name inherits the line. It keeps one connection of a task, so two lines
-  // would replace each other's for as long as the old name lives.
+  // A sidecar that has restarted under another name inherits the line. A sidecar keeps one connection for each task, so
+  // two lines to it would close each other again and again.
   if (line == lines_.end())
     line = std::find_if(lines_.begin(), lines_.end(), [&](const Line& one) { return same_place(one.at, at); });
   if (line == lines_.end()) {

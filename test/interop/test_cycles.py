@@ -4,7 +4,7 @@ import os
 import signal
 import time
 
-from harness import check, children_of, own_network, test, wait_until
+from harness import check, children_of, descriptors_of, own_network, test, wait_until
 from test_pid1 import compiled_worker
 
 CYCLES = int(os.environ.get("SHOAL_TEST_CYCLES", "50"))  # docs/benchmarks.md has the figures for 1000.
@@ -13,13 +13,7 @@ AT_ONCE = 16
 
 def descriptors(pid):
     """What they are, sorted; a number behind "socket:" says nothing."""
-    out = []
-    for fd in os.listdir(f"/proc/{pid}/fd"):
-        try:
-            out.append(os.readlink(f"/proc/{pid}/fd/{fd}").split("[")[0].split(":")[0])
-        except OSError:
-            pass  # Closed meanwhile.
-    return sorted(out)
+    return sorted(target.split("[")[0].split(":")[0] for target in descriptors_of(pid))
 
 
 def abstract_names():

@@ -85,7 +85,7 @@ def test_reload_keeps_warm_servers_warm_and_new_or_returning_ones_still_ramp(sce
     serve(scene, proxy, "a", "b")
     wait_until(lambda: haproxy.in_rotation("a") and haproxy.in_rotation("b"), 20, "the end of their ramps")
     serve(scene, proxy, "young")
-    haproxy.wait_gone(haproxy.reload(), 20)  # The old process may answer a little longer, and has all weights.
+    haproxy.reload()
     wait_until(lambda: all(effective_weight(haproxy, node) for node in ("a", "b", "young")), 20, "the refill")
     weights = [effective_weight(haproxy, node) for node in ("a", "b", "young")]
     check(weights[:2] == [100, 100] and weights[2] < 100, f"two warm servers and a ramping one have {weights}")
@@ -210,7 +210,7 @@ def test_a_drained_server_returns_for_its_cookie_when_haproxy_and_the_sidecar_bo
     proxy.command("drain", "b")
     wait_state(haproxy, "b", 8, 0)
     proxy.kill()
-    haproxy.wait_gone(haproxy.reload(), 20)  # The old process may answer a little longer, and has b.
+    haproxy.reload()
     proxy.start()
     wait_state(haproxy, "b", 8, 0)
     check_served_by(haproxy, "a")
@@ -230,9 +230,8 @@ def test_reload_keeps_a_drained_server_for_the_clients_in_its_stick_table(scene)
     wait_state(haproxy, "b", 8, 0)
     # HAProxy hands its tables on only once it has given up learning them from others.
     wait_until(lambda: int(haproxy.info().get("Uptime_sec", 0)) > 10, 30, "HAProxy's first ten seconds")
-    old = haproxy.reload()  # It may answer a little longer.
-    wait_until(lambda: "used:12" in (said := haproxy.tell("show info;show table")) and f"\nPid: {old}\n" not in said,
-               20, "the stick table in the new process")
+    haproxy.reload()
+    wait_until(lambda: "used:12" in haproxy.tell("show table"), 20, "the stick table in the new process")
     served = [ask(haproxy.http_port, key)[0] for _, key in users]
     check("b" in served and served == [who for who, _ in users], f"clients of {users} went to {served}")
 

@@ -61,7 +61,7 @@ def test_a_sorry_page_is_shown_by_an_empty_pool_and_never_by_a_reload(scene):
     haproxy.wait_in_rotation("one", "two")
     load = Load(haproxy.http_port, seconds=60, clients=8)
     for _ in range(2):
-        haproxy.wait_gone(haproxy.reload(), 20)  # It could answer for a new process whose pool is still empty.
+        haproxy.reload()
         haproxy.wait_in_rotation("one", "two")
         hold_true(lambda: all(haproxy.in_rotation(t.name) for t in tasks), 0.5, "the pool under load")
     result = load.result(stop_now=True)

@@ -16,6 +16,7 @@ from harness import (KEY_TEXT, POOL, SHOAL, Failure, HAProxy, Log, RotationWatch
 from load import Load
 from test_config_reading import Setup, started
 from test_doctor import doctor
+from test_health import is_green
 
 TASKS = 4
 
@@ -150,14 +151,6 @@ def test_a_sidecar_of_today_serves_from_the_released_ones_last_pool_and_finds_it
     wait_for_pool(haproxy, tasks)
     sidecar.log.wait_for(f'"event":"the last pool is wanted.*"servers":{TASKS}', 10, mark)
     sidecar.log.wait_for(f'"event":"snapshot".*"known":{TASKS}', 10, mark)
-
-
-def is_green(shoal, *words):
-    try:
-        shoal.command("health", *words)
-        return True
-    except Failure:
-        return False
 
 
 def all_answer(shoal):
