@@ -3,6 +3,7 @@
     cluster = etcd.Cluster(scene)                     one node, serving when this returns
     cluster = etcd.Cluster(scene, 3)                  three
     cluster = etcd.Cluster(scene, tls=etcd.Certificates(scene), client_certificates=True)
+    cluster = etcd.Cluster(scene, options=etcd.jwt_options(scene, 3))      tokens expire after 3 s, once there are users
     scene.sidecar(haproxy, more=cluster.settings())   [etcd] of a shoal, with users and certificates where there are any
 
     cluster.put("/services/backend/a", "127.0.0.1:80", lease=cluster.grant(10))
@@ -19,8 +20,10 @@ Backends and a controller that know nothing of shoal, as people have them, to st
 The scene ends all of it. Elections are fast (half a second), so that no test waits for one.
 """
 import base64
+import functools
 import json
 import os
+import re
 import shutil
 import signal
 import ssl
@@ -37,6 +40,23 @@ PREFIX = "/services/backend/"  # shoal's default, and what others' controllers w
 ANSWER_SECONDS = 10
 
 
+@functools.cache
+def version():
+    """Of the installed etcd: (3, 4, 23)."""
+    said = subprocess.run(["etcd", "--version"], capture_output=True, text=True, check=True).stdout
+    return tuple(map(int, re.search(r"etcd Version: (\d+)\.(\d+)\.(\d+)", said).groups()))
+
+
+def jwt_options(scene, ttl):
+    """For `Cluster(options=...)`: signed tokens that expire after `ttl` whole seconds, used or not. etcd rounds the end
+    down to a second, so a token may last up to a second less."""
+    private, public = scene.path("jwt.key"), scene.path("jwt.pub")
+    if not os.path.exists(public):
+        _openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", private)
+        _openssl("ec", "-in", private, "-pubout", "-out", public)
+    return ["--auth-token", f"jwt,pub-key={public},priv-key={private},sign-method=ES256,ttl={ttl}s"]
+
+
 class Certificates:
     """An authority of the test's own, a server's certificate for 127.0.0.1 and localhost, and one for each client. With
     `server_usage_only` the server's is good for nothing else: many real ones are so."""
@@ -45,8 +65,8 @@ class Certificates:
         self._folder = scene.path(name)
         os.makedirs(self._folder, exist_ok=True)
         self.ca_file = self._path("ca.crt")
-        self._openssl("req", "-x509", *self._new_key("ca"), "-days", "30", "-subj", "/CN=shoal test authority",
-                      "-addext", "basicConstraints=critical,CA:TRUE", "-out", self.ca_file)
+        _openssl("req", "-x509", *self._new_key("ca"), "-days", "30", "-subj", "/CN=shoal test authority",
+                 "-addext", "basicConstraints=critical,CA:TRUE", "-out", self.ca_file)
         usage = "serverAuth" if server_usage_only else "serverAuth,clientAuth"
         self.server = self.issue("server", usage, "subjectAltName=IP:127.0.0.1,DNS:localhost")
 
@@ -58,9 +78,9 @@ class Certificates:
         request, certificate, extensions = self._path(f"{name}.csr"), self._path(f"{name}.crt"), self._path("ext")
         with open(extensions, "w", encoding="ascii") as f:
             f.write(f"extendedKeyUsage={usage}\n{extension}\n")
-        self._openssl("req", "-new", *self._new_key(name), "-subj", f"/CN={name}", "-out", request)
-        self._openssl("x509", "-req", "-in", request, "-CA", self.ca_file, "-CAkey", self._path("ca.key"),
-                      "-CAcreateserial", "-days", "30", "-extfile", extensions, "-out", certificate)
+        _openssl("req", "-new", *self._new_key(name), "-subj", f"/CN={name}", "-out", request)
+        _openssl("x509", "-req", "-in", request, "-CA", self.ca_file, "-CAkey", self._path("ca.key"),
+                 "-CAcreateserial", "-days", "30", "-extfile", extensions, "-out", certificate)
         return certificate, self._path(f"{name}.key")
 
     def _new_key(self, name):
@@ -69,11 +89,6 @@ class Certificates:
 
     def _path(self, name):
         return os.path.join(self._folder, name)
-
-    @staticmethod
-    def _openssl(*words):
-        done = subprocess.run(["openssl", *words], capture_output=True, text=True, check=False)
-        check(done.returncode == 0, f"openssl {words[0]}: {done.stderr}")
 
 
 class Node:
@@ -105,6 +120,7 @@ class Node:
                 "--listen-peer-urls", self.peer_url, "--initial-advertise-peer-urls", self.peer_url,
                 "--initial-cluster", cluster.initial, "--initial-cluster-token", cluster.name,
                 "--heartbeat-interval", HEARTBEAT_MS, "--election-timeout", ELECTION_MS,
+                "--bcrypt-cost", 4,  # The least; a login costs 60 ms of CPU by default. A later option overrides it.
                 "--max-txn-ops", KEYS_AT_ONCE, *cluster.tls_options(), *self._options]
         self.program = cluster.scene.run(self.name, argv, env={"PATH": os.environ["PATH"], "GOMAXPROCS": "2"})
         if wait:
@@ -437,6 +453,11 @@ def wait_served(haproxy, *ports, pool=POOL, timeout=15, exactly=True):
                    timeout, f"{haproxy.name} serves {sorted(wanted)}", every=0.03)
     except Failure as failure:
         raise type(failure)(f"{failure}; it has {haproxy.servers(pool)}") from None
+
+
+def _openssl(*words):
+    done = subprocess.run(["openssl", *words], capture_output=True, text=True, check=False)
+    check(done.returncode == 0, f"openssl {words[0]}: {done.stderr}")
 
 
 def _text(field):
