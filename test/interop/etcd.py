@@ -20,7 +20,9 @@ Backends and a controller that know nothing of shoal, as people have them, to st
 The scene ends all of it. Elections are fast (half a second), so that no test waits for one.
 """
 import base64
+import contextlib
 import functools
+import http.client
 import json
 import os
 import re
@@ -55,6 +57,12 @@ def jwt_options(scene, ttl):
         _openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", private)
         _openssl("ec", "-in", private, "-pubout", "-out", public)
     return ["--auth-token", f"jwt,pub-key={public},priv-key={private},sign-method=ES256,ttl={ttl}s"]
+
+
+def range_of(prefix):
+    """The keys below it, for the JSON gateway."""
+    bounds = {"key": prefix, "range_end": prefix[:-1] + chr(ord(prefix[-1]) + 1)}
+    return {name: base64.b64encode(key.encode()).decode() for name, key in bounds.items()}
 
 
 class Certificates:
@@ -97,14 +105,14 @@ class Node:
     def __init__(self, cluster, name, options):
         self.cluster, self.name, self._options = cluster, name, options
         self.port, self.peer_port = free_port(), free_port()
-        self.url = f"{cluster.scheme}://127.0.0.1:{self.port}"
+        self.url = f"{cluster.scheme}://{self.address}"
         self.peer_url = f"http://127.0.0.1:{self.peer_port}"
         self.folder = cluster.scene.path(f"{name}.data")
         self.program = None
 
     @property
     def address(self):
-        return f"127.0.0.1:{self.port}"
+        return f"{self.cluster.host}:{self.port}"
 
     @property
     def log(self):
@@ -115,7 +123,7 @@ class Node:
         check(self.program is None or not self.program.running(), f"{self.name} runs already")
         cluster = self.cluster
         argv = ["etcd", "--name", self.name, "--data-dir", self.folder, "--logger", "zap", "--log-outputs", "stderr",
-                "--log-level", "error",
+                "--log-level", "error", "--unsafe-no-fsync",  # A busy disk must not cause elections.
                 "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
                 "--listen-peer-urls", self.peer_url, "--initial-advertise-peer-urls", self.peer_url,
                 "--initial-cluster", cluster.initial, "--initial-cluster-token", cluster.name,
@@ -134,6 +142,18 @@ class Node:
                 return json.load(answer)["health"] == "true"
         except (OSError, urllib.error.URLError, ValueError):
             return False
+
+    def answers(self, method, fields, token=None, timeout=1):
+        """Those of the JSON gateway to one request, until they end or one fails to come."""
+        request = urllib.request.Request(f"{self.url}/v3/{method}", json.dumps(fields).encode(),
+                                         {"Authorization": token} if token else {})
+        with contextlib.suppress(OSError, http.client.HTTPException, ValueError), \
+                urllib.request.urlopen(request, timeout=timeout) as lines:
+            yield from map(json.loads, lines)
+
+    def ask(self, method, fields, token=None, timeout=1):
+        """The first of `answers`; None if it refuses, or is silent."""
+        return next(self.answers(method, fields, token, timeout), None)
 
     def wait_serves(self, timeout=20):
         wait_until(lambda: self.serves() or not self.running(), timeout, f"{self.name} serves", every=0.03)
@@ -195,11 +215,12 @@ class Watch:
 
 class Cluster:
     """`options` are further words for each etcd. `tls`: Certificates; then only TLS is taken, and with
-    `client_certificates` only from who has one."""
+    `client_certificates` only from who has one. `host`: the address that clients use."""
 
-    def __init__(self, scene, size=1, name="etcd", tls=None, client_certificates=False, options=(), start=True):
+    def __init__(self, scene, size=1, name="etcd", tls=None, client_certificates=False, options=(), start=True,
+                 host="127.0.0.1"):
         self.scene, self.name, self.tls, self._client_certificates = scene, name, tls, client_certificates
-        self.scheme = "https" if tls else "http"
+        self.scheme, self.host = "https" if tls else "http", host
         self.user = None  # (name, password) of this harness, once there are users.
         self._own_certificate = tls.client("root") if client_certificates else None
         self.nodes = [Node(self, f"{name}{number + 1}", options) for number in range(size)]
@@ -286,8 +307,16 @@ class Cluster:
     def get(self, prefix=PREFIX, stale=False, nodes=None):
         """{key: value} below the prefix. `stale`: as one node has it, also without a quorum."""
         words = ["get", "--prefix", prefix, "-w", "json"] + (["--consistency=s"] if stale else [])
-        answer = json.loads(self.ctl(*words, nodes=nodes))
+        answer = self._range_by_gateway(prefix, stale, nodes) or json.loads(self.ctl(*words, nodes=nodes))
         return {_text(kv["key"]): _text(kv.get("value", "")) for kv in answer.get("kvs", [])}
+
+    def _range_by_gateway(self, prefix, stale, nodes):
+        """Tests poll, and each etcdctl costs 30 ms of CPU. None where that is needed after all: for TLS, a user, or to
+        find a node that answers."""
+        running = nodes or [node for node in self.nodes if node.running()]
+        if self.tls or self.user or not prefix or not running:
+            return None
+        return running[0].ask("kv/range", {**range_of(prefix), "serializable": stale}, timeout=0.3)
 
     def delete(self, key, prefix=False):
         self.ctl("del", *(["--prefix"] if prefix else []), "--", key)
@@ -354,13 +383,15 @@ class Cluster:
     def restore(self, snapshot):
         """The whole cluster starts anew with the state of the snapshot: its revision goes back."""
         self.stop()
+        # etcdutl came with 3.5, and 3.6 has taken the command out of etcdctl.
+        tool = os.environ.get("SHOAL_TEST_PARTNER", "") + "/usr/bin/etcdutl" if version() >= (3, 5) else "etcdctl"
         for node in self.nodes:
             shutil.rmtree(node.folder)
-            done = subprocess.run(["etcdctl", "snapshot", "restore", snapshot, "--name", node.name, "--data-dir",
+            done = subprocess.run([tool, "snapshot", "restore", snapshot, "--name", node.name, "--data-dir",
                                    node.folder, "--initial-cluster", self.initial, "--initial-cluster-token", self.name,
                                    "--initial-advertise-peer-urls", node.peer_url],
                                   capture_output=True, text=True, check=False, env=_ctl_environment())
-            check(done.returncode == 0, f"etcdctl snapshot restore: {done.stderr}")
+            check(done.returncode == 0, f"{tool} snapshot restore: {done.stderr}")
         return self.start()
 
     def add_user(self, name, password, prefix=PREFIX, permission="readwrite"):
@@ -465,4 +496,4 @@ def _text(field):
 
 
 def _ctl_environment():
-    return {"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}
+    return {"PATH": os.environ["PATH"]}

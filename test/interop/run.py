@@ -114,6 +114,14 @@ class Run:
         return tally
 
 
+def provide_released_programs():
+    """Without the history, as in a tarball, there are none, and the tests that need them are skipped."""
+    if "SHOAL_TEST_RELEASED" not in os.environ and os.path.exists(os.path.join(harness.ROOT, ".git")):
+        built = subprocess.run([os.path.join(harness.ROOT, "test", "released")], stdout=subprocess.PIPE, text=True,
+                               check=True)
+        os.environ["SHOAL_TEST_RELEASED"] = built.stdout.splitlines()[-1]
+
+
 def main(arguments):
     if arguments[:1] == ["--one"]:
         return judge(tests_of(arguments[1])[arguments[2]])
@@ -138,9 +146,12 @@ def main(arguments):
         if not shutil.which(program, path=os.environ.get("PATH", "") + ":/usr/sbin:/usr/bin"):
             print(f"{program} is missing: apt-get install {program}", file=sys.stderr)
             return 2
-    for words in (["haproxy", "-v"], ["serf", "version"]):
-        out = subprocess.run(words, capture_output=True, text=True, check=False).stdout
-        print(f"with {words[0]}: {(out.splitlines() or ['?'])[0]}", flush=True)
+    for words in (["haproxy", "-v"], ["serf", "version"], ["etcd", "--version"]):
+        if shutil.which(words[0]):
+            out = subprocess.run(words, capture_output=True, text=True, check=False).stdout
+            print(f"with {words[0]}: {(out.splitlines() or ['?'])[0]}", flush=True)
+    if options.suite != "all" and any(map(SUITES["upgrade"], tests.values())):
+        provide_released_programs()
     if options.repeat > 1:
         tests = {f"{name}#{turn + 1}": test for turn in range(options.repeat) for name, test in tests.items()}
     return Run(tests).all(max(options.j, 1), 0 if options.repeat > 1 else RETRIES_MAX).report()

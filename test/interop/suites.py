@@ -7,7 +7,7 @@ EXTRA = """background chaos documents ecs etcd_compose examples image launchers 
 OF_HAPROXY = """accept address_reuse check churn config_advice config_file config_reading cookies documents dry_run
     external_check hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals reload
     reload_state renewal restart rotation server_options services sidecar_killed look reports retries slots sorry status
-    stop storm silent_host supervised traps twin worker_restart zero_drop eject drained etcd_leases""".split()
+    stop storm silent_host supervised traps twin worker_restart zero_drop eject drained""".split()
 # No request may fail: these run on every HAProxy.
 UNDER_LOAD = "churn reload renewal restart retries services twin worker_restart zero_drop".split()
 # serf's version has a say.
@@ -24,6 +24,11 @@ def subject(test):
     return test.__module__.removeprefix("test_")
 
 
+def uses_etcd(test):
+    """By the name of the test or of its file. Outside OF_HAPROXY, a test that starts etcd has to say so there."""
+    return "etcd" in subject(test) or "etcd" in test.__name__
+
+
 def is_sanitized(test):
     """That program is slow and large: not the tests that measure, nor the long ones."""
     marks = test.shoal_test
@@ -36,7 +41,9 @@ SUITES = {
     "all": lambda test: True,
     "main": lambda test: subject(test) not in EXTRA,
     "extra": lambda test: subject(test) in EXTRA,
-    "haproxy": lambda test: subject(test) in OF_HAPROXY or "chaos_with_gossip" in test.__name__,
+    # For the newest HAProxy and etcd.
+    "haproxy": lambda test: subject(test) in OF_HAPROXY or uses_etcd(test) or "chaos_with" in test.__name__,
+    "etcd": uses_etcd,
     "upgrade": lambda test: subject(test) == "upgrade",
     "release": lambda test: subject(test) in ("crash", "hardening", "image", "pid1"),
     "soak": lambda test: subject(test) in WITH_LONG_PROFILE,
