@@ -1,392 +1,182 @@
-// A question's life: free -> open (c-ares works on it) -> answered (told by the timer, never inside a call) -> free. A
-// question whose deadline comes first is told at once and stays abandoned until c-ares has given back every call of it.
+// Each question has its own connections to the name servers, which end with it: nothing is left of one that has had
+// its answer, and c-ares has no history that could change what it does for the next.
 #include "reactor/resolver.h"
 
-#include <ares.h>
-#include <arpa/nameser.h>
-#include <netinet/in.h>
-#include <sys/stat.h>
-#include <sys/time.h>
-
 #include <algorithm>
-#include <cstring>
+#include <array>
+#include <utility>
+#include <vector>
 
-#include "base/check.h"
-#include "reactor/handle.h"
-#include "reactor/socket_address.h"
+#include "reactor/file.h"
+#include "reactor/name_search.h"
+#include "reactor/name_server.h"
+#include "reactor/resolv_conf.h"
 
 namespace shoal::reactor {
-
 namespace {
 
-constexpr std::size_t kSocketsMax = 32;  // One UDP and one TCP socket a server, and c-ares uses few servers.
 constexpr std::size_t kNameBytesMax = 253;
 
-std::string_view words_for(int status, bool srv) {
+std::string_view words_for(DnsReply::Status status, bool srv) {
+  using Status = DnsReply::Status;
   switch (status) {
-    case ARES_ENOTFOUND: return "no such name";
-    case ARES_ENODATA: return srv ? "the name has no SRV record" : "the name has no address";
-    case ARES_ETIMEOUT: return "no DNS server answered in time";
-    case ARES_ECONNREFUSED: return "no DNS server could be reached";
-    case ARES_ESERVFAIL: return "the DNS server failed to find out";
-    case ARES_EREFUSED: return "the DNS server refuses to answer";
-    case ARES_EBADNAME: return "this is not a host name";
-    default: return ::ares_strerror(status);
+    case Status::kNoSuchName: return "no such name";
+    case Status::kTimedOut: return Resolved::kNoAnswer;
+    case Status::kUnreachable: return "no DNS server could be reached";
+    case Status::kFailed: return "the DNS server failed to find out";
+    case Status::kRefused: return "the DNS server refuses to answer";
+    case Status::kBadName: return "this is not a host name";
+    case Status::kOpen:
+    case Status::kFound:
+    case Status::kNoRecord: break;
   }
-}
-
-/// Which state of a file this is, as far as the file system tells; all zero when there is none.
-struct FileStamp {
-  dev_t device = 0;
-  ino_t inode = 0;
-  off_t size = 0;
-  std::int64_t changed_s = 0, changed_ns = 0;
-  friend bool operator==(const FileStamp&, const FileStamp&) = default;
-};
-
-FileStamp stamp_of(const std::string& path) {
-  struct stat info {};
-  if (::stat(path.c_str(), &info) != 0) return {};
-  return {info.st_dev, info.st_ino, info.st_size, info.st_mtim.tv_sec, info.st_mtim.tv_nsec};
+  return srv ? "the name has no SRV record" : "the name has no address";
 }
 
 }  // namespace
 
 struct Resolver::Impl {
-  enum class State : std::uint8_t { kFree, kOpen, kAnswered, kAbandoned };
-
-  struct Question;
-  /// One thing asked of c-ares. Its address is what c-ares gives back.
-  struct Call {
-    Question* question = nullptr;
-    std::uint16_t port = 0;
-    std::uint32_t rank = 0;  // Of an SRV target: lower comes first.
-  };
-  struct Question {
-    Question(Impl& owner, std::size_t targets_max) : impl(owner), calls(targets_max + 1) {}
-    void add(const Endpoint& endpoint, std::uint32_t rank);
-    void fail(int code) { status = code; }
+  struct Question final : NameSearch::Servers {
+    explicit Question(Impl& owner) : impl(owner) {}
+    void begin();
+    void ask(std::size_t server, const std::string& full_name, DnsType type, DnsReply& reply) override;
+    bool advance(Instant now);
+    void write(Resolved& answer) const;
 
     Impl& impl;
-    State state = State::kFree;
     std::uint64_t token = 0;
+    std::string name;
     std::uint16_t port = 0;  // Not for SRV.
-    Instant deadline = kNever;
-    FixedString<kNameBytesMax> name;
     bool srv = false;
-    bool srv_found = false;
-    int status = ARES_SUCCESS;  // Of the last call that failed.
-    std::uint32_t outstanding = 0;
-    FixedVector<Call> calls;
-    InlineVector<Endpoint, Resolved::kEndpointsMax> endpoints;
-    InlineVector<std::uint32_t, Resolved::kEndpointsMax> ranks;
-    std::uint32_t preferred_ranks = 1;  // Those below it are of the lowest priority.
-  };
-  struct Socket {
-    Socket(Loop& loop, Impl& owner)
-        : impl(owner),
-          watch(
-              loop,
-              [](void* self, Watch::Ready ready) {
-                auto* socket = static_cast<Socket*>(self);
-                socket->impl.on_socket(socket->watch.fd(), ready);
-              },
-              this) {}
-    Impl& impl;
-    Watch watch;
+    Instant began{};
+    Instant deadline = kNever;
+    std::size_t first_server = 0;
+    std::vector<SrvTarget> targets;
+    std::vector<std::unique_ptr<NameSearch>> searches;                         // The name's, then each target's.
+    std::array<std::unique_ptr<NameServer>, ResolvConf::kServersMax> servers;  // They write to the searches.
   };
 
-  Impl(Loop& loop, Handler handler, const Options& options);
-  ~Impl();
+  Impl(Loop& l, Handler h, Options o)
+      : loop(l), handler(std::move(h)), options(std::move(o)), timer(l, [this] { on_timer(); }) {}
 
-  void make_channel();
-  void renew_if_changed();
-  void ask(Question& question);
-  void set_servers(const std::vector<Endpoint>& servers);
-  Question* take(std::uint64_t token, std::string_view name, Instant deadline);
-  void ask_srv(Question& question);
-  void ask_host(Question& question, const char* host, std::uint16_t port, std::uint32_t rank);
-  void take_srv(Question& question, const unsigned char* answer, int size);
-  void call_ended(Question& question);
-  void watch_socket(int fd, bool read, bool write);
-  void on_socket(int fd, Watch::Ready ready);
+  void read_conf_if_changed();
+  bool ask(std::uint64_t token, std::string_view name, std::uint16_t port, bool srv, Instant deadline);
   void on_timer();
-  void tell(Question& question);
-  void arm();
 
   Loop& loop;
   Handler handler;
   Options options;
-  ares_channel channel = nullptr;  // 74 KB; made for the first question.
-  FileStamp read_at;      // resolv.conf as the channel has read it.
-  bool renewing = false;  // Calls end because their channel goes, not because they are answered.
-  std::uint64_t renewals = 0;
-  FixedVector<std::unique_ptr<Question>> questions;
-  FixedVector<std::unique_ptr<Socket>> sockets;
   Timer timer;
+  ResolvConf conf;  // Without servers until the first question.
+  FileMark read_at;
+  std::size_t rotation = 0;
+  std::vector<std::unique_ptr<Question>> questions;
 };
 
-void Resolver::Impl::Question::add(const Endpoint& endpoint, std::uint32_t rank) {
-  if (endpoint.addr.empty() || endpoints.full()) return;
-  if (std::find(endpoints.begin(), endpoints.end(), endpoint) != endpoints.end()) return;
-  endpoints.push_back(endpoint);
-  ranks.push_back(rank);
-  for (std::size_t i = endpoints.size() - 1; i > 0 && ranks[i - 1] > ranks[i]; --i) {
-    std::swap(endpoints[i - 1], endpoints[i]);
-    std::swap(ranks[i - 1], ranks[i]);
+void Resolver::Impl::Question::begin() {
+  for (auto& server : servers) server.reset();
+  targets.clear();
+  searches.clear();
+  began = impl.loop.now();
+  first_server = impl.conf.rotate ? impl.rotation++ : 0;
+  const auto kind = srv ? NameSearch::Kind::kSrv : NameSearch::Kind::kHost;
+  searches.push_back(std::make_unique<NameSearch>(impl.conf, name, kind, began));
+}
+
+void Resolver::Impl::Question::ask(std::size_t server, const std::string& full_name, DnsType type, DnsReply& reply) {
+  if (servers[server] == nullptr) {
+    const std::string& address = impl.conf.servers[(first_server + server) % impl.conf.servers.size()];
+    servers[server] = std::make_unique<NameServer>(impl.loop, impl.timer, impl.conf, address, impl.options.port);
   }
+  servers[server]->ask(full_name, type, reply);
 }
 
-Resolver::Impl::Impl(Loop& l, Handler h, const Options& o)
-    : loop(l),
-      handler(std::move(h)),
-      options(o),
-      questions(options.questions_max),
-      sockets(kSocketsMax),
-      timer(l, [this] { on_timer(); }) {
-  for (std::size_t i = 0; i < options.questions_max; ++i) {
-    questions.push_back(std::make_unique<Question>(*this, options.srv_targets_max));
+/// True: it has ended.
+bool Resolver::Impl::Question::advance(Instant now) {
+  for (const auto& server : servers) {
+    if (server != nullptr) server->resend();
   }
-  for (std::size_t i = 0; i < kSocketsMax; ++i) sockets.push_back(std::make_unique<Socket>(loop, *this));
-  SHOAL_ASSERT(::ares_library_init(ARES_LIB_INIT_ALL) == ARES_SUCCESS);
-}
-
-void Resolver::Impl::make_channel() {
-  // Before it is read: a change in between is then found again, not missed.
-  read_at = stamp_of(options.resolv_conf);
-  char lookups[] = "fb";
-  char lookups_without_file[] = "b";
-  ares_options settings{};
-  settings.timeout = static_cast<int>(to_ms(options.try_timeout));
-  settings.tries = options.tries;
-  settings.lookups = options.use_hosts_file ? lookups : lookups_without_file;
-  settings.udp_port = options.port;
-  settings.resolvconf_path = options.resolv_conf.data();
-  settings.sock_state_cb_data = this;
-  settings.sock_state_cb = [](void* self, ares_socket_t fd, int read, int write) {
-    static_cast<Impl*>(self)->watch_socket(fd, read != 0, write != 0);
-  };
-  int given = ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_LOOKUPS | ARES_OPT_SOCK_STATE_CB | ARES_OPT_RESOLVCONF |
-              ARES_OPT_UDP_PORT;
-#ifdef ARES_OPT_QUERY_CACHE
-  // From 1.31 on c-ares keeps answers, "no such name" too, for up to an hour: whoever asks again wants to know whether
-  // it has changed.
-  settings.qcache_max_ttl = 0;
-  given |= ARES_OPT_QUERY_CACHE;
-#endif
-  SHOAL_ASSERT(::ares_init_options(&channel, &settings, given) == ARES_SUCCESS);
-  if (!options.servers.empty()) set_servers(options.servers);
-}
-
-Resolver::Impl::~Impl() {
-  ::ares_destroy(channel);  // Calls back for all that is open.
-  ::ares_library_cleanup();
-}
-
-void Resolver::Impl::renew_if_changed() {
-  if (!options.servers.empty()) return;
-  const FileStamp present = stamp_of(options.resolv_conf);
-  // While it is being replaced there may be none for a moment; the old servers are better than none.
-  if (present == read_at || present == FileStamp{}) return;
-  ++renewals;
-  renewing = true;
-  ::ares_destroy(channel);  // Ends every call, and closes its sockets.
-  renewing = false;
-  make_channel();
-  for (const auto& question : questions) {
-    if (question->state == State::kAbandoned) question->state = State::kFree;
-    if (question->state != State::kOpen) continue;
-    question->status = ARES_SUCCESS;
-    question->srv_found = false;
-    question->calls.clear();
-    question->endpoints.clear();
-    question->ranks.clear();
-    ask(*question);
-  }
-}
-
-void Resolver::Impl::ask(Question& question) {
-  if (question.srv) return ask_srv(question);
-  ask_host(question, std::string(question.name.view()).c_str(), question.port, 0);
-}
-
-void Resolver::Impl::set_servers(const std::vector<Endpoint>& servers) {
-  std::string list;
-  for (const Endpoint& server : servers) {
-    if (!list.empty()) list += ',';
-    list += to_text(server).view();
-  }
-  SHOAL_ASSERT(::ares_set_servers_ports_csv(channel, list.c_str()) == ARES_SUCCESS);
-}
-
-Resolver::Impl::Question* Resolver::Impl::take(std::uint64_t token, std::string_view name, Instant deadline) {
-  channel == nullptr ? make_channel() : renew_if_changed();
-  for (const auto& question : questions) {
-    if (question->state != State::kFree) continue;
-    question->state = State::kOpen;
-    question->token = token;
-    question->deadline = deadline;
-    question->name.assign_cut(name.substr(0, kNameBytesMax));
-    question->srv = false;
-    question->preferred_ranks = 1;
-    question->srv_found = false;
-    question->status = name.empty() || name.size() > kNameBytesMax ? ARES_EBADNAME : ARES_SUCCESS;
-    question->outstanding = 0;
-    question->calls.clear();
-    question->endpoints.clear();
-    question->ranks.clear();
-    return question.get();
-  }
-  return nullptr;
-}
-
-void Resolver::Impl::ask_host(Question& question, const char* host, std::uint16_t port, std::uint32_t rank) {
-  if (question.calls.full()) return;
-  Call& call = question.calls.push_back({&question, port, rank});
-  ++question.outstanding;
-  ares_addrinfo_hints hints{};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  ::ares_getaddrinfo(
-      channel, host, nullptr, &hints,
-      [](void* context, int status, int, ares_addrinfo* result) {
-        const Call& ended = *static_cast<Call*>(context);
-        if (status != ARES_SUCCESS) ended.question->fail(status);
-        for (const ares_addrinfo_node* n = result == nullptr ? nullptr : result->nodes; n != nullptr; n = n->ai_next) {
-          sockaddr_storage storage{};
-          std::memcpy(&storage, n->ai_addr, std::min<std::size_t>(n->ai_addrlen, sizeof storage));
-          ended.question->add({from_socket_address(storage).addr, ended.port}, ended.rank);
-        }
-        if (result != nullptr) ::ares_freeaddrinfo(result);
-        ended.question->impl.call_ended(*ended.question);
-      },
-      &call);
-}
-
-void Resolver::Impl::ask_srv(Question& question) {
-  ++question.outstanding;
-  ::ares_search(
-      channel, std::string(question.name.view()).c_str(), ns_c_in, ns_t_srv,
-      [](void* context, int status, int, unsigned char* answer, int size) {
-        auto& asked = *static_cast<Question*>(context);
-        if (status == ARES_SUCCESS && asked.state == State::kOpen) {
-          asked.impl.take_srv(asked, answer, size);
-        } else {
-          asked.fail(status);
-        }
-        asked.impl.call_ended(asked);
-      },
-      &question);
-}
-
-void Resolver::Impl::take_srv(Question& question, const unsigned char* answer, int size) {
-  ares_srv_reply* records = nullptr;
-  if (const int status = ::ares_parse_srv_reply(answer, size, &records); status != ARES_SUCCESS) {
-    return question.fail(status);
-  }
-  const auto before = [](const ares_srv_reply* a, const ares_srv_reply* b) {
-    return a->priority != b->priority ? a->priority < b->priority : a->weight > b->weight;
-  };
-  InlineVector<const ares_srv_reply*, 64> targets;
-  for (const ares_srv_reply* r = records; r != nullptr && !targets.full(); r = r->next) {
-    targets.push_back(r);
-    for (std::size_t i = targets.size() - 1; i > 0 && before(targets[i], targets[i - 1]); --i) {
-      std::swap(targets[i], targets[i - 1]);
+  if (!searches[0]->advance(now, deadline, *this)) return false;
+  if (srv && targets.empty() && searches[0]->status() == DnsReply::Status::kFound) {
+    targets = srv_targets_in(searches[0]->srv_packet(), impl.options.srv_targets_max);
+    for (const SrvTarget& target : targets) {
+      searches.push_back(std::make_unique<NameSearch>(impl.conf, target.host, NameSearch::Kind::kSrvTarget, now));
     }
   }
-  question.srv_found = true;
-  std::uint32_t rank = 0;
-  question.preferred_ranks = 0;
-  for (const ares_srv_reply* target : targets) {
-    // RFC 2782: the target "." says that the service is decidedly not there.
-    if (target->host[0] == '\0' || std::strcmp(target->host, ".") == 0) continue;
-    if (target->priority == targets[0]->priority) ++question.preferred_ranks;
-    ask_host(question, target->host, target->port, rank++);
+  bool has_ended = true;
+  for (const auto& search : searches) {
+    has_ended = search->advance(now, deadline, *this) && has_ended;
+    if (!search->addresses().empty()) deadline = earlier(deadline, now + NameSearch::kBetterAnswerWait);
   }
-  if (rank == 0) question.fail(ARES_ENODATA);
-  ::ares_free_data(records);
+  return has_ended;
 }
 
-void Resolver::Impl::call_ended(Question& question) {
-  if (--question.outstanding > 0 || renewing) return;
-  if (question.state == State::kAbandoned) {
-    question.state = State::kFree;
-  } else {
-    question.state = State::kAnswered;
-    timer.at(loop.now());
+void Resolver::Impl::Question::write(Resolved& answer) const {
+  answer.token = token;
+  auto& endpoints = answer.endpoints;
+  for (std::size_t i = 0; i < searches.size(); ++i) {
+    for (const IpAddress& addr : searches[i]->addresses()) {
+      const Endpoint endpoint{addr, i == 0 ? port : targets[i - 1].port};
+      const bool is_new = std::find(endpoints.begin(), endpoints.end(), endpoint) == endpoints.end();
+      if (is_new && !endpoints.full()) endpoints.push_back(endpoint);
+    }
+    if (i > 0 && targets[i - 1].is_preferred) answer.preferred = endpoints.size();
   }
+  if (answer.preferred == 0) answer.preferred = endpoints.size();  // A host, or none of those has an address.
+  if (!endpoints.empty()) return;
+  const DnsReply::Status status = searches.back()->status();
+  answer.is_absent = status == DnsReply::Status::kNoSuchName || status == DnsReply::Status::kNoRecord;
+  answer.error.assign_cut(std::string_view(name).substr(0, kNameBytesMax));
+  (void)answer.error.append(targets.empty() ? ": " : ": none of its SRV targets resolves: ");
+  (void)answer.error.append(words_for(status, srv && targets.empty()));
 }
 
-void Resolver::Impl::watch_socket(int fd, bool read, bool write) {
-  Socket* found = nullptr;
-  for (const auto& socket : sockets) {
-    if (socket->watch.fd() == fd) found = socket.get();
-  }
-  if (!read && !write) {
-    if (found != nullptr) found->watch.close();  // c-ares closes the descriptor itself, next.
-    return;
-  }
-  for (const auto& socket : sockets) {
-    if (found == nullptr && !socket->watch.is_open()) found = socket.get();
-  }
-  // Without room the question runs into its deadline; c-ares never has that many sockets open.
-  if (found == nullptr) return;
-  if (!found->watch.is_open() && !found->watch.borrow(fd).ok()) return;
-  found->watch.want(read, write);
+void Resolver::Impl::read_conf_if_changed() {
+  // Before it is read: a change in between is then found again, not missed.
+  const FileMark present = mark_of(options.resolv_conf);
+  // While it is being replaced there may be none for a moment; the old servers are better than none.
+  if (!conf.servers.empty() && (present == read_at || present == FileMark{})) return;
+  read_at = present;
+  conf = ResolvConf::read(options.resolv_conf);
+  for (const auto& question : questions) question->begin();
 }
 
-void Resolver::Impl::on_socket(int fd, Watch::Ready ready) {
-  ::ares_process_fd(channel, ready.read ? fd : ARES_SOCKET_BAD, ready.write ? fd : ARES_SOCKET_BAD);
-  arm();
+bool Resolver::Impl::ask(std::uint64_t token, std::string_view name, std::uint16_t port, bool srv, Instant deadline) {
+  for (const auto& open : questions) {
+    if (open->token == token && open->name == name && open->port == port && open->srv == srv) return true;
+  }
+  if (questions.size() == options.questions_max) return false;
+  read_conf_if_changed();
+  Question& question = *questions.emplace_back(std::make_unique<Question>(*this));
+  question.token = token;
+  question.name = name;
+  question.port = port;
+  question.srv = srv;
+  question.deadline = deadline;
+  question.begin();
+  timer.at(loop.now());
+  return true;
 }
 
 void Resolver::Impl::on_timer() {
-  ::ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD);
+  read_conf_if_changed();
   const Instant now = loop.now();
-  for (const auto& question : questions) {
-    const bool overdue = question->state == State::kOpen && question->deadline <= now;
-    if (overdue && question->endpoints.empty()) question->fail(ARES_ETIMEOUT);
-    if (overdue || question->state == State::kAnswered) tell(*question);
+  Instant next = kNever;
+  for (std::size_t i = 0; i < questions.size();) {
+    Question& question = *questions[i];
+    if (!question.advance(now)) {
+      const Duration tick = now - question.began < 1s ? NameSearch::kStagger / 5 : NameSearch::kStagger;
+      next = earlier(next, earlier(question.deadline, now + tick));
+      ++i;
+      continue;
+    }
+    Resolved answer;
+    question.write(answer);
+    questions.erase(questions.begin() + static_cast<std::ptrdiff_t>(i));
+    timer.at(now);  // For the others, and for what the handler asks.
+    return handler(answer);
   }
-  arm();
-}
-
-void Resolver::Impl::tell(Question& question) {
-  // RFC 6761: it is loopback. c-ares 1.18 fails to say so where there is no /etc/hosts.
-  if (!question.srv && question.endpoints.empty() && question.name.view() == "localhost") {
-    question.add({IpAddress::v4(127, 0, 0, 1), question.port}, 0);
-    question.add({*IpAddress::parse("::1"), question.port}, 0);
-  }
-  Resolved answer;
-  answer.token = question.token;
-  answer.endpoints = question.endpoints;
-  const auto is_preferred = [&](std::uint32_t rank) { return rank < question.preferred_ranks; };
-  answer.preferred =
-      static_cast<std::size_t>(std::count_if(question.ranks.begin(), question.ranks.end(), is_preferred));
-  if (answer.preferred == 0) answer.preferred = answer.endpoints.size();  // None of those has an address.
-  if (answer.endpoints.empty()) {
-    const int status = question.status == ARES_SUCCESS ? ARES_ENODATA : question.status;
-    answer.error.assign_cut(question.name);
-    const bool target = question.srv_found && !question.calls.empty();
-    (void)answer.error.append(target ? ": none of its SRV targets resolves: " : ": ");
-    (void)answer.error.append(words_for(status, question.srv && !target));
-  }
-  // Free before the handler runs: it may ask the next question.
-  question.state = question.outstanding > 0 ? State::kAbandoned : State::kFree;
-  handler(answer);
-}
-
-void Resolver::Impl::arm() {
-  Instant first = kNever;
-  for (const auto& question : questions) {
-    if (question->state == State::kAnswered) first = loop.now();
-    if (question->state == State::kOpen) first = earlier(first, question->deadline);
-  }
-  timeval wait{};
-  if (::ares_timeout(channel, nullptr, &wait) != nullptr) {
-    first = earlier(first, loop.now() + std::chrono::seconds(wait.tv_sec) + std::chrono::microseconds(wait.tv_usec));
-  }
-  timer.at(first);
+  timer.at(next);
 }
 
 Resolver::Resolver(Loop& loop, Handler handler) : Resolver(loop, std::move(handler), Options{}) {}
@@ -397,39 +187,13 @@ Resolver::Resolver(Loop& loop, Handler handler, const Options& options)
 Resolver::~Resolver() = default;
 
 bool Resolver::resolve_host(std::uint64_t token, std::string_view host, std::uint16_t port, Instant deadline) {
-  Impl::Question* question = impl_->take(token, host, deadline);
-  if (question == nullptr) return false;
-  if (const std::optional<IpAddress> literal = IpAddress::parse(host)) {
-    question->add({*literal, port}, 0);
-    question->state = Impl::State::kAnswered;
-  } else if (question->status != ARES_SUCCESS) {
-    question->state = Impl::State::kAnswered;
-  } else {
-    question->port = port;
-    impl_->ask(*question);
-  }
-  impl_->arm();
-  return true;
+  return impl_->ask(token, host, port, false, deadline);
 }
 
 bool Resolver::resolve_srv(std::uint64_t token, std::string_view name, Instant deadline) {
-  Impl::Question* question = impl_->take(token, name, deadline);
-  if (question == nullptr) return false;
-  question->srv = true;
-  if (question->status != ARES_SUCCESS) {
-    question->state = Impl::State::kAnswered;
-  } else {
-    impl_->ask_srv(*question);
-  }
-  impl_->arm();
-  return true;
+  return impl_->ask(token, name, 0, true, deadline);
 }
 
-std::uint64_t Resolver::renewals() const { return impl_->renewals; }
-
-std::size_t Resolver::in_use() const {
-  return static_cast<std::size_t>(std::count_if(impl_->questions.begin(), impl_->questions.end(),
-                                                [](const auto& q) { return q->state != Impl::State::kFree; }));
-}
+std::size_t Resolver::in_use() const { return impl_->questions.size(); }
 
 }  // namespace shoal::reactor

@@ -1,7 +1,6 @@
 // Names to addresses, on the loop, without a thread: A and AAAA (/etc/hosts honoured), and SRV with its targets
-// resolved. Backed by c-ares, which reads resolv.conf only once: a resolver that outlives a change of it (a laptop's
-// new network, a container's DNS that came late) looks at each question whether the file is still the same, and if not
-// asks its open questions and all later ones as the new file says.
+// resolved. NameSearch says how the name servers are asked. When resolv.conf changes (a laptop's new network, a
+// container's DNS that came late), open questions and all later ones are asked as the new file says.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +8,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/containers.h"
 #include "base/endpoint.h"
@@ -21,6 +19,7 @@ namespace shoal::reactor {
 /// What became of one question.
 struct Resolved {
   static constexpr std::size_t kEndpointsMax = 64;
+  static constexpr std::string_view kNoAnswer = "no DNS server answered in time";
   std::uint64_t token = 0;
   /// Best first (addresses of one host as RFC 6724 orders them; SRV targets by priority, then weight), without doubles;
   /// more than the limit are left out.
@@ -30,17 +29,15 @@ struct Resolved {
   std::size_t preferred = 0;
   /// In words, with the name: "seed.example: no such name".
   FixedString<384> error;
+  /// DNS has said that there is no address, as opposed to saying nothing or failing.
+  bool is_absent = false;
 };
 
 class Resolver {
  public:
   struct Options {
-    std::vector<Endpoint> servers;  // Empty = as the next says.
     std::string resolv_conf = "/etc/resolv.conf";
     std::uint16_t port = 53;  // Of the servers there, which have none.
-    bool use_hosts_file = true;
-    Duration try_timeout = 2s;  // A server is asked this long, then the next, then again.
-    int tries = 2;
     std::size_t questions_max = 32;
     std::size_t srv_targets_max = 16;  // Further targets of one SRV answer are left out.
   };
@@ -53,14 +50,15 @@ class Resolver {
   Resolver& operator=(const Resolver&) = delete;
 
   /// Addresses of a host, each with `port`. A literal address is answered without DNS.
-  /// False when too many questions are open. The answer never comes inside the call, and always by the deadline.
-  [[nodiscard]] bool resolve_host(std::uint64_t token, std::string_view host, std::uint16_t port, Instant deadline);
+  /// False when too many questions are open. The answer never comes inside the call, and always by the deadline or
+  /// within the `timeout` times `attempts` of resolv.conf. A question that is open already is answered once.
+  [[nodiscard]] bool resolve_host(std::uint64_t token, std::string_view host, std::uint16_t port,
+                                  Instant deadline = kNever);
   /// Where an SRV record points: its targets' addresses with their ports.
-  [[nodiscard]] bool resolve_srv(std::uint64_t token, std::string_view name, Instant deadline);
+  [[nodiscard]] bool resolve_srv(std::uint64_t token, std::string_view name, Instant deadline = kNever);
 
+  /// Questions that are open.
   [[nodiscard]] std::size_t in_use() const;
-  /// Times that resolv.conf was found changed.
-  [[nodiscard]] std::uint64_t renewals() const;
 
   struct Impl;
 

@@ -4,7 +4,9 @@
     dns_server.py ZONE ADDRESS...
 
 ZONE is JSON: {"seeds.test": {"A": ["127.0.0.1"], "AAAA": []}, "_gossip.test": {"SRV": [["host.test", 7946]]}}. A name
-that is not in it does not exist. Answers have a TTL of 0.
+that is not in it does not exist. Answers have a TTL of 0. A name with "silent": true gets no answer.
+
+An ADDRESS in ZONE says how the server there misbehaves: {"127.0.0.2": {"drops": ["A", "AAAA"], "delay": 3}}.
 """
 import json
 import socket
@@ -41,9 +43,7 @@ def records(zone, name, kind):
     return out
 
 
-def answer(data, path):
-    with open(path, encoding="utf-8") as f:
-        zone = json.load(f)
+def answer(data, zone):
     name, kind, end = question(data)
     found = records(zone, name, kind)
     print(f"{_KINDS.get(kind, kind)} {name}: {len(found)}", flush=True)
@@ -59,7 +59,12 @@ def serve(path, address):
         while True:
             data, source = s.recvfrom(4096)
             try:
-                s.sendto(answer(data, path), source)
+                with open(path, encoding="utf-8") as f:
+                    zone = json.load(f)
+                name, kind, _ = question(data)
+                faults = zone.get(address, {})
+                if _KINDS.get(kind) not in faults.get("drops", []) and not zone.get(name, {}).get("silent"):
+                    threading.Timer(faults.get("delay", 0), s.sendto, (answer(data, zone), source)).start()
             except (IndexError, UnicodeDecodeError, struct.error, ValueError):
                 continue
 

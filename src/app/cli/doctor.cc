@@ -61,7 +61,7 @@ class SeedLook {
   void run() {
     for (std::size_t i = 0; i < gossip_.join.size(); ++i) {
       const config::Seed& seed = gossip_.join[i];
-      const Instant until = loop_.now() + kSeedWait;
+      const Instant until = loop_.now() + kLookupWait;
       bool begun = true;
       if (seed.kind == config::Seed::Kind::kAddress) {
         probe(seed.address);
@@ -72,13 +72,14 @@ class SeedLook {
       waits_ += begun ? 1 : 0;
     }
     if (waits_ == 0) return;
-    timer_.at(loop_.now() + 2 * kSeedWait);
+    timer_.at(loop_.now() + kLookupWait + kSeedWait);
     loop_.run();
     timer_.stop();
   }
 
  private:
   static constexpr std::size_t kMost = 64;
+  static constexpr Duration kLookupWait = 12s;  // More than resolv.conf allows by default.
 
   void probe(const Endpoint& to) {
     if (probes_.start(++last_, to, loop_.now() + kSeedWait)) ++waits_;

@@ -16,7 +16,7 @@ namespace shoal::app {
 class OperatorJoin {
  public:
   static constexpr std::size_t kAddressesMax = 32;
-  static constexpr Duration kResolveMost = 5s;
+  static constexpr Duration kResolveMost = 15s;
   static constexpr Duration kMost = 20s;  // For all of it.
 
   /// `joined`: how many have been joined. `error`: empty when that is at least one, or nobody was

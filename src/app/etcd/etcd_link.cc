@@ -21,12 +21,19 @@ constexpr std::size_t kWriteBufferBytes = std::size_t{256} * 1024;
 constexpr Duration kFullRetry = 20ms;
 /// One address of several gets its share of the client's time for a connection, and no less than this.
 constexpr Duration kAddressLeast = 500ms;
+/// So long a name's answer is waited for when there are addresses to try without it.
+constexpr Duration kLookupWait = 300ms;
 /// Of one time without a cluster so many causes are told, each once: every member may have one of its own.
 constexpr std::size_t kCausesMax = 16;
 
 std::string authority_of(const config::EtcdEndpoint& endpoint) {
   const bool is_v6 = endpoint.host.find(':') != std::string::npos;
   return (is_v6 ? "[" + endpoint.host + "]" : endpoint.host) + ":" + std::to_string(endpoint.port);
+}
+
+/// A dot at the end keeps the search domains away; neither SNI nor a certificate has it (RFC 6066).
+std::string certificate_name_of(const config::EtcdEndpoint& endpoint) {
+  return endpoint.host.substr(0, endpoint.host.size() - (endpoint.host.ends_with('.') ? 1 : 0));
 }
 
 /// An address that this host has no way to says nothing about etcd, when another one was tried, too.
@@ -39,6 +46,9 @@ bool says_more(const Error& a, const Error& b) {
 
 // A connection begins with a name: its addresses are tried in turn, from the one behind the address that was used last,
 // so that a name with all members behind it leads to another one after a loss.
+//
+// A lookup takes as long as resolv.conf allows, which may be longer than an attempt and than a lease. So it outlives
+// the attempt, and each endpoint keeps its addresses until DNS gives others or says that there are none.
 struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   Impl(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng)
       : loop_(loop),
@@ -46,11 +56,12 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
         log_(log),
         rng_(rng),
         used_(config.etcd.endpoints.size()),
+        known_(config.etcd.endpoints.size()),
         certificates_(config_, log),
         resolver_(loop, [this](const reactor::Resolved& answer) { on_resolved(answer); }),
         stream_(loop, *this, {.write_buffer_bytes = kWriteBufferBytes}),
         timer_(loop, [this] { on_timer(); }),
-        address_timer_(loop, [this] { on_address_late(); }) {}
+        address_timer_(loop, [this] { is_looking_up_ ? on_lookup_late() : on_address_late(); }) {}
 
   Result<void> open(std::size_t more_calls) {
     etcd::Client::Options options;
@@ -148,29 +159,53 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
 
   void look_up() {
     hang_up();
-    const config::EtcdEndpoint& endpoint = config_.endpoints[client_->endpoint()];
     // Changed since, it may be the right one now; one that cannot be read leaves the last.
     if (const auto password = read_etcd_password(config_); password.ok()) client_->set_password(password.value());
     attempt_ends_ = loop_.now() + connect_deadline_;
-    is_trying_ = true;
-    if (!resolver_.resolve_host(++attempt_, endpoint.host, endpoint.port, attempt_ends_)) {
-      give_up("its name cannot be resolved: too many questions are open");
+    is_looking_up_ = true;
+    ask_for(client_->endpoint());
+    // The others too: they are needed when this name hangs, or when this member goes while DNS is away.
+    for (std::size_t i = 0; i < known_.size(); ++i) {
+      if (known_[i].empty()) ask_for(i);
     }
+    address_timer_.at(loop_.now() + kLookupWait);
+  }
+  /// Where too many questions are open, the attempt goes on as if DNS were silent.
+  void ask_for(std::size_t endpoint) {
+    static_cast<void>(
+        resolver_.resolve_host(endpoint, config_.endpoints[endpoint].host, config_.endpoints[endpoint].port));
   }
 
   void on_resolved(const reactor::Resolved& answer) {
-    if (!is_trying_ || answer.token != attempt_) return;
-    if (answer.endpoints.empty()) {
-      give_up(answer.error);
+    std::vector<Endpoint>& known = known_[answer.token];
+    if (!answer.endpoints.empty() || answer.is_absent) known.assign(answer.endpoints.begin(), answer.endpoints.end());
+    if (!is_looking_up_ || answer.token != client_->endpoint()) return;
+    known.empty() ? give_up(answer.error) : try_known_addresses();
+    drive();
+  }
+
+  void on_lookup_late() {
+    const auto has_some = [](const std::vector<Endpoint>& addresses) { return !addresses.empty(); };
+    if (has_some(known_[client_->endpoint()])) {
+      try_known_addresses();
+    } else if (loop_.now() + kLookupWait + kAddressLeast < attempt_ends_ &&
+               std::none_of(known_.begin(), known_.end(), has_some)) {
+      address_timer_.at(loop_.now() + kLookupWait);
     } else {
-      addresses_.assign(answer.endpoints.begin(), answer.endpoints.end());
-      const auto last = std::find(addresses_.begin(), addresses_.end(), used_[client_->endpoint()]);
-      if (last != addresses_.end()) std::rotate(addresses_.begin(), last + 1, addresses_.end());
-      next_address_ = 0;
-      failure_.reset();
-      try_next_address();
+      give_up(config_.endpoints[client_->endpoint()].host + ": " + std::string(reactor::Resolved::kNoAnswer));
     }
     drive();
+  }
+
+  void try_known_addresses() {
+    is_looking_up_ = false;
+    is_trying_ = true;
+    addresses_ = known_[client_->endpoint()];
+    const auto last = std::find(addresses_.begin(), addresses_.end(), used_[client_->endpoint()]);
+    if (last != addresses_.end()) std::rotate(addresses_.begin(), last + 1, addresses_.end());
+    next_address_ = 0;
+    failure_.reset();
+    try_next_address();
   }
 
   void try_next_address() {
@@ -214,6 +249,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     }
     stream_.close();
     address_timer_.stop();
+    is_looking_up_ = false;
     is_trying_ = false;
     is_connected_ = false;
     has_heard_ = false;
@@ -227,7 +263,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     const config::EtcdEndpoint& endpoint = config_.endpoints[client_->endpoint()];
     if (!endpoint.tls) {
       client_->on_connected(loop_.now());
-    } else if (auto begun = certificates_.begin(endpoint.host); begun.ok()) {
+    } else if (auto begun = certificates_.begin(certificate_name_of(endpoint)); begun.ok()) {
       tls_ = std::move(begun.value());
     } else {
       give_up(begun.error().message);
@@ -295,15 +331,16 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   Duration connect_deadline_{};
   bool started_ = false;
 
-  std::uint64_t attempt_ = 0;  // The resolver's token: an answer to an earlier one is nobody's.
-  bool is_trying_ = false;     // A name is looked up, or an address tried.
-  bool is_connected_ = false;  // TCP is.
-  bool has_heard_ = false;     // Something came from the peer.
+  bool is_looking_up_ = false;  // The attempt waits for its name's answer.
+  bool is_trying_ = false;      // An address is tried.
+  bool is_connected_ = false;   // TCP is.
+  bool has_heard_ = false;      // Something came from the peer.
   Instant attempt_ends_{};
   std::vector<Endpoint> addresses_;  // Of the name, in the order of this attempt.
   std::size_t next_address_ = 0;
-  std::optional<Error> failure_;  // Of the attempt's addresses so far, the one that says most.
-  std::vector<Endpoint> used_;    // The last address of each endpoint.
+  std::optional<Error> failure_;              // Of the attempt's addresses so far, the one that says most.
+  std::vector<Endpoint> used_;                // The last address of each endpoint.
+  std::vector<std::vector<Endpoint>> known_;  // What each endpoint's name stood for last.
 
   bool was_up_ = false;
   std::vector<std::string> told_;  // Causes, since the cluster last answered.
@@ -314,7 +351,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   reactor::Resolver resolver_;
   reactor::ClientStream stream_;
   reactor::Timer timer_;          // The client's, and whatever waits to be sent.
-  reactor::Timer address_timer_;  // The address that is tried has had its share.
+  reactor::Timer address_timer_;  // The lookup, or the address that is tried, has had its share.
 };
 
 EtcdLink::EtcdLink(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng)

@@ -20,6 +20,13 @@ std::vector<reactor::Interface> interfaces_here() {
   return all.ok() ? std::move(all.value()) : std::vector<reactor::Interface>();
 }
 
+bool has_several_addresses() {
+  const std::vector<reactor::Interface> all = interfaces_here();
+  return std::count_if(all.begin(), all.end(), [](const reactor::Interface& one) {
+           return one.up && !one.addr.is_loopback() && !one.addr.is_link_local();
+         }) > 1;
+}
+
 /// Lists the interfaces only where the routes do not tell, and only once: that costs much more.
 class HostAddresses {
  public:
@@ -95,7 +102,7 @@ bool GossipAddress::find(const Endpoint& bound, std::function<void()> ready) {
     peers = numeric_peers(config_);
   }
   if (has_peers && peers.empty()) {
-    resolve_timer_.at(loop_.now() + kResolveTimeout);
+    resolve_timer_.at(loop_.now() + (has_several_addresses() ? kResolveTimeoutWithChoice : kResolveTimeout));
     return false;
   }
   on_resolved(peers);

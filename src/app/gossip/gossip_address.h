@@ -17,8 +17,10 @@ namespace shoal::app {
 
 class GossipAddress {
  public:
-  /// How long `find` waits for names to be resolved.
+  /// How long `find`, and with it the worker, waits for names to be resolved.
   static constexpr Duration kResolveTimeout = 1s;
+  /// The same on a host with several addresses, which may choose the wrong one without them, for good.
+  static constexpr Duration kResolveTimeoutWithChoice = 5s;
 
   /// The owner answers `check_due` with a call of `check`.
   GossipAddress(reactor::Loop& loop, const config::Config& config, Log& log, std::function<void()> check_due);
@@ -27,6 +29,10 @@ class GossipAddress {
   /// etcd), which the caller has to resolve.
   [[nodiscard]] bool find(const Endpoint& bound, std::function<void()> ready);
   void on_resolved(std::span<const Endpoint> peers);
+  /// Every name has failed: there is nothing more to wait for.
+  void on_none_resolved() {
+    if (ready_) resolve_timer_.at(loop_.now());
+  }
   /// Of the interface or network in gossip.advertise; empty when there is none.
   [[nodiscard]] IpAddress interface_address() const;
 

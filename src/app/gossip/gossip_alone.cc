@@ -40,10 +40,9 @@ void GossipDriver::move_alone() {
 }
 
 void GossipDriver::resolve_etcd() {
-  const Instant deadline = loop_.now() + GossipAddress::kResolveTimeout;
   for (std::size_t i = 0; i < config_.etcd.endpoints.size(); ++i) {
     const config::EtcdEndpoint& endpoint = config_.etcd.endpoints[i];
-    static_cast<void>(resolver_.resolve_host(i, endpoint.host, endpoint.port, deadline));
+    static_cast<void>(resolver_.resolve_host(i, endpoint.host, endpoint.port));
   }
 }
 

@@ -21,7 +21,6 @@ constexpr std::size_t kPendingAsksMax = 4;
 constexpr std::size_t kRefsMax = 8192;  // More than a sidecar keeps waiting, and touched only as they come.
 constexpr std::uint16_t kTaskPortFirst = 7947;
 constexpr std::uint16_t kTaskPortLast = 7999;
-constexpr Duration kResolveDeadline = 5s;
 
 swim::Timing timing_of(const config::Gossip& gossip) {
   swim::Timing t = gossip.profile == config::Profile::kLan   ? swim::lan_timing()
@@ -437,7 +436,6 @@ void GossipDriver::run_seeds(serf::Seeds::Effects& effects) {
       continue;
     }
     const config::Seed& seed = config_.gossip.join[effect.seed];
-    const Instant deadline = loop_.now() + kResolveDeadline;
     switch (seed.kind) {
       case config::Seed::Kind::kAddress: {
         serf::Seeds::Effects joins;
@@ -447,9 +445,9 @@ void GossipDriver::run_seeds(serf::Seeds::Effects& effects) {
         break;
       }
       case config::Seed::Kind::kHost:
-        static_cast<void>(resolver_.resolve_host(effect.seed, seed.host, seed.port, deadline));
+        static_cast<void>(resolver_.resolve_host(effect.seed, seed.host, seed.port));
         break;
-      case config::Seed::Kind::kSrv: static_cast<void>(resolver_.resolve_srv(effect.seed, seed.host, deadline)); break;
+      case config::Seed::Kind::kSrv: static_cast<void>(resolver_.resolve_srv(effect.seed, seed.host)); break;
     }
   }
   if (seeds_ != nullptr) seeds_timer_.at(seeds_->next_deadline());
@@ -457,6 +455,7 @@ void GossipDriver::run_seeds(serf::Seeds::Effects& effects) {
 
 void GossipDriver::on_resolved(const reactor::Resolved& answer) {
   const std::span<const Endpoint> endpoints(answer.endpoints.begin(), answer.endpoints.size());
+  if (endpoints.empty() && resolver_.in_use() == 0) address_.on_none_resolved();
   if (!is_on()) return endpoints.empty() ? void() : address_.on_resolved(endpoints);  // etcd's client logs a failure.
   if (answer.token >= config_.gossip.join.size()) return;  // The seeds have changed meanwhile.
   const config::Seed& seed = config_.gossip.join[answer.token];
