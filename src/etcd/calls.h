@@ -17,8 +17,8 @@ enum class Method : std::uint8_t {
   kLeaseRevoke,
   kLeaseTimeToLive,
   kAuthenticate,
-  // Streams: any number of requests and answers, until somebody ends them.
   kLeaseKeepAlive,
+  // One request, and answers until somebody ends it.
   kWatch,
 };
 
@@ -51,6 +51,12 @@ struct CallEnd {
 
 using CallId = std::uint64_t;  // 0 = none.
 
+/// A lease that its holder has to renew.
+struct Lease {
+  Instant end = kNever;  // By the holder's clock. kNever: there is none.
+  Duration ttl{};
+};
+
 class CallHandler {
  public:
   /// One whole answer; `message` is borrowed until the call returns.
@@ -58,6 +64,8 @@ class CallHandler {
   /// Nothing follows for this call. A call whose connection broke ends with kUnavailable: what became of its request is
   /// not known.
   virtual void on_end(Instant now, CallId call, const CallEnd& end) = 0;
+  /// What is lost if its calls are held up: see `within_lease`.
+  [[nodiscard]] virtual Lease lease() const { return {}; }
 
  protected:
   ~CallHandler() = default;
@@ -65,11 +73,9 @@ class CallHandler {
 
 class Calls {
  public:
-  /// Waits for a connection where there is none: one with a single answer until its deadline, a stream for as long as
+  /// Waits for a connection where there is none: one with a single answer until its deadline, a watch for as long as
   /// it takes. Never calls back inside. `request` is copied. 0: too many calls are open. The handler must outlive it.
   [[nodiscard]] virtual CallId start(Instant now, Method method, Bytes request, CallHandler& handler) = 0;
-  /// One more request on a stream; dropped where the call has ended.
-  virtual void send(CallId call, Bytes request) = 0;
   /// No callback follows. A call that has ended, and 0, are fine.
   virtual void cancel(CallId call) = 0;
   /// What this member of the cluster said cannot be right, or is not enough: all open calls end, another one is asked.

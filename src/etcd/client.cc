@@ -9,7 +9,9 @@
 #include "base/check.h"
 #include "etcd/grpc_connection.h"
 #include "etcd/grpc_status.h"
+#include "etcd/login.h"
 #include "etcd/messages.h"
+#include "etcd/retry.h"
 
 namespace shoal::etcd {
 namespace {
@@ -18,8 +20,6 @@ using StreamId = GrpcConnection::StreamId;
 
 // A member that shuts down still answers what it has begun; longer than this nobody waits for it.
 constexpr Duration kLastAnswers = 1s;
-// A new token that is refused at once is no reason to ask for the next: each costs the server 0.1 s of a processor.
-constexpr Duration kTokenAgeMin = 1s;
 constexpr Duration kPingIntervalMost = 5min;
 constexpr std::size_t kRequestsMost = std::size_t{4} << 20;  // Of all calls. etcd takes requests up to 1.5 MiB.
 
@@ -37,16 +37,9 @@ std::string_view path_of(Method method) {
   SHOAL_UNREACHABLE();
 }
 
-bool is_stream(Method method) { return method == Method::kLeaseKeepAlive || method == Method::kWatch; }
+bool is_stream(Method method) { return method == Method::kWatch; }
 
 bool says(const CallEnd& end, std::string_view words) { return end.text.view().find(words) != std::string_view::npos; }
-
-/// The token is too old, unknown to this member, or there is none though etcd has begun to ask for one.
-bool wants_new_token(const CallEnd& end) {
-  return end.code == Code::kUnauthenticated ||
-         (end.code == Code::kInvalidArgument &&
-          (says(end, "user name is empty") || says(end, "revision of auth store is old")));
-}
 
 /// No leader, too slow, about to stop, a learner, a damaged store: another member may do better. One that has a new
 /// leader is well again.
@@ -71,12 +64,15 @@ struct Client::Impl final : GrpcConnection::Receiver {
     Method method{};
     CallHandler* handler = nullptr;
     Instant deadline = kNever;
-    std::string messages;  // What has not been given to a connection; for one with a single answer always the request.
-    StreamId stream = 0;   // 0: waits for a connection.
+    std::string request;
+    StreamId stream = 0;  // 0: waits for a connection, or for a token.
     Instant sent{};
-    std::uint32_t token = 0;  // Which one it went with.
-    bool tried_again = false;
-    std::optional<CallEnd> end{};  // To be told at the next input.
+    std::uint32_t login = 0;    // The number of the one that it went with.
+    std::int64_t revision = 0;  // That the store had reached when it was sent.
+    bool has_token = false;
+    bool is_answered = false;
+    std::optional<CallEnd> refusal{};  // Of its token; it waits for another.
+    std::optional<CallEnd> end{};      // To be told at the next input.
   };
 
   Impl(Options given, Rng chance, Instant time) : options(std::move(given)), rng(chance), now(time), retry_at(time) {
@@ -99,9 +95,9 @@ struct Client::Impl final : GrpcConnection::Receiver {
   [[nodiscard]] bool has_stream(bool streaming) const;
   void put_on_connection(Call& call);
   void put_waiting_on_connection();
+  void log_in();
   void authenticate();
-  /// False: the one that was refused is too young for another.
-  bool renew_token(std::uint32_t refused);
+  void end_login();
   void be_ready();
   void be_answering() {
     is_answering = true;
@@ -110,6 +106,9 @@ struct Client::Impl final : GrpcConnection::Receiver {
   }
   void on_authenticated(const CallEnd& end);
   void on_stream_end(const GrpcConnection::End& ended);
+  void follow_store(const Call& call, Bytes message);
+  void on_call_end(Call& call, const CallEnd& end);
+  [[nodiscard]] bool take_watch_refusal(Call& call, Bytes message);
   [[nodiscard]] std::string with_endpoint(std::string_view why) const {
     return "etcd at " + options.endpoints[order[position]] + ": " + std::string(why);
   }
@@ -119,7 +118,8 @@ struct Client::Impl final : GrpcConnection::Receiver {
     if (connection) is_doubted = true;
     lose(why);
   }
-  void lose_for(std::string_view why, Duration wait);
+  /// Cuts the pause, or the wait for a connection, to what the callers' leases allow.
+  void heed_leases();
   void check_deadlines();
   void be_heard() {
     quiet_since = now;
@@ -160,9 +160,10 @@ struct Client::Impl final : GrpcConnection::Receiver {
 
   StreamId authenticate_stream = 0;
   Duration authenticate_patience;
-  std::string token;
-  std::uint32_t token_number = 0;
-  Instant token_since{};
+  std::string new_token;  // Of the Authenticate that is open.
+  Login login;
+  std::uint64_t cluster_id = 0;  // Of the last read.
+  std::int64_t revision = 0;     // The highest that reads and watches have shown.
 
   Duration ping_interval;
   Instant quiet_since{};
@@ -187,45 +188,72 @@ bool Client::Impl::has_stream(bool streaming) const {
 }
 
 void Client::Impl::put_on_connection(Call& call) {
-  GrpcConnection::Request request{.path = path_of(call.method), .token = token};
-  request.streaming = is_stream(call.method);
-  if (request.streaming) {
+  GrpcConnection::Request request{.path = path_of(call.method), .token = login.token(), .messages = call.request};
+  if (is_stream(call.method)) {
+    request.streaming = true;
     if (!has_stream(true)) be_heard();  // From now on there may be pings.
-    request.messages = std::exchange(call.messages, {});
+  } else if (call.method == Method::kLeaseKeepAlive) {
+    // A stream in etcd's API, but each keep-alive gets its own: a stream keeps the token that it began with, and the
+    // gRPC proxy answers only its first request promptly. It stays open until then, or the proxy would not answer.
+    request.streaming = true;
+    call.deadline = now + timeout_within_lease(options.call_deadline, call.handler->lease(), now);
   } else {
     request.timeout = std::max(call.deadline - now, Duration(1ms));
-    request.messages = call.messages;
   }
   call.sent = now;
-  call.token = token_number;
+  call.revision = revision;
+  call.login = login.number();
+  call.has_token = !login.token().empty();
   call.stream = connection->start(std::move(request));
 }
 
 void Client::Impl::put_waiting_on_connection() {
+  if (!leave_why.empty()) return;
   for (Call& call : calls) {
-    if (state != State::kReady || !leave_why.empty()) return;
-    if (call.stream == 0 && !call.end.has_value()) put_on_connection(call);
+    // Older servers renew a lease without a token, and a login may be slow when all clients need one.
+    const bool may_go =
+        state == State::kReady || (state == State::kAuthenticating && call.method == Method::kLeaseKeepAlive);
+    if (may_go && call.stream == 0 && !call.end.has_value() && !call.refusal.has_value()) put_on_connection(call);
   }
+}
+
+void Client::Impl::log_in() {
+  if (options.credentials != nullptr) options.credentials->read_password(options.password);
+  Instant lease_end = kNever;
+  for (const Call& call : calls) {
+    if (call.refusal.has_value() && call.method == Method::kLeaseKeepAlive) {
+      lease_end = earlier(lease_end, call.handler->lease().end);
+    }
+  }
+  if (!login.may_try(now, options.password, lease_end)) return end_login();
+  login.begin(options.password);
+  authenticate();
+  put_waiting_on_connection();
 }
 
 void Client::Impl::authenticate() {
   state = State::kAuthenticating;
   state_until = now + authenticate_patience;
+  new_token.clear();
   GrpcConnection::Request request{.path = path_of(Method::kAuthenticate)};
   request.timeout = authenticate_patience;
-  const std::string message = encode(AuthenticateRequest{.name = options.user, .password = options.password});
+  const std::string message = encode(AuthenticateRequest{.name = options.user, .password = login.password()});
   GrpcConnection::append_message(request.messages, as_bytes(message));
   authenticate_stream = connection->start(std::move(request));
 }
 
-bool Client::Impl::renew_token(std::uint32_t refused) {
-  if (refused != token_number || state == State::kAuthenticating) return true;  // There is another, or soon will be.
-  if (now - token_since < kTokenAgeMin) return false;
-  if (state == State::kReady) authenticate();
-  return true;
+/// There is no token for now. Calls that were refused end; others go without one, since etcd may not ask.
+void Client::Impl::end_login() {
+  for (Call& call : calls) {
+    if (!call.refusal.has_value() || call.end.has_value()) continue;
+    call.end =
+        call_end(Code::kUnauthenticated, login.rejection().empty() ? call.refusal->text.view() : login.rejection());
+  }
+  be_ready();
 }
 
 void Client::Impl::be_ready() {
+  if (state == State::kLeaving) return;
   state = State::kReady;
   state_until = kNever;
   if (!is_doubted) be_answering();
@@ -239,51 +267,103 @@ void Client::Impl::on_authenticated(const CallEnd& end) {
   authenticate_patience = end.code == Code::kDeadlineExceeded
                               ? std::min(2 * authenticate_patience, options.call_deadline * 8)
                               : options.call_deadline;
-  if (end.code == Code::kOk) return token.empty() ? lose("it gave no token for etcd.user") : be_ready();
-  if (says(end, "authentication is not enabled")) {  // The user may be set before etcd asks for one.
-    token.clear();
+  if (end.code == Code::kOk && new_token.empty()) return lose("it gave no token for etcd.user");
+  if (end.code == Code::kOk || says(end, "authentication is not enabled")) {  // The user may be set before etcd asks.
+    login.on_accepted(std::exchange(new_token, {}));
+    for (Call& call : calls) call.refusal.reset();
     return be_ready();
   }
-  if (end.code == Code::kInvalidArgument || end.code == Code::kPermissionDenied || end.code == Code::kNotFound ||
-      end.code == Code::kUnauthenticated) {
-    return lose_for("it does not let the user \"" + options.user + "\" in: look at etcd.user and etcd.password_file (" +
-                        std::string(end.text.view()) + ")",
-                    options.backoff_refused / 2 + rng.below(options.backoff_refused / 2));
+  if (!Retry::is_for_people(end.code) && end.code != Code::kNotFound) return lose(end.text);
+  const std::string why = "it does not let the user \"" + options.user +
+                          "\" in: look at etcd.user and etcd.password_file (" + std::string(end.text.view()) + ")";
+  if (!login.on_rejected(now, with_endpoint(why), rng)) {
+    be_answering();
+    end_login();
+  } else if (state != State::kLeaving) {
+    authenticate();
   }
-  lose(end.text);
 }
 
 void Client::Impl::on_message(StreamId stream, Bytes message) {
   if (stream == authenticate_stream) {
-    AuthenticateResponse answer;
-    token.clear();
-    if (decode(message, answer)) token = answer.token;
-    token_since = now;
-    ++token_number;
+    if (AuthenticateResponse answer; decode(message, answer)) new_token = answer.token;
     return;
   }
   Call* const call = find_stream(stream);
   if (call == nullptr) return;
   be_answering();
+  if (is_stream(call->method)) {
+    if (!call->is_answered && take_watch_refusal(*call, message)) return;
+  } else if (call->login == login.number()) {
+    login.on_answered(call->method == Method::kRange || call->method == Method::kPut);
+  }
+  follow_store(*call, message);
+  call->is_answered = true;
+  if (call->method == Method::kLeaseKeepAlive) connection->half_close(stream);
   call->handler->on_message(now, call->id, message);
 }
 
+/// A watch of a store that was restored or replaced stays silent, and behind the gRPC proxy it even stays open. A read
+/// shows that.
+void Client::Impl::follow_store(const Call& call, Bytes message) {
+  const bool is_read = call.method == Method::kRange;
+  ResponseHeader header;
+  // The first answer to a watch may be the proxy's own.
+  if (!(is_read || (is_stream(call.method) && call.is_answered)) || !decode(message, header)) return;
+  revision = std::max(revision, header.revision);
+  if (!is_read) return;
+  const std::uint64_t before = std::exchange(cluster_id, header.cluster_id);
+  if (header.revision >= call.revision && (before == 0 || before == cluster_id)) return;
+  revision = header.revision;
+  for (Call& other : calls) {
+    other.revision = 0;
+    if (!is_stream(other.method) || other.end.has_value()) continue;
+    if (other.stream != 0) connection->cancel(other.stream);
+    other.end = call_end(Code::kOutOfRange, "the store was restored or replaced");
+  }
+}
+
+/// etcd refuses a watch's token in an answer, and leaves the stream open.
+bool Client::Impl::take_watch_refusal(Call& call, Bytes message) {
+  WatchResponse answer;
+  if (!decode(message, answer) || !answer.canceled) return false;
+  const CallEnd end = by_etcd_text(call_end(Code::kUnknown, answer.cancel_reason));
+  if (end.code != Code::kUnauthenticated) return false;
+  connection->cancel(std::exchange(call.stream, 0));
+  on_call_end(call, end);
+  return true;
+}
+
 void Client::Impl::on_stream_end(const GrpcConnection::End& ended) {
-  if (ended.stream == authenticate_stream) return on_authenticated(ended.end);
+  if (ended.stream == authenticate_stream) return on_authenticated(by_etcd_text(ended.end));
   Call* const call = find_stream(ended.stream);
   if (call == nullptr) return;
   call->stream = 0;
   if (ended.untouched && state == State::kLeaving && !is_stream(call->method)) return;  // For the next connection.
-  if (wants_new_token(ended.end) && !options.user.empty() && renew_token(call->token) && !is_stream(call->method) &&
-      !std::exchange(call->tried_again, true)) {
-    return put_waiting_on_connection();  // A stream's requests are gone: whoever had it starts it again.
+  // The gRPC proxy ends a keep-alive that it has answered with "context canceled".
+  const bool is_renewed = call->method == Method::kLeaseKeepAlive && call->is_answered;
+  on_call_end(*call, is_renewed ? call_end(Code::kOk, "") : by_etcd_text(ended.end));
+}
+
+void Client::Impl::on_call_end(Call& call, const CallEnd& end) {
+  const bool is_denied = end.code == Code::kPermissionDenied;
+  if (is_denied && call.has_token && call.login == login.number()) login.on_answered(false);
+  // Without a token etcd takes the name in the client's certificate for the user.
+  const bool wants_token = end.code == Code::kUnauthenticated || (is_denied && !call.has_token);
+  if (wants_token && !options.user.empty() && !call.is_answered) {
+    if (call.login != login.number()) return;  // There is a newer one already.
+    login.on_token_refused(now, rng);
+    call.refusal = end;
+    return;
   }
-  call->end = ended.end;
-  if (options.user.empty() && says(ended.end, "user name is empty")) {
-    call->end = call_end(ended.end.code, "etcd wants a user: set etcd.user and etcd.password_file");
+  call.end = end;
+  if (options.user.empty() && says(end, "user name is empty")) {
+    call.end = call_end(end.code, "etcd wants a user: set etcd.user and etcd.password_file");
   }
-  if (!is_about_member(ended.end)) return be_answering();
-  if (state != State::kLeaving && leave_why.empty()) leave_why = ended.end.text.view();
+  const bool has_new_name = wants_token && options.credentials != nullptr && options.credentials->has_new_certificate();
+  if (!has_new_name && !is_about_member(end)) return be_answering();
+  if (state != State::kLeaving && leave_why.empty())
+    leave_why = has_new_name ? "etcd.cert_file has changed" : end.text.view();
 }
 
 void Client::Impl::lose(std::string_view why) {
@@ -294,10 +374,6 @@ void Client::Impl::lose(std::string_view why) {
   const auto rounds = static_cast<std::uint32_t>(failures / order.size());
   const Duration most = wait_after(rounds, options.backoff_first, options.backoff_most);
   ++failures;
-  lose_for(why, rng.below(most));
-}
-
-void Client::Impl::lose_for(std::string_view why, Duration wait) {
   trouble = with_endpoint(why);
   for (Call& call : calls) {
     if (call.stream == 0 || call.end.has_value()) continue;
@@ -310,8 +386,20 @@ void Client::Impl::lose_for(std::string_view why, Duration wait) {
   state_until = kNever;
   up_since = kNever;
   is_answering = false;
-  retry_at = now + wait;
+  login.on_connection_lost();
+  retry_at = now + rng.below(most);
+  heed_leases();
   close_wanted = true;
+}
+
+void Client::Impl::heed_leases() {
+  for (const Call& call : calls) {
+    const Lease lease = call.handler->lease();
+    if (state == State::kWaiting && now < retry_at) retry_at = now + within_lease(retry_at - now, lease, now, rng);
+    if ((state == State::kConnecting || state == State::kGreeting) && order.size() > 1) {
+      state_until = now + timeout_within_lease(state_until - now, lease, now);
+    }
+  }
 }
 
 void Client::Impl::check_deadlines() {
@@ -325,7 +413,7 @@ void Client::Impl::check_deadlines() {
     if (connection) connection->cancel(call.stream);
     call.end = call_end(Code::kDeadlineExceeded, with_endpoint("no answer in time"));
     // One that came late to this connection says little of it.
-    is_slow |= now - call.sent >= options.call_deadline / 2;
+    is_slow |= call.method == Method::kLeaseKeepAlive || now - call.sent >= options.call_deadline / 2;
   }
   // A member without the others holds a call for 7 s; another one may know better.
   if (is_slow) leave("no answer in time");
@@ -351,7 +439,7 @@ void Client::Impl::check_ping() {
 void Client::Impl::settle() {
   if (connection && state == State::kGreeting && connection->is_up()) {
     up_since = now;
-    options.user.empty() ? be_ready() : authenticate();
+    options.user.empty() || !login.token().empty() ? be_ready() : log_in();
   }
   if (connection && !connection->farewell().empty() && state != State::kLeaving) {
     state = State::kLeaving;
@@ -362,6 +450,9 @@ void Client::Impl::settle() {
   if (!leave_why.empty()) leave(std::exchange(leave_why, {}));
   if (connection && !connection->failure().empty()) lose(connection->failure());
   if (state == State::kLeaving && !has_stream(false)) lose(connection->farewell());
+  const auto is_refused = [](const Call& call) { return call.refusal.has_value() && !call.end.has_value(); };
+  if (state == State::kReady && std::any_of(calls.begin(), calls.end(), is_refused)) log_in();
+  put_waiting_on_connection();
   tell_ends();
 }
 
@@ -388,10 +479,9 @@ Client::Step Client::next_step(Instant now) {
   self.position = (self.position + 1) % self.order.size();
   self.state = Impl::State::kConnecting;
   self.state_until = now + self.options.connect_deadline;
+  self.heed_leases();
   return Step::kConnect;
 }
-
-void Client::set_password(std::string_view password) { impl_->options.password = password; }
 
 std::size_t Client::endpoint() const { return impl_->order[impl_->position]; }
 
@@ -455,34 +545,17 @@ CallId Client::start(Instant now, Method method, Bytes request, CallHandler& han
   Impl& self = *impl_;
   self.now = now;
   std::size_t waiting = request.size();
-  for (const Impl::Call& call : self.calls) waiting += call.messages.size();
+  for (const Impl::Call& call : self.calls) waiting += call.request.size();
   if (self.calls.size() >= self.options.calls_max || waiting > kRequestsMost) return 0;
   Impl::Call& call = self.calls.emplace_back();
   call.id = ++self.last_call;
   call.method = method;
   call.handler = &handler;
   if (!is_stream(method)) call.deadline = now + self.options.call_deadline;
-  GrpcConnection::append_message(call.messages, request);
+  GrpcConnection::append_message(call.request, request);
+  self.heed_leases();
   self.put_waiting_on_connection();
   return call.id;
-}
-
-void Client::send(CallId id, Bytes request) {
-  Impl::Call* const call = impl_->find(id);
-  if (call == nullptr || call->end.has_value()) return;
-  SHOAL_ASSERT(is_stream(call->method));
-  std::string message;
-  GrpcConnection::append_message(message, request);
-  bool taken = true;
-  if (call->stream == 0) {
-    taken = call->messages.size() + message.size() <= kRequestsMost;
-    if (taken) call->messages += message;
-  } else {
-    taken = impl_->connection->send(call->stream, message);
-  }
-  if (taken) return;
-  if (call->stream != 0) impl_->connection->cancel(call->stream);
-  call->end = call_end(Code::kResourceExhausted, "more requests than etcd takes wait to be sent");
 }
 
 void Client::cancel(CallId id) {
@@ -509,7 +582,8 @@ void Client::leave_endpoint(Instant now, std::string_view why) {
   }
 }
 
-bool Client::is_up() const { return impl_->is_answering; }
-std::string_view Client::trouble() const { return impl_->is_answering ? std::string_view() : impl_->trouble; }
+bool Client::is_up() const { return impl_->is_answering && impl_->login.rejection().empty(); }
+std::string_view Client::trouble() const { return impl_->is_answering ? impl_->login.rejection() : impl_->trouble; }
+bool Client::uses_old_password() const { return impl_->login.has_fallen_back(); }
 
 }  // namespace shoal::etcd

@@ -2,6 +2,9 @@
 //
 //   wait -> connect -> (TLS) -> HTTP/2 up -> Authenticate, where there is a user -> calls -> lost -> next endpoint
 //
+// A call whose token is refused waits for a new one and is sent again; its handler does not notice. A rejected
+// password leaves the connection open, since watches, and on older servers keep-alives, go on without a token.
+//
 // Sans I/O. Whoever drives it does what `next_step` says after each input, sends what `output` holds, and calls
 // `on_deadline` when `next_deadline` has come. Handlers of calls are called inside the inputs.
 #pragma once
@@ -20,6 +23,18 @@
 
 namespace shoal::etcd {
 
+/// What people may replace while the program runs. Asked at each login, and when etcd denies something.
+class Credentials {
+ public:
+  /// Leaves `password` as it is where there is none to read.
+  virtual void read_password(std::string& password) = 0;
+  /// True once for each change of the client's certificate: only a new connection can show it.
+  [[nodiscard]] virtual bool has_new_certificate() = 0;
+
+ protected:
+  ~Credentials() = default;
+};
+
 class Client final : public Calls {
  public:
   struct Options {
@@ -27,13 +42,13 @@ class Client final : public Calls {
     std::vector<bool> tls;               // Of each endpoint: the driver speaks TLS with it. Empty: with none.
     std::string user;                    // Empty: no Authenticate.
     std::string password;
-    Duration connect_deadline = 2s;  // Until the peer's SETTINGS.
-    Duration call_deadline = 3s;     // Of a call with one answer, its wait for a connection included.
+    Credentials* credentials = nullptr;  // Outlives the client. None: they never change.
+    Duration connect_deadline = 2s;      // Until the peer's SETTINGS.
+    Duration call_deadline = 3s;         // Of a call with one answer, its wait for a connection included.
     Duration backoff_first = 250ms;
-    Duration backoff_most = 3s;      // Leases run on meanwhile: well below etcd.ttl.
-    Duration backoff_refused = 15s;  // Once the user was refused. Each try costs the server 0.1 s of a processor.
-    Duration steady_after = 10s;     // A connection that lived so long ends the back-off.
-    Duration ping_interval = 10s;    // etcd refuses those that come within 5 s.
+    Duration backoff_most = 3s;
+    Duration steady_after = 10s;   // A connection that lived so long ends the back-off.
+    Duration ping_interval = 10s;  // etcd refuses those that come within 5 s.
     Duration ping_deadline = 5s;
     std::size_t message_bytes_max = 64u << 20;
     std::size_t calls_max = 16;
@@ -48,8 +63,6 @@ class Client final : public Calls {
     kClose,    // The connection, or the attempt; no on_closed follows.
   };
   [[nodiscard]] Step next_step(Instant now);
-  /// For the next Authenticate: it may have been changed since.
-  void set_password(std::string_view password);
   /// The index of the endpoint that is connected to, or was last.
   [[nodiscard]] std::size_t endpoint() const;
 
@@ -68,7 +81,6 @@ class Client final : public Calls {
 
   // Calls
   [[nodiscard]] CallId start(Instant now, Method method, Bytes request, CallHandler& handler) override;
-  void send(CallId call, Bytes request) override;
   void cancel(CallId call) override;
   void leave_endpoint(Instant now, std::string_view why) override;
 
@@ -76,10 +88,13 @@ class Client final : public Calls {
   void cancel_all();
 
   /// A member of the cluster answers us; after one that was cut off from the others, or slow: has answered a call.
+  /// False while it rejects the password.
   [[nodiscard]] bool is_up() const;
   /// Why it is not up, with the endpoint, or what is wrong with the user, in words that say what to look at. Empty
   /// while it is up, and before the first attempt has ended.
   [[nodiscard]] std::string_view trouble() const;
+  /// etcd rejects the password that Credentials gives now, and still takes the one from before.
+  [[nodiscard]] bool uses_old_password() const;
 
  private:
   struct Impl;

@@ -18,7 +18,6 @@ constexpr std::int32_t kStreamWindow = 1 << 20;
 constexpr std::int32_t kConnectionWindow = 2 << 20;
 constexpr std::uint32_t kHeaderBytesMax = 16 * 1024;
 constexpr std::size_t kOutputMost = std::size_t{64} * 1024;  // Taken from nghttp2 at a time.
-constexpr std::size_t kUnsentMost = std::size_t{4} << 20;    // Of all streams. etcd takes requests up to 1.5 MiB.
 constexpr std::size_t kPrefixSize = 5;
 
 std::string_view text_of(const std::uint8_t* data, std::size_t size) {
@@ -38,6 +37,7 @@ struct GrpcConnection::Impl {
   struct Stream {
     StreamId id = 0;
     bool streaming = false;
+    bool half_closed = false;
     bool answered = false;
 
     std::string unsent;
@@ -319,8 +319,8 @@ ssize_t GrpcConnection::Impl::read_unsent(StreamId id, MutableBytes out, std::ui
   if (stream->taken == stream->unsent.size()) {
     stream->unsent.clear();
     stream->taken = 0;
-    if (!stream->streaming) flags |= NGHTTP2_DATA_FLAG_EOF;
-    if (stream->streaming && size == 0) return NGHTTP2_ERR_DEFERRED;  // `send` resumes it.
+    if (stream->half_closed) flags |= NGHTTP2_DATA_FLAG_EOF;
+    if (!stream->half_closed && size == 0) return NGHTTP2_ERR_DEFERRED;  // `half_close` resumes it.
   }
   return static_cast<ssize_t>(size);
 }
@@ -376,19 +376,16 @@ GrpcConnection::StreamId GrpcConnection::start(Request request) {
   Impl::Stream& stream = impl_->streams.emplace_back();
   stream.id = id;
   stream.streaming = request.streaming;
+  stream.half_closed = !request.streaming;
   stream.unsent = std::move(request.messages);
   return id;
 }
 
-bool GrpcConnection::send(StreamId id, std::string_view messages) {
+void GrpcConnection::half_close(StreamId id) {
   Impl::Stream* const stream = impl_->find(id);
-  if (stream == nullptr) return true;
-  std::size_t unsent = messages.size();
-  for (const Impl::Stream& other : impl_->streams) unsent += other.unsent.size();
-  if (unsent > kUnsentMost) return false;
-  stream->unsent.append(messages);
+  if (stream == nullptr) return;
+  stream->half_closed = true;
   nghttp2_session_resume_data(impl_->session, id);  // Says no where it was not waiting, which is as well.
-  return true;
 }
 
 void GrpcConnection::cancel(StreamId id) {

@@ -50,14 +50,14 @@ class GrpcConnection {
   struct Request {
     std::string_view path;  // "/etcdserverpb.KV/Range".
     std::string_view token;
-    bool streaming = false;  // Many requests, many answers. Needs the member to have a leader.
+    bool streaming = false;  // Stays open for many answers. Needs the member to have a leader.
     Duration timeout{};      // Told to the server; zero: none.
     std::string messages;    // Of `append_message`.
   };
   /// REQUIRES: fewer than `streams_max` are open. 0: this connection takes no more.
   [[nodiscard]] StreamId start(Request request);
-  /// False: what waits to be sent is too much already. A stream that has ended is fine.
-  [[nodiscard]] bool send(StreamId stream, std::string_view messages);
+  /// Tells the server that no request follows on a stream. One that has ended is fine.
+  void half_close(StreamId stream);
   /// Nothing follows for this stream.
   void cancel(StreamId stream);
   void ping();

@@ -3,6 +3,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include <string>
+#include <utility>
 
 #include "base/safe_text.h"
 
@@ -74,6 +75,31 @@ CallEnd grpc_end(std::string_view status, std::string_view message) {
   if (code == Code::kOk) return {.code = code, .text = {}};
   if (message.empty()) return call_end(code, "gRPC status " + std::string(status) + " without a reason");
   return call_end(code, percent_decoded(message));
+}
+
+CallEnd by_etcd_text(CallEnd end) {
+  static constexpr std::pair<const char*, Code> kCodes[] = {
+      {"invalid auth token", Code::kUnauthenticated},
+      {"user name is empty", Code::kUnauthenticated},
+      {"revision of auth store is old", Code::kUnauthenticated},
+      {"revision in header is old", Code::kUnauthenticated},
+      {"authentication failed", Code::kInvalidArgument},
+      {"etcdserver: permission denied", Code::kPermissionDenied},
+      {"requested lease not found", Code::kNotFound},
+      {"mvcc: required revision", Code::kOutOfRange},
+      {"etcdserver: no leader", Code::kUnavailable},
+      {"etcdserver: leader changed", Code::kUnavailable},
+      {"etcdserver: request timed out", Code::kUnavailable},
+      {"etcdserver: server stopped", Code::kUnavailable},
+      {"etcdserver: not capable", Code::kUnavailable},
+      {"not supported for learner", Code::kUnavailable},
+      {"not a primary lessor", Code::kUnavailable},  // A leader that has lost its followers.
+      {"corrupt cluster", Code::kDataLoss},
+  };
+  for (const auto& [words, code] : kCodes) {
+    if (end.text.view().find(words) != std::string_view::npos) end.code = code;
+  }
+  return end;
 }
 
 CallEnd http_end(int http_status, std::string_view content_type) {

@@ -6,6 +6,7 @@ etcd_sources = files(
   'grpc_status.cc',
   'key_table.cc',
   'lease_probe.cc',
+  'login.cc',
   'messages.cc',
   'outage.cc',
   'quorum_probe.cc',

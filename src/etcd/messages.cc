@@ -169,6 +169,13 @@ bool decode(Bytes message, PutResponse& out) {
   return read_answer(message, out, [](FieldReader&) {});
 }
 
+bool decode(Bytes message, ResponseHeader& out) {
+  PutResponse any;  // It has nothing but the header.
+  const bool ok = decode(message, any);
+  out = any.header;
+  return ok;
+}
+
 bool decode(Bytes message, LeaseGrantResponse& out) {
   return read_answer(message, out, [&out](FieldReader& reader) {
     if (reader.field() == 2) out.id = reader.number();

@@ -143,6 +143,7 @@ struct AuthenticateResponse {
 };
 
 /// False when `message` is damaged; `out` is of no use then.
+[[nodiscard]] bool decode(Bytes message, ResponseHeader& out);  // Of any answer.
 [[nodiscard]] bool decode(Bytes message, RangeResponse& out);
 [[nodiscard]] bool decode(Bytes message, PutResponse& out);
 [[nodiscard]] bool decode(Bytes message, LeaseGrantResponse& out);

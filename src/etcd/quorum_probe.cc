@@ -18,7 +18,8 @@ void QuorumProbe::on_deadline(Instant now) {
 Instant QuorumProbe::failed_at(Instant now) const { return call_ != 0 && now >= sent_at_ + kLate ? now : failed_at_; }
 
 void QuorumProbe::on_end(Instant now, CallId, const CallEnd& end) {
-  failed_at_ = end.code == Code::kOk ? failed_at(now) : now;
+  // etcd checks the permission of a linearizable read only after the quorum has confirmed it.
+  failed_at_ = end.code == Code::kOk || end.code == Code::kPermissionDenied ? failed_at(now) : now;
   call_ = 0;
 }
 

@@ -10,8 +10,6 @@
 namespace shoal::etcd {
 namespace {
 
-constexpr Duration kAnswerWithin = 2s;  // To a keep-alive on a stream that has answered before; or a third of the TTL.
-constexpr Duration kStreamWithin = 5s;  // On a new one, which may wait for a connection first.
 constexpr Duration kRemoveAgain = 500ms;  // At most: somebody waits for the end.
 constexpr std::uint32_t kLookEvery = 3;   // Keep-alives: about once in the time of the lease.
 constexpr Duration kHearEvery = 1s;       // Who fights for the key with somebody does it slowly.
@@ -22,7 +20,7 @@ std::int64_t whole_seconds(Duration d) { return std::chrono::ceil<std::chrono::s
 }  // namespace
 
 /// Holds what is wanted against what the store is known to have. `step` starts the call that brings them nearer; there
-/// is one at a time, and the stream of keep-alives beside it.
+/// is one at a time, and a keep-alive beside it.
 struct Registration::Impl {
   enum class Ask : std::uint8_t { kNothing, kLease, kLook, kPut, kRevoke };
 
@@ -46,11 +44,17 @@ struct Registration::Impl {
   void on_refused(Instant now, Ask what, const CallEnd& end);
   void leave(Instant now, std::string_view why);
   void lose_lease();
+  [[nodiscard]] Instant after(Instant now, Duration pause) {
+    return now + within_lease(pause, {lease_end, ttl}, now, rng);
+  }
+  [[nodiscard]] std::string explain(std::string_view what, const CallEnd& end) const;
 
   void keep_alive(Instant now);
   void on_alive(Instant now, Bytes message);
-  void on_stream_end(Instant now, const CallEnd& end);
-  void end_stream();
+  void on_renewal_end(Instant now, const CallEnd& end);
+  void on_watch_end(Instant now, const CallEnd& end);
+  void on_not_kept(Instant now, const CallEnd& end);
+  void end_renewals();
   void on_event(Instant now, Bytes message);
 
   Options options;
@@ -59,9 +63,11 @@ struct Registration::Impl {
   CallHandler& handler;
   Rng rng;
   Retry retry;
-  std::string trouble;  // Why the last call failed.
-  std::string finding;  // A remark as soon as the key is there again.
-  std::string remark;   // What somebody did to the key.
+  Retry keep_retry;
+  std::string trouble;       // Why the last call failed.
+  std::string keep_trouble;  // And the last keep-alive.
+  std::string finding;       // A remark as soon as the key is there again.
+  std::string remark;        // What somebody did to the key.
 
   std::optional<std::string> wanted;
   std::uint64_t version = 0;  // Of `wanted`.
@@ -84,16 +90,14 @@ struct Registration::Impl {
   Instant asked_at{};
   Instant retry_at{};  // No call before.
 
-  CallId stream = 0;
-  bool is_answering = false;  // The stream has answered before.
-  bool is_awaited = false;    // An answer to the last keep-alive.
-  bool is_reached = false;    // Another call was answered since.
+  CallId renewal = 0;       // The keep-alive that is open.
+  bool is_awaited = false;  // Its answer.
   Instant sent_at{};
-  Instant keep_at{};  // The next keep-alive, or the end of the patience with the last.
+  Instant keep_at{};  // The next one.
   std::uint32_t answers = 0;
 
-  // A watch of the key, open as long as that stream. It only says when to look: a stale leader of etcd 3.4 ends leases
-  // that live, and until the next keep-alive nobody else would tell.
+  // A watch of the key. It only says when to look: a stale leader of etcd 3.4 ends leases that live, and until the next
+  // keep-alive nobody else would tell. Its end shows that the connection was lost.
   CallId watch = 0;
   Instant heard_at{};
 };
@@ -121,7 +125,7 @@ void Registration::Impl::step(Instant now) {
 
 void Registration::Impl::start(Instant now, Ask what, Method method, const std::string& request) {
   call = calls.start(now, method, as_bytes(request), handler);
-  if (call == 0) return void(retry_at = now + retry.next(rng));
+  if (call == 0) return void(retry_at = after(now, retry.next(rng)));
   ask = what;
   asked_at = now;
   asked_version = version;
@@ -179,7 +183,6 @@ void Registration::Impl::on_ask_end(Instant now, const CallEnd& end) {
   } else if (!has_answer) {
     return leave(now, "it answered nothing to a call");
   } else {
-    is_reached = true;
     retry.reset();
     trouble.clear();
     if (what == Ask::kPut) {
@@ -196,56 +199,46 @@ void Registration::Impl::on_ask_end(Instant now, const CallEnd& end) {
 void Registration::Impl::on_refused(Instant now, Ask what, const CallEnd& end) {
   if (end.code == Code::kNotFound && (what == Ask::kPut || what == Ask::kRevoke)) return lose_lease();
   if (end.code == Code::kPermissionDenied && what == Ask::kLook) return void(must_look = false);  // It may only write.
-  trouble = key + (wanted ? " cannot be registered: " : " cannot be removed: ") + std::string(end.text.view());
-  if (end.code == Code::kPermissionDenied) {
-    trouble += "; etcd.user needs a role that may: etcdctl role grant-permission ROLE readwrite " +
-               options.key.substr(0, options.key.rfind('/') + 1) + " --prefix";
-  }
+  trouble = explain(wanted ? "registered" : "removed", end);
   const Duration wait = retry.after(end.code, rng);
-  retry_at = now + (wanted ? wait : std::min(wait, kRemoveAgain));
+  retry_at = after(now, wanted ? wait : std::min(wait, kRemoveAgain));
+}
+
+std::string Registration::Impl::explain(std::string_view what, const CallEnd& end) const {
+  std::string out = key;
+  out.append(" cannot be ").append(what).append(": ").append(end.text.view());
+  if (end.code != Code::kPermissionDenied) return out;
+  out.append("; etcd.user needs a role that may: etcdctl role grant-permission ROLE readwrite ");
+  return out.append(options.key, 0, options.key.rfind('/') + 1).append(" --prefix");
 }
 
 void Registration::Impl::leave(Instant now, std::string_view why) {
   calls.cancel(std::exchange(call, 0));
   ask = Ask::kNothing;
-  end_stream();
+  end_renewals();
   trouble = key + " cannot be kept: " + std::string(why);
-  retry_at = now + retry.after(Code::kUnavailable, rng);
-  keep_at = std::max(keep_at, retry_at);
+  keep_at = retry_at = after(now, retry.after(Code::kUnavailable, rng));
   calls.leave_endpoint(now, why);
 }
 
 /// And the key with it.
 void Registration::Impl::lose_lease() {
-  end_stream();
+  end_renewals();
   lease = 0;
   lease_end = kNever;
   is_lapsed = false;
   stored = 0;
+  keep_trouble.clear();
   finding.clear();        // It was not deleted but ended with its lease.
   must_look = was_there;  // Another one may have come in the meantime.
 }
 
 void Registration::Impl::keep_alive(Instant now) {
-  if (lease == 0 || !wanted || now < keep_at) return;
-  if (is_awaited) {
-    if (is_answering || is_reached) return leave(now, "it does not answer to a keep-alive");
-    must_look = must_look || was_there;  // And whether there is a connection at all.
-    keep_at = now + kStreamWithin;
-    return;
-  }
-  const std::string request = encode(LeaseKeepAliveRequest{.id = lease});
-  if (stream == 0) {
-    stream = calls.start(now, Method::kLeaseKeepAlive, as_bytes(request), handler);
-    is_answering = false;
-  } else {
-    calls.send(stream, as_bytes(request));
-  }
-  if (stream == 0) return void(keep_at = now + retry.next(rng));
+  if (lease == 0 || !wanted || renewal != 0 || now < keep_at) return;
+  renewal = calls.start(now, Method::kLeaseKeepAlive, as_bytes(encode(LeaseKeepAliveRequest{.id = lease})), handler);
+  if (renewal == 0) return void(keep_at = after(now, keep_retry.next(rng)));
   sent_at = now;
   is_awaited = true;
-  is_reached = false;
-  keep_at = now + (is_answering ? std::min(ttl / 3, kAnswerWithin) : kStreamWithin);
 }
 
 void Registration::Impl::on_alive(Instant now, Bytes message) {
@@ -253,27 +246,38 @@ void Registration::Impl::on_alive(Instant now, Bytes message) {
   if (!decode(message, alive)) return leave(now, "what it answered to a keep-alive makes no sense");
   if (alive.id != lease) return;
   is_awaited = false;
-  const bool is_new = !std::exchange(is_answering, true);
+  keep_retry.reset();
+  keep_trouble.clear();
   if (alive.ttl <= 0) {
     lose_lease();
     return step(now);
   }
-  if (stored == version) trouble.clear();
+  if (stored == version && !must_look) trouble.clear();
   ttl = std::chrono::seconds(std::min(alive.ttl, kTtlMost));
   lease_end = sent_at + ttl;
   is_lapsed = now >= lease_end;  // It waited long for a connection; the next one says more.
   keep_at = sent_at + ttl / 3 - ttl / 30 + rng.below(ttl / 15);
   // After a lost connection, too: the store may have been restored, to a time when the key was another one.
+  const bool is_new = watch == 0;
   if (is_new) watch = calls.start(now, Method::kWatch, as_bytes(encode(WatchCreateRequest{.key = key})), handler);
   must_look = must_look || (was_there && (is_new || answers % kLookEvery == 1));
   ++answers;
   step(now);
 }
 
-void Registration::Impl::on_stream_end(Instant now, const CallEnd& end) {
-  end_stream();
-  trouble = key + " cannot be kept: " + std::string(end.text.view());
-  keep_at = now + retry.after(end.code, rng);
+void Registration::Impl::on_renewal_end(Instant now, const CallEnd& end) {
+  renewal = 0;
+  if (std::exchange(is_awaited, false)) on_not_kept(now, end);
+}
+
+void Registration::Impl::on_watch_end(Instant now, const CallEnd& end) {
+  watch = 0;
+  if (end.code == Code::kUnavailable && renewal == 0) on_not_kept(now, end);
+}
+
+void Registration::Impl::on_not_kept(Instant now, const CallEnd& end) {
+  keep_trouble = explain("kept", end);
+  keep_at = after(now, keep_retry.after(end.code, rng));
 }
 
 void Registration::Impl::on_event(Instant now, Bytes message) {
@@ -287,11 +291,10 @@ void Registration::Impl::on_event(Instant now, Bytes message) {
   step(now);
 }
 
-void Registration::Impl::end_stream() {
-  calls.cancel(std::exchange(stream, 0));
+void Registration::Impl::end_renewals() {
+  calls.cancel(std::exchange(renewal, 0));
   calls.cancel(std::exchange(watch, 0));
   is_awaited = false;
-  is_answering = false;
 }
 
 Registration::Registration(Options options, Calls& calls, Rng rng, Instant)
@@ -299,7 +302,7 @@ Registration::Registration(Options options, Calls& calls, Rng rng, Instant)
 
 Registration::~Registration() {
   impl_->calls.cancel(impl_->call);
-  impl_->calls.cancel(impl_->stream);
+  impl_->calls.cancel(impl_->renewal);
   impl_->calls.cancel(impl_->watch);
 }
 
@@ -316,7 +319,7 @@ void Registration::remove(Instant now) {
   Impl& self = *impl_;
   if (!self.wanted) return;
   self.wanted.reset();
-  self.end_stream();
+  self.end_renewals();
   // A put on its way comes to nothing once its lease is revoked; an unused lease ends by itself.
   self.calls.cancel(std::exchange(self.call, 0));
   self.ask = Impl::Ask::kNothing;
@@ -335,7 +338,8 @@ Instant Registration::next_deadline() const {
   Instant at = kNever;
   if (self.ask == Impl::Ask::kNothing && self.next_ask() != Impl::Ask::kNothing) at = self.retry_at;
   if (self.lease == 0 || !self.wanted) return at;
-  return earlier(at, self.is_lapsed ? self.keep_at : earlier(self.keep_at, self.lease_end));
+  if (self.renewal == 0) at = earlier(at, self.keep_at);
+  return self.is_lapsed ? at : earlier(at, self.lease_end);
 }
 
 bool Registration::is_there() const {
@@ -344,11 +348,15 @@ bool Registration::is_there() const {
 bool Registration::is_out_of_reach() const { return impl_->wanted && impl_->lease != 0 && impl_->is_lapsed; }
 bool Registration::is_gone() const { return !impl_->wanted && impl_->lease == 0; }
 std::string_view Registration::key() const { return impl_->key; }
-std::string_view Registration::trouble() const { return impl_->trouble.empty() ? impl_->remark : impl_->trouble; }
+std::string_view Registration::trouble() const {
+  if (impl_->wanted && !impl_->keep_trouble.empty()) return impl_->keep_trouble;
+  return impl_->trouble.empty() ? impl_->remark : impl_->trouble;
+}
+Lease Registration::lease() const { return {impl_->lease_end, impl_->ttl}; }
 
 void Registration::on_message(Instant now, CallId call, Bytes message) {
   Impl& self = *impl_;
-  if (call == self.stream) return self.on_alive(now, message);
+  if (call == self.renewal) return self.on_alive(now, message);
   if (call == self.watch) return self.on_event(now, message);
   if (call != self.call) return;
   self.has_answer = true;
@@ -356,8 +364,8 @@ void Registration::on_message(Instant now, CallId call, Bytes message) {
 }
 
 void Registration::on_end(Instant now, CallId call, const CallEnd& end) {
-  if (call == impl_->stream) return impl_->on_stream_end(now, end);
-  if (call == impl_->watch) impl_->watch = 0;
+  if (call == impl_->renewal) return impl_->on_renewal_end(now, end);
+  if (call == impl_->watch) return impl_->on_watch_end(now, end);
   if (call == impl_->call) impl_->on_ask_end(now, end);
 }
 

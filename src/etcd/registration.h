@@ -15,7 +15,7 @@ namespace shoal::etcd {
 
 class Registration final : private CallHandler {
  public:
-  static constexpr std::size_t kCallsMax = 3;  // Open at once: keep-alives, a watch and one request.
+  static constexpr std::size_t kCallsMax = 3;  // Open at once: a keep-alive, a watch and one request.
 
   struct Options {
     std::string key;  // Whole, the prefix included.
@@ -46,6 +46,7 @@ class Registration final : private CallHandler {
  private:
   void on_message(Instant now, CallId call, Bytes message) override;
   void on_end(Instant now, CallId call, const CallEnd& end) override;
+  [[nodiscard]] Lease lease() const override;
   struct Impl;
   std::unique_ptr<Impl> impl_;
 };

@@ -247,7 +247,9 @@ void Watcher::Impl::on_created(Instant now, const WatchResponse& answer) {
   // The header has the member's own revision. One that is behind us may lag; or the store was restored, and a watch
   // from the future is silent. A reading, which all members answer alike, tells.
   const ResponseHeader& header = answer.header;
-  if (header.revision < next_revision - 1 || header.cluster_id != cluster_id || header.raft_term < raft_term) {
+  // etcd's gRPC proxy confirms a watch that it shares by itself, and leaves the cluster and the term out.
+  const bool is_other = header.cluster_id != 0 && (header.cluster_id != cluster_id || header.raft_term < raft_term);
+  if (header.revision < next_revision - 1 || is_other) {
     must_read = true;
     return pause(now, back_off(now, Code::kUnknown));
   }

@@ -37,7 +37,7 @@ class Stage final : public CallHandler {
  private:
   static constexpr Method kMethods[] = {Method::kWatch, Method::kLeaseGrant, Method::kPut, Method::kLeaseKeepAlive,
                                         Method::kRange};
-  static bool is_stream(Method method) { return method == Method::kWatch || method == Method::kLeaseKeepAlive; }
+  static bool is_stream(Method method) { return method == Method::kWatch; }
   static Client::Options options(bool has_user) {
     Client::Options out{.endpoints = {"a:1", "b:2"}, .user = has_user ? "user" : ""};
     out.message_bytes_max = 4096;
@@ -64,10 +64,6 @@ class Stage final : public CallHandler {
     if (what < 5) {
       const CallId id = client_.start(now_, kMethods[what], input.short_bytes(), *this);
       if (id != 0) open_[id] = kMethods[what];
-    } else if (what == 5) {
-      const CallId id = input.u8();
-      const auto at = open_.find(id);
-      if (at != open_.end() && is_stream(at->second)) client_.send(id, input.short_bytes());
     } else if (what == 6) {
       cancel(input.u8());
     } else if (what == 7) {

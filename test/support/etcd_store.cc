@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "etcd/fields.h"
+#include "etcd/retry.h"
 
 namespace shoal::test {
 namespace {
@@ -362,10 +363,13 @@ bool EtcdCalls::serve(Instant now, etcd::CallId id) {
   if (call.is_lost) return end(now, id, Code::kUnavailable, "the connection was lost");
   if (now >= call.deadline) {
     if (call.was_sent) lose_sent();  // As Client does: it asks another member.
+    if (call.was_sent && call.method == Method::kLeaseKeepAlive) leave_endpoint(now, {});
     return end(now, id, Code::kDeadlineExceeded, "no answer in time");
   }
   if (!is_up_) return false;
-  call.was_sent = true;
+  if (!std::exchange(call.was_sent, true) && call.method == Method::kLeaseKeepAlive) {
+    call.deadline = now + etcd::timeout_within_lease(3s, call.handler->lease(), now);
+  }
   if (is_frozen_) return false;
   if (const auto refusal = refusals_.find(call.method); refusal != refusals_.end()) {
     const auto [code, text] = refusal->second;
@@ -394,7 +398,7 @@ bool EtcdCalls::serve(Instant now, etcd::CallId id) {
   const EtcdStore::Answer answer = store_->answer(now, call.method, as_bytes(request));
   if (answer.code == Code::kOk) tell(now, id, answer.message);
   const Call* const still = find(id);  // Its handler may have ended it, or the connection.
-  return is_stream || still == nullptr || still->is_lost || end(now, id, answer.code, answer.text);
+  return still == nullptr || still->is_lost || end(now, id, answer.code, answer.text);
 }
 
 bool EtcdCalls::tell(Instant now, etcd::CallId id, const std::string& message) {
@@ -433,12 +437,8 @@ etcd::CallId EtcdCalls::start(Instant now, Method method, Bytes request, etcd::C
   } else {
     call.requests.emplace_back(as_text(request));
   }
-  if (method != Method::kWatch && method != Method::kLeaseKeepAlive) call.deadline = now + 3s;
+  if (method != Method::kWatch) call.deadline = now + 3s;
   return call.id;
-}
-
-void EtcdCalls::send(etcd::CallId id, Bytes request) {
-  if (Call* const call = find(id); call != nullptr) call->requests.emplace_back(as_text(request));
 }
 
 void EtcdCalls::cancel(etcd::CallId id) {

@@ -136,7 +136,6 @@ class EtcdCalls final : public etcd::Calls {
 
   [[nodiscard]] etcd::CallId start(Instant now, etcd::Method method, Bytes request,
                                    etcd::CallHandler& handler) override;
-  void send(etcd::CallId call, Bytes request) override;
   void cancel(etcd::CallId call) override;
   void leave_endpoint(Instant now, std::string_view why) override;
 

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/bytes.h"
+#include "base/hash.h"
 #include "base/saved_text.h"
 #include "reactor/file.h"
 #include "reactor/system.h"
@@ -105,6 +107,26 @@ Result<void> check_etcd_files(const config::Etcd& etcd) {
   }
   const auto files = read_etcd_certificates(etcd);
   return files.ok() ? tls::check(files.value(), &reactor::fill_with_entropy) : Result<void>(files.error());
+}
+
+void EtcdCredentials::read_password(std::string& password) {
+  if (auto text = read_etcd_password(etcd_); text.ok()) password = std::move(text.value());
+}
+
+bool EtcdCredentials::has_new_certificate() {
+  const std::uint64_t hash = hash_certificate();
+  return std::exchange(certificate_, hash) != hash;
+}
+
+/// With its key: the two files are seldom replaced in the same instant.
+std::uint64_t EtcdCredentials::hash_certificate() const {
+  std::uint64_t hash = 0;
+  if (etcd_.cert_file.empty()) return hash;
+  for (const std::string* path : {&etcd_.cert_file, &etcd_.key_file}) {
+    const auto content = reactor::read_file(*path, kPemFileBytesMax);
+    if (content.ok()) hash = hash64(as_bytes(content.value()), hash);
+  }
+  return hash;
 }
 
 }  // namespace shoal::app

@@ -55,6 +55,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
         config_(config.etcd),
         log_(log),
         rng_(rng),
+        credentials_(config_),
         used_(config.etcd.endpoints.size()),
         known_(config.etcd.endpoints.size()),
         certificates_(config_, log),
@@ -75,6 +76,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
     auto password = read_etcd_password(config_);
     if (!password.ok()) return password.error();
     options.password = std::move(password.value());
+    options.credentials = &credentials_;
     connect_deadline_ = options.connect_deadline;
     client_ = std::make_unique<etcd::Client>(std::move(options), rng_.fork(), loop_.now());
     return {};
@@ -96,10 +98,6 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   etcd::CallId start(Instant now, etcd::Method method, Bytes request, etcd::CallHandler& handler) override {
     wake();
     return client_->start(now, method, request, handler);
-  }
-  void send(etcd::CallId call, Bytes request) override {
-    wake();
-    client_->send(call, request);
   }
   void cancel(etcd::CallId call) override {
     wake();
@@ -159,8 +157,6 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
 
   void look_up() {
     hang_up();
-    // Changed since, it may be the right one now; one that cannot be read leaves the last.
-    if (const auto password = read_etcd_password(config_); password.ok()) client_->set_password(password.value());
     attempt_ends_ = loop_.now() + connect_deadline_;
     is_looking_up_ = true;
     ask_for(client_->endpoint());
@@ -308,6 +304,10 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   }
 
   void tell() {
+    const bool is_old = client_->uses_old_password();
+    if (!std::exchange(had_old_password_, is_old) && is_old) {
+      log_.warn("etcd rejects the new password; the previous one is used", {{"file", config_.password_file}});
+    }
     if (client_->is_up()) {
       if (std::exchange(was_up_, true)) return;
       told_.clear();
@@ -327,6 +327,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   const config::Etcd& config_;
   Log& log_;
   Rng rng_;
+  EtcdCredentials credentials_;
   std::unique_ptr<etcd::Client> client_;  // From open() on.
   Duration connect_deadline_{};
   bool started_ = false;
@@ -343,6 +344,7 @@ struct EtcdLink::Impl final : etcd::Calls, reactor::ClientStreamHandler {
   std::vector<std::vector<Endpoint>> known_;  // What each endpoint's name stood for last.
 
   bool was_up_ = false;
+  bool had_old_password_ = false;
   std::vector<std::string> told_;  // Causes, since the cluster last answered.
 
   EtcdTls certificates_;

@@ -33,7 +33,7 @@ class Chaos final : public CallHandler {
       client_.on_deadline(now_);
       follow();
     }
-    for (const auto& [id, method] : open_) CHECK((method == Method::kWatch || method == Method::kLeaseKeepAlive));
+    for (const auto& [id, method] : open_) CHECK(method == Method::kWatch);
     check_with_good_server();
     client_.leave_endpoint(now_, "it is over");
     client_.on_deadline(now_);
@@ -112,14 +112,6 @@ class Chaos final : public CallHandler {
       case 2:
         if (rng_.one_in(4)) client_.leave_endpoint(now_, "chance");
         return;
-      case 3:
-      case 4: {
-        const CallId id = any_call();
-        const auto at = open_.find(id);
-        if (at != open_.end() && (at->second == Method::kRange || at->second == Method::kPut)) return;
-        client_.send(id, as_bytes(std::string(rng_.below(std::uint64_t{3000}), 'x')));
-        return;
-      }
       default: {
         const Method method = kMethods[rng_.below(std::uint64_t{4})];
         const CallId id =

@@ -27,15 +27,12 @@ TEST_CASE("a request waits for the connection, and its answer is told before its
   CHECK(stage.listener.take() == Lines{"1: me", "1 ends: 0"});
 }
 
-TEST_CASE("a stream takes requests and gives answers until somebody ends it") {
+TEST_CASE("a watch gives answers until somebody ends it") {
   ClientStage stage;
   const CallId watch = stage.start(Method::kWatch, "a");
-  stage.client.send(watch, as_bytes("b"));
-  stage.settle();
-  stage.client.send(watch, as_bytes("c"));
   stage.settle();
   GrpcServer::Call& call = stage.server->last("Watch");
-  CHECK(call.messages == std::vector<std::string>{"a", "b", "c"});
+  CHECK(call.messages == std::vector<std::string>{"a"});
   CHECK(call.headers["hasleader"] == "true");
   CHECK(call.headers.count("grpc-timeout") == 0);
   CHECK_FALSE(call.half_closed);
@@ -44,10 +41,26 @@ TEST_CASE("a stream takes requests and gives answers until somebody ends it") {
   stage.settle();
   CHECK(stage.listener.take() == Lines{"1: 1", "1: 2"});
   stage.client.cancel(watch);
-  stage.client.send(watch, as_bytes("d"));
   stage.settle();
   CHECK(stage.server->last("Watch").reset);
   CHECK(stage.listener.take().empty());
+}
+
+TEST_CASE("a keep-alive is a stream of its own, which we close when it is answered") {
+  ClientStage stage;
+  stage.start(Method::kLeaseKeepAlive, "a");
+  stage.settle();
+  GrpcServer::Call& call = stage.server->last("LeaseKeepAlive");
+  CHECK(call.headers["hasleader"] == "true");
+  CHECK_FALSE(call.half_closed);
+  stage.server->respond(call, "1");
+  stage.settle();
+  CHECK(call.half_closed);
+  SUBCASE("etcd") { stage.server->end(call); }
+  SUBCASE("its gRPC proxy") { stage.server->end(call, {{"grpc-status", "1"}, {"grpc-message", "context canceled"}}); }
+  stage.settle();
+  CHECK(stage.listener.take() == Lines{"1: 1", "1 ends: 0"});
+  CHECK(stage.client.is_up());
 }
 
 TEST_CASE("a lost connection ends every call on it once, and the next member is asked") {
@@ -176,6 +189,25 @@ TEST_CASE("whatever is wrong with a member itself leads to the next one") {
     stage.pass(250ms);
     CHECK(stage.connects.size() == 2);
   }
+}
+
+TEST_CASE("etcd's words count where its version, or its gRPC proxy, gives them another code") {
+  const auto ends_with = [](const char* code, const char* text) {
+    ClientStage stage;
+    stage.start(Method::kPut, "");
+    stage.settle();
+    stage.server->refuse(stage.server->last("Put"), code, text);
+    stage.settle();
+    return stage.listener.take().at(0).substr(8, 2) + (stage.client.is_up() ? "" : ", left");
+  };
+  CHECK(ends_with("9", "etcdserver: rpc not supported for learner") == "14, left");  // 3.6; 14 before.
+  CHECK(ends_with("9", "etcdserver: not capable") == "14, left");
+  CHECK(ends_with("2", "not a primary lessor") == "14, left");
+  CHECK(ends_with("2", "etcdserver: no leader") == "14, left");
+  CHECK(ends_with("2", "etcdserver: leader changed") == "14");
+  CHECK(ends_with("2", "etcdserver: requested lease not found") == "5 ");
+  CHECK(ends_with("2", "etcdserver: permission denied") == "7 ");
+  CHECK(ends_with("2", "etcdserver: invalid auth token") == "16");
 }
 
 TEST_CASE("what a member has answered stands, though it is left in the same breath") {
@@ -355,14 +387,6 @@ TEST_CASE("calls, and what waits to be sent, have a limit") {
   ClientStage stage({.calls_max = 3});
   CHECK(stage.start(Method::kRange, std::string(3'000'000, 'x')) == 1);
   CHECK(stage.start(Method::kRange, std::string(3'000'000, 'x')) == 0);
-  const CallId watch = stage.start(Method::kWatch, "");
-  stage.settle();
-  stage.is_silent = true;  // Its window stays as it is.
-  stage.client.send(watch, as_bytes(std::string(3'000'000, 'x')));
-  stage.settle();
-  stage.client.send(watch, as_bytes(std::string(3'000'000, 'x')));
-  stage.settle();
-  CHECK(stage.listener.take() == Lines{"2 ends: 8 more requests than etcd takes wait to be sent"});
   CHECK(stage.start(Method::kRange, "") != 0);
   CHECK(stage.start(Method::kRange, "") != 0);
   CHECK(stage.start(Method::kRange, "") == 0);

@@ -29,7 +29,6 @@ struct Leases final : Calls {
     CHECK(open.size() <= LeaseProbe::kCallsMax);
     return started;
   }
-  void send(CallId, Bytes) override {}
   void cancel(CallId call) override { open.erase(call); }
   void leave_endpoint(Instant, std::string_view) override {}
 

@@ -10,6 +10,7 @@ unit_etcd_sources = files(
   'grpc_connection_test.cc',
   'key_table_test.cc',
   'lease_probe_test.cc',
+  'login_test.cc',
   'messages_test.cc',
   'outage_test.cc',
   'quorum_probe_test.cc',

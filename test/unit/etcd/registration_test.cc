@@ -390,9 +390,12 @@ TEST_CASE("what etcd refuses is told, with what to do, and not asked all the tim
   world.calls.refuse(Method::kPut, Code::kPermissionDenied, "etcdserver: permission denied");
   world.put("1");
   CHECK(world.says("/web/a cannot be registered: etcdserver: permission denied; etcd.user needs a role that may"));
-  world.pass(5s);
-  CHECK(world.calls.started(Method::kPut) == 1);
-  world.pass(12s);
+  for (int i = 0; i < 600; ++i) {
+    world.calls.refuse(Method::kPut, Code::kPermissionDenied, "etcdserver: permission denied");
+    world.pass(100ms);
+  }
+  CHECK(world.calls.started(Method::kPut) < 30);
+  world.pass(8s);
   CHECK(world.registration.is_there());
   CHECK(world.registration.trouble().empty());
 }

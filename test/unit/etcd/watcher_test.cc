@@ -183,14 +183,15 @@ TEST_CASE("a watch that etcd refuses in its own way: a reading, which says more,
   world.calls.refuse(Method::kRange, Code::kPermissionDenied, "etcdserver: permission denied");
   world.calls.connect(false);
   world.calls.connect(true);
-  world.pass(2s);
+  for (int i = 0; i < 600; ++i) {
+    world.calls.refuse(Method::kRange, Code::kPermissionDenied, "etcdserver: permission denied");
+    world.pass(100ms);
+  }
   CHECK_FALSE(world.watcher.is_current());
   CHECK(world.watcher.trouble().find("etcdserver: permission denied; etcd.user needs a role that may") !=
         std::string_view::npos);
-  const std::size_t readings = world.calls.started(Method::kRange);
-  world.pass(5s);
-  CHECK(world.calls.started(Method::kRange) == readings);  // Only people can mend that.
-  world.pass(15s);
+  CHECK(world.calls.started(Method::kRange) < 30);  // Only people can mend that.
+  world.pass(8s);
   CHECK(world.watcher.is_current());
   CHECK(world.news() == "+a");
 }
@@ -225,6 +226,15 @@ TEST_CASE("a store restored from a snapshot is read anew") {
   world.settle();
   CHECK(world.news() == "+c");
   CHECK(world.watcher.is_current());
+}
+
+TEST_CASE("a watch that the gRPC proxy shares is confirmed without a cluster and a term") {
+  World world;
+  world.put("a", "1");
+  world.calls.after_answer = [&store = world.store] { store.cluster_id = store.member_id = store.raft_term = 0; };
+  world.start();
+  CHECK(world.watcher.is_current());
+  CHECK(world.calls.started(Method::kRange) == 1);
 }
 
 TEST_CASE("an answer that cannot be read: another member is asked, for everything") {

@@ -1,0 +1,121 @@
+"""Credentials that change while shoal runs: no key is lost, and a sidecar follows without a break."""
+import json
+import signal
+import time
+
+import etcd
+from harness import check, test, wait_until
+from test_etcd_task import row_of, task_of
+from test_etcd_tls import put_in_place
+
+TTL_SECONDS = 4
+AWAY = "etcd is not followed"
+WARNING = r'"level":"warn","event":"[^"/]*etcd'
+
+
+def etcd_status(sidecar):
+    return json.loads(sidecar.command("status", "-o", "json"))["sidecar"]["etcd"]
+
+
+def written(cluster):
+    """{key: (revision of its creation, lease)}: a key that was lost and put again has others."""
+    answer = json.loads(cluster.ctl("get", "--prefix", etcd.PREFIX, "-w", "json"))
+    return {kv["key"]: (kv["create_revision"], kv.get("lease")) for kv in answer.get("kvs", [])}
+
+
+class Keys:
+    """Those that stand in etcd now, which have to stay."""
+
+    def __init__(self, cluster):
+        self._cluster, self._first = cluster, written(cluster)
+        check(self._first, "no key stands in etcd")
+
+    def outlive(self, what):
+        """What is left of any lease from before now."""
+        time.sleep(TTL_SECONDS + 0.5)
+        found = written(self._cluster)
+        check(found == self._first, f"after {what} etcd has {found}, not {self._first}")
+
+
+@test(seconds=90)
+def test_keys_and_watches_outlive_signed_tokens(scene):
+    """Tokens last no longer than two keep-alives, and each change of a user ends them."""
+    cluster = etcd.Cluster(scene, options=etcd.jwt_options(scene, 3))
+    settings = cluster.user_settings("shoal", "first")
+    haproxy = scene.haproxy(bare=True)
+    sidecar = scene.sidecar(haproxy, more=cluster.settings(**settings))
+    tasks = [task_of(scene, cluster, f"web-{number}", ttl=f"{TTL_SECONDS}s", **settings) for number in (1, 2, 3)]
+    ports = [task.service for task in tasks]
+    etcd.wait_served(haproxy, *ports)
+    keys = Keys(cluster)
+
+    cluster.add_user("shoal", "first")
+    keys.outlive("auth enable")
+    cluster.user_settings("shoal", "second")
+    for number in range(3):
+        cluster.ctl("user", "add", f"other-{number}:password")
+    keys.outlive("user add, with the next password in the file already")
+    cluster.ctl("user", "passwd", "shoal", "--interactive=false", stdin="second\n")
+    keys.outlive("the password's change in etcd")
+
+    cluster.ctl("role", "add", "unrelated")
+    tasks[0].signal(signal.SIGTERM)
+    etcd.wait_served(haproxy, *ports[1:], timeout=2)  # Its lease would last longer.
+    check(sidecar.log.count(AWAY) == 0, f"the sidecar saw an outage:\n{sidecar.log.tail()}")
+    for program in (sidecar, *tasks):
+        check(program.log.count(WARNING) == program.log.count("rejects the new password") == 1,
+              f"not that one warning:\n{program.log.tail()}")
+
+
+@test(seconds=90)
+def test_keys_outlive_simple_tokens_passwords_and_permissions(scene):
+    cluster = etcd.Cluster(scene)
+    cluster.add_user("shoal", "first")
+    settings = cluster.user_settings("shoal", "first")
+    haproxy = scene.haproxy(bare=True)
+    sidecar = scene.sidecar(haproxy, more=cluster.settings(**settings))
+    task = task_of(scene, cluster, "web-1", ttl=f"{TTL_SECONDS + 2}s", **settings)
+    etcd.wait_served(haproxy, task.service)
+    keys = Keys(cluster)
+
+    cluster.nodes[0].kill()
+    cluster.nodes[0].start()
+    wait_until(lambda: etcd_status(sidecar)["followed"] and not row_of(task)["reason"], 10, "both are back")
+    outages = sidecar.log.count(AWAY)
+
+    cluster.ctl("user", "passwd", "shoal", "--interactive=false", stdin="second\n")
+    wait_until(lambda: "etcd.password_file" in row_of(task)["reason"], 10, "the task names the password")
+    cluster.user_settings("shoal", "second")
+    wait_until(lambda: not row_of(task)["reason"], 10, "the new password is taken")
+
+    cluster.ctl("user", "revoke-role", "shoal", "shoal")
+    if etcd.version() >= (3, 5, 28):  # Older ones renew anybody's lease.
+        wait_until(lambda: "grant-permission" in row_of(task)["reason"], 10, "the task names the permission")
+    cluster.ctl("user", "grant-role", "shoal", "shoal")
+    keys.outlive("a restart, a new password and a role that was missing")
+
+    cluster.ctl("auth", "disable")
+    cluster.user = None
+    keys.outlive("auth disable")
+    check(task.stop(timeout=20) == 0 and cluster.get() == {}, "the key has stayed")
+    check(sidecar.log.count(AWAY) == outages, f"the sidecar saw an outage:\n{sidecar.log.tail()}")
+
+
+@test(seconds=60)
+def test_a_new_certificate_is_shown_when_the_old_name_is_denied(scene):
+    """And one task has a password beside a certificate that names nobody, while authentication is switched on."""
+    certificates = etcd.Certificates(scene)
+    cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True)
+    files = scene.path("client.crt"), scene.path("client.key")
+    put_in_place(certificates.client("old"), files)
+    nobody = dict(zip(("cert_file", "key_file"), certificates.client("nobody")))
+    ttl = f"{TTL_SECONDS}s"
+    tasks = [task_of(scene, cluster, "by-name", ttl=ttl, cert_file=files[0], key_file=files[1]),
+             task_of(scene, cluster, "by-password", ttl=ttl, **nobody, **cluster.user_settings("new", "password"))]
+    keys = Keys(cluster)
+    put_in_place(certificates.client("new"), files)
+    cluster.add_user("new", "password")
+    keys.outlive("auth enable")
+    for task in tasks:
+        task.signal(signal.SIGTERM)
+    wait_until(lambda: not cluster.get(), 2, "both have deleted their keys")
