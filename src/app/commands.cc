@@ -24,6 +24,7 @@
 #include "app/common/settings_file.h"
 #include "app/common/settings_input.h"
 #include "app/etcd/etcd_files.h"
+#include "app/etcd/etcd_tls.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/keeper/supervised_app.h"
@@ -109,22 +110,23 @@ int print_version(bool json) {
     return print("{\"name\":\"shoal\",\"version\":" + config::in_quotes(SHOAL_VERSION) +
                  ",\"commit\":" + config::in_quotes(source_commit()) + ",\"build_id\":" + config::in_quotes(build_id) +
                  ",\"compiler\":" + config::in_quotes(compiler()) +
-                 ",\"architecture\":" + config::in_quotes(architecture()) + ",\"features\":[" + list + "]}\n");
+                 ",\"architecture\":" + config::in_quotes(architecture()) + ",\"features\":[" + list +
+                 "],\"tls\":" + config::in_quotes(tls::description()) + "}\n");
   }
   return print("shoal " SHOAL_VERSION "\ncompiler: " + compiler() + "\narchitecture: " + architecture() +
-               "\nfeatures: " + list + "\ncommit: " + source_commit() + "\nbuild id: " + build_id + "\n");
+               "\nfeatures: " + list + "\ncommit: " + source_commit() + "\nbuild id: " + build_id +
+               "\ntls: " + tls::description() + "\n");
 }
 
 /// On the line of the setting that it begins with.
-void add_etcd_trouble(config::Loaded& loaded, const std::string& what) {
+config::Problem etcd_problem(const config::Loaded& loaded, const std::string& what) {
   const std::string key = what.substr(0, what.find(' '));
   for (const config::Given& given : loaded.values) {
     if (given.setting->key != key) continue;
     const std::string place = to_text(given.origin);
-    loaded.errors.push_back({place, key, place + ": " + what});
-    return;
+    return {place, key, place + ": " + what};
   }
-  loaded.errors.push_back({{}, key, what});
+  return {{}, key, what};
 }
 
 config::Loaded load_settings(const Command& command, std::span<const std::string> environment, SettingsInput& input) {
@@ -151,7 +153,11 @@ config::Loaded load_settings(const Command& command, std::span<const std::string
     }
     if (!loaded.config.etcd.endpoints.empty() && !config::asks_running(command.kind)) {
       if (const auto good = check_etcd_files(loaded.config.etcd); !good.ok())
-        add_etcd_trouble(loaded, good.error().message);
+        loaded.errors.push_back(etcd_problem(loaded, good.error().message));
+      for (const std::string& text : etcd_certificate_warnings(loaded.config.etcd)) {
+        loaded.warnings.push_back(etcd_problem(loaded, text));
+        loaded.config.warnings.push_back(loaded.warnings.back().text);
+      }
     }
   }
   return loaded;

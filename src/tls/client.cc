@@ -12,10 +12,6 @@
 #include "tls/verdict.h"
 #include "tls/words.h"
 
-#if MBEDTLS_VERSION_MAJOR < 3
-#define MBEDTLS_PRIVATE(member) member
-#endif
-
 namespace shoal::tls {
 namespace {
 
@@ -37,6 +33,20 @@ constexpr int kCiphers[] = {
     MBEDTLS_TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
     MBEDTLS_TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
     0};
+
+#if defined(MBEDTLS_SSL_PROTO_TLS1_3)
+// TLS 1.3 needs RSA-PSS, and Mbed TLS 3.6.6 refuses it in TLS 1.2 although it has offered it. So it comes last, which
+// is enough for etcd. A server that goes by its own order is not offered it again: see Client::Memory.
+constexpr std::uint16_t kSignatures[] = {
+    MBEDTLS_TLS1_3_SIG_ECDSA_SECP256R1_SHA256, MBEDTLS_TLS1_3_SIG_ECDSA_SECP384R1_SHA384,
+    MBEDTLS_TLS1_3_SIG_ECDSA_SECP521R1_SHA512, MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA256,
+    MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA384,       MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA512,
+    MBEDTLS_TLS1_3_SIG_RSA_PSS_RSAE_SHA256,    MBEDTLS_TLS1_3_SIG_RSA_PSS_RSAE_SHA384,
+    MBEDTLS_TLS1_3_SIG_RSA_PSS_RSAE_SHA512,    MBEDTLS_TLS1_3_SIG_NONE};
+constexpr std::uint16_t kSignaturesWithoutPss[] = {kSignatures[0],         kSignatures[1], kSignatures[2],
+                                                   kSignatures[3],         kSignatures[4], kSignatures[5],
+                                                   MBEDTLS_TLS1_3_SIG_NONE};
+#endif
 
 }  // namespace
 
@@ -103,6 +113,10 @@ int Client::Impl::set_up() {
   mbedtls_ssl_conf_min_version(&config, MBEDTLS_SSL_MAJOR_VERSION_3, MBEDTLS_SSL_MINOR_VERSION_3);
 #endif
   mbedtls_ssl_conf_ciphersuites(&config, kCiphers);
+#if defined(MBEDTLS_SSL_PROTO_TLS1_3)
+  const bool avoids_pss = options.memory != nullptr && options.memory->avoids_pss;
+  mbedtls_ssl_conf_sig_algs(&config, avoids_pss ? kSignaturesWithoutPss : kSignatures);
+#endif
   mbedtls_ssl_conf_authmode(&config, MBEDTLS_SSL_VERIFY_REQUIRED);
   mbedtls_ssl_conf_ca_chain(&config, &credentials.ca.first(), nullptr);
   mbedtls_ssl_conf_verify(&config, &Verdict::on_certificate, verdict.get());
@@ -139,10 +153,36 @@ void Client::Impl::fail(int code) {
     if (failure.flags == 0xffffffff) failure.flags = 0;  // It has not come that far.
     failure.refusal = verdict->text();
   }
-  finish(words_for(failure, names, credentials.own, options.wall_seconds));
+  failure.has_seen_certificate = verdict->has_judged();
+  failure.is_tls13 = std::strcmp(mbedtls_ssl_get_version(&ssl), "TLSv1.3") == 0;
+  // The library has no call that says what it has failed on. The message is still in its buffer.
+  if (ssl.MBEDTLS_PRIVATE(in_msgtype) == MBEDTLS_SSL_MSG_HANDSHAKE) {
+    failure.message_size = ssl.MBEDTLS_PRIVATE(in_hslen);
+    ByteReader message(
+        {ssl.MBEDTLS_PRIVATE(in_msg), std::min({failure.message_size, ssl.MBEDTLS_PRIVATE(in_msglen), kRecordBytes})});
+    failure.message_type = static_cast<int>(message.u32() >> 24);
+    failure.message = message.rest();
+  }
+  if (options.memory != nullptr && state == State::kHandshake) options.memory->avoids_pss = may_be_about_pss(failure);
+  finish(words_for(failure, names, credentials, options.wall_seconds));
 }
 
 bool is_built_in() { return true; }
+
+std::string description() {
+  char version[16];  // Of the library that is loaded, which may be newer than its headers.
+  mbedtls_version_get_string(version);
+#if defined(MBEDTLS_SSL_PROTO_TLS1_3)
+  return std::string("1.2 and 1.3, by Mbed TLS ") + version;
+#else
+  return std::string("1.2, by Mbed TLS ") + version + "; TLS 1.3 needs a build with Mbed TLS 3.6";
+#endif
+}
+
+std::vector<std::string> warnings(const Files& files, FillRandom fill_random) {
+  Credentials credentials;
+  return credentials.parse(files, fill_random).ok() ? credentials.warnings(files) : std::vector<std::string>();
+}
 
 Result<void> check(const Files& files, FillRandom fill_random) { return Credentials().parse(files, fill_random); }
 
@@ -154,9 +194,9 @@ Result<void> Client::open(const Files& files, const Options& options) {
   my.options = options;
   my.names = {{files.ca.name, {}}, {files.certificate.name, {}}, {files.key.name, {}}};
   if (auto parsed = my.credentials.parse(files, options.fill_random); !parsed.ok()) return parsed;
-  my.verdict = std::make_unique<Verdict>(options.host, files.ca.name, options.wall_seconds);
+  my.verdict = std::make_unique<Verdict>(options.host, files.ca.name, my.credentials.skipped_ca, options.wall_seconds);
   if (const int code = my.set_up(); code != 0) {
-    return Error{0, words_for({.code = code}, my.names, my.credentials.own, options.wall_seconds)};
+    return Error{0, words_for({.code = code}, my.names, my.credentials, options.wall_seconds)};
   }
   my.shake_hands();
   return {};
@@ -176,6 +216,7 @@ Bytes Client::read() {
   while (my.state == State::kOpen) {
     const int code = mbedtls_ssl_read(&my.ssl, my.plain.data(), my.plain.size());
     if (code > 0) return Bytes(my.plain).first(static_cast<std::size_t>(code));
+    if (code == MBEDTLS_ERR_SSL_WANT_READ && !my.in.empty()) continue;  // 3.6.0 says so before a session ticket.
     if (code == MBEDTLS_ERR_SSL_WANT_READ || code == MBEDTLS_ERR_SSL_WANT_WRITE) return {};
 #if defined(MBEDTLS_ERR_SSL_RECEIVED_NEW_SESSION_TICKET)
     if (code == MBEDTLS_ERR_SSL_RECEIVED_NEW_SESSION_TICKET) continue;

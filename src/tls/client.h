@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -14,6 +15,8 @@ namespace shoal::tls {
 
 /// False: the program was built without TLS, and no Client can be opened.
 [[nodiscard]] bool is_built_in();
+/// The versions of TLS that this build speaks, its library, and what it lacks.
+[[nodiscard]] std::string description();
 
 /// Certificates or a key, as PEM or DER.
 struct File {
@@ -29,13 +32,21 @@ struct Files {
 
 /// Whether a client can use them. The error names the file that it cannot use, and the fix.
 [[nodiscard]] Result<void> check(const Files& files, void (*fill_random)(MutableBytes));
+/// Certificates in files that pass `check` which cannot be used; each text begins with the file's name.
+[[nodiscard]] std::vector<std::string> warnings(const Files& files, void (*fill_random)(MutableBytes));
 
 class Client {
  public:
+  /// What a failed handshake tells the next connections to the same host. It never lowers the version or a check.
+  struct Memory {
+    bool avoids_pss = false;  // The server has TLS 1.2 alone, and would sign with RSA-PSS if that were offered.
+  };
+
   struct Options {
     std::string host;               // The name or the literal address that the server's certificate has to have.
     std::int64_t wall_seconds = 0;  // Since 1970: certificates have a first and a last day.
     void (*fill_random)(MutableBytes) = nullptr;  // From the kernel; keys are made of it.
+    Memory* memory = nullptr;                     // May be null. Outlives the client.
   };
 
   Client();

@@ -1,9 +1,15 @@
 #include "tls/credentials.h"
 
+#include <mbedtls/base64.h>
+
+#include <algorithm>
 #include <string>
 #include <string_view>
 
 #include "base/saved_text.h"
+#include "tls/certificate.h"
+#include "tls/der.h"
+#include "tls/verdict.h"
 
 namespace shoal::tls {
 namespace {
@@ -22,16 +28,40 @@ std::string to_parse(const File& file) {
 
 const unsigned char* bytes_of(const std::string& text) { return reinterpret_cast<const unsigned char*>(text.data()); }
 
-constexpr std::string_view kKinds = "; RSA and the EC curves P-256, P-384 and P-521 can be used, Ed25519 cannot";
+/// Empty where it is no Base64.
+std::string from_base64(std::string_view text) {
+  std::string der(text.size(), '\0');
+  std::size_t size = 0;
+  const int code = mbedtls_base64_decode(reinterpret_cast<unsigned char*>(der.data()), der.size(), &size,
+                                         as_bytes(text).data(), text.size());
+  der.resize(code == 0 ? size : 0);
+  return der;
+}
 
-Result<void> parse_certificates(const File& file, Certificates& out) {
+/// One at a time: the library's own reader of PEM knows no further extensions, and does not say what it leaves out.
+Result<void> parse_certificates(const File& file, Origin origin, Certificates& out, std::vector<Skipped>& skipped) {
+  constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----", kEnd = "-----END CERTIFICATE-----";
   const std::string text = to_parse(file);
   if (text.find_first_not_of(" \r\n\t") == std::string::npos) return about(file, "is empty");
-  const int code = mbedtls_x509_crt_parse(&out.first(), bytes_of(text), text.size());
-  if (!out.empty()) return {};  // Of a long list some may be too new for the library.
-  if (has(text, "BEGIN CERTIFICATE") || has(text, "BEGIN TRUSTED CERTIFICATE") ||
-      code == MBEDTLS_ERR_X509_ALLOC_FAILED) {
-    return about(file, "has a certificate that is cut off, or of a kind that cannot be used" + std::string(kKinds));
+  std::size_t count = 0;
+  const auto add = [&](Bytes der) {
+    const std::string why = add_certificate(out, der, origin);
+    ++count;
+    if (why.empty()) return;
+    skipped.push_back({std::string(as_text(Outline(der).subject)),
+                       about(file, "has a certificate (number " + std::to_string(count) + ") that " + why).message});
+  };
+  if (!has(text, kBegin) && !Outline(as_bytes(text)).key_oid.empty()) add(as_bytes(text));
+  for (std::size_t at = text.find(kBegin); at != std::string::npos; at = text.find(kBegin, at)) {
+    at += kBegin.size();
+    const std::size_t end = std::min(text.find(kEnd, at), text.find(kBegin, at));
+    add(as_bytes(from_base64(std::string_view(text).substr(at, end - at))));
+    if (origin == Origin::kOwn && out.empty()) break;  // No other can stand in for the first.
+  }
+  if (!out.empty()) return {};
+  if (!skipped.empty()) return Error{0, skipped.front().text};
+  if (has(text, "BEGIN TRUSTED CERTIFICATE")) {
+    return about(file, "has OpenSSL's own form of a certificate; convert it: openssl x509 -in FILE -out NEW-FILE");
   }
   if (has(text, "PRIVATE KEY")) return about(file, "holds a private key and no certificate; are two files mixed up?");
   return about(file, "holds no certificate; it is to begin with -----BEGIN CERTIFICATE-----");
@@ -59,7 +89,7 @@ Result<void> parse_key(const File& file, FillRandom fill_random, PrivateKey& out
                  "openssl pkey -in KEY -out NEW-KEY");
   }
   if (is_ssh) return about(file, "is a key for SSH; name the private key of the certificate");
-  if (is_key) return about(file, "has a key that is cut off, or of a kind that cannot be used" + std::string(kKinds));
+  if (is_key) return about(file, "has a key that is cut off, or is not " + std::string(kUsableKeys));
   if (is_certificate) return about(file, "holds a certificate and no private key; are two files mixed up?");
   return about(file,
                "holds no private key; it is to begin with -----BEGIN PRIVATE KEY-----, or EC or RSA before the "
@@ -75,16 +105,52 @@ bool is_pair(Certificates& own, PrivateKey& key, FillRandom fill_random) {
 #endif
 }
 
+/// MBEDTLS_ECP_DP_NONE for RSA.
+mbedtls_ecp_group_id curve_of(const mbedtls_pk_context& key) {
+  return mbedtls_pk_get_type(&key) == MBEDTLS_PK_RSA ? MBEDTLS_ECP_DP_NONE
+                                                     : mbedtls_pk_ec(key)->MBEDTLS_PRIVATE(grp).id;
+}
+
+/// TLS 1.3 has no signatures on other curves, and etcd has none in any version.
+bool can_sign_handshake(const mbedtls_pk_context& key) {
+  const mbedtls_ecp_group_id curve = curve_of(key);
+  return curve == MBEDTLS_ECP_DP_NONE || curve == MBEDTLS_ECP_DP_SECP256R1 || curve == MBEDTLS_ECP_DP_SECP384R1 ||
+         curve == MBEDTLS_ECP_DP_SECP521R1;
+}
+
+/// As the library judges the keys of a server's chain.
+bool is_weak(const mbedtls_pk_context& key) {
+  const mbedtls_x509_crt_profile& profile = mbedtls_x509_crt_profile_default;
+  const mbedtls_ecp_group_id curve = curve_of(key);
+  if (curve == MBEDTLS_ECP_DP_NONE) return mbedtls_pk_get_bitlen(&key) < profile.rsa_min_bitlen;
+  return (profile.allowed_curves & MBEDTLS_X509_ID_FLAG(curve)) == 0;
+}
+
 }  // namespace
 
 Result<void> Credentials::parse(const Files& files, FillRandom fill_random) {
-  if (auto parsed = parse_certificates(files.ca, ca); !parsed.ok()) return parsed;
+  if (auto parsed = parse_certificates(files.ca, Origin::kTrusted, ca, skipped_ca); !parsed.ok()) return parsed;
   if (files.certificate.content.empty() && files.key.content.empty()) return {};
-  if (auto parsed = parse_certificates(files.certificate, own); !parsed.ok()) return parsed;
+  if (auto parsed = parse_certificates(files.certificate, Origin::kOwn, own, skipped_own); !parsed.ok()) return parsed;
+  if (!can_sign_handshake(own.first().pk)) {
+    return about(files.certificate,
+                 "has a key on a curve that etcd cannot use; have it issued with " + std::string(kUsableKeys));
+  }
   if (auto parsed = parse_key(files.key, fill_random, key); !parsed.ok()) return parsed;
   if (is_pair(own, key, fill_random)) return {};
   return about(files.key, "is not the key of the first certificate in " + files.certificate.name +
                               "; the client's own comes first there, its CA after it");
+}
+
+std::vector<std::string> Credentials::warnings(const Files& files) {
+  std::vector<std::string> out;
+  for (const auto* list : {&skipped_ca, &skipped_own}) {
+    for (const Skipped& one : *list) out.push_back(one.text + "; the file is used without it");
+  }
+  for (const mbedtls_x509_crt* at = &ca.first(); at != nullptr && at->version != 0; at = at->next) {
+    if (is_weak(at->pk)) out.push_back(files.ca.name + " has a CA, " + name_of(at->subject) + ", that " + kTooWeak);
+  }
+  return out;
 }
 
 }  // namespace shoal::tls

@@ -12,6 +12,10 @@
 
 #include "base/bytes.h"
 
+#if MBEDTLS_VERSION_MAJOR < 3
+#define MBEDTLS_PRIVATE(member) member
+#endif
+
 namespace shoal::tls {
 
 using FillRandom = void (*)(MutableBytes);

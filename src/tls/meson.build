@@ -1,6 +1,7 @@
 # tls: a client of TLS without a socket. Without the library it says so to who asks for it.
 if has_tls
-  tls_sources = files('client.cc', 'credentials.cc', 'test_certificates.cc', 'verdict.cc', 'words.cc')
+  tls_sources = files('certificate.cc', 'client.cc', 'credentials.cc', 'name_constraints.cc', 'test_certificates.cc',
+    'verdict.cc', 'words.cc')
 else
   tls_sources = files('without.cc')
 endif

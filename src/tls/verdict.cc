@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/endpoint.h"
+#include "tls/der.h"
 
 namespace shoal::tls {
 namespace {
@@ -43,30 +44,23 @@ std::string readable(std::string_view text) {
   return out;
 }
 
-std::string name_of(const mbedtls_x509_name& name) {
-  char text[256];
-  const int size = mbedtls_x509_dn_gets(text, sizeof text, &name);
-  return size > 0 ? readable(std::string_view(text, static_cast<std::size_t>(size))) : "a name that is too long";
-}
-
-enum class Kind : std::uint8_t { kName, kAddress };
-
-/// Calls `use(kind, bytes)` for each name and address that the certificate is for.
+/// Calls `use(kind, bytes)` for each of the certificate's alternative names.
 template <typename Use>
 void each_name(const mbedtls_x509_crt& certificate, Use&& use) {
   for (const auto* at = &certificate.subject_alt_names; at != nullptr; at = at->next) {
-    if (at->buf.p == nullptr) continue;
-    const int tag = at->buf.tag & MBEDTLS_ASN1_TAG_VALUE_MASK;
-    const Bytes bytes(at->buf.p, at->buf.len);
-    if (tag == MBEDTLS_X509_SAN_DNS_NAME) use(Kind::kName, bytes);
-    if (tag == MBEDTLS_X509_SAN_IP_ADDRESS) use(Kind::kAddress, bytes);
+    if (at->buf.p != nullptr) use(at->buf.tag & MBEDTLS_ASN1_TAG_VALUE_MASK, Bytes(at->buf.p, at->buf.len));
   }
+}
+
+std::string text_of(int kind, Bytes name) {
+  const auto address = kind == kIpAddress ? IpAddress::from_raw(name) : std::nullopt;
+  return address ? std::string(to_text(*address).view()) : readable(as_text(name));
 }
 
 bool is_for(const mbedtls_x509_crt& certificate, const IpAddress& wanted) {
   bool found = false;
-  each_name(certificate, [&](Kind kind, Bytes bytes) {
-    const auto address = kind == Kind::kAddress ? IpAddress::from_raw(bytes) : std::nullopt;
+  each_name(certificate, [&](int kind, Bytes bytes) {
+    const auto address = kind == kIpAddress ? IpAddress::from_raw(bytes) : std::nullopt;
     found = found || (address && same_host(*address, wanted));
   });
   return found;
@@ -75,17 +69,22 @@ bool is_for(const mbedtls_x509_crt& certificate, const IpAddress& wanted) {
 std::string names_of(const mbedtls_x509_crt& certificate) {
   std::string out;
   std::size_t count = 0;
-  each_name(certificate, [&](Kind kind, Bytes bytes) {
-    if (++count > kNamesMost) return;
-    const auto address = kind == Kind::kAddress ? IpAddress::from_raw(bytes) : std::nullopt;
+  each_name(certificate, [&](int kind, Bytes bytes) {
+    if ((kind != kDnsName && kind != kIpAddress) || ++count > kNamesMost) return;
     out += out.empty() ? "" : ", ";
-    out += address ? std::string(to_text(*address).view()) : readable(as_text(bytes));
+    out += text_of(kind, bytes);
   });
   if (count > kNamesMost) out += " and " + std::to_string(count - kNamesMost) + " more";
   return count > 0 ? out : name_of(certificate.subject) + " alone, which names no host";
 }
 
 }  // namespace
+
+std::string name_of(const mbedtls_x509_name& name) {
+  char text[256];
+  const int size = mbedtls_x509_dn_gets(text, sizeof text, &name);
+  return size > 0 ? readable(std::string_view(text, static_cast<std::size_t>(size))) : "a name that is too long";
+}
 
 std::string wrong_day(const mbedtls_x509_crt& certificate, std::int64_t wall_seconds) {
   const std::int64_t from = seconds_of(certificate.valid_from), to = seconds_of(certificate.valid_to);
@@ -104,7 +103,40 @@ void Verdict::say(std::string_view what) {
   text_ += what;
 }
 
+std::string Verdict::breach_of_constraints(const mbedtls_x509_crt& certificate, int depth) const {
+  std::string breach;
+  const auto check_name = [&](int kind, Bytes name) {
+    for (const NameConstraints& constraints : constraints_) {
+      const NameConstraints::Answer answer = constraints.judge(kind, name);
+      if (answer == NameConstraints::Answer::kAllowed) continue;
+      breach = "is for " + text_of(kind, name) + ", which " +
+               (answer == NameConstraints::Answer::kForbidden ? "is outside" : "shoal cannot check against") +
+               " the name constraints of its CA: have it issued without that name";
+    }
+  };
+  each_name(certificate, check_name);
+  if (depth > 0 || !breach.empty()) return breach;
+  // The host as well: it may have matched a wildcard, or the common name.
+  if (const auto address = IpAddress::parse(host_)) {
+    const IpAddress plain = address->unmapped();
+    check_name(kIpAddress, plain.raw());
+  } else {
+    check_name(kDnsName, as_bytes(host_));
+  }
+  return breach;
+}
+
+std::string Verdict::why_untrusted(const mbedtls_x509_crt& certificate) const {
+  const std::string signer = "was signed by " + name_of(certificate.issuer);
+  const std::string_view issuer = as_text(inside({certificate.issuer_raw.p, certificate.issuer_raw.len}));
+  for (const Skipped& one : skipped_) {
+    if (one.subject == issuer) return signer + ", which was left out: " + one.text;
+  }
+  return signer + ", which is not in " + ca_name_;
+}
+
 void Verdict::judge(const mbedtls_x509_crt& certificate, int depth, std::uint32_t& flags) {
+  has_judged_ = true;
   const std::string whose =
       depth == 0 ? "the server's certificate " : "the certificate of " + name_of(certificate.subject) + " ";
   flags &= ~static_cast<std::uint32_t>(MBEDTLS_X509_BADCERT_EXPIRED | MBEDTLS_X509_BADCERT_FUTURE);
@@ -121,16 +153,18 @@ void Verdict::judge(const mbedtls_x509_crt& certificate, int depth, std::uint32_
     say(whose + "is not for " + host_ + " but for " + names_of(certificate) +
         ": connect to one of these, or have a certificate made that has " + host_ + " among its names");
   }
-  if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0) {
-    say(whose + "was signed by " + name_of(certificate.issuer) + ", which is not in " + ca_name_);
+  // A wrong host needs no second reason.
+  if (const std::string breach = breach_of_constraints(certificate, depth);
+      !breach.empty() && (flags & MBEDTLS_X509_BADCERT_CN_MISMATCH) == 0) {
+    flags |= MBEDTLS_X509_BADCERT_OTHER;
+    say(whose + breach);
   }
+  if (const auto own = NameConstraints::of({certificate.raw.p, certificate.raw.len})) constraints_.push_back(*own);
+  if (depth == 0) constraints_.clear();
+  if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0) say(whose + why_untrusted(certificate));
   constexpr std::uint32_t kWeak =
       MBEDTLS_X509_BADCERT_BAD_MD | MBEDTLS_X509_BADCERT_BAD_PK | MBEDTLS_X509_BADCERT_BAD_KEY;
-  if ((flags & kWeak) != 0) {
-    say(whose +
-        "is too weak, or of a kind that cannot be used: it needs SHA-256 or better, and RSA of 2048 bits or "
-        "an EC key");
-  }
+  if ((flags & kWeak) != 0) say(whose + kTooWeak);
 }
 
 }  // namespace shoal::tls

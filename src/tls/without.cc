@@ -14,6 +14,8 @@ struct Client::Impl {
 };
 
 bool is_built_in() { return false; }
+std::string description() { return "none; built with -Dtls=disabled"; }
+std::vector<std::string> warnings(const Files&, void (*)(MutableBytes)) { return {}; }
 Result<void> check(const Files&, void (*)(MutableBytes)) { return no_tls(); }
 
 Client::Client() : impl_(std::make_unique<Impl>()) {}

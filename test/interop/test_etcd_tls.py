@@ -1,12 +1,30 @@
-"""TLS to a real etcd: what shoal believes, what it shows, and its words when the two do not agree."""
+"""TLS to a real etcd: what shoal believes, what it shows, and its words when the two do not agree.
+
+Where both etcd and the program have TLS 1.3, etcd allows nothing older."""
+import json
 import os
 import shutil
 import subprocess
 
 import etcd
-from harness import check, http_get, test, wait_until
+from certificates import AUTHORITY, ED25519, FOR_CLIENTS, FOR_HERE, P384, P521, RSA, Certificate
+from harness import SHOAL, accepts_tcp, check, free_port, http_get, test, wait_until
 
 UP, DOWN = "etcd answers", "no connection to etcd"
+PREFACE = r"PRI \* HTTP/2.0"  # A client's first words after the handshake.
+
+
+def built_in_tls():
+    return json.loads(subprocess.run([SHOAL, "version", "-o", "json"], capture_output=True, check=True).stdout)["tls"]
+
+
+def has_tls13():
+    return built_in_tls().startswith("1.2 and 1.3")
+
+
+def newest_tls():
+    """Options for etcd. Debian 12's 3.4 has no such option."""
+    return ["--tls-min-version", "TLS1.3"] if etcd.version() >= (3, 5) and has_tls13() else []
 
 
 def expired(certificates, name):
@@ -37,6 +55,16 @@ def lone_sidecar(scene, name, endpoints, **more):
                          more={"gossip": {"enabled": False}, "etcd": {"endpoints": endpoints, **more}})
 
 
+def openssl_server(scene, pair, *options):
+    """(the program, its port, its pipe for commands). It prints what clients say, and answers nothing."""
+    port, keyboard = free_port(), scene.path("keyboard")
+    os.mkfifo(keyboard)
+    server = scene.run("openssl", ["sh", "-c", 'exec "$@" <>"$0"', keyboard, "openssl", "s_server", "-accept",
+                                   f"127.0.0.1:{port}", "-alpn", "h2", "-cert", pair[0], "-key", pair[1], *options])
+    wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}"), 10, "OpenSSL listens")
+    return server, port, keyboard
+
+
 def put_in_place(pair, target):
     """A certificate and its key over those that a program reads."""
     for source, path in zip(pair, target):
@@ -47,7 +75,7 @@ def put_in_place(pair, target):
 @test(seconds=90)
 def test_a_task_and_a_sidecar_meet_over_tls_by_their_certificates(scene):
     certificates = etcd.Certificates(scene)
-    cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True)
+    cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True, options=newest_tls())
     names = dict(zip(("cert_file", "key_file"), certificates.client("shoal")))
     # Users by the name in their certificate: this one may do what shoal does, and nothing else.
     for words in (("user", "add", "--no-password", "root"), ("user", "grant-role", "root", "root"),
@@ -72,8 +100,8 @@ def test_a_task_and_a_sidecar_meet_over_tls_by_their_certificates(scene):
 def test_what_does_not_fit_is_told_with_what_to_do(scene):
     certificates, others = etcd.Certificates(scene), etcd.Certificates(scene, "others")
     plain = etcd.Cluster(scene, name="plain")
-    open_to_all = etcd.Cluster(scene, name="open", tls=certificates)
-    closed = etcd.Cluster(scene, name="closed", tls=certificates, client_certificates=True)
+    open_to_all = etcd.Cluster(scene, name="open", tls=certificates, options=newest_tls())
+    closed = etcd.Cluster(scene, name="closed", tls=certificates, client_certificates=True, options=newest_tls())
     ca, stranger = {"ca_file": certificates.ca_file}, others.client("shoal")
     shown = {"cert_file": stranger[0], "key_file": stranger[1]}
     cases = {
@@ -107,7 +135,7 @@ def test_what_does_not_fit_is_told_with_what_to_do(scene):
 @test(seconds=90)
 def test_changed_files_count_from_the_next_connection_on(scene):
     certificates, others = etcd.Certificates(scene), etcd.Certificates(scene, "others")
-    cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True)
+    cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True, options=newest_tls())
     node = cluster.nodes[0]
     first, second = certificates.client("first"), certificates.client("second")
     files = scene.path("client.crt"), scene.path("client.key")
@@ -134,3 +162,91 @@ def test_changed_files_count_from_the_next_connection_on(scene):
     mark = shoal.log.mark()
     put_in_place(first, files)
     shoal.log.wait_for(UP, 20, mark)
+
+
+@test(seconds=90)
+def test_each_kind_of_certificate_connects_or_is_named(scene):
+    usual = etcd.Certificates(scene)
+    cluster = etcd.Cluster(scene, tls=usual, client_certificates=True, options=newest_tls())
+    root = Certificate.existing(usual.ca_file)
+    plain = root.issue("plain", FOR_CLIENTS)
+
+    def expect(name, words, ca=root, own=plain):
+        shoal = lone_sidecar(scene, name, cluster.endpoints, ca_file=ca.file, cert_file=own.chain, key_file=own.key)
+        line = shoal.log.wait_for(f"{UP}|{DOWN}", 20)
+        check(words in line, f"{name}: {line}")
+        shoal.kill()
+
+    rsa = root.issue("rsa", f"{FOR_HERE}\nextendedKeyUsage=serverAuth,clientAuth", RSA)
+    limits = "nameConstraints=critical,permitted;DNS:localhost,permitted;IP:127.0.0.0/255.0.0.0"
+    limited = root.issue("limited", f"{AUTHORITY}\n{limits}", P384)
+    expect("rsa", UP, own=rsa)
+    expect("p521-chain", UP, own=limited.issue("p521", FOR_CLIENTS, P521).traditional())
+    pss = root.issue("rsa-ca", AUTHORITY, RSA).issue("pss", FOR_HERE, more=["-sigopt", "rsa_padding_mode:pss"])
+    edwards = root.issue("edwards-ca", AUTHORITY, ED25519)
+    inside = limited.issue("inside", FOR_HERE)
+    outside = limited.issue("outside", f"{FOR_HERE},DNS:elsewhere.example")
+    # etcd reads its certificate anew for each connection.
+    for server, file, ca, words in (
+            (rsa, rsa.file, root, UP),
+            (pss, pss.chain, root, UP),
+            (inside, inside.file, limited, UP),
+            (outside, outside.file, limited, "is for elsewhere.example, which is outside the name constraints"),
+            (inside, inside.chain, root, "number 2 of the server's chain has critical name constraints"),
+            (made := root.issue("ed25519", FOR_HERE, ED25519), made.file, root, "Ed25519"),
+            (made := edwards.issue("by-ed25519", FOR_HERE), made.chain, root, "is signed with an Ed25519 key"),
+            (made := root.issue("odd", f"{FOR_HERE}\n1.2.3.4=critical,DER:0500"), made.file, root,
+             "the server's certificate has the critical extension 1.2.3.4"),
+            (made := root.issue("for-clients", f"{FOR_HERE}\n{FOR_CLIENTS}"), made.file, root, "not made for servers")):
+        put_in_place((file, server.key), usual.server)
+        expect(f"to-{os.path.basename(file)}", words, ca)
+
+    # What the files alone show is said before the start.
+    bundle = scene.path("bundle.crt")
+    with open(bundle, "w", encoding="ascii") as f:
+        f.write(root.text() + edwards.text())
+    for file, status, kind in ((edwards.file, 78, "errors"), (bundle, 0, "warnings")):
+        done = subprocess.run([SHOAL, "config", "check", "-o", "json", "--etcd-endpoints", cluster.endpoints[0],
+                               "--etcd-ca-file", file], capture_output=True, text=True, check=False)
+        check(done.returncode == status and "has an Ed25519 key" in str(json.loads(done.stdout)[kind]), f"{done}")
+
+
+@test(seconds=60)
+def test_a_server_with_tls_1_3_alone_is_reached_or_the_build_says_what_it_lacks(scene):
+    certificates = etcd.Certificates(scene)
+    if etcd.version() >= (3, 5):
+        cluster = etcd.Cluster(scene, tls=certificates, options=["--tls-min-version", "TLS1.3"])
+        shoal = lone_sidecar(scene, "to-etcd", cluster.endpoints, ca_file=certificates.ca_file)
+        shoal.log.wait_for(UP if has_tls13() else f"{DOWN}.*lacks TLS 1.3", 20)
+    # What etcd never does and a proxy in front of it may: it asks for another curve, and later changes the keys.
+    server, port, keyboard = openssl_server(scene, certificates.server, "-tls1_3", "-groups", "P-384")
+    shoal = lone_sidecar(scene, "to-openssl", [f"https://127.0.0.1:{port}"], ca_file=certificates.ca_file)
+    if not has_tls13():
+        check("TLS 1.3 needs a build with Mbed TLS 3.6" in built_in_tls(), built_in_tls())
+        shoal.log.wait_for(f"{DOWN}.*lacks TLS 1.3; take a release", 20)
+        return
+
+    def is_told():  # Again for each connection: shoal gives up on one that does not answer.
+        if server.log.count(PREFACE) > 0:
+            with open(keyboard, "w", encoding="ascii") as f:
+                f.write("K\n")
+        return shoal.log.count(f"{DOWN}.*KeyUpdate") > 0
+    wait_until(is_told, 30, "the change of keys is named", every=0.3)
+    wait_until(lambda: server.log.count(PREFACE) > 1, 20, "a new connection")
+
+
+@test(seconds=60)
+def test_a_server_with_tls_1_2_alone_and_an_rsa_key_is_reached(scene):
+    """Mbed TLS 3.6.6 offers it RSA-PSS, and refuses that if it is taken."""
+    certificates = etcd.Certificates(scene)
+    rsa = Certificate.existing(certificates.ca_file).issue("rsa", FOR_HERE, RSA)
+    certificates.server = rsa.file, rsa.key
+    cluster = etcd.Cluster(scene, tls=certificates, client_certificates=True,
+                           options=["--tls-max-version", "TLS1.2"] if etcd.version() >= (3, 5) else [])
+    shoal = lone_sidecar(scene, "to-etcd", cluster.endpoints, ca_file=certificates.ca_file, cert_file=rsa.file,
+                         key_file=rsa.key)
+    check(UP in shoal.log.wait_for(f"{UP}|{DOWN}", 20), f"not at the first try:\n{shoal.log.tail()}")
+    # A proxy in front of etcd may go by its own order of signatures.
+    server, port, _ = openssl_server(scene, certificates.server, "-tls1_2", "-serverpref")
+    lone_sidecar(scene, "to-openssl", [f"https://127.0.0.1:{port}"], ca_file=certificates.ca_file)
+    server.log.wait_for(PREFACE, 20)

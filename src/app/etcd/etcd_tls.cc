@@ -1,5 +1,6 @@
 #include "app/etcd/etcd_tls.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "app/etcd/etcd_files.h"
@@ -7,11 +8,24 @@
 
 namespace shoal::app {
 
-Result<std::unique_ptr<tls::Client>> EtcdTls::begin_with(const tls::Files& files, const std::string& host) const {
+std::vector<std::string> etcd_certificate_warnings(const config::Etcd& etcd) {
+  if (std::none_of(etcd.endpoints.begin(), etcd.endpoints.end(), [](const auto& e) { return e.tls; })) return {};
+  const auto files = read_etcd_certificates(etcd);
+  if (!files.ok()) return {};
+  std::vector<std::string> warnings = tls::warnings(files.value(), &reactor::fill_with_entropy);
+  // What else the system's list holds is not the user's doing.
+  if (etcd.ca_file.empty()) {
+    std::erase_if(warnings, [&](const std::string& text) { return text.starts_with(files.value().ca.name); });
+  }
+  return warnings;
+}
+
+Result<std::unique_ptr<tls::Client>> EtcdTls::begin_with(const tls::Files& files, const std::string& host) {
   auto client = std::make_unique<tls::Client>();
-  const auto opened = client->open(
-      files,
-      {.host = host, .wall_seconds = reactor::wall_clock_ms() / 1000, .fill_random = &reactor::fill_with_entropy});
+  const auto opened = client->open(files, {.host = host,
+                                           .wall_seconds = reactor::wall_clock_ms() / 1000,
+                                           .fill_random = &reactor::fill_with_entropy,
+                                           .memory = &memories_[host]});
   if (!opened.ok()) return opened.error();
   return client;
 }

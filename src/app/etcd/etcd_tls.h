@@ -2,8 +2,10 @@
 // used, the last good ones go on.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/log.h"
 #include "base/result.h"
@@ -11,6 +13,9 @@
 #include "tls/client.h"
 
 namespace shoal::app {
+
+/// Certificates in the files of the settings that cannot be used; each text begins with its setting.
+[[nodiscard]] std::vector<std::string> etcd_certificate_warnings(const config::Etcd& etcd);
 
 class EtcdTls {
  public:
@@ -20,13 +25,14 @@ class EtcdTls {
   [[nodiscard]] Result<std::unique_ptr<tls::Client>> begin(const std::string& host);
 
  private:
-  [[nodiscard]] Result<std::unique_ptr<tls::Client>> begin_with(const tls::Files& files, const std::string& host) const;
+  [[nodiscard]] Result<std::unique_ptr<tls::Client>> begin_with(const tls::Files& files, const std::string& host);
 
   const config::Etcd& config_;
   Log& log_;
   tls::Files good_;  // Those of the last connection; without the system's list, which is large.
   bool has_good_ = false;
-  std::string told_;  // What is wrong with the new files; said once.
+  std::string told_;                                     // What is wrong with the new files; said once.
+  std::map<std::string, tls::Client::Memory> memories_;  // One for each host of the endpoints.
 };
 
 }  // namespace shoal::app

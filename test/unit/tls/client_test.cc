@@ -11,12 +11,17 @@ namespace {
 
 bool has(const std::string& text, const std::string& words) { return text.find(words) != std::string::npos; }
 
-/// Why it did not come to a connection.
+/// Why it did not come to a connection. TLS 1.2 and the newest version of this build have to agree on that.
 std::string refusal(const Files& with, const std::string& host = "etcd1.example", std::int64_t wall_seconds = kToday,
-                    const ServerOptions& options = {}) {
-  Pair pair(options);
-  if (pair.connect(with, host, wall_seconds) == Client::State::kOpen) return "none";
-  return pair.client.trouble();
+                    ServerOptions options = {}) {
+  const auto once = [&]() -> std::string {
+    Pair pair(options);
+    return pair.connect(with, host, wall_seconds) == Client::State::kOpen ? "none" : pair.client.trouble();
+  };
+  std::string newest = once();
+  options.is_old = true;
+  CHECK(once() == newest);
+  return newest;
 }
 
 TEST_CASE("both sides hear what the other says, however the bytes are cut") {
@@ -84,6 +89,43 @@ TEST_CASE("only who is signed by the given certificates is believed") {
   Files both = files("other-ca.pem");
   both.ca.content += pem("ca.pem");
   CHECK(refusal(both) == "none");
+}
+
+TEST_CASE("the newest version that the build names is the one spoken") {
+  Pair pair;
+  REQUIRE(pair.connect(files()) == Client::State::kOpen);
+  CHECK(pair.server.version() == (description().starts_with("1.2 and 1.3") ? "TLSv1.3" : "TLSv1.2"));
+}
+
+TEST_CASE("the name constraints of a CA hold, critical or not") {
+  for (const char* host : {"etcd1.example", "10.0.0.1", "::ffff:10.0.0.1", "fd00::1"}) {
+    CAPTURE(host);
+    CHECK(refusal(files("ca-permits.pem"), host) == "none");
+    CHECK(has(refusal(files("ca-elsewhere.pem"), host), ".example, which is outside the name constraints of its CA"));
+  }
+  // A wildcard and a common name lead no further than the constraints.
+  CHECK(refusal(files("ca-excludes.pem"), "a.cluster.example") == "none");
+  CHECK(has(refusal(files("ca-excludes.pem"), "secret.cluster.example"), "secret.cluster.example, which is outside"));
+  CHECK(refusal(files(), "etcd1", kToday, {.certificate = "nameless"}) == "none");
+  CHECK(has(refusal(files("ca-permits.pem"), "etcd1", kToday, {.certificate = "nameless"}), "etcd1, which is outside"));
+}
+
+TEST_CASE("critical name constraints in the server's chain are refused with a fix that works") {
+  CHECK(has(refusal(files(), "etcd1.example", kToday, {.certificate = "below-chain"}),
+            "certificate number 2 of the server's chain has critical name constraints"));
+  CHECK(refusal(files("limited.pem"), "etcd1.example", kToday, {.certificate = "below"}) == "none");
+}
+
+TEST_CASE("a CA that was left out of its file is named when it is missed") {
+  Files bundle = files("other-ca.pem");
+  bundle.ca.content += pem("ed25519-ca.pem");
+  CHECK(has(refusal(bundle), "CN=Test CA, which is not in"));
+  bundle.ca.content += pem("ca-unknown.pem");
+  CHECK(has(refusal(bundle),
+            "CN=Test CA, which was left out: etcd.ca_file = other-ca.pem has a certificate (number 3) "
+            "that has the critical extension 1.2.3.4"));
+  bundle.ca.content += pem("ca.pem");
+  CHECK(refusal(bundle) == "none");
 }
 
 TEST_CASE("the client shows its certificate where it is wanted") {

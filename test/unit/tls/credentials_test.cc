@@ -46,7 +46,8 @@ TEST_CASE("a file that cannot be used is named, with what is wrong") {
   CHECK(has(wrong(files("ca.pem", "client.key", "client.pem")),
             "etcd.cert_file = client.key holds a private key and no certificate"));
   CHECK(has(wrong(files("ca.pem", "client.pem", "client.pem")), "holds a certificate and no private key"));
-  CHECK(has(wrong(files("ca.pem", "ed25519.pem", "ed25519.key")), "Ed25519 cannot"));
+  CHECK(has(wrong(files("ca.pem", "client.pem", "ed25519.key")), "or is not RSA or ECDSA"));
+  CHECK(has(wrong(files("ca.pem", "secp256k1.pem", "secp256k1.key")), "a curve that etcd cannot use"));
   Files bad = files();
   bad.ca.content = "hello\n";
   CHECK(has(wrong(bad), "etcd.ca_file = ca.pem holds no certificate"));
@@ -54,6 +55,39 @@ TEST_CASE("a file that cannot be used is named, with what is wrong") {
   CHECK(has(wrong(bad), "cut off"));
   bad.ca.content = " \n";
   CHECK(has(wrong(bad), "is empty"));
+}
+
+TEST_CASE("a certificate that cannot be used is an error alone, and a warning among others") {
+  struct Case {
+    const char* file;
+    const char* words;
+  };
+  for (const Case& one :
+       {Case{"ed25519.pem", "has an Ed25519 key, which Mbed TLS cannot use; have it and its CA"},
+        Case{"by-ed25519.pem", "is signed with an Ed25519 key"}, Case{"pss.pem", "has an RSA-PSS key"},
+        Case{"prime239v1.pem", "has a key of an unknown kind or curve"},
+        Case{"ca-unknown.pem", "has the critical extension 1.2.3.4"}}) {
+    CAPTURE(one.file);
+    Files bundle = files(one.file);
+    CHECK(has(wrong(bundle), std::string("(number 1) that ") + one.words));
+    bundle.ca.content = pem("ca.pem") + bundle.ca.content + pem("other-ca.pem");
+    CHECK(wrong(bundle) == "");
+    const auto said = warnings(bundle, &fill_random);
+    REQUIRE(said.size() == 1);
+    CHECK(has(said[0], std::string("(number 2) that ") + one.words));
+  }
+  CHECK(warnings(files("ca-permits.pem", "client-chain.pem", "client.key"), &fill_random).empty());
+  CHECK(has(warnings(files("weak.pem"), &fill_random).at(0), "CN=Weak CA, that is too weak"));
+}
+
+TEST_CASE("the client's own certificate is never left out, and its extensions are for the server to judge") {
+  Files own = files("ca.pem", "ed25519.pem", "client.key");
+  own.certificate.content += pem("client.pem");
+  CHECK(has(wrong(own), "etcd.cert_file = ed25519.pem has a certificate (number 1) that has an Ed25519 key"));
+  own.certificate.content = pem("client.pem") + pem("ca-unknown.pem") + pem("ed25519-ca.pem");
+  const auto said = warnings(own, &fill_random);
+  REQUIRE(said.size() == 1);
+  CHECK(has(said[0], "(number 3)"));
 }
 
 }  // namespace

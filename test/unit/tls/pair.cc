@@ -10,6 +10,7 @@
 
 #include "base/rng.h"
 #include "support/source_path.h"
+#include "tls/credentials.h"
 #include "tls/library.h"
 
 namespace shoal::tls {
@@ -26,9 +27,7 @@ void fill_random(MutableBytes out) {
 
 struct Server::Impl {
   FillRandom random = &fill_random;
-  Certificates ca;
-  Certificates own;
-  PrivateKey key;
+  Credentials credentials;
   mbedtls_ssl_config config;
   mbedtls_ssl_context ssl;
   const char* protocols[2] = {};
@@ -54,23 +53,16 @@ Server::Server(const ServerOptions& options) : impl_(std::make_unique<Impl>()) {
   Impl& my = *impl_;
   mbedtls_ssl_config_init(&my.config);
   mbedtls_ssl_init(&my.ssl);
-  const std::string ca = pem("ca.pem"), own = pem(options.certificate + ".pem"),
-                    key = pem(options.certificate + ".key");
-  const auto bytes = [](const std::string& text) { return reinterpret_cast<const unsigned char*>(text.c_str()); };
-  SHOAL_ASSERT(mbedtls_x509_crt_parse(&my.ca.first(), bytes(ca), ca.size() + 1) == 0);
-  SHOAL_ASSERT(mbedtls_x509_crt_parse(&my.own.first(), bytes(own), own.size() + 1) == 0);
+  const Files with = files("ca.pem", options.certificate + ".pem", options.certificate + ".key");
+  SHOAL_ASSERT(my.credentials.parse(with, &fill_random).ok());
 #if MBEDTLS_VERSION_MAJOR >= 3
   SHOAL_ASSERT(psa_crypto_init() == PSA_SUCCESS);
-  SHOAL_ASSERT(
-      mbedtls_pk_parse_key(&my.key.get(), bytes(key), key.size() + 1, nullptr, 0, random_for_library, &my.random) == 0);
-#else
-  SHOAL_ASSERT(mbedtls_pk_parse_key(&my.key.get(), bytes(key), key.size() + 1, nullptr, 0) == 0);
 #endif
   SHOAL_ASSERT(mbedtls_ssl_config_defaults(&my.config, MBEDTLS_SSL_IS_SERVER, MBEDTLS_SSL_TRANSPORT_STREAM,
                                            MBEDTLS_SSL_PRESET_DEFAULT) == 0);
   mbedtls_ssl_conf_rng(&my.config, random_for_library, &my.random);
-  SHOAL_ASSERT(mbedtls_ssl_conf_own_cert(&my.config, &my.own.first(), &my.key.get()) == 0);
-  mbedtls_ssl_conf_ca_chain(&my.config, &my.ca.first(), nullptr);
+  SHOAL_ASSERT(mbedtls_ssl_conf_own_cert(&my.config, &my.credentials.own.first(), &my.credentials.key.get()) == 0);
+  mbedtls_ssl_conf_ca_chain(&my.config, &my.credentials.ca.first(), nullptr);
   mbedtls_ssl_conf_authmode(&my.config,
                             options.wants_certificate ? MBEDTLS_SSL_VERIFY_REQUIRED : MBEDTLS_SSL_VERIFY_NONE);
 #if MBEDTLS_VERSION_MAJOR >= 3
@@ -112,6 +104,7 @@ std::string Server::exchange(const std::string& bytes) {
 
 const std::string& Server::heard() const { return impl_->heard; }
 void Server::say(const std::string& text) { impl_->waiting += text; }
+std::string Server::version() const { return mbedtls_ssl_get_version(&impl_->ssl); }
 void Server::end() { SHOAL_ASSERT(mbedtls_ssl_close_notify(&impl_->ssl) == 0); }
 
 std::string Server::client_name() const {

@@ -37,6 +37,8 @@ class Server {
   void say(const std::string& text);
   /// The subject of the client's certificate; empty while there is none.
   [[nodiscard]] std::string client_name() const;
+  /// As "TLSv1.3".
+  [[nodiscard]] std::string version() const;
   void end();
 
  private:

@@ -1,0 +1,57 @@
+"""Certificates of any kind, made by openssl beside the authority of an `etcd.Certificates`.
+
+    root = Certificate.existing(certificates.ca_file)
+    server = root.issue("middle", AUTHORITY, P384).issue("server", FOR_HERE, RSA)      server.file, .chain, .key
+"""
+import os
+import subprocess
+
+from harness import check
+
+P256, P384, P521 = (("EC", "-pkeyopt", f"ec_paramgen_curve:P-{bits}") for bits in (256, 384, 521))
+RSA, ED25519 = ("RSA",), ("ED25519",)
+AUTHORITY = "basicConstraints=critical,CA:TRUE"
+FOR_CLIENTS = "extendedKeyUsage=clientAuth"
+FOR_HERE = "subjectAltName=IP:127.0.0.1,DNS:localhost"
+
+
+def openssl(*words):
+    done = subprocess.run(["openssl", *words], capture_output=True, text=True, check=False)
+    check(done.returncode == 0, f"openssl {words[0]}: {done.stderr}")
+
+
+class Certificate:
+    """`file` holds it alone, `chain` also those between it and the root."""
+
+    def __init__(self, stem, above):
+        self.file, self.key, self.chain = f"{stem}.crt", f"{stem}.key", f"{stem}.chain"
+        self._above = above  # The text of the rest of its chain; None for a root.
+
+    @classmethod
+    def existing(cls, root_file):
+        return cls(root_file.removesuffix(".crt"), None)
+
+    def text(self):
+        with open(self.file, encoding="ascii") as f:
+            return f.read()
+
+    def issue(self, name, extensions, kind=P256, more=()):
+        """`extensions`: lines of openssl's configuration. `more`: words for `openssl x509`."""
+        stem = os.path.join(os.path.dirname(self.file), name)
+        above = "" if self._above is None else self.text() + self._above
+        made = Certificate(stem, above)
+        with open(f"{stem}.ext", "w", encoding="ascii") as f:
+            f.write(extensions + "\n")
+        openssl("genpkey", "-algorithm", *kind, "-out", made.key)
+        openssl("req", "-new", "-key", made.key, "-subj", f"/CN={name}", "-out", f"{stem}.csr")
+        openssl("x509", "-req", "-in", f"{stem}.csr", "-CA", self.file, "-CAkey", self.key, "-days", "30",
+                "-extfile", f"{stem}.ext", *more, "-out", made.file)
+        with open(made.chain, "w", encoding="ascii") as f:
+            f.write(made.text() + above)
+        return made
+
+    def traditional(self):
+        """With its key in the form of its algorithm instead of PKCS #8."""
+        openssl("pkey", "-in", self.key, "-traditional", "-out", f"{self.key}.old")
+        os.replace(f"{self.key}.old", self.key)
+        return self
