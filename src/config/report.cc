@@ -219,7 +219,8 @@ constexpr std::string_view kSteerHelp =
     "NAME is a task's exact node name, or its server's exact name in HAProxy (SERVER or BACKEND/SERVER).\n"
     "Any member may be asked. The task keeps the wish, so that sidecars and HAProxies that come later keep to it;\n"
     "it ends with the task. `shoal members` shows it as the tag `wish`. What was set by hand on HAProxy's socket\n"
-    "is undone there.\n\n";
+    "is undone there.\n"
+    "With etcd alone, run the command on the task's host or in its container, with the task's node name.\n\n";
 
 constexpr std::string_view kKeygenHelp =
     "Usage: shoal keygen [-o json]\n\n"

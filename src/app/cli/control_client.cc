@@ -28,6 +28,7 @@ constexpr Duration kHealthWait = 1s;
 constexpr Duration kStatusWait = 5s;
 constexpr int kExitFailed = 1;
 constexpr int kExitTemporary = 75;
+constexpr const char* kServersAreElsewhere = "gossip is off here; `shoal servers` at a sidecar lists the tasks in etcd";
 
 admin::Operation operation_of(Command::Kind kind, bool ready) {
   switch (kind) {
@@ -76,6 +77,11 @@ Duration wait_of(const Command& command) {
   return command.kind == Command::Kind::kStatus ? kStatusWait : kWaitMost;
 }
 
+bool is_task_without_gossip(const std::string& socket) {
+  const std::vector<admin::Member> members = members_at(socket);
+  return is_without_gossip(members) && tag_of(members[0], "role") == "task";
+}
+
 ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key_input) {
   const admin::Route& route = admin::route_of(operation_of(command.kind, command.ready));
   std::string body;
@@ -112,7 +118,8 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
   }
   // Health and status are a shoal's own; all else is the cluster's.
   const bool is_its_own = command.kind == Command::Kind::kHealth || command.kind == Command::Kind::kStatus;
-  const ControlChoice choice = choose_control_socket(loaded, !is_its_own);
+  const std::string_view task = command.kind == Command::Kind::kSteer ? std::string_view(command.subject) : "";
+  const ControlChoice choice = choose_control_socket(loaded, !is_its_own, task);
   if (choice.failure) return *choice.failure;
   std::string warning;
   if (command.kind == Command::Kind::kSteer && command.wish != "ready") {
@@ -125,6 +132,10 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
   }
   ControlOutcome out = tell_answer(command, answer.value().status, answer.value().body);
   if (!warning.empty() && out.exit_code != kExitFailed) out.errors.insert(out.errors.begin(), "warning: " + warning);
+  const bool has_no_rows = !command.json && std::count(out.out.begin(), out.out.end(), '\n') == 1;
+  if (command.kind == Command::Kind::kServers && has_no_rows && is_task_without_gossip(choice.socket)) {
+    out.errors.emplace_back(kServersAreElsewhere);
+  }
   return out;
 }
 
@@ -201,6 +212,7 @@ ControlOutcome tell_answer(const Command& command, int status, const std::string
   } else if (command.kind == Command::Kind::kMembers) {
     std::vector<admin::Member> members;
     if (!admin::from_json(body, members)) return nonsense;
+    if (!command.json && is_without_gossip(members)) out.errors.emplace_back(kServersAreElsewhere);
     std::erase_if(members, [&command](const admin::Member& member) { return !is_asked_for(command, member); });
     out.out = command.json ? admin::to_json(members) + "\n" : members_text(members, command.has_colours);
   } else if (command.kind == Command::Kind::kServers) {

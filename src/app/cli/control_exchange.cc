@@ -116,16 +116,25 @@ void keep_nearest(std::vector<ControlPlace>& places, const std::vector<bool>& se
   places = std::move(near);
 }
 
-/// What it says of its cluster; nothing when it does not answer, or not soon.
-std::vector<admin::Member> members_at(const std::string& socket) {
-  const auto body = ask_for(socket, admin::Operation::kMembers, 0, kLookWait);
-  std::vector<admin::Member> members;
-  const bool is_told = body.ok() && admin::from_json(body.value(), members);
-  return is_told ? members : std::vector<admin::Member>();
+/// Shoals without gossip are no cluster: a task answers for itself alone, and a sidecar knows all servers. Gives the
+/// only one that knows `task`, else the only sidecar; `views.size()` when there is no such one.
+std::size_t choose_without_gossip(const std::vector<std::vector<admin::Member>>& views,
+                                  const std::vector<ControlPlace>& places, std::string_view task) {
+  std::size_t knowing = 0;
+  std::size_t chosen = 0;
+  for (std::size_t i = 0; i < views.size(); ++i) {
+    const auto is_named = [task](const admin::Member& member) { return member.name == task; };
+    if (std::none_of(views[i].begin(), views[i].end(), is_named)) continue;
+    ++knowing;
+    chosen = i;
+  }
+  if (knowing > 0) return knowing == 1 && is_without_gossip(views[chosen]) ? chosen : views.size();
+  const bool has_one_sidecar = places[0].role == "sidecar" && (places.size() == 1 || places[1].role != "sidecar");
+  return has_one_sidecar && std::all_of(views.begin(), views.end(), is_without_gossip) ? 0 : views.size();
 }
 
 /// Of several shoals the one to ask what every member of a cluster can answer; nothing when they are of several.
-std::optional<ControlPlace> any_member(std::vector<ControlPlace> places) {
+std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::string_view task) {
   // A sidecar lives longer than a task.
   std::stable_partition(places.begin(), places.end(), [](const ControlPlace& p) { return p.role == "sidecar"; });
   std::vector<std::vector<admin::Member>> views;
@@ -136,8 +145,9 @@ std::optional<ControlPlace> any_member(std::vector<ControlPlace> places) {
     views.push_back(std::move(members));
     answering.push_back(place);
   }
-  if (views.empty() || !is_one_cluster(views)) return std::nullopt;
-  return answering[0];
+  if (views.empty()) return std::nullopt;
+  const std::size_t chosen = is_one_cluster(views) ? 0 : choose_without_gossip(views, answering, task);
+  return chosen < answering.size() ? std::optional(answering[chosen]) : std::nullopt;
 }
 
 /// Those that may be asked, out of all that listen at default places. `refused`: why some may not.
@@ -167,7 +177,18 @@ std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector
 
 ControlOutcome failed(int exit_code, std::string error) { return {exit_code, {}, {std::move(error)}}; }
 
-ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_member_will_do) {
+std::vector<admin::Member> members_at(const std::string& socket) {
+  const auto body = ask_for(socket, admin::Operation::kMembers, 0, kLookWait);
+  std::vector<admin::Member> members;
+  const bool is_told = body.ok() && admin::from_json(body.value(), members);
+  return is_told ? members : std::vector<admin::Member>();
+}
+
+bool is_without_gossip(const std::vector<admin::Member>& members) {
+  return members.size() == 1 && members[0].port == 0;
+}
+
+ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_member_will_do, std::string_view task) {
   const config::Control& control = loaded.config.control;
   switch (control.kind) {
     case config::Control::Kind::kOff:
@@ -179,7 +200,7 @@ ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_membe
   const std::vector<ControlPlace> alive = running_here(loaded, refused);
   if (alive.size() == 1) return {alive[0].socket, {}};
   if (any_member_will_do && !alive.empty()) {
-    if (const auto place = any_member(alive)) return {place->socket, {}};
+    if (const auto place = any_member(alive, task)) return {place->socket, {}};
   }
   if (alive.empty()) {
     ControlOutcome none = failed(kExitUnavailable,

@@ -35,8 +35,15 @@ struct ControlChoice {
   std::string socket;
   std::optional<ControlOutcome> failure;
 };
-/// `any_member_will_do`: of several shoals in one cluster a sidecar is taken, else any.
-[[nodiscard]] ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_member_will_do);
+/// `any_member_will_do`: of several shoals in one cluster a sidecar is taken, else any. Of several without gossip the
+/// one that is called `task`, else the only sidecar.
+[[nodiscard]] ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_member_will_do,
+                                                  std::string_view task = {});
+
+/// What it says of its cluster; nothing when it does not answer, or not soon.
+[[nodiscard]] std::vector<admin::Member> members_at(const std::string& socket);
+/// Whether these are the members of a shoal with `gossip.enabled = false`: itself, without a port.
+[[nodiscard]] bool is_without_gossip(const std::vector<admin::Member>& members);
 
 /// Those of all shoals that run here and fit the settings; where these name one, that one.
 [[nodiscard]] std::vector<std::string> control_sockets_here(const config::Loaded& loaded);

@@ -22,6 +22,8 @@ constexpr Duration kWarningWait = 1s;  // What is asked for waits no longer for 
 constexpr Duration kWatchEvery = 2s;
 constexpr Duration kFollowEvery = 500ms;
 constexpr std::size_t kEventsBefore = 10;  // That --follow begins with.
+constexpr const char* kRegisteredInEtcd =
+    "it is registered in etcd, and without gossip hears from no sidecar; run this command at a sidecar";
 constexpr const char* kClearScreen = "\x1b[H\x1b[2J";
 
 std::string server_lines(const admin::Server& server, bool has_colours) {
@@ -65,6 +67,7 @@ std::string why_no_server(const std::string& socket, const std::string& name) {
   if (tag_of(*member, "role") != "task") return "it is a member of the cluster, but not a task";
   if (tag_of(*member, "state") == "starting") return "its worker is not ready yet; `shoal doctor` at the task says why";
   if (tag_of(*member, "state") == "unhealthy") return "its worker is unhealthy; the task's log says why";
+  if (is_without_gossip(members)) return kRegisteredInEtcd;
   return "it is stopping, or its announcement has not been confirmed; `shoal status` at the task says which";
 }
 
@@ -102,7 +105,9 @@ ControlOutcome explain(const Command& command, const std::string& socket, const 
     return out;
   }
   for (const admin::Server& server : servers) out.out += server_lines(server, command.has_colours);
-  if (servers.empty()) out.out += plain_text(name) + " has no server now\n";
+  if (servers.empty()) {
+    out.out += plain_text(name) + (why == kRegisteredInEtcd ? " does not know its server\n" : " has no server now\n");
+  }
   if (!why.empty()) out.out += (servers.empty() ? "  why      " : "  it says  ") + plain_text(why) + "\n";
   out.out += "\n";
   for (const ShownEvent& event : about) out.out += event_text(event, command.has_colours);

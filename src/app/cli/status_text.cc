@@ -40,6 +40,7 @@ void add_common(const admin::Status& s, Rows& rows, bool has_colours) {
   if (s.leaving > 0) cluster += ", " + number(s.leaving) + " leaving";
   if (s.left > 0) cluster += ", " + number(s.left) + " left";
   if (!s.address.empty()) cluster += "; this node at " + plain_text(s.address);
+  if (s.address.empty() && s.members == 1) cluster = "none, gossip is off";
   rows.push_back({"cluster", cluster});
 }
 

@@ -158,15 +158,21 @@ void GossipControl::steer(const ControlRequest& request) {
   wish.stop = request.stop;
   // A node's name works without any sidecar.
   if (gossip_.node().members().get(request.name) != nullptr) return steer_node(ref, request.name, wish);
-  const std::string name(request.name);
-  name_survey_.begin(sidecars_to_ask(), [this, ref, wish, name](const ServersSurvey::Servers& of_sidecars) {
+  const SteerCommand command{std::string(request.wish), std::string(request.name), request.stop};
+  name_survey_.begin(sidecars_to_ask(), [this, ref, wish, command](const ServersSurvey::Servers& of_sidecars) {
     std::vector<admin::Server> servers = of_sidecars.value_or(std::vector<admin::Server>());
     for (admin::Server& own : view_.servers(loop_.now())) {
       if (config_.role == config::Role::kTask) own.node = gossip_.node().name();
       servers.push_back(std::move(own));
     }
-    const ResolvedTask task = resolve_task(name, member_names(gossip_.node().members()), servers);
-    task.node.empty() ? server_.fail(ref, task.http_status, task.error) : steer_node(ref, task.node, wish);
+    const ResolvedTask task = resolve_task(command.name, member_names(gossip_.node().members()), servers);
+    if (!task.node.empty()) return steer_node(ref, task.node, wish);
+    std::string error = task.http_status == 404 ? etcd_server_error(command, servers) : "";
+    if (error.empty() && !gossip_.is_on()) {
+      const bool is_task = config_.role == config::Role::kTask;
+      error = unknown_without_gossip_error(command, is_task ? gossip_.node().name() : "", servers);
+    }
+    server_.fail(ref, task.http_status, error.empty() ? task.error : error);
   });
 }
 

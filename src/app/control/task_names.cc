@@ -1,6 +1,7 @@
 #include "app/control/task_names.h"
 
 #include <algorithm>
+#include <cctype>
 #include <set>
 
 #include "config/text.h"
@@ -28,6 +29,27 @@ ResolvedTask unknown_task(std::string_view name, std::vector<std::string_view> k
   }
   known.insert(known.end(), server_names.begin(), server_names.end());
   return {{}, 404, unknown_name_error(name, known)};
+}
+
+/// To be pasted into a shell, so a name that a shell would act on stays out of it.
+std::string command_text(const SteerCommand& command, std::string_view node) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_' || c == ':';
+  };
+  std::string out = "`shoal " + command.verb;
+  out.append(" ").append(std::all_of(node.begin(), node.end(), is_plain) ? node : "NODE");
+  return out.append(command.stop ? " --stop`" : "`");
+}
+
+/// A task's keys are NODE and NODE.BACKEND.
+std::string_view node_of_key(const admin::Server& server, std::span<const admin::Server> servers) {
+  const std::string_view key = server.key;
+  for (const admin::Server& first : servers) {
+    if (first.key.empty() || !key.starts_with(first.key)) continue;
+    const std::string_view rest = key.substr(first.key.size());
+    if (rest == ".default" || (rest.starts_with('.') && rest.substr(1) == server.pool)) return first.key;
+  }
+  return key;
 }
 
 }  // namespace
@@ -81,6 +103,42 @@ ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_v
                 list + ")"};
   }
   return {list, 200, {}};
+}
+
+std::string etcd_server_error(const SteerCommand& command, std::span<const admin::Server> servers) {
+  for (const admin::Server& server : servers) {
+    if (server.key.empty() || (server.key != command.name && !is_server_named(server, command.name))) continue;
+    std::string out = config::in_quotes(command.name);
+    out.append(" is a server from etcd, where a sidecar only reads: run ")
+        .append(command_text(command, node_of_key(server, servers)))
+        .append(" on its task's host or in its container (")
+        .append(server.address)
+        .append("), and every sidecar follows");
+    if (command.stop) return out;
+    // Each HAProxy assigns the slots of a server-template by itself.
+    const bool is_same_everywhere = server.server.find("etcd:") != std::string::npos;
+    out.append(". If it is no shoal task, send `set server ").append(server.pool).append("/");
+    out.append(is_same_everywhere ? std::string_view(server.server) : "SERVER");
+    return out.append(" state ").append(command.verb).append("` to each HAProxy's socket");
+  }
+  return {};
+}
+
+std::string unknown_without_gossip_error(const SteerCommand& command, std::string_view own_task,
+                                         std::span<const admin::Server> servers) {
+  std::string out;
+  if (own_task.empty()) {
+    std::vector<std::string_view> keys;
+    for (const admin::Server& server : servers) keys.push_back(server.key);
+    out.append("no key in etcd has this name: ").append(config::in_quotes(command.name));
+    out.append(" (`shoal servers` lists them").append(suggest_name(command.name, keys));
+    out.append("). A task that is out of rotation may have no key");
+  } else {
+    out.append("this task is ").append(config::in_quotes(own_task)).append(", and without gossip it knows no other");
+  }
+  return out.append(": run ")
+      .append(command_text(command, command.name))
+      .append(" on the host or in the container of the task with that node name");
 }
 
 }  // namespace shoal::app

@@ -30,4 +30,19 @@ struct ResolvedTask {
 [[nodiscard]] ResolvedTask resolve_task(std::string_view name, const std::vector<std::string_view>& nodes,
                                         std::span<const admin::Server> servers);
 
+/// An operator's command, as it was typed.
+struct SteerCommand {
+  std::string verb;  // drain, maint or ready.
+  std::string name;
+  bool stop = false;
+};
+
+/// Only its task can take a key's server out everywhere, and without gossip there is no way to that task. So the error
+/// for a command that names such a server says what to run, and where. Empty: it names none.
+[[nodiscard]] std::string etcd_server_error(const SteerCommand& command, std::span<const admin::Server> servers);
+
+/// The error for a name that is unknown to a shoal without gossip. `own_task`: its name, if it is a task.
+[[nodiscard]] std::string unknown_without_gossip_error(const SteerCommand& command, std::string_view own_task,
+                                                       std::span<const admin::Server> servers);
+
 }  // namespace shoal::app

@@ -90,5 +90,25 @@ TEST_CASE("any other name resolves to no task and says what may be meant") {
   }
 }
 
+TEST_CASE("a command for a server from etcd is answered with the command for its task") {
+  const std::vector<admin::Server> servers = {
+      named_server("", "www", "shoal-etcd:api-80", 1, "api"),
+      named_server("", "grpc", "shoal-3", 2, "api.grpc"),
+      named_server("", "www", "shoal-etcd:db.www-80", 1, "db.www"),
+      named_server("", "www", "shoal-etcd:a_b-80", 1, "a;b"),
+      named_server("web", "www", "shoal-web-1"),
+  };
+  const auto says = [&](const SteerCommand& command, std::string_view words) {
+    return etcd_server_error(command, servers).find(words) != std::string::npos;
+  };
+  CHECK(says({"maint", "api"}, "`set server www/shoal-etcd:api-80 state maint`"));
+  CHECK(says({"ready", "www/shoal-etcd:api-80"}, "`shoal ready api`"));
+  CHECK(says({"drain", "api.grpc", true}, "`shoal drain api --stop`"));
+  CHECK(says({"drain", "shoal-3"}, "`set server grpc/SERVER state drain`"));
+  CHECK(says({"drain", "db.www"}, "`shoal drain db.www`"));
+  CHECK(says({"drain", "a;b"}, "`shoal drain NODE`"));
+  CHECK(etcd_server_error({"drain", "shoal-web-1"}, servers).empty());
+}
+
 }  // namespace
 }  // namespace shoal::app::task_names_test
