@@ -1,10 +1,12 @@
 etcd_sources = files(
   'backend_value.cc',
   'client.cc',
+  'departures.cc',
   'fields.cc',
   'grpc_connection.cc',
   'grpc_status.cc',
   'key_table.cc',
+  'lease_flags.cc',
   'lease_probe.cc',
   'login.cc',
   'messages.cc',

@@ -347,6 +347,7 @@ bool Registration::is_there() const {
 }
 bool Registration::is_out_of_reach() const { return impl_->wanted && impl_->lease != 0 && impl_->is_lapsed; }
 bool Registration::is_gone() const { return !impl_->wanted && impl_->lease == 0; }
+std::int64_t Registration::lease_id() const { return impl_->lease; }
 std::string_view Registration::key() const { return impl_->key; }
 std::string_view Registration::trouble() const {
   if (impl_->wanted && !impl_->keep_trouble.empty()) return impl_->keep_trouble;

@@ -38,6 +38,8 @@ class Registration final : private CallHandler {
   [[nodiscard]] bool is_out_of_reach() const;
   /// The store has confirmed that the key is gone, or it was never put.
   [[nodiscard]] bool is_gone() const;
+  /// 0: it has none.
+  [[nodiscard]] std::int64_t lease_id() const;
   /// The one of the options, or another one after somebody else had that.
   [[nodiscard]] std::string_view key() const;
   /// Why it is not as wanted, for people; empty when nothing is known to be wrong.

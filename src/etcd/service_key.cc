@@ -1,8 +1,14 @@
 #include "etcd/service_key.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace shoal::etcd {
+namespace {
+
+constexpr Duration kLowerWithin = 300ms;  // A flag that is left behind does no harm, and expires.
+
+}  // namespace
 
 IpAddress Binding::address(const IpAddress& host) const {
   if (route == Route::kForwarded) return host;
@@ -13,12 +19,15 @@ IpAddress Binding::address(const IpAddress& host) const {
 ServiceKey::ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now)
     : is_json_(options.is_json),
       binding_(options.binding),
-      registration_({.key = options.key, .ttl = options.ttl}, calls, rng, now) {
+      registration_({.key = options.key, .ttl = options.ttl}, calls, rng.fork(), now),
+      flags_(calls, kFlagCallsMax, rng.fork()) {
   value_.pool = options.backend;
 }
 
 void ServiceKey::set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight) {
   state_ = State::kReady;
+  is_leaving_ = false;
+  exits_at_ = kNever;
   value_.place.port = port;
   value_.weight = weight;
   set_host(now, host);
@@ -31,6 +40,7 @@ void ServiceKey::set_host(Instant now, const IpAddress& host) {
 
 void ServiceKey::set_unready(Instant now) {
   state_ = State::kUnready;
+  is_leaving_ = false;
   poll_at_ = now;
   write(now);
 }
@@ -42,18 +52,39 @@ void ServiceKey::set_held_out(Instant now, bool is_held_out) {
 void ServiceKey::depart(Instant now, Depart how) {
   const bool says_draining = state_ == State::kReady && how != Depart::kAtOnce;
   draining_until_ = !says_draining ? now : how == Depart::kForGood ? now + kDrainingFor : kNever;
+  is_leaving_ = is_leaving_ || state_ == State::kReady || how != Depart::kForAWhile;
   state_ = State::kDeparting;
+  if (how == Depart::kAtOnce) exits_at_ = earlier(exits_at_, now);
   poll_at_ = now;
   write(now);
 }
 
 void ServiceKey::leave(Instant now) {
-  if (draining_until_ <= now) return;
+  exits_at_ = earlier(exits_at_, now);
+  poll_at_ = now;
+  if (draining_until_ <= now) return set_flag(now);
   draining_until_ = now;
   write(now);
 }
 
+/// Before the key changes, so that a sidecar which hears of that finds the flag.
+void ServiceKey::set_flag(Instant now) {
+  std::optional<Flag> flag = is_leaving_ || is_held_out_ ? Flag::kLeaving : Flag::kUnready;
+  const std::int64_t lease = registration_.lease_id() != 0 ? registration_.lease_id() : lease_;
+  if (wants_requests() || exits_at_ != kNever || lease == 0) flag.reset();
+  if (flag == flag_ && lease == lease_) return;
+  if (flag) flags_.raise(now, {lease, *flag});
+  if (flag_) flags_.drop(now, {lease_, *flag_});
+  flags_.drop(now, {lease_, Flag::kServing});
+  if (flag) flags_.watch(now, {lease, Flag::kServing});
+  if (flag_ == Flag::kUnready && flag == Flag::kLeaving) served_at_ = now;  // The floor may have held it until now.
+  flag_ = flag;
+  lease_ = lease;
+  flagged_at_ = now;
+}
+
 void ServiceKey::write(Instant now) {
+  set_flag(now);
   value_.draining = state_ == State::kReady ? is_held_out_ : state_ == State::kDeparting && now < draining_until_;
   if (!value_.place.addr.empty() && (wants_requests() || (is_json_ && value_.draining))) {
     text_ = is_json_ ? json_text(value_) : address_text(value_);
@@ -69,15 +100,31 @@ void ServiceKey::write(Instant now) {
 void ServiceKey::on_answers(Instant now) {
   const bool is_confirmed = registration_.is_gone() || (value_.draining && registration_.is_there());
   confirmed_at_ = is_confirmed ? earlier(confirmed_at_, now) : kNever;
+  for (LeaseFlags::Result result; flags_.take_result(result);) {
+    if (result.id.flag != Flag::kServing || !flag_) continue;
+    if (result.is_raised) served_at_ = now;
+    if (now - flagged_at_ >= kSidecarsWaitMax || is_out_of_rotation(now)) flags_.drop(now, result.id);
+  }
 }
 
 void ServiceKey::on_deadline(Instant now) {
   if (now >= registration_.next_deadline()) registration_.on_deadline(now);
+  flags_.on_deadline(now);
   on_answers(now);
   if (now < poll_at_) return;
   if (state_ == State::kDeparting && !text_.empty() && now >= draining_until_) write(now);
-  // The deadline also wakes whoever waits for `is_out_of_rotation`.
-  poll_at_ = state_ != State::kReady && !is_out_of_rotation(now) ? now + kPollInterval : kNever;
+  // The deadline also wakes whoever waits for `is_out_of_rotation` or `may_exit`.
+  const bool is_awaited = !is_out_of_rotation(now) || (exits_at_ != kNever && !may_exit(now));
+  poll_at_ = state_ != State::kReady && is_awaited ? now + kPollInterval : kNever;
+}
+
+Instant ServiceKey::next_deadline() const {
+  return std::min({registration_.next_deadline(), flags_.next_deadline(), poll_at_});
+}
+
+bool ServiceKey::may_exit(Instant now) const {
+  const bool lowers_flag = exits_at_ != kNever && !flags_.is_idle() && now - exits_at_ < kLowerWithin;
+  return (registration_.is_gone() || has_timed_out(now)) && !lowers_flag;
 }
 
 std::string_view ServiceKey::trouble() const {
@@ -86,7 +133,7 @@ std::string_view ServiceKey::trouble() const {
 }
 
 bool ServiceKey::is_out_of_rotation(Instant now) const {
-  return confirmed_at_ != kNever ? now - confirmed_at_ >= kControllersAct : has_timed_out(now);
+  return confirmed_at_ != kNever ? now - std::max(confirmed_at_, served_at_) >= kControllersAct : has_timed_out(now);
 }
 
 }  // namespace shoal::etcd

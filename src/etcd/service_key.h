@@ -4,17 +4,22 @@
 //   ready                    IP:PORT              with backend and weight
 //   unready (unhealthy, or   deleted              deleted: a sidecar applies haproxy.removal_floor
 //     about to be renewed)
-//   held out by an operator  deleted              state "draining": a sidecar obeys, whatever the floor says
+//   held out by an operator  deleted              state "draining"
 //   departing for a while    deleted              "draining", unless it was unready
 //   departing for good       deleted              "draining" for kDrainingFor, then deleted
 //
-// Readers of etcd do not confirm anything. A controller sees the change, writes its file, checks it and reloads in 0.1
-// to 0.6 s; requests may come until then, and once more on each connection of its old HAProxy. So the service is out of
-// rotation when the key has been deleted or draining for kControllersAct, or etcd has not confirmed that within
-// kRemovalTimeout.
+// A flag tells sidecars why (lease_flags.h). In the last three cases they obey whatever the floor says, except where an
+// unready service departs for a while: the floor may be holding it for its next worker.
+//
+// Other readers of etcd confirm nothing. A controller sees the change, writes its file, checks it and reloads in 0.1 to
+// 0.6 s; requests may come until then, and once more on each connection of its old HAProxy. So the service is out of
+// rotation when the key has been deleted or draining for kControllersAct and no sidecar has said for as long that it
+// still serves it, or etcd has not confirmed the change within kRemovalTimeout.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +28,7 @@
 #include "base/time.h"
 #include "etcd/backend_value.h"
 #include "etcd/calls.h"
+#include "etcd/lease_flags.h"
 #include "etcd/registration.h"
 
 namespace shoal::etcd {
@@ -46,7 +52,10 @@ class ServiceKey {
   static constexpr Duration kControllersAct = 1s;
   static constexpr Duration kDrainingFor = 500ms;
   static constexpr Duration kRemovalTimeout = 5s;
+  static constexpr Duration kSidecarsWaitMax = 8s;
   static constexpr Duration kPollInterval = 100ms;
+  static constexpr std::size_t kFlagCallsMax = 2;
+  static constexpr std::size_t kCallsMax = Registration::kCallsMax + kFlagCallsMax;
 
   struct Options {
     std::string key;  // With the prefix.
@@ -72,12 +81,12 @@ class ServiceKey {
   /// After `calls` may have delivered something.
   void on_answers(Instant now);
   void on_deadline(Instant now);
-  [[nodiscard]] Instant next_deadline() const { return earlier(registration_.next_deadline(), poll_at_); }
+  [[nodiscard]] Instant next_deadline() const;
 
   /// Readers of etcd have had time to send requests elsewhere.
   [[nodiscard]] bool is_out_of_rotation(Instant now) const;
-  /// The key is deleted, or that is no longer waited for.
-  [[nodiscard]] bool may_exit(Instant now) const { return registration_.is_gone() || has_timed_out(now); }
+  /// The key is deleted and, after `leave`, its flag lowered; or that is no longer waited for.
+  [[nodiscard]] bool may_exit(Instant now) const;
   /// The key is meant to say "ready".
   [[nodiscard]] bool wants_requests() const { return state_ == State::kReady && !is_held_out_; }
   /// Why it does not, for people; empty when nothing is known to be wrong.
@@ -90,19 +99,27 @@ class ServiceKey {
   enum class State : std::uint8_t { kUnready, kReady, kDeparting };
 
   void write(Instant now);
+  void set_flag(Instant now);
   [[nodiscard]] bool has_timed_out(Instant now) const { return now - kRemovalTimeout >= withdrawn_at_; }
 
   const bool is_json_;
   const Binding binding_;
   Registration registration_;
+  LeaseFlags flags_;
   State state_ = State::kUnready;
   bool is_held_out_ = false;
+  bool is_leaving_ = false;  // It departs, and the floor is not to hold it.
   BackendValue value_;
   std::string text_;
   Instant draining_until_{};       // With kDeparting.
   Instant withdrawn_at_ = kNever;  // Since when the key is meant to be deleted or draining.
   Instant confirmed_at_{};         // Since when etcd has it so, as it has from the start; kNever: it has not.
   Instant poll_at_ = kNever;
+  std::int64_t lease_ = 0;  // The last one that the key had.
+  std::optional<Flag> flag_;
+  Instant flagged_at_{};
+  Instant served_at_{};        // When a sidecar last said that it still serves.
+  Instant exits_at_ = kNever;  // Since when no flag is needed, because nobody waits for the drain any more.
 };
 
 }  // namespace shoal::etcd

@@ -326,11 +326,8 @@ Instant Watcher::next_deadline() const {
 bool Watcher::take_change(Change& change) {
   const KeyTable::Key* const key = impl_->table.take_change();
   if (key == nullptr) return false;
-  change = {.key = key->name,
-            .value = key->value,
-            .removed = key->removed,
-            .too_long = key->too_long,
-            .has_lease = key->lease != 0};
+  change = {
+      .key = key->name, .value = key->value, .removed = key->removed, .too_long = key->too_long, .lease = key->lease};
   return true;
 }
 

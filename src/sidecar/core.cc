@@ -144,7 +144,7 @@ bool Core::is_in_any_table(const TaskRecord& record) const {
   return std::any_of(proxies_.begin(), proxies_.end(), [&record](const HaproxyInstance& proxy) {
     const Server* const server = proxy.find(record);
     // A held one is put back when HAProxy restarts.
-    return server != nullptr && (server->observed().present || server->floor.is_kept());
+    return server != nullptr && (server->observed().present || server->floor.is_kept() || server->floor.is_awaited());
   });
 }
 
@@ -165,6 +165,7 @@ bool Core::is_for_last_pool(const TaskRecord& record) const {
 /// Records whose wanted state changes by time alone: grace, a place to be asked again, reaped members.
 void Core::sweep_facts(Instant now) {
   facts_at_ = kNever;
+  if (!has_read_a_table()) ++shared_.changes.file;  // Else the floor says so.
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     TaskRecord& record = registry_[i];
     if (!record.used) continue;

@@ -32,8 +32,9 @@ namespace shoal::sidecar {
 /// Where HAProxies differ, the greatest value counts.
 enum class InFile : std::uint8_t {
   kNo,
-  kSilent,   // Its task is gone, and no HAProxy has been there to be asked. It stays, unless enough others do.
-  kAsItWas,  // It stays if it stands there: nobody has shown yet that its place answers, or that it goes.
+  kByFloor,        // Its task is gone, and no HAProxy has been there to be asked: FileServers decides.
+  kUnlessRefused,  // The same, and it stays until its endpoint refuses.
+  kAsItWas,        // It stays if it stands there: nobody has shown yet that its place answers, or that it goes.
   kYes,
 };
 
@@ -89,7 +90,10 @@ class Core final {
   /// or more for each server; one that is not told is nobody's, if `knows_all`.
   void each_for_file(const std::function<void(const haproxy::FileServer&, InFile)>& visit) const;
   /// Every task has had time to say that it is there: a server that nobody has claimed is nobody's.
-  [[nodiscard]] bool knows_all(Instant now) const { return now >= shared_.startup.members_known_at(options_); }
+  [[nodiscard]] bool knows_all(Instant now) const {
+    const bool awaits_keys = options_.has_keys && shared_.startup.keys_read_at == kNever;
+    return !awaits_keys && now >= shared_.startup.members_known_at(options_);
+  }
   /// Some HAProxy's present table has been read.
   [[nodiscard]] bool has_read_a_table() const {
     return std::any_of(proxies_.begin(), proxies_.end(), [](const HaproxyInstance& p) { return p.has_read(); });
@@ -160,6 +164,8 @@ class Core final {
   [[nodiscard]] Instant now() const { return shared_.now; }
   [[nodiscard]] const Counts& counts() const { return shared_.changes.counts; }
   [[nodiscard]] const Times& times() const { return shared_.changes.times; }
+  /// The removal floor keeps the record's server in rotation, or has not decided yet.
+  [[nodiscard]] bool is_kept(const TaskRecord& record) const;
   /// The change that took the record's server out of rotation, in words.
   [[nodiscard]] std::string_view why_out(const TaskRecord& record) const;
   /// Who may join which backend.
@@ -175,7 +181,6 @@ class Core final {
   void give_up_remembered(Instant now);
   [[nodiscard]] bool is_servable(const TaskRecord& record) const;
   [[nodiscard]] bool is_in_any_table(const TaskRecord& record) const;
-  [[nodiscard]] bool is_kept(const TaskRecord& record) const;
   [[nodiscard]] bool is_for_last_pool(const TaskRecord& record) const;
   void tell_refused(Outbox& out);
   void emit_standings(Outbox& out);

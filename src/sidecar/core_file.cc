@@ -25,7 +25,8 @@ InFile Core::in_file(const TaskRecord& record) const {
   if (goal.goal == Goal::kUnverified) return stands ? InFile::kYes : is_let_go ? InFile::kNo : InFile::kAsItWas;
   if (goal.ask == Ask::kNothing) return InFile::kNo;
   if (stands) return InFile::kYes;
-  return is_let_go ? InFile::kNo : InFile::kSilent;
+  if (is_let_go) return InFile::kNo;
+  return goal.ask == Ask::kFloor ? InFile::kByFloor : InFile::kUnlessRefused;
 }
 
 bool Core::write_state(const TaskRecord& record, haproxy::FileServer& line) const {

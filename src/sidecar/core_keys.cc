@@ -10,8 +10,10 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   begin_input(now, out);
   const std::string_view node = said.node;
   const std::uint32_t index = registry_.on_member(now, node, said.value.place.addr, said.status);
-  if (index != Registry::kNone) registry_[index].doubted_until = said.doubted_until;
-  if (index == Registry::kNone || said.status != MemberStatus::kAlive) return pump(now, out);
+  if (index == Registry::kNone) return pump(now, out);
+  registry_[index].doubted_until = said.doubted_until;
+  if (said.is_withdrawn || said.status == MemberStatus::kAlive) registry_[index].is_withdrawn = said.is_withdrawn;
+  if (said.status != MemberStatus::kAlive) return pump(now, out);
   registry_[index].owner = said.value.owner;
   if (said.value.draining) {
     announce::Departure word;

@@ -32,7 +32,7 @@ Wanted in_drain(const TaskRecord& record, const Policy& policy) {
 }
 
 Wanted of_one_that_failed(const TaskRecord& record, const Policy& policy, Instant now) {
-  const bool is_out_anyway = record.shadowed || record.wish != announce::Wish::kNone;
+  const bool is_out_anyway = record.shadowed || record.is_withdrawn || record.wish != announce::Wish::kNone;
   const bool is_doubted = now < record.doubted_until;
   const Ask ask = record.vouched || is_doubted ? Ask::kPlace : Ask::kFloor;
   Wanted result = out(Goal::kAbsent, is_out_anyway ? Ask::kNothing : ask);

@@ -8,6 +8,7 @@
 //   departed for a while                          out at once, kept
 //   failed, reaped after that                     in maintenance, deleted after `grace`; not below the floor
 //   the same, and etcd still has its key          the same, but not before its place refuses
+//   a key that its task has deleted to leave      the same, but at once
 //   ready, but its lifeline has ended             in maintenance, kept; not before its place refuses
 //   ready, but its host is silent                 in maintenance, kept; not below the floor
 //   another alive task announced the place later  in maintenance, kept

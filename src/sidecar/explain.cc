@@ -114,6 +114,7 @@ void explain_objection(const TaskRecord& record, const Policy& policy, Objection
 std::string_view why_out(const TaskRecord& record, const Policy& policy) {
   if (record.announcement.has_departed()) return "its task stops";
   if (record.departs()) return "its task has asked for it, for a while";
+  if (record.is_withdrawn) return "its task has deleted its key to leave";
   if (!record.is_present() && record.by_key) return "its key is gone from etcd";
   if (record.membership.has_failed()) return "its member has failed";
   if (!record.is_present()) return "its member has left";

@@ -96,6 +96,14 @@ bool KeyFacts::remove(Instant now, std::string_view key) {
   return true;
 }
 
+void KeyFacts::on_deleted_on_purpose(std::string_view node, bool is_leaving) {
+  const auto known = nodes_.find(node);
+  if (known == nodes_.end() || known->second.is_live) return;
+  tell(known->first, MemberStatus::kFailed, KeyValue{known->second.place, {}, 0, false});
+  words_.back().doubted_until = {};
+  words_.back().is_withdrawn = is_leaving;
+}
+
 bool KeyFacts::is_live(std::string_view node) const {
   const auto known = nodes_.find(node);
   return known != nodes_.end() && known->second.is_live;
@@ -161,6 +169,11 @@ bool KeyFacts::next(KeyFact& out) {
 const KeyValue* KeyFacts::find(std::string_view key) const {
   const auto known = keys_.find(key);
   return known == keys_.end() ? nullptr : &known->second.value;
+}
+
+std::string_view KeyFacts::node_of(std::string_view key) const {
+  const auto known = keys_.find(key);
+  return known == keys_.end() ? std::string_view() : std::string_view(known->second.node);
 }
 
 std::string_view KeyFacts::key_of(std::string_view node) const {

@@ -42,7 +42,8 @@ struct KeyFact {
   announce::NodeName node;
   MemberStatus status = MemberStatus::kAlive;  // Or kFailed, kLeft, kReaped; then only the value's place counts.
   KeyValue value;
-  Instant doubted_until{};  // With kFailed: the store has just been away, and whoever lives may be on his way back.
+  Instant doubted_until{};    // With kFailed: the store has just been away, and whoever lives may be on his way back.
+  bool is_withdrawn = false;  // With kFailed: its task has said that it deleted the key in order to leave.
 };
 
 /// For Core::on_lease. A key with a lease confirms its endpoint by a renewal (identity.h).
@@ -74,6 +75,8 @@ class KeyFacts {
   bool put(Instant now, std::string_view key, const KeyValue& value);
   /// False: there was no such key, or never a good value under it.
   bool remove(Instant now, std::string_view key);
+  /// The task of a node whose key is gone has said that it deleted the key itself: to leave, or for being unready.
+  void on_deleted_on_purpose(std::string_view node, bool is_leaving);
   /// The first whole reading has been put: what was remembered and is not there is gone.
   void settle(Instant now);
   void on_deadline(Instant now);
@@ -106,6 +109,8 @@ class KeyFacts {
 
   /// Null: no such key, or never a good value under it.
   [[nodiscard]] const KeyValue* find(std::string_view key) const;
+  /// Empty: no such key, or never a good value under it.
+  [[nodiscard]] std::string_view node_of(std::string_view key) const;
   /// The key that speaks for this node; empty: none.
   [[nodiscard]] std::string_view key_of(std::string_view node) const;
   [[nodiscard]] std::size_t size() const { return keys_.size(); }

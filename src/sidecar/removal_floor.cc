@@ -148,9 +148,14 @@ Wanted RemovalFloor::apply_to_kept(Instant now, std::uint32_t row, const Wanted&
 /// It is deleted once its endpoint is seen not to answer. One that answers may be cut off from this sidecar alone, and
 /// stays in maintenance, ready to return.
 Wanted RemovalFloor::apply_to_released(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report) {
-  const Server& server = table_[row];
+  Server& server = table_[row];
   const PlaceAnswer& answer = server.floor.probe_;
-  if (!server.observed().present || answer.refused()) return goal;
+  server.floor.is_awaited_ = false;
+  if (answer.refused()) return goal;
+  if (!server.observed().present) {
+    follow_absent(now, row, goal, report);
+    return goal;
+  }
   const bool is_awaited = server.floor.is_withheld_ && is_needed_back(now, server);
   probe(now, row, is_awaited ? kProbeAgainAwaited : kAskAgainOut, report);
   if (goal.goal != Goal::kAbsent) return goal;
@@ -160,8 +165,23 @@ Wanted RemovalFloor::apply_to_released(Instant now, std::uint32_t row, const Wan
   if (!answer.connected()) return goal;
   if (!is_forgotten(now, server)) return only_out;
   // Most likely somebody else has the address by now, unless it is this sidecar that is cut off.
+  return is_short_of_living(now, server) ? only_out : goal;
+}
+
+/// A reload has removed it, where the runtime socket would have left it in maintenance. It counts as missing from its
+/// backend for as long as it would there, so it is probed for as long.
+void RemovalFloor::follow_absent(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report) {
+  Server& server = table_[row];
+  const PlaceAnswer& answer = server.floor.probe_;
+  const bool is_silent = answer.silent_since != kNever;
+  if ((is_silent && goal.goal == Goal::kAbsent) || endpoint_to_probe(server).port == 0) return;
+  probe(now, row, kAskAgainOut, report);
+  server.floor.is_awaited_ = answer.connected() && is_short_of_living(now, server);
+}
+
+bool RemovalFloor::is_short_of_living(Instant now, const Server& server) {
   const PoolShare& share = share_of(now, server);
-  return share.alive >= least_staying(share.whole, inputs_.options.policy.removal_floor) ? goal : only_out;
+  return share.alive < least_staying(share.whole, inputs_.options.policy.removal_floor);
 }
 
 /// It is silent, and would be in rotation if its task confirmed it: the end of a partition is to be seen soon.
@@ -185,7 +205,8 @@ bool RemovalFloor::is_forgotten(Instant now, const Server& server) const {
 /// It has left because its member was called gone. Its backend does not count as smaller for that.
 bool RemovalFloor::is_missing(Instant now, const Server& server, const Wanted& goal) const {
   if (goal.ask == Ask::kNothing || server.floor.probe_.refused() || !server.floor.is_released()) return false;
-  if (server.observed().present || task_of(server, inputs_.registry) != nullptr) return true;
+  if (server.observed().present || server.floor.is_awaited_ || task_of(server, inputs_.registry) != nullptr)
+    return true;
   return !server.task.has_record() && !is_forgotten(now, server);
 }
 
@@ -249,6 +270,11 @@ Duration RemovalFloor::probe_interval(Instant now, const Server& server, Duratio
   return std::clamp<Duration>(kKeyProbePerServer * static_cast<int>(table_.used()), kKeyProbeMin, usual);
 }
 
+Endpoint RemovalFloor::endpoint_to_probe(const Server& server) const {
+  const Endpoint endpoint = endpoint_of(server, inputs_.registry);
+  return endpoint.port != 0 || server.last_known().present ? endpoint : server.floor.probed_;
+}
+
 void RemovalFloor::probe(Instant now, std::uint32_t row, Duration usual_interval, Reporter& report) {
   Server& server = table_[row];
   PlaceAnswer& answer = server.floor.probe_;
@@ -257,7 +283,7 @@ void RemovalFloor::probe(Instant now, std::uint32_t row, Duration usual_interval
     const Instant due = answer.at + probe_interval(now, server, usual_interval);
     if (now < due) return schedule_.plan_all_at(due);
   }
-  const Endpoint endpoint = endpoint_of(server, inputs_.registry);
+  const Endpoint endpoint = server.floor.probed_ = endpoint_to_probe(server);
   if (endpoint.port == 0 || endpoint.addr.empty()) {
     answer.take(now, ConnectResult::kRefused);  // HAProxy has no address to send requests to either.
     return schedule_.plan_all();
@@ -270,13 +296,14 @@ void RemovalFloor::on_probe_result(Instant now, std::uint32_t row, const Connect
   Server& server = table_[row];
   const Registry& registry = inputs_.registry;
   schedule_.plan_all();
-  if (!same_place(endpoint_of(server, registry), connect.place)) {  // It has moved, and is probed again.
+  if (!same_place(endpoint_to_probe(server), connect.place)) {  // It has moved, and is probed again.
     server.floor.probe_.connect = 0;
     return;
   }
   // If it is unclaimed or its task has moved away, the answer may be another task's.
-  const bool is_anothers = result == ConnectResult::kConnected && !is_at_its_task(server, task_of(server, registry)) &&
-                           server.last_known().present && registry.is_taken(server.last_known().address);
+  const TaskRecord* const task = task_of(server, registry);
+  const bool is_its_tasks = task != nullptr && same_place(task->endpoint(), connect.place);
+  const bool is_anothers = result == ConnectResult::kConnected && !is_its_tasks && registry.is_taken(connect.place);
   server.floor.probe_.take(now, is_anothers ? ConnectResult::kRefused : result);
 }
 

@@ -55,6 +55,9 @@ class RemovalFloor {
   static void reset(Server& server, Reporter& report);
   [[nodiscard]] Wanted apply_to_kept(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);
   [[nodiscard]] Wanted apply_to_released(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);
+  [[nodiscard]] Endpoint endpoint_to_probe(const Server& server) const;
+  void follow_absent(Instant now, std::uint32_t row, const Wanted& goal, Reporter& report);
+  [[nodiscard]] bool is_short_of_living(Instant now, const Server& server);
   [[nodiscard]] Wanted goal_while_kept(const Server& server) const;
   void probe(Instant now, std::uint32_t row, Duration usual_interval, Reporter& report);
   [[nodiscard]] Duration probe_interval(Instant now, const Server& server, Duration usual) const;

@@ -79,13 +79,17 @@ class FloorState {
   [[nodiscard]] bool is_asked() const { return stage_ != Stage::kNotAsked; }
   [[nodiscard]] bool is_kept() const { return stage_ == Stage::kProbing || stage_ == Stage::kHeld; }
   [[nodiscard]] bool is_released() const { return stage_ == Stage::kReleased; }
+  /// HAProxy does not have it any more, but it answers and its backend lacks it: it is not to be forgotten.
+  [[nodiscard]] bool is_awaited() const { return is_awaited_; }
   [[nodiscard]] const PlaceAnswer& probe() const { return probe_; }
 
  private:
   friend class RemovalFloor;
   Stage stage_ = Stage::kNotAsked;
   bool is_withheld_ = false;  // Released only because its task has not confirmed its endpoint.
+  bool is_awaited_ = false;
   PlaceAnswer probe_;
+  Endpoint probed_;  // For a server that neither HAProxy nor a task has any more.
 };
 
 /// Requests that HAProxy processes from before a reload may still have for the server.

@@ -189,6 +189,7 @@ struct TaskRecord {
   std::optional<TagMarks> tags;                 // From gossip; empty before they are known.
   announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.
   Instant doubted_until{};  // Until then a missing key proves nothing: the server leaves only if its endpoint refuses.
+  bool is_withdrawn = false;   // Its key is gone because its task wants to leave: the floor does not hold it.
   std::uint64_t lifeline = 0;  // The connection that the task holds to us; 0 = none.
   Instant cut_since = kNever;  // That connection has ended, and the task has not shown since that it is alive.
 

@@ -11,10 +11,10 @@ constexpr Duration kPortCheckInterval = 100ms;
 constexpr Duration kDecisiveCheckInterval = 25ms;
 // A sidecar has been asked three times by then. A block delays requests, so a lost datagram must not cause one.
 constexpr Duration kBlockAfter = 2s;
-// A plain etcd value cannot say "draining", so a live sidecar's floor may hold the server until other stopping tasks
-// have ended. A block would fail those requests, so it comes late. A drain of 20 s still has time for HAProxy's check
-// to fail and for requests of 5 s.
-constexpr Duration kBlockHeldAfter = 8s;
+// A plain etcd value cannot say "draining", so the floor of a sidecar that misses the task's flag, as older releases
+// do, may hold the server until other stopping tasks have ended. A block would fail those requests, so it comes late.
+// A drain of 20 s still has time for HAProxy's check to fail and for requests of 5 s.
+constexpr Duration kBlockHeldAfter = 9s;
 // With the default server options: 2 s until the next check, and three that time out after 1 s.
 constexpr Duration kCheckFailsWithin = 6s;
 // A leave has been heard by then, and HAProxy has had time to send what it was about to.
@@ -74,9 +74,10 @@ Drain::Criteria Drain::criteria(Instant now) const {
 void Drain::on_port_check(Instant now, const Traffic& traffic) {
   if (now < next_port_check_) return;
   traffic_ = traffic;
-  const Duration patience = witnesses_.etcd_says_draining ? kBlockAfter : kBlockHeldAfter;
+  const bool may_be_held = !witnesses_.etcd_says_draining && now - began_ < kBlockHeldAfter;
   // Only in a stop. In a withdrawal the floor may hold the server on purpose, and a new worker is to serve there.
-  const bool is_stop_overdue = phase_ >= Phase::kDepart && has_lasted(decisive_since_, patience, now);
+  const bool is_stop_overdue =
+      phase_ >= Phase::kDepart && !may_be_held && has_lasted(decisive_since_, kBlockAfter, now);
   is_reader_lost_ = is_reader_lost_ || (witnesses_.uses_etcd && is_stop_overdue && traffic.has_fresh_request);
   only_short_since_ = is_decisive_ && !traffic.has_long_request ? earlier(only_short_since_, now) : kNever;
   unconnected_since_ = traffic.has_connection ? kNever : earlier(unconnected_since_, now);

@@ -254,7 +254,7 @@ def test_a_stop_behind_a_dead_reader_of_etcd_cuts_no_request(scene):
 
 
 @test(seconds=60)
-def test_a_stopping_task_that_the_floor_holds_serves_until_the_one_before_it_has_drained(scene):
+def test_a_task_with_a_key_leaves_at_once_although_the_one_before_it_still_drains(scene):
     cluster = etcd.Cluster(scene)
     haproxy = scene.haproxy(bare=True)
     sidecar = scene.sidecar(haproxy, more=cluster.settings())
@@ -264,11 +264,11 @@ def test_a_stopping_task_that_the_floor_holds_serves_until_the_one_before_it_has
     first.signal(signal.SIGTERM)
     sidecar.log.wait_for("server out of rotation", 10)
     second.signal(signal.SIGTERM)
-    # Each on a connection of its own, and so long that they overlap: nothing else tells the task that it is held.
+    wait_until(lambda: len(etcd.served_ports(haproxy)) == 1, 10, "only one of three in rotation")
+    check(first.running(), "the second has left only when the first had ended")
     while second.running():
         clients.append(Client(haproxy.http_port, [1500]))
         time.sleep(0.1)
-    check(sidecar.log.find("server held in rotation"), "the floor has held nobody")
     check(not second.log.find("new connections are dropped"), "it has refused what HAProxy had to send")
     check_all_answered(clients, second)
 

@@ -153,7 +153,7 @@ EtcdStore::Answer EtcdStore::answer(Instant now, Method method, Bytes request) {
     case Method::kLeaseGrant: return grant(now, request);
     case Method::kLeaseRevoke: return revoke(request);
     case Method::kLeaseKeepAlive: return keep_alive(now, request);
-    case Method::kLeaseTimeToLive:
+    case Method::kLeaseTimeToLive: return time_to_live(now, request);
     case Method::kAuthenticate:
     case Method::kWatch: break;
   }
@@ -216,6 +216,18 @@ EtcdStore::Answer EtcdStore::revoke(Bytes message) {
   end_lease(id);
   Answer out;
   FieldWriter(out.message).message(1, header());
+  return out;
+}
+
+EtcdStore::Answer EtcdStore::time_to_live(Instant now, Bytes message) const {
+  const std::int64_t id = Request(message).number(1);
+  const auto lease = leases_.find(id);
+  Answer out;
+  FieldWriter writer(out.message);
+  writer.message(1, header());
+  writer.number(2, id);
+  writer.number(3, lease == leases_.end() ? -1 : (lease->second.end - now - 1us) / 1s);
+  writer.number(4, lease == leases_.end() ? 0 : lease->second.seconds);
   return out;
 }
 

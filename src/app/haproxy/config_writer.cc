@@ -7,7 +7,6 @@
 #include "config/server_options.h"
 #include "haproxy/backend_settings.h"
 #include "reactor/system.h"
-#include "sidecar/file_servers.h"
 #include "sidecar/last_pool.h"
 #include "sidecar/registry.h"
 
@@ -33,6 +32,10 @@ void ConfigWriter::follow(const sidecar::Core& core) {
   if (haproxy_.config_file.empty()) return;
   core_ = &core;
   if (haproxy_.mode == config::Mode::kReload) reload_.emplace(loop_, haproxy_, log_, core);
+  selection_.emplace(loop_, log_, [this] {
+    sync_->on_servers_changed(loop_.now());
+    flush();
+  });
   reaper_ = std::make_unique<reactor::Reaper>(
       loop_, [this](pid_t pid, const reactor::ExitStatus& status) { static_cast<void>(on_child_exit(pid, status)); });
   compare_at_ = loop_.now() + kCompareInterval;
@@ -75,6 +78,7 @@ void ConfigWriter::on_config_read(const LocatedConfig& config) {
 void ConfigWriter::close() {
   core_ = nullptr;
   reload_.reset();
+  selection_.reset();
   check_.stop();
   staged_.drop();
   timer_.stop();
@@ -198,17 +202,10 @@ void ConfigWriter::handle(const ConfigSync::Event& event) {
   }
 }
 
-std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() const {
+std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
   // An empty file of ours is the truth of its time.
   if (core_ == nullptr) return sync_->last_good() ? sync_->file_servers() : last_pool();
-  std::vector<sidecar::SaidForFile> said;
-  core_->each_for_file([&said](const haproxy::FileServer& server, sidecar::InFile in_file) {
-    said.push_back({server, in_file});
-  });
-  const sidecar::Knows knows = !core_->knows_all(loop_.now()) ? sidecar::Knows::kNotAll
-                               : core_->has_read_a_table()    ? sidecar::Knows::kEverything
-                                                              : sidecar::Knows::kTasks;
-  return sidecar::servers_for_file(said, sync_->file_servers(), knows, haproxy_.removal_floor);
+  return selection_->select(*core_, sync_->file_servers());
 }
 
 std::vector<haproxy::FileServer> ConfigWriter::last_pool() const {

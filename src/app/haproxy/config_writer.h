@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "app/haproxy/file_check.h"
+#include "app/haproxy/file_selection.h"
 #include "app/haproxy/haproxy_reload.h"
 #include "base/log.h"
 #include "config/config.h"
@@ -52,7 +53,7 @@ class ConfigWriter {
   void flush();
   void handle(const sidecar::ConfigSync::Event& event);
   void advise() const;
-  [[nodiscard]] std::vector<haproxy::FileServer> wanted_servers() const;
+  [[nodiscard]] std::vector<haproxy::FileServer> wanted_servers();
   [[nodiscard]] std::vector<haproxy::FileServer> last_pool() const;
   [[nodiscard]] std::string_view options_of(std::string_view pool) const;
 
@@ -64,6 +65,7 @@ class ConfigWriter {
   std::function<void()> prepared_;
   std::optional<sidecar::ConfigSync> sync_;  // From `follow` or `prepare` on.
   std::optional<HaproxyReload> reload_;      // Only while following in mode "reload".
+  std::optional<FileSelection> selection_;   // Only while following.
   std::unique_ptr<reactor::Reaper> reaper_;
   FileCheck check_;
   reactor::StagedFile staged_;

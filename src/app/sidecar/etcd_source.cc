@@ -74,6 +74,7 @@ void EtcdSource::start(const sidecar::Core& core) {
   watcher_->start(loop_.now());
   outage_ = std::make_unique<etcd::Outage>(config_.etcd.prefix, link_.calls(), loop_.now());
   leases_ = std::make_unique<etcd::LeaseProbe>(link_.calls(), rng_.fork());
+  departures_ = std::make_unique<etcd::Departures>(link_.calls(), config_.gossip.members_max, rng_.fork());
 }
 
 void EtcdSource::close() {
@@ -86,6 +87,7 @@ void EtcdSource::wake() {
   watcher_->on_deadline(loop_.now());
   outage_->on_deadline(loop_.now());
   leases_->on_deadline(loop_.now());
+  departures_->on_deadline(loop_.now());
   facts_.on_deadline(loop_.now());
   if (loop_.now() >= tell_again_at_) {
     tell_again_at_ = kNever;
@@ -111,6 +113,7 @@ void EtcdSource::settle(Instant tell_from) {
   }
   facts_.end_moves([this](std::string_view node) { return core_->standing(node, announce::Generation()).in_rotation; });
   drain();
+  follow_departures();
   check_leases();
   if (watcher_->left_out() > 0 && !std::exchange(is_left_out_told_, true)) {
     log_.warn("there are more keys in etcd than gossip.members_max, or longer ones than 1024 bytes: some are left out",
@@ -121,7 +124,30 @@ void EtcdSource::settle(Instant tell_from) {
     tell_again_at_ = earlier(tell_again_at_, loop_.now() + kTellAgainEvery);
   }
   const Instant own = earlier(facts_.next_deadline(), earlier(tell_again_at_, may_tell ? kNever : tell_from));
-  timer_.at(std::min({watcher_->next_deadline(), outage_->next_deadline(), leases_->next_deadline(), own}));
+  timer_.at(std::min({watcher_->next_deadline(), outage_->next_deadline(), leases_->next_deadline(),
+                      departures_->next_deadline(), own}));
+}
+
+void EtcdSource::follow_departures() {
+  const auto on_reason = [this](std::string_view node, etcd::Departures::Reason reason) {
+    facts_.on_deleted_on_purpose(node, reason == etcd::Departures::Reason::kLeaving);
+    drain();
+  };
+  departures_->on_answers(loop_.now(), {on_reason, [this](std::string_view node) { return rotation_of(node); }});
+}
+
+etcd::Departures::Rotation EtcdSource::rotation_of(std::string_view node) const {
+  using Rotation = etcd::Departures::Rotation;
+  const std::uint32_t index = core_->registry().find(node);
+  if (index == sidecar::Registry::kNone || config_.haproxy.dry_run) return Rotation::kOut;
+  const sidecar::TaskRecord& record = core_->registry()[index];
+  if (record.membership.status() == MemberStatus::kReaped) return Rotation::kOut;
+  if (core_->is_kept(record)) return Rotation::kHeld;
+  if (core_->standing(record, announce::Generation()).out) return Rotation::kOut;
+  for (std::size_t proxy = 0; proxy < core_->proxies(); ++proxy) {
+    if (core_->session(proxy).was_up()) return Rotation::kLeaving;
+  }
+  return Rotation::kUnseen;
 }
 
 std::int64_t EtcdSource::lease_of(const sidecar::TaskRecord& record) const {
@@ -165,6 +191,7 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   if (change.removed) {
     unreadable_.erase(hash64(as_bytes(change.key)));
     facts_.doubt(outage_->on_removed(change.key));
+    if (const auto node = facts_.node_of(change.key); !node.empty()) departures_->add(loop_.now(), node, change.lease);
     if (facts_.remove(loop_.now(), change.key)) log_.info("backend gone from etcd", {{"key", shown(change.key)}});
     return;
   }
@@ -174,8 +201,10 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   if (!wrong.empty()) return tell_unreadable(change.key, change.value, wrong);
   unreadable_.erase(hash64(as_bytes(change.key)));
   sidecar::KeyValue told = key_value(value);
-  if (change.has_lease) told.owner = sidecar::owner_of_key(change.key, told.pool.view());
+  if (change.lease != 0) told.owner = sidecar::owner_of_key(change.key, told.pool.view());
   tell_value(change.key, told);
+  const std::string_view node = facts_.node_of(change.key);
+  value.draining ? departures_->add(loop_.now(), node, change.lease) : departures_->remove(loop_.now(), node);
 }
 
 void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value) {

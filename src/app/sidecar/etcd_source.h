@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "base/rng.h"
 #include "config/config.h"
+#include "etcd/departures.h"
 #include "etcd/lease_probe.h"
 #include "etcd/outage.h"
 #include "etcd/watcher.h"
@@ -51,6 +52,8 @@ class EtcdSource {
  private:
   void take(const etcd::Watcher::Change& change);
   void tell_value(std::string_view key, const sidecar::KeyValue& value);
+  void follow_departures();
+  [[nodiscard]] etcd::Departures::Rotation rotation_of(std::string_view node) const;
   void tell_unreadable(std::string_view key, std::string_view value, std::string_view why);
   void drain();
   void update_outage();
@@ -66,10 +69,11 @@ class EtcdSource {
   OnLease on_lease_;
   EtcdLink link_;
   Rng rng_;
-  std::unique_ptr<etcd::Watcher> watcher_;    // From `start` on.
-  std::unique_ptr<etcd::Outage> outage_;      // Likewise.
-  std::unique_ptr<etcd::LeaseProbe> leases_;  // Likewise.
-  std::uint64_t lease_doubts_ = 0;            // The registry's count, as last seen.
+  std::unique_ptr<etcd::Watcher> watcher_;        // From `start` on.
+  std::unique_ptr<etcd::Outage> outage_;          // Likewise.
+  std::unique_ptr<etcd::LeaseProbe> leases_;      // Likewise.
+  std::unique_ptr<etcd::Departures> departures_;  // Likewise.
+  std::uint64_t lease_doubts_ = 0;                // The registry's count, as last seen.
   sidecar::KeyFacts facts_;
   const sidecar::Core* core_ = nullptr;
   bool has_told_ = false;

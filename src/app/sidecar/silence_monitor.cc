@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "app/sidecar/sidecar_words.h"
+#include "app/haproxy/connect_result.h"
 #include "reactor/peer_connections.h"
 
 namespace shoal::app {

@@ -16,7 +16,7 @@ EtcdKeys::EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, 
 
 Result<void> EtcdKeys::open() {
   if (!is_on()) return {};
-  auto opened = link_->open(backends_.size() * etcd::Registration::kCallsMax);
+  auto opened = link_->open(backends_.size() * etcd::ServiceKey::kCallsMax);
   if (!opened.ok()) return opened;
   for (const TaskBackend& backend : backends_) {
     etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "etcd/departures.h"
 #include "etcd/outage.h"
 #include "etcd/service_key.h"
 #include "etcd/watcher.h"
@@ -58,7 +59,8 @@ class Source {
         proxy_(proxy),
         plant_(plant),
         watcher_({.prefix = std::string(kPrefix)}, link.calls, rng, proxy.now),
-        outage_(kPrefix, link.calls, proxy.now) {
+        outage_(kPrefix, link.calls, proxy.now),
+        departures_(link.calls, 8, rng.fork()) {
     watcher_.start(proxy.now);
   }
 
@@ -69,6 +71,7 @@ class Source {
   void turn(Instant now, const Incident* incident) {
     watcher_.on_deadline(now);
     if (plant_ != Plant::kNoProbe) outage_.on_deadline(now);
+    departures_.on_deadline(now);
     link.run(now, incident);
     const bool has_old_copy = watcher_.has_old_copy() && plant_ != Plant::kOldCopyIsCurrent;
     const bool resumed =
@@ -80,12 +83,18 @@ class Source {
     });
     if (!watcher_.has_read() && !watcher_.has_old_copy()) return;
     for (etcd::Watcher::Change change; watcher_.take_change(change);) {
+      const std::string_view node = facts_.node_of(change.key);
+      if (change.removed && !node.empty()) departures_.add(now, node, change.lease);
       change.removed ? remove(now, change.key) : put(now, change.key, change.value);
     }
     if (watcher_.has_read() && !std::exchange(has_read_, true)) {
       facts_.doubt(plant_ == Plant::kNoGraceAtStart ? Instant{} : etcd::Outage::on_first_read(now));
       facts_.settle(now);
     }
+    const auto on_reason = [this](std::string_view node, etcd::Departures::Reason reason) {
+      facts_.on_deleted_on_purpose(node, reason == etcd::Departures::Reason::kLeaving);
+    };
+    departures_.on_answers(now, {on_reason, [](std::string_view) { return etcd::Departures::Rotation::kOut; }});
     for (sidecar::KeyFact fact; facts_.next(fact); proxy_.key(fact)) {
       const Instant until = fact.status == MemberStatus::kFailed ? fact.doubted_until : Instant{};
       outage_.on_server(now, fact.node, {fact.value.place, until});
@@ -93,7 +102,7 @@ class Source {
   }
   [[nodiscard]] Instant next_deadline(Instant now) const {
     const Instant of_outage = plant_ == Plant::kNoProbe ? kNever : outage_.next_deadline();
-    return std::min({watcher_.next_deadline(), of_outage, link.next_deadline(now)});
+    return std::min({watcher_.next_deadline(), of_outage, departures_.next_deadline(), link.next_deadline(now)});
   }
   [[nodiscard]] bool has_watch() const { return watcher_.is_current(); }
 
@@ -106,6 +115,7 @@ class Source {
     outage_.on_put(now, key);
     facts_.doubt(Instant{});
     facts_.put(now, key, {value.place, {}, value.weight, value.draining});
+    departures_.remove(now, facts_.node_of(key));
   }
   void remove(Instant now, std::string_view key) {
     Instant until = outage_.on_removed(key);
@@ -120,6 +130,7 @@ class Source {
   Plant plant_;
   etcd::Watcher watcher_;
   etcd::Outage outage_;
+  etcd::Departures departures_;
   sidecar::KeyFacts facts_{sidecar::KeyFacts::Options{}};
   bool has_read_ = false;
 };

@@ -1,5 +1,5 @@
-// Tasks (etcd::ServiceKey), a model of etcd, a sidecar (etcd::Watcher, etcd::Outage, sidecar::KeyFacts, sidecar::Core)
-// and a model of HAProxy, on virtual time. The checkers compare HAProxy's table with the scenario:
+// Tasks (etcd::ServiceKey), a model of etcd, a sidecar (etcd::Watcher, Outage and Departures, sidecar::KeyFacts
+// and Core) and a model of HAProxy, on virtual time. The checkers compare HAProxy's table with the scenario:
 //
 //   - the server of a living task never leaves rotation
 //   - it enters rotation, and that of a stopped or dead task leaves, in the time that the manual gives

@@ -6,6 +6,7 @@ unit_etcd_sources = files(
   'client_property_test.cc',
   'client_test.cc',
   'client_user_test.cc',
+  'departures_test.cc',
   'etcd_store_test.cc',
   'grpc_connection_test.cc',
   'key_table_test.cc',

@@ -117,10 +117,13 @@ TEST_CASE("an unready key is out of rotation a second after etcd confirms it, an
   t.calls.freeze(false);
   t.pass(900ms);
   CHECK_FALSE(t.key.is_out_of_rotation(t.now));
-  CHECK(t.key.next_deadline() == t.now + 100ms);
+  CHECK(t.key.next_deadline() <= t.now + 100ms);
   t.pass(100ms);
   CHECK(t.key.is_out_of_rotation(t.now));
-  CHECK(t.key.next_deadline() == kNever);
+  t.pass(11s);
+  const std::size_t calls = t.calls.started(Method::kLeaseTimeToLive);
+  t.pass(1min);
+  CHECK(t.calls.started(Method::kLeaseTimeToLive) - calls < 30);  // To keep its flag raised.
 }
 
 TEST_CASE("a drain waits for the readers of etcd") {

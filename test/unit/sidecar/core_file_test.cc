@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "harness.h"
-#include "sidecar/file_servers.h"
+#include "written_file.h"
 
 namespace core_file_test {
 
@@ -10,34 +10,6 @@ using namespace shoal;
 using namespace shoal::sidecar;
 
 namespace {
-
-/// Does what the shell does: writes the file, and reloads HAProxy from it.
-struct File {
-  explicit File(Harness& harness) : h(harness) {}
-
-  std::string write() {
-    std::vector<SaidForFile> said;
-    h.core->each_for_file([&](const haproxy::FileServer& s, InFile in_file) { said.push_back({s, in_file}); });
-    const Knows knows = !h.core->knows_all(h.now)    ? Knows::kNotAll
-                        : h.core->has_read_a_table() ? Knows::kEverything
-                                                     : Knows::kTasks;
-    servers = servers_for_file(said, servers, knows, 50);
-    std::string names;
-    for (const haproxy::FileServer& s : servers) (names += names.empty() ? "" : " ") += s.name.view();
-    return names;
-  }
-
-  void reload() {
-    h.haproxy().reload();
-    for (const haproxy::FileServer& s : servers) {
-      h.haproxy().put("shoal", {std::string(s.name.view()), std::string(to_text(s.address.addr).view()), s.address.port,
-                                haproxy::ServerId(s.address).value(), 0, false, s.weight, true});
-    }
-  }
-
-  Harness& h;
-  std::vector<haproxy::FileServer> servers;
-};
 
 Options reading() {
   Options options = Harness::default_options();
@@ -49,7 +21,7 @@ Options reading() {
 
 TEST_CASE("Who serves is in the file; who departs is out of it at once") {
   Harness h;
-  File file(h);
+  WrittenFile file(h);
   h.serve("a", 1);
   h.serve("b", 2);
   CHECK(file.write() == "shoal-a-1 shoal-b-1");
@@ -61,7 +33,7 @@ TEST_CASE("Who serves is in the file; who departs is out of it at once") {
 
 TEST_CASE("A restarted HAProxy that has its servers from the file is told nothing") {
   Harness h;
-  File file(h);
+  WrittenFile file(h);
   h.serve("a", 1);
   h.serve("b", 2);
   file.write();
@@ -75,7 +47,7 @@ TEST_CASE("A restarted HAProxy that has its servers from the file is told nothin
 
 TEST_CASE("A restarted sidecar leaves in the file whom it has not had time to hear of") {
   Harness h;
-  File file(h);
+  WrittenFile file(h);
   h.serve("a", 1);
   h.serve("b", 2);
   file.write();
@@ -92,7 +64,7 @@ TEST_CASE("A restarted sidecar leaves in the file whom it has not had time to he
 
 TEST_CASE("One that failed stays in the file for as long as the floor holds it") {
   Harness h;
-  File file(h);
+  WrittenFile file(h);
   h.leaving_result = ConnectResult::kTimedOut;
   for (int i = 1; i <= 2; ++i) h.serve("web-" + std::to_string(i), i);
   for (int i = 1; i <= 2; ++i) h.member("web-" + std::to_string(i), i, MemberStatus::kFailed);
@@ -105,7 +77,7 @@ TEST_CASE("One that failed stays in the file for as long as the floor holds it")
 
 TEST_CASE("With reloads HAProxy is told nothing, and a task is accepted and drained by what its processes show") {
   Harness h(reading());
-  File file(h);
+  WrittenFile file(h);
   h.run(10ms);
   h.member("a", 1);
   h.announce("a", Harness::word(1, 1));

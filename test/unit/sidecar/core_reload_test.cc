@@ -49,11 +49,7 @@ Options with_slots() {
   return options;
 }
 
-std::vector<haproxy::FileServer> file_of(Harness& h) {
-  std::vector<SaidForFile> said;
-  h.core->each_for_file([&](const haproxy::FileServer& s, InFile in_file) { said.push_back({s, in_file}); });
-  return servers_for_file(said, {}, Knows::kEverything, 50);
-}
+std::vector<haproxy::FileServer> file_of(Harness& h) { return FileServers().select(h.now, *h.core, {}); }
 
 std::string lines_of(Harness& h) {
   std::string text;

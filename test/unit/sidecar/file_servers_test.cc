@@ -1,72 +1,237 @@
+// The file without a HAProxy to ask, and that all modes remove the same servers.
 #include "sidecar/file_servers.h"
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
+#include <array>
+#include <set>
 #include <string>
+
+#include "harness.h"
+#include "written_file.h"
 
 namespace shoal::sidecar::file_servers_test {
 namespace {
 
-haproxy::FileServer server(std::string_view name, std::string_view address = "10.0.0.7:80") {
-  return {*haproxy::BackendName::parse("web"), *haproxy::ServerName::parse(name), *Endpoint::parse(address), 100};
+enum class Mode : std::uint8_t { kRuntime, kReload, kNoSocket };
+
+Options options_of(Mode mode) {
+  Options options = Harness::default_options();
+  options.reads_only = mode != Mode::kRuntime;
+  options.has_keys = true;
+  options.policy.forget_after = 2min;
+  return options;
 }
 
-std::string names(const std::vector<haproxy::FileServer>& servers) {
-  std::vector<std::string> all;
-  all.reserve(servers.size());
-  for (const haproxy::FileServer& s : servers) all.emplace_back(s.name.view());
-  std::sort(all.begin(), all.end());
-  std::string out;
-  for (const std::string& name : all) (out += out.empty() ? "" : " ") += name;
-  return out;
+haproxy::FileServer line(std::string_view name, int host) {
+  return {*haproxy::BackendName::parse("shoal"), *haproxy::ServerName::parse(name), {Harness::host(host), 8080}, 100};
 }
 
-constexpr std::uint32_t kHalf = 50;
+/// A sidecar whose tasks have keys. Task N has the host N.
+struct Proxy {
+  explicit Proxy(Mode its_mode, bool has_read_keys = true) : mode(its_mode), h(options_of(mode)) {
+    if (mode == Mode::kNoSocket) h.haproxy().refuses_connections = true;
+    h.cluster_ready();
+    if (has_read_keys) h.keys_read();
+    h.leaving_result = ConnectResult::kConnected;
+  }
+  static std::string key(int task) { return std::to_string(task); }
+  void put(int task) {
+    h.host_result[task] = ConnectResult::kConnected;
+    keys.put(h.now, key(task), {.place = {Harness::host(task), 8080}});
+  }
+  void lose(int task) { keys.remove(h.now, key(task)); }
+  void withdraw(int task) {
+    const std::string node(keys.node_of(key(task)));
+    lose(task);
+    keys.on_deleted_on_purpose(node, true);
+  }
+  void end(int task) { h.host_result[task] = ConnectResult::kRefused; }
+  /// The tasks that get requests then.
+  std::set<int> after(Duration time) {
+    for (const Instant until = h.now + time; h.now < until; h.run(1s)) {
+      keys.on_deadline(h.now);
+      for (KeyFact fact; keys.next(fact);) h.key(fact);
+      h.run(20ms);
+      const std::string before = std::exchange(text, file.write());
+      if (mode == Mode::kReload && text != before) file.reload();
+    }
+    std::set<int> serving;
+    if (mode == Mode::kNoSocket) {
+      for (const haproxy::FileServer& server : file.servers) serving.insert(server.address.addr.raw().back());
+      return serving;
+    }
+    for (const test::FakeHaproxy::Server& server : h.haproxy().backend("shoal").servers) {
+      if (test::FakeHaproxy::serves(server)) serving.insert(std::stoi(server.addr.substr(server.addr.rfind('.') + 1)));
+    }
+    return serving;
+  }
+  void start(int tasks) {
+    for (int task = 1; task <= tasks; ++task) put(task);
+    REQUIRE(after(3s).size() == static_cast<std::size_t>(tasks));
+  }
+
+  Mode mode;
+  Harness h;
+  WrittenFile file{h};
+  KeyFacts keys{{.forget_after = 2min}};
+  std::string text;
+};
+
+constexpr std::array kModes{Mode::kRuntime, Mode::kReload, Mode::kNoSocket};
 
 }  // namespace
 
-TEST_CASE("Who serves is in the file, with his present place; who is not said any more goes") {
-  const auto next = servers_for_file({{server("a", "10.0.0.9:80"), InFile::kYes}, {server("b"), InFile::kYes}},
-                                     {server("a"), server("c")}, Knows::kEverything, kHalf);
-  CHECK(names(next) == "a b");
-  CHECK(next[0] == server("a", "10.0.0.9:80"));
+TEST_CASE("In each mode, tasks that delete their keys to leave go at once, also the last and after an outage") {
+  for (const Mode mode : kModes) {
+    CAPTURE(mode);
+    Proxy p(mode);
+    p.start(4);
+    p.keys.doubt(p.h.now + 1min);
+    for (const int task : {1, 2, 3}) p.withdraw(task);
+    CHECK(p.after(2s) == std::set{4});
+    p.withdraw(4);
+    CHECK(p.after(2s).empty());
+    p.put(4);
+    CHECK(p.after(2s) == std::set{4});
+    p.lose(4);
+    CHECK(p.after(2min) == std::set{4});  // What it said of its earlier key does not count.
+  }
 }
 
-TEST_CASE("A sidecar that has just started takes nobody out whom it has not had time to hear of") {
-  CHECK(names(servers_for_file({}, {server("a"), server("b")}, Knows::kNotAll, kHalf)) == "a b");
-  CHECK(names(servers_for_file({}, {server("a"), server("b")}, Knows::kEverything, kHalf)).empty());
+TEST_CASE("In each mode, the floor holds lost keys until those that have left refuse connections") {
+  for (const Mode mode : kModes) {
+    CAPTURE(mode);
+    Proxy p(mode);
+    p.start(6);
+    for (int task = 1; task <= 5; ++task) p.lose(task);
+    for (const std::size_t expected : {3, 2, 1}) {
+      const std::set<int> serving = p.after(3s);
+      CHECK(serving.size() == expected);
+      for (int task = 1; task <= 5; ++task) {
+        if (!serving.contains(task)) p.end(task);
+      }
+    }
+  }
 }
 
-TEST_CASE("Who has said that he goes is out at once, whoever else has not been heard") {
-  CHECK(names(servers_for_file({{server("a"), InFile::kNo}}, {server("a"), server("b")}, Knows::kNotAll, kHalf)) ==
-        "b");
+TEST_CASE("In each mode, a sidecar that is cut off keeps half, also after it has forgotten the keys") {
+  for (const Mode mode : kModes) {
+    CAPTURE(mode);
+    Proxy p(mode);
+    p.start(8);
+    for (int task = 1; task <= 8; ++task) p.lose(task);
+    CHECK(p.after(3s).size() == 4);
+    CHECK(p.after(7min).size() == 4);
+  }
 }
 
-TEST_CASE("One whose place has not answered yet stays, and does not come") {
-  CHECK(names(servers_for_file({{server("a"), InFile::kAsItWas}, {server("b"), InFile::kAsItWas}}, {server("a")},
-                               Knows::kEverything, kHalf)) == "a");
+TEST_CASE("In each mode, a key that is missing after an outage has its time unless its endpoint refuses") {
+  for (const Mode mode : kModes) {
+    CAPTURE(mode);
+    Proxy p(mode);
+    p.start(6);
+    p.keys.doubt(p.h.now + 8s);
+    for (const int task : {1, 2, 3}) p.lose(task);
+    p.end(1);
+    CHECK(p.after(2s) == std::set{2, 3, 4, 5, 6});
+    p.keys.on_deleted_on_purpose("etcd:2", false);
+    CHECK(p.after(2s) == std::set{3, 4, 5, 6});
+    CHECK(p.after(6s) == std::set{4, 5, 6});
+  }
 }
 
-TEST_CASE("Several HAProxies: one in which the server stays is enough") {
-  CHECK(names(servers_for_file(
-            {{server("a"), InFile::kAsItWas}, {server("a"), InFile::kYes}, {server("a"), InFile::kYes}}, {},
-            Knows::kEverything, kHalf)) == "a");
+TEST_CASE("Whatever happens to the tasks, all modes serve as many, and the same living ones") {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    Rng rng(seed);
+    std::array proxies{Proxy(Mode::kRuntime), Proxy(Mode::kReload), Proxy(Mode::kNoSocket)};
+    std::set<int> with_key, ended;
+    for (int step = 0; step < 30; ++step) {
+      CAPTURE(step);
+      const int task = 1 + static_cast<int>(rng.below(std::uint64_t{6}));
+      const std::uint64_t event = step < 6 ? 0 : rng.below(std::uint64_t{4});
+      const bool had_key = with_key.erase(task) > 0;
+      if (event == 0) with_key.insert(task);
+      if (event == 0) ended.erase(task);
+      if (event == 3) ended.insert(task);
+      std::set<std::size_t> sizes;
+      for (Proxy& p : proxies) {
+        if (event == 0) p.put(task);
+        if (event != 0 && had_key) event == 1 ? p.withdraw(task) : p.lose(task);
+        if (event == 3) p.end(task);
+        const std::set<int> serving = p.after(12s);
+        sizes.insert(serving.size());
+        for (const int living : with_key) CHECK(serving.contains(living));
+        for (const int dead : ended) CHECK_FALSE(serving.contains(dead));
+      }
+      REQUIRE(sizes.size() == 1);
+    }
+  }
 }
 
-TEST_CASE("Without a HAProxy to ask, those that fail leave only while enough of their pool stays") {
-  const std::vector<haproxy::FileServer> standing = {server("a"), server("b"), server("c"), server("d")};
-  const auto with = [&](InFile c, InFile d) {
-    return names(servers_for_file(
-        {{server("a"), InFile::kYes}, {server("b"), InFile::kSilent}, {server("c"), c}, {server("d"), d}}, standing,
-        Knows::kTasks, kHalf));
-  };
-  CHECK(with(InFile::kYes, InFile::kYes) == "a c d");
-  CHECK(with(InFile::kYes, InFile::kSilent) == "a c");
-  CHECK(with(InFile::kSilent, InFile::kSilent) == "a b c d");
-  // Nobody claims them, and the cluster is known: likewise.
-  CHECK(names(servers_for_file({}, standing, Knows::kTasks, kHalf)) == "a b c d");
-  CHECK(names(servers_for_file({{server("x"), InFile::kYes}}, {server("a")}, Knows::kTasks, kHalf)) == "x");
+TEST_CASE("Without a HAProxy to ask, one that is silent leaves before another service can have its address") {
+  Proxy p(Mode::kNoSocket);
+  p.start(1);
+  p.lose(1);
+  CHECK(p.after(2s) == std::set{1});
+  CHECK(p.file.selection.take_newly_held().size() == 1);
+  p.h.host_result[1] = ConnectResult::kTimedOut;
+  CHECK(p.after(2s) == std::set{1});
+  CHECK(p.after(2s).empty());
+  p.h.host_result[1] = ConnectResult::kConnected;
+  CHECK(p.after(1min).empty());
+  CHECK(p.file.selection.take_newly_held().empty());
+}
+
+TEST_CASE("Without a HAProxy to ask, the servers of an earlier sidecar stay until all tasks have had their say") {
+  Proxy p(Mode::kNoSocket, false);
+  for (int host = 1; host <= 6; ++host) p.file.servers.push_back(line("shoal-old-" + std::to_string(host), host));
+  p.end(1);
+  CHECK(p.after(3min).size() == 6);  // etcd is away.
+  p.h.keys_read();
+  CHECK(p.after(2s).size() == 3);
+  CHECK(p.after(5min).size() == 3);
+  for (int host = 1; host <= 6; ++host) p.end(host);
+  CHECK(p.after(12s).empty());
+}
+
+TEST_CASE("Without a HAProxy to ask, a server of an earlier sidecar goes at once when a task has its endpoint") {
+  Proxy p(Mode::kNoSocket);
+  p.file.servers = {line("shoal-old-1", 1), line("shoal-old-2", 2)};
+  p.put(1);
+  p.after(2s);
+  CHECK(p.text == "shoal-etcd:1-8080 shoal-old-2");
+}
+
+TEST_CASE(
+    "A task's server is in the file with its present address; one whose endpoint is unverified stays or stays out") {
+  Proxy p(Mode::kNoSocket);
+  p.file.servers = {line("shoal-etcd:1-8080", 9), line("shoal-etcd:2-8080", 2)};
+  for (const int task : {1, 2, 3}) p.put(task);
+  for (const int task : {2, 3}) p.h.host_result[task] = ConnectResult::kTimedOut;
+  CHECK(p.after(2min) == std::set{1, 2});
+}
+
+TEST_CASE("With a HAProxy's table, a line that is neither a task's nor in HAProxy goes once all tasks are known") {
+  Proxy p(Mode::kRuntime);
+  p.file.servers = {line("shoal-old-1", 1)};
+  p.after(2s);
+  CHECK(p.text == "shoal-old-1");
+  p.after(1min);
+  CHECK(p.text.empty());
+}
+
+TEST_CASE("Of several HAProxies, one in which the server stays is enough for the file") {
+  Harness h(Harness::default_options(2));
+  WrittenFile file(h);
+  h.leaving_result = ConnectResult::kConnected;
+  h.serve("a", 1);
+  h.haproxy(1).restart();
+  h.haproxy(1).refuses_connections = true;
+  h.member("a", 1, MemberStatus::kFailed);
+  h.run(5s);
+  CHECK(file.write() == "shoal-a-1");
 }
 
 }  // namespace shoal::sidecar::file_servers_test

@@ -100,6 +100,10 @@ class Harness {
     core->remember(now, server, outbox_);
     settle();
   }
+  void keys_read() {
+    core->on_keys_read(now, outbox_);
+    settle();
+  }
   void cluster_ready() {
     core->on_cluster_ready(now, outbox_);
     settle();

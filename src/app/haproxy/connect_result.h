@@ -1,4 +1,4 @@
-// One folder's word for a state as another folder calls it, where the sidecar's app joins them.
+// The result of a probe, as the sidecar's cores take it.
 #pragma once
 
 #include "reactor/connect_probe.h"

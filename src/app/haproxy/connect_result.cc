@@ -1,4 +1,4 @@
-#include "app/sidecar/sidecar_words.h"
+#include "app/haproxy/connect_result.h"
 
 #include "base/check.h"
 
