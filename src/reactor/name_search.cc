@@ -50,7 +50,7 @@ bool NameSearch::advance(Instant now, Instant deadline, Servers& servers) {
     const Verdict v6 = is_srv_ ? Verdict{} : poll(i, DnsType::kAaaa, age, is_over, servers);
     if (first.found != nullptr || v6.found != nullptr) {
       if (is_blocked || (!is_srv_ && !take_addresses(first, v6, now))) return false;
-      if (is_srv_) srv_packet_ = first.found->packet;
+      if (is_srv_ && first.found != nullptr) srv_packet_ = first.found->packet;
       status_ = DnsStatus::kFound;
       return true;
     }
