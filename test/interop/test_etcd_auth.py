@@ -13,10 +13,6 @@ AWAY = "etcd is not followed"
 WARNING = r'"level":"warn","event":"[^"/]*etcd'
 
 
-def etcd_status(sidecar):
-    return json.loads(sidecar.command("status", "-o", "json"))["sidecar"]["etcd"]
-
-
 def written(cluster):
     """{key: (revision of its creation, lease)}: a key that was lost and put again has others."""
     answer = json.loads(cluster.ctl("get", "--prefix", etcd.PREFIX, "-w", "json"))
@@ -78,11 +74,6 @@ def test_keys_outlive_simple_tokens_passwords_and_permissions(scene):
     etcd.wait_served(haproxy, task.service)
     keys = Keys(cluster)
 
-    cluster.nodes[0].kill()
-    cluster.nodes[0].start()
-    wait_until(lambda: etcd_status(sidecar)["followed"] and not row_of(task)["reason"], 10, "both are back")
-    outages = sidecar.log.count(AWAY)
-
     cluster.ctl("user", "passwd", "shoal", "--interactive=false", stdin="second\n")
     wait_until(lambda: "etcd.password_file" in row_of(task)["reason"], 10, "the task names the password")
     cluster.user_settings("shoal", "second")
@@ -92,13 +83,19 @@ def test_keys_outlive_simple_tokens_passwords_and_permissions(scene):
     if etcd.version() >= (3, 5, 28):  # Older ones renew anybody's lease.
         wait_until(lambda: "grant-permission" in row_of(task)["reason"], 10, "the task names the permission")
     cluster.ctl("user", "grant-role", "shoal", "shoal")
-    keys.outlive("a restart, a new password and a role that was missing")
+    keys.outlive("a new password and a role that was missing")
+    check(sidecar.log.count(AWAY) == 0, f"the sidecar saw an outage:\n{sidecar.log.tail()}")
+
+    cluster.nodes[0].kill()
+    cluster.nodes[0].start()
+    sidecar.log.wait_for("etcd is followed again", 10)
+    keys.outlive("a restart")
 
     cluster.ctl("auth", "disable")
     cluster.user = None
     keys.outlive("auth disable")
     check(task.stop(timeout=20) == 0 and cluster.get() == {}, "the key has stayed")
-    check(sidecar.log.count(AWAY) == outages, f"the sidecar saw an outage:\n{sidecar.log.tail()}")
+    check(sidecar.log.count(AWAY) == 1, f"the sidecar saw an outage:\n{sidecar.log.tail()}")
 
 
 @test(seconds=60)

@@ -1,10 +1,11 @@
 """etcd behind its own `grpc-proxy` and `gateway`, with several sidecars and tasks."""
+import json
 import signal
 import socket
 
 import etcd
 from harness import check, free_port, test, wait_until
-from test_etcd_auth import AWAY, TTL_SECONDS, WARNING, Keys, etcd_status
+from test_etcd_auth import AWAY, TTL_SECONDS, WARNING, Keys
 from test_etcd_task import task_of
 
 
@@ -29,7 +30,8 @@ class Front:
 
 
 def followed_keys(sidecars):
-    return [status["keys"] if status["followed"] else None for status in map(etcd_status, sidecars)]
+    said = [json.loads(sidecar.command("status", "-o", "json"))["sidecar"]["etcd"] for sidecar in sidecars]
+    return [status["keys"] if status["followed"] else None for status in said]
 
 
 @test(seconds=90)

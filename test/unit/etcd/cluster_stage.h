@@ -110,15 +110,15 @@ class ClusterStage : public CredentialFiles, public ClientStage {
     server->end(call, {{"grpc-status", why.status}, {"grpc-message", why.text}});
   }
   void answer(GrpcServer::Call& call) {
-    static const std::map<std::string, Method> kMethods = {{"Range", Method::kRange},
-                                                           {"Put", Method::kPut},
-                                                           {"LeaseGrant", Method::kLeaseGrant},
-                                                           {"LeaseRevoke", Method::kLeaseRevoke},
-                                                           {"Authenticate", Method::kAuthenticate},
-                                                           {"LeaseKeepAlive", Method::kLeaseKeepAlive},
-                                                           {"Watch", Method::kWatch}};
+    static const std::map<std::string, Method> methods = {{"Range", Method::kRange},
+                                                          {"Put", Method::kPut},
+                                                          {"LeaseGrant", Method::kLeaseGrant},
+                                                          {"LeaseRevoke", Method::kLeaseRevoke},
+                                                          {"Authenticate", Method::kAuthenticate},
+                                                          {"LeaseKeepAlive", Method::kLeaseKeepAlive},
+                                                          {"Watch", Method::kWatch}};
     const std::string& path = call.headers[":path"];
-    const Method method = kMethods.at(path.substr(path.rfind('/') + 1));
+    const Method method = methods.at(path.substr(path.rfind('/') + 1));
     const Bytes request = as_bytes(call.messages[0]);
     ++calls_served;
     if (refusal) return refuse(call, *refusal);
