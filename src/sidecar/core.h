@@ -94,6 +94,10 @@ class Core final {
     const bool awaits_keys = options_.has_keys && shared_.startup.keys_read_at == kNever;
     return !awaits_keys && now >= shared_.startup.members_known_at(options_);
   }
+  /// etcd's keys have been read, if there are any to read, and their endpoints have had time to answer.
+  [[nodiscard]] bool has_probed_keys(Instant now) const {
+    return !options_.has_keys || now - Connect::kDeadline >= shared_.startup.keys_read_at;
+  }
   /// Some HAProxy's present table has been read.
   [[nodiscard]] bool has_read_a_table() const {
     return std::any_of(proxies_.begin(), proxies_.end(), [](const HaproxyInstance& p) { return p.has_read(); });

@@ -86,10 +86,11 @@ backend web
     # servers
 """
 CONFIG, SOCKET = "/etc/haproxy/haproxy.cfg", "/var/run/haproxy/admin.sock"
+SERVER_LINE = r"(?m)^ +server .*\n"
 RELOAD = f"haproxy -D -f {CONFIG} -p /run/haproxy.pid -sf $(cat /run/haproxy.pid)"
 
 
-def exchange_as_the_manual_says(scene, row):
+def exchange_as_the_manual_says(scene, row, keeps_servers=True):
     """The controller by `row` of the table, and then its backend by the last row."""
     section = documents.text_of("docs/etcd.md").partition("## Exchanging a controller")[2].partition("\n## ")[0]
     rows = [[re.findall(r"`(.*?)`", cell) for cell in line.split(" | ")[1:]]
@@ -125,6 +126,7 @@ def exchange_as_the_manual_says(scene, row):
     in_global, in_backend = needs[needs.index("global") + 1:-1], needs[-1]
     text = pathlib.Path(CONFIG).read_text(encoding="ascii").replace("global", "\n    ".join(["global", *in_global]))
     template = re.search(r"--haproxy-template (\S+)", command)
+    text = text if keeps_servers else re.sub(SERVER_LINE, "", text)
     edited = pathlib.Path(template.group(1) if template else CONFIG)
     edited.write_text(f"{text}    {in_backend}\n", encoding="ascii")
     load = Load(port, seconds=50, clients=1, pause_ms=20)
@@ -136,7 +138,7 @@ def exchange_as_the_manual_says(scene, row):
         start("sidecar", command)
         subprocess.run(RELOAD, shell=True, check=True, timeout=20)
     wait_until(lambda: re.search(r"(?m)^old .* serving ", typed("shoal servers")[1]), 20, "its server", every=0.2)
-    edited.write_text(re.sub(r"(?m)^ +server .*\n", "", edited.read_text(encoding="ascii")), encoding="ascii")
+    edited.write_text(re.sub(SERVER_LINE, "", edited.read_text(encoding="ascii")), encoding="ascii")
     if not template:
         subprocess.run(RELOAD, shell=True, check=True, timeout=20)
     wait_until(lambda: [s.name[:6] for s in servers_in(SOCKET, "web") or [] if s.in_rotation] == ["shoal-"], 20,
@@ -155,3 +157,8 @@ def test_the_manuals_table_leads_from_a_controller_to_a_sidecar(scene):
 @test(seconds=60)
 def test_the_manuals_table_leads_from_a_controller_to_a_sidecar_that_reloads(scene):
     exchange_as_the_manual_says(scene, 1)
+
+
+@test(seconds=60)
+def test_a_controllers_file_is_not_replaced_by_one_without_servers(scene):
+    exchange_as_the_manual_says(scene, 1, keeps_servers=False)

@@ -17,6 +17,7 @@ using sidecar::ConfigSync;
 
 constexpr Duration kFilePollInterval = 1s;
 constexpr Duration kCompareInterval = 5s;
+constexpr Duration kKeysPollInterval = 250ms;
 constexpr Duration kMaxWaitForConfig = 1s;
 constexpr std::size_t kFileSizeMax = std::size_t{16} << 20;
 constexpr const char* kLastGood = ".last";
@@ -89,6 +90,11 @@ void ConfigWriter::on_timer() {
   if (now < start_at_) return timer_.at(start_at_);
   poll_at_ = now + kFilePollInterval;
   if (!sync_->is_writing()) read_changed_files();
+  // A file without a marker is a controller's, say. Its servers serve until there are others to write in their place.
+  const bool is_foreign = sync_->file_hash() != 0 && !sync_->last_good();
+  if (is_foreign && core_ != nullptr && haproxy_.mode != config::Mode::kRuntime && !core_->has_probed_keys(now)) {
+    return timer_.at(start_at_ = now + kKeysPollInterval);
+  }
   if (now >= sync_->next_deadline() && sync_->begin(now, wanted_servers())) {
     const auto staged = staged_.write(haproxy_.config_file, sync_->rendered().text, haproxy_.template_file);
     if (staged.ok()) {
