@@ -1,5 +1,14 @@
 # Alerts for shoal, in Prometheus' form. Times and limits are yours to change; docs/troubleshooting.md says what to do.
 groups:
+  - name: shoal
+    rules:
+      - alert: ShoalBlocked
+        expr: shoal_blocked{cause!="haproxy"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The work of {{ $labels.instance }} is blocked: {{ $labels.cause }}"
+          description: "`shoal status` there has the reason and the fix."
   - name: shoal-sidecar
     rules:
       - alert: ShoalHAProxyAway
@@ -88,11 +97,13 @@ groups:
         expr: >-
           shoal_task_proxies_in_rotation == 0 and on (instance) shoal_worker_up == 1
           unless on (instance) (shoal_task_out_by_hand == 1 or shoal_task_state{state="draining"} == 1)
+          unless on (instance) (
+            shoal_task_registered == 1 unless on (instance) shoal_members{role="sidecar", status="alive"} > 0)
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "The worker of {{ $labels.instance }} is ready, and no HAProxy sends it requests"
-          description: "`shoal status` of the task says what each sidecar answers."
+          description: "`shoal status` of the task says what each sidecar answers, or why etcd lacks its key."
       - alert: ShoalWorkerRestarts
         expr: increase(shoal_worker_restarts_total[10m]) > 3
         labels: {severity: warning}

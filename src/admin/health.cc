@@ -46,12 +46,17 @@ bool from_json(std::string_view text, Health& out) {
   return r.at_end() && told;
 }
 
+std::string why_not_registered(Registered registered, std::string_view trouble) {
+  std::string out = registered == Registered::kNo ? "not registered in etcd" : "etcd does not answer";
+  if (!trouble.empty()) out.append("; ").append(trouble);
+  return out;
+}
+
 /// What keeps requests from a task whose worker is ready.
 Health TaskHealth::missing(const TaskFacts& facts, std::uint32_t wanted) {
-  const std::string trouble = facts.etcd_trouble.empty() ? "" : "; " + std::string(facts.etcd_trouble);
   switch (facts.registered) {
-    case Registered::kNo: return red("not registered in etcd" + trouble);
-    case Registered::kOutOfReach: return red("etcd does not answer" + trouble);
+    case Registered::kNo:
+    case Registered::kOutOfReach: return red(why_not_registered(facts.registered, facts.etcd_trouble));
     case Registered::kUnwanted:
       return red(facts.by_hand ? "taken out of etcd by an operator; `shoal ready` ends it"
                                : "taken out of etcd for now");
@@ -76,7 +81,8 @@ Health TaskHealth::health(const TaskFacts& facts) const {
   if (facts.stopping && latched_) return green("stopping");
   // Also before it has ever been in rotation: a platform must not end a task for this.
   if (facts.by_hand) return green("the worker is ready, and an operator has taken the task out of rotation");
-  if (!latched_ || facts.registered == Registered::kNo) return missing(facts, min_proxies_);
+  if (!latched_) return missing(facts, min_proxies_);
+  if (facts.registered == Registered::kNo) return green("the worker is ready, but " + missing(facts, 0).reason);
   if (facts.registered == Registered::kYes) return green("the worker is ready, and registered in etcd");
   if (facts.registered == Registered::kOutOfReach) {
     return green("the worker is ready, and was registered in etcd, which does not answer now");
@@ -134,6 +140,7 @@ Health sidecar_ready(const SidecarFacts& facts) {
     const std::string why(facts.etcd_trouble);
     return red("etcd has not been read since the sidecar's start" + (why.empty() ? "" : ": " + why));
   }
+  if (facts.waits_for_file) return red("HAProxy has no server yet");
   return green("connected to " + proxies_text(static_cast<std::uint32_t>(facts.proxies.size())));
 }
 

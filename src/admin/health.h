@@ -15,15 +15,14 @@
 //                      SIGTERM is next
 //
 //   with etcd          health                                          ready
-//   not in it yet,     red, with the reason                            red
-//   or no longer
+//   not in it yet      red, with the reason                            red
 //   in it              green; where sidecars are known by gossip, as   the same
 //                      above too
 //   taken out of it    as above                                        red
 //   on purpose
 //   it was in it, and  green: whoever reads etcd goes on with what it  red
-//   etcd is away       knows, and to end every task would make it
-//                      worse
+//   etcd is away or    knows, and to end every task would make it
+//   refuses it         worse
 //
 //   sidecar            health                                          ready
 //   no gossip yet      red                                             red
@@ -33,6 +32,8 @@
 //   supervising        red until HAProxy has answered once, and when   the same
 //                      none has run for a minute
 //   stopping           green                                           red
+//
+// What else stops the work is added to `ready` by admin/blockers.h.
 #pragma once
 
 #include <cstdint>
@@ -70,6 +71,9 @@ enum class Registered : std::uint8_t {
   kYes,         //
   kOutOfReach,  // It was, and etcd has not answered for longer than the key lasts without us.
 };
+
+/// Of kNo and kOutOfReach. `trouble` may be empty.
+[[nodiscard]] std::string why_not_registered(Registered registered, std::string_view trouble);
 
 struct TaskFacts {
   WorkerPhase worker = WorkerPhase::kNone;
@@ -123,6 +127,7 @@ struct SidecarFacts {
   bool supervises = false;  // The first HAProxy is shoal's own: the container is HAProxy.
   Duration reconcile_interval{};
   std::span<const ProxyFacts> proxies;
+  bool waits_for_file = false;  // A HAProxy has none of the servers that it is to get by the written file.
 };
 
 /// No HAProxy for so long in a container that is to run one. Longer than the longest wait before it is started again.

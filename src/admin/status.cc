@@ -161,6 +161,16 @@ void visit(V& v, SidecarStatus& x) {
 }
 
 template <typename V>
+void visit(V& v, Blocker& x) {
+  v("cause", x.cause);
+  v("about", x.about);
+  v("reason", x.reason);
+  v("matters", x.matters);
+  v("fix", x.fix);
+  v("fails_ready", x.fails_ready);
+}
+
+template <typename V>
 void visit(V& v, Status& x) {
   v("name", x.name);
   v("role", x.role);
@@ -175,6 +185,7 @@ void visit(V& v, Status& x) {
   v("failed", x.failed);
   v("health", x.health);
   v("ready", x.ready);
+  v("blockers", x.blockers);
   v("task", x.task);
   v("sidecar", x.sidecar);
 }

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/blockers.h"
 #include "admin/findings.h"
 #include "admin/health.h"
 
@@ -179,6 +180,7 @@ struct Status {
   std::uint32_t failed = 0;
   Health health;
   Health ready;
+  Blockers blockers;
   std::optional<TaskStatus> task;
   std::optional<SidecarStatus> sidecar;
 };

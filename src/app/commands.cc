@@ -27,6 +27,7 @@
 #include "app/etcd/etcd_tls.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/gossip/gossip_keys.h"
+#include "app/haproxy/file_preflight.h"
 #include "app/keeper/supervised_app.h"
 #include "app/sidecar/sidecar_app.h"
 #include "app/task/task_app.h"
@@ -172,7 +173,8 @@ void print_warnings(const config::Loaded& loaded) {
   for (const config::Problem& warning : loaded.warnings) print_problem("warning: ", warning.text);
 }
 
-int check(const Command& command, const config::Loaded& loaded) {
+int check(const Command& command, config::Loaded loaded) {
+  if (loaded.errors.empty()) check_written_file(loaded);
   const int code = loaded.errors.empty() ? 0 : config::kExitBadSettings;
   if (command.json) {
     const int printed = print(config::check_json(loaded));
@@ -237,7 +239,7 @@ int ask(const Command& asked, const config::Loaded& loaded) {
   Command command = asked;
   command.has_colours = shows_colours();
   if (command.kind == Command::Kind::kDoctor) {
-    const ControlOutcome found = run_doctor(command, loaded);
+    const ControlOutcome found = run_doctor(command, loaded, check_written_file);
     const int printed = print(found.out);
     return printed != 0 ? printed : found.exit_code;
   }

@@ -52,6 +52,10 @@ void Reloader::on_file_written(Instant now) {
   compared_hash_ = 0;
   for (Target& target : targets_) {
     target.is_outdated = true;
+    target.same_file_failures = 0;
+    if (target.is_backing_off()) {
+      target.deadline = std::min(target.deadline, std::max(target.retry.not_before(), now + kReloadPause));
+    }
     // HAProxies that do follow the command must not wait for the back-off of one that does not.
     const bool has_partly_worked = target.is_backing_off() && any(target, Progress::kReplaced);
     if (target.phase == Phase::kIdle || has_partly_worked) enter(target, Phase::kQueued, now + kReloadPause);
@@ -88,6 +92,7 @@ void Reloader::compare(Instant now, std::uint64_t file_hash, std::uint64_t file_
 void Reloader::reset_backoff(Instant now) {
   for (Target& target : targets_) {
     target.retry.reset();
+    target.same_file_failures = 0;
     if (target.is_backing_off()) enter(target, Phase::kQueued, now + kReloadPause);
   }
 }
@@ -122,6 +127,14 @@ Instant Reloader::next_deadline() const {
   return next;
 }
 
+std::string_view Reloader::failure(std::size_t socket) const {
+  for (const Target& target : targets_) {
+    const bool is_its = target.first <= socket && socket < target.end;
+    if (is_its && sockets_[socket].progress != Progress::kReplaced && !is_alias(socket)) return target.failure;
+  }
+  return {};
+}
+
 void Reloader::enter(Target& target, Phase phase, Instant deadline) {
   if (phase != Phase::kQueued) target.crowded_until = kNever;
   target.phase = phase;
@@ -129,7 +142,10 @@ void Reloader::enter(Target& target, Phase phase, Instant deadline) {
 }
 
 void Reloader::request(Instant now, Target& target) {
-  if (is_alias(target.first)) return enter(target, Phase::kIdle, kNever);
+  if (is_alias(target.first)) {
+    target.failure.clear();
+    return enter(target, Phase::kIdle, kNever);
+  }
   target.crowded_until = std::min(target.crowded_until, now + kCrowdedTimeout);
   for (std::size_t i = target.first; i < target.end; ++i) {
     if (sockets_[i].is_crowded && now < target.crowded_until) return enter(target, Phase::kQueued, now + kCrowdedPoll);
@@ -150,7 +166,10 @@ void Reloader::request(Instant now, Target& target) {
 bool Reloader::confirm(Instant now, Target& target) {
   if (any(target, Progress::kAwaited)) return false;
   effects_.push_back({Effect::Kind::kLoaded, target.first, now - target.requested_at});
+  ++confirmed_;
   target.retry.reset();
+  target.same_file_failures = 0;
+  target.failure.clear();
   enter(target, target.is_outdated ? Phase::kQueued : Phase::kIdle, target.is_outdated ? now + kReloadPause : kNever);
   return true;
 }
@@ -180,6 +199,10 @@ void Reloader::fail(Instant now, Target& target, Phase phase, const std::string&
   if (target.retry.fail(now, reason, rng_)) effects_.push_back({Effect::Kind::kFailed, target.first, {}, reason});
   const bool others_need_the_file = target.is_outdated && any(target, Progress::kReplaced);
   enter(target, phase, others_need_the_file ? now + kReloadPause : target.retry.not_before());
+  target.failure = reason;
+  if (target.is_outdated) return;
+  const Duration wait = wait_after(target.same_file_failures++, RetryState::kFirstWait, kSameFileMaxWait);
+  if (wait > RetryState::kMaxWait) target.deadline = now + rng_.jittered(wait);
 }
 
 void Reloader::report_out_of_reach(std::size_t index) {

@@ -4,12 +4,14 @@
 // master socket, and the supervised one. Targets do not wait for each other. Each has one reload at a time, since a
 // signal that arrives during a reload is lost. A reload is confirmed when a new process answers, however late.
 //
-// A failed reload is retried with a back-off that a change of servers does not shorten. Nobody says which HAProxies
-// the command reloads: one that stays while others follow is waited for only a limited number of times.
+// A failed reload is retried with a back-off that a change of servers does not shorten. It grows further while the file
+// stays the same, since HAProxy may refuse connections during each try. Nobody says which HAProxies the command
+// reloads: one that stays while others follow is waited for only a limited number of times.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,6 +22,10 @@ namespace shoal::haproxy {
 class Reloader {
  public:
   static constexpr Duration kConfirmTimeout = 20s;  // 10,000 servers on a busy machine take 2 s.
+  static constexpr Duration kSameFileMaxWait = 5min;
+  static constexpr std::string_view kFix =
+      "see HAProxy's log (a `bind` whose port is taken passes `haproxy -c`), and check the master's socket, or "
+      "haproxy.reload_command and its pid file; SIGHUP retries at once";
 
   struct Options {
     std::vector<bool> is_master;  // One entry for each runtime socket.
@@ -64,6 +70,10 @@ class Reloader {
   void on_deadline(Instant now);
 
   [[nodiscard]] Instant next_deadline() const;
+  /// Why the last reload of that HAProxy has failed; empty once one has worked.
+  [[nodiscard]] std::string_view failure(std::size_t socket) const;
+  /// How many reloads have been confirmed.
+  [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 
  private:
@@ -88,6 +98,8 @@ class Reloader {
     bool is_outdated = false;  // The file has changed since the request.
     int repeats = 0;           // How often `compare` has found it behind the present file.
     RetryState retry{};
+    std::uint32_t same_file_failures = 0;
+    std::string failure{};
     [[nodiscard]] bool is_backing_off() const { return phase == Phase::kTimedOut || phase == Phase::kFailed; }
   };
 
@@ -106,6 +118,7 @@ class Reloader {
   std::vector<Target> targets_;
   std::vector<Effect> effects_;
   std::uint64_t compared_hash_ = 0;
+  std::uint64_t confirmed_ = 0;
 };
 
 }  // namespace shoal::haproxy

@@ -146,10 +146,24 @@ bool give_owner(int fd, const struct stat& like) {
 }  // namespace
 
 Result<void> StagedFile::write(const std::string& path, std::string_view content, const std::string& like) {
+  return write(path, content, like, ".new");
+}
+
+Result<void> StagedFile::rehearse(const std::string& path, std::string_view content, const std::string& like) {
+  struct statx info {};
+  if (::statx(AT_FDCWD, path.c_str(), 0, STATX_TYPE, &info) == 0) {
+    if (S_ISDIR(info.stx_mode)) return file_error(EISDIR, "replace", path);
+    if ((info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0) return file_error(EBUSY, "replace", path);  // Linux 5.8.
+  }
+  return write(path, content, like, "." + std::to_string(entropy_u64()));
+}
+
+Result<void> StagedFile::write(const std::string& path, std::string_view content, const std::string& like,
+                               const std::string& suffix) {
   drop();
   const std::string target = real_path(path);
   const std::string directory = directory_of(target);
-  const std::string name = directory + "/." + target.substr(target.rfind('/') + 1) + ".new";
+  const std::string name = directory + "/." + target.substr(target.rfind('/') + 1) + suffix;
   struct stat old {};
   const bool is_known = ::stat(target.c_str(), &old) == 0 || ::stat(like.c_str(), &old) == 0;
   if (::unlink(name.c_str()) != 0 && errno != ENOENT) return file_error(errno, "write", path);

@@ -52,6 +52,9 @@ class StagedFile {
   /// `like`; an owner that we may not give is no error as long as those who could read the file still can. What was
   /// staged before is gone, also that of an earlier process.
   [[nodiscard]] Result<void> write(const std::string& path, std::string_view content, const std::string& like);
+  /// As `write`, under a name that no other process uses, and with the errors that `take_place` is sure to have. The
+  /// file is only to be looked at and dropped.
+  [[nodiscard]] Result<void> rehearse(const std::string& path, std::string_view content, const std::string& like);
   /// Where it stands until then: in the file's directory, with a dot in front.
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] bool is_there() const { return !name_.empty(); }
@@ -60,6 +63,9 @@ class StagedFile {
   void drop();
 
  private:
+  [[nodiscard]] Result<void> write(const std::string& path, std::string_view content, const std::string& like,
+                                   const std::string& suffix);
+
   std::string path_;
   std::string name_;
 };

@@ -62,6 +62,7 @@ void ConfigSync::on_template_read(Instant now, const Result<std::string>& text) 
   candidate_.reset();
   template_hash_ = 0;
   is_fallback_ = true;
+  faults_.of_template = parsed.error().message;
   if (std::exchange(template_error_, parsed.error().message) == parsed.error().message) return;
   events_.push_back({text.ok() ? Event::Kind::kTemplateInvalid : Event::Kind::kTemplateUnreadable, template_error_});
 }
@@ -93,9 +94,11 @@ bool ConfigSync::begin(Instant now, std::vector<haproxy::FileServer> wanted) {
   const haproxy::ConfigTemplate& source = writing_ == Source::kCandidate ? *candidate_ : *last_good_;
   changed_since_ = kNever;
   due_ = now + kRefreshInterval;
+  faults_.unmarked_backend.clear();
   std::erase_if(wanted, [&](const haproxy::FileServer& server) {
     if (source.has_pool(server.pool.view())) return false;
     const auto [backend, is_new] = backends_without_marker_.emplace(server.pool.view());
+    faults_.unmarked_backend = *backend;
     if (is_new) events_.push_back({Event::Kind::kNoMarker, *backend});
     return true;
   });
@@ -106,6 +109,8 @@ bool ConfigSync::begin(Instant now, std::vector<haproxy::FileServer> wanted) {
     for (RetryState* retry : {&last_good_retry_, &disk_retry_}) {
       if (now >= retry->not_before() + RetryState::kMaxWait) retry->reset();
     }
+    if (!last_good_retry_.has_failed()) faults_.of_last_good.clear();
+    if (!disk_retry_.has_failed()) faults_.of_disk.clear();
     if (std::exchange(writing_, Source::kNone) == Source::kCandidate) accept_candidate();
   } else if (options_.dry_run) {
     commit(now, Event::Kind::kWouldWrite);
@@ -125,6 +130,7 @@ bool ConfigSync::on_checked(Instant now, Check result, const std::string& reason
   if (result == Check::kRefused || (result == Check::kNoProgram && is_candidate && candidate_retry_.has_failed())) {
     was_candidate_refused_ = is_candidate;
     is_fallback_ = is_fallback_ || is_candidate;
+    (is_candidate ? faults_.of_template : faults_.of_last_good) = reason;
     fail(now, is_candidate ? candidate_retry_ : last_good_retry_, Event::Kind::kRefused, reason);
     return false;
   }
@@ -140,6 +146,7 @@ void ConfigSync::on_written(Instant now) {
 }
 
 void ConfigSync::on_write_failed(Instant now, const std::string& reason) {
+  faults_.of_disk = reason;
   fail(now, disk_retry_, Event::Kind::kWriteFailed, reason);
 }
 
@@ -152,6 +159,8 @@ void ConfigSync::commit(Instant now, Event::Kind kind) {
   file_servers_ = std::move(rendered_servers_);
   last_good_retry_.reset();
   disk_retry_.reset();
+  faults_.of_last_good.clear();
+  faults_.of_disk.clear();
   events_.push_back({kind});
   if (std::exchange(writing_, Source::kNone) == Source::kCandidate) accept_candidate();
 }
@@ -159,6 +168,8 @@ void ConfigSync::commit(Instant now, Event::Kind kind) {
 void ConfigSync::accept_candidate() {
   last_good_ = std::exchange(candidate_, std::nullopt);
   last_good_retry_.reset();
+  faults_.of_template.clear();
+  faults_.of_last_good.clear();
   events_.push_back({Event::Kind::kTemplateAccepted});
   if (std::exchange(is_fallback_, false)) events_.push_back({Event::Kind::kTemplateRecovered});
 }

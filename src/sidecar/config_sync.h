@@ -48,6 +48,14 @@ class ConfigSync {
     std::string detail{};
   };
 
+  /// What is wrong now; each is empty otherwise. Unlike a back-off, a fault outlasts reset_backoff.
+  struct Faults {
+    std::string of_template;       // The one on disk is unreadable, invalid or refused.
+    std::string of_last_good;      // HAProxy refuses the servers in the last good template.
+    std::string of_disk;           // The file cannot be written.
+    std::string unmarked_backend;  // One that has tasks and no marker.
+  };
+
   ConfigSync(Options options, Rng rng) : options_(std::move(options)), rng_(rng) {}
 
   /// At the start, and when somebody else has changed the file. It serves as the last good template until there is one.
@@ -68,6 +76,7 @@ class ConfigSync {
   void on_write_failed(Instant now, const std::string& reason);
 
   [[nodiscard]] std::vector<Event> take_events() { return std::exchange(events_, {}); }
+  [[nodiscard]] const Faults& faults() const { return faults_; }
   [[nodiscard]] bool is_writing() const { return writing_ != Source::kNone; }
   /// There is a file, and no write is about to change it.
   [[nodiscard]] bool is_settled() const { return file_hash_ != 0 && !is_writing() && changed_since_ == kNever; }
@@ -87,6 +96,7 @@ class ConfigSync {
   Options options_;
   Rng rng_;
   std::vector<Event> events_;
+  Faults faults_;
 
   std::optional<haproxy::ConfigTemplate> last_good_;
   std::optional<haproxy::ConfigTemplate> candidate_;

@@ -11,7 +11,8 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from harness import HERE, POOL, SHOAL, Say, check, free_port, hold_true, private_kib, test, wait_until
+import etcd
+from harness import HERE, POOL, SHOAL, Say, check, free_port, hold_true, merged, private_kib, test, wait_until
 from load import Load
 
 
@@ -272,11 +273,13 @@ def metrics_in(text):
 
 @test(seconds=120)
 def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
-    port, task_port, web = free_port(), free_port(), free_port()
+    port, task_port, etcd_port, web = free_port(), free_port(), free_port(), free_port()
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy, more=with_http(port))
     scene.task(proxy, "a", more=with_http(task_port))
     haproxy.wait_in_rotation("a")
+    cluster = etcd.Cluster(scene)
+    scene.task((), "b", more=merged(cluster.settings(ttl="5s"), with_http(etcd_port))).log.wait_for("registered in", 20)
     told = [http(where, "/metrics")[2] for where in (port, task_port)]
     for text in told:
         found = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, text=True, timeout=20,
@@ -294,7 +297,8 @@ def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
 
     shutil.copy(os.path.join(PROMETHEUS, "alerts.yaml"), scene.dir)
     with open(os.path.join(PROMETHEUS, "scrape.yaml"), encoding="utf-8") as f:
-        settings = f.read().replace('"haproxy.internal:7980"', f'"127.0.0.1:{port}", "127.0.0.1:{task_port}"')
+        targets = ", ".join(f'"127.0.0.1:{where}"' for where in (port, task_port, etcd_port))
+        settings = f.read().replace('"haproxy.internal:7980"', targets)
     with open(scene.path("prometheus.yml"), "w", encoding="utf-8") as f:
         f.write("global: {scrape_interval: 1s, evaluation_interval: 1s}\n" + settings)
     found = subprocess.run(["promtool", "check", "config", scene.path("prometheus.yml")], capture_output=True,
@@ -310,8 +314,11 @@ def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
             return [(r["metric"], float(r["value"][1])) for r in json.loads(body)["data"]["result"]]
         except (OSError, ValueError, KeyError):
             return []  # It is still starting.
-    wait_until(lambda: len(ask("up == 1")) == 2, 30, "both are scraped", every=0.2)
+    wait_until(lambda: len(ask("up == 1")) == 3, 30, "all are scraped", every=0.2)
     wait_until(lambda: [v for _, v in ask('shoal_servers{state="serving"}')] == [1], 10, "the server", every=0.2)
-    check(ask("ALERTS") == [], "an alert without a cause")
+    hold_true(lambda: ask("ALERTS") == [], 3, "no alert without a cause", every=0.2)
     haproxy.kill()
-    wait_until(lambda: "ShoalHAProxyAway" in {m["alertname"] for m, _ in ask("ALERTS")}, 20, "the alert", every=0.2)
+    cluster.stop()
+    wanted = {("ShoalHAProxyAway", port), ("ShoalBlocked", etcd_port), ("ShoalTaskNotServed", etcd_port)}
+    wait_until(lambda: wanted <= {(m["alertname"], int(m["instance"].rsplit(":", 1)[1])) for m, _ in ask("ALERTS")}, 30,
+               "the alerts", every=0.2)

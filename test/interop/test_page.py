@@ -122,6 +122,8 @@ def test_the_page_shows_each_change_while_it_is_open(scene):
     wait_until(lambda: states(browser).get("web-2", "gone") == "gone", 15, "web-2 leaves the page")
     haproxy.kill()
     wait_until(lambda: browser.look("document.getElementById('ready').textContent") == "not ready", 15, "not ready")
+    blockers = browser.look("document.getElementById('blockers').textContent")
+    check("HAProxy does not answer" in blockers and "Fix: start HAProxy" in blockers, f"the blockers: {blockers}")
     check(browser.errors() == [], f"errors: {browser.errors()}")
     proxy.kill()
     wait_until(lambda: "No answer since" in browser.look("document.getElementById('alarm').textContent"), 15, "alarm")

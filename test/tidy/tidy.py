@@ -35,7 +35,7 @@ APP_LAYERS = {  # Each may also include base, config, reactor and app/common.
     "app/worker": {"task", "admin"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "task", "announce", "etcd", "admin"},
     "app/inspect": {"haproxy", "admin"},
-    "app/haproxy": {"app/inspect", "haproxy", "sidecar", "task"},
+    "app/haproxy": {"app/inspect", "haproxy", "sidecar", "task", "admin"},
     "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "app/inspect", "sidecar", "haproxy",
                     "etcd", "admin"},
     "app/keeper": {"app/haproxy", "keeper", "task"},

@@ -33,10 +33,14 @@ Finding told(const config::Problem& problem, std::string matters, const char* se
   return {text == problem.text ? "settings" : problem.place, text, std::move(matters), "", severity};
 }
 
-void look_at_settings(const config::Loaded& loaded, Findings& out) {
-  for (const config::Problem& error : loaded.errors) out.push_back(told(error, "shoal does not start", admin::kError));
+void add_problems(const config::Loaded& loaded, const char* errors_matter, Findings& out) {
+  for (const config::Problem& error : loaded.errors) out.push_back(told(error, errors_matter, admin::kError));
   for (const config::Problem& warning : loaded.warnings)
     out.push_back(told(warning, "it may not do what you mean", admin::kWarning));
+}
+
+void look_at_settings(const config::Loaded& loaded, Findings& out) {
+  add_problems(loaded, "shoal does not start", out);
   // What the platform gives a stop is seldom to be seen from inside; ECS has a limit of its own.
   const bool is_ecs = reactor::environment_variable("ECS_CONTAINER_METADATA_URI_V4").has_value();
   if (loaded.errors.empty() && is_ecs && loaded.config.task.stop_timeout > kStopMostOnEcs) {
@@ -209,13 +213,20 @@ std::string text_of(const Findings& findings, std::size_t shoals, bool has_colou
 
 }  // namespace
 
-ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded) {
+ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded,
+                          void (*check_files)(config::Loaded&)) {
   Findings found;
   Asked asked;
   look_at_settings(loaded, found);
   if (loaded.errors.empty()) {
     asked = look_at_shoals(control_sockets_here(loaded), loaded.config.haproxy, found);
-    if (asked.answered + asked.silent == 0) look_without_a_shoal(loaded, found);
+    if (asked.answered + asked.silent == 0) {
+      look_without_a_shoal(loaded, found);
+      config::Loaded files = loaded;
+      files.warnings.clear();
+      check_files(files);
+      add_problems(files, "HAProxy gets no servers", found);
+    }
   }
   return {has_only_info(found) ? 0 : 1,
           command.json ? admin::to_json(found) + "\n" : text_of(found, asked.answered, command.has_colours),

@@ -35,6 +35,10 @@ void add_common(const admin::Status& s, Rows& rows, bool has_colours) {
   rows.push_back({"process", std::to_string(s.pid) + ", up " + age_text(s.uptime_ms)});
   rows.push_back({"healthy", verdict(s.health, has_colours)});
   rows.push_back({"ready", verdict(s.ready, has_colours, s.health.healthy && s.task && s.task->by_hand)});
+  for (const admin::Blocker& blocker : s.blockers) {
+    rows.push_back({"blocked", toned(plain_text(blocker.reason), Tone::kBad, has_colours)});
+    if (!blocker.fix.empty()) rows.push_back({"  fix", plain_text(blocker.fix)});
+  }
   std::string cluster = number(s.alive) + " alive";
   if (s.failed > 0) cluster += ", " + number(s.failed) + " failed";
   if (s.leaving > 0) cluster += ", " + number(s.leaving) + " leaving";

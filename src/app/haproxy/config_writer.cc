@@ -19,7 +19,7 @@ constexpr Duration kFilePollInterval = 1s;
 constexpr Duration kCompareInterval = 5s;
 constexpr Duration kKeysPollInterval = 250ms;
 constexpr Duration kMaxWaitForConfig = 1s;
-constexpr std::size_t kFileSizeMax = std::size_t{16} << 20;
+constexpr std::size_t kFileSizeMax = FileCheck::kFileSizeMax;
 constexpr const char* kLastGood = ".last";
 
 }  // namespace
@@ -42,6 +42,7 @@ void ConfigWriter::follow(const sidecar::Core& core) {
   compare_at_ = loop_.now() + kCompareInterval;
   start_at_ = loop_.now() + kMaxWaitForConfig;
   prepare(nullptr);
+  blockers_.emplace(haproxy_, core, *sync_, reload_ ? &reload_->reloader() : nullptr);
 }
 
 void ConfigWriter::prepare(std::function<void()> done) {
@@ -78,6 +79,7 @@ void ConfigWriter::on_config_read(const LocatedConfig& config) {
 
 void ConfigWriter::close() {
   core_ = nullptr;
+  blockers_.reset();
   reload_.reset();
   selection_.reset();
   check_.stop();
@@ -108,6 +110,7 @@ void ConfigWriter::on_timer() {
     const auto written_sec = static_cast<std::uint64_t>(file_mark_->changed_ns / 1'000'000'000);
     reload_->reloader().compare(now, sync_->file_hash(), written_sec, core_->shows(sync_->file_servers()));
   }
+  compare();
   flush();
 }
 
@@ -144,16 +147,8 @@ void ConfigWriter::read_default_servers(const std::string& template_text) {
 
 void ConfigWriter::on_checked(const ShortCommand::Answer& answer) {
   auto result = answer.timed_out || answer.status != 0 ? ConfigSync::Check::kRefused : ConfigSync::Check::kPassed;
-  std::string reason = haproxy::retell_faults(answer.said, staged_.name(), haproxy_.template_file, sync_->rendered());
-  if (reason.empty()) reason = "`haproxy -c` ends with status " + std::to_string(answer.status);
-  if (answer.timed_out) reason = "`haproxy -c` has not ended within 30 s";
-  if (answer.status != 0 && check_.loads_template()) {
-    reason = "HAProxy loads haproxy.template too; give it a name that does not end in .cfg, or move it: " + reason;
-  }
-  if (answer.is_missing()) {
-    result = ConfigSync::Check::kNoProgram;
-    reason = answer.said;
-  }
+  if (answer.is_missing()) result = ConfigSync::Check::kNoProgram;
+  const std::string reason = check_.reason_of(answer, staged_.name(), sync_->rendered());
   if (!sync_->on_checked(loop_.now(), result, reason)) {
     staged_.drop();
   } else if (const auto renamed = staged_.take_place(kLastGood); !renamed.ok()) {
@@ -162,7 +157,12 @@ void ConfigWriter::on_checked(const ShortCommand::Answer& answer) {
     file_mark_ = reactor::mark_of(haproxy_.config_file);
     sync_->on_written(loop_.now());
   }
+  compare();
   flush();
+}
+
+void ConfigWriter::compare() {
+  if (blockers_) blockers_->compare(loop_.now(), [this] { return wanted_servers(); });
 }
 
 void ConfigWriter::flush() {

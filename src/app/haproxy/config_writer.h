@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "app/haproxy/file_blockers.h"
 #include "app/haproxy/file_check.h"
 #include "app/haproxy/file_selection.h"
 #include "app/haproxy/haproxy_reload.h"
@@ -35,6 +36,10 @@ class ConfigWriter {
   /// What a HAProxy loads, or that this is not known. The first write waits for it, for a second at most.
   void on_config_read(const LocatedConfig& config);
   void close();
+  void add_blockers(admin::Blockers& out) const {
+    if (blockers_) blockers_->add_to(out);
+  }
+  [[nodiscard]] bool awaits_first_servers() const { return blockers_ && blockers_->awaits_first_servers(); }
 
   /// For the parent of HAProxy, before its first start, instead of `follow`: the file as the present template has it,
   /// with the servers that it had, or those of the last pool (haproxy.state_file). `done` is called once, whatever came
@@ -50,6 +55,7 @@ class ConfigWriter {
   void read_changed_files();
   void read_default_servers(const std::string& template_text);
   void on_checked(const ShortCommand::Answer& answer);
+  void compare();
   void flush();
   void handle(const sidecar::ConfigSync::Event& event);
   void advise() const;
@@ -66,6 +72,7 @@ class ConfigWriter {
   std::optional<sidecar::ConfigSync> sync_;  // From `follow` or `prepare` on.
   std::optional<HaproxyReload> reload_;      // Only while following in mode "reload".
   std::optional<FileSelection> selection_;   // Only while following.
+  std::optional<FileBlockers> blockers_;     // Only while following.
   std::unique_ptr<reactor::Reaper> reaper_;
   FileCheck check_;
   reactor::StagedFile staged_;

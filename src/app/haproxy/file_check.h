@@ -9,12 +9,14 @@
 #include "app/inspect/config_locator.h"
 #include "config/config.h"
 #include "haproxy/config_reader.h"
+#include "haproxy/config_template.h"
 
 namespace shoal::app {
 
 class FileCheck {
  public:
   static constexpr Duration kTimeout = 30s;  // 10,000 servers take a second; names to resolve may take longer.
+  static constexpr std::size_t kFileSizeMax = std::size_t{16} << 20;
 
   FileCheck(reactor::Loop& loop, const config::Haproxy& settings) : settings_(settings), command_(loop) {}
 
@@ -27,10 +29,11 @@ class FileCheck {
     return command_.on_child_exit(pid, status);
   }
 
+  /// Why the check of `staged` has not passed, with the template's lines.
+  [[nodiscard]] std::string reason_of(const ShortCommand::Answer& answer, const std::string& staged,
+                                      const haproxy::RenderedConfig& rendered) const;
   /// All of HAProxy's configuration, with `text` for haproxy.config_file.
   [[nodiscard]] haproxy::Configuration configuration_with(const std::string& text) const;
-  /// HAProxy would load haproxy.template beside the file that is made from it.
-  [[nodiscard]] bool loads_template() const;
 
  private:
   /// Files in HAProxy's order, by paths that are good here.
@@ -43,6 +46,8 @@ class FileCheck {
   [[nodiscard]] FileSet file_set_of(const ConfigPaths& paths) const;
   [[nodiscard]] FileSet own_command_files() const;
   [[nodiscard]] FileSet known_files() const;
+  /// HAProxy would load haproxy.template beside the file that is made from it.
+  [[nodiscard]] bool loads_template() const;
   [[nodiscard]] bool is_trusted(const FileSet& files) const;
   void run(const FileSet& files, const std::string& written, ShortCommand::Done done);
   void check_together(const FileSet& files);

@@ -15,7 +15,13 @@ namespace {
 constexpr Duration kCommandTimeout = 60s;
 constexpr std::size_t kMasterReplyMax = 4096;
 
-std::string first_line(std::string_view text) {
+/// HAProxy's first alert, or else the first line. The process id is left out: it would make each try's reason a new
+/// one.
+std::string reason_in(std::string_view text) {
+  if (const std::size_t alert = text.find("[ALERT]"); alert != std::string_view::npos) {
+    const std::size_t words = text.find(" : ", alert);
+    text.remove_prefix(words == std::string_view::npos ? alert : words + 3);
+  }
   std::string out(text.substr(0, std::min(text.find('\n'), std::size_t{300})));
   for (char& c : out) c = c >= ' ' && c <= '~' ? c : '?';
   return out;
@@ -53,9 +59,7 @@ class HaproxyReload::MasterConnection final : private reactor::ClientStreamHandl
   void on_bytes(Bytes bytes) override { reply_ += as_text(bytes).substr(0, kMasterReplyMax - reply_.size()); }
   void on_closed(const Error&) override {
     if (reply_.substr(0, 9) != "Success=0") return;  // Only a new process proves a success.
-    const std::size_t alert = reply_.find("[ALERT]");
-    owner_.report(index_,
-                  Error{0, first_line(std::string_view(reply_).substr(alert == std::string::npos ? 0 : alert))});
+    owner_.report(index_, Error{0, reason_in(reply_)});
   }
 
   HaproxyReload& owner_;
@@ -100,8 +104,11 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
   const bool has_command = !settings_.reload_command.empty();
   const std::string& socket = settings_.sockets[effect.socket].text;
   const auto log = [&](LogLevel level, std::string_view event, const Field& field) {
-    if (has_command) return log_.write(level, event, {field});  // That one is for all sockets.
-    log_.write(level, event, {field, {"socket", socket}});
+    const Field fix("fix", haproxy::Reloader::kFix), at("socket", socket);
+    // The command is for all sockets.
+    if (effect.kind != Kind::kFailed)
+      return has_command ? log_.write(level, event, {field}) : log_.write(level, event, {field, at});
+    has_command ? log_.write(level, event, {field, fix}) : log_.write(level, event, {field, at, fix});
   };
   switch (effect.kind) {
     case Kind::kRunCommand:
@@ -131,7 +138,7 @@ void HaproxyReload::on_command_exit(const ShortCommand::Answer& answer) {
   if (answer.timed_out) {
     error = "haproxy.reload_command has not ended within 60 s";
   } else if (answer.status != 0) {
-    error = "haproxy.reload_command ends with status " + std::to_string(answer.status) + ": " + first_line(answer.said);
+    error = "haproxy.reload_command ends with status " + std::to_string(answer.status) + ": " + reason_in(answer.said);
   }
   reloader_.on_command_exit(loop_.now(), error);
 }

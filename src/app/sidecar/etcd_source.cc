@@ -242,6 +242,7 @@ void EtcdSource::update_outage() {
   const Duration away = outage_->away_for(loop_.now());
   const etcd::Outage::Event event = outage_->on_watcher(loop_.now(), watcher_->is_current(), watcher_->has_old_copy());
   if (event == etcd::Outage::Event::kWatchLost) {
+    logged_trouble_ = trouble();
     log_.warn("etcd is not followed; its backends stay as they are", {{"reason", trouble()}});
   } else if (event == etcd::Outage::Event::kWatchResumed) {
     if (outage_->awaits_keys()) watcher_->read_again(loop_.now());
@@ -254,6 +255,19 @@ void EtcdSource::update_outage() {
 
 std::string_view EtcdSource::trouble() const {
   return link_.is_up() || link_.trouble().empty() ? watcher_->trouble() : link_.trouble();
+}
+
+void EtcdSource::add_blocker(admin::Blockers& out) const {
+  if (watcher_ == nullptr || watcher_->is_current()) return;
+  const std::string_view why = trouble();
+  if (why.empty() && !has_told_) return;  // The first attempt is under way.
+  using Logged = admin::Blocker::Logged;
+  std::string reason = has_told_ ? "etcd's keys are not followed" : "etcd has not been read since the sidecar's start";
+  if (!why.empty()) reason.append(": ").append(why);
+  // After the first read HAProxy has its servers, and all proxies lose etcd at once: they stay ready.
+  admin::add_blocker(out, admin::kCauseEtcd, "etcd", reason, "backends that come or go there are not seen",
+                     admin::etcd_fix(why), !has_told_)
+      .logged = link_.is_up() && why != logged_trouble_ ? Logged::kNothing : Logged::kStartAndEnd;
 }
 
 admin::EtcdStatus EtcdSource::status(Instant now) const {

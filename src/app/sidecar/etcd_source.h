@@ -46,6 +46,8 @@ class EtcdSource {
   /// The prefix has been read whole, and the core has been told.
   [[nodiscard]] bool has_told() const { return has_told_; }
   [[nodiscard]] admin::EtcdStatus status(Instant now) const;
+  /// Adds one while the keys are not followed.
+  void add_blocker(admin::Blockers& out) const;
   /// The key that this node stands for; empty: none.
   [[nodiscard]] std::string_view key_of(std::string_view node) const { return facts_.key_of(node); }
 
@@ -78,6 +80,7 @@ class EtcdSource {
   const sidecar::Core* core_ = nullptr;
   bool has_told_ = false;
   bool is_left_out_told_ = false;
+  std::string logged_trouble_;                                   // With which the watch was last lost.
   std::unordered_map<std::uint64_t, std::uint64_t> unreadable_;  // Hash of the key -> of the value that was told.
   Instant told_since_{};                                         // How many such lines since then.
   std::uint32_t told_ = 0;

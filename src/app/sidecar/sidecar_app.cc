@@ -88,13 +88,13 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
                         loop_, config, log_, rng_.fork(), [this](const sidecar::KeyFact& said) { tell_key(said); },
                         [this](const sidecar::LeaseFact& fact) { on_lease(fact); })),
         configs_(loop_, config.haproxy, log_, rng_.fork(), core_, *this),
-        view_(config, core_, etcd_, stop_, configs_,
+        config_writer_(loop_, config, log_),
+        view_(config, core_, etcd_, stop_, configs_, config_writer_,
               [this] { tell_core([](auto& core, Instant now, auto& out) { core.count_requests(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
                  [](const announce::Steering&) { return std::string("this is a sidecar"); }),
         pool_file_(loop_, log_),
-        config_writer_(loop_, config, log_),
         streams_(loop_, config.haproxy.sockets,
                  "shoal sidecar " + config.node.name + ", process " + std::to_string(::getpid()), *this),
         reload_hints_(
@@ -121,7 +121,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         timer_(loop_, [this] { drive([this](Instant now) { sidecar_->on_deadline(now, *out_); }); }),
         ready_timer_(
             loop_, [this] { tell_core([](auto& core, Instant now, auto& out) { core.on_cluster_ready(now, out); }); }),
-        stop_timer_(loop_, [this] { stop(Stop::Event::kTimeIsUp); }) {}
+        stop_timer_(loop_, [this] { stop(Stop::Event::kTimeIsUp); }),
+        blocker_timer_(loop_, [] {}) {}
 
   int run() {
     for (const std::string& warning : config_.warnings) log_.warn(warning);
@@ -396,6 +397,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     silence_->poll();
     config_writer_.poll();
     configs_.poll();
+    if (!stop_.is_asked()) blocker_log_.update(loop_.now(), view_.blockers(), log_);
+    blocker_timer_.at(stop_.is_asked() ? kNever : blocker_log_.next_deadline());
     reload_hints_.follow(*core_, [this](std::size_t proxy) { return streams_.sees_process(proxy); });
     if (!ready_armed_ && (gossip_.joined() || met_somebody_)) {
       ready_armed_ = true;
@@ -498,12 +501,13 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   std::unique_ptr<EtcdSource> etcd_;  // None unless etcd.endpoints is set.
   Stop stop_;
   ConfigMonitor configs_;
+  ConfigWriter config_writer_;
   SidecarView view_;
+  admin::BlockerLog blocker_log_;
   ServiceManager service_manager_;
   GossipControl control_;
   std::unique_ptr<RpcServer> rpc_;  // None unless it is asked for.
   PoolFile pool_file_;
-  ConfigWriter config_writer_;
   RuntimeStreams streams_;
   ReloadHints reload_hints_;
   reactor::ConnectProbes probes_;
@@ -512,6 +516,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::Timer timer_;
   reactor::Timer ready_timer_;
   reactor::Timer stop_timer_;
+  reactor::Timer blocker_timer_;  // Only makes a turn of the loop.
   std::array<bool, config::kSocketsMax> away_told_{};
   Instant started_{};
   bool keys_told_ = false;

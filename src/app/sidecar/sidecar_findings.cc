@@ -10,23 +10,13 @@ namespace {
 constexpr std::size_t kServersMost = 32;
 constexpr std::int64_t kClockMost = 60'000;
 
-void find_in_haproxy(const sidecar::Core& core, std::size_t i, const std::string& socket,
-                     std::vector<admin::Finding>& out) {
-  const haproxy::RuntimeSession& session = core.session(i);
-  if (!session.is_up()) {
-    out.push_back({socket, "HAProxy does not answer: " + std::string(session.down_text()),
-                   "if HAProxy has ended, no request is served; if it runs, it keeps the servers that it has, and no "
-                   "task comes or goes",
-                   "start HAProxy if it has ended; if it runs, does its `stats socket` line name this socket, and may "
-                   "shoal's user write to it?",
-                   admin::kError});
-    return;
-  }
-  const announce::ReasonText fault = core.configured_fault(i);
-  if (!fault.empty())
-    out.push_back({socket, std::string(fault.view()), "tasks for this backend are refused", "", admin::kError});
-  const std::string_view balance = core.balance_fault(i);
-  if (!balance.empty()) out.push_back({socket, std::string(balance), "HAProxy itself can break", "", admin::kError});
+/// In mode "render" there need not be a socket.
+bool works_without_socket(const haproxy::RuntimeSession& session, const config::Haproxy& haproxy) {
+  return haproxy.mode == config::Mode::kRender && !session.was_up();
+}
+
+std::string no_answer(const haproxy::RuntimeSession& session) {
+  return "HAProxy does not answer: " + std::string(session.down_text());
 }
 
 admin::Finding finding_of(const ListedServer& server) {
@@ -53,9 +43,36 @@ admin::Finding finding_of(const ListedServer& server) {
 
 }  // namespace
 
+void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& haproxy, admin::Blockers& out) {
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    const std::string& socket = haproxy.sockets[i].text;
+    if (works_without_socket(core.session(i), haproxy)) continue;
+    if (!core.proxy_up(i)) {
+      add_blocker(out, admin::kCauseHaproxy, socket, no_answer(core.session(i)),
+                  "if HAProxy has ended, no request is served; if it runs, it keeps the servers that it has, and no "
+                  "task comes or goes",
+                  "start HAProxy if it has ended; if it runs, does its `stats socket` line name this socket, and may "
+                  "shoal's user write to it?",
+                  true)
+          .logged = admin::Blocker::Logged::kStartAndEnd;
+    } else if (const announce::ReasonText fault = core.configured_fault(i); !fault.empty()) {
+      add_blocker(out, admin::kCauseBackend, socket, fault.view(), "tasks for this backend are refused", "", true);
+    }
+  }
+}
+
 void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, Instant now, std::int64_t unix_ms,
                      std::vector<admin::Finding>& out) {
-  for (std::size_t i = 0; i < core.proxies(); ++i) find_in_haproxy(core, i, haproxy.sockets[i].text, out);
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    if (works_without_socket(core.session(i), haproxy)) {
+      out.push_back({haproxy.sockets[i].text, no_answer(core.session(i)),
+                     "the file is written, but nothing confirms that HAProxy has its servers",
+                     "name a `stats socket` of HAProxy in haproxy.socket"});
+    }
+    const std::string_view balance = core.proxy_up(i) ? core.balance_fault(i) : "";
+    if (balance.empty()) continue;
+    out.push_back({haproxy.sockets[i].text, std::string(balance), "HAProxy itself can break", "", admin::kError});
+  }
   for (const sidecar::Stranger& s : core.strangers()) {
     out.push_back(
         {std::string(s.server.view()), "a server that is not shoal's has the address of " + std::string(s.node.view()),
@@ -70,9 +87,12 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
     if (++(finding.intended ? intended : faults) <= kServersMost) out.push_back(finding);
   }
   if (tasks == 0) {
-    out.push_back({"tasks", "no task is known here", "HAProxy has nobody to send requests to",
-                   "start `shoal task` with this sidecar's address in gossip.join; `shoal members` shows who is there",
-                   admin::kError});
+    out.push_back(
+        {"tasks", "no task is known here", "HAProxy has nobody to send requests to",
+         core.options().has_keys
+             ? "start `shoal task` with this sidecar's etcd.endpoints and etcd.prefix"
+             : "start `shoal task` with this sidecar's address in gossip.join; `shoal members` shows who is there",
+         admin::kError});
   }
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];

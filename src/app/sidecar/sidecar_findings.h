@@ -3,13 +3,17 @@
 
 #include <vector>
 
+#include "admin/blockers.h"
 #include "admin/findings.h"
 #include "config/config.h"
 #include "sidecar/core.h"
 
 namespace shoal::app {
 
-/// `unix_ms`: of `now`.
+/// A HAProxy that does not answer, or takes no servers.
+void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& haproxy, admin::Blockers& out);
+
+/// What is no blocker. `unix_ms`: of `now`.
 void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, Instant now, std::int64_t unix_ms,
                      std::vector<admin::Finding>& out);
 

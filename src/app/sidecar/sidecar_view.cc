@@ -59,6 +59,16 @@ admin::SidecarFacts SidecarView::facts(const ProxyFacts& proxies, const admin::E
   out.proxies = {proxies.begin(), proxies.size()};
   out.waits_for_etcd = etcd_ != nullptr && !etcd.has_read;
   out.etcd_trouble = etcd.reason;
+  out.waits_for_file = writer_.awaits_first_servers();
+  return out;
+}
+
+admin::Blockers SidecarView::blockers() const {
+  admin::Blockers out;
+  if (core_ == nullptr) return out;
+  add_haproxy_blockers(*core_, config_.haproxy, out);
+  writer_.add_blockers(out);
+  if (etcd_ != nullptr) etcd_->add_blocker(out);
   return out;
 }
 
@@ -70,7 +80,7 @@ admin::Health SidecarView::health(Instant now) const {
 admin::Health SidecarView::ready(Instant now, Instant) const {
   const ProxyFacts proxies = proxy_facts(now);
   const admin::EtcdStatus etcd = etcd_status(now);
-  return admin::sidecar_ready(facts(proxies, etcd));
+  return with_blockers(admin::sidecar_ready(facts(proxies, etcd)), blockers());
 }
 
 /// Those that serve nowhere first, then others while there is room.
@@ -108,6 +118,7 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
 void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
   out.health = health(now);
   out.ready = ready(now, since);
+  out.blockers = blockers();
   admin::SidecarStatus& status = out.sidecar.emplace();
   status.dry_run = config_.haproxy.dry_run;
   status.supervises = !config_.haproxy.command.empty();
@@ -168,17 +179,14 @@ std::vector<admin::Server> SidecarView::servers(Instant now) const {
 
 void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>& out) const {
   if (core_ == nullptr) return;
+  for (const admin::Blocker& blocker : blockers()) out.push_back(finding_of(blocker));
   find_in_sidecar(*core_, config_.haproxy, now, reactor::wall_clock_ms(), out);
   configs_.add_findings(out);
-  const admin::EtcdStatus etcd = etcd_status(now);
-  if (etcd_ != nullptr && !etcd.followed) {
-    out.push_back(
-        {"etcd", "its keys are not followed: " + etcd.reason, "backends that come or go there are not seen", ""});
-  }
 }
 
 void SidecarView::measure(Instant now, admin::Exposition& out) const {
   if (core_ == nullptr) return;
+  measure_blockers(out, admin::kCausesOfSidecar, blockers());
   measure_sidecar(out, *core_, config_.haproxy, now, std::chrono::milliseconds(reactor::wall_clock_ms()));
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "app/control/role_view.h"
+#include "app/haproxy/config_writer.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
 #include "base/containers.h"
@@ -21,16 +22,20 @@ class SidecarView final : public RoleView {
   /// `core` is null until gossip begins, `etcd` where it is no source. All are read at each question.
   /// `count_requests`: has the core ask HAProxy.
   SidecarView(const config::Config& config, const sidecar::Core* const& core, const std::unique_ptr<EtcdSource>& etcd,
-              const sidecar::Stop& stop, const ConfigMonitor& configs, std::function<void()> count_requests)
+              const sidecar::Stop& stop, const ConfigMonitor& configs, const ConfigWriter& writer,
+              std::function<void()> count_requests)
       : config_(config),
         core_(core),
         etcd_(etcd),
         stop_(stop),
         configs_(configs),
+        writer_(writer),
         count_requests_(std::move(count_requests)) {}
 
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
   [[nodiscard]] std::string_view take_line();
+  /// What stops the work now. Allocates nothing while there is none.
+  [[nodiscard]] admin::Blockers blockers() const;
 
   // What a sidecar knows of HAProxy is compared all the time: nobody has to be asked.
   void observe(Instant) override {}
@@ -60,6 +65,7 @@ class SidecarView final : public RoleView {
   const std::unique_ptr<EtcdSource>& etcd_;
   const sidecar::Stop& stop_;
   const ConfigMonitor& configs_;
+  const ConfigWriter& writer_;
   std::function<void()> count_requests_;
   std::uint32_t shown_ = UINT32_MAX;
   FixedString<160> line_;

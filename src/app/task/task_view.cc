@@ -205,6 +205,17 @@ bool TaskView::is_out_by_hand() const {
   return source_.facts().has_wish || (has_mark && !has_fault && announcements_.proxies_in_rotation() == 0);
 }
 
+/// EtcdRegistrar logs their start and end.
+admin::Blockers TaskView::blockers() const {
+  const Facts facts = source_.facts();
+  const bool is_refused = facts.registered == admin::Registered::kNo && !facts.etcd_trouble.empty();
+  admin::Blockers out;
+  if (!is_refused && facts.registered != admin::Registered::kOutOfReach) return out;
+  add_blocker(out, admin::kCauseEtcd, source_.name(), admin::why_not_registered(facts.registered, facts.etcd_trouble),
+              "it gets no requests, or fewer than it could", admin::etcd_fix(facts.etcd_trouble), true);
+  return out;
+}
+
 admin::TaskFacts TaskView::task_facts(Instant since, std::string& why_not) const {
   const Facts facts = source_.facts();
   why_not = this->why_not(since);
@@ -234,6 +245,7 @@ admin::Health TaskView::ready(Instant, Instant since) const {
 void TaskView::fill(Instant now, Instant since, admin::Status& out) const {
   out.health = health(now);
   out.ready = ready(now, since);
+  out.blockers = blockers();
   admin::TaskStatus& task = out.task.emplace();
   source_.fill(now, task);
   task.by_hand = is_out_by_hand();
@@ -327,6 +339,7 @@ admin::Finding TaskView::worker_finding(const Facts& facts, const std::string& s
 /// The worker serves, and what was said since `since` does not have it in rotation as it should be.
 admin::Finding TaskView::rotation_finding(Instant now, Instant since, const Facts& facts,
                                           const std::string& seen) const {
+  if (const admin::Blockers found = blockers(); !found.empty()) return finding_of(found.front());
   if (is_out_by_hand()) return admin::intended_finding(source_.name(), seen, "it gets no new requests");
   admin::Finding out{source_.name(), seen, "it gets no requests, or fewer than it could", ""};
   if (facts.registered != admin::Registered::kUnasked) return out;
@@ -402,6 +415,9 @@ void TaskView::measure(Instant now, admin::Exposition& out) const {
   for (const Announcements::Backend& backend : backends) {
     out.value({{"backend", backend.of.pool}}, backend.announcer->proxies_in_rotation());
   }
+  out.gauge("shoal_task_registered", "1 while etcd has the task's keys; only where etcd is used.");
+  if (facts.registered != admin::Registered::kUnasked) out.value(facts.registered == admin::Registered::kYes ? 1 : 0);
+  measure_blockers(out, admin::kCausesOfTask, blockers());
   out.gauge("shoal_task_out_by_hand", "1 while an operator has taken the task out of rotation.");
   out.value(is_out_by_hand() ? 1 : 0);
   out.gauge("shoal_task_weight", "The weight that the task asks for, by backend.");

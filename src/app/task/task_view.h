@@ -64,6 +64,7 @@ class TaskView final : public RoleView {
  private:
   [[nodiscard]] bool counts_proxies(const Facts& facts) const;
   [[nodiscard]] bool is_out_by_hand() const;
+  [[nodiscard]] admin::Blockers blockers() const;
   [[nodiscard]] admin::TaskFacts task_facts(Instant since, std::string& why_not) const;
   [[nodiscard]] std::string why_not(Instant since) const;
   [[nodiscard]] std::string why_not(const Announcements::Backend& backend, Instant since) const;

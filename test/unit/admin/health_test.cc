@@ -100,6 +100,8 @@ TEST_CASE("a sidecar is well whatever HAProxy does, and ready while each HAProxy
   proxies[1].compared = 17001ms;
   CHECK(says(sidecar_ready(facts), false, "/run/b was compared 17 s ago"));
   proxies[1].compared = 17s;
+  facts.waits_for_file = true;
+  CHECK(says(sidecar_ready(facts), false, "no server yet"));
   facts.waits_for_etcd = true;
   facts.etcd_trouble = "no answer";
   CHECK(sidecar_health(facts).healthy);
@@ -162,8 +164,9 @@ TEST_CASE("with etcd a task is green while it is registered, and through etcd's 
   facts.registered = Registered::kUnwanted;  // An operator's wish is no reason to end the task.
   CHECK(health.health(facts).healthy);
   CHECK(says(health.ready(facts), false, "taken out of etcd"));
-  facts.registered = Registered::kNo;  // etcd answers, and refuses.
-  CHECK_FALSE(health.health(facts).healthy);
+  facts.registered = Registered::kNo;  // etcd answers, and refuses: all tasks, if it is full.
+  CHECK(says(health.health(facts), true, "not registered in etcd"));
+  CHECK_FALSE(health.ready(facts).healthy);
 }
 
 TEST_CASE("with etcd and sidecars a task is ready when both have it") {

@@ -22,6 +22,7 @@ Status of_task() {
   s.failed = 1;
   s.health = {true, "well"};
   s.ready = {false, "not yet"};
+  add_blocker(s.blockers, kCauseEtcd, "a", "r", "m", "f", true);
   TaskStatus& task = s.task.emplace();
   task.state = "ready";
   task.workers = {{8, 2, "running", 1000}};
@@ -99,6 +100,7 @@ TEST_CASE("the names are those that programs read") {
       R"({"name":"web \"1\"","role":"task","version":"0.1.0","pid":7,"uptime_ms":90061000,)"
       R"("address":"10.0.0.1:7947","members":4,"alive":3,"leaving":0,"left":0,"failed":1,)"
       R"("health":{"healthy":true,"reason":"well"},"ready":{"healthy":false,"reason":"not yet"},)"
+        R"("blockers":[{"cause":"etcd","about":"a","reason":"r","matters":"m","fix":"f","fails_ready":true}],)"
       R"("task":{"state":"ready","workers":[{"pid":8,"generation":2,"state":"running","up_ms":1000}],"restarts":1,)"
       R"("listen":"0.0.0.0:8080","port":65535,"pool":"","weight":256,"wish":"",)"
       R"("accept_queue":{"depth":3,"limit":128,"highest":70},"drain":"","proxies_in_rotation":0,)"

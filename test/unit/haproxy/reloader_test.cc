@@ -96,6 +96,24 @@ TEST_CASE("Only the HAProxy that fails is retried, with a back-off that the oper
   CHECK(b.waited < 1s);
 }
 
+TEST_CASE("A file that fails again and again is retried every 5 min, and is a failure until a reload works") {
+  Bench b({{true}});
+  CHECK(b.write() == "ask 0");
+  for (const Duration wait : {5s, 10s, 20s, 40s, 80s, 160s, 300s, 300s}) {
+    b.reloader.on_request_failed(b.now, 0, "port taken");
+    b.step();
+    CHECK((b.waited >= wait * 3 / 4 && b.waited <= wait * 5 / 4));
+  }
+  b.reloader.on_request_failed(b.now, 0, "port taken");
+  CHECK(b.write() == "ask 0");
+  CHECK(b.waited <= 75s);
+  b.reloader.reset_backoff(b.now);
+  CHECK(b.reloader.failure(0) == "port taken");
+  b.replace(0);
+  CHECK(b.reloader.failure(0).empty());
+  CHECK(b.reloader.confirmed() == 1);
+}
+
 TEST_CASE("A process that comes after the timeout confirms the reload") {
   Bench b({{true}});
   b.write();

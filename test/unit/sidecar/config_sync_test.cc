@@ -86,6 +86,31 @@ TEST_CASE("A change is written after 250 ms of quiet, 2 s at the latest, and onl
   CHECK(b.sync.next_deadline() == b.now + 5s);
 }
 
+TEST_CASE("A fault lasts through SIGHUP, and until its own cause has gone") {
+  Bench b;
+  b.start();
+  const ConfigSync::Faults& faults = b.sync.faults();
+  b.want({server("a"), server("b", 100, "api")});
+  b.sync.on_template_read(b.now, template_named("bad"));
+  b.until_attempt();
+  b.refuse("typo");
+  b.until_attempt();
+  b.sync.on_write_failed(b.now, "full");
+  b.sync.reset_backoff(b.now);
+  CHECK((faults.of_template == "typo" && faults.of_disk == "full" && faults.unmarked_backend == "api"));
+  b.want({server("a")});
+  b.until_attempt();
+  b.refuse("typo");
+  b.until_attempt();
+  b.refuse("option");
+  CHECK(faults.of_last_good == "option");
+  b.sync.on_template_read(b.now, template_named("good"));
+  CHECK((faults.of_template.empty() && faults.of_disk == "full"));
+  b.until_attempt();
+  b.accept();
+  CHECK((faults.of_disk.empty() && faults.of_last_good.empty() && faults.unmarked_backend.empty()));
+}
+
 TEST_CASE("A change during a check is written next") {
   Bench b;
   b.start();

@@ -1,0 +1,79 @@
+"""What keeps a sidecar or a task from etcd is shown everywhere and clears by itself."""
+import re
+import shutil
+
+import etcd
+from blockers import ask, check_lives, wait_over, wait_shown, warnings_of, with_http
+from harness import Failure, check, merged, test, wait_until
+
+READ, REGISTERED = "etcd read; its keys are followed", "registered in etcd"
+
+
+def pair_of(scene, cluster, name, **settings):
+    """A sidecar with its HAProxy, and a task."""
+    haproxy = scene.haproxy(name=f"{name}-haproxy")
+    sidecar = scene.sidecar(haproxy, name=f"{name}-sidecar", more=merged(cluster.settings(**settings), with_http()))
+    return haproxy, sidecar, scene.task((), name, more=merged(cluster.settings(**settings), with_http()))
+
+
+@test(seconds=150)
+def test_what_etcd_refuses_from_the_start_is_shown_everywhere(scene):
+    cluster = etcd.Cluster(scene, tls=etcd.Certificates(scene), options=["--bcrypt-cost", 4])
+    cluster.add_user("good", "right")
+    cluster.add_user("other", "right")
+    cluster.add_user("denied", "right", prefix="/elsewhere/")
+    ca_file = shutil.copy(etcd.Certificates(scene, "other-authority").ca_file, scene.path("ca.crt"))
+    cases = {
+        "denied": (cluster.user_settings("denied", "right"), "permission denied", lambda: cluster.ctl(
+            "role", "grant-permission", "denied", "--prefix=true", "readwrite", etcd.PREFIX)),
+        "password": (cluster.user_settings("other", "wrong"), "password",
+                     lambda: cluster.user_settings("other", "right")),
+        "authority": ({**cluster.user_settings("good", "right"), "ca_file": ca_file}, "certificate",
+                      lambda: shutil.copy(cluster.tls.ca_file, ca_file)),
+        "no-user": ({}, "user name is empty|etcd.user", lambda: cluster.ctl("auth", "disable")),
+    }
+    pairs = {name: pair_of(scene, cluster, name, **case[0]) for name, case in cases.items()}
+    for name, (_, reason, _) in cases.items():
+        _, sidecar, task = pairs[name]
+        for shoal in (sidecar, task):
+            wait_shown(shoal, "etcd", reason, is_ready=False)
+        check_lives(sidecar)
+    for _, _, repair in cases.values():
+        repair()
+    for name, (haproxy, sidecar, task) in pairs.items():
+        wait_over(sidecar, READ)
+        wait_over(task, REGISTERED)
+        wait_until(lambda h=haproxy: sum(s.in_rotation for s in h.servers()) == len(cases), 30, "all tasks served")
+        for shoal in (sidecar, task):
+            lines = [re.sub(r'"time":"[^"]*"', "", line) for line in warnings_of(shoal)
+                     if re.search(cases[name][1], line)]
+            check(len(lines) == len(set(lines)), f"{shoal.name} repeats itself: {lines}")
+
+
+@test(seconds=120)
+def test_a_full_etcd_and_one_that_is_away_are_shown_and_end_nobody(scene):
+    cluster = etcd.Cluster(scene, options=["--quota-backend-bytes", 400_000])
+    haproxy, sidecar, task = pair_of(scene, cluster, "one", ttl="5s")
+    wait_until(lambda: ask(task, "health")[0] == 0 and haproxy.servers(), 20, "the task in HAProxy", every=0.2)
+    try:
+        for _ in range(40):
+            cluster.put("/filler", "x" * 100_000)
+    except Failure as refused:
+        check("space exceeded" in str(refused), str(refused))
+    cluster.revoke(cluster.leases()[0])
+    wait_shown(task, "etcd", "space exceeded", is_ready=False)
+    check("alarm disarm" in ask(task, "status")[1], f"the fix is missing: {ask(task, 'status')}")
+    check_lives(task)
+    cluster.delete("/filler")
+    cluster.ctl("compact", "--physical", cluster.revision())
+    cluster.ctl("defrag")
+    cluster.ctl("alarm", "disarm")
+    wait_over(task, REGISTERED)
+    cluster.stop()
+    wait_shown(sidecar, "etcd", "refused", is_ready=True)
+    wait_shown(task, "etcd", "refused", is_ready=False)
+    for shoal in (sidecar, task):
+        check_lives(shoal)
+    cluster.start()
+    wait_over(sidecar, "etcd is followed again")
+    wait_over(task, REGISTERED)
