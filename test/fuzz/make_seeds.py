@@ -9,6 +9,7 @@ import json
 import pathlib
 import re
 import shutil
+import ssl
 import sys
 
 
@@ -262,6 +263,9 @@ def main(root: pathlib.Path, out: pathlib.Path) -> None:
     seeds.add("lines", "some", bytes(range(0, 250, 3)) * 6)
     seeds.add("user_events", "some", bytes(range(0, 250, 7)) * 8)
     example = (root / "shoal.toml.example").read_text(encoding="utf-8")
+    for name in ("ca-excludes", "ca-permits", "ed25519"):
+        pem = (root / "test" / "unit" / "tls" / "pem" / f"{name}.pem").read_text(encoding="ascii")
+        seeds.add("certificate", name, ssl.PEM_cert_to_DER_cert(pem))
     seeds.add("config_reader", "packaged", (root / "packaging" / "haproxy.cfg").read_bytes())
     seeds.add("settings", "example", uncommented(example).encode())
     task = (root / "test" / "fuzz" / "seeds" / "settings" / "task.toml").read_text(encoding="utf-8")

@@ -37,6 +37,7 @@ fuzz_targets = {
   'node': [serf_dep, 'gossip'],
   'packet': [wire_dep, 'gossip'],
   'regexp': [[serf_dep, re2], 'regexp'],
+  'resolv_conf': [reactor_dep, ''],
   'rpc': [rpc_dep, 'rpc'],
   'serf_state': [wire_dep, 'gossip'],
   'settings': [config_dep, 'settings'],
@@ -46,6 +47,9 @@ fuzz_targets = {
   'user_events': [serf_dep, ''],
   'values': [[config_dep, haproxy_dep], 'settings'],
 }
+if has_tls
+  fuzz_targets += {'certificate': [tls_dep, '']}
+endif
 
 fuzzers = []
 if not has_libfuzzer

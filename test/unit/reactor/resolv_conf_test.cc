@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "base/rng.h"
+
 namespace shoal::reactor::resolv_conf_test {
 namespace {
 
@@ -29,6 +31,27 @@ TEST_CASE("resolv.conf: ndots says whether a name is tried as it is first or las
   CHECK(conf.candidates("x.y", true) == Names{"x.y.", "x.y.a.", "x.y.b."});
   CHECK(conf.candidates("x.y.z", false) == Names{"x.y.z.", "x.y.z.a.", "x.y.z.b."});
   CHECK(conf.candidates("x.", false) == Names{"x."});
+}
+
+TEST_CASE("resolv.conf: blanks, line ends, comments and unknown lines change nothing") {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    Rng rng(seed);
+    const auto one_of = [&rng](const Names& all) { return all[rng.below(std::uint64_t{all.size()})]; };
+    const int ndots = static_cast<int>(rng.below(std::uint64_t{16}));
+    const std::vector<Names> lines{
+        {"nameserver", "10.0.0.1"}, {"search", "a.test", "b"}, {"options", "ndots:" + std::to_string(ndots), "rotate"}};
+    std::string text;
+    for (const Names& line : lines) {
+      text += one_of({"", "\n", "# search c\n", "; nameserver ::1\r\n", "sortlist 10.0.0.0\n"});
+      for (const std::string& word : line) text += word + one_of({" ", "\t", "  \t"});
+      text += one_of({"\n", "\r\n", "# c\n"});
+    }
+    INFO(text);
+    const ResolvConf conf = ResolvConf::parse(text);
+    CHECK(conf.servers == Names{"10.0.0.1"});
+    CHECK(conf.domains == Names{"a.test", "b"});
+    CHECK((conf.ndots == ndots && conf.rotate));
+  }
 }
 
 }  // namespace
