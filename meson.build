@@ -81,13 +81,33 @@ cares = dependency('libcares', version: '>=1.18', static: is_static)
 nettle = dependency('nettle', version: '>=3.7', static: is_static)
 re2 = dependency('re2', static: is_static)
 nghttp2 = dependency('libnghttp2', version: '>=1.52', static: is_static)
-# Debian 12's mbedTLS has no .pc files.
 tls_option = get_option('tls')
-mbedtls = []
-foreach name : ['mbedtls', 'mbedx509', 'mbedcrypto']
-  mbedtls += cc.find_library(name, required: tls_option, static: is_static, has_headers: 'mbedtls/ssl.h')
-endforeach
-has_tls = mbedtls[0].found() and mbedtls[1].found() and mbedtls[2].found()
+mbedtls_source = tls_option.disabled() ? '' : get_option('mbedtls_source')
+mbedtls_notice = []
+if mbedtls_source == ''
+  # Debian 12's mbedTLS has no .pc files.
+  mbedtls = []
+  foreach name : ['mbedtls', 'mbedx509', 'mbedcrypto']
+    mbedtls += cc.find_library(name, required: tls_option, static: is_static, has_headers: 'mbedtls/ssl.h')
+  endforeach
+  has_tls = mbedtls[0].found() and mbedtls[1].found() and mbedtls[2].found()
+else
+  # The release's. Debian 13's own static library has no function sections, and would make the program 0.4 MB larger.
+  if not fs.is_absolute(mbedtls_source) or not fs.is_file(mbedtls_source / 'debian/changelog')
+    error('mbedtls_source has to be the absolute path of a directory that packaging/release/mbedtls has made')
+  endif
+  # Read, so that a new version configures the build again.
+  summary('Mbed TLS', fs.read(mbedtls_source / 'debian/changelog').split()[1].strip('()'))
+  mbedtls_headers = declare_dependency(include_directories: 'src/release', compile_args: [
+    '-isystem' + mbedtls_source / 'include', '-ffile-prefix-map=' + mbedtls_source + '=mbedtls',
+    '-DMBEDTLS_USER_CONFIG_FILE="mbedtls_options.h"'])
+  mbedtls_files = run_command('sh', '-c', 'LC_ALL=C ls "$0"/library/*.c', mbedtls_source, check: true).stdout()
+  mbedtls = [mbedtls_headers, declare_dependency(link_with: static_library('mbedtls', mbedtls_files.strip().split('\n'),
+    implicit_include_directories: false, dependencies: mbedtls_headers, pic: false,
+    override_options: ['unity=off', 'warning_level=1', 'werror=false']))]
+  mbedtls_notice = mbedtls_source / 'debian/copyright'
+  has_tls = true
+endif
 # Debian 13 has nanopb's headers in a folder of their own.
 nanopb_folder = cc.has_header('nanopb/pb_encode.h') ? 'nanopb/' : ''
 nanopb = declare_dependency(dependencies: cc.find_library('protobuf-nanopb',

@@ -3,6 +3,9 @@
 tarball=$base/tarball/shoal
 debian13=$TEST_CACHE/debian/trixie
 cross=packaging/aarch64-linux-gnu.cross
+# The static builds are the release, with Debian 13's Mbed TLS. Debian 12's own is tested in clang's build.
+mbedtls=$TEST_CACHE/mbedtls
+as_released=-Dmbedtls_source=$mbedtls
 
 # What looks at the gossip cores besides the simulator, which reaches much and checks little of each line.
 gossip_units=(wire swim serf)
@@ -30,7 +33,8 @@ unit_targets() {  # unit_targets FOLDER...
   for name in "$@"; do echo "test/unit/$name/unit-$name"; done
 }
 
-build_gcc() { need_test_build "$gcc"; }
+build_mbedtls() { "$root/packaging/release/mbedtls" "$mbedtls"; }
+build_gcc() { need mbedtls && BUILD_OPTIONS=$as_released need_test_build "$gcc"; }
 build_released() { "$root/test/released"; }
 build_tidy() { "$root/test/lint" --tidy; }
 build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true; }
@@ -44,14 +48,16 @@ build_clang() {
 }
 
 # A cross file names its compilers itself; Debian's ccache stands in for them by this folder.
-cross_build() { PATH=/usr/lib/ccache:$PATH CROSS_FILE=$root/$cross need_build "$@" -Dstatic=true -Dwerror=true; }
+cross_build() {
+  PATH=/usr/lib/ccache:$PATH CROSS_FILE=$root/$cross need_build "$@" -Dstatic=true -Dwerror=true "$as_released"
+}
 
-build_arm64() { cross_build "$base/arm64" -Dtests=false; }
+build_arm64() { need mbedtls && cross_build "$base/arm64" -Dtests=false; }
 
 # The same again out of the tarball, elsewhere, with its tests. The two programs are compared, so they must not share
 # what ccache has kept.
 build_arm64_tests() {
-  need tarball || return 1
+  need tarball mbedtls || return 1
   local commit targets
   commit=$("$root/packaging/release/commit")
   targets="src/app/shoal test/sim/sim-tests test/sim/sim-sidecar-tests $(unit_targets "${arm64_units[@]}")"

@@ -12,6 +12,7 @@ ARG TARGETARCH
 WORKDIR /src
 COPY test/packages.sh test/
 COPY packaging/aarch64-linux-gnu.cross packaging/
+COPY packaging/release/mbedtls packaging/release/
 RUN set -eu; . test/packages.sh; \
     here=$(dpkg --print-architecture); packages=$BUILD_PACKAGES; cross=""; \
     case "$here/${TARGETARCH:-$here}" in \
@@ -21,7 +22,8 @@ RUN set -eu; . test/packages.sh; \
         packages="$(echo " $BUILD_PACKAGES" | sed -E 's/ (\S+-dev)/ \1:arm64/g') g++-aarch64-linux-gnu pkgconf:arm64" ;; \
       *) echo "from $here no $TARGETARCH can be compiled; emulate it: --build-arg BUILDPLATFORM=linux/$TARGETARCH"; exit 1 ;; \
     esac; \
-    need_packages $packages; echo "$cross" >/cross
+    need_packages $packages; \
+    packaging/release/mbedtls /mbedtls; echo "$cross -Dmbedtls_source=/mbedtls" >/options
 COPY meson.build meson.options meson_options.txt README.md CHANGELOG.md LICENSE shoal.toml.example ./
 COPY docs docs
 COPY packaging packaging
@@ -29,7 +31,7 @@ COPY proto proto
 COPY src src
 # For `shoal version`: --build-arg SOURCE_COMMIT=$(packaging/release/commit)
 ARG SOURCE_COMMIT
-RUN meson setup --wrap-mode=nodownload $(cat /cross) -Dstatic=true -Dtests=false /build && ninja -C /build && \
+RUN meson setup --wrap-mode=nodownload $(cat /options) -Dstatic=true -Dtests=false /build && ninja -C /build && \
     packaging/image/build --program "${TARGETARCH:-$(dpkg --print-architecture)}=/build/src/app/shoal" --root /image
 
 FROM ${BASE}

@@ -66,7 +66,9 @@ need_build() {
   local dir=$1 log
   shift
   log=$(mktemp)
-  if ! { if [ -f "$dir/build.ninja" ]; then [ "$(cat "$dir/options")" = "$*" ] || meson configure "$dir" "$@"
+  # `ninja build.ninja` first: an older build directory does not know a new option.
+  if ! { if [ -f "$dir/build.ninja" ]; then
+           [ "$(cat "$dir/options")" = "$*" ] || { ninja -C "$dir" build.ninja; meson configure "$dir" "$@"; }
          else meson setup --wrap-mode=nodownload ${CROSS_FILE:+--cross-file "$CROSS_FILE"} "$dir" "$root" "$@"; fi &&
          echo "$*" >"$dir/options" &&
          CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 ninja -C "$dir" -j "$(nproc)" ${BUILD_TARGETS:-}; } >"$log" 2>&1; then

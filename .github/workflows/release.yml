@@ -17,7 +17,7 @@ jobs:
   build:
     needs: ci
     runs-on: ubuntu-24.04
-    # What the program is made of are Debian 12's libraries.
+    # The program is made of Debian 12's libraries, and of Debian 13's Mbed TLS, which packaging/release/build fetches.
     container: debian:bookworm
     timeout-minutes: 60
     steps:

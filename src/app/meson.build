@@ -43,5 +43,5 @@ endif
 dpkg = find_program('dpkg-query', required: false)
 if is_static and dpkg.found()
   custom_target('notices', output: 'LICENSE.third-party', depends: shoal, install: true, install_dir: doc_dir,
-    command: [find_program('../../packaging/image/notices'), link_map, '@OUTPUT@', toml_notice])
+    command: [find_program('../../packaging/image/notices'), link_map, '@OUTPUT@', toml_notice, mbedtls_notice])
 endif

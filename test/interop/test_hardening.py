@@ -29,7 +29,7 @@ def test_the_release_has_the_compilers_protections_in_shoals_own_code(scene):
     for release in releases():
         units = release.tool("readelf", "--debug-dump=info", "--dwarf-depth=1", release.symbols)
         ours = [flags for flags, name in re.findall(r"DW_AT_producer(.*)\n.*\n.*DW_AT_name.*: (.*)", units)
-                if name.startswith(("src/", "./src/", "proto/"))]
+                if name.startswith(("src/", "./src/", "proto/", "mbedtls/"))]
         check(len(ours) > 15, f"only {len(ours)} of shoal's compilation units were found")
         for flag in ("-fstack-protector-strong", "-fstack-clash-protection", FLAGS[release.architecture]):
             check(all(flag in flags.split() for flags in ours), f"{release.architecture}: not all code has {flag}")

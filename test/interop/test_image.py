@@ -179,6 +179,7 @@ def test_image_holds_the_notices_and_licences_of_all_that_is_linked_into_its_pro
         titles = dict(re.findall(r"(?ms)^={100}\n(.*?)\n={100}\n\n(.*?)(?=^={100}\n|\Z)", text))
         packages = {re.sub(r"(-\d+)?-dev(-arm64-cross)?$", "-dev", line.split()[0])
                     for title in titles for line in title.splitlines() if line.endswith(")")}
+        packages = {"libmbedtls-dev" if name == "mbedtls" else name for name in packages}  # From its source package.
         check(packages == wanted, f"{architecture}: {packages} are told, {wanted} are in the program")
         named = set(re.findall(r"common-licenses/((?:L?GPL|Apache)(?:-[\d.]*\d)?)", text))
         told = {name for title in titles for name in title.split(", ")}
@@ -438,6 +439,7 @@ def test_recipes_name_only_what_is_there_and_copy_all_that_a_build_reads(scene):
     packages, compile_it = (rest for word, rest in build if word == "RUN")
     check("apt" not in packages and "packages=$BUILD_PACKAGES" in packages and "need_packages $packages" in packages,
           packages)
+    check("release/mbedtls /mbedtls" in packages and "-Dmbedtls_source=/mbedtls" in packages, "not the release's TLS")
     # What is copied is enough.
     copied = scene.path("src")
     for rest in (rest for word, rest in build if word == "COPY"):
@@ -449,7 +451,7 @@ def test_recipes_name_only_what_is_there_and_copy_all_that_a_build_reads(scene):
             else:
                 os.makedirs(to if target.endswith("/") else os.path.dirname(to), exist_ok=True)
                 shutil.copy(source, to)
-    words = shlex.split(re.match(r"(meson setup .*?) /build &&", compile_it).group(1).replace("$(cat /cross)", ""))
+    words = shlex.split(re.match(r"(meson setup .*?) /build &&", compile_it).group(1).replace("$(cat /options)", ""))
     done = subprocess.run([*words, scene.path("build"), copied], capture_output=True, text=True, check=False)
     check(done.returncode == 0, f"{done.stdout}{done.stderr}")
     done = subprocess.run(["ninja", "-C", scene.path("build"), "-n"], capture_output=True, text=True, check=False)
