@@ -4,19 +4,18 @@ A host is a network namespace on a bridge in the test's own. All tasks have the 
 addresses than tasks, as in a small subnet. Settings are the defaults, and haproxy.cfg is the shipped one.
 """
 import base64
+import itertools
 import os
 import signal
 import subprocess
 
-from harness import (HERE, KEY_TEXT, PYTHON, HAProxy, Shoal, accepts_tcp, check, children_of, merged, own_network,
-                     wait_until)
+from harness import HERE, KEY_TEXT, PYTHON, HAProxy, Shoal, check, children_of, merged, own_network, wait_until
 from reloads import wait_for_master
 
 BACKENDS = ("web", "api")
 TASKS_PER_BACKEND = 4
 PROXY_ADDRESSES = ("10.77.0.1", "10.77.0.2")
 OWN_ADDRESS = "10.77.0.254"  # Of the clients and of etcd.
-ETCD_PORT = 2379
 TASK_ADDRESSES = tuple(f"10.77.0.{10 + i}" for i in range(len(BACKENDS) * TASKS_PER_BACKEND + 3))
 OTHER_CLUSTER = {"gossip": {"key": base64.b64encode(bytes(32)).decode()}}
 
@@ -114,40 +113,43 @@ class Task:
         self.shoal.kill()
 
 
-def start_etcd(scene):
-    """The settings of a shoal that uses it instead of gossip."""
-    url = f"http://{OWN_ADDRESS}:{ETCD_PORT}"
-    scene.run("etcd", ["etcd", "--data-dir", scene.path("etcd.data"), "--listen-client-urls", url,
-                       "--advertise-client-urls", url], env={"PATH": os.environ["PATH"], "GOMAXPROCS": "2"})
-    wait_until(lambda: accepts_tcp(f"{OWN_ADDRESS}:{ETCD_PORT}"), 30, "etcd's port")
-    return {"gossip": {"enabled": False}, "etcd": {"endpoints": [url], "value": "json"}}
+def make_bridge():
+    own_network()
+    ip("link add br0 type bridge", "link set br0 address 02:00:00:00:00:fe up", f"address add {OWN_ADDRESS}/24 dev br0")
 
 
 class Cluster:
-    def __init__(self, scene, ledger, binary, sidecar_settings, uses_etcd):
-        own_network()
-        ip("link add br0 type bridge", "link set br0 address 02:00:00:00:00:fe up",
-           f"address add {OWN_ADDRESS}/24 dev br0")
-        self._scene, self._ledger, self._binary = scene, ledger, binary
+    """After `make_bridge`. `store`: of chaos_etcd.py, instead of gossip."""
+
+    def __init__(self, scene, ledger, binary, sidecar_settings, store):
+        self._scene, self._ledger, self._binary, self._store = scene, ledger, binary, store
         self._started = 0
-        self._settings, self._other_cluster = {}, OTHER_CLUSTER
-        if uses_etcd:
-            self._settings = start_etcd(scene)
-            self._other_cluster = merged(self._settings, {"etcd": {"prefix": "/other/"}})
+        self._values = itertools.cycle(("address", "address", "json"))
+        self.discovery_ports = ["7946-7999", *(str(node.port) for node in (store.cluster.nodes if store else []))]
+        sidecar_settings = merged(store.of_sidecars if store else {}, sidecar_settings)
         self.free_addresses = list(TASK_ADDRESSES)  # The one that was given up last stands last.
-        self.proxies = [Proxy(scene, f"proxy{i}", address, binary, merged(self._settings, sidecar_settings))
+        self.proxies = [Proxy(scene, f"proxy{i}", address, binary, sidecar_settings)
                         for i, address in enumerate(PROXY_ADDRESSES, 1)]
         self.tasks = []
         for backend in BACKENDS * TASKS_PER_BACKEND:
             self.start_task(backend)
         wait_until(self.is_whole, 60, "all tasks in rotation", every=0.1)
 
+    def _settings_of_task(self, backend, is_stranger):
+        if not self._store:
+            return OTHER_CLUSTER if is_stranger else {}
+        if is_stranger:
+            return self._store.of_strangers
+        # A bare address names no backend, so it is of the sidecars' default one.
+        value = next(self._values) if backend == BACKENDS[0] else "json"
+        return merged(self._store.of_tasks, {"etcd": {"value": value}})
+
     def start_task(self, backend, seconds_to_start=0, is_stranger=False):
         """At the address that was given up last. A stranger belongs to another cluster."""
         self._started += 1
         name, address = f"{'stranger' if is_stranger else backend}{self._started}", self.free_addresses.pop()
         self._ledger.task_started(name, None if is_stranger else backend, address)
-        settings = self._other_cluster if is_stranger else self._settings
+        settings = self._settings_of_task(backend, is_stranger)
         task = Task(self._scene, name, backend, address, self._binary, settings, seconds_to_start)
         if not is_stranger:
             self.tasks.append(task)

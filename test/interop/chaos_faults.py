@@ -7,19 +7,19 @@ import random
 import signal
 import time
 
-from chaos_cluster import BACKENDS, ETCD_PORT, Task
+from chaos_cluster import BACKENDS, Task
 from harness import check
 
 AT_A_TIME = 3
 TASKS_AT_A_TIME = 2  # Of one backend: half of it stays sound.
-GOSSIP_AND_ETCD = ("meta l4proto udp", *(f"tcp {side} {{ 7946-7999, {ETCD_PORT} }}" for side in ("sport", "dport")))
 
 
 def until(condition, seconds, what):
     end = time.monotonic() + seconds
-    while not condition():
+    while not (answer := condition()):
         check(time.monotonic() < end, f"not within {seconds} s: {what}")
         yield 0.2
+    return answer
 
 
 class Faults:
@@ -152,8 +152,9 @@ class Faults:
         yield from self._recover(task)
 
     def cut_gossip(self, proxy):
+        ports = ", ".join(self._cluster.discovery_ports)
         with self._ledger.fault("gossip cut", proxy=proxy):
-            proxy.host.drop("gossip", *GOSSIP_AND_ETCD)
+            proxy.host.drop("gossip", "meta l4proto udp", f"tcp sport {{ {ports} }}", f"tcp dport {{ {ports} }}")
             yield from self._pause(8, 20)
             proxy.host.pass_again("gossip")
 
@@ -228,12 +229,14 @@ class Faults:
                 yield from fault(self, **parts)
         return run()
 
-    def run(self, seconds, faults=ALL):
-        """Deals the faults like cards, so that each has its turn. Returns when the last one is over."""
-        end, deck, running = time.monotonic() + seconds, [], {}  # Of each running fault: when it goes on.
+    def run(self, seconds, faults=ALL, beside=()):
+        """Deals the faults like cards, so that each has its turn. Returns when the last one is over. `beside`: further
+        generators, which take no fault's turn."""
+        end, deck = time.monotonic() + seconds, []
+        running = dict.fromkeys(beside, 0)  # Of each running fault: when it goes on.
         while running or time.monotonic() < end:
             deck = deck or self._rng.sample(faults, len(faults))
-            if len(running) < AT_A_TIME and time.monotonic() < end:
+            if len(running.keys() - beside) < AT_A_TIME and time.monotonic() < end:
                 for fault in deck:
                     if begun := self._begin(fault):
                         deck.remove(fault)

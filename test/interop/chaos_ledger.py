@@ -1,4 +1,4 @@
-"""The chaos test's ledger and its judge. The entries are the clients', the workers' and the faults'; none is shoal's.
+"""The chaos test's ledger and its judge. The entries are of clients, workers, faults and a watch of etcd, not shoal.
 
     chaos_ledger.py FOLDER      judges again what a failed test has left with SHOAL_TEST_KEEP=1
 
@@ -20,6 +20,8 @@ NO_LIFELINE = 5  # About 4, and the start of a new sidecar, which has none to a 
 GAP = 2          # An address that is empty for less may not be seen to be.
 UNSEEN_GAP = 60  # Then a task of another cluster is found out only when the old one is called failed.
 LEASE = 10
+TOLERATED = 3    # A task that was stopped or cut off for less has the time to renew its lease.
+STALE_LEADER = 6  # A leader that wakes up so long after a renewal was due may revoke the lease: seen on 3.5.16 too.
 KEY_GRACE = 8    # A sidecar that has just reached etcd keeps the server of a missing key for so long.
 DRAIN = 20
 NO_NEW_REQUEST = 2
@@ -37,6 +39,9 @@ SERVER_TIMEOUT = 30
 UNREACHABLE = ("vanish", "silent", "partition")
 FROZEN = ("frozen worker", "frozen task")
 BLIND = ("sidecar away", "gossip cut", "stall")
+# A sidecar may hear nothing of etcd, and a task may be late with its key. Hosts are watched as always.
+ETCD_TROUBLE = ("leader killed", "leader frozen", "member stops", "member starts")
+UNINFORMED = (*BLIND, *ETCD_TROUBLE)
 BROKEN = (*UNREACHABLE, *FROZEN, "kill")
 MAY_BE_OUT = (*BROKEN, "500", "start", "recovery", "renew")
 
@@ -45,6 +50,7 @@ CUT = "was cut by a stop"
 NOT_EJECTED = "went to a server that was known to fail"
 SILENT_HOST = "waited for a silent host"
 FAILED = "failed"
+LOST_KEY = "lost its key"
 
 
 @dataclasses.dataclass
@@ -69,6 +75,13 @@ class Life:
     address: str
     start: float
     end: float = math.inf
+
+
+@dataclasses.dataclass
+class KeyChange:
+    task: str
+    is_deleted: bool
+    at: float
 
 
 @dataclasses.dataclass
@@ -102,7 +115,7 @@ class Ledger:
 
     def __init__(self, uses_etcd=False, aborts_requests=True):
         self.uses_etcd, self.aborts_requests = uses_etcd, aborts_requests
-        self.faults, self.lives, self.requests = [], {}, []
+        self.faults, self.lives, self.requests, self.keys = [], {}, [], []
         self._to_unix_time = time.time() - time.monotonic()
 
     def task_started(self, name, backend, address):
@@ -110,6 +123,9 @@ class Ledger:
 
     def task_ended(self, name):
         self.lives[name].end = time.monotonic()
+
+    def key_changed(self, name, is_deleted):
+        self.keys.append(KeyChange(name, is_deleted, time.monotonic()))
 
     @contextlib.contextmanager
     def fault(self, kind, task=None, proxy=None):
@@ -120,15 +136,17 @@ class Ledger:
 
     def save(self, folder):
         with open(os.path.join(folder, "faults.ledger"), "w", encoding="ascii") as f:
-            json.dump([self.faults, self.lives, self.uses_etcd, self.aborts_requests], f, default=dataclasses.asdict)
+            json.dump([self.faults, self.lives, self.keys, self.uses_etcd, self.aborts_requests], f,
+                      default=dataclasses.asdict)
 
     @classmethod
     def load(cls, folder):
         """With the entries of the clients and the workers."""
-        faults, lives, *conditions = entries_of(folder, "faults.ledger")[0]
+        faults, lives, keys, *conditions = entries_of(folder, "faults.ledger")[0]
         ledger, requests = cls(*conditions), {}
         ledger.faults = [Fault(**fault) for fault in faults]
         ledger.lives = {name: Life(**life) for name, life in lives.items()}
+        ledger.keys = [KeyChange(**change) for change in keys]
         for entry in entries_of(folder, "clients.ledger"):
             if entry.pop("event") == "stall":
                 ledger.faults.append(Fault("stall", None, None, None, **entry))
@@ -146,12 +164,21 @@ class Ledger:
         unix_time = moment + self._to_unix_time
         return time.strftime("%H:%M:%S", time.gmtime(unix_time)) + f".{int(unix_time % 1 * 100):02}"
 
+    def _fault_line(self, fault):
+        return (f"    {self._clock(fault.start)} to {self._clock(fault.end)}: {fault.kind} " +
+                (f"{fault.task} at {self.lives[fault.task].address} " if fault.task else "") + (fault.proxy or ""))
+
+    def _describe_loss(self, loss):
+        return [f"  {loss.task} at {self._clock(loss.at)}",
+                *(self._fault_line(fault) for fault in self.faults if fault.overlaps(loss.at - 15, loss.at) and
+                  fault.task in (None, loss.task) and not fault.proxy)]
+
     def _describe(self, request):
-        """The request, and the faults around it."""
-        around = [f"    {self._clock(fault.start)} to {self._clock(fault.end)}: {fault.kind} " +
-                  (f"{fault.task} at {self.lives[fault.task].address} " if fault.task else "") + (fault.proxy or "")
-                  for fault in self.faults
+        """The request, and the faults and keys around it."""
+        around = [self._fault_line(fault) for fault in self.faults
                   if fault.overlaps(request.sent - 15, request.ended) and fault.concerns(request)]
+        around += [f"    {self._clock(key.at)}: {key.task}'s key is {'deleted' if key.is_deleted else 'put'}"
+                   for key in self.keys if request.sent - 15 < key.at < request.ended + 5]
         reached = [f"{name} at {self.lives[name].address}" for name in request.received_by]
         return [f"  {request.method} for {request.backend} through {request.proxy}, sent {self._clock(request.sent)}, "
                 f"status {request.status} at {self._clock(request.ended)} after {request.retries} retries; reached "
@@ -159,8 +186,12 @@ class Ledger:
 
     def report(self, breaches):
         """A line for each rule, then the first request of each burst."""
-        lines = ["; ".join(f"{len(requests)} times a request {what}" for what, requests in breaches.items())]
+        lines = ["; ".join(f"{len(cases)} times a {'healthy task' if what == LOST_KEY else 'request'} {what}"
+                           for what, cases in breaches.items())]
         for what, requests in breaches.items():
+            if what == LOST_KEY:
+                lines += [f"{what}:", *(line for loss in breaches[what][:4] for line in self._describe_loss(loss))]
+                continue
             bursts = [request for before, request in zip([None, *requests], requests)
                       if before is None or request.sent - before.sent > 5]
             lines += [f"{what}, {len(bursts)} bursts:", *(line for each in bursts[:4] for line in self._describe(each))]
@@ -177,11 +208,11 @@ class Judge:
 
     def _is_blind(self, request, seconds):
         """The sidecar was not there or heard nobody, or the machine stood still, in the time before the request."""
-        return bool(self._faults(request, BLIND, request.sent - seconds, request.sent))
+        return bool(self._faults(request, UNINFORMED, request.sent - seconds, request.sent))
 
     def _had_time_to_notice(self, request, since, seconds):
         """The sidecar has run undisturbed for so long at a stretch."""
-        pauses = sorted(self._faults(request, BLIND, since, request.sent), key=lambda fault: fault.start)
+        pauses = sorted(self._faults(request, UNINFORMED, since, request.sent), key=lambda fault: fault.start)
         for pause in pauses:
             if pause.start - since >= seconds + SLACK:
                 return True
@@ -195,22 +226,30 @@ class Judge:
         """Exempt: the window that the manual states. HAProxy alone cannot tell who accepts at an address."""
         lives = self._ledger.lives
         for newcomer in map(lives.get, self._strangers_reached(request)):
-            ends = [life.end for life in lives.values() if life.address == newcomer.address and
+            ends = [(life.end, name) for name, life in lives.items() if life.address == newcomer.address and
                     life.backend == request.backend and life.start < newcomer.start]
-            if not ends or self._had_time_to_notice(request, max(ends), self._window(request, max(ends), newcomer)):
+            if not ends or self._had_time_to_notice(request, max(ends)[0], self._window(request, *max(ends), newcomer)):
                 return True
         return False
 
     def _saw_gap(self, request, end, newcomer):
         """The sidecar ran from the old task's end on, and the address was empty for long enough. A new sidecar takes
         each key that it reads for true."""
-        return newcomer.start - end >= GAP + SLACK and not self._faults(request, BLIND, end - NOTICE, request.sent)
+        return (newcomer.start - end >= GAP + SLACK and
+                not self._faults(request, UNINFORMED, end - NOTICE, request.sent))
 
-    def _window(self, request, end, newcomer):
+    def _key_outlived(self, task):
+        """By how long, at least a lease: each new leader of etcd restarts that."""
+        changes = [change for change in self._ledger.keys if change.task == task]
+        if not changes:
+            return LEASE
+        return max(LEASE, changes[-1].at - self._ledger.lives[task].end) if changes[-1].is_deleted else math.inf
+
+    def _window(self, request, end, old, newcomer):
         if newcomer.backend is None and newcomer.start - end < GAP + SLACK:
             return UNSEEN_GAP
         if self._ledger.uses_etcd and not self._saw_gap(request, end, newcomer):
-            return LEASE + NOTICE
+            return self._key_outlived(old) + NOTICE
         return NOTICE if newcomer.backend else NOTICE_A_STRANGER
 
     def was_cut_by_a_stop(self, request):
@@ -225,7 +264,7 @@ class Judge:
 
     def _could_not_step_aside(self, request, since):
         """With etcd one absent sidecar looks like the floor holding the task. With gossip both have to be absent."""
-        own = self._faults(request, BLIND, since, request.sent)
+        own = self._faults(request, UNINFORMED, since, request.sent)
         if self._ledger.uses_etcd:
             return bool(own)
         others = [fault for fault in self._ledger.faults if fault.kind in BLIND and fault.proxy != request.proxy]
@@ -274,7 +313,7 @@ class Judge:
         address = self._ledger.lives[fault.task].address
         is_reused = any(life.backend and life.address == address and fault.start < life.start < now
                         for life in self._ledger.lives.values())
-        return DELETED if is_reused else FORGOTTEN
+        return DELETED + self._key_outlived(fault.task) - LEASE if is_reused else FORGOTTEN
 
     def waited_for_a_silent_host(self, request):
         """Exempt: a request that a frozen or starting worker has, which its host acknowledges and keeps alive."""
@@ -338,8 +377,27 @@ class Judge:
                       if fault.kind in BROKEN and fault.overlaps(request.sent - KEEP_ALIVE - SLACK, request.ended)]
         return not any(fault.task in request.received_by or not request.received_by for fault in broken)
 
+    def lost_its_key(self, change):
+        """Exempt: a task that has ended, takes its key away on purpose, or could not renew its lease for a while. Two
+        members always answer, so etcd is no excuse, except when it revokes the lease wrongly itself."""
+        def faults(*kinds):
+            return [fault for fault in self._ledger.faults if fault.kind in kinds and fault.task in (None, change.task)
+                    and fault.overlaps(since, change.at)]
+
+        def seconds_of(pauses):
+            return sum(min(pause.end, change.at) - max(pause.start, since) for pause in pauses)
+        since = change.at - LEASE - SLACK
+        has_ended = change.at >= self._ledger.lives[change.task].end or faults("stop", "kill", "vanish")
+        if not change.is_deleted or has_ended:
+            return False
+        if any(change.at < fault.end + NOTICE for fault in faults("renew", "frozen worker")):
+            return False
+        paused = seconds_of(faults("silent", "frozen task", "stall"))
+        asleep = seconds_of(fault for fault in faults("leader frozen") if change.at < fault.end + SLACK)
+        return paused < TOLERATED and paused + asleep < STALE_LEADER
+
     def breaches(self):
-        """{what happened: the requests that it happened to}"""
+        """{what happened: the requests that it happened to, or the deletions of keys}"""
         rules = {WRONG_SERVICE: self.reached_another_service, CUT: self.was_cut_by_a_stop,
                  NOT_EJECTED: self.went_to_a_failing_server, SILENT_HOST: self.waited_for_a_silent_host,
                  FAILED: self.failed}
@@ -348,7 +406,8 @@ class Judge:
             for name, is_broken in rules.items():
                 if is_broken(request):
                     found[name].append(request)
-        return dict(found)
+        losses = list(filter(self.lost_its_key, self._ledger.keys))
+        return {**found, **({LOST_KEY: losses} if losses else {})}
 
 
 if __name__ == "__main__":

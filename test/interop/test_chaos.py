@@ -1,15 +1,19 @@
 """Real programs on hosts of their own, under load, with three faults at a time. chaos_ledger.py has the rules."""
 import os
+import random
 
-from chaos_cluster import BACKENDS, PROXY_ADDRESSES, Cluster
+from chaos_cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, Cluster, make_bridge
+from chaos_etcd import Store, StoreFaults
 from chaos_faults import Faults
-from chaos_ledger import CUT, FAILED, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Fault, Judge, Ledger, Life, Request
-from harness import HERE, PYTHON, SHOAL, Skip, check, need_namespaces, test, wait_until
+from chaos_ledger import (CUT, FAILED, LOST_KEY, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Fault, Judge, KeyChange,
+                          Ledger, Life, Request)
+from harness import HERE, PYTHON, SHOAL, Failure, Skip, check, need_namespaces, test, wait_until
 from test_silent_host import can_abort_connections
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
 SEED = os.environ.get("SHOAL_TEST_SEED", "1")
 TO_SETTLE = 300  # The longest that the start, the last faults and the last requests take.
+OF_ETCD = {"leader killed", "leader frozen", "leader moved", "member stops", "user added", "compaction", "token expiry"}
 
 
 def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
@@ -17,17 +21,27 @@ def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
     seconds = sum(length for length, _ in rounds)
     need_namespaces("--net")
     ledger = Ledger(uses_etcd, can_abort_connections())
-    cluster = Cluster(scene, ledger, binary, sidecar_settings, uses_etcd)
+    make_bridge()
+    store = Store(scene, ledger, OWN_ADDRESS) if uses_etcd else None
+    cluster = Cluster(scene, ledger, binary, sidecar_settings, store)
     clients = scene.run("clients", [PYTHON, "-S", os.path.join(HERE, "chaos_client.py"), scene.path("clients.ledger"),
                                     SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES)])
     try:
-        schedule = Faults(cluster, ledger, SEED)
+        schedule, failure = Faults(cluster, ledger, SEED), None
         for length, faults in rounds:
-            schedule.run(length, faults)
+            beside = StoreFaults(store, ledger, random.Random(SEED)).series(length) if store else ()
+            schedule.run(length, faults, beside)
+        if store:
+            store.watch.check_complete()
+    except Failure as error:
+        failure = error
     finally:
         ledger.save(scene.dir)
         check(clients.stop(60) == 0, f"the clients: {clients.log.tail()}")
-    return cluster, Ledger.load(scene.dir)
+    ledger = Ledger.load(scene.dir)
+    if failure:  # The judge often knows why.
+        raise Failure(f"{failure}\n{ledger.report(Judge(ledger).breaches())}")
+    return cluster, ledger
 
 
 def check_promises(scene, seconds, uses_etcd):
@@ -39,6 +53,11 @@ def check_promises(scene, seconds, uses_etcd):
     breaches = Judge(ledger).breaches()
     check(not breaches, ledger.report(breaches))
     check(served > 40 * seconds and served > 0.75 * len(ledger.requests), "too few requests were served")
+    if uses_etcd:
+        missing = OF_ETCD - {fault.kind for fault in ledger.faults}
+        check(not missing, f"these faults did not happen: {missing}")
+        unseen = {task.name for task in cluster.tasks} - {change.task for change in ledger.keys}
+        check(not unseen, f"the watch has not seen the keys of {unseen}")
     wait_until(cluster.is_whole, 60, "the living tasks in rotation, and no others", every=0.2)
 
 
@@ -70,13 +89,14 @@ def test_chaos_finds_the_faults_of_a81b911(scene):
 
 @test(seconds=10)
 def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_):
-    def verdict(*faults, etcd_gap=None, **fields):
+    def verdict(*faults, etcd_gap=None, keys=(), **fields):
         """Of a request at second 100. `api` has had the address of `old` since second 91."""
         ledger = Ledger()
         ledger.lives = {"old": Life("web", "a", 0, 90), "api": Life("api", "a", 91), "web": Life("web", "b", 0)}
         if etcd_gap:
             ledger.uses_etcd, ledger.lives["api"].start = True, 90 + etcd_gap
         ledger.faults = [Fault(kind, task, task and "web", *rest) for kind, task, *rest in faults]
+        ledger.keys = [KeyChange(*change) for change in keys]
         usual = {"id": "1", "proxy": "p", "backend": "web", "method": "GET", "seconds": 0, "sent": 100, "ended": 100.1,
                  "status": 200, "task": "web", "retries": 0, "received_by": ["web"]}
         ledger.requests = [Request(**{**usual, "sent": 93, "ended": 93})] * 20 + [Request(**{**usual, **fields})]
@@ -87,6 +107,7 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     gone, stop = ("vanish", "old", None, 90, 90), ("stop", "web", None, 94, 104)
     long_renewal = ("renew", "web", None, 79, 101)
     early_restart, reload = ("sidecar away", None, "p", 91, 92), ("reload", None, "p", 100, 100.5)
+    much_later = {"etcd_gap": 1, "received_by": ["api"], "sent": 110, "ended": 110.1}
     two_killed = [("kill", name, None, 100, 100) for name in ("old", "web")]
     cases = [
         ([], verdict()),
@@ -98,6 +119,10 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([WRONG_SERVICE], verdict(etcd_gap=4, received_by=["api"])),
         ([], verdict(etcd_gap=1, received_by=["api"])),
         ([], verdict(("sidecar away", None, "p", 89, 93), etcd_gap=4, received_by=["api"])),
+        ([], verdict(("leader killed", None, None, 92, 94), etcd_gap=4, received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("leader moved", None, None, 92, 93), etcd_gap=4, received_by=["api"])),
+        ([WRONG_SERVICE], verdict(keys=[("old", True, 100)], **much_later)),
+        ([], verdict(keys=[("old", True, 108)], **much_later)),
         ([CUT], verdict(cut_by=["web"], **lost)),
         ([CUT], verdict(("sidecar away", None, "p", 89, 105), cut_by=["web"])),
         ([], verdict(("sidecar away", None, "p", 80, 105), received_by=["api"], cut_by=["api"])),
@@ -131,3 +156,23 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     ]
     for number, (expected, found) in enumerate(cases, 1):
         check(found == expected, f"case {number}: {found} instead of {expected}")
+
+
+@test(seconds=10)
+def test_chaos_judge_finds_a_lost_key_unless_the_task_itself_had_a_fault(_):
+    def is_found(*faults, end=200):
+        """The key of `web` is deleted at second 100."""
+        ledger = Ledger()
+        ledger.lives = {"web": Life("web", "a", 0, end), "other": Life("web", "b", 0)}
+        ledger.keys = [KeyChange("web", False, 1), KeyChange("web", True, 100), KeyChange("web", False, 101)]
+        ledger.faults = [Fault(kind, task, task and "web", None, *times) for kind, task, *times in faults]
+        return LOST_KEY in Judge(ledger).breaches()
+
+    check(is_found() and not is_found(end=90), "without a fault")
+    for fault in (("leader frozen", None, 96, 100), ("leader frozen", None, 88, 98), ("user added", None, 92, 92),
+                  ("stop", "other", 99, 105), ("renew", "web", 90, 95), ("frozen task", "web", 92, 94),
+                  ("silent", "web", 78, 90), ("partition", "web", 85, 105), ("stall", None, 95, 96)):
+        check(is_found(fault), f"excused by {fault}")
+    for fault in (("stop", "web", 99, 105), ("renew", "web", 99, 105), ("frozen task", "web", 92, 99),
+                  ("silent", "web", 91, 105), ("stall", None, 92, 99), ("leader frozen", None, 92, 100)):
+        check(not is_found(fault), f"not excused by {fault}")

@@ -1,0 +1,223 @@
+"""The chaos test's etcd: three members with users and short-lived tokens, a watch for the ledger, and its own faults.
+
+All of it asks the members' JSON gateways, with short timeouts: the other faults wait meanwhile.
+"""
+import base64
+import contextlib
+import json
+import signal
+import threading
+import time
+
+import etcd
+from chaos_faults import until
+from chaos_ledger import LEASE
+from harness import Failure, check, merged
+
+TOKEN_SECONDS = 5
+PATIENCE = 0.3  # With a login, which hangs while there is no leader.
+# etcd's default timing. With pre-vote, the default since 3.5, a member that returns causes no election.
+OPTIONS = ("--heartbeat-interval", 100, "--election-timeout", 1000, "--pre-vote")
+OTHER_PREFIX = "/other/"
+
+
+def claims_of(token):
+    return json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))
+
+
+class Store:
+    """etcd as the only source: tasks may write, sidecars only read. Strangers have a prefix of their own."""
+
+    def __init__(self, scene, ledger, address):
+        self.cluster = etcd.Cluster(scene, 3, host=address, options=[*etcd.jwt_options(scene, TOKEN_SECONDS), *OPTIONS])
+        self.of_tasks = self._add_user("task", etcd.PREFIX, "readwrite")
+        self.of_sidecars = self._add_user("sidecar", etcd.PREFIX, "read")
+        self.of_strangers = merged(self._add_user("stranger", OTHER_PREFIX, "readwrite"),
+                                   {"etcd": {"prefix": OTHER_PREFIX, "value": "json"}})
+        self.sound = list(self.cluster.nodes)
+        self.watch = Watch(self, ledger)
+
+    def _add_user(self, name, prefix, permission):
+        self.cluster.add_user(name, "password", prefix, permission)
+        return self.cluster.settings(**self.cluster.user_settings(name, "password"))
+
+    def token(self, node=None):
+        """A new one of root's, or None."""
+        name, password = self.cluster.user
+        node = node or self.sound[0]
+        answer = node.ask("auth/authenticate", {"name": name, "password": password}, timeout=PATIENCE)
+        return answer and answer["token"]
+
+    def ask(self, method, node=None, **fields):
+        token = self.token(node)
+        return token and (node or self.sound[0]).ask(method, fields, token)
+
+    def leader(self):
+        """The sound member that calls itself so, or None."""
+        token = self.token()
+        for node in self.sound if token else []:
+            status = node.ask("maintenance/status", {}, token)
+            if status and status.get("leader") == status["header"]["member_id"]:
+                return node
+        return None
+
+
+class Watch:
+    """Follows all keys on each member, so that no fault delays an entry. It misses no revision, or says so."""
+
+    def __init__(self, store, ledger):
+        self._store, self._ledger, self._lock = store, ledger, threading.Lock()
+        self._revisions = {store.cluster.revision()}
+        for node in store.cluster.nodes:
+            threading.Thread(target=self._follow, args=(node,), daemon=True).start()
+
+    @property
+    def revision(self):
+        with self._lock:
+            return max(self._revisions)
+
+    def check_complete(self):
+        with self._lock:
+            missed = set(range(min(self._revisions), max(self._revisions))) - self._revisions
+        check(not missed, f"the watch has missed the revisions {sorted(missed)}")
+
+    def _follow(self, node):
+        while True:
+            request = {"create_request": {**etcd.range_of("/"), "start_revision": self.revision + 1}}
+            for answer in node.answers("watch", request, self._store.token(node), timeout=None):
+                if "result" not in answer or answer["result"].get("canceled"):
+                    break
+                self._write(answer["result"].get("events", []))
+            time.sleep(0.3)
+
+    def _write(self, events):
+        with self._lock:
+            fresh = [event for event in events if int(event["kv"]["mod_revision"]) not in self._revisions]
+            for event in fresh:
+                key = base64.b64decode(event["kv"]["key"]).decode()
+                if key.startswith(etcd.PREFIX):
+                    self._ledger.key_changed(key.removeprefix(etcd.PREFIX), event.get("type") == "DELETE")
+                self._revisions.add(int(event["kv"]["mod_revision"]))
+
+
+class StoreFaults:
+    """Generators, as in chaos_faults.py. Each waits until etcd shows its effect, so none can come to nothing."""
+
+    def __init__(self, store, ledger, rng):
+        self._store, self._ledger, self._rng = store, ledger, rng
+        self._users = 0
+
+    # --- steps
+
+    def _leader(self):
+        return (yield from until(self._store.leader, 30, "a leader of etcd"))
+
+    def _follower(self, leader):
+        return self._rng.choice([node for node in self._store.sound if node is not leader])
+
+    @contextlib.contextmanager
+    def _without(self, node):
+        self._store.sound.remove(node)
+        yield
+        self._store.sound.append(node)
+
+    def _wait_serves(self, node):
+        yield from until(lambda: self._store.token(node), 30, f"{node.name} serves")
+
+    def _start(self, node):
+        yield self._rng.uniform(0, 3)
+        with self._ledger.fault("member starts"):
+            node.start(wait=False)
+            yield from self._wait_serves(node)
+
+    # --- of members: one at a time, so that there is always a quorum
+
+    def kill_leader(self):
+        leader = yield from self._leader()
+        with self._without(leader):
+            with self._ledger.fault("leader killed"):
+                leader.kill()
+                yield from self._leader()
+            yield from self._start(leader)
+
+    def freeze_leader(self):
+        """Longer than a task waits for an answer, and too briefly for STALE_LEADER."""
+        leader = yield from self._leader()
+        with self._without(leader), self._ledger.fault("leader frozen"):
+            leader.freeze()
+            yield self._rng.uniform(3, 4)
+            yield from self._leader()
+            leader.thaw()
+            yield from self._wait_serves(leader)
+
+    def move_leader(self):
+        leader = yield from self._leader()
+        target = self._follower(leader)
+        status = yield from until(lambda: self._store.ask("maintenance/status", target), 30, f"{target.name}'s id")
+
+        def move():
+            leader = self._store.leader()
+            if leader not in (None, target):
+                self._store.ask("maintenance/transfer-leadership", leader, targetID=status["header"]["member_id"])
+            return leader is target
+        with self._ledger.fault("leader moved"):
+            yield from until(move, 30, f"{target.name} as the leader")
+
+    def restart_member(self):
+        node = self._follower((yield from self._leader()))
+        with self._without(node):
+            with self._ledger.fault("member stops"):
+                node.program.signal(signal.SIGTERM)
+                yield from until(lambda: not node.running(), 30, f"the end of {node.name}")
+            yield from self._start(node)
+
+    # --- of the store: at any time
+
+    def add_user(self):
+        """It has nothing to do with shoal's, but every token from before is too old."""
+        before = claims_of((yield from until(self._store.token, 30, "a token")))["revision"]
+
+        def add():
+            self._users += 1
+            self._store.ask("auth/user/add", name=f"somebody{self._users}", password="password")
+            token = self._store.token()
+            return token and claims_of(token)["revision"] > before
+        with self._ledger.fault("user added"):
+            yield from until(add, 30, "a new revision of the users")
+
+    def compact(self):
+        """At a put of its own: an older etcd drops a deletion at that very revision from a watch that resumes there."""
+        key = etcd.range_of("/unrelated")["key"]
+        with self._ledger.fault("compaction"):
+            for _ in range(10):  # A request may be lost with the leader, or its answer.
+                put = yield from until(lambda: self._store.ask("kv/put", key=key), 30, "a put")
+                revision = int(put["header"]["revision"])
+                yield from until(lambda at=revision: self._store.watch.revision >= at, 30, "the put in the watch")
+                if self._store.ask("kv/compaction", revision=revision):
+                    return
+            raise Failure("etcd does not compact")
+
+    def expire_token(self):
+        """That happens to every token by itself. This only shows that it does."""
+        token = yield from until(self._store.token, 30, "a token")
+        keys = etcd.range_of("/")
+        with self._ledger.fault("token expiry"):
+            yield max(claims_of(token)["exp"] - time.time(), 0)
+            yield from until(lambda: not self._store.sound[0].ask("kv/range", keys, token) and
+                             self._store.ask("kv/range", **keys), 30, "a token's end")
+
+    # --- the schedule
+
+    def _deal(self, faults, pause, end):
+        """Each at least once."""
+        deck = self._rng.sample(faults, len(faults))
+        while deck or time.monotonic() + pause[1] < end:
+            yield self._rng.uniform(*pause)
+            yield from (deck.pop() if deck else self._rng.choice(faults))()
+
+    def series(self, seconds):
+        """To run side by side. A new leader restarts all leases, so the pauses between leaders let leases run out."""
+        end = time.monotonic() + seconds
+        of_members = (self.kill_leader, self.freeze_leader, self.move_leader, self.restart_member)
+        return [self._deal(of_members, (LEASE - 3, LEASE + 5), end),
+                self._deal((self.add_user, self.compact, self.expire_token), (2, 8), end)]
