@@ -23,6 +23,7 @@ LEASE = 10
 TOLERATED = 3    # A task that was stopped or cut off for less has the time to renew its lease.
 STALE_LEADER = 6  # A leader that wakes up so long after a renewal was due may revoke the lease: seen on 3.5.16 too.
 KEY_GRACE = 8    # A sidecar that has just reached etcd keeps the server of a missing key for so long.
+RECONNECT = 5    # After a cut: the longest back-off, and an attempt that began before its end.
 DRAIN = 20
 NO_NEW_REQUEST = 2
 ANSWERED = 5
@@ -272,12 +273,22 @@ class Judge:
                    for fault in own for other in others if other.proxy and fault.proxy)
 
     def _renewed_in_rotation(self, request):
-        """With etcd a task cannot know that its server was kept, and changes its worker in a gap between requests.
-        The tasks that may have done so just as this one came."""
+        """With etcd a task cannot know of a sidecar that has missed its withdrawal, and changes its worker in a gap
+        between requests. The tasks that may have done so just as this one came."""
         is_at_once = request.ended - request.sent - (request.seconds if request.task else 0) < SLACK
         if not (self._ledger.uses_etcd and is_at_once and self._is_blind(request, KEY_GRACE + NOTICE)):
             return []
-        return [fault.task for fault in self._faults(request, ("renew",), request.sent, request.ended)]
+        return self._withdrew_unseen(request, "renew")
+
+    def _withdrew_unseen(self, request, kind):
+        """The tasks with such a fault at whose first change of the key, or since, the sidecar was uninformed. It may
+        take that key for lost and give it its grace. Any other deletion on purpose counts at once."""
+        def is_unseen(fault):
+            at = min([request.sent, *(key.at for key in self._ledger.keys
+                                      if key.task == fault.task and key.at >= fault.start)])
+            return (self._faults(request, UNINFORMED, at - NOTICE - SLACK, request.sent) or
+                    self._faults(request, ("gossip cut",), at - RECONNECT - SLACK, request.sent))
+        return [fault.task for fault in self._faults(request, (kind,), request.sent, request.ended) if is_unseen(fault)]
 
     def _never_met_sidecar(self, request, task):
         start = self._ledger.lives[task].start
@@ -339,8 +350,7 @@ class Judge:
 
     def _retries_explained_for(self, request):
         """After the sidecar was away. A stopping task drops connections for as long as the key's grace keeps it."""
-        is_stopping = self._faults(request, ("stop",), request.sent, request.ended)
-        return NOTICE + KEY_GRACE if self._ledger.uses_etcd and is_stopping else NO_LIFELINE
+        return NOTICE + KEY_GRACE if self._ledger.uses_etcd and self._withdrew_unseen(request, "stop") else NO_LIFELINE
 
     def _is_unfilled(self, request):
         """While the sidecar was away, HAProxy was reloaded or lost the last of the servers that it had."""

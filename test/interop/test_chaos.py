@@ -107,6 +107,7 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     gone, stop = ("vanish", "old", None, 90, 90), ("stop", "web", None, 94, 104)
     long_renewal = ("renew", "web", None, 79, 101)
     early_restart, reload = ("sidecar away", None, "p", 91, 92), ("reload", None, "p", 100, 100.5)
+    withdrawn, withdrawn_later = ({"etcd_gap": 4, "keys": [("web", True, at)]} for at in (95, 97))
     much_later = {"etcd_gap": 1, "received_by": ["api"], "sent": 110, "ended": 110.1}
     two_killed = [("kill", name, None, 100, 100) for name in ("old", "web")]
     cases = [
@@ -140,14 +141,16 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([SILENT_HOST], verdict(("silent", "old", None, 94, 130), ended=101.1, retries=1)),
         ([SILENT_HOST], verdict(gone, early_restart, etcd_gap=4, ended=101.1, retries=1)),
         ([SILENT_HOST], verdict(gone, early_restart, stop, ended=101.1, retries=1)),
-        ([], verdict(gone, early_restart, stop, etcd_gap=4, ended=101.1, retries=1)),
+        ([], verdict(gone, early_restart, stop, ended=101.1, retries=1, **withdrawn)),
+        ([SILENT_HOST], verdict(gone, early_restart, stop, ended=101.1, retries=1, **withdrawn_later)),
         ([FAILED], verdict(*two_killed, status=503, task=None)),
         ([FAILED], verdict(two_killed[0], reload, status=503, task=None)),
         ([], verdict(*two_killed, reload, status=503, task=None)),
         ([FAILED], verdict(**lost)),
-        ([], verdict(renewal, restart, etcd_gap=4, received_by=[], **lost)),
-        ([], verdict(renewal, restart, etcd_gap=4, cut_by=["web"], **lost)),
-        ([CUT], verdict(renewal, restart, etcd_gap=4, cut_by=["web"], sent=97, **lost)),
+        ([], verdict(renewal, restart, received_by=[], **withdrawn, **lost)),
+        ([], verdict(renewal, restart, cut_by=["web"], **withdrawn, **lost)),
+        ([CUT], verdict(renewal, restart, cut_by=["web"], sent=97, **withdrawn, **lost)),
+        ([CUT], verdict(renewal, early_restart, cut_by=["web"], **withdrawn_later, **lost)),
         ([FAILED], verdict(renewal, etcd_gap=4, received_by=[], **lost)),
         ([FAILED], verdict(renewal, restart, received_by=[], **lost)),
         ([FAILED], verdict(("kill", "old", None, 100, 100), **lost)),
