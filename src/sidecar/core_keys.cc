@@ -35,7 +35,15 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
 void Core::on_lease(Instant now, const LeaseFact& fact, Outbox& out) {
   begin_input(now, out);
   switch (fact.kind) {
-    case LeaseFact::Kind::kCanAsk: registry_.set_can_ask_leases(now, true); break;
+    case LeaseFact::Kind::kCanAsk:
+      registry_.set_can_ask_leases(now, true);
+      // The keys have just been read. Those whose servers HAProxy has were judged before.
+      for (std::uint32_t i = 0; i < registry_.size(); ++i) {
+        const TaskRecord& key = registry_[i];
+        if (key.used && key.owner != 0 && key.is_present() && !key.shadowed && !is_in_any_table(key))
+          registry_.contest_shared_endpoint(now, i);
+      }
+      break;
     case LeaseFact::Kind::kCannotAsk: registry_.set_can_ask_leases(now, false); break;
     case LeaseFact::Kind::kRenewed: registry_.on_renewal(now, fact.record); break;
     case LeaseFact::Kind::kLongWait: registry_.on_long_wait(now, fact.record); break;

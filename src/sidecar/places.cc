@@ -192,6 +192,20 @@ void Registry::suspend_keys(Instant now, const TaskRecord& later) {
   }
 }
 
+/// If another owner's key names it for another backend, one of the two may be dead: both have to renew their leases.
+void Registry::contest_shared_endpoint(Instant now, std::uint32_t index) {
+  const TaskRecord& key = records_[index];
+  for (std::uint32_t i = 0; place_keys_[index] != 0 && i < place_keys_.size(); ++i) {
+    if (place_keys_[i] != place_keys_[index]) continue;
+    const TaskRecord& other = records_[i];
+    if (other.owner == 0 || other.owner == key.owner || other.announcement->pool == key.announcement->pool ||
+        !other.is_present() || other.shadowed)
+      continue;
+    contest(now, i);
+    contest(now, index);
+  }
+}
+
 /// The record has just named its endpoint. Other tasks that count as there, and keep it, have to show that they live.
 /// REQUIRES: that endpoint was the last to be settled.
 void Registry::contest_endpoint(Instant now, std::uint32_t index) {

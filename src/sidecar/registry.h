@@ -114,6 +114,9 @@ class Registry {
   void doubt(Instant now, std::uint32_t index);
   /// The same, for its servers in every HAProxy.
   void contest(Instant now, std::uint32_t index);
+  /// Of a key that was found in a read of all keys, which does not say whether it came after the others at its
+  /// endpoint.
+  void contest_shared_endpoint(Instant now, std::uint32_t index);
   /// Nodes that are to be asked for that: call until false.
   [[nodiscard]] bool take_doubted(std::uint32_t& first);
   [[nodiscard]] bool is_doubted(std::uint32_t first) const;

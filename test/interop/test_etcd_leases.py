@@ -1,9 +1,12 @@
 """With etcd alone, a server whose address was silent returns only when its key's lease is renewed.
 
 Host 1 has etcd, HAProxy and the sidecar, host 2 the address that is reused, host 3 the task that stays."""
+import json
 import os
+import socket
 
-from harness import hold_true, merged, test, wait_until
+import etcd
+from harness import POOL, check, hold_true, merged, test, wait_until
 from test_address_reuse import Stage
 from test_network import Hosts
 
@@ -54,3 +57,21 @@ def test_etcd_lease_brings_a_server_back_when_it_is_renewed_or_cannot_be_asked(s
             hosts.heal(2)
             wait_until(lambda: "old" in stage.answers(0.2), 40, "an answer of the task")
         hold_true(lambda: stage.serves(2), 3, "the server in rotation")
+
+
+@test(seconds=90)
+def test_a_sidecar_that_finds_two_tasks_keys_for_one_address_serves_only_the_living_one(scene):
+    cluster, haproxy = etcd.Cluster(scene), scene.haproxy(pools=(POOL, "api"))
+    sidecar = scene.sidecar(haproxy, more=cluster.settings())
+    with socket.create_server(("127.0.0.1", 0), backlog=1000) as listener:
+        port = listener.getsockname()[1]
+        cluster.put(etcd.PREFIX + "dead", f"127.0.0.1:{port}", cluster.grant(30))
+        etcd.wait_served(haproxy, port)
+        sidecar.kill()
+        lease = cluster.grant(6)
+        cluster.keep_alive(lease)
+        cluster.put(etcd.PREFIX + "alive", json.dumps({"address": f"127.0.0.1:{port}", "backend": "api"}), lease)
+        sidecar.start()
+        etcd.wait_served(haproxy, port, pool="api")
+        etcd.wait_served(haproxy, timeout=5)
+        check(len(cluster.get()) == 2, "the dead task's lease has ended too soon to tell")

@@ -244,6 +244,36 @@ TEST_CASE("A later key for another backend suspends an earlier one, unless both 
   CHECK(s.standing("etcd:old", 0).in_rotation);
 }
 
+TEST_CASE("Keys of two tasks that a new sidecar finds at one endpoint serve only once their leases are renewed") {
+  using Kind = LeaseFact::Kind;
+  Stage s;
+  s.haproxy().add_backend("other");
+  const auto restart_with_both = [&] {
+    s.start_sidecar();
+    s.run(100ms);
+    s.answer_coming = false;  // The keys are told in one turn, before any probe ends.
+    s.key(leased_key("new", "other"));
+    s.key(leased_key("old", "shoal"));
+    s.lease(Kind::kCanAsk);
+    s.answer_coming = true;
+    s.run(5s);
+  };
+  s.key(leased_key("old", "shoal"));
+  s.run(5s);
+  restart_with_both();
+  CHECK(!s.standing("etcd:old", 0).in_rotation);
+  CHECK(!s.standing("etcd:new", 0).in_rotation);
+  s.lease(Kind::kRenewed, "etcd:new");
+  s.run(1s);
+  CHECK(s.standing("etcd:new", 0).in_rotation);
+  CHECK(!s.standing("etcd:old", 0).in_rotation);
+  s.lease(Kind::kRenewed, "etcd:old");  // Both are one worker's.
+  s.run(1s);
+  restart_with_both();
+  CHECK(s.standing("etcd:old", 0).in_rotation);
+  CHECK(s.standing("etcd:new", 0).in_rotation);
+}
+
 TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or cannot be asked") {
   using Kind = LeaseFact::Kind;
   Stage s;
