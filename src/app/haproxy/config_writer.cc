@@ -87,16 +87,19 @@ void ConfigWriter::close() {
   timer_.stop();
 }
 
+/// A file without a marker is a controller's, say. Its servers serve until there are others to write in their place.
+bool ConfigWriter::keeps_foreign_file() {
+  if (core_ == nullptr || haproxy_.mode == config::Mode::kRuntime || sync_->file_hash() == 0 || sync_->last_good())
+    return false;
+  return !core_->has_probed_keys(loop_.now()) && (!config_.gossip.enabled || wanted_servers().empty());
+}
+
 void ConfigWriter::on_timer() {
   const Instant now = loop_.now();
   if (now < start_at_) return timer_.at(start_at_);
   poll_at_ = now + kFilePollInterval;
   if (!sync_->is_writing()) read_changed_files();
-  // A file without a marker is a controller's, say. Its servers serve until there are others to write in their place.
-  const bool is_foreign = sync_->file_hash() != 0 && !sync_->last_good();
-  if (is_foreign && core_ != nullptr && haproxy_.mode != config::Mode::kRuntime && !core_->has_probed_keys(now)) {
-    return timer_.at(start_at_ = now + kKeysPollInterval);
-  }
+  if (keeps_foreign_file()) return timer_.at(start_at_ = now + kKeysPollInterval);
   if (now >= sync_->next_deadline() && sync_->begin(now, wanted_servers())) {
     const auto staged = staged_.write(haproxy_.config_file, sync_->rendered().text, haproxy_.template_file);
     if (staged.ok()) {
@@ -105,7 +108,7 @@ void ConfigWriter::on_timer() {
       sync_->on_write_failed(now, staged.error().message);
     }
   }
-  if (reload_ && !haproxy_.dry_run && now >= compare_at_ && sync_->is_settled()) {
+  if (core_ != nullptr && reload_ && !haproxy_.dry_run && now >= compare_at_ && sync_->is_settled()) {
     compare_at_ = now + kCompareInterval;
     const auto written_sec = static_cast<std::uint64_t>(file_mark_->changed_ns / 1'000'000'000);
     reload_->reloader().compare(now, sync_->file_hash(), written_sec, core_->shows(sync_->file_servers()));

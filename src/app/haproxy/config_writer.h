@@ -51,6 +51,7 @@ class ConfigWriter {
   }
 
  private:
+  [[nodiscard]] bool keeps_foreign_file();
   void on_timer();
   void read_changed_files();
   void read_default_servers(const std::string& template_text);
