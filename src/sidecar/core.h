@@ -198,6 +198,9 @@ class Core final {
   void take_result(Instant now, const Connects::Question& asked, ConnectResult result, Outbox& out);
   void tell_unreachable(const TaskRecord& record, Outbox& out);
 
+  // core_keys.cc
+  void contest_shared_endpoints(Instant now);
+
   // core_file.cc
   [[nodiscard]] InFile in_file(const TaskRecord& record) const;
   /// Gives the record's line the state that it has in all HAProxies. True if the line is needed to keep that state.
@@ -215,6 +218,7 @@ class Core final {
   FixedVector<HaproxyInstance> proxies_;
   Instant facts_at_ = kNever;  // When a record changes by time alone.
   bool has_remembered_ = false;
+  bool has_compared_keys_ = false;
   std::optional<Options> new_options_;  // They wait.
 };
 

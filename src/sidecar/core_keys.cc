@@ -1,6 +1,7 @@
 // Where a task is told by gossip and by a key of etcd, or by two keys, one of them has its place (registry.h), and that
 // may change while the worker serves.
 #include <algorithm>
+#include <utility>
 
 #include "sidecar/core.h"
 
@@ -32,17 +33,23 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   pump(now, out);
 }
 
+/// The keys have just been read. A server that HAProxy has may be from an earlier sidecar or the state file, so it
+/// counts as judged only from the second time on.
+void Core::contest_shared_endpoints(Instant now) {
+  const bool is_first = !std::exchange(has_compared_keys_, true);
+  for (std::uint32_t i = 0; i < registry_.size(); ++i) {
+    const TaskRecord& key = registry_[i];
+    if (!key.used || key.owner == 0 || !key.is_present() || key.shadowed) continue;
+    if (is_first || key.is_contested || !is_in_any_table(key)) registry_.contest_shared_endpoint(now, i);
+  }
+}
+
 void Core::on_lease(Instant now, const LeaseFact& fact, Outbox& out) {
   begin_input(now, out);
   switch (fact.kind) {
     case LeaseFact::Kind::kCanAsk:
       registry_.set_can_ask_leases(now, true);
-      // The keys have just been read. Those whose servers HAProxy has were judged before.
-      for (std::uint32_t i = 0; i < registry_.size(); ++i) {
-        const TaskRecord& key = registry_[i];
-        if (key.used && key.owner != 0 && key.is_present() && !key.shadowed && !is_in_any_table(key))
-          registry_.contest_shared_endpoint(now, i);
-      }
+      contest_shared_endpoints(now);
       break;
     case LeaseFact::Kind::kCannotAsk: registry_.set_can_ask_leases(now, false); break;
     case LeaseFact::Kind::kRenewed: registry_.on_renewal(now, fact.record); break;

@@ -231,7 +231,15 @@ class Judge:
                     life.backend == request.backend and life.start < newcomer.start]
             if not ends or self._had_time_to_notice(request, max(ends)[0], self._window(request, *max(ends), newcomer)):
                 return True
-        return False
+        return any(self._had_time_to_read_key(request, name) for name in self._strangers_reached(request))
+
+    def _had_time_to_read_key(self, request, task):
+        """Its key tells even a new sidecar that another key for its address may be a dead task's."""
+        changes = [change for change in self._ledger.keys if change.task == task and change.at < request.sent]
+        if not changes or changes[-1].is_deleted or self._ledger.lives[task].backend is None:
+            return False
+        was_cut = self._faults(request, ("gossip cut", *ETCD_TROUBLE), changes[-1].at - RECONNECT, request.sent)
+        return self._had_time_to_notice(request, changes[-1].at, NOTICE + 1 + (RECONNECT if was_cut else 0))
 
     def _saw_gap(self, request, end, newcomer):
         """The sidecar ran from the old task's end on, and the address was empty for long enough. A new sidecar takes

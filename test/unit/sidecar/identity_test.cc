@@ -248,30 +248,34 @@ TEST_CASE("Keys of two tasks that a new sidecar finds at one endpoint serve only
   using Kind = LeaseFact::Kind;
   Stage s;
   s.haproxy().add_backend("other");
-  const auto restart_with_both = [&] {
-    s.start_sidecar();
-    s.run(100ms);
-    s.answer_coming = false;  // The keys are told in one turn, before any probe ends.
-    s.key(leased_key("new", "other"));
-    s.key(leased_key("old", "shoal"));
-    s.lease(Kind::kCanAsk);
-    s.answer_coming = true;
+  const auto serves = [&](std::string_view node) { return s.standing(node, 0).in_rotation; };
+  const auto lose_etcd = [&] {
+    s.lease(Kind::kCannotAsk);
     s.run(5s);
+    s.lease(Kind::kCanAsk);
+    s.run(2s);
   };
   s.key(leased_key("old", "shoal"));
+  SUBCASE("HAProxy has the old one") {}
+  SUBCASE("HAProxy has both") { s.key(leased_key("new", "other")); }
   s.run(5s);
-  restart_with_both();
-  CHECK(!s.standing("etcd:old", 0).in_rotation);
-  CHECK(!s.standing("etcd:new", 0).in_rotation);
+  s.start_sidecar();
+  s.run(100ms);
+  s.answer_coming = false;  // The keys are told in one turn, before any probe ends.
+  s.key(leased_key("new", "other"));
+  s.key(leased_key("old", "shoal"));
+  s.lease(Kind::kCanAsk);
+  s.answer_coming = true;
+  s.run(5s);
+  CHECK((!serves("etcd:old") && !serves("etcd:new")));
+  lose_etcd();
   s.lease(Kind::kRenewed, "etcd:new");
   s.run(1s);
-  CHECK(s.standing("etcd:new", 0).in_rotation);
-  CHECK(!s.standing("etcd:old", 0).in_rotation);
+  CHECK((!serves("etcd:old") && serves("etcd:new")));
   s.lease(Kind::kRenewed, "etcd:old");  // Both are one worker's.
   s.run(1s);
-  restart_with_both();
-  CHECK(s.standing("etcd:old", 0).in_rotation);
-  CHECK(s.standing("etcd:new", 0).in_rotation);
+  lose_etcd();
+  CHECK((serves("etcd:old") && serves("etcd:new")));
 }
 
 TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or cannot be asked") {
