@@ -122,6 +122,7 @@ void Ejector::begin_pass(Instant now, Reporter& report) {
       continue;
     }
     server.ejection.end(now);
+    server.ejection.has_just_ended = true;
     ++returning;
     schedule_.plan(row);
     report.status_changed(server);

@@ -408,6 +408,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   if (server.adoption.is_foreign()) adoption_.update(now, server, report);
   const TaskRecord* const task = task_of(server, registry_);
   if (task == nullptr) abandon(now, server, registry_);
+  if (std::exchange(server.ejection.has_just_ended, false)) identity_.on_ejection_ended(now, server);
   const Step check_step = options_.may_change_haproxy() ? identity_.check_step(now, server) : Step::kNone;
   if (check_step != Step::kNone) return {row, 0, check_step};
   const bool waits = (task == nullptr || task->shadowed) && waits_for_successor(server, table_, registry_);

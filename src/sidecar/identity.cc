@@ -119,6 +119,11 @@ void IdentityGuard::on_probe_result(Instant now, Server& server, ConnectResult r
   }
 }
 
+void IdentityGuard::on_ejection_ended(Instant now, const Server& server) {
+  const TaskRecord* const task = task_of(server, registry_);
+  if (task != nullptr && task->owner != 0) registry_.doubt(now, server.task.record());
+}
+
 void IdentityGuard::note_lapse(Instant now, Server& server) {
   server.identity.lapsed_at_ = earlier(server.identity.lapsed_at_, now);
   if (task_of(server, registry_) != nullptr) registry_.doubt(now, server.task.record());

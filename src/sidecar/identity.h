@@ -35,6 +35,9 @@ class IdentityGuard {
   void on_history(Instant now, Server& server, std::string_view reply);
   /// The floor's probe has a result, which the floor has not taken yet.
   void on_probe_result(Instant now, Server& server, ConnectResult result);
+  /// No check has watched its endpoint meanwhile, and a dead task's key lasts longer than a pause: it has to be
+  /// renewed.
+  void on_ejection_ended(Instant now, const Server& server);
   static void on_process_replaced(Server& server) { server.identity.up_seen_at_ = kNever; }
   /// Step::kStopCheck, Step::kStartCheck or Step::kNone. It goes before the server's other steps.
   [[nodiscard]] Step check_step(Instant now, const Server& server);

@@ -108,6 +108,7 @@ struct EjectionState : Ejection {
   Outlier cause = Outlier::kNo;
   Tally own;
   Tally peers;
+  bool has_just_ended = false;  // Until the server is planned next.
 };
 
 }  // namespace shoal::sidecar

@@ -26,6 +26,7 @@ KEY_GRACE = 8    # A sidecar that has just reached etcd keeps the server of a mi
 RECONNECT = 5    # After a cut: the longest back-off, and an attempt that began before its end.
 DRAIN = 20
 NO_NEW_REQUEST = 2
+CHECK_FAILS = 5  # 2 s until the next check, and three that time out.
 ANSWERED = 5
 EJECTED = 5
 TO_JUDGE = 15    # Requests: about twice what an ejection takes.
@@ -348,6 +349,8 @@ class Judge:
         cuts = [fault for fault in self._faults(request, UNREACHABLE, request.sent - 60, request.ended)
                 if fault.start > request.sent - NO_NEW_REQUEST - SLACK]
         if not cuts:
+            if self._may_be_held(request):
+                return False
             return request.retries > 0 and not self._is_blind(request, self._retries_explained_for(request) + SLACK)
         last_cut = max(fault.start for fault in cuts)
         is_aborted = self._ledger.aborts_requests and not self._faults(request, BLIND, cuts[0].start - NOTICE,
@@ -355,6 +358,12 @@ class Judge:
         # What the floor holds in rotation is not aborted.
         is_aborted = is_aborted and len(self._missing_tasks(request, cuts[0].start) - {cuts[-1].task}) < 2
         return request.ended - max(request.sent, last_cut) > (ANSWERED if is_aborted else SERVER_TIMEOUT + 1) + SLACK
+
+    def _may_be_held(self, request):
+        """The floor may need a silent server, which then gets requests until HAProxy's own check fails."""
+        return any(len(self._missing_tasks(request, fault.start) - {fault.task}) >= 2
+                   for fault in self._faults(request, UNREACHABLE, request.sent, request.ended)
+                   if fault.start > request.sent - CHECK_FAILS - SLACK)
 
     def _retries_explained_for(self, request):
         """After the sidecar was away. A stopping task drops connections for as long as the key's grace keeps it."""

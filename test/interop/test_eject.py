@@ -283,3 +283,19 @@ def test_eject_is_said_in_servers_explain_doctor_and_metrics(scene):
     check(set(findings(cluster.sidecar)) == {"t2"}, f"{findings(cluster.sidecar)}")
     check((sample(metrics, "shoal_servers", state="ejected"), sample(metrics, "shoal_ejections_total"),
            sample(metrics, "shoal_server_drift")) == (1, 1, 0), f"{metrics}")
+
+
+@test(seconds=120)
+def test_an_ejected_server_from_etcd_returns_only_when_its_lease_is_renewed(scene):
+    """Its task may have died, and another service have its address."""
+    store = etcd.Cluster(scene)
+    cluster = Cluster(scene, more=merged(EJECT, store.settings()), task=store.settings(ttl="60s"))
+    with Traffic(cluster.haproxy.http_port, rate=20):
+        cluster.set(100, "t2")
+        cluster.sidecar.log.wait_for('"event":"server ejected"', 20)
+    cluster.tasks["t2"].signal(signal.SIGSTOP)  # Its worker goes on.
+    cluster.set(0, "t2")
+    cluster.sidecar.log.wait_for('"event":"server no longer ejected"', 20)
+    hold_true(lambda: cluster.serving() == 3, 2, "out until its lease is renewed")
+    cluster.tasks["t2"].signal(signal.SIGCONT)
+    wait_until(lambda: cluster.serving() == 4, 30, "back in rotation")
