@@ -1,6 +1,5 @@
 #include "sidecar/file_servers.h"
 
-#include <algorithm>
 #include <set>
 #include <string_view>
 
@@ -8,11 +7,6 @@ namespace shoal::sidecar {
 namespace {
 
 using haproxy::FileServer;
-
-// One that stops exits soon after its key is gone, and the next may be held until that is seen.
-constexpr Duration kRecentlyGoneFor = 60s;
-constexpr Duration kFileProbeMin = 250ms;
-constexpr Duration kFileProbePerServer = 10ms;
 
 bool takes_requests(const FileServer& server) { return server.weight > 0 && !server.is_disabled; }
 
@@ -150,8 +144,8 @@ bool FileServers::on_probe_result(Instant now, std::uint64_t id, ConnectResult r
   const bool has_lapsed = answer.silences >= kSilencesForLapse && gone->is_standing;
   if (!has_lapsed || result != ConnectResult::kConnected) answer.take(now, result);
   if (answer.refused()) return true;
-  const bool is_urgent = answer.silences > 0 ? gone->is_standing : now < gone->since + kRecentlyGoneFor;
-  const Duration soon = std::clamp(kFileProbePerServer * static_cast<int>(gone_.size()), kFileProbeMin, kAskAgainHeld);
+  const bool is_urgent = answer.silences > 0 ? gone->is_standing : now < gone->since + kKeyOwnerStopsWithin;
+  const Duration soon = quick_probe_interval(gone_.size(), kAskAgainHeld);
   const Duration usual = gone->is_standing ? kAskAgainHeld : kAskAgainOut;
   probes_.emplace(now + (is_urgent ? soon : usual), std::move(ended.mapped()));
   return is_news;

@@ -15,6 +15,12 @@ void PlaceAnswer::take(Instant now, ConnectResult said) {
   at = now;
 }
 
+Duration quick_probe_interval(std::size_t servers, Duration usual) {
+  constexpr Duration kLeast = 250ms;
+  constexpr Duration kPerServer = 10ms;  // A hundred connects a second in all.
+  return std::clamp<Duration>(kPerServer * static_cast<int>(servers), kLeast, usual);
+}
+
 std::uint32_t least_staying(std::uint32_t whole, std::uint32_t floor_percent) {
   const std::uint64_t share = (std::uint64_t{whole} * floor_percent + 99) / 100;
   return std::max<std::uint32_t>(1, static_cast<std::uint32_t>(share));

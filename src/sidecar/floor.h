@@ -15,6 +15,7 @@
 // A server whose endpoint has lapsed is not held (identity.h).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "base/time.h"
@@ -28,6 +29,12 @@ inline constexpr Duration kSilentMost = 5min;       // Of time-outs, until a ser
 inline constexpr Duration kAnswerIsFreshFor = 15s;  // What was seen before says nothing of now.
 
 inline constexpr std::uint32_t kSilencesForLapse = 3;  // Time-outs in a row that are more than lost packets.
+
+/// A server that stops deletes its key first and exits soon after. Until that is seen it counts as missing, and the
+/// next one that stops may be held for it. So for this long it is probed at `quick_probe_interval`.
+inline constexpr Duration kKeyOwnerStopsWithin = 60s;
+/// For one of so many servers; at most `usual`.
+[[nodiscard]] Duration quick_probe_interval(std::size_t servers, Duration usual);
 
 /// What has to be asked before a server leaves rotation.
 enum class Ask : std::uint8_t {

@@ -8,9 +8,6 @@ namespace shoal::sidecar {
 namespace {
 
 constexpr Duration kRetryWhenConnectsFull = 1s;
-constexpr Duration kKeyOwnerStopsWithin = 60s;
-constexpr Duration kKeyProbeMin = 250ms;
-constexpr Duration kKeyProbePerServer = 10ms;  // A hundred connects a second in all.
 constexpr Duration kLifelineProbeMin = 5ms;
 constexpr Duration kProbeAgainUnsure = 100ms;
 constexpr Duration kProbeAgainAwaited = 500ms;
@@ -263,11 +260,9 @@ Duration RemovalFloor::probe_interval(Instant now, const Server& server, Duratio
   if (task->cut_since != kNever) {
     return std::clamp<Duration>(server.floor.probe_.at - task->cut_since, kLifelineProbeMin, usual);
   }
-  // A server that stops deletes its key first and exits soon after. Until that is seen it counts as missing, and the
-  // next one that stops may be held for it.
   const Instant gone_since = task->membership.gone_since();
   if (!task->by_key || gone_since == kNever || now >= gone_since + kKeyOwnerStopsWithin) return usual;
-  return std::clamp<Duration>(kKeyProbePerServer * static_cast<int>(table_.used()), kKeyProbeMin, usual);
+  return quick_probe_interval(table_.used(), usual);
 }
 
 Endpoint RemovalFloor::endpoint_to_probe(const Server& server) const {
