@@ -53,6 +53,7 @@ void Registry::end_doubt(Instant now, std::uint32_t index) {
 
 void Registry::on_renewal(Instant now, std::uint32_t index) {
   records_[index].wait_ended_at = now;
+  records_[index].conflict.on_renewal();
   records_[index].reachability.reset();
   end_doubt(now, index);
 }
@@ -69,7 +70,23 @@ void Registry::stop_waiting(Instant now, std::uint32_t index) {
 
 void Registry::set_can_ask_leases(Instant now, bool can_ask) {
   can_ask_leases_ = can_ask;
-  for (std::uint32_t i = 0; !can_ask && i < records_.size(); ++i) stop_waiting(now, i);
+  if (can_ask) watched_since_ = earlier(watched_since_, now);
+  for (std::uint32_t i = 0; i < records_.size(); ++i) {
+    if (can_ask) {
+      records_[i].conflict.on_watch_resumed(now);
+    } else {
+      stop_waiting(now, i);
+    }
+  }
+}
+
+void Registry::on_watch_lost(Instant now) {
+  watched_since_ = kNever;
+  set_can_ask_leases(now, false);
+  for (std::uint32_t i = 0; i < records_.size(); ++i) {
+    records_[i].conflict.on_watch_lost(now);
+    if (records_[i].used && records_[i].conflict.awaits_renewal()) mark_changed(i);
+  }
 }
 
 void Registry::on_long_wait(Instant now, std::uint32_t index) {

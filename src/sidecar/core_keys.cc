@@ -40,7 +40,11 @@ void Core::contest_shared_endpoints(Instant now) {
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     const TaskRecord& key = registry_[i];
     if (!key.used || key.owner == 0 || !key.is_present() || key.shadowed) continue;
-    if (is_first || key.is_contested || !is_in_any_table(key)) registry_.contest_shared_endpoint(now, i);
+    if (key.conflict.awaits_renewal()) {
+      registry_.contest(now, i);
+    } else if (is_first || !is_in_any_table(key)) {
+      registry_.contest_shared_endpoint(now, i);
+    }
   }
 }
 
@@ -52,6 +56,7 @@ void Core::on_lease(Instant now, const LeaseFact& fact, Outbox& out) {
       contest_shared_endpoints(now);
       break;
     case LeaseFact::Kind::kCannotAsk: registry_.set_can_ask_leases(now, false); break;
+    case LeaseFact::Kind::kWatchLost: registry_.on_watch_lost(now); break;
     case LeaseFact::Kind::kRenewed: registry_.on_renewal(now, fact.record); break;
     case LeaseFact::Kind::kLongWait: registry_.on_long_wait(now, fact.record); break;
   }

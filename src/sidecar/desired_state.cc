@@ -54,7 +54,7 @@ Wanted of_one_that_is_back(const TaskRecord& record, Instant now) {
 
 Wanted of_a_member_that_is_there(const TaskRecord& record, const Policy& policy, Instant now) {
   if (record.shadowed || record.wish == announce::Wish::kMaint) return out(Goal::kOut);
-  if (now < record.suspended_until) return {.goal = Goal::kOut, .changes_at = record.suspended_until};
+  if (now < record.suspended_until()) return {.goal = Goal::kOut, .changes_at = record.suspended_until()};
   if (record.announcement.is_outdated())
     return record.wish == announce::Wish::kNone ? of_one_that_is_back(record, now) : out(Goal::kOut);
   switch (record.announcement->state) {

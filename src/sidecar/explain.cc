@@ -122,7 +122,7 @@ std::string_view why_out(const TaskRecord& record, const Policy& policy) {
   if (record.silence.is_silent()) return "its host does not answer";
   if (record.cut_since != kNever) return "its task has ended without a word";
   if (objection(record, policy) != Objection::kNone) return "it may not be in this backend any more";
-  if (record.shadowed || record.suspended_until != Instant{}) return "another task has its address and port";
+  if (record.shadowed || record.suspended_until() != Instant{}) return "another task has its address and port";
   if (record.wish != announce::Wish::kNone) return "an operator wants it out";
   if (record.needs_confirmation()) return kUnconfirmedText;
   if (record.announcement->state != announce::TaskState::kReady) return "its worker is not ready";

@@ -51,6 +51,7 @@ struct LeaseFact {
   enum class Kind : std::uint8_t {
     kCanAsk,     // Of all leases.
     kCannotAsk,  // Likewise: etcd is away, or refuses.
+    kWatchLost,  // Likewise, and no key is seen to go until the next kCanAsk.
     kRenewed,    // Since the record's lapse; or its key was put again.
     kLongWait,   // Its next renewal may be far off.
   };

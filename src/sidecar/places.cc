@@ -9,7 +9,6 @@ namespace shoal::sidecar {
 namespace {
 
 constexpr Duration kPutTogetherWithin = 500ms;  // Keys of one worker, whatever they are called.
-constexpr Duration kLeaseEndsWithin = 30s;
 
 /// Of each backend the key that was told first. A port is in few backends; what is told for more has no place.
 class FirstKeys {
@@ -177,15 +176,20 @@ void Registry::settle_places(Instant now, const Endpoint& place) {
   }
 }
 
-/// A key outlasts its task until its lease ends. If it is still there after that, and renewed, both are true.
 void Registry::suspend_keys(Instant now, const TaskRecord& later) {
   for (const std::uint32_t i : at_place_) {
     TaskRecord& record = records_[i];
     const Instant since = record.announcement.ready_since();
     if (record.owner == 0 || record.owner == later.owner || record.announcement->pool == later.announcement->pool ||
-        since == kNever || now - since < kPutTogetherWithin)
+        since == kNever)
       continue;
-    record.suspended_until = now + kLeaseEndsWithin;
+    if (now - since >= kPutTogetherWithin) {
+      record.conflict.suspend(now);
+    } else if (watched_since_ != kNever && since < watched_since_ + kPutTogetherWithin) {
+      record.conflict.suspect(now);  // It came with a reading of all keys, or with missed changes: its age is unknown.
+    } else {
+      continue;
+    }
     record.reachability.reset();
     if (can_ask_leases_ && record.is_present()) contest(now, i);
     mark_changed(i);
@@ -201,8 +205,10 @@ void Registry::contest_shared_endpoint(Instant now, std::uint32_t index) {
     if (other.owner == 0 || other.owner == key.owner || other.announcement->pool == key.announcement->pool ||
         !other.is_present() || other.shadowed)
       continue;
-    contest(now, i);
-    contest(now, index);
+    for (const std::uint32_t each : {i, index}) {
+      records_[each].conflict.suspect(now);
+      contest(now, each);
+    }
   }
 }
 

@@ -433,7 +433,7 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
     record.order = order_of(index, word.generation.start_id);
     record.reachability = Reachability{};
     record.is_displaced = false;
-    record.suspended_until = {};
+    record.conflict = {};
   }
   const bool had_word = record.announcement.exists();
   if (had_word && !(record.announcement->pool == word.pool)) record.server_changed = true;

@@ -125,6 +125,8 @@ class Registry {
   [[nodiscard]] bool can_ask_leases() const { return can_ask_leases_; }
   /// While they cannot be asked, no key waits for a renewal.
   void set_can_ask_leases(Instant now, bool can_ask);
+  /// Until leases can be asked again, the deletion of a key would not be seen.
+  void on_watch_lost(Instant now);
   void on_renewal(Instant now, std::uint32_t index);
   /// The key stops waiting if less than half of its backend is left.
   void on_long_wait(Instant now, std::uint32_t index);
@@ -255,6 +257,7 @@ class Registry {
   std::uint64_t refused_full_ = 0;
   std::uint64_t stale_words_ = 0;
   std::uint64_t lease_doubts_ = 0;
+  Instant watched_since_ = kNever;  // Of etcd's keys, without a break.
   bool can_ask_leases_ = false;
 };
 

@@ -83,7 +83,7 @@ void Core::explain(const TaskRecord& record, Standing& standing) const {
     if (record.announcement.is_outdated()) {
       return because(standing, Reason::kRetry, "this member had failed or left; announce again to return");
     }
-    if ((record.shadowed && record.servable) || shared_.now < record.suspended_until) {
+    if ((record.shadowed && record.servable) || shared_.now < record.suspended_until()) {
       const AddressText place = to_text(record.endpoint());
       return because(standing, Reason::kFix, "another task announced %.*s later and has it",
                      static_cast<int>(place.size()), place.view().data());

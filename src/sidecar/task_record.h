@@ -1,6 +1,7 @@
 // What the sidecar knows about one task in one backend. The registry (registry.h) holds these records.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -162,6 +163,30 @@ class Reachability {
   Instant retry_at_ = kNever;
 };
 
+/// Of a key with a lease whose endpoint another owner's key names for another backend: one of the two may be dead.
+/// Written by the registry.
+class EndpointConflict {
+ public:
+  /// Which key is the dead one is not known. This one's lease has to be renewed.
+  void suspect(Instant now);
+  /// Likewise, but the other key was put later, so this one is out at once.
+  void suspend(Instant now);
+  void on_renewal() { suspected_until_ = {}; }
+  /// That a key outlives a lease shows nothing while its deletion would not be seen.
+  void on_watch_lost(Instant now);
+  void on_watch_resumed(Instant now);
+
+  [[nodiscard]] bool awaits_renewal() const { return suspected_until_ != Instant{}; }
+  /// Until when its server is out. While its lease is being asked, the answer decides instead (identity.h).
+  [[nodiscard]] Instant out_until(bool is_asked) const {
+    return is_asked ? suspended_until_ : std::max(suspended_until_, suspected_until_);
+  }
+
+ private:
+  Instant suspected_until_{};
+  Instant suspended_until_{};
+};
+
 /// How to talk to the member. Written by Queries, in the node's first record only.
 struct GossipPeer {
   bool may_speak = false;      // Gossip knows it: it is not an etcd key, and not only from the state file.
@@ -201,7 +226,7 @@ struct TaskRecord {
   bool is_displaced = false;   // Another member, or another start of this one, has its gossip address.
   std::uint64_t owner = 0;     // Of a key with a lease: see KeyValue.
   Instant wait_ended_at = kNever;  // Of such a key: when it last stopped waiting for a renewal.
-  Instant suspended_until{};       // Of such a key: another owner's has named its endpoint for another backend.
+  EndpointConflict conflict;
 
   // Its server's name.
   haproxy::ServerName server;   // Empty without an announcement.
@@ -229,6 +254,7 @@ struct TaskRecord {
     return lapsed_at != kNever && (is_present() ? can_confirm || !occupies_endpoint() : !vouched);
   }
   [[nodiscard]] bool awaits_renewal() const { return by_key && can_confirm && lapsed_at != kNever && is_present(); }
+  [[nodiscard]] Instant suspended_until() const { return conflict.out_until(awaits_renewal()); }
   /// Then an endpoint that accepts again is the end of the same outage, and no reason to wait for another renewal.
   [[nodiscard]] bool has_just_waited(Instant now, Duration within = 2s) const {
     return wait_ended_at != kNever && now - wait_ended_at < within;

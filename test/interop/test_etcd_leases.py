@@ -75,3 +75,19 @@ def test_a_sidecar_that_finds_two_tasks_keys_for_one_address_serves_only_the_liv
         etcd.wait_served(haproxy, port, pool="api")
         etcd.wait_served(haproxy, timeout=5)
         check(len(cluster.get()) == 2, "the dead task's lease has ended too soon to tell")
+
+
+@test(seconds=90)
+def test_a_dead_tasks_key_stays_out_if_another_is_put_as_the_sidecar_starts_and_etcd_goes_away(scene):
+    cluster, haproxy = etcd.Cluster(scene), scene.haproxy(pools=(POOL, "api"))
+    with socket.create_server(("127.0.0.1", 0), backlog=1000) as listener:
+        port = listener.getsockname()[1]
+        cluster.put(etcd.PREFIX + "dead", f"127.0.0.1:{port}", cluster.grant(30))
+        lease = cluster.grant(30)
+        scene.sidecar(haproxy, more=cluster.settings())
+        wait_until(lambda: haproxy.servers(), 20, "the dead task's server", every=0.01)
+        cluster.put(etcd.PREFIX + "alive", json.dumps({"address": f"127.0.0.1:{port}", "backend": "api"}), lease)
+        etcd.wait_served(haproxy, port, pool="api")
+        etcd.wait_served(haproxy, timeout=5)
+        cluster.nodes[0].kill()
+        hold_true(lambda: not etcd.served_ports(haproxy), 4, "the dead task's server out of rotation")

@@ -243,6 +243,7 @@ void EtcdSource::update_outage() {
   const etcd::Outage::Event event = outage_->on_watcher(loop_.now(), watcher_->is_current(), watcher_->has_old_copy());
   if (event == etcd::Outage::Event::kWatchLost) {
     logged_trouble_ = trouble();
+    on_lease_({sidecar::LeaseFact::Kind::kWatchLost});
     log_.warn("etcd is not followed; its backends stay as they are", {{"reason", trouble()}});
   } else if (event == etcd::Outage::Event::kWatchResumed) {
     if (outage_->awaits_keys()) watcher_->read_again(loop_.now());

@@ -278,6 +278,76 @@ TEST_CASE("Keys of two tasks that a new sidecar finds at one endpoint serve only
   CHECK((serves("etcd:old") && serves("etcd:new")));
 }
 
+TEST_CASE("Two keys count as put together only if the watch has seen both come") {
+  using Kind = LeaseFact::Kind;
+  Stage s;
+  s.haproxy().add_backend("other");
+  s.lease(Kind::kCanAsk);
+  s.run(5s);
+  bool is_age_known = false;
+  SUBCASE("both are put") {
+    is_age_known = true;
+    s.key(leased_key("old", "shoal"));
+  }
+  SUBCASE("a new sidecar reads the first") {
+    s.key(leased_key("old", "shoal"));
+    s.run(5s);
+    s.start_sidecar();
+    s.key(leased_key("old", "shoal"));
+    s.lease(Kind::kCanAsk);
+  }
+  SUBCASE("the first is among the changes that were missed") {
+    s.lease(Kind::kWatchLost);
+    s.run(5s);
+    s.lease(Kind::kCanAsk);
+    s.run(100ms);
+    s.key(leased_key("old", "shoal"));
+  }
+  s.run(200ms);
+  s.key(leased_key("new", "other"));
+  s.run(2s);
+  CHECK(s.standing("etcd:new", 0).in_rotation);
+  CHECK(s.standing("etcd:old", 0).in_rotation == is_age_known);
+  s.lease(Kind::kRenewed, "etcd:old");
+  s.run(1s);
+  CHECK(s.standing("etcd:old", 0).in_rotation);
+}
+
+TEST_CASE("A key whose endpoint another has named does not return because etcd cannot say whether it lives") {
+  using Kind = LeaseFact::Kind;
+  Stage s;
+  s.haproxy().add_backend("other");
+  const auto serves_within = [&](Duration time) {
+    for (const Instant end = s.now + time; s.now < end; s.run(100ms)) {
+      if (s.standing("etcd:old", 0).in_rotation) return true;
+    }
+    return false;
+  };
+  s.key(leased_key("old", "shoal"));
+  s.lease(Kind::kCanAsk);
+  s.run(5s);
+  for (const bool is_restarted : {false, true}) {
+    CAPTURE(is_restarted);
+    if (is_restarted) {
+      s.start_sidecar();
+      s.key(leased_key("old", "shoal"));
+    }
+    s.key(leased_key("new", "other"));
+    if (is_restarted) s.lease(Kind::kCanAsk);
+    s.run(2s);
+    s.lease(Kind::kCannotAsk);  // One call fails, as when the leader changes.
+    CHECK(!serves_within(3s));
+    s.lease(Kind::kCanAsk);
+    CHECK(!serves_within(1s));
+    s.lease(Kind::kWatchLost);
+    CHECK(!serves_within(2min));
+    s.lease(Kind::kCanAsk);
+    s.lease(Kind::kCannotAsk);  // This etcd refuses the question, but it would have deleted a dead task's key.
+    CHECK(!serves_within(29s));
+    CHECK(serves_within(3s));
+  }
+}
+
 TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or cannot be asked") {
   using Kind = LeaseFact::Kind;
   Stage s;
