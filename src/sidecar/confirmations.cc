@@ -83,10 +83,7 @@ void Registry::set_can_ask_leases(Instant now, bool can_ask) {
 void Registry::on_watch_lost(Instant now) {
   watched_since_ = kNever;
   set_can_ask_leases(now, false);
-  for (std::uint32_t i = 0; i < records_.size(); ++i) {
-    records_[i].conflict.on_watch_lost(now);
-    if (records_[i].used && records_[i].conflict.awaits_renewal()) mark_changed(i);
-  }
+  for (std::uint32_t i = 0; i < records_.size(); ++i) records_[i].conflict.on_watch_lost(now);
 }
 
 void Registry::on_long_wait(Instant now, std::uint32_t index) {

@@ -40,7 +40,7 @@ void Core::contest_shared_endpoints(Instant now) {
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     const TaskRecord& key = registry_[i];
     if (!key.used || key.owner == 0 || !key.is_present() || key.shadowed) continue;
-    if (key.conflict.awaits_renewal()) {
+    if (key.conflict.is_suspected()) {
       registry_.contest(now, i);
     } else if (is_first || !is_in_any_table(key)) {
       registry_.contest_shared_endpoint(now, i);

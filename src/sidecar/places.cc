@@ -50,6 +50,11 @@ class Serving {
   std::uint64_t most_ = 0;
 };
 
+/// Of two keys at one endpoint: `key` has a lease, and is another task's for another backend.
+bool conflicts_with(const TaskRecord& key, const TaskRecord& other) {
+  return key.owner != 0 && key.owner != other.owner && !(key.announcement->pool == other.announcement->pool);
+}
+
 }  // namespace
 
 std::uint64_t Registry::place_key(const Endpoint& place) {
@@ -180,9 +185,7 @@ void Registry::suspend_keys(Instant now, const TaskRecord& later) {
   for (const std::uint32_t i : at_place_) {
     TaskRecord& record = records_[i];
     const Instant since = record.announcement.ready_since();
-    if (record.owner == 0 || record.owner == later.owner || record.announcement->pool == later.announcement->pool ||
-        since == kNever)
-      continue;
+    if (!conflicts_with(record, later) || since == kNever) continue;
     if (now - since >= kPutTogetherWithin) {
       record.conflict.suspend(now);
     } else if (watched_since_ != kNever && since < watched_since_ + kPutTogetherWithin) {
@@ -202,9 +205,7 @@ void Registry::contest_shared_endpoint(Instant now, std::uint32_t index) {
   for (std::uint32_t i = 0; place_keys_[index] != 0 && i < place_keys_.size(); ++i) {
     if (place_keys_[i] != place_keys_[index]) continue;
     const TaskRecord& other = records_[i];
-    if (other.owner == 0 || other.owner == key.owner || other.announcement->pool == key.announcement->pool ||
-        !other.is_present() || other.shadowed)
-      continue;
+    if (!conflicts_with(other, key) || !other.is_present() || other.shadowed) continue;
     for (const std::uint32_t each : {i, index}) {
       records_[each].conflict.suspect(now);
       contest(now, each);

@@ -172,11 +172,11 @@ class EndpointConflict {
   /// Likewise, but the other key was put later, so this one is out at once.
   void suspend(Instant now);
   void on_renewal() { suspected_until_ = {}; }
-  /// That a key outlives a lease shows nothing while its deletion would not be seen.
+  /// Without a watch the end of the lease would not be seen, so the wait for it starts again when the watch resumes.
   void on_watch_lost(Instant now);
   void on_watch_resumed(Instant now);
 
-  [[nodiscard]] bool awaits_renewal() const { return suspected_until_ != Instant{}; }
+  [[nodiscard]] bool is_suspected() const { return suspected_until_ != Instant{}; }
   /// Until when its server is out. While its lease is being asked, the answer decides instead (identity.h).
   [[nodiscard]] Instant out_until(bool is_asked) const {
     return is_asked ? suspended_until_ : std::max(suspended_until_, suspected_until_);

@@ -77,7 +77,7 @@ def test_a_sidecar_that_finds_two_tasks_keys_for_one_address_serves_only_the_liv
         check(len(cluster.get()) == 2, "the dead task's lease has ended too soon to tell")
 
 
-@test(seconds=90)
+@test(seconds=120)
 def test_a_dead_tasks_key_stays_out_if_another_is_put_as_the_sidecar_starts_and_etcd_goes_away(scene):
     cluster, haproxy = etcd.Cluster(scene), scene.haproxy(pools=(POOL, "api"))
     with socket.create_server(("127.0.0.1", 0), backlog=1000) as listener:
@@ -90,4 +90,5 @@ def test_a_dead_tasks_key_stays_out_if_another_is_put_as_the_sidecar_starts_and_
         etcd.wait_served(haproxy, port, pool="api")
         etcd.wait_served(haproxy, timeout=5)
         cluster.nodes[0].kill()
-        hold_true(lambda: not etcd.served_ports(haproxy), 4, "the dead task's server out of rotation")
+        # Longer than the 30 s after which a key returns while etcd is watched.
+        hold_true(lambda: not etcd.served_ports(haproxy), 33, "the dead task's server out of rotation")
