@@ -26,6 +26,8 @@ constexpr std::array kRoutes = {
     Route{Method::kPost, "/v1/force-leave", Operation::kForceLeave},
     Route{Method::kPost, "/v1/event", Operation::kEvent},
     Route{Method::kPost, "/v1/steer", Operation::kSteer},
+    Route{Method::kGet, "/v1/shares", Operation::kShares, true},
+    Route{Method::kPost, "/v1/share", Operation::kShare},
 };
 
 }  // namespace

@@ -27,6 +27,8 @@ enum class Operation : std::uint8_t {
   kForceLeave,
   kEvent,
   kSteer,
+  kShares,
+  kShare,
 };
 
 struct Route {

@@ -31,7 +31,7 @@ struct Server {
   std::uint32_t weight = 0;
   // serving; held: by the floor, although its task is called gone; waiting: to be served, and not yet; refused: not
   // before somebody changes something; draining: out, with requests left; out: kept out of rotation; gone: to be
-  // deleted; ejected: out for a while, because it fails requests.
+  // deleted; ejected: out for a while, because it fails requests; standby: healthy, and its share is 0%.
   std::string state;
   std::uint32_t proxies = 0;  // HAProxies that answer.
   std::uint32_t proxies_in_rotation = 0;

@@ -174,6 +174,13 @@ struct BackendEject {
   bool eject = false;
 };
 
+inline constexpr std::string_view kBackendShareKey = "haproxy.backend.NAME.share";
+/// One backend's rule, while no command has set one.
+struct BackendShare {
+  std::string backend;
+  std::string rule;  // share::parse_rule takes it.
+};
+
 enum class Verify : std::uint8_t {
   kConnect,  // The sidecar connects to the announced address once before the server is enabled.
   kCheck,    // HAProxy's own check passes before the server gets a request.
@@ -234,6 +241,9 @@ struct Haproxy {
   std::uint32_t removal_floor = 50;  // Percent, 0 to 100.
   bool eject = false;
   std::vector<BackendEject> backend_ejects;  // Each backend once.
+  std::vector<BackendShare> backend_shares;  // Likewise.
+  bool accept_shares = true;                 // From commands.
+  std::string prefer;                        // A tag's name, which node.tags has; empty: no zones.
   bool dry_run = false;
 };
 

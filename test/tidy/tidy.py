@@ -12,14 +12,15 @@ import sys
 
 LAYERS = {
     "base": set(),
-    "config": {"base", "haproxy"},
+    "share": {"base"},
+    "config": {"base", "haproxy", "share"},
     "wire": {"base"},
     "swim": {"base", "wire"},
     "serf": {"base", "wire", "swim"},
     "rpc": {"base", "wire"},
-    "announce": {"base"},
+    "announce": {"base", "share"},
     "haproxy": {"base"},
-    "sidecar": {"base", "announce", "haproxy"},
+    "sidecar": {"base", "announce", "haproxy", "share"},
     "task": {"base"},
     "keeper": {"base"},
     "etcd": {"base"},
@@ -27,7 +28,7 @@ LAYERS = {
     "admin": {"base"},
     "reactor": {"base"},
 }
-APP_LAYERS = {  # Each may also include base, config, reactor and app/common.
+APP_LAYERS = {  # Each may also include base, config, reactor, share and app/common.
     "app/common": {"admin"},
     "app/gossip": {"wire", "swim", "serf", "announce", "admin"},
     "app/control": {"app/gossip", "wire", "serf", "rpc", "announce", "admin"},
@@ -41,7 +42,8 @@ APP_LAYERS = {  # Each may also include base, config, reactor and app/common.
     "app/keeper": {"app/haproxy", "keeper", "task"},
     "app/cli": {"app/control", "app/inspect", "admin", "haproxy"},
 }
-LAYERS |= {folder: more | {"base", "config", "reactor", "app/common"} for folder, more in APP_LAYERS.items()}
+LAYERS |= {folder: more | {"base", "config", "reactor", "share", "app/common"}
+           for folder, more in APP_LAYERS.items()}
 LAYERS["app"] = set(LAYERS)
 THIRD_PARTY = {  # Header, as a regular expression: the one folder that may see it.
     r"uv\.h|uv/.*": "reactor",

@@ -62,6 +62,7 @@ struct ControlServer::Impl final : reactor::UnixListenerHandler {
     admin::ForceLeaveRequest leave;
     admin::EventRequest event;
     admin::SteerRequest steer;
+    admin::ShareRequest share;
     std::string wrong;
     switch (request.operation) {
       case admin::Operation::kHealth:
@@ -72,6 +73,7 @@ struct ControlServer::Impl final : reactor::UnixListenerHandler {
       case admin::Operation::kMetrics:
       case admin::Operation::kPage:
       case admin::Operation::kFindings:
+      case admin::Operation::kShares:
       case admin::Operation::kKeysList: break;
       case admin::Operation::kEvents: request.from = slot.parser.from(); break;
       case admin::Operation::kKeysInstall:
@@ -100,6 +102,10 @@ struct ControlServer::Impl final : reactor::UnixListenerHandler {
         request.name = steer.name;
         request.wish = steer.wish;
         request.stop = steer.stop;
+        break;
+      case admin::Operation::kShare:
+        if (!admin::from_json(body, share)) wrong = "the request is not JSON with backend, rule and after";
+        request.share = &share;
         break;
     }
     if (!wrong.empty()) return connection.finish(admin::http_response(400, admin::error_json(wrong)));

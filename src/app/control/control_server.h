@@ -28,6 +28,7 @@
 #include "admin/http_request.h"
 #include "admin/routes.h"
 #include "admin/servers.h"
+#include "admin/shares.h"
 #include "admin/status.h"
 #include "base/bytes.h"
 #include "base/log.h"
@@ -52,6 +53,7 @@ struct ControlRequest {
   std::string_view wish;  // kSteer: "drain", "maint" or "ready".
   bool stop = false;      // kSteer.
   std::uint64_t from = 0;  // kEvents.
+  const admin::ShareRequest* share = nullptr;  // kShare.
 };
 
 class ControlHandler {

@@ -88,7 +88,8 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       servers_teller_(loop, gossip, view_),
       list_survey_(loop, queries_),
       name_survey_(loop, queries_),
-      steer_self_(std::move(steer_self)) {
+      steer_self_(std::move(steer_self)),
+      shares_(loop, config, gossip, view_, server_) {
   log.set_keeper([](void* self, std::string_view json) { static_cast<GossipControl*>(self)->events_.add(json); }, this);
 }
 
@@ -115,6 +116,9 @@ void GossipControl::on_control(const ControlRequest& request) {
   }
   if (!gossip_.started())
     return server_.fail(request.ref, 503, "this node has not begun to gossip; try again in a moment");
+  if (request.operation == admin::Operation::kShares || request.operation == admin::Operation::kShare) {
+    return shares_.on_control(request);
+  }
   const bool is_for_others =
       request.operation != admin::Operation::kMembers && request.operation != admin::Operation::kSteer;
   if (is_for_others && !gossip_.is_on()) return server_.fail(request.ref, 409, GossipDriver::kOffText);
@@ -126,6 +130,8 @@ void GossipControl::on_control(const ControlRequest& request) {
     case admin::Operation::kEvents:
     case admin::Operation::kMetrics:
     case admin::Operation::kPage:
+    case admin::Operation::kShares:
+    case admin::Operation::kShare:
     case admin::Operation::kFindings: break;  // Answered above.
     case admin::Operation::kMembers: return server_.answer(request.ref, members());
     case admin::Operation::kKeysList: return change_keys(request, serf::KeyOperation::kList);

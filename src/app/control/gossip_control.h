@@ -12,6 +12,7 @@
 #include "app/control/reachable_view.h"
 #include "app/control/role_view.h"
 #include "app/control/server_queries.h"
+#include "app/control/share_desk.h"
 #include "app/control/status_desk.h"
 #include "app/gossip/gossip_driver.h"
 
@@ -39,6 +40,7 @@ class GossipControl final : private ControlHandler {
   }
   /// As GossipHandler::on_query; false when the query is the role's own.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
+  [[nodiscard]] ShareDesk& shares() { return shares_; }
 
  private:
   void on_control(const ControlRequest& request) override;
@@ -70,6 +72,7 @@ class GossipControl final : private ControlHandler {
   ServersSurvey list_survey_;  // Of one sidecar, for `shoal servers`.
   ServersSurvey name_survey_;  // Of all, to resolve a server's name.
   SteerSelf steer_self_;
+  ShareDesk shares_;
 };
 
 }  // namespace shoal::app

@@ -1,12 +1,14 @@
 // What a role's app shows of itself to those who ask over the control socket.
 #pragma once
 
+#include <string_view>
 #include <vector>
 
 #include "admin/exposition.h"
 #include "admin/findings.h"
 #include "admin/health.h"
 #include "admin/servers.h"
+#include "admin/shares.h"
 #include "admin/status.h"
 #include "base/time.h"
 
@@ -33,6 +35,10 @@ class RoleView {
   virtual void refresh_servers(Instant now, Instant since) = 0;
   [[nodiscard]] virtual bool has_fresh_servers(Instant since) const = 0;
   [[nodiscard]] virtual std::vector<admin::Server> servers(Instant now) const = 0;
+  /// Of a sidecar: that backend, or with an empty name all that have a rule. Nobody is asked.
+  [[nodiscard]] virtual std::vector<admin::BackendShares> shares(Instant /*now*/, std::string_view /*backend*/) const {
+    return {};
+  }
   /// What is wrong now, as far as this role knows.
   virtual void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const = 0;
   /// For a scraper, which comes often: nobody is asked.

@@ -1,0 +1,68 @@
+#include "admin/shares.h"
+
+#include "admin/json_fields.h"
+
+namespace shoal::admin {
+
+template <typename V>
+void visit(V& v, ShareSide& x) {
+  v("tag", x.tag);
+  v("wanted", x.wanted);
+  v("possible", x.possible);
+  v("tasks", x.tasks);
+  v("healthy", x.healthy);
+  v("requests", x.requests);
+  v("failures", x.failures);
+  v("ejections", x.ejections);
+  v("recent_requests", x.recent_requests);
+  v("recent_failures", x.recent_failures);
+}
+
+template <typename V>
+void visit(V& v, BackendShares& x) {
+  v("backend", x.backend);
+  v("exists", x.exists);
+  v("rule", x.rule);
+  v("is_from_settings", x.is_from_settings);
+  v("version", x.version);
+  v("waits_for", x.waits_for);
+  v("algorithm", x.algorithm);
+  v("has_cookie", x.has_cookie);
+  v("is_counted", x.is_counted);
+  v("counting_id", x.counting_id);
+  v("sides", x.sides);
+  v("notes", x.notes);
+}
+
+template <typename V>
+void visit(V& v, SidecarShares& x) {
+  v("name", x.name);
+  v("error", x.error);
+  v("accepts_rules", x.accepts_rules);
+  v("backends", x.backends);
+}
+
+template <typename V>
+void visit(V& v, ShareRequest& x) {
+  v("backend", x.backend);
+  v("rule", x.rule);
+  v("after", x.after);
+}
+
+template <typename V>
+void visit(V& v, ShareAnswer& x) {
+  v("version", x.version);
+  v("rule", x.rule);
+  v("sidecars", x.sidecars);
+  v("notes", x.notes);
+}
+
+std::string to_json(const SidecarShares& shares) { return object_json(shares); }
+std::string to_json(const ShareRequest& request) { return object_json(request); }
+std::string to_json(const ShareAnswer& answer) { return object_json(answer); }
+
+bool from_json(std::string_view text, SidecarShares& out) { return read_object_json(text, out); }
+bool from_json(std::string_view text, ShareRequest& out) { return read_object_json(text, out); }
+bool from_json(std::string_view text, ShareAnswer& out) { return read_object_json(text, out); }
+
+}  // namespace shoal::admin

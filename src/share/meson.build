@@ -1,0 +1,8 @@
+# share: rules that give the tasks with a tag a share of a backend's requests.
+share_sources = files(
+  'rule.cc',
+  'rule_book.cc',
+)
+share_lib = static_library('share', share_sources, implicit_include_directories: false, cpp_args: share_root,
+  dependencies: [base_dep])
+share_dep = declare_dependency(link_with: share_lib, compile_args: share_root, dependencies: base_dep)

@@ -1,0 +1,76 @@
+// A backend's rule: which share of its requests the tasks with a tag get. Its text is the same on the command line, in
+// the settings, in etcd and on the wire:
+//
+//   version=v2 5%                        the others get the rest
+//   version=v2 100% version=v3 5%        100% is all that the other shares leave; the others stand by
+//   version=v2 0% move-clients           standby servers are in maintenance, so no cookie leads to them
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/containers.h"
+
+namespace shoal::share {
+
+/// Shares are counted in hundredths of a percent.
+inline constexpr std::uint16_t kWhole = 10000;
+inline constexpr std::size_t kSharesMax = 6;  // In one rule.
+inline constexpr std::size_t kRuleTextMax = 300;
+inline constexpr std::string_view kMoveClients = "move-clients";
+
+using RuleText = FixedString<kRuleTextMax>;
+
+struct Share {
+  FixedString<63> tag;
+  FixedString<127> value;
+  std::uint16_t amount = 0;
+
+  [[nodiscard]] bool has_tag_of(const Share& other) const { return tag == other.tag && value == other.value; }
+};
+
+/// The tasks of one share, by its place in the rule; or those that no share names.
+using Side = std::uint8_t;
+inline constexpr Side kOthers = kSharesMax;
+inline constexpr std::size_t kSidesMax = kSharesMax + 1;
+
+struct Rule {
+  InlineVector<Share, kSharesMax> shares;  // The oldest first. Empty: no rule.
+  bool moves_clients = false;
+
+  [[nodiscard]] bool empty() const { return shares.empty(); }
+  /// What that side is to get. All sides add up to kWhole.
+  [[nodiscard]] std::uint16_t wanted(Side side) const;
+  /// `value_of(name)` gives a task's tag, empty if it has none. Of several shares that fit, the smallest counts.
+  template <typename ValueOf>
+  [[nodiscard]] Side side_of(const ValueOf& value_of) const {
+    Side side = kOthers;
+    for (std::size_t i = 0; i < shares.size(); ++i) {
+      if (shares[i].value != std::string_view(value_of(shares[i].tag.view()))) continue;
+      if (side == kOthers || shares[i].amount < shares[side].amount) side = static_cast<Side>(i);
+    }
+    return side;
+  }
+};
+
+// Each of these returns what is wrong and the fix, or nothing. After an error the result may hold anything.
+/// "5%", "0.25%", or the same without the sign.
+[[nodiscard]] std::string parse_amount(std::string_view text, std::uint16_t& out);
+/// "version=v2"
+[[nodiscard]] std::string parse_tag(std::string_view text, Share& out);
+/// Words between any white space. A text without words is no rule.
+[[nodiscard]] std::string parse_rule(std::string_view text, Rule& out);
+/// Sets the shares that `change` names, and takes its `moves_clients`. Other shares stay, but a new one of 100% ends
+/// the previous one of 100%.
+[[nodiscard]] std::string change_rule(Rule& rule, const Rule& change);
+
+/// "5%", "0.25%"
+[[nodiscard]] std::string amount_text(std::uint32_t amount);
+/// "version=v2"
+[[nodiscard]] std::string tag_text(const Share& share);
+[[nodiscard]] std::string to_text(const Rule& rule);
+
+}  // namespace shoal::share
