@@ -76,6 +76,7 @@ struct Standing {
   std::uint32_t proxies_total = 0;
   std::uint32_t proxies_in_rotation = 0;  // Of those connected, which have it in rotation.
   std::uint32_t proxies_ejected = 0;      // And which have ejected it. To its task they count as having it.
+  std::uint32_t proxies_standby = 0;      // Likewise.
   Reason reason = Reason::kNone;          // Why it is not where it is wanted.
   ReasonText reason_text;                 // Names what to change.
   ServerName server;

@@ -2,6 +2,7 @@
 share_sources = files(
   'rule.cc',
   'rule_book.cc',
+  'weights.cc',
 )
 share_lib = static_library('share', share_sources, implicit_include_directories: false, cpp_args: share_root,
   dependencies: [base_dep])

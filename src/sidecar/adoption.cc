@@ -48,6 +48,7 @@ void Adoption::report_stranger(const haproxy::BackendName& backend, const haprox
 bool Adoption::is_replaced(Instant now, const Server& server, const TaskRecord& task) const {
   const Server* const ours = table_.find_server(server.backend.view(), task.server.view());
   const bool serves = ours != nullptr && ours->observed().in_rotation();
+  if (ours != nullptr && ours->is_on_standby()) return true;
   if (serves && same_place(ours->observed().address, server.observed().address)) return true;
   const Wanted goal = wanted(task, options_.policy, now);
   return is_leaving(goal.goal) && (goal.ask == Ask::kNothing || (ours != nullptr && ours->floor.is_released()));

@@ -59,7 +59,7 @@ bool is_settled(const Question& asked, const TaskRecord& record, const announce:
 announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord& record,
                                          const announce::Standing& standing) {
   auto answer = begin<announce::AnnounceAnswer>(standing);
-  answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected;
+  answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected + standing.proxies_standby;
   if (is_claim(asked, record)) {
     answer.pending = true;
   } else if (is_another_start(asked, record)) {
@@ -98,7 +98,7 @@ announce::DepartAnswer answer_depart(const announce::Standing& standing) {
 announce::AnnounceAnswer pending_announce(const Question& asked, const TaskRecord& record,
                                           const announce::Standing& standing) {
   auto answer = begin<announce::AnnounceAnswer>(standing);
-  answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected;
+  answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected + standing.proxies_standby;
   answer.pending = true;
   answer.reason_text = standing.reason_text;
   if (is_claim(asked, record)) {

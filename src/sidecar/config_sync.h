@@ -63,6 +63,8 @@ class ConfigSync {
   void on_file_read(Instant now, const Result<std::string>& text);
   void on_template_read(Instant now, const Result<std::string>& text);
   void on_servers_changed(Instant now);
+  /// Somebody waits for a new rule: the next change of weights is written at once.
+  void on_shares_changed() { weights_not_before_ = {}; }
   /// SIGHUP: whatever has failed is tried again at once.
   void reset_backoff(Instant now);
 

@@ -27,7 +27,28 @@ void Core::begin_input(Instant now, const Outbox& out) {
 void Core::on_wish(Instant now, std::string_view node, announce::Wish wish, Outbox& out) {
   begin_input(now, out);
   registry_.set_wish(node, wish);
+  if (shared_.shares.is_active()) {
+    registry_.each_of_node(registry_.find(node), [this](std::uint32_t index) { regroup(index); });
+  }
   pump(now, out);
+}
+
+void Core::regroup(std::uint32_t index) {
+  if (!shared_.shares.is_active() || !shared_.shares.assign_group(registry_[index], false)) return;
+  ++shared_.changes.file;
+  for (HaproxyInstance& proxy : proxies_) proxy.plan_all();
+}
+
+void Core::on_shares_changed(std::string_view backend) {
+  ++shared_.changes.file;
+  for (std::uint32_t i = 0; i < registry_.size(); ++i) {
+    TaskRecord& record = registry_[i];
+    if (record.used) shared_.shares.assign_group(record, record.announcement->pool == backend);
+  }
+  for (HaproxyInstance& proxy : proxies_) {
+    proxy.shares().on_rules_changed(backend);
+    proxy.count_requests();  // From here on they count for the new rule.
+  }
 }
 
 void Core::change(Instant now, const Options& options, Outbox& out) {
@@ -118,6 +139,8 @@ void Core::fact_changed(Instant now, std::uint32_t index) {
   TaskRecord& record = registry_[index];
   ++shared_.changes.file;
   shared_.changes.statuses.insert(index);
+  shared_.shares.on_task_heard(now, record);
+  if (shared_.shares.is_active()) shared_.shares.assign_group(record, false);
   const Wanted goal = wanted(record, options_.policy, now);
   const bool is_refused = goal.objection == Objection::kMemberNotAllowed && record.is_present() && !record.departs();
   if (!std::exchange(record.is_refused, is_refused) && is_refused) ++shared_.changes.counts.members_refused;

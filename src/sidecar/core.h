@@ -54,8 +54,17 @@ class Core final {
     proxies_[proxy].backend_options().set_configs(std::move(configs));
   }
 
+  /// `change(ShareRules&)` says whether it has changed anything, for `backend`; an empty one: for all.
+  template <typename Change>
+  void change_shares(Instant now, std::string_view backend, Outbox& out, Change&& change) {
+    begin_input(now, out);
+    if (change(shared_.shares)) on_shares_changed(backend);
+    pump(now, out);
+  }
+  [[nodiscard]] const ShareRules& shares() const { return shared_.shares; }
+
   // Records. What the queries write into the registry is acted upon with the next input.
-  /// What an operator wants of the node's server, from its tag.
+  /// After any change of the node's tags. `wish`: what an operator wants of its server, by one of them.
   void on_wish(Instant now, std::string_view node, announce::Wish wish, Outbox& out);
   /// What a key of a store says: as a node that is there and has announced or departed, or that is gone.
   void on_key(Instant now, const KeyFact& said, Outbox& out);
@@ -162,6 +171,7 @@ class Core final {
   }
   /// Servers that are not shoal's and get requests for a task beside its own.
   [[nodiscard]] std::span<const Stranger> strangers() const { return shared_.strangers.all(); }
+  [[nodiscard]] GoalInputs goal_inputs() const { return shared_.goal_inputs(); }
   [[nodiscard]] const Registry& registry() const { return registry_; }
   [[nodiscard]] Registry& registry() { return registry_; }  // What is put there is acted upon with the next input.
   /// Of the last input.
@@ -181,6 +191,8 @@ class Core final {
   void take_new_options(Instant now);
   void take_changed_facts(Instant now);
   void fact_changed(Instant now, std::uint32_t index);
+  void on_shares_changed(std::string_view backend);
+  void regroup(std::uint32_t index);
   void sweep_facts(Instant now);
   void give_up_remembered(Instant now);
   [[nodiscard]] bool is_servable(const TaskRecord& record) const;

@@ -28,6 +28,7 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
     word.weight = said.value.weight;
     static_cast<void>(registry_.on_announcement(now, node, word));
   }
+  regroup(index);
   // It may just have got its endpoint back from another, which is a reason for doubt unless the key is new.
   if (registry_[index].awaits_renewal()) registry_.on_renewal(now, index);
   pump(now, out);

@@ -67,7 +67,7 @@ struct Wanted {
   Goal goal = Goal::kNone;
   Objection objection = Objection::kNone;
   Ask ask = Ask::kNothing;      // With kOut and kAbsent: before it leaves rotation.
-  std::uint16_t weight = 0;     // 1-256 for kInRotation and kUnverified.
+  std::uint16_t weight = 0;     // 1-256 for kInRotation and kUnverified; 0 once ShareWeights has put it on standby.
   bool is_verified = false;     // With kDrain: its endpoint has answered, so a server may be added for it.
   bool is_unconfirmed = false;  // Its endpoint has lapsed (identity.h): the floor does not hold it.
   Instant changes_at = kNever;  // When the answer changes by time alone.

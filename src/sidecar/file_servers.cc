@@ -3,6 +3,8 @@
 #include <set>
 #include <string_view>
 
+#include "sidecar/file_shares.h"
+
 namespace shoal::sidecar {
 namespace {
 
@@ -75,6 +77,7 @@ std::vector<FileServer> FileServers::select(Instant now, const Core& core, const
     gone.ask = judged == InFile::kByFloor ? Ask::kFloor : Ask::kPlace;
   }
   apply_floor(now, policy.removal_floor, out);
+  apply_shares(now, core, standing, out);
   return out;
 }
 

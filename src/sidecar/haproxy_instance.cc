@@ -122,7 +122,7 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
   }
   const NextStep next = next_step(goal, task.endpoint(), observed, now);
   if (next.step != Step::kNone || (goal.is_verified && !observed.present) || is_asked || server.floor.is_asked() ||
-      task.is_contested || server.identity.is_check_stopped())
+      task.is_contested || server.identity.is_check_stopped() || shared_.shares.is_active())
     schedule_.plan(row);
   if (slots_.has_left_inherited_mark(server)) schedule_.plan(row);
   schedule_.plan_all_at(earlier(next.not_before, goal.changes_at));
@@ -248,7 +248,11 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kShowBackend: return backends_.on_names(event.text, report);
     case Kind::kShowPools: return backends_.on_configuration(event.text, report);
     case Kind::kShowTlsFiles: return backends_.on_tls_files(static_cast<haproxy::TlsFiles>(event.tag), event.text);
-    case Kind::kShowCounts: return ejector_.on_counters(now, requests_.on_servers(now, event.text), report);
+    case Kind::kShowCounts: {
+      const std::span<const std::uint32_t> rows = requests_.on_servers(now, event.text);
+      ejector_.on_counters(now, rows, report);
+      return shares_.on_counters(now, rows);
+    }
     case Kind::kShowBackendCounts: return requests_.on_backends(now, event.text);
     case Kind::kShowServersState: return on_table(now, event.text, report);
     case Kind::kShowStat: return on_stat_row(now, event, report);
@@ -280,7 +284,7 @@ void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& re
   saved_.set_addresses_pending(is_address_pending);
   next_read_at_ =
       is_address_pending ? now + kAddressPoll : earlier(checks_.next_poll(now), now + options_.reconcile_interval);
-  next_read_at_ = earlier(next_read_at_, identity_.next_poll(now));
+  next_read_at_ = std::min({next_read_at_, identity_.next_poll(now), shares_.next_poll(now)});
 }
 
 /// One row of `show stat`: asked for after a step, as a drain poll, or for details.
@@ -345,7 +349,8 @@ void HaproxyInstance::query_details(Instant now) {
   for (std::uint32_t row = 0; row < table_.size() && queries < kDetailQueriesMax; ++row) {
     const Server& server = table_[row];
     const Observed& observed = server.observed();
-    if (server.id() == 0 || !observed.is_enabled() || server.retry.is_taken_out_by(batch_.number())) continue;
+    const bool is_enabled = observed.is_enabled() || server.fails_check();
+    if (server.id() == 0 || !is_enabled || server.retry.is_taken_out_by(batch_.number())) continue;
     const bool is_wanted =
         observed.in_rotation() ? tests_cookies && backends_.begin_cookie_test(row) : observed.has_check;
     if ((is_wanted || identity_.wants_history(now, server)) && batch_.query_row(row, server.id())) ++queries;
@@ -356,6 +361,8 @@ void HaproxyInstance::query_details(Instant now) {
 bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
   floor_.begin_pass();
   ejector_.begin_pass(now, report);
+  shares_.begin_pass(now, report);
+  next_read_at_ = earlier(next_read_at_, shares_.next_poll(now));
   if (crashes_.is_careful()) schedule_.plan_all();
   schedule_.run(now, table_.size(), [&](std::uint32_t row) { return plan_server(now, row, report); });
   batch_.add_steps([this](const PlannedStep& planned) { return commands_for(planned); },
@@ -374,6 +381,7 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
   // A server in doubt is planned again when its row has been read.
   if (!server.used || server.retry.is_in_doubt()) return true;
   PlannedStep planned = choose_step(now, row, report);
+  ShareWeights::on_step(server, planned.step);
   if (planned.step == Step::kNone) server.dry_run_hash = 0;
   if (planned.step == Step::kNone || options_.reads_only) return true;
   if (planned.step == Step::kAdd && !backends_.may_exist(server.backend.view())) return true;
@@ -415,7 +423,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   Wanted goal = !waits ? goal_of(now, server, shared_.goal_inputs()) : task ? stay_in_rotation(*task) : Wanted{};
   if (waits || goal.ask != Ask::kNothing || server.adoption.is_foreign()) schedule_.plan_with_others(row);
   goal = floor_.apply(now, row, goal, report);
-  goal = ejector_.apply(now, row, goal);
+  goal = shares_.apply(now, row, ejector_.apply(now, row, goal), report);
   goal.weight = slots_.allowed_weight(server, goal.weight);
   if (goal.goal == Goal::kInRotation && slots_.has_left_inherited_mark(server) && options_.may_change_haproxy()) {
     reader_.on_absent(now, row, report);  // The slot keeps its mark and is nobody's; the task gets another one.

@@ -1,6 +1,6 @@
 // One HAProxy: the connection to its runtime socket, its server table, and the loop that reconciles them.
 //
-//   replies -> TableReader -> server table -> goal_of -> RemovalFloor -> next_step -> Batch -> replies ...
+//   replies -> TableReader -> server table -> goal_of -> RemovalFloor -> ShareWeights -> next_step -> Batch -> replies ...
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,7 @@
 #include "sidecar/server_status.h"
 #include "sidecar/server_table.h"
 #include "sidecar/session_shutdowns.h"
+#include "sidecar/share_weights.h"
 #include "sidecar/shared.h"
 #include "sidecar/slot_allocator.h"
 #include "sidecar/step_replies.h"
@@ -71,6 +72,10 @@ class HaproxyInstance final {
 
   [[nodiscard]] BackendOptions& backend_options() { return backends_.options(); }
   [[nodiscard]] IdentityGuard& identity() { return identity_; }
+  [[nodiscard]] ShareWeights& shares() { return shares_; }
+  [[nodiscard]] const ShareWeights& shares() const { return shares_; }
+  [[nodiscard]] const TableReader& reader() const { return reader_; }
+  [[nodiscard]] Visibility visibility() const;
   [[nodiscard]] const RemovalFloor& floor() const { return floor_; }
   [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }
   [[nodiscard]] const ServerTable& table() const { return table_; }
@@ -96,7 +101,6 @@ class HaproxyInstance final {
 
  private:
   [[nodiscard]] Reporter reporter(Outbox& out) { return {number_, shared_.registry, shared_.changes, out}; }
-  [[nodiscard]] Visibility visibility() const;
 
   // What HAProxy says.
   void handle_session_events(Instant now, Outbox& out);
@@ -140,6 +144,7 @@ class HaproxyInstance final {
   SessionShutdowns shutdowns_{table_, registry_};
   RequestCounter requests_;
   Ejector ejector_;
+  ShareWeights shares_{shared_.goal_inputs(), shared_.shares, table_, schedule_};
   RingPositions positions_;
   TableReader reader_;
   Batch batch_;

@@ -93,7 +93,7 @@ bool HealthChecks::start_withheld(Instant now, haproxy::RuntimeSession& session)
 Instant HealthChecks::next_poll(Instant now) {
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     const Server& server = table_[row];
-    if (!server.observed().fails_check() || !(options_.check_first || server.check.is_awaited_)) continue;
+    if (!server.fails_check() || !(options_.check_first || server.check.is_awaited_)) continue;
     return now + std::exchange(poll_, std::min(poll_ * 2, options_.reconcile_interval));
   }
   return kNever;

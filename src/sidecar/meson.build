@@ -5,7 +5,7 @@ sidecar_sources = files('admission.cc', 'adoption.cc', 'answers.cc', 'backend_ca
   'queries.cc', 'reconciler.cc', 'registry.cc', 'removal_floor.cc', 'reporter.cc', 'request_counter.cc',
   'ring_positions.cc', 'ejector.cc', 'outliers.cc', 'traffic.cc',
   'ring_positions.cc',
-  'session_shutdowns.cc', 'silent_hosts.cc',
+  'file_shares.cc', 'session_shutdowns.cc', 'share_rules.cc', 'share_weights.cc', 'silent_hosts.cc',
 'confirmations.cc', 'identity.cc',
   'saved_states.cc', 'server.cc', 'server_goal.cc', 'server_retry.cc', 'server_status.cc', 'server_table.cc',
   'sidecar.cc', 'slot_allocator.cc', 'slots.cc', 'slow_start.cc', 'solicits.cc', 'standing.cc', 'step_commands.cc', 'step_replies.cc',

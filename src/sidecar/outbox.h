@@ -28,6 +28,9 @@ enum class EventKind : std::uint8_t {
   kServerHoldEnded,       // node, server, pool, place; text: why
   kServerEjected,         // node, server, pool, place, pause; text: why
   kEjectionEnded,         // node, server, pool, place; text: why
+  kServerOnStandby,       // node, server, pool, place
+  kSideEmpty,             // pool; text: the tag of a share that has no healthy server; empty: the others
+  kSideBack,              // The same, and it has one again.
   kHaproxyUp,             // text: version
   kHaproxyReplaced,       // text: version
   kHaproxyDown,           // text: why

@@ -14,7 +14,7 @@ NextStep bring_in(const Wanted& wanted, const Endpoint& place, const Observed& o
     return {observed.in_maintenance() ? Step::kNone : Step::kTakeOut};
   }
   if (observed.admin != 0) return {is_verified ? Step::kBringUp : Step::kNone};
-  if (observed.weight == 0) return {is_verified ? Step::kSetWeight : Step::kNone};
+  if (observed.weight == 0) return {is_verified && wanted.weight > 0 ? Step::kSetWeight : Step::kNone};
   return {observed.weight == wanted.weight ? Step::kNone : Step::kSetWeight};
 }
 

@@ -45,6 +45,8 @@ void Server::observe(Instant now, const haproxy::ServerRow& row) {
   is_listed_ = true;
   was_in_rotation_ = observed_.in_rotation();
   was_enabled_ = observed_.is_enabled();
+  if (observed_.is_down()) has_failed_check_ = true;
+  if (observed_.is_up() && (observed_.has_passed_check || !observed_.passes_check())) has_failed_check_ = false;
   if (was_in_maintenance && observed_.in_maintenance()) return;
   observed_.maintenance_since = observed_.in_maintenance() ? now : kNever;
   observed_.drained = false;
@@ -63,6 +65,12 @@ void Server::inherit_observation(const Server& other) {
   was_enabled_ = other.was_enabled_;
   saved = other.saved;
   identity = other.identity;
+}
+
+bool Server::is_on_standby() const {
+  if (share.standby() == Standby::kNo) return false;
+  if (share.standby() == Standby::kInMaintenance && (!observed_.present || observed_.is_taken_out())) return true;
+  return observed_.present && observed_.admin == 0 && observed_.weight == 0 && observed_.is_up();
 }
 
 haproxy::ServerName name_in_haproxy(const Server& server, std::string_view prefix) {

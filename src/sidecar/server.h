@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -203,6 +204,24 @@ class AdoptionState {
   Foreign stage_ = Foreign::kNo;
 };
 
+enum class Standby : std::uint8_t { kNo, kWithoutWeight, kInMaintenance };
+
+/// What a rule or the zones make of the server.
+class ShareState {
+ public:
+  /// What is wanted. Server::is_on_standby says whether HAProxy has it so.
+  [[nodiscard]] Standby standby() const { return standby_; }
+
+ private:
+  friend class ShareWeights;
+  std::optional<std::uint16_t> weight_;  // In place of its task's own.
+  Standby standby_ = Standby::kNo;
+  bool is_held_back_ = false;        // It keeps the weight that it has, for now.
+  bool is_settled_ = true;           // HAProxy has shown what the last change of rules asks for.
+  bool has_older_requests_ = false;  // Its next counters include requests from before that change.
+  bool was_ejected_ = false;
+};
+
 class Server {
  public:
   bool used = false;
@@ -224,6 +243,7 @@ class Server {
   ServerTraffic traffic;
   OutlierDetector outlier;
   EjectionState ejection;
+  ShareState share;
   std::uint64_t dry_run_hash = 0;  // Of the commands that a dry run logged last; 0 = none.
 
   // What HAProxy shows.
@@ -244,6 +264,14 @@ class Server {
   [[nodiscard]] const Observed& last_known() const { return saved.exists() ? saved.observed() : observed_; }
   /// HAProxy shows it, or a slot is reserved for it.
   [[nodiscard]] bool is_in_haproxy() const { return observed_.present || slot.exists(); }
+  /// It gets no requests only because its share is 0%.
+  [[nodiscard]] bool is_on_standby() const;
+  /// HAProxy's check keeps it from rotation, or from standby.
+  [[nodiscard]] bool fails_check() const {
+    return observed_.fails_check() || (share.standby() == Standby::kWithoutWeight && observed_.is_down());
+  }
+  /// It was down, and no check has passed since: a new process takes servers as up until it has checked them.
+  [[nodiscard]] bool has_failed_check() const { return has_failed_check_; }
   [[nodiscard]] bool is_listed() const { return is_listed_; }
   /// HAProxy's id of it; 0 = not known.
   [[nodiscard]] std::uint32_t id() const { return id_; }
@@ -261,6 +289,7 @@ class Server {
   bool is_listed_ = false;
   bool was_in_rotation_ = false;
   bool was_enabled_ = false;
+  bool has_failed_check_ = false;
 };
 
 /// What HAProxy calls the server: its own name, or its slot's.

@@ -135,6 +135,7 @@ bool waits_for_successor(const Server& server, const ServerTable& table, const R
   const Reachability& reach = successor.reachability;
   if (reach.has_failed() && reach.result() == ConnectResult::kRefused) return false;
   const Server* const next = table.find_server(successor.announcement->pool, successor.server.view());
+  if (next != nullptr && next->is_on_standby()) return false;
   // The successor may have come from another address.
   return next == nullptr || !next->observed().in_rotation() || !same_place(next->observed().address, endpoint);
 }

@@ -56,7 +56,11 @@ void add_to_status(announce::Standing& status, const TaskRecord& task, const Ser
                       same_place(server->observed().address, task.endpoint());
   // An ejection is between the sidecar and HAProxy: the task's announcement stays accepted.
   const bool is_ejected = is_current && !serves && server != nullptr && server->ejection.is_active();
-  status.in_rotation = status.in_rotation && (serves || is_ejected);
+  // So is standby.
+  const bool stands_by = is_current && is_read && !is_ejected && server != nullptr && server->is_on_standby() &&
+                         (!is_present || same_place(server->observed().address, task.endpoint()));
+  status.in_rotation = status.in_rotation && (serves || is_ejected || stands_by);
+  status.proxies_standby += stands_by ? 1 : 0;
   status.proxies_ejected += is_ejected ? 1 : 0;
   status.proxies_in_rotation += serves && is_current ? 1 : 0;
   const bool is_in_doubt = server != nullptr && (server->retry.is_in_doubt() || may_return(*server));
@@ -77,7 +81,7 @@ void explain_server(announce::Standing& status, const TaskRecord& task, const Se
     explain_refusal(*server, has_slots, socket, status);
   } else if (server->observed().is_operators()) {
     explain_operator_mark(status, *server, socket, options.registry.server_prefix);
-  } else if (server->observed().fails_check()) {
+  } else if (server->fails_check()) {
     explain_failing_check(status, task, *server, options.check_first);
   }
 }
@@ -100,6 +104,7 @@ ServerView view_of(Instant now, std::uint8_t instance, const Server& server, con
   view.requests = server.traffic.total();
   view.row = &server;
   view.is_ejected = server.ejection.is_active();
+  view.is_standby = server.is_on_standby();
   view.had_predecessor = server.retry.id().had_predecessor();
   view.refusal = server.retry.refusal_text();
   view.held = server.floor.stage() == FloorState::Stage::kHeld;

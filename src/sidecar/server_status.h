@@ -45,6 +45,7 @@ struct ServerView {
   std::uint64_t requests = 0;
   const Server* row = nullptr;  // For its traffic.
   bool is_ejected = false;
+  bool is_standby = false;
   std::string_view refusal;
   bool had_predecessor = false;  // At its endpoint, when it was added.
   bool held = false;             // In rotation although `wanted` says otherwise, because of the floor.

@@ -9,6 +9,7 @@
 #include "sidecar/registry.h"
 #include "sidecar/reporter.h"
 #include "sidecar/server_goal.h"
+#include "sidecar/share_rules.h"
 
 namespace shoal::sidecar {
 
@@ -31,6 +32,7 @@ struct Shared {
   Registry registry;
   Connects connects;
   Strangers strangers;
+  ShareRules shares;
   Changes changes;
 };
 

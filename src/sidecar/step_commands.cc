@@ -128,6 +128,10 @@ class StepWriter {
   }
 
   void change_weight() {
+    if (planned_.weight == 0) {  // To standby.
+      phase_ = Phase::kRemove;
+      return set_weight(0);
+    }
     if (is_gated_ && server_.observed().weight == 0) {  // An earlier batch broke off before it had closed the gate.
       if (slot_ == nullptr) add(CommandKind::kEnableHealth);
       close_gate();

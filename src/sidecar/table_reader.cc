@@ -1,5 +1,8 @@
 #include "sidecar/table_reader.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "sidecar/explain.h"
 #include "sidecar/slow_start.h"
 
@@ -10,6 +13,7 @@ TableReader::Result TableReader::read_table(Instant now, std::string_view reply,
   if (!reader.is_table()) return Result::kMalformed;
   for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].set_listed(false);
   slots_.begin_table();
+  if (std::exchange(has_foreign_, false)) std::fill(foreign_.begin(), foreign_.end(), 0);
   adoption_.begin_table(report);
   for (haproxy::ServerRow shown; reader.next(shown);) {
     const std::uint32_t row = find_or_add_row(shown, report);
@@ -34,7 +38,12 @@ TableReader::Result TableReader::read_table(Instant now, std::string_view reply,
 }
 
 std::uint32_t TableReader::find_or_add_row(const haproxy::ServerRow& shown, Reporter& report) {
-  if (!shown.server.starts_with(inputs_.registry.server_prefix())) return adoption_.on_row(shown, report);
+  if (!shown.server.starts_with(inputs_.registry.server_prefix())) {
+    const bool is_enabled = (shown.admin & ~haproxy::kAdminConfigured) == 0 && shown.weight > 0 && shown.op_state != 0;
+    if (is_enabled) ++foreign_[table_.backend_number(shown.backend)];
+    has_foreign_ = has_foreign_ || is_enabled;
+    return adoption_.on_row(shown, report);
+  }
   const auto backend = haproxy::BackendName::parse(shown.backend);
   const auto name = haproxy::ServerName::parse(shown.server);
   if (!backend || !name || slots_.on_row(*backend, shown, report)) return ServerTable::kNone;
@@ -102,6 +111,8 @@ void TableReader::on_transition(Instant now, Server& server, const Observed& bef
     report.log(EventKind::kServerInRotation, server);
   }
   if (server.saved.exists()) return;  // What follows is no news, or is about to be undone.
+  const bool was_idle = before.present && before.admin == 0 && before.weight == 0 && before.is_up();
+  if (server.is_on_standby() && after.admin == 0 && !was_idle) report.log(EventKind::kServerOnStandby, server);
   if (after.is_operators() && !before.is_operators()) report.log(EventKind::kServerHeldByOperator, server);
   if (after.is_taken_out() && before.present && !before.is_taken_out()) {
     drains_.on_left_rotation(now, server);
@@ -111,6 +122,7 @@ void TableReader::on_transition(Instant now, Server& server, const Observed& bef
 
 std::string_view TableReader::why_out(const Server& server) const {
   if (server.ejection.is_active()) return "it is ejected (haproxy.eject)";
+  if (server.share.standby() == Standby::kInMaintenance) return "its share is 0%, and the rule moves clients";
   const TaskRecord* const task = task_of(server, inputs_.registry);
   if (task != nullptr) return sidecar::why_out(*task, inputs_.options.policy);
   if (server.task.is_superseded()) return "its task has another server now";

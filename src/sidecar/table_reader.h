@@ -43,6 +43,11 @@ class TableReader {
   [[nodiscard]] bool read_row(Instant now, std::uint32_t row, std::string_view reply, Reporter& report);
   /// HAProxy does not have the server, or its slot is given up. The row is erased unless somebody needs it.
   void on_absent(Instant now, std::uint32_t row, Reporter& report);
+  /// Enabled servers of the backend that are not shoal's, in the last table.
+  [[nodiscard]] std::uint32_t foreign_servers(std::string_view backend) const {
+    const std::uint32_t number = table_.backend_number(backend);
+    return number == ServerTable::kBackendsMax ? 0 : foreign_[number];
+  }
 
  private:
   /// The row that this line of the table describes; kNone for slots, which are matched later, and for others' servers.
@@ -59,6 +64,8 @@ class TableReader {
   DrainPoller& drains_;
   const RemovalFloor& floor_;
   const OldProcesses& old_;
+  ZeroedArray<std::uint32_t> foreign_{ServerTable::kBackendsMax + 1};  // By backend.
+  bool has_foreign_ = false;
 };
 
 }  // namespace shoal::sidecar

@@ -13,6 +13,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "haproxy/runtime_codec.h"
+#include "share/weights.h"
 #include "sidecar/admission.h"
 #include "sidecar/connects.h"
 #include "sidecar/silence.h"
@@ -212,6 +213,7 @@ struct TaskRecord {
   Silence silence;
 
   std::optional<TagMarks> tags;                 // From gossip; empty before they are known.
+  share::Group group;                           // By its tags, while there are rules or zones.
   announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.
   Instant doubted_until{};  // Until then a missing key proves nothing: the server leaves only if its endpoint refuses.
   bool is_withdrawn = false;   // Its key is gone because its task wants to leave: the floor does not hold it.

@@ -100,7 +100,12 @@ void ConfigWriter::on_timer() {
   poll_at_ = now + kFilePollInterval;
   if (!sync_->is_writing()) read_changed_files();
   if (keeps_foreign_file()) return timer_.at(start_at_ = now + kKeysPollInterval);
-  if (now >= sync_->next_deadline() && sync_->begin(now, wanted_servers())) {
+  const bool is_due = now >= sync_->next_deadline();
+  if (is_due && core_ != nullptr && rendered_shares_ != core_->shares().changes()) {
+    rendered_shares_ = core_->shares().changes();
+    sync_->on_shares_changed();
+  }
+  if (is_due && sync_->begin(now, wanted_servers())) {
     const auto staged = staged_.write(haproxy_.config_file, sync_->rendered().text, haproxy_.template_file);
     if (staged.ok()) {
       check_.start(staged_.name(), [this](const ShortCommand::Answer& answer) { on_checked(answer); });
@@ -209,6 +214,32 @@ void ConfigWriter::handle(const ConfigSync::Event& event) {
       return log_.warn("a backend with tasks has no marker in haproxy.template: HAProxy begins without its servers",
                        {{"backend", event.detail}, {"fix", "write `# shoal: servers` into that backend's section"}});
   }
+}
+
+std::span<const haproxy::FileServer> ConfigWriter::servers() const {
+  return sync_ ? std::span(sync_->file_servers()) : std::span<const haproxy::FileServer>();
+}
+
+bool ConfigWriter::may_have_backend(std::string_view backend) const {
+  return !sync_ || !sync_->last_good() || sync_->last_good()->has_pool(backend);
+}
+
+std::string ConfigWriter::why_without_shares(std::string_view backend) const {
+  if (core_ == nullptr) return {};
+  const ConfigSync::Faults& faults = sync_->faults();
+  const std::string& fault = faults.of_disk.empty() ? faults.of_last_good : faults.of_disk;
+  if (rendered_shares_ != core_->shares().changes() || sync_->is_writing() || !fault.empty()) {
+    return haproxy_.config_file + " has not been written yet" + (fault.empty() ? "" : ": " + fault);
+  }
+  for (std::size_t i = 0; i < core_->proxies(); ++i) {
+    if (!core_->instance(i).has_read()) continue;
+    for (const haproxy::FileServer& line : sync_->file_servers()) {
+      const sidecar::Server* const shown = core_->instance(i).table().find_server(line.pool.view(), line.name.view());
+      if (line.pool != backend || (shown != nullptr && shown->observed().weight == line.weight)) continue;
+      return "HAProxy has not loaded " + haproxy_.config_file + " yet";
+    }
+  }
+  return {};
 }
 
 std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,12 @@ class ConfigWriter {
     if (blockers_) blockers_->add_to(out);
   }
   [[nodiscard]] bool awaits_first_servers() const { return blockers_ && blockers_->awaits_first_servers(); }
+  /// Those that the file has.
+  [[nodiscard]] std::span<const haproxy::FileServer> servers() const;
+  /// False if the template is known to have no marker for it.
+  [[nodiscard]] bool may_have_backend(std::string_view backend) const;
+  /// Why HAProxy does not have the present rules' weights from its file yet; empty: it has, as far as can be seen.
+  [[nodiscard]] std::string why_without_shares(std::string_view backend) const;
 
   /// For the parent of HAProxy, before its first start, instead of `follow`: the file as the present template has it,
   /// with the servers that it had, or those of the last pool (haproxy.state_file). `done` is called once, whatever came
@@ -82,6 +89,7 @@ class ConfigWriter {
   std::optional<reactor::FileMark> template_mark_, file_mark_;       // None: to be read at the next poll.
   std::map<std::string, std::string, std::less<>> reduced_options_;  // By backend; see read_default_servers.
   std::uint64_t seen_changes_ = 0;
+  std::uint64_t rendered_shares_ = 0;  // ShareRules::changes when the servers were last selected for a write.
   Instant poll_at_{};
   Instant compare_at_{};
   Instant start_at_{};  // Nothing is written before.

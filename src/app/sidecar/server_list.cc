@@ -15,6 +15,7 @@ constexpr Duration kCountsFor = 3s;  // Older ones are not told.
 struct Shown {
   bool is_there = false;
   bool is_held = false;
+  bool is_standby = false;
   bool by_hand = false;
   std::uint32_t in_rotation = 0;
   std::uint64_t requests_now = 0;
@@ -25,6 +26,7 @@ struct Shown {
     report.add(now, *server.row);
     is_there = is_there || server.is_ejected || server.observed.present || server.old_in_flight > 0;
     is_held = is_held || server.held;
+    is_standby = is_standby || server.is_standby;
     by_hand = by_hand || condition.by_hand;
     in_rotation += server.observed.in_rotation() ? 1 : 0;
     requests_now += condition.requests;
@@ -36,6 +38,7 @@ struct Shown {
     if (report.is_ejected && in_rotation == 0) return "ejected";
     if (is_held) return "held";
     if (in_rotation > 0) return "serving";
+    if (is_standby && otherwise == "waiting") return "standby";
     const bool wants_requests = otherwise == "waiting" || otherwise == "refused";
     return requests_now > 0 && !wants_requests ? "draining" : otherwise;
   }
@@ -70,6 +73,7 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
   } else if (shown.is_held || needs_a_fix || (is_stuck && !is_leaving) || (is_withdrawn && row.state == "out")) {
     row.severity = admin::kWarning;
   }
+  if (row.state == "standby" && row.reason.empty()) row.reason = "its share of the requests is 0% (`shoal share`)";
   if (shown.is_held) {
     row.reason = std::string(core.why_out(record)) + "; haproxy.removal_floor keeps it";
     if (shown.in_rotation == 0) row.reason += ", but HAProxy's own check keeps requests away";
@@ -112,7 +116,8 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
   const bool has_task = server.fact != sidecar::Registry::kNone;
   ServerCondition out;
   out.by_hand = server.observed.is_operators() || (!serves && has_task && is_task_out_by_hand(core, server.fact));
-  out.missing = sidecar::wants_rotation(server.wanted.goal) && !serves && !out.by_hand && !server.is_ejected;
+  out.missing = sidecar::wants_rotation(server.wanted.goal) && !serves && !out.by_hand && !server.is_ejected &&
+                !server.is_standby;
   // Only a server in maintenance is polled: one in HAProxy's drain is not, and one that is back keeps its last count.
   const std::uint64_t polled = server.observed.is_draining() ? server.in_flight - server.old_in_flight : 0;
   const std::uint64_t counted = has_counts && server.observed.present ? server.requests_now : 0;

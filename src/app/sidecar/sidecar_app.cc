@@ -89,7 +89,12 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
                         [this](const sidecar::LeaseFact& fact) { on_lease(fact); })),
         configs_(loop_, config.haproxy, log_, rng_.fork(), core_, *this),
         config_writer_(loop_, config, log_),
-        view_(config, core_, etcd_, stop_, configs_, config_writer_,
+        tags_(gossip_, etcd_),
+        shares_(config, log_, tags_,
+                [this](std::string_view backend, const SidecarShares::Change& change) {
+                  tell_core([&](auto& core, Instant now, auto& out) { core.change_shares(now, backend, out, change); });
+                }),
+        view_(config, core_, etcd_, stop_, configs_, config_writer_, shares_, tags_,
               [this] { tell_core([](auto& core, Instant now, auto& out) { core.count_requests(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
@@ -174,6 +179,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       log_.info("sidecar started", {{"node", config_.node.name}, {"socket", socket_text(i)}});
     }
     gossip_.start(tags_of(gossip_.operator_tags(), "sidecar", "ready"));
+    shares_.start(*core_, control_.shares());
     for (const sidecar::LastServer& server : pool_file_.open(config_.haproxy.state_file, config_.gossip.members_max)) {
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
@@ -224,6 +230,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     tell_core([this](auto& core, Instant now, auto& out) {
       core.change(now, sidecar_options(config_, gossip_.advertise()), out);
     });
+    shares_.on_settings_changed();
     // By which rules' tags they are known may have changed.
     const serf::Members& members = gossip_.node().members();
     for (const serf::Slot slot : members.slots())
@@ -502,6 +509,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   Stop stop_;
   ConfigMonitor configs_;
   ConfigWriter config_writer_;
+  TaskTags tags_;
+  SidecarShares shares_;
   SidecarView view_;
   admin::BlockerLog blocker_log_;
   ServiceManager service_manager_;

@@ -31,12 +31,17 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
   const AddressText place = e.place.port == 0 ? AddressText() : to_text(e.place);
   const Field node{"node", e.node}, server{"server", e.server.view()}, pool{"pool", e.pool.view()};
   const Field addr{"addr", place}, at{"socket", socket}, reason{"reason", e.text}, answer{"haproxy", e.text};
+  const Field tag{"tag", e.text.empty() ? std::string_view("(others)") : e.text.view()};
   const auto say_server = [&](std::string_view words) { log.info(words, {node, server, pool, addr, at}); };
   switch (e.kind) {
     case Kind::kStandingChanged: return;
     case Kind::kTaskAnnounced: return log.info("task announced", {node, pool, addr});
     case Kind::kServerAdded: return say_server("server added");
     case Kind::kServerInRotation: return say_server("server in rotation");
+    case Kind::kServerOnStandby: return say_server("server on standby");
+    case Kind::kSideEmpty:
+      return log.warn("a share has no healthy server; other servers get its requests", {pool, tag, at});
+    case Kind::kSideBack: return log.info("a share has a healthy server again", {pool, tag, at});
     case Kind::kServerOut: return log.info("server out of rotation", {node, server, pool, addr, at, reason});
     case Kind::kServerDrained: return say_server("server drained");
     case Kind::kServerDeleted: return say_server("server deleted");

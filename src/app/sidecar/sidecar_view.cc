@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "app/sidecar/server_list.h"
+#include "app/sidecar/share_report.h"
 #include "app/sidecar/sidecar_findings.h"
 #include "app/sidecar/sidecar_metrics.h"
 #include "reactor/system.h"
@@ -175,6 +176,20 @@ std::vector<admin::Server> SidecarView::servers(Instant now) const {
     return etcd_ == nullptr ? std::string() : std::string(etcd_->key_of(record));
   });
   return {rows.begin(), rows.end()};
+}
+
+std::vector<admin::BackendShares> SidecarView::shares(Instant now, std::string_view backend) const {
+  std::vector<admin::BackendShares> out;
+  if (core_ == nullptr) return out;
+  const auto add = [&](std::string_view name) {
+    admin::BackendShares& shares = out.emplace_back(report_shares(now, *core_, writer_, name, start_id_));
+    shares.is_from_settings = !shares.rule.empty() && shares_.is_from_settings(name);
+  };
+  if (!backend.empty()) add(backend);
+  for (const sidecar::BackendRule& rule : core_->shares().all()) {
+    if (backend.empty()) add(rule.backend);
+  }
+  return out;
 }
 
 void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>& out) const {

@@ -10,8 +10,10 @@
 #include "app/haproxy/config_writer.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
+#include "app/sidecar/sidecar_shares.h"
 #include "base/containers.h"
 #include "config/config.h"
+#include "reactor/system.h"
 #include "sidecar/core.h"
 #include "sidecar/stop.h"
 
@@ -23,13 +25,15 @@ class SidecarView final : public RoleView {
   /// `count_requests`: has the core ask HAProxy.
   SidecarView(const config::Config& config, const sidecar::Core* const& core, const std::unique_ptr<EtcdSource>& etcd,
               const sidecar::Stop& stop, const ConfigMonitor& configs, const ConfigWriter& writer,
-              std::function<void()> count_requests)
+              const SidecarShares& shares, const TaskTags& tags, std::function<void()> count_requests)
       : config_(config),
         core_(core),
         etcd_(etcd),
         stop_(stop),
         configs_(configs),
         writer_(writer),
+        shares_(shares),
+        tags_(tags),
         count_requests_(std::move(count_requests)) {}
 
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
@@ -50,6 +54,7 @@ class SidecarView final : public RoleView {
     return core_ == nullptr || core_->has_counted(since);
   }
   [[nodiscard]] std::vector<admin::Server> servers(Instant now) const override;
+  [[nodiscard]] std::vector<admin::BackendShares> shares(Instant now, std::string_view backend) const override;
   void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override;
   void measure(Instant now, admin::Exposition& out) const override;
 
@@ -66,6 +71,9 @@ class SidecarView final : public RoleView {
   const sidecar::Stop& stop_;
   const ConfigMonitor& configs_;
   const ConfigWriter& writer_;
+  const SidecarShares& shares_;
+  [[maybe_unused]] const TaskTags& tags_;
+  const std::uint64_t start_id_ = reactor::entropy_u64();
   std::function<void()> count_requests_;
   std::uint32_t shown_ = UINT32_MAX;
   FixedString<160> line_;

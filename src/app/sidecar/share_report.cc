@@ -1,0 +1,194 @@
+#include "app/sidecar/share_report.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "base/hash.h"
+#include "haproxy/words.h"
+
+namespace shoal::app {
+namespace {
+
+/// Of each side.
+using SideSums = std::array<std::uint64_t, share::kSidesMax>;
+
+std::uint32_t part_of(const SideSums& sums, share::Side side) {
+  std::uint64_t all = 0;
+  for (const std::uint64_t sum : sums) all += sum;
+  return all == 0 ? 0 : static_cast<std::uint32_t>((sums[side] * share::kWhole + all / 2) / all);
+}
+
+class ShareReport {
+ public:
+  ShareReport(Instant now, const sidecar::Core& core, const ConfigWriter& writer, std::string_view backend)
+      : now_(now), core_(core), writer_(writer), backend_(backend), found_(core.shares().find(backend)) {
+    if (found_ != nullptr) rule_ = found_->rule;
+  }
+
+  admin::BackendShares make(std::uint64_t start_id) {
+    out_.backend = backend_;
+    out_.rule = share::to_text(rule_);
+    out_.counting_id = mix64(start_id + (found_ == nullptr ? 0 : found_->number)) & share::kVersionMax;
+    read_proxies();
+    count_tasks();
+    for (share::Side side = 0; side < rule_.shares.size(); ++side) add_side(side);
+    add_side(share::kOthers);
+    if (!rule_.empty()) add_notes();
+    return std::move(out_);
+  }
+
+ private:
+  void read_proxies() {
+    const sidecar::Options& options = core_.options();
+    for (std::size_t i = 0; i < core_.proxies(); ++i) {
+      const sidecar::HaproxyInstance& proxy = core_.instance(i);
+      const std::string at = "HAProxy at " + std::string(options.sockets[i].view());
+      if (proxy.visibility() != sidecar::Visibility::kRead) {
+        // One that is not running gets the weights when it starts, and one without a socket from its file.
+        const bool is_in_doubt = proxy.visibility() != sidecar::Visibility::kGone;
+        if (is_in_doubt && (proxy.session().was_up() || !options.reads_only)) out_.waits_for = at + " does not answer";
+        continue;
+      }
+      if (!proxy.backends().may_exist(backend_)) continue;
+      proxies_.push_back(&proxy);
+      foreign_ = std::max(foreign_, proxy.reader().foreign_servers(backend_));
+      if (const sidecar::PoolFact* const fact = proxy.backends().find(backend_)) {
+        out_.algorithm = fact->algorithm.view();
+        out_.has_cookie = out_.has_cookie || fact->has_cookie;
+      }
+      const sidecar::Server* const open = options.reads_only ? nullptr : proxy.shares().find_unsettled(backend_);
+      if (open == nullptr) continue;
+      out_.waits_for = at + " has not changed the server " + std::string(open->name.view()) + " yet";
+      if (open->retry.is_refused()) out_.waits_for.append(": ").append(open->retry.refusal_text());
+    }
+    const auto& allowed = options.policy.pools;
+    out_.exists = (allowed.empty() || std::find(allowed.begin(), allowed.end(), backend_) != allowed.end()) &&
+                  (!proxies_.empty() || (!core_.has_read_a_table() && writer_.may_have_backend(backend_)));
+    out_.is_counted = !proxies_.empty() && proxies_[0]->requests().has_counts();
+    if (options.reads_only && out_.waits_for.empty()) out_.waits_for = writer_.why_without_shares(backend_);
+    if (options.dry_run) out_.waits_for = "this sidecar is on a dry run (haproxy.dry_run)";
+  }
+
+  void count_tasks() {
+    const sidecar::Registry& registry = core_.registry();
+    for (std::uint32_t i = 0; i < registry.size(); ++i) {
+      const sidecar::TaskRecord& task = registry[i];
+      if (!task.has_server() || task.announcement->pool != backend_) continue;
+      const share::Side side = rule_.empty() ? share::kOthers : task.group.side;
+      if (task.is_present() && !task.announcement.has_departed() && !task.shadowed) ++tasks_[side];
+      if (!proxies_.empty()) count_in_proxies(task, side);
+    }
+    if (!proxies_.empty()) return;
+    for (const haproxy::FileServer& line : writer_.servers()) {
+      const std::uint32_t index = registry.find_server(line.pool.view(), line.name.view());
+      if (line.pool != backend_ || index == sidecar::Registry::kNone) continue;
+      const share::Side side = rule_.empty() ? share::kOthers : registry[index].group.side;
+      healthy_[side] += registry[index].is_present() && registry[index].wish == announce::Wish::kNone ? 1 : 0;
+      add_serving(side, line.is_disabled ? 0 : line.weight);
+    }
+  }
+
+  void count_in_proxies(const sidecar::TaskRecord& task, share::Side side) {
+    bool is_healthy = true;
+    for (const sidecar::HaproxyInstance* const proxy : proxies_) {
+      const sidecar::Server* const server = proxy->find(task);
+      const bool serves = server != nullptr && server->observed().in_rotation();
+      is_healthy = is_healthy && (serves || (server != nullptr && server->is_on_standby()));
+      if (serves) add_serving(side, server->observed().weight);
+      has_slots_ = has_slots_ || (server != nullptr && server->slot.exists());
+    }
+    healthy_[side] += is_healthy ? 1 : 0;
+  }
+
+  void add_serving(share::Side side, std::uint32_t weight) {
+    weights_[side] += weight;
+    serving_[side] += weight > 0 ? 1 : 0;
+  }
+
+  void add_side(share::Side side) {
+    admin::ShareSide& row = out_.sides.emplace_back();
+    if (side != share::kOthers) row.tag = share::tag_text(rule_.shares[side]);
+    row.wanted = rule_.wanted(side);
+    row.possible = part_of(weights_, side);
+    row.tasks = static_cast<std::uint32_t>(tasks_[side]);
+    row.healthy = static_cast<std::uint32_t>(healthy_[side]);
+    if (found_ == nullptr) return;
+    const sidecar::SideCounters& counters = found_->counters[side];
+    row.requests = counters.requests();
+    row.failures = counters.failures();
+    row.ejections = counters.ejections();
+    row.recent_requests = counters.recent(now_).requests;
+    row.recent_failures = counters.recent(now_).failures();
+  }
+
+  void add_notes() {
+    const bool is_anybody_serving = std::any_of(serving_.begin(), serving_.end(), [](auto n) { return n > 0; });
+    for (const admin::ShareSide& side : out_.sides) {
+      if (side.wanted == 0 || side.healthy > 0 || side.possible > 0) continue;
+      out_.notes.push_back((side.tag.empty() ? "no other task" : "no task with " + side.tag) + " is healthy" +
+                           (is_anybody_serving ? ", so the healthy ones get that share too" : ""));
+    }
+    if (out_.notes.empty() && out_.waits_for.empty()) note_weights();
+    const auto serves = [](const admin::ShareSide& side) { return side.possible > 0; };
+    if (std::count_if(out_.sides.begin(), out_.sides.end(), serves) > 1) note_algorithm();
+    if (foreign_ > 0) {
+      out_.notes.push_back("the backend has " + std::to_string(foreign_) + " server(s) of haproxy.cfg's own; unless " +
+                           "they are backups, they get requests by their own weights, beside these shares");
+    }
+  }
+
+  /// Of the side that is furthest above its share.
+  void note_weights() {
+    const admin::ShareSide* worst = nullptr;
+    for (const admin::ShareSide& side : out_.sides) {
+      const std::uint32_t tolerance = std::clamp<std::uint32_t>(side.wanted / 10, 1, 50);
+      if (side.possible <= side.wanted + tolerance) continue;
+      if (worst == nullptr || side.possible - side.wanted > worst->possible - worst->wanted) worst = &side;
+    }
+    if (worst == nullptr) return;
+    const bool is_fixed = has_slots_ && out_.algorithm != "roundrobin";
+    out_.notes.push_back((worst->tag.empty() ? "the other tasks get " : worst->tag + " gets ") +
+                         share::amount_text(worst->possible) + ", not " + share::amount_text(worst->wanted) +
+                         (is_fixed ? ": HAProxy cannot change weights in this backend; use `balance roundrobin` or "
+                                     "`hash-type consistent`"
+                                   : ": HAProxy's weights are 1 to 256 (less during `slowstart`); run fewer tasks on "
+                                     "that side, or more on the other"));
+  }
+
+  void note_algorithm() {
+    const std::string balance = "`balance " + out_.algorithm + "` ";
+    if (out_.algorithm == "leastconn") {
+      const share::Side first = serving_[0] > 0 ? share::Side{0} : share::kOthers;
+      out_.notes.push_back(balance + "gives these shares only while every server is busy; with few requests at a " +
+                           "time all servers get the same, and " +
+                           (first == 0 ? out_.sides[0].tag : std::string("the others")) + " " +
+                           share::amount_text(part_of(serving_, first)));
+    } else if (out_.algorithm == "first") {
+      out_.notes.push_back(balance + "ignores weights: only 0% and 100% hold");
+    } else if (!out_.algorithm.empty() && !haproxy::is_one_of(out_.algorithm, "roundrobin static-rr random")) {
+      out_.notes.push_back(balance + "shares out what it hashes, not requests: a share is one of clients or URLs");
+    }
+  }
+
+  const Instant now_;
+  const sidecar::Core& core_;
+  const ConfigWriter& writer_;
+  const std::string_view backend_;
+  const sidecar::BackendRule* const found_;
+  share::Rule rule_;
+  admin::BackendShares out_;
+  InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;  // That have the backend.
+  SideSums tasks_{}, healthy_{}, serving_{}, weights_{};
+  std::uint32_t foreign_ = 0;
+  bool has_slots_ = false;
+};
+
+}  // namespace
+
+admin::BackendShares report_shares(Instant now, const sidecar::Core& core, const ConfigWriter& writer,
+                                   std::string_view backend, std::uint64_t start_id) {
+  return ShareReport(now, core, writer, backend).make(start_id);
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,38 @@
+#include "app/sidecar/task_tags.h"
+
+namespace shoal::app {
+
+const serf::Member* TaskTags::member_of(const sidecar::TaskRecord& task) const {
+  return task.by_key || !gossip_.started() ? nullptr : gossip_.node().members().get(task.node.view());
+}
+
+const Tags* TaskTags::remembered(const sidecar::TaskRecord& task) const {
+  const auto found = remembered_.find(task.node.view());
+  return found == remembered_.end() || (task.by_key && !task.is_remembered()) ? nullptr : &found->second;
+}
+
+std::optional<std::string_view> TaskTags::find(const sidecar::TaskRecord& task, std::string_view name) const {
+  if (const serf::Member* const member = member_of(task)) return wire::tag_value(member->meta(), name);
+  if (const Tags* const tags = remembered(task)) {
+    for (const auto& [key, value] : *tags) {
+      if (key == name) return value;
+    }
+    return std::string_view();
+  }
+  return std::nullopt;
+}
+
+Tags TaskTags::of(const sidecar::TaskRecord& task) const {
+  Tags tags;
+  if (const serf::Member* const member = member_of(task)) {
+    static_cast<void>(wire::for_each_tag(member->meta(), [&tags](std::string_view name, std::string_view value) {
+      const bool is_own = name == "role" || name == "state" || name == kShoalTag || name == announce::kWishTag;
+      if (!is_own) tags.emplace_back(name, value);
+    }));
+    return tags;
+  }
+  if (const Tags* const from_file = remembered(task)) return *from_file;
+  return etcd_ == nullptr ? tags : tags;
+}
+
+}  // namespace shoal::app
