@@ -143,6 +143,7 @@ _shoal() {
         '--gossip-timing-suspicion-max-mult[Longest suspicion, in shortest ones.]:value:_files' \
         '--gossip-timing-suspicion-mult[Shortest suspicion, in probe intervals per log10 of the members.]:value:_files' \
         '--gossip-timing-tcp-timeout[Longest full exchange of state.]:value:_files' \
+        '--haproxy-accept-shares[Rules that shoal share and shoal rollout set are applied and passed on.]:value:(false true)' \
         '--haproxy-adopt[Servers not made by shoal that it may replace where they have a task'\''s address.]:value:_files' \
         '--haproxy-backend[The backend for a task that names none.]:value:_files' \
         '--haproxy-backends[Backends that tasks may join.]:value:_files' \
@@ -154,10 +155,12 @@ _shoal() {
         '--haproxy-inherit-default-server[Added servers also get the options of their backend'\''s default-server lines.]:value:(false true)' \
         '--haproxy-method[Servers are added, or slots of server-template filled; auto\: where none can be added.]:value:(auto dynamic slots)' \
         '--haproxy-mode[Servers are set through the socket; by a written file and a reload; or only written.]:value:(runtime reload render)' \
+        '--haproxy-prefer[Requests stay with tasks that have the sidecar'\''s own value of this tag.]:value:_files' \
         '--haproxy-reconcile-interval[Time between two full comparisons with HAProxy'\''s table.]:value:_files' \
         '--haproxy-removal-floor[Share of a backend that stays in rotation although its tasks failed, unless they refuse connections.]:value:_files' \
         '--haproxy-server-options[Appended to add server; keywords from a list, values checked.]:value:_files' \
         '--haproxy-server-prefix[Names of shoal'\''s own servers begin with it; others are never changed.]:value:_files' \
+        '--haproxy-shares[Rules for shares of requests, in force while no command has set one.]:value:_files' \
         '*--haproxy-socket[HAProxy'\''s runtime socket, level admin; up to 8, one for each HAProxy.]:value:_files' \
         '--haproxy-state-file[The last known servers, used after a restart until gossip has found the tasks.]:value:_files' \
         '--haproxy-template[haproxy.cfg with a marker where the servers belong.]:value:_files' \

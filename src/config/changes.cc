@@ -7,12 +7,13 @@
 #include <string_view>
 
 #include "config/member_rules.h"
+#include "config/shares.h"
 
 namespace shoal::config {
 namespace {
 
 /// In the order of `take`, which has a line for each field.
-constexpr std::array<std::string_view, 14> kCanChange = {"gossip.join",
+constexpr std::array<std::string_view, 18> kCanChange = {"gossip.join",
                                                          "gossip.allow",
                                                          "haproxy.backends",
                                                          "haproxy.adopt",
@@ -24,8 +25,17 @@ constexpr std::array<std::string_view, 14> kCanChange = {"gossip.join",
                                                          "haproxy.removal_floor",
                                                          "haproxy.eject",
                                                          kBackendEjectKey,
+                                                         kSharesKey,
+                                                         kBackendShareKey,
+                                                         "haproxy.accept_shares",
+                                                         kPreferKey,
                                                          "sidecar.solicit_interval",
                                                          "log.level"};
+
+/// node.tags need a restart, and so does a preference for a tag that is new there.
+bool can_prefer(const Config& anew, const Config& in_force) {
+  return check_preferred_tag(anew.haproxy.prefer, in_force.node).empty();
+}
 
 void take(const Config& from, Config& to) {
   to.gossip.join = from.gossip.join;
@@ -40,6 +50,9 @@ void take(const Config& from, Config& to) {
   to.haproxy.removal_floor = from.haproxy.removal_floor;
   to.haproxy.eject = from.haproxy.eject;
   to.haproxy.backend_ejects = from.haproxy.backend_ejects;
+  to.haproxy.backend_shares = from.haproxy.backend_shares;
+  to.haproxy.accept_shares = from.haproxy.accept_shares;
+  if (can_prefer(from, to)) to.haproxy.prefer = from.haproxy.prefer;
   to.sidecar.solicit_interval = from.sidecar.solicit_interval;
   to.log.level = from.log.level;
 }
@@ -67,6 +80,8 @@ bool restricts_access(const Given* value) {
 }
 
 void note_removed_rule(const Given& before, const Given* now, std::vector<RemovedRule>& out) {
+  if (before.setting->key == "haproxy.accept_shares" && before.words[0] == "false" && now->words[0] == "true")
+    out.push_back({main_key_of(before), "false", "true"});
   if (!restricts_access(&before)) return;
   const auto is_kept = [now](const std::string& rule) {
     return std::find(now->words.begin(), now->words.end(), rule) != now->words.end();
@@ -86,8 +101,11 @@ bool can_change(const Setting& setting) {
 
 Changes take_changes(const Loaded& anew, Loaded& in_force) {
   Changes out;
-  const auto note = [&out](const Given& value) {
-    (can_change(*value.setting) ? out.taken : out.waiting).push_back(main_key_of(value));
+  const auto is_taken = [&](const Given& value) {
+    return value.setting->key == kPreferKey ? can_prefer(anew.config, in_force.config) : can_change(*value.setting);
+  };
+  const auto note = [&](const Given& value) {
+    (is_taken(value) ? out.taken : out.waiting).push_back(main_key_of(value));
   };
   const ValuesByKey old_values = index_by_key(in_force.values);
   const ValuesByKey new_values = index_by_key(anew.values);
@@ -103,9 +121,8 @@ Changes take_changes(const Loaded& anew, Loaded& in_force) {
   take(anew.config, in_force.config);
   std::vector<Given> values;
   std::copy_if(in_force.values.begin(), in_force.values.end(), std::back_inserter(values),
-               [](const Given& value) { return !can_change(*value.setting); });
-  std::copy_if(anew.values.begin(), anew.values.end(), std::back_inserter(values),
-               [](const Given& value) { return can_change(*value.setting); });
+               [&](const Given& value) { return !is_taken(value); });
+  std::copy_if(anew.values.begin(), anew.values.end(), std::back_inserter(values), is_taken);
   in_force.values = std::move(values);
   return out;
 }

@@ -10,6 +10,7 @@
 #include "config/member_rules.h"
 #include "config/placeholders.h"
 #include "config/server_options.h"
+#include "config/shares.h"
 #include "config/text.h"
 #include "config/toml_loader.h"
 #include "config/values.h"
@@ -57,6 +58,7 @@ class Loader {
     check_timing();
     check_pools();
     check_members();
+    check_prefer();
     check_options_in_use();
     check_advertise();
     check_services();
@@ -188,6 +190,7 @@ class Loader {
         error(given, in_quotes(given.pool) + " " + wrong);
       const std::string wrong = is_members(given) ? take_members(given)
                                 : is_eject(given) ? take_eject(given)
+                                : is_share(given) ? take_share(given)
                                                   : take_server_options(given);
       if (!wrong.empty()) error(given, wrong);
       out_.values.push_back(given);
@@ -197,6 +200,16 @@ class Loader {
   [[nodiscard]] static bool is_members(const Given& given) { return main_row(*given.setting).key == kMembersKey; }
 
   [[nodiscard]] static bool is_eject(const Given& given) { return main_row(*given.setting).key == kBackendEjectKey; }
+
+  [[nodiscard]] static bool is_share(const Given& given) { return main_row(*given.setting).key == kBackendShareKey; }
+
+  /// haproxy.shares wins, for that is what the environment and a flag can say.
+  std::string take_share(const Given& given) {
+    std::vector<BackendShare>& shares = out_.config.haproxy.backend_shares;
+    if (!has_backend_share(shares, given.pool)) return add_backend_share(given.pool, given.words[0], shares);
+    warn(given, "has no effect: haproxy.shares has a rule for this backend");
+    return given.setting->apply(*given.setting, given.words, out_.config);
+  }
 
   std::string take_server_options(const Given& given) {
     PoolOptions& options = out_.config.haproxy.pools.emplace_back(PoolOptions{given.pool, {}});
@@ -404,6 +417,18 @@ class Loader {
       if (value.pool.empty() || allowed(value.pool)) continue;
       warn(value, "has no effect: the backend is not among haproxy.backends");
     }
+    const Given* const shares = value_of(kSharesKey);
+    const std::size_t listed = shares == nullptr ? 0 : std::min(shares->words.size(), haproxy.backend_shares.size());
+    for (std::size_t i = 0; i < listed; ++i) {
+      const std::string& name = haproxy.backend_shares[i].backend;  // Those of the list come first.
+      if (!allowed(name)) warn(*shares, "has no effect on " + in_quotes(name) + ": it is not among haproxy.backends");
+    }
+  }
+
+  void check_prefer() {
+    if (out_.config.role == Role::kTask) return;
+    const std::string wrong = check_preferred_tag(out_.config.haproxy.prefer, out_.config.node);
+    if (!wrong.empty()) error(*value_of(kPreferKey), wrong);
   }
 
   void check_members() {
@@ -431,7 +456,7 @@ class Loader {
     check(*value_of("haproxy.server_options"), haproxy.server_options);
     auto next = haproxy.pools.begin();  // In the order of the values.
     for (const Given& value : out_.values) {
-      if (is_of_one_backend(*value.setting) && !is_members(value) && !is_eject(value))
+      if (is_of_one_backend(*value.setting) && !is_members(value) && !is_eject(value) && !is_share(value))
         check(value, (next++)->server_options);
     }
   }

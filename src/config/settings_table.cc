@@ -10,6 +10,7 @@
 #include "config/runtime_socket.h"
 #include "config/server_options.h"
 #include "config/services.h"
+#include "config/shares.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "config/words.h"
@@ -427,6 +428,19 @@ constexpr std::array kSettings = {
             "The same for the backend NAME alone; only in the file.", 0, 0, &check_backend_eject},
     Setting{"haproxy.pool.NAME.eject", "-", Type::kChoice, Concerns::kSidecar, false, kFalseOrTrue, "", "haproxy.eject",
             "true", "Another name of haproxy.backend.NAME.eject.", 0, 0, &check_backend_eject, kBackendEjectKey},
+    Setting{kSharesKey, "", Type::kList, Concerns::kSidecar, false, kBackendAndRule, "", "no rules",
+            "[\"api version=v2 5%\"]", "Rules for shares of requests, in force while no command has set one.", 0, 64,
+            &set_shares},
+    Setting{kBackendShareKey, "-", Type::kText, Concerns::kSidecar, false, "TAG=VALUE PERCENT", "", "no rule",
+            "\"version=v2 5%\"", "The same for the backend NAME alone; only in the file.", 0, 0, &check_backend_share},
+    Setting{"haproxy.pool.NAME.share", "-", Type::kText, Concerns::kSidecar, false, "TAG=VALUE PERCENT", "", "no rule",
+            "\"version=v2 5%\"", "Another name of haproxy.backend.NAME.share.", 0, 0, &check_backend_share,
+            kBackendShareKey},
+    Setting{"haproxy.accept_shares", "", Type::kChoice, Concerns::kSidecar, false, kFalseOrTrue, "true", "", "false",
+            "Rules that shoal share and shoal rollout set are applied and passed on.", 0, 0,
+            &set_read<&read_bool, &Config::haproxy, &Haproxy::accept_shares>},
+    Setting{kPreferKey, "", Type::kText, Concerns::kSidecar, false, "TAG", "", "no tasks are preferred", "\"zone\"",
+            "Requests stay with tasks that have the sidecar's own value of this tag.", 0, 0, &set_preferred_tag},
     Setting{"haproxy.dry_run", "", Type::kChoice, Concerns::kSidecar, false, kFalseOrTrue, "false", "", "true",
             "Logs the commands that HAProxy would get, and sends none.", 0, 0,
             &set_read<&read_bool, &Config::haproxy, &Haproxy::dry_run>},

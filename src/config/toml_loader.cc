@@ -220,7 +220,7 @@ class Walk {
 
   /// Of one backend's; server_options where none is near.
   static std::string_view nearest_option(std::string_view option) {
-    const std::string_view found = nearest(option, {"server_options", "members", "eject"});
+    const std::string_view found = nearest(option, {"server_options", "members", "eject", "share"});
     return found.empty() ? "server_options" : found;
   }
 

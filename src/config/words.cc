@@ -10,6 +10,7 @@
 #include "config/duration.h"
 #include "config/member_rules.h"
 #include "config/services.h"
+#include "config/shares.h"
 #include "config/text.h"
 
 namespace shoal::config {
@@ -77,7 +78,7 @@ std::string split_list(const Setting& setting, std::string_view text, Words& wor
     part = unquoted(part);
     if (part.empty()) return "has an empty element; write the elements with one comma between them";
     while (!part.empty()) {
-      const bool has_spaces = sockets || (rules && is_tag_rule(part));
+      const bool has_spaces = sockets || setting.unit == kBackendAndRule || (rules && is_tag_rule(part));
       const std::size_t size = std::min(part.find_first_of(has_spaces ? "\n" : " \t\r\n;"), part.size());
       const std::string_view word = unquoted(part.substr(0, size));
       if (!inside_brackets(word).empty()) return "has a list as an element; write one list";

@@ -54,12 +54,15 @@ TEST_CASE("what can change is taken over, what cannot is named each time") {
 }
 
 TEST_CASE("every setting of the list reaches its field") {
-  Loaded in_force = read("");
+  Loaded in_force = read("node.tags.zone = 'a'\n");
   const Changes changes = take_changes(
-      read("gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
+      read("node.tags.zone = 'a'\n"
+           "gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
            "log.level = \"error\"\n[haproxy]\nbackends = \"web\"\nadopt = \"c*\"\nserver_options = \"check\"\n"
            "reconcile_interval = \"9s\"\ngrace = \"11s\"\nremoval_floor = \"1%\"\neject = true\n"
-           "[haproxy.backend.web]\neject = false\nmembers = \"10.0.0.0/8\"\nserver_options = \"check\"\n"),
+           "shares = 'api v=2 1%'\naccept_shares = false\nprefer = 'zone'\n"
+           "[haproxy.backend.web]\nshare = 'v=3 5%'\n"
+           "eject = false\nmembers = \"10.0.0.0/8\"\nserver_options = \"check\"\n"),
       in_force);
   CHECK(changes.waiting.empty());
   const auto all = std::count_if(settings().begin(), settings().end(),
@@ -80,6 +83,20 @@ TEST_CASE("every setting of the list reaches its field") {
   CHECK(now.haproxy.pools.size() == 1);
   CHECK(now.haproxy.eject);
   CHECK(!now.haproxy.backend_ejects.at(0).eject);
+  CHECK(now.haproxy.backend_shares.size() == 2);
+  CHECK(!now.haproxy.accept_shares);
+  CHECK(now.haproxy.prefer == "zone");
+}
+
+TEST_CASE("a preference for a tag that the running sidecar lacks waits for the restart, as the tag does") {
+  Loaded in_force = read("node.tags.zone = 'a'\nhaproxy.prefer = 'zone'");
+  const Loaded anew = read("node.tags.rack = '7'\nhaproxy.prefer = 'rack'");
+  for (int time = 0; time < 2; ++time) {
+    CHECK(take_changes(anew, in_force).waiting == Keys{"node.tags", "haproxy.prefer"});
+    CHECK(in_force.config.haproxy.prefer == "zone");
+  }
+  CHECK(take_changes(read("node.tags.zone = 'a'"), in_force).taken == Keys{"haproxy.prefer"});
+  CHECK(in_force.config.haproxy.prefer.empty());
 }
 
 TEST_CASE("an access rule that a reload removes is reported, one that it adds or moves is not") {
@@ -99,6 +116,8 @@ TEST_CASE("an access rule that a reload removes is reported, one that it adds or
       {members, "haproxy.backend.wbe.members = ['tag team=web']", "haproxy.backend.web.members: any member"},
       {members, "haproxy.pool.web.members = ['tag team=web']", ""},
       {"haproxy.pool.web.members = []", "", "haproxy.backend.web.members: any member"},
+      {"haproxy.accept_shares = false", "", "haproxy.accept_shares: true"},
+      {"", "haproxy.accept_shares = false", ""},
       {"gossip.join = 'seed'", "", ""},
   };
   for (const Case& one : cases) {
