@@ -79,6 +79,23 @@ std::string read_pool(JsonReader& json, FixedString<64>& pool) {
   return {};
 }
 
+/// `json` is a copy, since a reader's failure sticks.
+void read_tags(JsonReader json, Tags& tags) {
+  json.object([&](std::string_view name) {
+    JsonReader member = json;
+    json.skip();
+    std::string value;
+    bool is_text = false;
+    if (!member.scalar(value, is_text) || (!is_text && value == "null") || name.empty()) return;
+    const auto known = std::find_if(tags.begin(), tags.end(), [name](const auto& tag) { return tag.first == name; });
+    if (known != tags.end()) {
+      known->second = std::move(value);
+    } else if (tags.size() < kTagsMax) {
+      tags.emplace_back(name, std::move(value));
+    }
+  });
+}
+
 std::string read_json(std::string_view text, BackendValue& out) {
   JsonReader json(text);
   std::string wrong;  // The first thing.
@@ -97,6 +114,7 @@ std::string read_json(std::string_view text, BackendValue& out) {
     } else if (key == "state") {
       problem = read_state(json, out.draining);
     } else {
+      if (key == "tags") read_tags(json, out.tags);
       json.skip();
     }
     if (wrong.empty()) wrong = std::move(problem);
@@ -114,7 +132,7 @@ std::string read_backend_value(std::string_view text, BackendValue& out) {
   text = text.substr(0, text.find_last_not_of(kSpace) + 1);
   BackendValue value;
   std::string wrong = !text.empty() && text.front() == '{' ? read_json(text, value) : read_address(text, value.place);
-  if (wrong.empty()) out = value;
+  if (wrong.empty()) out = std::move(value);
   return wrong;
 }
 
@@ -128,6 +146,12 @@ std::string json_text(const BackendValue& value) {
   if (!value.pool.empty()) json.text("backend", value.pool);
   json.number("weight", value.weight);
   json.text("state", value.draining ? "draining" : "ready");
+  if (!value.tags.empty()) {
+    json.key("tags");
+    json.begin_object();
+    for (const auto& [name, text] : value.tags) json.text(name, text);
+    json.end_object();
+  }
   json.end_object();
   return out;
 }

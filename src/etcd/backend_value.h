@@ -1,24 +1,33 @@
 // What stands under a key: "10.0.3.7:41233", as controllers and backends have long written it, or JSON with more in it:
 //
-//   {"address": "10.0.3.7:41233", "backend": "web", "weight": 100, "state": "ready"}
+//   {"address": "10.0.3.7:41233", "backend": "web", "weight": 100, "state": "ready", "tags": {"version": "v2"}}
 //
-// Unknown members of the object are left alone. `state` is "ready" or "draining".
+// Unknown members of the object are left alone. `state` is "ready" or "draining". Other programs have "tags"
+// of other shapes, so whatever is no tag there is left alone too.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/containers.h"
 #include "base/endpoint.h"
 
 namespace shoal::etcd {
 
+/// Names and values; each name once.
+using Tags = std::vector<std::pair<std::string, std::string>>;
+inline constexpr std::size_t kTagsMax = 128;  // More than fit into gossip's 512 bytes. The rest are not read.
+
 struct BackendValue {
   Endpoint place;
   FixedString<64> pool;  // Empty: the reader's default.
   std::uint16_t weight = 100;
   bool draining = false;
+  Tags tags;
 };
 
 /// Gives what is wrong, in words that say what to write instead; empty when all is well.

@@ -38,6 +38,11 @@ void ServiceKey::set_host(Instant now, const IpAddress& host) {
   if (state_ == State::kReady || !text_.empty()) write(now);
 }
 
+void ServiceKey::set_tags(Instant now, const Tags& tags) {
+  value_.tags = tags;
+  if (!text_.empty()) write(now);
+}
+
 void ServiceKey::set_unready(Instant now) {
   state_ = State::kUnready;
   is_leaving_ = false;

@@ -1,7 +1,7 @@
 // A task's key for one of its backends: whether it is ready, draining or deleted, and the address in it.
 //
 //   the service is           value = "address"    value = "json"
-//   ready                    IP:PORT              with backend and weight
+//   ready                    IP:PORT              with backend, weight and tags
 //   unready (unhealthy, or   deleted              deleted: a sidecar applies haproxy.removal_floor
 //     about to be renewed)
 //   held out by an operator  deleted              state "draining"
@@ -70,6 +70,7 @@ class ServiceKey {
   /// `host`: the address that the task advertises. The key has the one that Binding makes of it.
   void set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight);
   void set_host(Instant now, const IpAddress& host);
+  void set_tags(Instant now, const Tags& tags);
   void set_unready(Instant now);
   /// An operator wants the task out of rotation, or no longer.
   void set_held_out(Instant now, bool is_held_out);

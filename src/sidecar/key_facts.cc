@@ -62,23 +62,25 @@ std::string KeyFacts::take_node(std::string_view key, const Endpoint& place) {
 }
 
 void KeyFacts::remember(std::string_view node, const Endpoint& place) {
-  nodes_.try_emplace(std::string(node), Node{{}, place, false, 0});
+  nodes_.try_emplace(std::string(node), Node{{}, place, false, 0, {}});
 }
 
-bool KeyFacts::put(Instant now, std::string_view key, const KeyValue& value) {
+bool KeyFacts::put(Instant now, std::string_view key, const KeyValue& value, const KeyTags& tags) {
   const auto known = keys_.find(key);
   if (known == keys_.end()) {
     Entry& entry = keys_[std::string(key)];
     entry = Entry{take_node(key, value.place), value};
+    nodes_[entry.node].tags = tags;
     tell(entry.node, MemberStatus::kAlive, value);
     return true;
   }
   Entry& entry = known->second;
-  if (entry.value == value) return false;
+  if (entry.value == value && tags_of(entry.node) == tags) return false;
   const bool moves = !(entry.value.place == value.place);
   const std::string old_node = entry.node;
   if (moves) entry.node = take_node(key, value.place);
   entry.value = value;
+  nodes_[entry.node].tags = tags;
   tell(entry.node, MemberStatus::kAlive, value);
   if (moves) {
     give_up(now, old_node);
@@ -179,6 +181,19 @@ std::string_view KeyFacts::node_of(std::string_view key) const {
 std::string_view KeyFacts::key_of(std::string_view node) const {
   const auto known = nodes_.find(node);
   return known == nodes_.end() ? std::string_view() : std::string_view(known->second.key);
+}
+
+const KeyTags& KeyFacts::tags_of(std::string_view node) const {
+  static const KeyTags none;
+  const auto known = nodes_.find(node);
+  return known == nodes_.end() ? none : known->second.tags;
+}
+
+std::string_view KeyFacts::tag_of(std::string_view node, std::string_view name) const {
+  for (const auto& [tag, value] : tags_of(node)) {
+    if (tag == name) return value;
+  }
+  return {};
 }
 
 std::uint64_t owner_of_key(std::string_view key, std::string_view backend) {

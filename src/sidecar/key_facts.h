@@ -34,6 +34,9 @@ struct KeyValue {
   friend bool operator==(const KeyValue&, const KeyValue&) = default;
 };
 
+/// Names and values of a key's tags.
+using KeyTags = std::vector<std::pair<std::string, std::string>>;
+
 /// A task's keys are NODE and NODE.BACKEND. Never 0.
 [[nodiscard]] std::uint64_t owner_of_key(std::string_view key, std::string_view backend);
 
@@ -72,8 +75,8 @@ class KeyFacts {
   void doubt(Instant until) { doubted_until_ = until; }
   /// A node of the last pool, before the first reading.
   void remember(std::string_view node, const Endpoint& place);
-  /// False: the key has this value already.
-  bool put(Instant now, std::string_view key, const KeyValue& value);
+  /// False: the key has this value and these tags already.
+  bool put(Instant now, std::string_view key, const KeyValue& value, const KeyTags& tags = {});
   /// False: there was no such key, or never a good value under it.
   bool remove(Instant now, std::string_view key);
   /// The task of a node whose key is gone has said that it deleted the key itself: to leave, or for being unready.
@@ -114,6 +117,10 @@ class KeyFacts {
   [[nodiscard]] std::string_view node_of(std::string_view key) const;
   /// The key that speaks for this node; empty: none.
   [[nodiscard]] std::string_view key_of(std::string_view node) const;
+  /// The last that its key had, until the node is forgotten.
+  [[nodiscard]] const KeyTags& tags_of(std::string_view node) const;
+  /// Empty: it has no such tag.
+  [[nodiscard]] std::string_view tag_of(std::string_view node, std::string_view name) const;
   [[nodiscard]] std::size_t size() const { return keys_.size(); }
 
  private:
@@ -126,6 +133,7 @@ class KeyFacts {
     Endpoint place;
     bool is_live = false;
     std::uint32_t lives = 0;  // Tells a word about an earlier absence from one about this.
+    KeyTags tags;
   };
   struct Gone {
     Instant since;

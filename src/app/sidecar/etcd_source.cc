@@ -202,16 +202,16 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   unreadable_.erase(hash64(as_bytes(change.key)));
   sidecar::KeyValue told = key_value(value);
   if (change.lease != 0) told.owner = sidecar::owner_of_key(change.key, told.pool.view());
-  tell_value(change.key, told);
+  tell_value(change.key, told, value.tags);
   const std::string_view node = facts_.node_of(change.key);
   value.draining ? departures_->add(loop_.now(), node, change.lease) : departures_->remove(loop_.now(), node);
 }
 
-void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value) {
+void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value, const sidecar::KeyTags& tags) {
   const bool is_new = facts_.find(key) == nullptr;
   facts_.doubt(Instant{});  // A key that moves has left its old place.
   outage_->on_put(loop_.now(), key);
-  if (!facts_.put(loop_.now(), key, value)) return;
+  if (!facts_.put(loop_.now(), key, value, tags)) return;
   log_.info(is_new ? "backend found in etcd" : "backend changed in etcd",
             {{"key", shown(key)},
              {"addr", to_text(value.place)},

@@ -50,10 +50,16 @@ class EtcdSource {
   void add_blocker(admin::Blockers& out) const;
   /// The key that this node stands for; empty: none.
   [[nodiscard]] std::string_view key_of(std::string_view node) const { return facts_.key_of(node); }
+  /// Of a key's node, also after the key has gone, until the node is forgotten. A change is told as a KeyFact.
+  [[nodiscard]] const sidecar::KeyTags& tags_of(std::string_view node) const { return facts_.tags_of(node); }
+  /// Empty: it has no such tag.
+  [[nodiscard]] std::string_view tag_of(std::string_view node, std::string_view name) const {
+    return facts_.tag_of(node, name);
+  }
 
  private:
   void take(const etcd::Watcher::Change& change);
-  void tell_value(std::string_view key, const sidecar::KeyValue& value);
+  void tell_value(std::string_view key, const sidecar::KeyValue& value, const sidecar::KeyTags& tags);
   void follow_departures();
   [[nodiscard]] etcd::Departures::Rotation rotation_of(std::string_view node) const;
   void tell_unreadable(std::string_view key, std::string_view value, std::string_view why);

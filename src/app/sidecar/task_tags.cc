@@ -19,6 +19,7 @@ std::optional<std::string_view> TaskTags::find(const sidecar::TaskRecord& task, 
     }
     return std::string_view();
   }
+  if (task.by_key && etcd_ != nullptr) return etcd_->tag_of(task.node.view(), name);
   return std::nullopt;
 }
 
@@ -32,7 +33,7 @@ Tags TaskTags::of(const sidecar::TaskRecord& task) const {
     return tags;
   }
   if (const Tags* const from_file = remembered(task)) return *from_file;
-  return etcd_ == nullptr ? tags : tags;
+  return task.by_key && etcd_ != nullptr ? etcd_->tags_of(task.node.view()) : tags;
 }
 
 }  // namespace shoal::app

@@ -34,7 +34,12 @@ Result<void> EtcdKeys::open() {
 }
 
 void EtcdKeys::start() {
-  if (is_on()) link_->start();
+  if (!is_on()) return;
+  link_->start();
+  set_tags(config_.node.tags);
+  if (is_json() || config_.gossip.enabled || config_.node.tags.empty()) return;
+  log_.warn("no sidecar sees this task's tags", {{"reason", "with etcd.value = \"address\" a key has no tags"},
+                                                 {"fix", "set etcd.value = \"json\""}});
 }
 
 void EtcdKeys::close() {
@@ -60,6 +65,12 @@ void EtcdKeys::step_aside(std::size_t service) {
 
 void EtcdKeys::move_to(const IpAddress& addr) {
   drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.set_host(now, addr); });
+}
+
+void EtcdKeys::set_tags(std::span<const config::Tag> tags) {
+  etcd::Tags pairs;
+  for (const config::Tag& tag : tags) pairs.emplace_back(tag.name, tag.value);
+  drive(kAllServices, [&](etcd::ServiceKey& key, Instant now) { key.set_tags(now, pairs); });
 }
 
 void EtcdKeys::depart(EtcdRegistrar::Depart how) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -30,6 +31,8 @@ class EtcdKeys {
   void step_aside() { step_aside(kAllServices); }
   /// The task advertises this address now. A service that is bound to one address keeps that.
   void move_to(const IpAddress& addr);
+  /// The operator's. Only JSON values have room for them.
+  void set_tags(std::span<const config::Tag> tags);
   void depart(EtcdRegistrar::Depart how);
   void set_wish(bool is_out);
   void leave();

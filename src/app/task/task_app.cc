@@ -215,6 +215,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     return {.tags_changed =
                 [this] {
                   if (!supervisor_.is_stopping()) gossip_.set_tags(tags(state_tag_));
+                  etcd_.set_tags(gossip_.operator_tags());
                 },
             .stop =
                 [this] {

@@ -109,6 +109,25 @@ TEST_CASE("wrong JSON is told by its member") {
   CHECK(says(read(R"({"address":"10.0.3.7:80","backend":")" + std::string(65, 'a') + "\"}"), "cannot have"));
 }
 
+TEST_CASE("tags are written only if there are any, and read as written") {
+  CHECK_FALSE(says(read("10.0.3.7:80"), "tags"));
+  const std::string text =
+      R"({"address":"10.0.3.7:80","weight":100,"state":"ready","tags":{"version":"v2","zone":"a \"b\""}})";
+  CHECK(read(text) == text);
+}
+
+TEST_CASE("tags of another shape do not cost a backend its server") {
+  for (const std::string tags : {R"(["a","b"])", "null", "5", R"({"a":{"b":1},"c":[],"d":null,"":"x"})"}) {
+    CHECK(read(R"({"tags":)" + tags + R"(,"address":"10.0.3.7:80"})") == read("10.0.3.7:80"));
+  }
+  CHECK(says(read(R"({"address":"10.0.3.7:80","tags":{"a":"1","b":[],"v":2,"a":"3"}})"), R"({"a":"3","v":"2"})"));
+  std::string many = R"({"address":"10.0.3.7:80","tags":{"t":"")";
+  for (std::size_t i = 0; i < kTagsMax; ++i) many += ",\"" + std::to_string(i) + "\":1";
+  BackendValue value;
+  REQUIRE(read_backend_value(many + "}}", value).empty());
+  CHECK(value.tags.size() == kTagsMax);
+}
+
 TEST_CASE("a wrong value leaves the old one as it is") {
   BackendValue value;
   REQUIRE(read_backend_value("10.0.3.7:80", value).empty());
