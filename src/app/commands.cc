@@ -300,6 +300,10 @@ int run_command(int argc, char** argv, char** environment) {
     case Command::Kind::kKeysRemove:
     case Command::Kind::kForceLeave:
     case Command::Kind::kEvent:
+    case Command::Kind::kWeight:
+    case Command::Kind::kWait:
+    case Command::Kind::kShare:
+    case Command::Kind::kRollout:
     case Command::Kind::kSteer: return ask(command, load_settings(command, variables, input));
     case Command::Kind::kRun: {
       const auto load = [&] { return load_settings(command, variables, input); };

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "config/command_table.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "config/words.h"
@@ -13,45 +14,27 @@ namespace {
 
 using Kind = Command::Kind;
 
-constexpr std::array<std::string_view, 19> kCommands = {
-    "health", "status", "sidecar", "task",        "config", "version", "members", "servers", "events", "explain",
-    "doctor", "keygen", "keys",    "force-leave", "event",  "drain",   "ready",   "maint",   "help"};
 constexpr std::array<std::string_view, 3> kConfigCommands = {"check", "print", "reference"};
 constexpr std::array<std::string_view, 4> kKeysCommands = {"list", "install", "use", "remove"};
 
-/// What a command that does not run a role takes besides options.
-struct Arguments {
-  Kind kind;
-  std::string_view usage;
-  std::size_t least, most;
-};
-constexpr std::array kArguments = {
-    Arguments{Kind::kKeygen, "shoal keygen", 0, 0},
-    Arguments{Kind::kHealth, "shoal health [--ready]", 0, 0},
-    Arguments{Kind::kStatus, "shoal status [--watch]", 0, 0},
-    Arguments{Kind::kMembers, "shoal members [NAME] [--role ROLE] [--status STATUS] [--tag NAME=VALUE]", 0, 1},
-    Arguments{Kind::kServers, "shoal servers [NAME] [--watch]", 0, 1},
-    Arguments{Kind::kEvents, "shoal events [--follow]", 0, 0},
-    Arguments{Kind::kExplain, "shoal explain NAME", 1, 1},
-    Arguments{Kind::kDoctor, "shoal doctor [-c FILE]", 0, 0},
-    Arguments{Kind::kKeysList, "shoal keys list", 0, 0},
-    Arguments{Kind::kKeysInstall, "shoal keys install KEY (- reads it from stdin)", 1, 1},
-    Arguments{Kind::kKeysUse, "shoal keys use KEY (- reads it from stdin)", 1, 1},
-    Arguments{Kind::kKeysRemove, "shoal keys remove KEY (- reads it from stdin)", 1, 1},
-    Arguments{Kind::kForceLeave, "shoal force-leave NAME [--prune]", 1, 1},
-    Arguments{Kind::kEvent, "shoal event NAME [PAYLOAD] [--coalesce]", 1, 2},
-    Arguments{Kind::kSteer, "shoal drain|ready|maint NAME [--stop]", 1, 1},
-};
-
-const Arguments* arguments_of(Kind kind) {
-  const auto* found =
-      std::find_if(kArguments.begin(), kArguments.end(), [&](const Arguments& a) { return a.kind == kind; });
-  return found == kArguments.end() ? nullptr : found;
+std::vector<std::string_view> first_words() {
+  std::vector<std::string_view> words = {"sidecar", "task", "config", "version", "help"};
+  for (const CommandRow& row : command_rows()) words.push_back(row.name.substr(0, row.name.find(' ')));
+  return words;
 }
 
-template <std::size_t kSize>
-bool contains(const std::array<std::string_view, kSize>& words, std::string_view word) {
-  return std::find(words.begin(), words.end(), word) != words.end();
+std::string no_such_command(const std::string& word) {
+  return "there is no command " + in_quotes(word) + did_you_mean(nearest(word, first_words()));
+}
+
+/// What a process needs that joins the cluster only to ask.
+bool is_for_joining(const Setting& setting) {
+  return setting.key.starts_with("gossip.") || setting.key.starts_with("etcd.");
+}
+
+/// "-5%" is a bad value, not an unknown flag.
+bool is_option(const std::string& argument) {
+  return argument.size() >= 2 && argument[0] == '-' && (argument[1] < '0' || argument[1] > '9');
 }
 
 template <std::size_t kSize>
@@ -118,26 +101,21 @@ class ArgumentWalk {
       read_config_command();
     } else if (word == "help") {
       read_help_command();
-    } else if (contains(kCommands, word)) {
+    } else if (word == "keys") {
       topic_ = word;
-      if (word == "keygen") command_.kind = Kind::kKeygen;
-      if (word == "health") command_.kind = Kind::kHealth;
-      if (word == "status") command_.kind = Kind::kStatus;
-      if (word == "members") command_.kind = Kind::kMembers;
-      if (word == "servers") command_.kind = Kind::kServers;
-      if (word == "events") command_.kind = Kind::kEvents;
-      if (word == "explain") command_.kind = Kind::kExplain;
-      if (word == "doctor") command_.kind = Kind::kDoctor;
-      if (word == "force-leave") command_.kind = Kind::kForceLeave;
-      if (word == "event") command_.kind = Kind::kEvent;
-      if (word == "drain" || word == "ready" || word == "maint") {
-        command_.kind = Kind::kSteer;
-        command_.wish = word;
-      }
-      if (word == "keys") read_keys_command();
+      read_keys_command();
+    } else if (word.find(' ') == std::string::npos && choose(word)) {
+      topic_ = word;
+      if (command_.kind == Kind::kSteer) command_.wish = word;
     } else {
-      fail("there is no command " + in_quotes(word) + did_you_mean(nearest_of(word, kCommands)));
+      fail(no_such_command(word));
     }
+  }
+
+  bool choose(std::string_view name) {
+    row_ = find_command(name);
+    if (row_ != nullptr) command_.kind = row_->kind;
+    return row_ != nullptr;
   }
 
   /// `shoal help COMMAND` is `shoal COMMAND --help`.
@@ -145,9 +123,8 @@ class ArgumentWalk {
     command_.kind = Kind::kHelp;
     if (at_ == arguments_.size()) return;
     const std::string& word = arguments_[at_];
-    if (!contains(kCommands, word)) {
-      return fail("there is no command " + in_quotes(word) + did_you_mean(nearest_of(word, kCommands)));
-    }
+    const std::vector<std::string_view> known = first_words();
+    if (std::find(known.begin(), known.end(), word) == known.end()) return fail(no_such_command(word));
     command_.help_topic = word == "help" ? std::string() : word;
     at_ = arguments_.size();
   }
@@ -165,15 +142,7 @@ class ArgumentWalk {
     if (at_ == arguments_.size() || arguments_[at_] == "--")
       return fail("shoal keys needs one of list, install, use, remove");
     const std::string& word = arguments_[at_++];
-    if (word == "list") {
-      command_.kind = Kind::kKeysList;
-    } else if (word == "install") {
-      command_.kind = Kind::kKeysInstall;
-    } else if (word == "use") {
-      command_.kind = Kind::kKeysUse;
-    } else if (word == "remove") {
-      command_.kind = Kind::kKeysRemove;
-    } else {
+    if (!choose("keys " + word)) {
       fail("there is no command " + in_quotes("keys " + word) + did_you_mean(nearest_of(word, kKeysCommands)));
     }
   }
@@ -228,10 +197,9 @@ class ArgumentWalk {
       ++at_;
       return;
     }
-    const Arguments* takes = arguments_of(command_.kind);
-    if (takes != nullptr && (argument.size() < 2 || argument[0] != '-')) {
+    if (row_ != nullptr && !is_option(argument)) {
       // The word itself is not shown: it may be a key.
-      if (words_.size() == takes->most) return fail("one argument too many; write " + std::string(takes->usage));
+      if (words_.size() == row_->most) return fail("one argument too many; write " + std::string(row_->usage));
       words_.push_back(argument);
       ++at_;
       return;
@@ -257,28 +225,8 @@ class ArgumentWalk {
       if (format != "json" && format != "text") return fail("-o " + in_quotes(format) + ": write -o json or -o text");
       command_.json = format == "json";
       output_given_ = true;
-    } else if (argument == "--prune" && command_.kind == Kind::kForceLeave) {
-      command_.prune = true;
-      ++at_;
-    } else if (argument == "--coalesce" && command_.kind == Kind::kEvent) {
-      command_.coalesce = true;
-      ++at_;
-    } else if (argument == "--stop" && command_.kind == Kind::kSteer && command_.wish != "ready") {
-      command_.stop = true;
-      ++at_;
-    } else if ((argument == "--follow" || argument == "-f") && command_.kind == Kind::kEvents) {
-      command_.follow = true;
-      ++at_;
-    } else if (argument == "--watch" && (command_.kind == Kind::kStatus || command_.kind == Kind::kServers)) {
-      command_.follow = true;
-      ++at_;
-    } else if (command_.kind == Kind::kMembers && (flag == "--role" || flag == "--status" || flag == "--tag")) {
-      read_members_filter(flag);
-    } else if (argument == "--ready" && command_.kind == Kind::kHealth) {
-      command_.ready = true;
-      ++at_;
-    } else if (flag == "--timeout" && has_timeout(command_.kind)) {
-      read_timeout(flag);
+    } else if (const OptionRow* option = row_ == nullptr ? nullptr : find_option(*row_, flag); option != nullptr) {
+      read_option(*option, flag);
     } else if (flag == "--worker") {
       if (argument != flag) return fail("--worker takes all that follows: write --worker COMMAND ARGS..., without =");
       ++at_;
@@ -288,30 +236,16 @@ class ArgumentWalk {
     }
   }
 
-  static bool has_timeout(Kind kind) { return kind == Kind::kHealth || kind == Kind::kStatus; }
-
-  void read_members_filter(const std::string& flag) {
-    constexpr std::array<std::string_view, 4> kStatuses = {"alive", "leaving", "left", "failed"};
+  void read_option(const OptionRow& option, const std::string& flag) {
+    if (option.turns_on != nullptr) {
+      if (arguments_[at_++] != flag) return fail(flag + " takes no value");
+      command_.*option.turns_on = true;
+      return;
+    }
     std::string value;
     if (!take_value(flag, value)) return;
-    if (flag == "--status" && !contains(kStatuses, value)) {
-      return fail("--status " + in_quotes(value) + " is none of alive, leaving, left, failed" +
-                  did_you_mean(nearest_of(value, kStatuses)));
-    }
-    if (flag == "--tag" && (value.find('=') == std::string::npos || value[0] == '=')) {
-      return fail("--tag " + in_quotes(value) + ": write --tag NAME=VALUE; * in it is any characters");
-    }
-    (flag == "--role" ? command_.of_role : flag == "--status" ? command_.status : command_.tag) = value;
-  }
-
-  void read_timeout(const std::string& flag) {
-    constexpr Duration kLeast = 1ms, kMost = 1min;
-    std::string text;
-    if (!take_value(flag, text)) return;
-    const auto timeout = parse_duration(text);
-    if (!timeout || *timeout < kLeast || *timeout > kMost)
-      return fail(flag + " " + in_quotes(text) + ": write 1ms to 1m, as in 500ms or 2s");
-    command_.timeout = *timeout;
+    const std::string wrong = option.take_value(value, command_);
+    if (!wrong.empty()) fail(flag + " " + in_quotes(value) + wrong);
   }
 
   void read_setting(const std::string& flag) {
@@ -347,17 +281,13 @@ class ArgumentWalk {
         return fail("there is no flag " + flag + ": it is never a flag; write " + std::string(setting.key) +
                     " in the file, or set the variable " + variable_of(setting));
     }
-    if (arguments_of(command_.kind) != nullptr) {
+    if (row_ != nullptr) {
       std::vector<std::string_view> known = {"--config", "--output", "--help"};
       if (asks_running(command_.kind)) known.push_back("--control-socket");
-      if (has_timeout(command_.kind)) known.push_back("--timeout");
-      if (command_.kind == Kind::kHealth) known.push_back("--ready");
-      if (command_.kind == Kind::kEvents) known.push_back("--follow");
-      if (command_.kind == Kind::kStatus || command_.kind == Kind::kServers) known.push_back("--watch");
-      if (command_.kind == Kind::kMembers) known.insert(known.end(), {"--role", "--status", "--tag"});
-      if (command_.kind == Kind::kForceLeave) known.push_back("--prune");
-      if (command_.kind == Kind::kEvent) known.push_back("--coalesce");
-      if (command_.kind == Kind::kSteer && command_.wish != "ready") known.push_back("--stop");
+      if (is_about_cluster(command_.kind)) known.insert(known.end(), {"--join", "--join-srv"});
+      for (const std::string_view own : split(row_->options, ' ')) {
+        if (own.starts_with("--")) known.push_back(own);
+      }
       return fail("there is no flag " + flag + did_you_mean(nearest(flag, known)));
     }
     if (flag == "--role") return fail("--role is not a flag; write shoal sidecar or shoal task");
@@ -393,7 +323,7 @@ class ArgumentWalk {
   void take_rest(const std::string& marker) {
     Words words(arguments_.begin() + static_cast<std::ptrdiff_t>(at_), arguments_.end());
     at_ = arguments_.size();
-    if (const Arguments* takes = arguments_of(command_.kind); takes != nullptr && marker == "--") {
+    if (row_ != nullptr && marker == "--") {
       // A payload or a name that begins with a dash.
       for (std::string& word : words) words_.push_back(std::move(word));
       return;
@@ -410,24 +340,21 @@ class ArgumentWalk {
   }
 
   void check_words() {
-    const Arguments* takes = arguments_of(command_.kind);
-    if (takes == nullptr) return;
-    if (words_.size() < takes->least || words_.size() > takes->most)
-      return fail(words_.size() < takes->least ? "an argument is missing; write " + std::string(takes->usage)
-                                               : "one argument too many; write " + std::string(takes->usage));
+    if (words_.size() < row_->least || words_.size() > row_->most)
+      return fail(words_.size() < row_->least ? "an argument is missing; write " + std::string(row_->usage)
+                                               : "one argument too many; write " + std::string(row_->usage));
     for (const Given& given : command_.flags) {
+      if (is_about_cluster(command_.kind) && is_for_joining(*given.setting)) continue;
       if (!asks_running(command_.kind) || given.setting->key != "control.socket")
         return fail(given.origin.name + " has no meaning for shoal " + topic_);
     }
     if (!asks_running(command_.kind) && !command_.file.empty()) return fail("-c has no meaning for shoal " + topic_);
-    if (words_.empty()) return;
-    if (words_[0].empty()) return fail("an empty argument; write " + std::string(takes->usage));
-    command_.subject = words_[0];
-    if (words_.size() > 1) command_.payload = words_[1];
+    if (!words_.empty() && words_[0].empty()) return fail("an empty argument; write " + std::string(row_->usage));
+    if (std::string wrong = row_->take_arguments(words_, command_); !wrong.empty()) fail(std::move(wrong));
   }
 
   void check_whole() {
-    if (arguments_of(command_.kind) != nullptr) return check_words();
+    if (row_ != nullptr) return check_words();
     const bool reads_settings = command_.kind == Command::Kind::kRun || command_.kind == Command::Kind::kConfigCheck ||
                                 command_.kind == Command::Kind::kConfigPrint;
     if (!reads_settings && (!command_.flags.empty() || !command_.file.empty())) {
@@ -442,6 +369,7 @@ class ArgumentWalk {
   std::span<const std::string> arguments_;
   std::size_t at_ = 0;
   Command command_;
+  const CommandRow* row_ = nullptr;  // Null: it runs a role, or is about settings.
   std::string topic_;
   std::vector<std::string> words_;
   bool output_given_ = false;
@@ -450,7 +378,14 @@ class ArgumentWalk {
 
 }  // namespace
 
-bool asks_running(Command::Kind kind) { return arguments_of(kind) != nullptr && kind != Kind::kKeygen; }
+bool asks_running(Command::Kind kind) {
+  const auto has_kind = [kind](const CommandRow& row) { return row.kind == kind; };
+  return kind != Kind::kKeygen && std::any_of(command_rows().begin(), command_rows().end(), has_kind);
+}
+
+bool is_about_cluster(Command::Kind kind) {
+  return asks_running(kind) && kind != Kind::kHealth && kind != Kind::kStatus && kind != Kind::kEvents;
+}
 
 std::variant<Command, UsageError> parse_command_line(std::span<const std::string> arguments) {
   return ArgumentWalk(arguments).run();

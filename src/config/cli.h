@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "config/settings.h"
+#include "share/rule.h"
 
 namespace shoal::config {
 
@@ -41,6 +42,10 @@ struct Command {
     kForceLeave,
     kEvent,
     kSteer,
+    kWeight,
+    kWait,
+    kShare,
+    kRollout,
   };
   Kind kind = Kind::kRun;
   std::optional<Role> role;  // As said by the subcommand.
@@ -48,8 +53,9 @@ struct Command {
   bool json = false;         // -o json.
   std::vector<Given> flags;  // One for each setting, repeated flags put together.
   std::string help_topic;    // For kHelp: "", or the command's first word.
-  /// keys install, use, remove: the key, or "-" for stdin. force-leave: the member. event: its name. drain, ready,
-  /// maint, explain: the node, or its server in HAProxy. Never empty there. members, servers: which ones; empty: all.
+  /// keys install, use, remove: the key, or "-" for stdin. force-leave: the member. event: its name. explain, weight:
+  /// the node, or its server in HAProxy. drain, ready, maint: the first of `names`. members, servers: which ones;
+  /// empty: all.
   std::string subject;
   std::string payload;    // event
   bool prune = false;     // force-leave
@@ -58,15 +64,32 @@ struct Command {
   bool stop = false;      // drain, maint
   bool ready = false;     // health: the strict question.
   bool follow = false;    // events --follow, status and servers --watch.
-  std::string status;     // members: that have it; empty: any. So are the next two.
+  std::string status;     // members: that have it; empty: any. So is the next.
   std::string of_role;
-  std::string tag;           // NAME=VALUE
-  bool has_colours = false;  // The terminal shows them; set by who runs the command.
-  Duration timeout{};        // health, status: the longest wait for the answer; 0 = the command's own.
+  std::vector<std::string> tags;   // --tag NAME=VALUE: only those that have all of them.
+  std::vector<std::string> names;  // drain, ready, maint, weight. Empty: `tags` choose the tasks.
+  std::string backend;             // share, rollout, --backend; empty: all.
+  bool waits = false;              // drain, ready, maint: --wait.
+  std::uint32_t weight = 0;
+  std::uint32_t serving = 0;  // wait: this or `gone`.
+  bool gone = false;
+  /// share: the shares to set, with --move-clients; none: only look. With `clear`: the share to remove; none: the whole
+  /// rule. rollout: one share with the tag.
+  share::Rule rule;
+  bool clear = false;
+  bool moves_clients = false;
+  std::vector<std::uint16_t> steps;           // rollout: rising, above 0, in hundredths of a percent; never empty.
+  Duration hold = 2min;                       // rollout
+  std::optional<std::uint32_t> min_requests;  // rollout; none: the command's own.
+  bool keeps_clients = false;                 // rollout
+  bool has_colours = false;                   // The terminal shows them; set by who runs the command.
+  Duration timeout{};                         // --timeout; 0 = the command's own.
 };
 
-/// Of its flags such a command has only control.socket.
+/// Of its flags such a command has only control.socket, and those of is_about_cluster().
 [[nodiscard]] bool asks_running(Command::Kind kind);
+/// Any member can answer it, so it also takes the flags of gossip and etcd, to join.
+[[nodiscard]] bool is_about_cluster(Command::Kind kind);
 
 struct UsageError {
   int exit_code = kExitUsage;

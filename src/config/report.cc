@@ -102,8 +102,12 @@ constexpr std::string_view kTopHelp =
     "  shoal keygen                          Print a new key.\n"
     "  shoal event NAME [PAYLOAD]            Send an event to every member.\n"
     "  shoal force-leave NAME                Declare a failed member gone for good.\n"
-    "  shoal drain|maint NAME [--stop]       Take a task out of rotation in every HAProxy; --stop: then stop it.\n"
-    "  shoal ready NAME                      Put it back into rotation.\n"
+    "  shoal drain|maint NAME... [--stop]    Take tasks out of rotation in every HAProxy; --stop: then stop them.\n"
+    "  shoal ready NAME...                   Put them back into rotation.\n"
+    "  shoal weight NAME WEIGHT              Change a task's weight.\n"
+    "  shoal wait --serving N|--gone         Wait until tasks serve, or are gone, in every HAProxy.\n"
+    "  shoal share [BACKEND [TAG SHARE]...]  Give the tasks with a tag a share of a backend's requests; or show it.\n"
+    "  shoal rollout BACKEND TAG             Raise that share in steps, and roll back if the new tasks fail.\n"
     "  shoal config check [-c FILE] [flags]  Check all settings and start nothing.\n"
     "  shoal config print [-c FILE] [flags]  Show each value and where it came from.\n"
     "  shoal config reference                Describe every setting.\n"
@@ -147,13 +151,14 @@ constexpr std::string_view kMembersHelp =
     "given. In a NAME and a VALUE `*` is any characters. STATUS is alive, leaving, left or failed.\n\n";
 
 constexpr std::string_view kServersHelp =
-    "Usage: shoal servers [NAME] [--watch] [-o json]\n\n"
+    "Usage: shoal servers [NAME] [--tag NAME=VALUE] [--watch] [-o json]\n\n"
     "Shows every server that shoal has added, one line each: its task, backend, address, weight, state, the requests "
     "that it\n"
     "has now and has had, and why it does not serve. Any member may be asked: a task asks a sidecar. NAME shows those\n"
     "with it in a column: a task, a backend, an address, a state; `*` is any characters.\n\n"
     "REQ/S, ERRORS and RETRIES are of the last 10 to 20 s; TIME is HAProxy's average response time.\n\n"
     "serving   in rotation; `serving 1/2`: in one of two HAProxies\n"
+    "standby   healthy, and without requests because its share is 0% (shoal share)\n"
     "held      in rotation although its task seems to be gone (haproxy.removal_floor)\n"
     "waiting   wants to be in rotation and is not; shoal keeps trying\n"
     "ejected   out for a while, because it fails requests (haproxy.eject)\n"
@@ -161,6 +166,7 @@ constexpr std::string_view kServersHelp =
     "draining  out of rotation, with requests left\n"
     "out       taken out by an operator, or its worker is not ready\n"
     "gone      its task has ended; will be deleted\n\n"
+    "  --tag NAME=VALUE                      Only tasks with this tag. Repeatable: with all of them.\n"
     "  --watch                               Again every two seconds, until Ctrl-C.\n\n";
 
 constexpr std::string_view kEventsHelp =
@@ -208,19 +214,60 @@ constexpr std::string_view kEventHelp =
     "A PAYLOAD that begins with a dash goes after --.\n\n";
 
 constexpr std::string_view kSteerHelp =
-    "Usage: shoal drain NAME [--stop]\n"
-    "       shoal maint NAME [--stop]\n"
-    "       shoal ready NAME\n\n"
+    "Usage: shoal drain NAME... [--stop] [--wait]\n"
+    "       shoal maint NAME... [--stop] [--wait]\n"
+    "       shoal ready NAME... [--wait]\n"
+    "       shoal drain|maint|ready --tag NAME=VALUE [--backend BACKEND] ...\n\n"
     "drain   Takes the task's server out of rotation in every HAProxy, in HAProxy's state drain: what a cookie or a\n"
     "        stick table binds to it still goes there.\n"
     "maint   The same in HAProxy's state maint: nothing goes there any more.\n"
     "ready   Undoes both.\n"
     "--stop  The task drains and stops, as on SIGTERM.\n\n"
+    "  --tag NAME=VALUE                      The tasks that have this tag now. Repeatable: all of them.\n"
+    "  --backend BACKEND                     Only tasks of this backend.\n"
+    "  --wait                                Until no HAProxy has a request for them; with --stop, until they have\n"
+    "                                        ended; ready: until they serve in every HAProxy.\n"
+    "  --timeout TIME                        The longest --wait. Default: 2m\n\n"
     "NAME is a task's exact node name, or its server's exact name in HAProxy (SERVER or BACKEND/SERVER).\n"
+    "If one NAME is unknown, nothing is changed.\n"
     "Any member may be asked. The task keeps the wish, so that sidecars and HAProxies that come later keep to it;\n"
     "it ends with the task. `shoal members` shows it as the tag `wish`. What was set by hand on HAProxy's socket\n"
     "is undone there.\n"
     "With etcd alone, run the command on the task's host or in its container, with the task's node name.\n\n";
+
+constexpr std::string_view kWeightHelp =
+    "Usage: shoal weight NAME WEIGHT\n\n"
+    "Sets a task's weight, 1 to 256, in every HAProxy and in its key in etcd, until the task ends. NAME is as for\n"
+    "shoal drain.\n\n";
+
+constexpr std::string_view kWaitHelp =
+    "Usage: shoal wait [--backend BACKEND] [--tag NAME=VALUE]... --serving N|--gone [--timeout TIME] [-o json]\n\n"
+    "Waits until every sidecar says the same of the tasks with these tags. At the timeout it says what is missing and\n"
+    "exits 1.\n\n"
+    "  --serving N                           At least N of them serve, or are on standby, in every HAProxy.\n"
+    "  --gone                                None of them is in rotation, on standby, or has a request.\n"
+    "  --timeout TIME                        Default: 2m\n\n";
+
+constexpr std::string_view kShareHelp =
+    "Usage: shoal share [BACKEND] [-o json]\n"
+    "       shoal share BACKEND TAG=VALUE SHARE [TAG=VALUE SHARE]... [--move-clients] [--timeout TIME]\n"
+    "       shoal share BACKEND [TAG=VALUE] --clear\n\n"
+    "Gives the tasks with a tag a share of the backend's requests, 0% to 100%; the others get the rest. Shares that\n"
+    "are not named stay. Returns when every sidecar has applied it. Without a share: shows the wanted, possible and\n"
+    "measured shares.\n\n"
+    "  --move-clients                        Clients with a cookie leave the servers at 0%, too.\n"
+    "  --clear                               Remove that share, or the whole rule.\n"
+    "  --timeout TIME                        The longest wait for the sidecars.\n\n";
+
+constexpr std::string_view kRolloutHelp =
+    "Usage: shoal rollout BACKEND TAG=VALUE [--steps LIST] [--hold TIME] [-o json]\n\n"
+    "Raises the share of the tasks with that tag step by step. Goes back to 0% and exits 1 when they clearly fail\n"
+    "more requests than the others. If it is interrupted, the last share stays.\n\n"
+    "  --steps LIST                          Rising shares, in percent. Default: 5,25,100\n"
+    "  --hold TIME                           How long each step lasts at least. Default: 2m\n"
+    "  --min-requests N                      How many requests the new tasks must have had to pass a step.\n"
+    "  --timeout TIME                        The longest wait for those.\n"
+    "  --keep-clients                        After a rollback, clients with a cookie stay on the new tasks.\n\n";
 
 constexpr std::string_view kKeygenHelp =
     "Usage: shoal keygen [-o json]\n\n"
@@ -236,6 +283,23 @@ constexpr std::string_view kAskHelp =
     "container. Where that leaves several, they are named.\n\n"
     "Exit codes: 0 done; 1 refused, or not done by every member; 64 usage; 69 no shoal runs there; 75 no answer in\n"
     "time; 78 bad settings.\n";
+
+constexpr std::string_view kJoinHelp =
+    "Where no shoal runs, --join HOST[:PORT] or --join-srv NAME joins the cluster for this command; the key and the\n"
+    "other settings of gossip and etcd are those of shoal task.\n\n";
+
+struct CommandHelp {
+  std::string_view topic;
+  std::string_view text;
+  bool can_join = true;
+};
+constexpr CommandHelp kCommandHelps[] = {
+    {"health", kHealthHelp, false}, {"status", kStatusHelp, false}, {"events", kEventsHelp, false},
+    {"doctor", kDoctorHelp, false}, {"members", kMembersHelp},      {"servers", kServersHelp},
+    {"explain", kExplainHelp},      {"keys", kKeysHelp},            {"force-leave", kForceLeaveHelp},
+    {"event", kEventHelp},          {"drain", kSteerHelp},          {"ready", kSteerHelp},
+    {"maint", kSteerHelp},          {"weight", kWeightHelp},        {"wait", kWaitHelp},
+    {"share", kShareHelp},          {"rollout", kRolloutHelp}};
 
 std::string or_dash(const std::string& text) { return text.empty() ? "–" : "`" + text + "`"; }
 
@@ -311,17 +375,9 @@ std::string help_text(std::string_view topic) {
   if (topic == "task") return role_help(Role::kTask);
   if (topic == "config") return std::string(kConfigHelp) + std::string(kSources);
   if (topic == "version") return "Usage: shoal version [-o json]\n";
-  if (topic == "health") return std::string(kHealthHelp) + std::string(kAskHelp);
-  if (topic == "status") return std::string(kStatusHelp) + std::string(kAskHelp);
-  if (topic == "members") return std::string(kMembersHelp) + std::string(kAskHelp);
-  if (topic == "servers") return std::string(kServersHelp) + std::string(kAskHelp);
-  if (topic == "events") return std::string(kEventsHelp) + std::string(kAskHelp);
-  if (topic == "explain") return std::string(kExplainHelp) + std::string(kAskHelp);
-  if (topic == "doctor") return std::string(kDoctorHelp) + std::string(kAskHelp);
-  if (topic == "keys") return std::string(kKeysHelp) + std::string(kAskHelp);
-  if (topic == "force-leave") return std::string(kForceLeaveHelp) + std::string(kAskHelp);
-  if (topic == "event") return std::string(kEventHelp) + std::string(kAskHelp);
-  if (topic == "drain" || topic == "ready" || topic == "maint") return std::string(kSteerHelp) + std::string(kAskHelp);
+  for (const CommandHelp& help : kCommandHelps) {
+    if (help.topic == topic) return std::string(help.text).append(help.can_join ? kJoinHelp : "").append(kAskHelp);
+  }
   if (topic == "keygen") return std::string(kKeygenHelp);
   return std::string(kTopHelp) + std::string(kSources) + "\n" + std::string(kExitCodes);
 }

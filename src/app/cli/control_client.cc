@@ -52,6 +52,10 @@ admin::Operation operation_of(Command::Kind kind, bool ready) {
     case Command::Kind::kHelp:
     case Command::Kind::kExplain:
     case Command::Kind::kDoctor:
+    case Command::Kind::kWeight:
+    case Command::Kind::kWait:
+    case Command::Kind::kShare:
+    case Command::Kind::kRollout:
     case Command::Kind::kKeygen: break;
   }
   SHOAL_UNREACHABLE();
@@ -154,11 +158,14 @@ bool fits(std::string_view pattern, std::string_view text) {
 }
 
 bool is_asked_for(const Command& command, const admin::Member& member) {
-  const std::size_t equals = command.tag.find('=');
+  const auto has_tag = [&member](const std::string& tag) {
+    const std::size_t equals = tag.find('=');
+    return fits(tag.substr(equals + 1), tag_of(member, tag.substr(0, equals)));
+  };
   return (command.subject.empty() || fits(command.subject, member.name)) &&
          (command.status.empty() || command.status == member.status) &&
          (command.of_role.empty() || command.of_role == tag_of(member, "role")) &&
-         (command.tag.empty() || fits(command.tag.substr(equals + 1), tag_of(member, command.tag.substr(0, equals))));
+         std::all_of(command.tags.begin(), command.tags.end(), has_tag);
 }
 
 bool is_asked_for(const Command& command, const admin::Server& server) {

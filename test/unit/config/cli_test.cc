@@ -170,7 +170,7 @@ TEST_CASE("looking commands take which rows to show, and whether to go on") {
   CHECK(members.subject == "web-1");
   CHECK(members.of_role == "task");
   CHECK(members.status == "failed");
-  CHECK(members.tag == "zone=a*");
+  CHECK(members.tags == std::vector<std::string>{"zone=a*"});
   CHECK(says({"members", "--status", "alife"}, "alive"));
   CHECK(says({"members", "--tag", "zone"}, "NAME=VALUE"));
   CHECK(says({"servers", "--role", "task"}, "there is no flag --role"));
