@@ -12,6 +12,7 @@
 #include "app/cli/control_text.h"
 #include "app/cli/event_text.h"
 #include "app/cli/look_commands.h"
+#include "app/cli/share_command.h"
 #include "app/cli/status_text.h"
 #include "app/common/process.h"
 #include "app/control/control_server.h"
@@ -194,6 +195,7 @@ ControlOutcome tell_health(const Command& command, const admin::Health& health, 
 
 ControlOutcome run_control_command(const Command& command, const config::Loaded& loaded, int key_input) {
   if (command.kind == Command::Kind::kExplain) return run_explain(command, loaded);
+  if (command.kind == Command::Kind::kShare) return run_share(command, loaded);
   ControlOutcome out = ask(command, loaded, key_input);
   // Container platforms know 0 and 1 alone.
   if (command.kind == Command::Kind::kHealth && out.exit_code != 0) out.exit_code = kExitFailed;

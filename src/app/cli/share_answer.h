@@ -1,0 +1,43 @@
+// What the sidecars' answers about shares mean together: whether a rule can be set, and who has not applied it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "admin/shares.h"
+#include "share/rule.h"
+
+namespace shoal::app {
+
+/// Null: the sidecar has not answered, or lacks the backend.
+[[nodiscard]] const admin::BackendShares* backend_at(const admin::SidecarShares& sidecar, std::string_view backend);
+
+/// Some sidecars have answered, and none of them has the backend.
+[[nodiscard]] bool is_unknown_backend(const admin::ShareAnswer& answer, std::string_view backend);
+
+/// A sidecar that does not share the requests by a rule.
+struct PendingSidecar {
+  std::string name;
+  std::string reason;
+  bool is_final = false;  // Waiting does not help.
+};
+
+/// Those that have not applied `version`, and may have the backend.
+[[nodiscard]] std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, std::string_view backend,
+                                                           std::uint64_t version);
+/// "NAME: REASON"
+[[nodiscard]] std::string to_text(const PendingSidecar& sidecar);
+
+/// Why no sidecar would apply a rule for this backend, a line each. Empty: some would.
+[[nodiscard]] std::vector<std::string> why_no_rule(const admin::ShareAnswer& answer, std::string_view backend);
+
+/// What a command changes: the newest command's rule, or else that of the settings.
+[[nodiscard]] share::Rule rule_in_force(const admin::ShareAnswer& answer, std::string_view backend);
+
+/// As share::change_rule. Where the rule is full, its oldest shares of 0% that no task has make room.
+[[nodiscard]] std::string change_with_room(share::Rule& rule, const share::Rule& change,
+                                           const admin::ShareAnswer& answer, std::string_view backend);
+
+}  // namespace shoal::app

@@ -1,0 +1,66 @@
+#include "app/cli/share_client.h"
+
+#include <cerrno>
+#include <vector>
+
+#include "admin/servers.h"
+#include "app/cli/control_exchange.h"
+#include "app/common/process.h"
+#include "app/control/task_names.h"
+#include "base/safe_text.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kRoundWait = 6s;  // A round of questions takes 3 s at most.
+constexpr int kLooksMax = 3;
+constexpr int kExitRefused = 1;
+constexpr int kExitNoAnswer = 75;
+
+}  // namespace
+
+Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& request) const {
+  const auto reply = ask_control(socket_, admin::route_of(admin::Operation::kShare), to_json(request), 0, kRoundWait);
+  if (!reply.ok()) {
+    if (reply.error().code != ETIME) return Error{kExitUnavailable, reply.error().message};
+    return Error{kExitNoAnswer, reply.error().message + (request.rule ? "; the rule may be set all the same" : "")};
+  }
+  const int status = reply.value().status;
+  if (status == 404) return Error{kExitRefused, "the shoal that was asked is too old for shares; ask a newer one"};
+  if (status != 200) {
+    const auto why = admin::error_from_json(reply.value().body);
+    return Error{status == 503 || status == 504 ? kExitNoAnswer : kExitRefused,
+                 plain_text(why.value_or("it answered " + std::to_string(status) + " without a reason"))};
+  }
+  admin::ShareAnswer answer;
+  if (!admin::from_json(reply.value().body, answer)) return Error{kExitRefused, kNoShoalAnswers};
+  return answer;
+}
+
+Result<admin::ShareAnswer> ShareClient::look() const { return ask({backend_, {}, 0}); }
+
+Result<admin::ShareAnswer> ShareClient::look_until_answered() const {
+  for (int looks = 1;; ++looks) {
+    Result<admin::ShareAnswer> answer = look();
+    if (!answer.ok() || looks == kLooksMax || answer.value().sidecars.empty()) return answer;
+    for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
+      if (sidecar.error.empty()) return answer;
+    }
+  }
+}
+
+Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64_t after) const {
+  return ask({backend_, rule, after});
+}
+
+std::string ShareClient::suggest_backend() const {
+  const auto body = ask_for(socket_, admin::Operation::kServers);
+  std::vector<admin::Server> servers;
+  if (!body.ok() || !admin::from_json(body.value(), servers)) return {};
+  std::vector<std::string_view> known;
+  known.reserve(servers.size());
+  for (const admin::Server& server : servers) known.push_back(server.pool);
+  return plain_text(suggest_name(backend_, known));
+}
+
+}  // namespace shoal::app

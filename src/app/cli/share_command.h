@@ -1,0 +1,19 @@
+// `shoal share`: shows rules, or changes one and waits until all sidecars have applied it.
+#pragma once
+
+#include <string>
+
+#include "app/cli/control_exchange.h"
+#include "app/cli/share_client.h"
+#include "config/cli.h"
+#include "config/load.h"
+
+namespace shoal::app {
+
+[[nodiscard]] ControlOutcome run_share(const config::Command& command, const config::Loaded& loaded);
+
+/// The refusal of a backend that no sidecar has.
+[[nodiscard]] ControlOutcome unknown_backend(const ShareClient& client, const admin::ShareAnswer& answer,
+                                             const std::string& backend);
+
+}  // namespace shoal::app

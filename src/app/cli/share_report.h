@@ -1,0 +1,21 @@
+// The shares of all sidecars together, as a table or as JSON.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "admin/shares.h"
+#include "app/cli/control_exchange.h"
+#include "app/cli/share_answer.h"
+
+namespace shoal::app {
+
+/// "4.9%"; "-" of nothing.
+[[nodiscard]] std::string percent_text(std::uint64_t part, std::uint64_t all);
+
+/// Exits with 0. Notes go to stderr, or into the JSON. `pending`: who has not applied the rule that was just set.
+[[nodiscard]] ControlOutcome share_report(const admin::ShareAnswer& answer, const std::vector<PendingSidecar>& pending,
+                                          bool json);
+
+}  // namespace shoal::app
