@@ -1,4 +1,4 @@
-// The wire form of messages.h: protobuf, package shoal.v1 (proto/shoal.proto). The only file that knows nanopb.
+// The wire form of messages.h: protobuf, package shoal.v1 (proto/shoal.proto). Only the codecs know nanopb.
 //
 // Decoding trusts nothing: a string that is too long or holds a control byte, a number out of range or a damaged
 // message gives nothing. An unknown field, state word or reason code is tolerated: the peer is newer.

@@ -27,10 +27,14 @@ class DirectQueries {
     Instant deadline = kNever;        // May end the query before its waits do.
   };
 
-  explicit DirectQueries(Rng rng) : rng_(rng) {}
+  /// Two objects with different `lane`s have no token in common.
+  explicit DirectQueries(Rng rng, std::size_t pending_max = kPendingMax, std::uint8_t lane = 0)
+      : rng_(rng), next_token_(kFirstToken | std::uint64_t{lane} << kLaneShift), pending_(pending_max) {}
 
   /// Tells the tokens of this class from those of announcements and solicits, which count up from 1.
   [[nodiscard]] static bool owns(std::uint64_t token) { return token >= kFirstToken; }
+  /// It is of this very object.
+  [[nodiscard]] bool has_given(std::uint64_t token) const { return token >> kLaneShift == next_token_ >> kLaneShift; }
 
   /// The query's token; nothing when too many are pending. Its first attempt is due at once.
   [[nodiscard]] std::optional<std::uint64_t> start(Instant now, const Request& request);
@@ -44,6 +48,7 @@ class DirectQueries {
 
  private:
   static constexpr std::uint64_t kFirstToken = std::uint64_t{1} << 63;
+  static constexpr int kLaneShift = 55;
 
   struct Pending {
     std::uint64_t token = 0;
@@ -58,8 +63,8 @@ class DirectQueries {
   };
 
   Rng rng_;
-  std::uint64_t next_token_ = kFirstToken;
-  FixedVector<Pending> pending_{kPendingMax};
+  std::uint64_t next_token_;
+  FixedVector<Pending> pending_;
 };
 
 }  // namespace shoal::announce

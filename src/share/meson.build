@@ -2,6 +2,8 @@
 share_sources = files(
   'rule.cc',
   'rule_book.cc',
+  'rule_page.cc',
+  'rule_sync.cc',
   'weights.cc',
 )
 share_lib = static_library('share', share_sources, implicit_include_directories: false, cpp_args: share_root,

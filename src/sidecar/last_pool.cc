@@ -45,6 +45,58 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
   return r.ok();
 }
 
+void read_saved_rule(JsonReader& r, std::vector<share::VersionedRule>& out) {
+  std::string backend;
+  std::string text;
+  share::VersionedRule rule;
+  r.object([&](std::string_view key) {
+    if (key == "backend") {
+      r.text(backend);
+    } else if (key == "version") {
+      r.number(rule.version);
+    } else if (key == "rule") {
+      r.text(text);
+    } else {
+      r.skip();
+    }
+  });
+  const bool is_whole = r.ok() && rule.backend.assign(backend) && rule.text.assign(text);
+  if (is_whole && out.size() < share::RuleBook::kCapacity) out.push_back(rule);
+}
+
+void read_saved_tags(JsonReader& r, std::size_t tasks_max, std::vector<LastTags>& out) {
+  r.object([&](std::string_view node) {
+    LastTags task{std::string(node), {}};
+    r.object([&](std::string_view name) { r.text(task.tags.emplace_back(name, "").second); });
+    if (r.ok() && out.size() < tasks_max) out.push_back(std::move(task));
+  });
+}
+
+void write_shares(JsonWriter& w, const LastPool& pool) {
+  if (!pool.rules.empty()) {
+    w.key("rules");
+    w.begin_array();
+    for (const share::VersionedRule& rule : pool.rules) {
+      w.begin_object();
+      w.text("backend", rule.backend.view());
+      w.number("version", static_cast<std::int64_t>(rule.version));
+      w.text("rule", rule.text.view());
+      w.end_object();
+    }
+    w.end_array();
+  }
+  if (pool.tags.empty()) return;
+  w.key("tags");
+  w.begin_object();
+  for (const LastTags& task : pool.tags) {
+    w.key(task.node);
+    w.begin_object();
+    for (const auto& [name, value] : task.tags) w.text(name, value);
+    w.end_object();
+  }
+  w.end_object();
+}
+
 }  // namespace
 
 std::string to_json(const LastPool& pool) {
@@ -53,6 +105,7 @@ std::string to_json(const LastPool& pool) {
   w.begin_object();
   w.number("version", kVersion);
   w.number("written_ms", pool.written_ms);
+  write_shares(w, pool);
   w.key("servers");
   w.begin_array();
   for (const LastServer& server : pool.servers) {
@@ -83,6 +136,10 @@ std::optional<LastPool> last_pool_from_json(std::string_view bytes, std::size_t 
       r.number(version);
     } else if (key == "written_ms") {
       r.number(out.written_ms);
+    } else if (key == "rules") {
+      r.array([&] { read_saved_rule(r, out.rules); });
+    } else if (key == "tags") {
+      read_saved_tags(r, servers_max, out.tags);
     } else if (key == "servers") {
       r.array([&] {
         LastServer server;

@@ -5,6 +5,8 @@
 //     "addr": "10.0.0.7", "port": 8080, "weight": 100, "gossip_port": 7947}]}
 //
 // A backend beside its task's first one has "further": true, which an older sidecar passes over.
+// So it does "rules": [{"backend": "web", "version": 1700000000000, "rule": "version=v2 5%"}] and "tags": {"web-1":
+// {"version": "v2"}}, which stand before the servers, so that a damaged file has no server without them.
 // Nothing in it is believed unseen: each place is connected to before HAProxy hears of it (haproxy.verify), and each
 // task asked at its gossip port.
 #pragma once
@@ -13,10 +15,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "announce/messages.h"
 #include "base/endpoint.h"
+#include "share/rule_book.h"
 
 namespace shoal::sidecar {
 
@@ -27,9 +31,16 @@ struct LastServer {
   std::uint16_t gossip_port = 0;  // Where its task answers solicits; 0 = not known, or it does not.
 };
 
+struct LastTags {
+  std::string node;
+  std::vector<std::pair<std::string, std::string>> tags;
+};
+
 struct LastPool {
   std::int64_t written_ms = 0;  // Unix time.
   std::vector<LastServer> servers;
+  std::vector<share::VersionedRule> rules;  // For a RuleBook to judge.
+  std::vector<LastTags> tags;               // Of the tasks whose weights depend on them.
 };
 
 [[nodiscard]] std::string to_json(const LastPool& pool);

@@ -64,7 +64,7 @@ class Cluster:
             settings = merged(settings, {"haproxy": {"socket": self.scene.path("no-haproxy.sock")}})
         member = Shoal(self.scene, name, settings, inside=side_of(number)).start()
         member.gossip, member.is_task = f"{host}:7946", task
-        tags = {"role": settings["role"], "number": str(number), "state": "ready" if task else None, "shoal": "2"}
+        tags = {"role": settings["role"], "number": str(number), "state": "ready" if task else None, "shoal": "3"}
         return member, tags
 
     def stopped(self, name, status):

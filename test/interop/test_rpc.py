@@ -51,7 +51,7 @@ class Subject(both.Subject):
             self.ports[self.companion.port] = "PEER"
         seeds = [self.companion.address] if companion else []
         if kind == "agent":
-            tags = {"role": "sidecar", "shoal": "2", "state": "ready", "zone": "a"}  # As a sidecar's.
+            tags = {"role": "sidecar", "shoal": "3", "state": "ready", "zone": "a"}  # As a sidecar's.
             self.program = scene.agent(self.name, files="subject-agent", tags=tags, profile=profile, key=key, auth=auth,
                                        join=seeds)
         else:

@@ -89,7 +89,7 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       list_survey_(loop, queries_),
       name_survey_(loop, queries_),
       steer_self_(std::move(steer_self)),
-      shares_(loop, config, gossip, view_, server_) {
+      shares_(loop, config, log, gossip, view_, server_) {
   log.set_keeper([](void* self, std::string_view json) { static_cast<GossipControl*>(self)->events_.add(json); }, this);
 }
 
@@ -246,7 +246,7 @@ void GossipControl::answer_status(std::uint64_t ref, const admin::Status& of_rol
 }
 
 bool GossipControl::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
-  if (query.name != announce::kServersQuery) return false;
+  if (query.name != announce::kServersQuery) return shares_.on_query(ref, query);
   if (config_.role == config::Role::kSidecar) servers_teller_.on_query(ref, query.payload.view());
   return true;
 }

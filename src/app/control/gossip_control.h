@@ -36,7 +36,7 @@ class GossipControl final : private ControlHandler {
   void close() { server_.close(); }
   /// As GossipHandler::on_response; false when the answer is not to a question of this class.
   [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload) {
-    return queries_.on_response(token, from, payload);
+    return queries_.on_response(token, from, payload) || shares_.on_response(token, from, payload);
   }
   /// As GossipHandler::on_query; false when the query is the role's own.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);

@@ -6,8 +6,11 @@
 
 namespace shoal::app {
 
-QueryClient::QueryClient(reactor::Loop& loop, GossipDriver& gossip)
-    : loop_(loop), gossip_(gossip), queries_(Rng(reactor::entropy_u64())), timer_(loop, [this] { on_deadline(); }) {}
+QueryClient::QueryClient(reactor::Loop& loop, GossipDriver& gossip, std::size_t pending_max, std::uint8_t lane)
+    : loop_(loop),
+      gossip_(gossip),
+      queries_(Rng(reactor::entropy_u64()), pending_max, lane),
+      timer_(loop, [this] { on_deadline(); }) {}
 
 bool QueryClient::start(const announce::DirectQueries::Request& request, Done done) {
   const auto token = queries_.start(loop_.now(), request);
@@ -18,7 +21,7 @@ bool QueryClient::start(const announce::DirectQueries::Request& request, Done do
 }
 
 bool QueryClient::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
-  if (!announce::DirectQueries::owns(token)) return false;
+  if (!queries_.has_given(token)) return false;
   if (queries_.on_response(token, from)) callbacks_.extract(token).mapped()(payload);
   send_due();
   return true;

@@ -1,47 +1,246 @@
 #include "app/control/share_desk.h"
 
 #include <algorithm>
+#include <tuple>
+#include <utility>
 
+#include "base/safe_text.h"
+#include "config/values.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
+namespace {
 
-bool ShareDesk::merge(const share::VersionedRule& rule) {
-  if (!rules_.merge(rule)) return false;
+constexpr std::size_t kDeskQueriesMax =
+    ShareDesk::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax;
+constexpr std::uint8_t kDeskLane = 1;
+
+std::string check_backend(const admin::ShareRequest& request) {
+  if (request.backend.empty()) return request.rule ? "a rule needs a backend; name one" : "";
+  const std::string wrong = config::check_pool_name(request.backend);
+  return wrong.empty() ? "" : "\"" + plain_text(request.backend.substr(0, 80)) + "\" " + wrong;
+}
+
+/// Keeps the list sorted. Of a sidecar that is reached by gossip and by etcd, the better answer counts.
+void add_sidecar(std::vector<admin::SidecarShares>& sidecars, const admin::SidecarShares& sidecar) {
+  const auto rank = [](const admin::SidecarShares& each) {
+    const admin::BackendShares* const first = each.backends.empty() ? nullptr : &each.backends.front();
+    return std::tuple(each.error.empty(), first == nullptr ? 0 : first->version,
+                      first != nullptr && first->waits_for.empty());
+  };
+  auto at = sidecars.begin();
+  while (at != sidecars.end() && at->name < sidecar.name) ++at;
+  if (at == sidecars.end() || at->name != sidecar.name) {
+    sidecars.insert(at, sidecar);
+  } else if (rank(sidecar) > rank(*at)) {
+    *at = sidecar;
+  }
+}
+
+}  // namespace
+
+ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
+                     ControlServer& server)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      gossip_(gossip),
+      view_(view),
+      server_(server),
+      queries_(loop, gossip, kDeskQueriesMax, kDeskLane),
+      exchanges_(loop, gossip, queries_, rules_, is_sidecar(),
+                 [this](const share::VersionedRule& rule, std::string_view from) { merge(rule, from); }),
+      teller_(loop, gossip, [this](std::string_view backend) { return own_report(backend); }) {
+  on_settings_changed();
+}
+
+bool ShareDesk::merge(const share::VersionedRule& rule, std::string_view from) {
+  if (!rules_.merge(rule) || !accepts_) return false;
+  const std::initializer_list<Field> fields = {
+      {"backend", rule.backend}, {"rule", rule.text}, {"version", rule.version}, {"from", from}};
+  if (is_sidecar() || from == gossip_.name()) {
+    log_.info("share rule received", fields);
+  } else {
+    log_.debug("share rule received", fields);  // Every task hears the rules of every backend.
+  }
   for (const auto& listener : listeners_) listener(rule);
+  exchanges_.on_book_changed();
   return true;
+}
+
+void ShareDesk::on_settings_changed() {
+  const bool accepts = !is_sidecar() || config_.haproxy.accept_shares;
+  if (std::exchange(accepts_, accepts) == accepts) return;
+  exchanges_.set_on(accepts);
+  for (share::VersionedRule rule : rules_.all()) {
+    if (!accepts) rule.text.clear();
+    for (const auto& listener : listeners_) listener(rule);
+  }
+}
+
+share::DigestText ShareDesk::digest_tag() const {
+  return accepts_ ? share::digest_text(rules_.digest()) : share::DigestText(share::kTakesNoRules);
 }
 
 admin::SidecarShares ShareDesk::own_shares(std::string_view backend) const {
   admin::SidecarShares own;
   own.name = gossip_.name();
-  own.accepts_rules = config_.haproxy.accept_shares;
+  own.accepts_rules = accepts_;
   own.backends = view_.shares(loop_.now(), backend);
   for (admin::BackendShares& each : own.backends) {
-    if (const share::VersionedRule* const rule = rules_.find(each.backend)) each.version = rule->version;
+    if (const share::VersionedRule* const rule = rules().find(each.backend)) each.version = rule->version;
   }
   return own;
+}
+
+admin::ShareAnswer ShareDesk::own_report(std::string_view backend) const {
+  admin::ShareAnswer report;
+  if (const share::VersionedRule* const rule = rules().find(backend)) {
+    report.version = rule->version;
+    report.rule = rule->text.view();
+  }
+  report.sidecars.push_back(own_shares(backend));
+  return report;
+}
+
+// ---- other members
+
+bool ShareDesk::is_allowed(const serf::QueryEvent& query) const {
+  const auto has_asker = [&query](const Cidr& range) { return range.contains(query.ref.reply_to.addr); };
+  const auto& allow = config_.gossip.allow;
+  return allow.empty() || std::any_of(allow.begin(), allow.end(), has_asker);
+}
+
+bool ShareDesk::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
+  const bool is_own = query.name == announce::kRulesQuery || query.name == announce::kSharesQuery;
+  if (!is_allowed(query)) return is_own;
+  if (query.name == announce::kRulesQuery) {
+    exchanges_.on_query(ref, query);
+  } else if (query.name == announce::kAnnounceQuery) {
+    on_announcement(query.source.view(), query.payload.view());
+  } else if (is_own && is_sidecar()) {
+    const auto request = announce::decode_shares_request(query.payload.view());
+    if (request && request->rule) merge(*request->rule, query.source.view());
+    if (request) teller_.on_request(ref, *request);
+  }
+  return is_own;
+}
+
+bool ShareDesk::on_response(std::uint64_t token, std::string_view from, Bytes payload) {
+  if (queries_.on_response(token, from, payload)) return true;
+  if (!announce::DirectQueries::owns(token)) on_announcement(from, payload);  // A sidecar's other query is `solicit`.
+  return false;
+}
+
+void ShareDesk::on_announcement(std::string_view node, Bytes payload) {
+  if (!is_sidecar()) return;
+  if (const auto page = announce::decode_announced_rules(payload)) exchanges_.on_announced(node, *page);
+}
+
+// ---- commands
+
+/// What is wrong with the request's rule, or nothing.
+std::string ShareDesk::stamp(const admin::ShareRequest& request, share::VersionedRule& out) const {
+  share::Rule rule;
+  if (std::string wrong = share::parse_rule(request.rule.value_or(""), rule); !wrong.empty()) return wrong;
+  const share::VersionedRule* const known = rules_.find(request.backend);
+  const bool is_one_more = !rule.empty() && (known == nullptr || known->text.empty());
+  if (is_one_more && rules_.in_force() >= share::kRulesMax) {
+    return "at most " + std::to_string(share::kRulesMax) +
+           " backends can have a rule; clear one with `shoal share BACKEND --clear`";
+  }
+  out.backend.assign_cut(request.backend);
+  out.text.assign_cut(to_text(rule));
+  out.version = share::next_version(rules_, request.backend, reactor::wall_clock_ms(), request.after);
+  if (out.version <= share::kVersionMax) return {};
+  return "no version is left above " + std::to_string(share::kVersionMax) +
+         "; set haproxy.accept_shares = false, and the share in the sidecars' settings";
 }
 
 void ShareDesk::on_control(const ControlRequest& request) {
   if (request.share == nullptr) return server_.answer(request.ref, to_json(own_shares({})), admin::Content::kJson);
   const admin::ShareRequest& asked = *request.share;
-  if (asked.rule) {
-    const share::VersionedRule* const last = rules_.find(asked.backend);
-    share::VersionedRule rule;
-    rule.version = std::max({static_cast<std::uint64_t>(reactor::wall_clock_ms()), asked.after + 1,
-                             last == nullptr ? 0 : last->version + 1});
-    if (!rule.backend.assign(asked.backend) || !rule.text.assign(*asked.rule) || !merge(rule)) {
-      return server_.fail(request.ref, 400, "this is no rule for a backend");
-    }
+  share::VersionedRule rule;
+  std::string wrong = check_backend(asked);
+  if (wrong.empty() && asked.rule) wrong = stamp(asked, rule);
+  if (!wrong.empty()) return server_.fail(request.ref, 400, wrong);
+  if (asked.rule && !accepts_) {
+    return server_.fail(request.ref, 409,
+                        "this sidecar takes no rules from commands (haproxy.accept_shares); set "
+                        "haproxy.backend.NAME.share in its settings, or give the command to another member");
   }
-  admin::ShareAnswer answer;
-  if (const share::VersionedRule* const rule = rules_.find(asked.backend)) {
-    answer.version = rule->version;
-    answer.rule = rule->text.view();
+  auto* const command = std::find_if(commands_.begin(), commands_.end(), [](const Command& c) { return c.ref == 0; });
+  if (command == commands_.end()) {
+    return server_.fail(request.ref, 503, "too many pending commands; try again in some seconds");
   }
-  if (config_.role == config::Role::kSidecar) answer.sidecars.push_back(own_shares(asked.backend));
-  server_.answer(request.ref, to_json(answer), admin::Content::kJson);
+  command->ref = request.ref;
+  command->backend = asked.backend;
+  begin(*command, asked.rule ? &rule : nullptr);
+}
+
+/// `rule` is null for a look.
+void ShareDesk::begin(Command& command, const share::VersionedRule* rule) {
+  command.sets = rule != nullptr;
+  if (rule != nullptr) {
+    if (!is_store_alone()) merge(*rule, gossip_.name());  // Else a failure of the store is to change nothing.
+    command.answer.version = rule->version;
+    command.answer.rule = rule->text.view();
+  }
+  announce::SharesRequest request;
+  request.backend.assign_cut(command.backend);
+  request.waits = command.sets;
+  // With a look too: it makes up for a request that was lost.
+  if (const share::VersionedRule* const known = rules().find(command.backend)) request.rule = *known;
+  const bool asks_itself = is_sidecar() && !is_store_alone();
+  command.pending = 1 + (store_ != nullptr ? 1 : 0) + (asks_itself ? 1 : 0);
+  if (store_ != nullptr) {
+    store_->ask(command.backend, rule, [this, &command](RuleStore::Result result) {
+      for (const admin::SidecarShares& sidecar : result.sidecars) add_sidecar(command.answer.sidecars, sidecar);
+      for (std::string& note : result.notes) command.answer.notes.push_back(std::move(note));
+      if (is_sidecar()) add_sidecar(command.answer.sidecars, own_shares(command.backend));
+      command.error = std::move(result.error);
+      end_step(command);
+    });
+  }
+  if (asks_itself) {
+    teller_.report(command.backend, command.sets, [this, &command](const admin::ShareAnswer& report) {
+      take_report(command, report);
+      end_step(command);
+    });
+  }
+  command.survey = std::make_unique<SharesSurvey>(loop_, gossip_, queries_);
+  command.survey->begin(request, [this, &command](const std::vector<admin::ShareAnswer>& reports) {
+    for (const admin::ShareAnswer& report : reports) take_report(command, report);
+    end_step(command);
+  });
+}
+
+void ShareDesk::take_report(Command& command, const admin::ShareAnswer& report) {
+  const admin::SidecarShares& sidecar = report.sidecars.front();
+  add_sidecar(command.answer.sidecars, sidecar);
+  share::VersionedRule rule;
+  rule.version = report.version;
+  if (rule.backend.assign(command.backend) && rule.text.assign(report.rule)) merge(rule, sidecar.name);
+}
+
+void ShareDesk::end_step(Command& command) {
+  if (--command.pending > 0) return;
+  const std::uint64_t ref = std::exchange(command.ref, 0);
+  const std::string error = std::exchange(command.error, {});
+  admin::ShareAnswer answer = std::exchange(command.answer, {});
+  if (!error.empty() && is_store_alone()) return server_.fail(ref, 503, error);
+  if (!error.empty()) answer.notes.push_back(error);
+  const share::VersionedRule* const newest = rules_.find(command.backend);
+  if (newest != nullptr && !command.sets) {
+    answer.version = newest->version;
+    answer.rule = newest->text.view();
+  } else if (newest != nullptr && (newest->version != answer.version || newest->text != answer.rule)) {
+    answer.notes.emplace_back("another command has set a newer rule meanwhile");
+  }
+  if (gossip_.is_on() && !gossip_.joined() && gossip_.node().members().count(serf::Status::kAlive) < 2) {
+    answer.notes.emplace_back("this member has not joined the cluster yet, and knows no other sidecar");
+  }
+  server_.answer(ref, to_json(answer), admin::Content::kJson);
 }
 
 }  // namespace shoal::app

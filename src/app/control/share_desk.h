@@ -1,13 +1,18 @@
 // A member's rules for shares, and the commands that set them or ask how all sidecars apply them. Both roles have one.
 #pragma once
 
+#include <array>
 #include <functional>
+#include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "admin/shares.h"
 #include "app/control/control_server.h"
 #include "app/control/role_view.h"
+#include "app/control/rule_exchanges.h"
+#include "app/control/share_queries.h"
 #include "app/gossip/gossip_driver.h"
 #include "config/config.h"
 #include "reactor/loop.h"
@@ -33,32 +38,70 @@ class RuleStore {
 
 class ShareDesk {
  public:
-  ShareDesk(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, RoleView& view,
-            ControlServer& server)
-      : loop_(loop), config_(config), gossip_(gossip), view_(view), server_(server) {}
+  static constexpr std::size_t kCommandsMax = 8;  // Under way at once.
 
-  [[nodiscard]] const share::RuleBook& rules() const { return rules_; }
-  /// From wherever it was heard. True if it is news.
-  bool merge(const share::VersionedRule& rule);
-  /// Called with each rule that is news.
+  ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
+            ControlServer& server);
+
+  /// Empty while haproxy.accept_shares is off. What is heard meanwhile is kept aside, and counts once it is on again.
+  [[nodiscard]] const share::RuleBook& rules() const { return accepts_ ? rules_ : no_rules_; }
+  /// `from` is for the log. True if `rules` has changed.
+  bool merge(const share::VersionedRule& rule, std::string_view from = "etcd");
+  /// Called with each rule that is news; with an empty text too for each that haproxy.accept_shares hides.
   void listen(std::function<void(const share::VersionedRule&)> listener) { listeners_.push_back(std::move(listener)); }
+  /// Called with true while this sidecar, which has just started, has still to hear rules that others have.
+  void listen_for_awaits(std::function<void(bool)> listener) { exchanges_.set_awaits_listener(std::move(listener)); }
   /// It outlives this.
   void set_store(RuleStore* store) { store_ = store; }
   /// What this member says of itself.
   [[nodiscard]] admin::SidecarShares own_shares(std::string_view backend) const;
+  /// A sidecar's value of share::kDigestTag; empty: no tag.
+  [[nodiscard]] share::DigestText digest_tag() const;
 
   /// kShares and kShare.
   void on_control(const ControlRequest& request);
+  void on_settings_changed();
+  /// `member` is null for a reaped one.
+  void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
+  /// As GossipHandler's; false when somebody else is to handle it. Takes the rules out of an announcement all the same.
+  [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
+  [[nodiscard]] bool on_response(std::uint64_t token, std::string_view from, Bytes payload);
 
  private:
+  struct Command {
+    std::uint64_t ref = 0;  // 0: none is under way here.
+    std::string backend;
+    bool sets = false;
+    int pending = 0;
+    std::string error;
+    admin::ShareAnswer answer;
+    std::unique_ptr<SharesSurvey> survey;
+  };
+  [[nodiscard]] bool is_sidecar() const { return config_.role == config::Role::kSidecar; }
+  [[nodiscard]] bool is_store_alone() const { return store_ != nullptr && !gossip_.is_on(); }
+  [[nodiscard]] bool is_allowed(const serf::QueryEvent& query) const;
+  [[nodiscard]] admin::ShareAnswer own_report(std::string_view backend) const;
+  [[nodiscard]] std::string stamp(const admin::ShareRequest& request, share::VersionedRule& out) const;
+  void begin(Command& command, const share::VersionedRule* rule);
+  void take_report(Command& command, const admin::ShareAnswer& report);
+  void end_step(Command& command);
+  void on_announcement(std::string_view node, Bytes payload);
+
   reactor::Loop& loop_;
   const config::Config& config_;
+  Log& log_;
   GossipDriver& gossip_;
   RoleView& view_;
   ControlServer& server_;
   share::RuleBook rules_;
+  const share::RuleBook no_rules_{};
+  bool accepts_ = true;
   std::vector<std::function<void(const share::VersionedRule&)>> listeners_;
   RuleStore* store_ = nullptr;
+  QueryClient queries_;
+  RuleExchanges exchanges_;
+  SharesTeller teller_;
+  std::array<Command, kCommandsMax> commands_;
 };
 
 }  // namespace shoal::app

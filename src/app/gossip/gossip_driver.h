@@ -87,7 +87,8 @@ using Tags = std::vector<std::pair<std::string, std::string>>;
 
 /// Tag that tells shoal from a Go prototype or a stock agent with the same role: the version of our query fields.
 inline constexpr std::string_view kShoalTag = "shoal";
-inline constexpr std::string_view kShoalTagValue = "2";  // From 2 on a sidecar knows several backends of one task.
+/// From 2 on a sidecar knows several backends of one task; from 3 on a member knows rules for shares.
+inline constexpr std::string_view kShoalTagValue = "3";
 
 /// Of that tag's value; 0: no shoal. A word that is no number is a version that we do not know.
 [[nodiscard]] std::uint32_t shoal_version(std::string_view tag);

@@ -12,9 +12,11 @@ namespace {
 constexpr mode_t kFileMode = 0644;
 constexpr std::size_t kPoolFileMost = std::size_t{16} << 20;  // 10,000 servers with the longest names are 4 MB.
 
+std::uint64_t changes_of(const sidecar::Core& core) { return core.registry().changes() + core.shares().changes(); }
+
 }  // namespace
 
-std::vector<sidecar::LastServer> PoolFile::open(const std::string& path, std::size_t servers_max) {
+sidecar::LastPool PoolFile::open(const std::string& path, std::size_t servers_max) {
   path_ = path;
   if (path_.empty()) return {};
   const auto read = reactor::read_file(path_, kPoolFileMost);
@@ -37,7 +39,7 @@ std::vector<sidecar::LastServer> PoolFile::open(const std::string& path, std::si
   }
   log_.info("the last pool is wanted until gossip has found its tasks",
             {{"file", path_}, {"servers", pool->servers.size()}, {"age_ms", age_ms}});
-  return std::move(pool->servers);
+  return std::move(*pool);
 }
 
 void PoolFile::follow(const sidecar::Core& core) {
@@ -47,6 +49,11 @@ void PoolFile::follow(const sidecar::Core& core) {
   timer_.at(loop_.now() + kWriteEvery);
 }
 
+void PoolFile::write_soon() {
+  if (core_ == nullptr || std::exchange(is_urgent_, true)) return;
+  timer_.at(loop_.now() + kWriteSoon);
+}
+
 void PoolFile::close() {
   timer_.stop();
   if (core_ != nullptr) write();
@@ -54,16 +61,19 @@ void PoolFile::close() {
 }
 
 void PoolFile::pump() {
-  if (core_->registry().changes() != written_changes_ || loop_.now() >= refresh_at_) write();
+  if (std::exchange(is_urgent_, false) || changes_of(*core_) != written_changes_ || loop_.now() >= refresh_at_) {
+    write();
+  }
   timer_.at(loop_.now() + kWriteEvery);
 }
 
 void PoolFile::write() {
-  written_changes_ = core_->registry().changes();
+  written_changes_ = changes_of(*core_);
   refresh_at_ = loop_.now() + kRefreshEvery;
   sidecar::LastPool pool;
   pool.written_ms = reactor::wall_clock_ms();
   core_->each_wanted([&pool](const sidecar::LastServer& server) { pool.servers.push_back(server); });
+  if (completer_) completer_(pool);
   const auto written = reactor::replace_file(path_, sidecar::to_json(pool), kFileMode);
   if (written.ok() || std::exchange(failing_, true)) {
     failing_ = !written.ok();

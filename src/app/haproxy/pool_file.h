@@ -3,8 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "base/log.h"
 #include "reactor/loop.h"
@@ -18,15 +19,20 @@ class PoolFile {
   static constexpr Duration kAgeMost = 10min;
   /// Between two writings, so that a storm of changes costs few.
   static constexpr Duration kWriteEvery = 5s;
+  static constexpr Duration kWriteSoon = 100ms;
   /// An unchanged pool is written so often, so that its age says when the sidecar was last alive.
   static constexpr Duration kRefreshEvery = 1min;
 
   PoolFile(reactor::Loop& loop, Log& log) : loop_(loop), log_(log), timer_(loop, [this] { pump(); }) {}
 
   /// What an earlier life wrote; empty when there is nothing usable. An empty path: none, and nothing is ever written.
-  [[nodiscard]] std::vector<sidecar::LastServer> open(const std::string& path, std::size_t servers_max);
+  [[nodiscard]] sidecar::LastPool open(const std::string& path, std::size_t servers_max);
   /// Writes what `core` wants from now on. It outlives this object's use.
   void follow(const sidecar::Core& core);
+  /// Before each writing it adds what the core does not know.
+  void set_completer(std::function<void(sidecar::LastPool&)> completer) { completer_ = std::move(completer); }
+  /// For what is rare, and matters.
+  void write_soon();
   /// Writes once more.
   void close();
 
@@ -38,8 +44,10 @@ class PoolFile {
   Log& log_;
   std::string path_;
   const sidecar::Core* core_ = nullptr;
+  std::function<void(sidecar::LastPool&)> completer_;
   std::uint64_t written_changes_ = 0;
   Instant refresh_at_{};
+  bool is_urgent_ = false;
   bool failing_ = false;
   reactor::Timer timer_;
 };

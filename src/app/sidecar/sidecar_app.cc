@@ -22,6 +22,8 @@
 #include "app/sidecar/backend_configs.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
+#include "app/sidecar/own_tags.h"
+#include "app/sidecar/saved_shares.h"
 #include "app/sidecar/sidecar_log.h"
 #include "app/sidecar/sidecar_options.h"
 #include "app/sidecar/sidecar_view.h"
@@ -99,6 +101,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
                  [](const announce::Steering&) { return std::string("this is a sidecar"); }),
+        own_tags_(loop_, gossip_, control_.shares(), stop_),
         pool_file_(loop_, log_),
         streams_(loop_, config.haproxy.sockets,
                  "shoal sidecar " + config.node.name + ", process " + std::to_string(::getpid()), *this),
@@ -178,9 +181,12 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     for (std::size_t i = 0; i < core_->proxies(); ++i) {
       log_.info("sidecar started", {{"node", config_.node.name}, {"socket", socket_text(i)}});
     }
-    gossip_.start(tags_of(gossip_.operator_tags(), "sidecar", "ready"));
     shares_.start(*core_, control_.shares());
-    for (const sidecar::LastServer& server : pool_file_.open(config_.haproxy.state_file, config_.gossip.members_max)) {
+    control_.shares().listen_for_awaits([this](bool awaits) { shares_.set_awaits_rules(awaits); });
+    const sidecar::LastPool last = pool_file_.open(config_.haproxy.state_file, config_.gossip.members_max);
+    keep_shares_in(pool_file_, last, *core_, control_.shares(), tags_);
+    gossip_.start(own_tags_.all());
+    for (const sidecar::LastServer& server : last.servers) {
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
     if (etcd_ != nullptr) etcd_->start(*core_);
@@ -191,10 +197,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   }
 
   RpcServer::Role rpc_role() {
-    return {.tags_changed =
-                [this] {
-                  if (!stop_.is_leaving()) gossip_.set_tags(tags_of(gossip_.operator_tags(), "sidecar", "ready"));
-                },
+    return {.tags_changed = [this] { own_tags_.publish(); },
             .stop =
                 [this] {
                   if (!config_.haproxy.command.empty()) {
@@ -225,6 +228,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
 
   void settings_changed() {
     gossip_.settings_changed();
+    control_.shares().on_settings_changed();
     if (!gossip_.started()) return;
     sidecar_->set_solicit_interval(config_.sidecar.solicit_interval);
     tell_core([this](auto& core, Instant now, auto& out) {
@@ -324,6 +328,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     }
     if (name == gossip_.node().name()) return;
     met_somebody_ = true;
+    control_.shares().on_member(name, member);
     tell_member(kind, name, member);
   }
 
@@ -516,6 +521,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   ServiceManager service_manager_;
   GossipControl control_;
   std::unique_ptr<RpcServer> rpc_;  // None unless it is asked for.
+  OwnTags own_tags_;
   PoolFile pool_file_;
   RuntimeStreams streams_;
   ReloadHints reload_hints_;

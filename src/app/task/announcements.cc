@@ -3,6 +3,7 @@
 #include "reactor/system.h"
 
 #include "admin/servers.h"
+#include "announce/rule_codec.h"
 
 namespace shoal::app {
 namespace {
@@ -32,12 +33,20 @@ void Announcements::on_sidecar(std::string_view name, const Endpoint& where, Mem
   apply(set_.on_sidecar(loop_.now(), name, where, status, version));
 }
 
+Bytes Announcements::with_rules(Bytes announcement, std::string_view backend, MutableBytes memory) const {
+  if (rules_ == nullptr || rules_->all().empty()) return announcement;
+  return announce::with_rules(announcement, share::page_for(*rules_, backend), memory);
+}
+
 void Announcements::apply(announce::AnnouncerSet::Effects effects) {
+  std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
   for (const announce::AnnouncerSet::Effect& effect : effects) {
     if (const auto* query = std::get_if<announce::SendQuery>(&effect.what)) {
-      gossip_.ask(*query);
+      announce::SendQuery sent = *query;
+      if (sent.query == announce::kAnnounceQuery) sent.payload = with_rules(sent.payload, effect.backend, memory);
+      gossip_.ask(sent);
     } else if (const auto* answer = std::get_if<announce::AnswerSolicit>(&effect.what)) {
-      gossip_.answer(answer->query_ref, answer->payload);
+      gossip_.answer(answer->query_ref, with_rules(answer->payload, effect.backend, memory));
     } else if (const auto* offer = std::get_if<announce::LifelineOffered>(&effect.what)) {
       lifelines_.offer(offer->sidecar.view(), offer->at);
     } else {

@@ -12,6 +12,7 @@
 #include "app/task/task_backends.h"
 #include "base/log.h"
 #include "reactor/loop.h"
+#include "share/rule_book.h"
 
 namespace shoal::app {
 
@@ -24,6 +25,8 @@ class Announcements {
   Announcements(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, Rng rng);
 
   void on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status, std::uint32_t version);
+  /// From now on announcements carry the rule of their backend. `rules` outlives this object's use.
+  void carry(const share::RuleBook& rules) { rules_ = &rules; }
   void set_bound_port(std::uint16_t port) { set_.set_bound_port(port); }
   void on_solicit(std::uint64_t ref, std::string_view from, Bytes payload) {
     apply(set_.on_solicit(loop_.now(), ref, from, payload));
@@ -54,6 +57,7 @@ class Announcements {
 
  private:
   void apply(announce::AnnouncerSet::Effects effects);
+  [[nodiscard]] Bytes with_rules(Bytes announcement, std::string_view backend, MutableBytes memory) const;
   void log_event(std::string_view pool, const announce::AnnouncerEffect& effect);
 
   reactor::Loop& loop_;
@@ -61,6 +65,7 @@ class Announcements {
   Log& log_;
   GossipDriver& gossip_;
   announce::AnnouncerSet set_;
+  const share::RuleBook* rules_ = nullptr;
   HeldLifelines lifelines_;
   reactor::Timer timer_;
 };

@@ -93,6 +93,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const auto services = services_.open();
     if (!services.ok()) return unavailable(services.error().message);
     announcements_.set_bound_port(services_.port(0));
+    announcements_.carry(control_.shares().rules());
     const auto bound = gossip_.bind();
     if (!bound.ok()) return unavailable(bound.error().message);
     const auto control = control_.open(services_.first().bound().port);
@@ -506,6 +507,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const std::string_view name = event.name;
     const std::string_view role = member == nullptr ? "" : wire::tag_value(member->meta(), "role");
     log_.debug("member", {{"change", serf::to_text(kind)}, {"node", name}, {"role", role}});
+    control_.shares().on_member(name, member);
     const bool reaped = member == nullptr;
     if (name == gossip_.node().name() || (!reaped && role != "sidecar")) return;
     const MemberStatus status = member_status(kind, member);

@@ -1,0 +1,143 @@
+#include "announce/rule_codec.h"
+
+#if __has_include(<nanopb/pb_decode.h>)  // Debian 13 and newer.
+#include <nanopb/pb_decode.h>
+#include <nanopb/pb_encode.h>
+#else
+#include <pb_decode.h>
+#include <pb_encode.h>
+#endif
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/safe_text.h"
+#include "shoal.pb.h"
+
+namespace shoal::announce {
+namespace {
+
+constexpr std::size_t kPageOverhead = 20;
+static_assert(shoal_v1_AnnounceRequest_size + share::RulePage::kBytesMost + kPageOverhead <= kPayloadBytesMax);
+static_assert(shoal_v1_Rule_size + 3 <= share::RulePage::kBytesMost);
+static_assert(shoal_v1_SharesRequest_size <= kPayloadBytesMax);
+static_assert(shoal_v1_SharesResponse_size <= kServersBytesMax);
+static_assert(sizeof(shoal_v1_SharesResponse{}.text.bytes) == SharesPart::kBytesMost);
+
+bool read_message(Bytes payload, const pb_msgdesc_t* fields, void* message) {
+  pb_istream_t stream = pb_istream_from_buffer(payload.data(), payload.size());
+  return pb_decode(&stream, fields, message);
+}
+
+Bytes write_message(MutableBytes memory, const pb_msgdesc_t* fields, const void* message) {
+  pb_ostream_t stream = pb_ostream_from_buffer(memory.data(), memory.size());
+  SHOAL_ASSERT(pb_encode(&stream, fields, message));
+  return Bytes(memory).first(stream.bytes_written);
+}
+
+/// REQUIRES: `to` is zeroed.
+void write_rule(const share::VersionedRule& rule, shoal_v1_Rule& to) {
+  rule.backend.view().copy(to.backend, sizeof to.backend - 1);
+  to.version = rule.version;
+  rule.text.view().copy(to.text, sizeof to.text - 1);
+}
+
+std::optional<share::VersionedRule> read_rule(const shoal_v1_Rule& raw) {
+  share::VersionedRule rule;
+  rule.version = raw.version;
+  if (plain_text(raw.backend) != raw.backend || !rule.backend.assign(raw.backend) || !rule.text.assign(raw.text)) {
+    return std::nullopt;
+  }
+  return rule;
+}
+
+void write_page(const share::RulePage& page, shoal_v1_RulePage& to) {
+  to.digest = page.digest;
+  to.position = page.position;
+  for (const share::VersionedRule& rule : page.rules) write_rule(rule, to.rules[to.rules_count++]);
+}
+
+share::RulePage read_page(const shoal_v1_RulePage& raw) {
+  share::RulePage page;
+  page.digest = raw.digest;
+  page.position = raw.position;
+  for (std::size_t i = 0; i < raw.rules_count; ++i) {
+    if (const auto rule = read_rule(raw.rules[i])) page.rules.push_back(*rule);
+  }
+  return page;
+}
+
+}  // namespace
+
+Bytes encode(const share::RulePage& message, MutableBytes memory) {
+  shoal_v1_RulePage raw{};
+  write_page(message, raw);
+  return write_message(memory, shoal_v1_RulePage_fields, &raw);
+}
+
+std::optional<share::RulePage> decode_rule_page(Bytes payload) {
+  shoal_v1_RulePage raw{};
+  if (!read_message(payload, shoal_v1_RulePage_fields, &raw)) return std::nullopt;
+  return read_page(raw);
+}
+
+Bytes with_rules(Bytes announcement, const share::RulePage& page, MutableBytes memory) {
+  SHOAL_ASSERT(announcement.size() <= memory.size());
+  std::copy(announcement.begin(), announcement.end(), memory.begin());
+  shoal_v1_AnnouncedRules raw{};
+  raw.has_page = true;
+  write_page(page, raw.page);
+  const Bytes added = write_message(memory.subspan(announcement.size()), shoal_v1_AnnouncedRules_fields, &raw);
+  return Bytes(memory).first(announcement.size() + added.size());
+}
+
+std::optional<share::RulePage> decode_announced_rules(Bytes announcement) {
+  shoal_v1_AnnouncedRules raw{};
+  if (!read_message(announcement, shoal_v1_AnnouncedRules_fields, &raw) || !raw.has_page) return std::nullopt;
+  return read_page(raw.page);
+}
+
+Bytes encode(const SharesRequest& message, MutableBytes memory) {
+  shoal_v1_SharesRequest raw{};
+  message.backend.view().copy(raw.backend, sizeof raw.backend - 1);
+  raw.has_rule = message.rule.has_value();
+  if (message.rule) write_rule(*message.rule, raw.rule);
+  raw.waits = message.waits;
+  raw.report = message.report;
+  raw.offset = message.offset;
+  return write_message(memory, shoal_v1_SharesRequest_fields, &raw);
+}
+
+std::optional<SharesRequest> decode_shares_request(Bytes payload) {
+  shoal_v1_SharesRequest raw{};
+  SharesRequest out;
+  if (!read_message(payload, shoal_v1_SharesRequest_fields, &raw)) return std::nullopt;
+  if (plain_text(raw.backend) != raw.backend || !out.backend.assign(raw.backend)) return std::nullopt;
+  if (raw.has_rule) out.rule = read_rule(raw.rule);
+  out.waits = raw.waits;
+  out.report = raw.report;
+  out.offset = raw.offset;
+  return out;
+}
+
+Bytes encode(const SharesPart& message, MutableBytes memory) {
+  shoal_v1_SharesResponse raw{};
+  raw.size = message.size;
+  raw.text.size = static_cast<pb_size_t>(message.text.size());
+  const Bytes text = message.text.bytes();
+  std::copy(text.begin(), text.end(), raw.text.bytes);
+  return write_message(memory, shoal_v1_SharesResponse_fields, &raw);
+}
+
+std::optional<SharesPart> decode_shares_part(Bytes payload) {
+  shoal_v1_SharesResponse raw{};
+  SharesPart out;
+  if (!read_message(payload, shoal_v1_SharesResponse_fields, &raw) || raw.text.size > SharesPart::kBytesMost) {
+    return std::nullopt;
+  }
+  out.size = raw.size;
+  out.text.assign_cut(as_text(Bytes(raw.text.bytes, raw.text.size)));
+  return out;
+}
+
+}  // namespace shoal::announce

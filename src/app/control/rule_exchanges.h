@@ -1,0 +1,56 @@
+// share::RuleSync on the event loop: the query `rules`, and what it needs to know of the members.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "app/control/query_client.h"
+#include "app/gossip/gossip_driver.h"
+#include "reactor/loop.h"
+#include "share/rule_sync.h"
+
+namespace shoal::app {
+
+/// Alive, in that role, and not this node.
+[[nodiscard]] bool is_other_living(const GossipDriver& gossip, const serf::Member& member, std::string_view role);
+[[nodiscard]] bool knows_rules(const serf::Member& member);
+
+class RuleExchanges final : private share::RuleSync::Host {
+ public:
+  using Merge = std::function<void(const share::VersionedRule&, std::string_view from)>;
+
+  /// `merge` changes `book`.
+  RuleExchanges(reactor::Loop& loop, GossipDriver& gossip, QueryClient& client, const share::RuleBook& book,
+                bool is_sidecar, Merge merge);
+
+  /// `member` is null for a reaped one.
+  void on_member(std::string_view name, const serf::Member* member);
+  void on_query(std::uint64_t ref, const serf::QueryEvent& query);
+  void on_announced(std::string_view node, const share::RulePage& page);
+  void on_book_changed() { timer_.at(loop_.now()); }
+  /// While it is off no exchange begins or goes on, and none is answered.
+  void set_on(bool is_on);
+  /// Called with each change of RuleSync::awaits_rules.
+  void set_awaits_listener(std::function<void(bool)> listener) { awaits_listener_ = std::move(listener); }
+
+ private:
+  void merge(const share::VersionedRule& rule, std::string_view from) override { merge_(rule, from); }
+  [[nodiscard]] std::size_t members() const override { return gossip_.node().members().count(serf::Status::kAlive); }
+  [[nodiscard]] std::string pick_task(Rng& rng) const override;
+  [[nodiscard]] bool send(const share::RuleSync::Request& request);
+  void pump();
+  void tell_awaits();
+
+  reactor::Loop& loop_;
+  GossipDriver& gossip_;
+  QueryClient& client_;
+  Merge merge_;
+  share::RuleSync sync_;
+  std::function<void(bool)> awaits_listener_;
+  bool is_on_ = true;
+  bool awaits_ = false;
+  reactor::Timer timer_;
+};
+
+}  // namespace shoal::app

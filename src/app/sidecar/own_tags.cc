@@ -1,0 +1,31 @@
+#include "app/sidecar/own_tags.h"
+
+#include <algorithm>
+
+namespace shoal::app {
+
+OwnTags::OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareDesk& desk, const sidecar::Stop& stop)
+    : loop_(loop), gossip_(gossip), desk_(desk), stop_(stop), timer_(loop, [this] { publish(); }) {
+  loop_.at_end_of_turn([this] { follow_digest(); });
+}
+
+Tags OwnTags::all() {
+  Tags tags = tags_of(gossip_.operator_tags(), "sidecar", "ready");
+  digest_ = desk_.digest_tag();
+  // check_tags has left room for a wish and a longer state, which a sidecar never has.
+  if (!digest_.empty()) tags.emplace_back(share::kDigestTag, digest_.view());
+  return tags;
+}
+
+void OwnTags::publish() {
+  if (stop_.is_leaving()) return;
+  paused_until_ = loop_.now() + kPause;
+  gossip_.set_tags(all());
+}
+
+void OwnTags::follow_digest() {
+  const bool gossips = gossip_.started() && gossip_.is_on() && !stop_.is_leaving();
+  if (gossips && desk_.digest_tag() != digest_) timer_.at(std::max(paused_until_, loop_.now()));
+}
+
+}  // namespace shoal::app

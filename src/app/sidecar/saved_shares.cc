@@ -1,0 +1,30 @@
+#include "app/sidecar/saved_shares.h"
+
+#include <utility>
+
+namespace shoal::app {
+namespace {
+
+void add_shares(sidecar::LastPool& pool, const sidecar::Core& core, const ShareDesk& desk, const TaskTags& tags) {
+  for (const share::VersionedRule& rule : desk.rules().all()) pool.rules.push_back(rule);
+  for (const sidecar::LastServer& server : pool.servers) {
+    if (!core.shares().has_zones() && core.shares().find(server.word.pool) == nullptr) continue;
+    // A task's servers follow each other.
+    if (!pool.tags.empty() && server.node == pool.tags.back().node) continue;
+    const std::uint32_t task = core.registry().find(server.node);
+    if (task != sidecar::Registry::kNone)
+      pool.tags.push_back({std::string(server.node), tags.of(core.registry()[task])});
+  }
+}
+
+}  // namespace
+
+void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar::Core& core, ShareDesk& desk,
+                    TaskTags& tags) {
+  for (const sidecar::LastTags& task : last.tags) tags.remember(task.node, task.tags);
+  for (const share::VersionedRule& rule : last.rules) desk.merge(rule, "haproxy.state_file");
+  file.set_completer([&core, &desk, &tags](sidecar::LastPool& pool) { add_shares(pool, core, desk, tags); });
+  desk.listen([&file](const share::VersionedRule&) { file.write_soon(); });
+}
+
+}  // namespace shoal::app

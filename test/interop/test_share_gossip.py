@@ -1,0 +1,287 @@
+"""Rules for shares between members: a command reaches every sidecar, and the newest rule outlives partitions, restarts
+and the replacement of all sidecars."""
+import concurrent.futures
+import http.client
+import json
+import signal
+import socket
+import time
+
+from harness import (KEY_TEXT, POOL, Log, RotationWatch, check, hold_true, merged, own_network, test, toml_text,
+                     wait_until)
+from load import Load
+from test_mixed_cluster import cut, heal, side_of
+from test_upgrade import program_of, start
+
+STANDBY = "version=v2 0%"
+SWITCHED = "version=v2 100%"
+
+
+def post(member, **request):
+    """(status, answer) of the request that `shoal share` makes."""
+    member.wait_for_control_socket()
+    connection = http.client.HTTPConnection("localhost")
+    with socket.socket(socket.AF_UNIX) as connection.sock:
+        connection.sock.settimeout(20)
+        connection.sock.connect(member.settings["control"]["socket"])
+        connection.request("POST", "/v1/share", json.dumps({"backend": POOL, **request}))
+        response = connection.getresponse()
+        return response.status, json.loads(response.read())
+
+
+def ask(member, **request):
+    """The answer, with its sidecars by name."""
+    status, answer = post(member, **request)
+    check(status == 200, f"{request}: {status} {answer}")
+    names = [sidecar["name"] for sidecar in answer["sidecars"]]
+    check(names == sorted(set(names)), f"not sorted, or not once each: {names}")
+    return {**answer, "sidecars": dict(zip(names, answer["sidecars"]))}
+
+
+def tagged_task(scene, join, name, version, more=None, **options):
+    return scene.task(join, name, more=merged({"node.tags": {"version": version}}, more), **options)
+
+
+def wait_for_only(haproxy, serving, standby):
+    def is_so():
+        server = haproxy.server_of(standby)
+        return haproxy.in_rotation(serving) and server is not None and server.weight == 0
+    wait_until(is_so, 30, f"{serving} serves in {haproxy.name}, and {standby} stands by")
+
+
+def wait_heard(member, rule):
+    member.log.wait_for(f'share rule received.*"rule":"{rule}"', 30)
+
+
+def check_never_in_rotation(watch, node):
+    history = watch.stop()
+    check(not any(name.startswith(f"shoal-{node}-") for _, names in history for name in names), f"{history}")
+
+
+@test(seconds=60)
+def test_a_command_at_a_task_reaches_two_sidecars_and_bad_ones_change_nothing(scene):
+    haproxies = [scene.haproxy(name=name) for name in ("haproxy-a", "haproxy-b")]
+    first = scene.sidecar(haproxies[0], "a")
+    second = scene.sidecar(haproxies[1], "b", more={"gossip": {"join": [first.gossip]}})
+    old = tagged_task(scene, first, "old", "v1")
+    new = tagged_task(scene, first, "new", "v2")
+    for haproxy in haproxies:
+        haproxy.wait_in_rotation("old", "new")
+    check(ask(old)["version"] == 0 and "rules=" not in old.members()["a"]["tags"], "a rule before any command")
+    tags_before = first.members()["new"]["tags"]
+
+    answer = ask(old, rule="version=v2   0")
+    check(answer["rule"] == STANDBY and list(answer["sidecars"]) == ["a", "b"], f"{answer}")
+    for sidecar in answer["sidecars"].values():
+        shares = sidecar["backends"][0]
+        check((shares["rule"], shares["version"]) == (STANDBY, answer["version"]), f"{sidecar}")
+    for haproxy in haproxies:
+        wait_for_only(haproxy, "old", "new")
+    wait_heard(new, STANDBY)
+    check(second.log.find('share rule received.*"from":"(old|a)"'), "the log does not say from whom")
+
+    for request, words in (({"rule": "version=v2 120%"}, "0% to 100%"), ({"rule": "a=b 60% a=c 60%"}, "add up"),
+                           ({"backend": "", "rule": STANDBY}, "needs a backend"),
+                           ({"backend": "w eb", "rule": STANDBY}, "not a backend's name"),
+                           ({"rule": SWITCHED, "after": 2**53}, "no version is left")):
+        status, refusal = post(new, **request)
+        check(status == 400 and words in refusal["error"], f"{request}: {status} {refusal}")
+    check(ask(second)["version"] == answer["version"], "a refused command has changed the rule")
+
+    # As from a member whose clock is an hour ahead.
+    ahead = ask(second, rule=SWITCHED, after=answer["version"] + 3_600_000)["version"]
+    wait_heard(new, SWITCHED)
+    check(ask(new, rule="")["version"] > ahead, "the later command has the lower version")
+    for haproxy in haproxies:
+        haproxy.wait_in_rotation("old", "new")
+    check({**first.members()["new"]["tags"], "state": ""} == {**tags_before, "state": ""}, "a task has changed its tags")
+
+    for number in range(64):
+        ask(old, backend=f"other-{number}", rule=f"version=v{number} 5%")
+    status, refusal = post(old, rule=STANDBY)
+    check(status == 400 and "at most 64 backends" in refusal["error"], f"{status} {refusal}")
+    counts = [len(sidecar["backends"]) for sidecar in ask(old, backend="")["sidecars"].values()]
+    check(counts == [64, 64], f"rules in the reports: {counts}")
+    late = scene.member("late", join=[first], profile="local")
+    wait_until(lambda: late.log.text().count("share rule received") == 65, 20, "all rules at a new sidecar", every=0.1)
+
+
+@test(seconds=60)
+def test_a_rule_survives_the_replacement_of_all_sidecars_and_standby_never_gets_a_request(scene):
+    scene.key = KEY_TEXT
+    haproxy = scene.haproxy()
+    first = scene.sidecar(haproxy, "first")
+    old = tagged_task(scene, first, "old", "v1")
+    haproxy.wait_in_rotation("old")
+    ask(first, rule=STANDBY)
+    wait_heard(old, STANDBY)
+    load, watch = Load(haproxy.http_port, 50, clients=2, pause_ms=10), RotationWatch(haproxy)
+    first.signal(signal.SIGQUIT)
+    first.wait(10)
+    old.wait_status("first", "left", 20)
+    # It can hear the rule from a task alone, and then it is the only one that knows it.
+    new = tagged_task(scene, old, "new", "v2")
+    wait_heard(new, STANDBY)
+    old.kill()
+    old = tagged_task(scene, new, "released", "v1", start=False)
+    start(old, program_of("a81b911"))
+    new.wait_status("released", "alive", 20)
+    load.result(stop_now=True)
+
+    fresh = scene.haproxy(name="fresh")
+    loads = [Load(each.http_port, 50, clients=2, pause_ms=10) for each in (haproxy, fresh)]
+    watches = [watch, RotationWatch(fresh)]
+    for name, each in (("second", fresh), ("third", haproxy)):
+        sidecar = scene.sidecar(each, name, more={"gossip": {"join": [new.gossip]}})
+        wait_for_only(each, "released", "new")
+        each.wait_requests(100)
+        sidecar.kill()
+    for load, watch in zip(loads, watches):
+        served = load.result(stop_now=True)["by_worker"]
+        check(served.get("released") and "new" not in served, f"requests: {served}")
+        check_never_in_rotation(watch, "new")
+
+
+@test(seconds=60)
+def test_a_sidecar_restarted_with_its_haproxy_keeps_the_shares_before_gossip_is_back(scene):
+    haproxy = scene.haproxy()
+    kept = {"haproxy": {"state_file": scene.path("pool.json")}}
+    proxy = scene.sidecar(haproxy, more=kept)
+    tagged_task(scene, proxy, "old", "v1")
+    tagged_task(scene, proxy, "new", "v2")
+    haproxy.wait_in_rotation("old", "new")
+    ask(proxy, rule=SWITCHED)
+    wait_until(lambda: SWITCHED in Log(scene.path("pool.json")).text(), 15, "the rule in the file")
+    proxy.kill()
+    haproxy.kill()
+    haproxy.start()
+    watch = RotationWatch(haproxy)
+    lonely = scene.sidecar(haproxy, name="lonely", more=kept)  # On another port and without a seed.
+    wait_for_only(haproxy, "new", "old")
+    check_never_in_rotation(watch, "old")
+    check(lonely.log.find('share rule received.*"from":"haproxy.state_file"'), "the rule is not from the file")
+
+    lonely.kill()
+    haproxy.kill()
+    haproxy.start()
+    start(scene.sidecar(haproxy, name="released", more=kept, start=False), program_of("a81b911"))
+    haproxy.wait_in_rotation("old", "new")
+
+
+@test(seconds=90)
+def test_after_a_partition_the_newest_rule_wins(scene):
+    own_network()
+    haproxies, sidecars, tasks = [], [], []
+    for side, (name, version) in enumerate((("old", "v1"), ("new", "v2"))):
+        def gossip(number):
+            return {"gossip": {"bind": f"127.0.2.{number + 1}:7946", "join": ["127.0.2.1:7946"], "profile": "lan"}}
+        haproxies.append(scene.haproxy(name=f"haproxy-{side}"))
+        sidecars.append(scene.sidecar(haproxies[side], f"proxy-{side}", more=gossip(side), start=False))
+        tasks.append(tagged_task(scene, [], name, version, start=False,
+                                 more={**gossip(side + 2), "task": {"listen": f"127.0.2.{side + 3}:0"}}))
+        for member in (sidecars[side], tasks[side]):
+            member.inside = side_of(side)
+            member.start()
+    for haproxy in haproxies:
+        haproxy.wait_in_rotation("old", "new", timeout=30)
+    cut()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        earlier = pool.submit(ask, tasks[0], rule=SWITCHED)
+        wait_heard(sidecars[0], SWITCHED)
+        answers = [ask(tasks[1], rule=STANDBY), earlier.result()]
+    for answer, silent in zip(answers, ("proxy-0", "proxy-1")):
+        errors = {name: sidecar["error"] for name, sidecar in answer["sidecars"].items() if sidecar["error"]}
+        check(list(errors) == [silent] and "does not answer" in errors[silent], f"{answer}")
+    check(not sidecars[0].log.find(STANDBY), "the partition lets rules through")
+    heal()
+    for member in sidecars + tasks:
+        wait_heard(member, STANDBY)
+    for haproxy in haproxies:
+        wait_for_only(haproxy, "old", "new")
+
+
+@test(seconds=60)
+def test_released_tasks_get_shares_and_a_released_sidecar_is_named(scene):
+    haproxy, of_released, fresh = (scene.haproxy(name=name) for name in ("haproxy", "of-released", "fresh"))
+    proxy = scene.sidecar(haproxy)
+    joins = {"gossip": {"join": [proxy.gossip]}}
+    released = start(scene.sidecar(of_released, "released", more=joins, start=False), program_of("a81b911"))
+    start(tagged_task(scene, proxy, "old", "v1", start=False), program_of("de8c104"))
+    start(tagged_task(scene, proxy, "new", "v2", start=False), program_of("a81b911"))
+    for each in (haproxy, of_released):
+        each.wait_in_rotation("old", "new")
+    proxy.wait_status("released", "alive", 20)
+    sidecars = ask(proxy, rule=STANDBY)["sidecars"]
+    check("too old" in sidecars["released"]["error"] and not sidecars["proxy"]["error"], f"{sidecars}")
+    wait_for_only(haproxy, "old", "new")
+
+    # No task can tell it the rule, and the sidecar that can is slower than the tasks.
+    watch = RotationWatch(fresh)
+    wait_until(lambda: "rules=" in released.members()["proxy"]["tags"], 20, "the digest at a released member")
+    proxy.signal(signal.SIGSTOP)
+    begun = time.monotonic()
+    late = scene.sidecar(fresh, "late", more={"gossip": {"join": [released.gossip]}})
+    late.log.wait_for('member joined.*"node":"new"', 20)
+    time.sleep(0.5)  # The delay under test.
+    proxy.signal(signal.SIGCONT)
+    wait_heard(late, STANDBY)
+    is_in_time = time.monotonic() - begun < 2  # On a very slow machine it has rightly stopped waiting.
+    wait_for_only(fresh, "old", "new")
+    if is_in_time:
+        check_never_in_rotation(watch, "new")
+
+    # A released sidecar takes an announcement that carries a rule.
+    today = tagged_task(scene, proxy, "today", "v1", worker=["--accept-after", "1"])
+    wait_heard(today, STANDBY)
+    of_released.wait_in_rotation("old", "new", "today")
+
+
+@test(seconds=60)
+def test_a_sidecar_that_forbids_rules_neither_applies_nor_relays_them(scene):
+    haproxy = scene.haproxy()
+    proxy = scene.sidecar(haproxy, more={"haproxy": {"accept_shares": False}})
+    old = tagged_task(scene, proxy, "old", "v1")
+    tagged_task(scene, proxy, "new", "v2")
+    haproxy.wait_in_rotation("old", "new")
+    status, refusal = post(proxy, rule=STANDBY)
+    check(status == 409 and "haproxy.accept_shares" in refusal["error"], f"{status} {refusal}")
+    said = ask(old, rule=STANDBY)["sidecars"]["proxy"]
+    check(not said["accepts_rules"] and (said["backends"][0]["rule"], said["backends"][0]["version"]) == ("", 0),
+          f"{said}")
+    hold_true(lambda: haproxy.in_rotation("new"), 0.5, "the rule is not applied")
+    check(proxy.members()["proxy"]["tags"]["rules="] == "off", "others are not told to leave it alone")
+
+    def accept(value):
+        with open(proxy.config, "w", encoding="utf-8") as f:
+            f.write(toml_text(merged(proxy.settings, {"haproxy": {"accept_shares": value}})))
+        proxy.signal(signal.SIGHUP)
+    accept(True)
+    wait_for_only(haproxy, "old", "new")
+    accept(False)
+    haproxy.wait_in_rotation("old", "new")
+    check(ask(proxy)["sidecars"]["proxy"]["backends"][0]["version"] == 0, "it still tells of the rule")
+
+
+@test(seconds=60)
+def test_a_command_from_outside_gossip_allow_is_ignored(scene):
+    proxy = scene.member("proxy", more={"gossip": {"allow": ["127.0.0.1/32"]}})
+    proxy.wait_for_control_socket()
+    outsider = scene.member("outsider", join=[proxy], more={"gossip": {"bind": f"127.0.0.2:{proxy.port}"}})
+    outsider.wait_status("proxy", "alive", 20)
+    check("does not answer" in ask(outsider, rule=STANDBY)["sidecars"]["proxy"]["error"], "it has answered")
+    check(ask(proxy)["version"] == 0, "it has taken the rule")
+
+
+@test(seconds=120)
+def test_a_command_reaches_more_sidecars_than_are_asked_at_once(scene):
+    first = scene.member("first")
+    first.wait_for_control_socket()
+    for number in range(35):
+        scene.member(f"proxy-{number}", join=[first], more={"log": {"level": "warn"}})
+    wait_until(lambda: len(ask(first)["sidecars"]) == 36, 60, "all sidecars are members", every=0.3)
+
+    def have_all():
+        answer = ask(first, rule=STANDBY)
+        versions = [shares["version"] for sidecar in answer["sidecars"].values() for shares in sidecar["backends"]]
+        return versions == [answer["version"]] * 36
+    wait_until(have_all, 30, "one command that all sidecars confirm", every=0.3)
