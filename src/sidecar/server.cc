@@ -41,12 +41,15 @@ void Server::copy_row(const haproxy::ServerRow& row) {
 
 void Server::observe(Instant now, const haproxy::ServerRow& row) {
   const bool was_in_maintenance = observed_.in_maintenance();
+  const bool was_down = observed_.is_down();
   copy_row(row);
   is_listed_ = true;
   was_in_rotation_ = observed_.in_rotation();
   was_enabled_ = observed_.is_enabled();
   if (observed_.is_down()) has_failed_check_ = true;
-  if (observed_.is_up() && (observed_.has_passed_check || !observed_.passes_check())) has_failed_check_ = false;
+  if (observed_.is_up() && (was_down || observed_.has_passed_check || !observed_.passes_check())) {
+    has_failed_check_ = false;
+  }
   if (was_in_maintenance && observed_.in_maintenance()) return;
   observed_.maintenance_since = observed_.in_maintenance() ? now : kNever;
   observed_.drained = false;

@@ -7,9 +7,9 @@ EXTRA = """background chaos documents ecs etcd_compose examples image launchers 
 OF_HAPROXY = """accept address_reuse blockers check churn config_advice config_file config_reading cookies documents
     dry_run external_check hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals
     reload reload_state renewal restart rotation server_options services sidecar_killed look reports retries slots sorry
-    status stop storm silent_host supervised traps twin worker_restart zero_drop eject drained""".split()
+    status stop storm silent_host supervised traps twin worker_restart zero_drop eject drained shares""".split()
 # No request may fail: these run on every HAProxy.
-UNDER_LOAD = "churn reload renewal restart retries services twin worker_restart zero_drop".split()
+UNDER_LOAD = "churn reload renewal restart retries services shares twin worker_restart zero_drop".split()
 # serf's version has a say.
 OF_SERF = "events gossip_rules hostile keys mixed_cluster network rpc serf_agent serf_rules snapshot".split()
 # Bytes of other programs come in: worth the sanitizers however long they take.

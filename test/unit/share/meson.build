@@ -1,6 +1,7 @@
 # share: one doctest binary; each *_test.cc mirrors a file of src/share/.
 unit_share_sources = files(
   'rule_test.cc',
+  'weights_test.cc',
 )
 test('unit-share', executable('unit-share', unit_share_sources, link_with: doctest_main,
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: share_dep), timeout: 120, suite: 'unit')

@@ -96,6 +96,11 @@ class Harness {
     core->on_wish(now, node, wanted, outbox_);
     settle();
   }
+  template <typename Change>
+  void change_shares(std::string_view backend, Change&& change) {
+    core->change_shares(now, backend, outbox_, change);
+    settle();
+  }
   void remember(const LastServer& server) {
     core->remember(now, server, outbox_);
     settle();

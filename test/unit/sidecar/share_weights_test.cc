@@ -1,0 +1,310 @@
+// The core with rules and zones. A task's tags are in its name: "v2-a1" has version=v2 and zone=a.
+#include "sidecar/share_weights.h"
+
+#include <doctest/doctest.h>
+
+#include <cmath>
+#include <set>
+
+#include "harness.h"
+#include "written_file.h"
+
+namespace share_weights_test {
+
+using namespace shoal;
+using namespace shoal::sidecar;
+using Shown = test::FakeHaproxy::Server;
+
+struct TagsInName final : TagSource {
+  [[nodiscard]] std::optional<std::string_view> find(const TaskRecord& task, std::string_view name) const override {
+    if (task.membership.status() == MemberStatus::kReaped) return std::nullopt;
+    if (name == "version" && task.node == promoted) return "v2";
+    return name == "version" ? task.node.view().substr(0, 2) : name == "zone" ? task.node.view().substr(3, 1) : "";
+  }
+  std::string promoted;
+};
+
+struct Sharing : Harness {
+  explicit Sharing(const Options& options = default_options()) : Harness(options) { use_tags(); }
+
+  void use_tags() {
+    change_shares({}, [this](ShareRules& rules) { return rules.set_tag_source(&tags), false; });
+  }
+  void rule(std::string_view text) {
+    share::Rule parsed;
+    REQUIRE(share::parse_rule(text, parsed) == "");
+    change_shares("shoal", [&](ShareRules& rules) { return rules.set_rule("shoal", parsed); });
+    run(30ms);
+  }
+  void start(const std::string& node) {
+    const int number = hosts.emplace(node, static_cast<int>(hosts.size()) + 1).first->second;
+    member(node, number);
+    announce(node, word(1, 1));
+    run(30ms);
+  }
+  void start_all(std::initializer_list<const char*> nodes) {
+    for (const char* const node : nodes) start(node);
+    run(ShareRules::kAllHeardWithin);
+  }
+  Shown& shown(const std::string& node) {
+    Shown* const server = haproxy().find("shoal", "shoal-" + node + "-1");
+    REQUIRE(server != nullptr);
+    return *server;
+  }
+  /// Of the requests, as HAProxy would send them; -1 if nobody gets any.
+  double percent(std::string_view part) {
+    double its = 0, all = 0;
+    for (const auto& [node, number] : hosts) {
+      const Shown* const server = haproxy().find("shoal", "shoal-" + node + "-1");
+      if (server == nullptr || server->admin != 0 || server->check_down) continue;
+      all += server->weight;
+      its += node.find(part) != std::string::npos ? server->weight : 0;
+    }
+    return all == 0 ? -1 : 100 * its / all;
+  }
+  bool has(double wanted, std::string_view part = "v2") { return std::abs(percent(part) - wanted) <= 0.15; }
+  [[nodiscard]] bool is_applied() const { return core->instance(0).shares().find_unsettled("shoal") == nullptr; }
+
+  TagsInName tags;
+  std::map<std::string, int> hosts;
+};
+
+TEST_CASE_FIXTURE(Sharing, "A share holds through a drain, a failing check, an operator's mark and a reload") {
+  start_all({"v1-a1", "v1-a2", "v1-a3", "v1-a4", "v2-a1"});
+  rule("version=v2 5%");
+  CHECK(has(5));
+  CHECK(is_applied());
+  wish("v1-a1", announce::Wish::kDrain);
+  run(30ms);
+  CHECK(has(5));
+  shown("v1-a2").check_down = true;
+  shown("v1-a3").admin = 1;
+  run(1100ms);
+  CHECK(has(5));
+  haproxy().reload();
+  run(1s);
+  CHECK(has(5));
+  rule("");
+  CHECK(shown("v2-a1").weight == 100);
+  CHECK(shown("v1-a4").weight == 100);
+}
+
+TEST_CASE_FIXTURE(Sharing, "A task at 0% is added without a weight, and is told that it is accepted") {
+  start_all({"v1-a1"});
+  rule("version=v2 0%");
+  haproxy().commands.clear();
+  start("v2-a1");
+  CHECK(sent("weight 100") == 0);
+  CHECK(shown("v2-a1").admin == 0);
+  CHECK(standing("v2-a1").in_rotation);
+  CHECK(standing("v2-a1").proxies_standby == 1);
+  CHECK(saw(EventKind::kServerOnStandby));
+  shown("v2-a1").check_down = true;
+  run(300ms);
+  CHECK_FALSE(standing("v2-a1").in_rotation);
+  CHECK(standing("v2-a1").reason_text.view().starts_with("HAProxy's own check"));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A rule that moves clients has standby servers in maintenance, until they get a share") {
+  start_all({"v1-a1", "v2-a1"});
+  rule("version=v2 0% move-clients");
+  start("v2-a2");
+  CHECK(shown("v2-a1").admin == 1);
+  CHECK(standing("v2-a1").in_rotation);
+  CHECK(standing("v2-a2").in_rotation);
+  CHECK(is_applied());
+  rule("version=v2 50%");
+  CHECK(has(25, "v2-a2"));
+}
+
+TEST_CASE_FIXTURE(Sharing, "The old side keeps its weight until HAProxy shows the new one in rotation") {
+  start_all({"v1-a1", "v2-a1"});
+  rule("version=v2 0%");
+  shown("v2-a1").check_down = true;  // And the sidecar has not seen it.
+  rule("version=v2 100%");
+  CHECK(has(100, "v1"));
+  CHECK(saw(EventKind::kSideEmpty));
+  shown("v2-a1").check_down = false;
+  run(1100ms);
+  CHECK(has(100));
+  CHECK(saw(EventKind::kSideBack));
+}
+
+TEST_CASE_FIXTURE(Sharing, "The standby serves before the last other server leaves, and stands by when one is back") {
+  start_all({"v1-a1", "v2-a1"});
+  rule("version=v2 0%");
+  haproxy().commands.clear();
+  depart("v1-a1", 1, 2);
+  run(30ms);
+  const auto& commands = haproxy().commands;
+  const auto first_weight = std::find_if(commands.begin(), commands.end(), [](const std::string& line) {
+    return line.find("weight") != std::string::npos;
+  });
+  REQUIRE(first_weight != commands.end());
+  CHECK(first_weight->find("v2-a1") != std::string::npos);
+  CHECK(has(100));
+  start("v1-a2");
+  CHECK(has(0));
+  shown("v1-a2").check_down = true;
+  run(300ms);
+  CHECK(has(100));
+}
+
+TEST_CASE_FIXTURE(Sharing, "The removal floor does not count on the standby") {
+  start_all({"v1-a1", "v1-a2", "v2-a1", "v2-a2", "v2-a3"});
+  rule("version=v2 0%");
+  leaving_result = ConnectResult::kConnected;
+  member("v1-a1", hosts["v1-a1"], MemberStatus::kFailed);
+  member("v1-a2", hosts["v1-a2"], MemberStatus::kFailed);
+  run(2s);
+  CHECK(has(0));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A sidecar that starts changes no share while it hears of the tasks one by one") {
+  const char* text = "version=v2 0%";
+  SUBCASE("standby") {}
+  SUBCASE("canary") { text = "version=v2 5%"; }
+  start_all({"v1-a1", "v1-a2", "v2-a1"});
+  rule(text);
+  const double before = percent("v2");
+  start_sidecar();
+  use_tags();
+  rule(text);
+  for (const char* const node : {"v2-a1", "v1-a1", "v1-a2"}) {
+    start(node);
+    CHECK(has(before));
+    run(500ms);
+  }
+  run(5s);
+  CHECK(has(before));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A new sidecar gives the standby requests only after the others have had time to answer") {
+  rule("version=v2 0%");
+  start("v2-a1");
+  CHECK(percent("v2") == -1);
+  run(ShareRules::kAllHeardWithin);
+  CHECK(has(100));
+}
+
+TEST_CASE_FIXTURE(Sharing, "While rules are awaited no server comes in, and no weight changes") {
+  start_all({"v1-a1"});
+  shown("v1-a1").weight = 256;
+  change_shares({}, [](ShareRules& rules) { return rules.set_awaited(true); });
+  start("v2-a1");
+  run(6s);
+  CHECK(has(0));
+  CHECK(shown("v1-a1").weight == 256);
+  change_shares({}, [](ShareRules& rules) { return rules.set_awaited(false); });
+  run(30ms);
+  CHECK(has(50));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A task that changes its tag changes its side") {
+  start_all({"v1-a1", "v1-a2", "v2-a1"});
+  rule("version=v2 10%");
+  tags.promoted = "v1-a2";
+  wish("v1-a2", announce::Wish::kNone);
+  run(30ms);
+  CHECK(has(5, "v1-a2"));
+}
+
+TEST_CASE_FIXTURE(Sharing, "Zones keep requests local, and spill over") {
+  start_all({"v1-a1", "v1-a2", "v1-b1", "v1-b2"});
+  change_shares({}, [](ShareRules& rules) { return rules.set_zone("zone", "a"); });
+  run(30ms);
+  CHECK(percent("-a") > 99);
+  depart("v1-a2", 1, 2);
+  run(30ms);
+  CHECK(has(50, "-a"));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A rule is not applied while HAProxy does not answer") {
+  start_all({"v1-a1", "v2-a1"});
+  haproxy().wedged = true;
+  rule("version=v2 5%");
+  CHECK_FALSE(is_applied());
+  haproxy().wedged = false;
+  run(30s);
+  CHECK(is_applied());
+  CHECK(has(5));
+}
+
+TEST_CASE("The written file has the shares, and the standby steps in there too") {
+  Options options = Harness::default_options();
+  options.reads_only = options.writes_file = true;
+  Sharing h(options);
+  WrittenFile file(h);
+  const auto weights = [&file] {
+    file.write();
+    file.reload();
+    file.h.run(300ms);
+    std::string text;
+    for (const auto& line : file.servers) text += std::to_string(line.weight) + (line.is_disabled ? " disabled " : " ");
+    return text;
+  };
+  h.start_all({"v1-a1", "v2-a1"});
+  h.rule("version=v2 20%");
+  CHECK(weights() == "256 64 ");
+  h.rule("version=v2 0%");
+  CHECK(weights() == "100 0 ");
+  CHECK(h.standing("v2-a1").in_rotation);
+  h.shown("v1-a1").check_down = true;
+  h.run(300ms);
+  CHECK(weights() == "256 100 ");
+  CHECK(weights() == "256 100 ");  // Though the new process has not checked it yet.
+  h.depart("v1-a1", 1, 2);
+  h.start("v1-a2");
+  h.rule("version=v2 0% move-clients");
+  CHECK(weights() == "100 0 disabled ");
+}
+
+TEST_CASE("Through any changes the rule's share holds, or the living get everything") {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    Rng rng(seed);
+    Sharing h;
+    h.start_all({"v1-a0"});
+    std::set<std::string> living = {"v1-a0"};
+    std::uint64_t wanted = 50;
+    h.rule("version=v2 50%");
+    for (int step = 1; step <= 50; ++step) {
+      INFO("seed ", seed, ", step ", step);
+      const std::uint64_t what = rng.below(8);
+      if (what < 3 || living.empty()) {
+        h.start(*living.insert((rng.below(2) == 0 ? "v1-a" : "v2-a") + std::to_string(step)).first);
+      } else if (what < 5) {
+        const std::string node = *std::next(living.begin(), static_cast<std::ptrdiff_t>(rng.below(living.size())));
+        living.erase(node);
+        what == 3 ? h.depart(node, 1, 2) : h.member(node, h.hosts[node], MemberStatus::kFailed);
+      } else if (what < 7) {
+        wanted = std::array<std::uint64_t, 4>{0, 5, 50, 100}[rng.below(4)];
+        h.rule("version=v2 " + std::to_string(wanted) + (rng.below(2) == 0 ? " move-clients" : ""));
+      } else {
+        rng.below(2) == 0 ? h.haproxy().reload() : h.haproxy().restart();
+        h.run(2s);
+      }
+      h.run(100ms);
+      if (living.empty()) continue;
+      const bool has_old = living.begin()->starts_with("v1"), has_new = living.rbegin()->starts_with("v2");
+      REQUIRE(h.has(!has_new ? 0 : !has_old ? 100 : static_cast<double>(wanted)));
+      REQUIRE(h.is_applied());
+      for (const std::string& node : living) REQUIRE(h.standing(node).in_rotation);
+    }
+  }
+}
+
+TEST_CASE("A side's recent requests are those of the last 10 to 20 seconds") {
+  SideCounters counters;
+  const Instant start{};
+  counters.add(start + 1s, {10, 1, 1});
+  counters.add(start + 11s, {5, 0, 0});
+  CHECK(counters.recent(start + 19s).requests == 15);
+  CHECK(counters.recent(start + 21s).requests == 5);
+  CHECK(counters.recent(start + 31s).requests == 0);
+  counters.add(start + 45s, {1, 0, 0});
+  CHECK(counters.recent(start + 45s).requests == 1);
+  CHECK(counters.requests() == 16);
+  CHECK(counters.failures() == 2);
+}
+
+}  // namespace share_weights_test
