@@ -230,6 +230,7 @@ void RemovalFloor::count(Instant now, const Server& server, PoolShare& share) co
   const Wanted goal = goal_of(now, server, inputs_);
   if (goal.ask == Ask::kNothing) {
     if (is_leaving(goal.goal)) return;  // For another reason: it is no part of the backend any more.
+    if (server.share.standby() != Standby::kNo) return;
     const TaskRecord* const task = task_of(server, inputs_.registry);
     if (!observed.is_enabled()) {
       // Its key is back and it is about to return: the others must not leave meanwhile.

@@ -175,7 +175,7 @@ def test_a_standby_is_healthy_gets_no_request_and_steps_in_when_the_others_fail_
 @test(seconds=60)
 def test_a_share_holds_while_a_server_is_ejected(scene):
     haproxy = scene.haproxy()
-    sidecar = scene.sidecar(haproxy, more={"haproxy": {"eject": True, "backend." + POOL + ".share": "version=v2 25%"}})
+    sidecar = scene.sidecar(haproxy, more={"haproxy": {"eject": True, "shares": [f"{POOL} version=v2 25%"]}})
     worker = [PYTHON, os.path.join(HERE, "failing_worker.py")]
     for name in ("v1-a1", "v1-a2", "v1-a3", "v2-a1"):
         start(scene, sidecar, name, more={"worker": {"command": [*worker, name, scene.path(f"{name}.mode")]}})

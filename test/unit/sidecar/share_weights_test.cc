@@ -160,6 +160,21 @@ TEST_CASE_FIXTURE(Sharing, "The removal floor does not count on the standby") {
   CHECK(has(0));
 }
 
+TEST_CASE_FIXTURE(Sharing, "Keys on standby do not make the floor hold a serving one") {
+  const auto tell = [this](int number, MemberStatus status) {
+    const std::string node = "etcd:" + std::to_string(number);
+    key({.node = std::string_view(node), .status = status, .value = {.place = {host(number), 8080}, .pool = {}}});
+    run(30ms);
+  };
+  start_all({"v2-a1", "v2-a2"});
+  for (const int number : {11, 12, 13, 14}) tell(number, MemberStatus::kAlive);
+  rule("version=v2 100%");
+  leaving_result = ConnectResult::kConnected;
+  member("v2-a1", hosts["v2-a1"], MemberStatus::kFailed);
+  run(1s);
+  CHECK(has(100, "v2-a2"));
+}
+
 TEST_CASE_FIXTURE(Sharing, "A sidecar that starts changes no share while it hears of the tasks one by one") {
   const char* text = "version=v2 0%";
   SUBCASE("standby") {}
