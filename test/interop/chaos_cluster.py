@@ -13,6 +13,7 @@ from harness import HERE, KEY_TEXT, PYTHON, HAProxy, Shoal, check, children_of, 
 from reloads import wait_for_master
 
 BACKENDS = ("web", "api")
+RULE = os.environ.get("SHOAL_TEST_CHAOS_RULE")  # For both backends; every third task has version=v2.
 TASKS_PER_BACKEND = 4
 PROXY_ADDRESSES = ("10.77.0.1", "10.77.0.2")
 OWN_ADDRESS = "10.77.0.254"  # Of the clients and of etcd.
@@ -81,7 +82,9 @@ class Proxy:
         self.sidecar.start()
 
     def in_rotation(self, backend):
-        return [server.name for server in self.haproxy.servers(backend) or [] if server.in_rotation]
+        """Or on standby."""
+        return [server.name for server in self.haproxy.servers(backend) or []
+                if server.in_rotation or (RULE and server.operational == 2 and server.admin == 0)]
 
     def reload(self):
         wait_for_master(self.haproxy.pid)
@@ -127,6 +130,8 @@ class Cluster:
         self._values = itertools.cycle(("address", "address", "json"))
         self.discovery_ports = ["7946-7999", *(str(node.port) for node in (store.cluster.nodes if store else []))]
         sidecar_settings = merged(store.of_sidecars if store else {}, sidecar_settings)
+        if RULE:
+            sidecar_settings = merged(sidecar_settings, {"haproxy": {"shares": [f"{b} {RULE}" for b in BACKENDS]}})
         self.free_addresses = list(TASK_ADDRESSES)  # The one that was given up last stands last.
         self.proxies = [Proxy(scene, f"proxy{i}", address, binary, sidecar_settings)
                         for i, address in enumerate(PROXY_ADDRESSES, 1)]
@@ -150,6 +155,8 @@ class Cluster:
         name, address = f"{'stranger' if is_stranger else backend}{self._started}", self.free_addresses.pop()
         self._ledger.task_started(name, None if is_stranger else backend, address)
         settings = self._settings_of_task(backend, is_stranger)
+        if RULE:
+            settings = merged(settings, {"node": {"tags": {"version": "v1" if self._started % 3 else "v2"}}})
         task = Task(self._scene, name, backend, address, self._binary, settings, seconds_to_start)
         if not is_stranger:
             self.tasks.append(task)
