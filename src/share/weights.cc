@@ -115,8 +115,8 @@ std::uint64_t WeightPlan::scale(std::uint64_t heaviest, std::uint64_t peak) {
     // The share counts before the zone: what the remote servers get by being rounded up, the local ones give.
     const std::uint64_t target = side.remote.factor * side.remote.own_sum + side.local.factor * side.local.own_sum;
     const std::uint64_t left = target - std::min(target, side.remote.sum * kOne);
-    side.local.factor = std::clamp(left / side.local.own_sum, std::min(side.remote.factor, side.local.factor),
-                                   side.local.factor);
+    side.local.factor =
+        std::clamp(left / side.local.own_sum, std::min(side.remote.factor, side.local.factor), side.local.factor);
   }
   sum_up(true);
   std::uint64_t all = 0;
@@ -125,7 +125,8 @@ std::uint64_t WeightPlan::scale(std::uint64_t heaviest, std::uint64_t peak) {
   for (const SidePlan& side : sides_) {
     const std::uint64_t given = side.given;
     const std::uint64_t got = side.sum() * kMillion / std::max<std::uint64_t>(all, 1);
-    const std::uint64_t tolerance = std::clamp<std::uint64_t>(std::min(given, kMillion - given) / 100, 1, kToleranceMax);
+    const std::uint64_t tolerance =
+        std::clamp<std::uint64_t>(std::min(given, kMillion - given) / 100, 1, kToleranceMax);
     worst = std::max(worst, (std::max(got, given) - std::min(got, given)) * kGoodEnough / tolerance);
   }
   return worst;

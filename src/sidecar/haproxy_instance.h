@@ -1,6 +1,6 @@
 // One HAProxy: the connection to its runtime socket, its server table, and the loop that reconciles them.
 //
-//   replies -> TableReader -> server table -> goal_of -> RemovalFloor -> ShareWeights -> next_step -> Batch -> replies ...
+//   replies -> TableReader -> server table -> goal_of -> RemovalFloor -> ShareWeights -> next_step -> Batch -> ...
 #pragma once
 
 #include <cstdint>

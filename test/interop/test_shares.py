@@ -1,5 +1,4 @@
 """What clients see of a rule for shares and of zones, whatever happens to tasks, HAProxy and the sidecars."""
-import collections
 import contextlib
 import http.client
 import json
@@ -78,7 +77,7 @@ def test_five_percent_hold_through_scaling_a_reload_and_new_sidecars(scene):
     tasks[0].command("share", POOL, "version=v2", "5%")
     for haproxy in proxies:
         check(abs(by_weights(haproxy, "v2") - 5) < 0.2, f"the command has returned before {haproxy.servers()}")
-    loads = [Load(haproxy.http_port, 150, clients=3) for haproxy in proxies]
+    loads = [Load(haproxy.http_port, 150, clients=3, pause_ms=2, kind="keep") for haproxy in proxies]
 
     def holds(servers):
         for each in proxies:
@@ -97,7 +96,8 @@ def test_five_percent_hold_through_scaling_a_reload_and_new_sidecars(scene):
         task.signal(signal.SIGTERM)
     holds(3)
     for haproxy, load in zip(proxies, loads):
-        wait_until(lambda: int(haproxy.info()["CumReq"]) > 2000, 60, "enough requests")
+        # Each change of weights starts HAProxy's round anew, which costs the light servers a request or so.
+        wait_until(lambda: int(haproxy.info()["CumReq"]) > 6000, 90, "enough requests", every=0.2)
         counts = check_no_failure(load)["by_worker"]
         share = 100 * sum(count for name, count in counts.items() if name.startswith("v2")) / sum(counts.values())
         scene.say(f"{haproxy.name}: {share:.2f}% of {sum(counts.values())} requests")
@@ -119,7 +119,7 @@ class Versions(Swarm):
         with client, contextlib.suppress(OSError):
             version = 1 + socket.inet_aton(client.getsockname()[0])[3] % 2
             while client.recv(65536):
-                client.sendall(b"HTTP/1.1 200 OK\r\nX-Worker: v%d\r\nContent-Length: 3\r\n\r\nv%d\n" % (version, version))
+                client.sendall(b"HTTP/1.1 200 OK\r\nX-Worker: v%d\r\nContent-Length: 0\r\n\r\n" % version)
 
 
 @test(seconds=60)
@@ -197,7 +197,8 @@ def test_clients_with_a_cookie_stay_at_zero_percent_until_the_rule_moves_them(sc
     wait_serving(haproxy, 2)
     cookie = dict(ask(haproxy.http_port) for _ in range(4))["v2-a1"]
     sidecar.command("share", POOL, "version=v2", "0%")
-    check(ask(haproxy.http_port, cookie)[0] == "v2-a1" and measure(haproxy, "v2", 20) == 0, "only the cookie leads there")
+    check(ask(haproxy.http_port, cookie)[0] == "v2-a1", "the client was moved")
+    check(measure(haproxy, "v2", 20) == 0, "new clients get there")
     sidecar.command("share", POOL, "version=v2", "0%", "--move-clients")
     check(ask(haproxy.http_port, cookie)[0] == "v1-a1", "the client was not moved")
     check(states(sidecar)["v2-a1"] == "standby", f"{states(sidecar)}")
@@ -211,7 +212,8 @@ def test_each_proxy_keeps_requests_in_its_zone_and_spills_over_before_its_last_t
     proxies, seeds = {zone: scene.haproxy(name=f"haproxy-{zone}") for zone in "ab"}, []
     for zone, haproxy in proxies.items():
         seeds.append(scene.sidecar(haproxy, f"proxy-{zone}", more={
-            "node": {"tags": {"zone": zone}}, "haproxy": {"prefer": "zone"}, "gossip": {"join": [s.gossip for s in seeds]}}))
+            "node": {"tags": {"zone": zone}}, "haproxy": {"prefer": "zone"},
+            "gossip": {"join": [s.gossip for s in seeds]}}))
     tasks = {name: start(scene, seeds[0], name) for name in ("v1-a1", "v1-a2", "v1-b1", "v1-b2")}
     for zone, haproxy in proxies.items():
         wait_serving(haproxy, 4)
@@ -250,7 +252,8 @@ def test_the_command_says_what_the_algorithm_the_weights_and_other_servers_make_
     for backend in backends:
         for version in ("v1", "v2"):
             start(scene, sidecar, f"{version}-{backend}", more={"task": {"backend": backend}})
-    wait_until(lambda: collections.Counter(states(sidecar).values())["serving"] == 6 if sidecar.members() else 0, 30, "all")
+    sidecar.wait_for_control_socket()
+    wait_until(lambda: list(states(sidecar).values()) == ["serving"] * 6, 30, "all in rotation", every=0.1)
 
     def notes(backend, share):
         sidecar.command("share", backend, "version=v2", share)
@@ -261,4 +264,5 @@ def test_the_command_says_what_the_algorithm_the_weights_and_other_servers_make_
     said = notes("fixed", "5%")
     check("gets 50%, not 5%: HAProxy cannot change weights" in said and "1 server(s) of haproxy.cfg's own" in said, said)
     notes("fixed", "0%")
-    check(sum(s.in_rotation for s in haproxy.servers("fixed") if s.name != "own") == 1, f"{haproxy.servers('fixed')}")
+    slots = [server for server in haproxy.servers("fixed") if server.name != "own"]
+    check(sum(slot.in_rotation for slot in slots) == 1, f"{slots}")

@@ -86,7 +86,8 @@ TEST_CASE("A side that has everything keeps its own weights, and the rest stands
 
 TEST_CASE("What an empty side leaves goes to those with a share, then to the others, and last to those at 0%") {
   constexpr std::string_view kRule = "v=2 100% v=3 10% v=4 30% v=5 0%";
-  CHECK(Backend().add(2, 1).add(2, 2).add(2, 3).add(2, kOthers).solve(kRule).percent(1) == doctest::Approx(25).epsilon(0.01));
+  CHECK(Backend().add(2, 1).add(2, 2).add(2, 3).add(2, kOthers).solve(kRule).percent(1) ==
+        doctest::Approx(25).epsilon(0.01));
   CHECK(Backend().add(2, 3).add(2, kOthers).solve(kRule).percent(kOthers) == 100);
   CHECK(Backend().add(2, 3).solve(kRule).percent(3) == 100);
   CHECK(Backend().add(2, 3).solve(kRule, false).tasks[0].weight == 0);
@@ -126,8 +127,9 @@ TEST_CASE("For any servers: weights are in range, somebody serves, and the order
   Rng rng(30);
   for (int round = 0; round < 500; ++round) {
     const std::uint64_t first = rng.below(3) == 0 ? 0 : rng.below(kWhole);
-    const std::string rule = "a=1 " + amount_text(static_cast<std::uint32_t>(first)) + " b=1 " +
-                             amount_text(static_cast<std::uint32_t>(rng.below(2) == 0 ? kWhole : rng.below(kWhole - first)));
+    const std::string rule =
+        "a=1 " + amount_text(static_cast<std::uint32_t>(first)) + " b=1 " +
+        amount_text(static_cast<std::uint32_t>(rng.below(2) == 0 ? kWhole : rng.below(kWhole - first)));
     Backend backend;
     for (std::uint64_t i = 0, kinds = 1 + rng.below(12); i < kinds; ++i) {
       const auto side = static_cast<Side>(rng.below(3));
