@@ -133,8 +133,8 @@ class ShareReport {
     const auto serves = [](const admin::ShareSide& side) { return side.possible > 0; };
     if (std::count_if(out_.sides.begin(), out_.sides.end(), serves) > 1) note_algorithm();
     if (foreign_ > 0) {
-      out_.notes.push_back("the backend has " + std::to_string(foreign_) + " server(s) of haproxy.cfg's own; unless " +
-                           "they are backups, they get requests by their own weights, beside these shares");
+      out_.notes.push_back("the backend has servers of haproxy.cfg's own (" + std::to_string(foreign_) +
+                           "); unless they are backups, they get requests by their own weights, beside these shares");
     }
   }
 
