@@ -51,13 +51,6 @@ std::string read_address(std::string_view text, Endpoint& out) {
   return {};
 }
 
-/// HAProxy's names have nothing else.
-bool is_pool_name(std::string_view text) {
-  return std::all_of(text.begin(), text.end(), [](char c) {
-    return is_letter(c) || is_digit(c) || std::string_view("_.:-").find(c) != std::string_view::npos;
-  });
-}
-
 std::string read_state(JsonReader& json, bool& draining) {
   std::string state;
   if (!json.text(state) || (state != "ready" && state != "draining")) {
@@ -75,7 +68,7 @@ std::string read_weight(JsonReader& json, std::uint16_t& weight) {
 std::string read_pool(JsonReader& json, FixedString<64>& pool) {
   std::string name;
   if (!json.text(name)) return "has a \"backend\" that is not text";
-  if (!is_pool_name(name) || !pool.assign(name)) return "has a \"backend\" that HAProxy cannot have";
+  if (!is_backend_name(name) || !pool.assign(name)) return "has a \"backend\" that HAProxy cannot have";
   return {};
 }
 
@@ -125,6 +118,12 @@ std::string read_json(std::string_view text, BackendValue& out) {
 }
 
 }  // namespace
+
+bool is_backend_name(std::string_view text) {
+  return std::all_of(text.begin(), text.end(), [](char c) {
+    return is_letter(c) || is_digit(c) || std::string_view("_.:-").find(c) != std::string_view::npos;
+  });
+}
 
 std::string read_backend_value(std::string_view text, BackendValue& out) {
   // `echo ADDRESS | etcdctl put KEY` puts a newline, too.

@@ -30,6 +30,8 @@ struct BackendValue {
   Tags tags;
 };
 
+/// It has only the characters of HAProxy's names.
+[[nodiscard]] bool is_backend_name(std::string_view text);
 /// Gives what is wrong, in words that say what to write instead; empty when all is well.
 [[nodiscard]] std::string read_backend_value(std::string_view text, BackendValue& out);
 [[nodiscard]] std::string address_text(const BackendValue& value);

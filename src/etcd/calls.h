@@ -13,6 +13,7 @@ enum class Method : std::uint8_t {
   // One request, one answer.
   kRange,
   kPut,
+  kTxn,
   kLeaseGrant,
   kLeaseRevoke,
   kLeaseTimeToLive,

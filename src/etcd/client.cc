@@ -27,6 +27,7 @@ std::string_view path_of(Method method) {
   switch (method) {
     case Method::kRange: return "/etcdserverpb.KV/Range";
     case Method::kPut: return "/etcdserverpb.KV/Put";
+    case Method::kTxn: return "/etcdserverpb.KV/Txn";
     case Method::kLeaseGrant: return "/etcdserverpb.Lease/LeaseGrant";
     case Method::kLeaseRevoke: return "/etcdserverpb.Lease/LeaseRevoke";
     case Method::kLeaseTimeToLive: return "/etcdserverpb.Lease/LeaseTimeToLive";

@@ -39,7 +39,7 @@ void KeyTable::put(std::string_view name, std::string_view value, bool created, 
 
 void KeyTable::remove(std::string_view name) {
   if (const auto at = index_.find(name); at != index_.end() && !at->second->removed) {
-    remove(at->second);
+    remove(at->second, false);
   } else if (left_out_ > 0) {
     --left_out_;
   }
@@ -68,7 +68,7 @@ void KeyTable::set(Key& key, std::string_view value, bool too_long) {
   if (!key.is_queued) queue(index_.find(key.name)->second);
 }
 
-void KeyTable::remove(Keys::iterator key) {
+void KeyTable::remove(Keys::iterator key, bool is_missing) {
   --size_;
   bytes_ -= key->name.size() + key->value.size();
   has_removed_ = true;
@@ -80,6 +80,7 @@ void KeyTable::remove(Keys::iterator key) {
   key->value.clear();
   key->too_long = false;
   key->removed = true;
+  key->is_missing = is_missing;
   if (!key->is_queued) queue(key);
 }
 
@@ -130,7 +131,7 @@ void KeyTable::end_reading(std::size_t total) {
   for (Keys* keys : {&known_, &changed_}) {
     for (auto key = keys->begin(); key != keys->end();) {
       const auto next = std::next(key);
-      if (key->reading != reading_ && !key->removed) remove(key);
+      if (key->reading != reading_ && !key->removed) remove(key, true);
       key = next;
     }
   }

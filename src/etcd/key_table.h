@@ -31,6 +31,7 @@ class KeyTable {
     std::string value;
     bool too_long = false;
     bool removed = false;
+    bool is_missing = false;  // With `removed`: a reading did not meet it.
     std::int64_t lease = 0;  // 0: none. Another lease alone is no change.
     // The table's own.
     bool is_queued = false;
@@ -80,7 +81,7 @@ class KeyTable {
   [[nodiscard]] bool has_place(std::size_t more_keys, std::size_t more_bytes) const;
   Key& add(std::string_view name);
   void set(Key& key, std::string_view value, bool too_long);
-  void remove(Keys::iterator key);
+  void remove(Keys::iterator key, bool is_missing);
   void queue(Keys::iterator key);
 
   Limits limits_;

@@ -80,6 +80,21 @@ std::string encode(const PutRequest& request) {
   return out;
 }
 
+std::string encode(const SwapRequest& request) {
+  constexpr std::int64_t kTargetValue = 3;
+  std::string compare;  // With nothing but the key: its version equals 0.
+  FieldWriter writer(compare);
+  writer.number(2, request.expected ? kTargetValue : 0);
+  writer.text(3, request.key);
+  if (request.expected) writer.message(7, *request.expected);
+  std::string operation;
+  FieldWriter(operation).message(2, encode(PutRequest{.key = request.key, .value = request.value}));
+  std::string out;
+  FieldWriter(out).message(1, compare);
+  FieldWriter(out).message(2, operation);
+  return out;
+}
+
 std::string encode(const LeaseGrantRequest& request) {
   std::string out;
   FieldWriter writer(out);
@@ -167,6 +182,12 @@ bool decode(Bytes message, RangeResponse& out) {
 
 bool decode(Bytes message, PutResponse& out) {
   return read_answer(message, out, [](FieldReader&) {});
+}
+
+bool decode(Bytes message, SwapResponse& out) {
+  return read_answer(message, out, [&out](FieldReader& reader) {
+    if (reader.field() == 2) out.succeeded = reader.boolean();
+  });
 }
 
 bool decode(Bytes message, ResponseHeader& out) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -26,6 +27,12 @@ struct PutRequest {
   std::string_view key;
   std::string_view value;
   std::int64_t lease = 0;
+};
+/// A TxnRequest that puts the value if the key has the expected one.
+struct SwapRequest {
+  std::string_view key;
+  std::optional<std::string_view> expected;  // None: there is no such key.
+  std::string_view value;
 };
 struct LeaseGrantRequest {
   std::int64_t ttl = 0;  // Seconds.
@@ -54,6 +61,7 @@ struct AuthenticateRequest {
 
 [[nodiscard]] std::string encode(const RangeRequest& request);
 [[nodiscard]] std::string encode(const PutRequest& request);
+[[nodiscard]] std::string encode(const SwapRequest& request);
 [[nodiscard]] std::string encode(const LeaseGrantRequest& request);
 [[nodiscard]] std::string encode(const LeaseRevokeRequest& request);
 [[nodiscard]] std::string encode(const LeaseKeepAliveRequest& request);
@@ -111,6 +119,10 @@ struct RangeResponse {
 struct PutResponse {
   ResponseHeader header;
 };
+struct SwapResponse {
+  ResponseHeader header;
+  bool succeeded = false;
+};
 struct LeaseGrantResponse {
   ResponseHeader header;
   std::int64_t id = 0;
@@ -146,6 +158,7 @@ struct AuthenticateResponse {
 [[nodiscard]] bool decode(Bytes message, ResponseHeader& out);  // Of any answer.
 [[nodiscard]] bool decode(Bytes message, RangeResponse& out);
 [[nodiscard]] bool decode(Bytes message, PutResponse& out);
+[[nodiscard]] bool decode(Bytes message, SwapResponse& out);
 [[nodiscard]] bool decode(Bytes message, LeaseGrantResponse& out);
 [[nodiscard]] bool decode(Bytes message, LeaseKeepAliveResponse& out);
 [[nodiscard]] bool decode(Bytes message, LeaseTimeToLiveResponse& out);

@@ -82,6 +82,7 @@ struct Registration::Impl {
   bool is_lapsed = false;  // That has come. The lease may live on: a new leader gives it its full time once more.
   bool must_look = false;  // Whether the key is ours. Not before it was: what a dead task left there gives way.
   bool was_there = false;
+  bool is_denied = false;
 
   Ask ask = Ask::kNothing;
   CallId call = 0;
@@ -185,6 +186,7 @@ void Registration::Impl::on_ask_end(Instant now, const CallEnd& end) {
   } else {
     retry.reset();
     trouble.clear();
+    is_denied = false;
     if (what == Ask::kPut) {
       stored = asked_version;
       was_there = true;
@@ -199,6 +201,7 @@ void Registration::Impl::on_ask_end(Instant now, const CallEnd& end) {
 void Registration::Impl::on_refused(Instant now, Ask what, const CallEnd& end) {
   if (end.code == Code::kNotFound && (what == Ask::kPut || what == Ask::kRevoke)) return lose_lease();
   if (end.code == Code::kPermissionDenied && what == Ask::kLook) return void(must_look = false);  // It may only write.
+  is_denied = wanted && end.code == Code::kPermissionDenied;
   trouble = explain(wanted ? "registered" : "removed", end);
   const Duration wait = retry.after(end.code, rng);
   retry_at = after(now, wanted ? wait : std::min(wait, kRemoveAgain));
@@ -319,6 +322,7 @@ void Registration::remove(Instant now) {
   Impl& self = *impl_;
   if (!self.wanted) return;
   self.wanted.reset();
+  self.is_denied = false;
   self.end_renewals();
   // A put on its way comes to nothing once its lease is revoked; an unused lease ends by itself.
   self.calls.cancel(std::exchange(self.call, 0));
@@ -347,6 +351,7 @@ bool Registration::is_there() const {
 }
 bool Registration::is_out_of_reach() const { return impl_->wanted && impl_->lease != 0 && impl_->is_lapsed; }
 bool Registration::is_gone() const { return !impl_->wanted && impl_->lease == 0; }
+bool Registration::is_denied() const { return impl_->is_denied; }
 std::int64_t Registration::lease_id() const { return impl_->lease; }
 std::string_view Registration::key() const { return impl_->key; }
 std::string_view Registration::trouble() const {

@@ -38,6 +38,8 @@ class Registration final : private CallHandler {
   [[nodiscard]] bool is_out_of_reach() const;
   /// The store has confirmed that the key is gone, or it was never put.
   [[nodiscard]] bool is_gone() const;
+  /// A call has ended with "permission denied", and none has gone well since. False after `remove`.
+  [[nodiscard]] bool is_denied() const;
   /// 0: it has none.
   [[nodiscard]] std::int64_t lease_id() const;
   /// The one of the options, or another one after somebody else had that.

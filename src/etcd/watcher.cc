@@ -84,6 +84,7 @@ struct Watcher::Impl {
   bool has_old_copy = false;
   bool has_read = false;
   bool is_current = false;
+  bool is_denied = false;
 
   // The store, as far as the table has it.
   bool must_read = true;           // Nothing leads on from what the table has.
@@ -196,6 +197,9 @@ void Watcher::Impl::on_page_refused(Instant now, const CallEnd& end) {
   if (end.code == Code::kPermissionDenied) {
     trouble +=
         "; etcd.user needs a role that may: etcdctl role grant-permission ROLE read " + options.prefix + " --prefix";
+    is_denied = true;
+    is_current = false;
+    if (options.denied_pause > Duration{}) return pause(now, rng.jittered(options.denied_pause));
   }
   if (end.code != Code::kOutOfRange) has_failed = true;  // That one is no want of an answer, see below.
   if (end.code == Code::kResourceExhausted || end.code == Code::kDeadlineExceeded) {
@@ -208,6 +212,7 @@ void Watcher::Impl::on_page_refused(Instant now, const CallEnd& end) {
 
 void Watcher::Impl::end_reading(Instant now) {
   table.end_reading(total);
+  is_denied = false;
   if (is_old) {
     has_old_copy = true;
     return pause(now, back_off(now, Code::kUnavailable));
@@ -326,8 +331,12 @@ Instant Watcher::next_deadline() const {
 bool Watcher::take_change(Change& change) {
   const KeyTable::Key* const key = impl_->table.take_change();
   if (key == nullptr) return false;
-  change = {
-      .key = key->name, .value = key->value, .removed = key->removed, .too_long = key->too_long, .lease = key->lease};
+  change = {.key = key->name,
+            .value = key->value,
+            .removed = key->removed,
+            .too_long = key->too_long,
+            .lease = key->lease,
+            .is_missing = key->removed && key->is_missing};
   return true;
 }
 
@@ -335,6 +344,7 @@ std::int64_t Watcher::lease_of(std::string_view key) const { return impl_->table
 bool Watcher::has_old_copy() const { return impl_->has_old_copy; }
 bool Watcher::has_read() const { return impl_->has_read; }
 bool Watcher::is_current() const { return impl_->is_current; }
+bool Watcher::is_denied() const { return impl_->is_denied; }
 std::size_t Watcher::keys() const { return impl_->table.size(); }
 std::size_t Watcher::left_out() const { return impl_->table.left_out(); }
 std::string_view Watcher::trouble() const { return impl_->trouble; }

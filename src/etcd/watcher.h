@@ -27,6 +27,7 @@ class Watcher final : private CallHandler {
     std::size_t bytes_max = 16u << 20;   // Of all keys and values; the same.
     std::uint32_t page_keys = 1000;
     Duration read_again_every = 5min;  // Servers have lost events around a compaction.
+    Duration denied_pause{};           // After "permission denied". Zero: as after any error that people must mend.
   };
   Watcher(const Options& options, Calls& calls, Rng rng, Instant now);
   ~Watcher();
@@ -43,6 +44,7 @@ class Watcher final : private CallHandler {
     bool removed = false;    // `value` is empty then.
     bool too_long = false;   // And here.
     std::int64_t lease = 0;  // 0: none. With `removed`, the one that it had.
+    bool is_missing = false;  // With `removed`: no deletion was seen. The store may have lost it.
   };
   /// What has changed since it was last asked, each key once and as it is now; false when there is nothing more. After
   /// a gap in the history too: only what differs. Nothing before `has_read` or `has_old_copy`.
@@ -57,6 +59,8 @@ class Watcher final : private CallHandler {
   [[nodiscard]] bool has_read() const;
   /// It is being followed now; else what is known may be old.
   [[nodiscard]] bool is_current() const;
+  /// The last reading ended with "permission denied".
+  [[nodiscard]] bool is_denied() const;
   [[nodiscard]] std::size_t keys() const;
   /// So many more stand in the store, for which there was no room.
   [[nodiscard]] std::size_t left_out() const;

@@ -6,6 +6,7 @@
 #include "etcd/backend_value.h"
 #include "etcd/fields.h"
 #include "etcd/messages.h"
+#include "etcd/share_keys.h"
 #include "input.h"
 #include "target.h"
 
@@ -24,8 +25,17 @@ void value(std::string_view text) {
   BackendValue again;
   SHOAL_ASSERT(read_backend_value(json_text(read), again).empty());
   SHOAL_ASSERT(again.place == read.place && again.pool == read.pool && again.weight == read.weight);
-  SHOAL_ASSERT(again.draining == read.draining);
+  SHOAL_ASSERT(again.draining == read.draining && again.tags.size() <= read.tags.size());
   SHOAL_ASSERT(read_backend_value(address_text(read), again).empty() && again.place == read.place);
+}
+
+void rule(std::string_view text) {
+  share::VersionedRule read, again;
+  const std::string wrong = read_rule_value("web", text, read);
+  for (const char c : wrong) SHOAL_ASSERT(static_cast<unsigned char>(c) >= 0x20);
+  if (!wrong.empty()) return;
+  SHOAL_ASSERT(read_rule_value("web", rule_value(read), again).empty());
+  SHOAL_ASSERT(again.version == read.version && again.text == read.text);
 }
 
 std::string written(const ResponseHeader& header) {
@@ -70,6 +80,13 @@ std::string written(RangeResponse answer) {
 std::string written(const PutResponse& answer) {
   std::string out;
   FieldWriter(out).message(1, written(answer.header));
+  return out;
+}
+
+std::string written(const SwapResponse& answer) {
+  std::string out;
+  FieldWriter(out).message(1, written(answer.header));
+  FieldWriter(out).boolean(2, answer.succeeded);
   return out;
 }
 
@@ -139,11 +156,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Bytes bytes = as_bytes(text);
   message<RangeResponse>(bytes);
   message<PutResponse>(bytes);
+  message<SwapResponse>(bytes);
   message<LeaseGrantResponse>(bytes);
   message<LeaseKeepAliveResponse>(bytes);
   message<LeaseTimeToLiveResponse>(bytes);
   message<WatchResponse>(bytes);
   message<AuthenticateResponse>(bytes);
   value(text);
+  rule(text);
   return 0;
 }

@@ -150,6 +150,7 @@ EtcdStore::Answer EtcdStore::answer(Instant now, Method method, Bytes request) {
   switch (method) {
     case Method::kRange: return range(request);
     case Method::kPut: return put(request);
+    case Method::kTxn: return swap(request);
     case Method::kLeaseGrant: return grant(now, request);
     case Method::kLeaseRevoke: return revoke(request);
     case Method::kLeaseKeepAlive: return keep_alive(now, request);
@@ -193,6 +194,19 @@ EtcdStore::Answer EtcdStore::put(Bytes message) {
   put(request.text(1), request.text(2), lease);
   Answer out;
   FieldWriter(out.message).message(1, header());
+  return out;
+}
+
+EtcdStore::Answer EtcdStore::swap(Bytes message) {
+  const Request request(message);
+  const Request compare(as_bytes(request.text(1)));
+  const auto key = keys_.find(compare.text(3));
+  const bool by_value = compare.number(2) == 3;
+  const bool succeeds = by_value ? key != keys_.end() && key->second.text == compare.text(7) : key == keys_.end();
+  if (succeeds) static_cast<void>(put(as_bytes(Request(as_bytes(request.text(2))).text(2))));
+  Answer out;
+  FieldWriter(out.message).message(1, header());
+  FieldWriter(out.message).boolean(2, succeeds);
   return out;
 }
 

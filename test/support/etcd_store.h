@@ -48,7 +48,7 @@ class EtcdStore {
   [[nodiscard]] std::int64_t lease_of(std::string_view key) const;
   [[nodiscard]] std::size_t leases() const { return leases_.size(); }
 
-  /// Range, Put, LeaseGrant, LeaseRevoke, LeaseTimeToLive; and one request of LeaseKeepAlive.
+  /// Range, Put, a Txn as SwapRequest has it, LeaseGrant, LeaseRevoke, LeaseTimeToLive; and one request of LeaseKeepAlive.
   [[nodiscard]] Answer answer(Instant now, etcd::Method method, Bytes request);
 
   /// One watch, from its request on.
@@ -97,6 +97,7 @@ class EtcdStore {
 
   [[nodiscard]] Answer range(Bytes request) const;
   [[nodiscard]] Answer put(Bytes request);
+  [[nodiscard]] Answer swap(Bytes request);
   [[nodiscard]] Answer grant(Instant now, Bytes request);
   [[nodiscard]] Answer revoke(Bytes request);
   [[nodiscard]] Answer time_to_live(Instant now, Bytes request) const;

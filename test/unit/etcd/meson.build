@@ -18,7 +18,10 @@ unit_etcd_sources = files(
   'recorded_connection_test.cc',
   'registration_test.cc',
   'registration_weather_test.cc',
+  'rule_mirror_test.cc',
   'service_key_test.cc',
+  'share_keys_test.cc',
+  'survey_test.cc',
   'watcher_test.cc',
   'watcher_weather_test.cc',
 )

@@ -1,0 +1,65 @@
+#include "etcd/share_keys.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/safe_text.h"
+#include "etcd/backend_value.h"
+
+namespace shoal::etcd {
+
+ShareKeys::ShareKeys(std::string_view prefix) : base_("_shoal:") {
+  for (const char c : prefix) {
+    if (c == ':' || c == '%') {
+      base_ += c == ':' ? "%3A" : "%25";
+    } else {
+      base_ += c;
+    }
+  }
+  base_ += ':';
+  // For a prefix such as "_shoal/", which a reader may give without its slash.
+  const std::string_view bare = prefix.substr(0, prefix.find_last_not_of('/') + 1);
+  if (!bare.empty() && base_.starts_with(bare)) base_.erase(0, 1);
+}
+
+std::string ShareKeys::permission_fix() const {
+  return "etcd.user needs a role that may: etcdctl role grant-permission ROLE readwrite " + base_ + " --prefix";
+}
+
+std::string rule_value(const share::VersionedRule& rule) {
+  return std::string(rule.text.view()) + (rule.text.empty() ? "@" : " @") + std::to_string(rule.version);
+}
+
+std::string read_rule_value(std::string_view backend, std::string_view value, share::VersionedRule& out) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  out = {};
+  if (backend.empty() || !is_backend_name(backend) || !out.backend.assign(backend)) {
+    return "the key does not end with the name of a backend";
+  }
+  value = value.substr(0, value.find_last_not_of(kBlanks) + 1);
+  const std::size_t last_word = value.find_last_of(kBlanks) + 1;
+  if (value.substr(last_word).starts_with('@')) {
+    const std::string_view digits = value.substr(last_word + 1);
+    const auto [end, error] = std::from_chars(digits.begin(), digits.end(), out.version);
+    if (error != std::errc{} || end != digits.end() || out.version >= share::kVersionMax) {
+      return "what follows the @ is no version; leave it out";
+    }
+    value = value.substr(0, last_word);
+  }
+  share::Rule rule;
+  if (const std::string wrong = share::parse_rule(value, rule); !wrong.empty()) return plain_text(wrong);
+  return out.text.assign(share::to_text(rule)) ? "" : "the rule is too long";
+}
+
+bool is_hand_written(const share::VersionedRule& stored, const share::RuleBook& book) {
+  const share::VersionedRule* const known = book.find(stored.backend);
+  return stored.version == 0 || (known != nullptr && known->version == stored.version && known->text != stored.text);
+}
+
+share::VersionedRule as_next_version(share::VersionedRule stored, const share::RuleBook& book) {
+  const share::VersionedRule* const known = book.find(stored.backend);
+  stored.version = known == nullptr ? 1 : known->version + (known->text == stored.text ? 0 : 1);
+  return stored;
+}
+
+}  // namespace shoal::etcd
