@@ -189,11 +189,12 @@ const KeyTags& KeyFacts::tags_of(std::string_view node) const {
   return known == nodes_.end() ? none : known->second.tags;
 }
 
-std::string_view KeyFacts::tag_of(std::string_view node, std::string_view name) const {
+std::optional<std::string_view> KeyFacts::tag_of(std::string_view node, std::string_view name) const {
+  if (!nodes_.contains(node)) return std::nullopt;
   for (const auto& [tag, value] : tags_of(node)) {
     if (tag == name) return value;
   }
-  return {};
+  return std::string_view();
 }
 
 std::uint64_t owner_of_key(std::string_view key, std::string_view backend) {

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -119,8 +120,8 @@ class KeyFacts {
   [[nodiscard]] std::string_view key_of(std::string_view node) const;
   /// The last that its key had, until the node is forgotten.
   [[nodiscard]] const KeyTags& tags_of(std::string_view node) const;
-  /// Empty: it has no such tag.
-  [[nodiscard]] std::string_view tag_of(std::string_view node, std::string_view name) const;
+  /// Empty: it has no such tag. None: the node is forgotten.
+  [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view node, std::string_view name) const;
   [[nodiscard]] std::size_t size() const { return keys_.size(); }
 
  private:

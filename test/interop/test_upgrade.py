@@ -259,7 +259,8 @@ def test_during_an_upgrade_both_programs_serve_the_etcd_keys_of_both(scene, comm
         start(scene.sidecar(haproxies[-1], name, more=cluster.settings(), start=False), program)
         for form in offer.released(commit)["settings"]["etcd.value"]["value"].split("|"):
             ports.append(free_port())
-            more = {**cluster.settings(value=form), "task": {"listen": f"127.0.0.1:{ports[-1]}"}}
+            more = {**cluster.settings(value=form), "task": {"listen": f"127.0.0.1:{ports[-1]}"},
+                    "node": {"tags": {"version": name}}}
             start(scene.task([], f"{name}-{form}", more=more, start=False), program)
     for haproxy in haproxies:
         etcd.wait_served(haproxy, *ports, timeout=40)

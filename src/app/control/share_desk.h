@@ -45,6 +45,8 @@ class ShareDesk {
 
   /// Empty while haproxy.accept_shares is off. What is heard meanwhile is kept aside, and counts once it is on again.
   [[nodiscard]] const share::RuleBook& rules() const { return accepts_ ? rules_ : no_rules_; }
+  /// With what is kept aside.
+  [[nodiscard]] const share::RuleBook& heard() const { return rules_; }
   /// `from` is for the log. True if `rules` has changed.
   bool merge(const share::VersionedRule& rule, std::string_view from = "etcd");
   /// Called with each rule that is news; with an empty text too for each that haproxy.accept_shares hides.

@@ -10,6 +10,7 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kTellAgainEvery = 5s;       // Where the core had no room.
+constexpr Duration kRulesWaitMost = 10s;       // Then servers without their rule are better than none.
 constexpr std::uint32_t kUnreadableMost = 20;  // Lines about unreadable values...
 constexpr Duration kUnreadableEvery = 10s;     // ...in this time.
 constexpr std::size_t kShownMost = 200;        // Of a key or value in a line of the log.
@@ -61,9 +62,9 @@ EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& l
       facts_(facts_options(config)),
       timer_(loop, [this] { wake(); }) {}
 
-Result<void> EtcdSource::open() { return link_.open(); }
+Result<void> EtcdSource::open() { return link_.open(EtcdRules::kCallsMax); }
 
-void EtcdSource::start(const sidecar::Core& core) {
+void EtcdSource::start(const sidecar::Core& core, ShareDesk& desk) {
   core_ = &core;
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& fact = core.registry()[i];
@@ -71,11 +72,14 @@ void EtcdSource::start(const sidecar::Core& core) {
   }
   watcher_ = std::make_unique<etcd::Watcher>(watcher_options(config_), link_.calls(), rng_.fork(), loop_.now());
   link_.start();
+  rules_ = std::make_unique<EtcdRules>(loop_, config_, log_, link_, desk, rng_.fork());
   watcher_->start(loop_.now());
   outage_ = std::make_unique<etcd::Outage>(config_.etcd.prefix, link_.calls(), loop_.now());
   leases_ = std::make_unique<etcd::LeaseProbe>(link_.calls(), rng_.fork());
   departures_ = std::make_unique<etcd::Departures>(link_.calls(), config_.gossip.members_max, rng_.fork());
 }
+
+void EtcdSource::leave(std::function<void()> done) { rules_ == nullptr ? done() : rules_->leave(std::move(done)); }
 
 void EtcdSource::close() {
   timer_.stop();
@@ -99,8 +103,12 @@ void EtcdSource::wake() {
 void EtcdSource::settle(Instant tell_from) {
   if (core_ == nullptr) return;
   update_outage();
+  rules_->settle();
+  const bool has_keys = watcher_->has_read() || watcher_->has_old_copy();
+  if (has_keys) rules_awaited_until_ = earlier(rules_awaited_until_, loop_.now() + kRulesWaitMost);
+  if (!rules_->is_settled()) tell_from = std::max(tell_from, rules_awaited_until_);
   const bool may_tell = has_told_ || loop_.now() >= tell_from;
-  if ((watcher_->has_read() || watcher_->has_old_copy()) && may_tell) {
+  if (has_keys && may_tell) {
     for (etcd::Watcher::Change change; watcher_->take_change(change);) {
       take(change);
       drain();

@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 
 #include "admin/status.h"
 #include "app/etcd/etcd_link.h"
+#include "app/sidecar/etcd_rules.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "base/rng.h"
@@ -37,10 +39,12 @@ class EtcdSource {
 
   /// The error names setting, file and fix.
   [[nodiscard]] Result<void> open();
-  /// What `core` remembers keeps its names. It outlives this object's use.
-  void start(const sidecar::Core& core);
-  /// At the end of each turn of the loop. The core is told nothing before `tell_from`.
+  /// What `core` remembers keeps its names. All outlive this object's use.
+  void start(const sidecar::Core& core, ShareDesk& desk);
+  /// At the end of each turn of the loop. The core is told nothing before `tell_from`, nor before the rules.
   void settle(Instant tell_from);
+  /// Before `close`. Calls `done` at once, or within 300 ms.
+  void leave(std::function<void()> done);
   void close();
 
   /// The prefix has been read whole, and the core has been told.
@@ -52,8 +56,8 @@ class EtcdSource {
   [[nodiscard]] std::string_view key_of(std::string_view node) const { return facts_.key_of(node); }
   /// Of a key's node, also after the key has gone, until the node is forgotten. A change is told as a KeyFact.
   [[nodiscard]] const sidecar::KeyTags& tags_of(std::string_view node) const { return facts_.tags_of(node); }
-  /// Empty: it has no such tag.
-  [[nodiscard]] std::string_view tag_of(std::string_view node, std::string_view name) const {
+  /// Empty: it has no such tag. None: the node is forgotten.
+  [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view node, std::string_view name) const {
     return facts_.tag_of(node, name);
   }
 
@@ -81,6 +85,8 @@ class EtcdSource {
   std::unique_ptr<etcd::Outage> outage_;          // Likewise.
   std::unique_ptr<etcd::LeaseProbe> leases_;      // Likewise.
   std::unique_ptr<etcd::Departures> departures_;  // Likewise.
+  std::unique_ptr<EtcdRules> rules_;              // Likewise.
+  Instant rules_awaited_until_ = kNever;          // From the first reading of the keys on.
   std::uint64_t lease_doubts_ = 0;                // The registry's count, as last seen.
   sidecar::KeyFacts facts_;
   const sidecar::Core* core_ = nullptr;

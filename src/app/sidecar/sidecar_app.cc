@@ -189,7 +189,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     for (const sidecar::LastServer& server : last.servers) {
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
-    if (etcd_ != nullptr) etcd_->start(*core_);
+    if (etcd_ != nullptr) etcd_->start(*core_, control_.shares());
     pool_file_.follow(*core_);
     config_writer_.follow(*core_);
     service_manager_.ready();
@@ -253,7 +253,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         log_.info("serving until HAProxy is gone", {{"at_most_ms", serve_most()}});
         return stop_timer_.at(loop_.now() + serve_most());
       case Stop::Act::kLeave: stop_timer_.at(loop_.now() + kLeaveMost); return gossip_.leave();
-      case Stop::Act::kEnd: return finish();
+      case Stop::Act::kEnd: return etcd_ == nullptr ? finish() : etcd_->leave([this] { finish(); });
     }
   }
 

@@ -14,10 +14,11 @@ EtcdKeys::EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, 
       backends_(backends_of(config.task)),
       link_(config.etcd.endpoints.empty() ? nullptr : std::make_unique<EtcdLink>(loop, config, log, rng.fork())) {}
 
-Result<void> EtcdKeys::open() {
+Result<void> EtcdKeys::open(ShareDesk& desk) {
   if (!is_on()) return {};
-  auto opened = link_->open(backends_.size() * etcd::ServiceKey::kCallsMax);
+  auto opened = link_->open(backends_.size() * etcd::ServiceKey::kCallsMax + EtcdRuleStore::kCallsMax);
   if (!opened.ok()) return opened;
+  rules_ = std::make_unique<EtcdRuleStore>(loop_, config_, *link_, desk);
   for (const TaskBackend& backend : backends_) {
     etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,
                                       .ttl = config_.etcd.ttl,
@@ -38,8 +39,8 @@ void EtcdKeys::start() {
   link_->start();
   set_tags(config_.node.tags);
   if (is_json() || config_.gossip.enabled || config_.node.tags.empty()) return;
-  log_.warn("no sidecar sees this task's tags", {{"reason", "with etcd.value = \"address\" a key has no tags"},
-                                                 {"fix", "set etcd.value = \"json\""}});
+  log_.warn("no sidecar sees this task's tags",
+            {{"reason", "with etcd.value = \"address\" a key has no tags"}, {"fix", "set etcd.value = \"json\""}});
 }
 
 void EtcdKeys::close() {

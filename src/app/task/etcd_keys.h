@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "app/etcd/etcd_link.h"
+#include "app/etcd/etcd_rule_store.h"
 #include "app/task/etcd_registrar.h"
 #include "app/task/task_backends.h"
 
@@ -20,8 +21,9 @@ class EtcdKeys {
 
   [[nodiscard]] bool is_on() const { return link_ != nullptr; }
   [[nodiscard]] bool is_json() const { return config_.etcd.value == config::EtcdValue::kJson; }
+  /// `desk` gets its way to the sidecars through etcd, and outlives this object's use.
   /// The error names the setting, the file and the fix.
-  [[nodiscard]] Result<void> open();
+  [[nodiscard]] Result<void> open(ShareDesk& desk);
   void start();
   void close();
 
@@ -61,6 +63,7 @@ class EtcdKeys {
   const std::vector<TaskBackend> backends_;
   std::unique_ptr<EtcdLink> link_;                    // None: etcd is not set.
   std::vector<std::unique_ptr<EtcdRegistrar>> keys_;  // From `open` on; one for each backend.
+  std::unique_ptr<EtcdRuleStore> rules_;              // From `open` on.
 };
 
 }  // namespace shoal::app

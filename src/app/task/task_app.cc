@@ -88,7 +88,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     for (const std::string& warning : config_.warnings) log_.warn(warning);
     const auto keys = gossip_.load_keys();
     if (!keys.ok()) return bad_settings(keys.error().message);
-    const auto etcd = etcd_.open();
+    const auto etcd = etcd_.open(control_.shares());
     if (!etcd.ok()) return bad_settings(etcd.error().message);
     const auto services = services_.open();
     if (!services.ok()) return unavailable(services.error().message);

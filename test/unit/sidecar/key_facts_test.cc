@@ -50,13 +50,14 @@ TEST_CASE("A key's tags are news by themselves, and stay with its node until tha
   CHECK(facts.put(Instant{}, "a", Store::at(1), {{"version", "v2"}}));
   REQUIRE(facts.next(said));
   CHECK(said.node == "etcd:a");
-  CHECK(facts.tag_of("etcd:a", "zone").empty());
+  CHECK(facts.tag_of("etcd:a", "zone") == "");
   CHECK(facts.put(Instant{}, "a", Store::at(2), {{"version", "v3"}}));
   CHECK(facts.remove(Instant{}, "a"));
   CHECK(facts.tag_of("etcd:a", "version") == "v2");
   CHECK(facts.tag_of("etcd:a:2", "version") == "v3");
   facts.on_deadline(facts.next_deadline());
   CHECK(facts.tags_of("etcd:a").empty());
+  CHECK(!facts.tag_of("etcd:a", "version"));
 }
 
 TEST_CASE("Every key gives a name that HAProxy takes, and no two the same") {

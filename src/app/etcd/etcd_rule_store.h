@@ -1,0 +1,62 @@
+// Commands' way to the sidecars through etcd: runs an etcd::Survey for each, and puts its result into words. It needs
+// only a connection, so it serves tasks, sidecars and commands that are neither.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "app/control/share_desk.h"
+#include "app/etcd/etcd_link.h"
+#include "base/rng.h"
+#include "config/config.h"
+#include "etcd/share_keys.h"
+#include "etcd/survey.h"
+#include "reactor/loop.h"
+#include "share/rule_book.h"
+
+namespace shoal::app {
+
+// A question. It has the backend's name behind it, and admin::SidecarShares as its answer.
+inline constexpr std::string_view kSharesQuestion = "shares:";
+
+class EtcdRuleStore final : public RuleStore {
+ public:
+  static constexpr std::size_t kCallsMax = 8;  // One for each survey under way.
+
+  /// `link` is opened, with room for kCallsMax. `merge` puts a rule into `book`. All outlive this,
+  /// and this outlives the loop's last turn.
+  EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, const share::RuleBook& book,
+                etcd::Survey::Merge merge);
+  /// For this desk, whose store it becomes.
+  EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, ShareDesk& desk);
+
+  void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) override;
+
+ private:
+  using Done = std::function<void(const etcd::Survey::Result&)>;
+  struct Round {
+    std::unique_ptr<etcd::Survey> survey;  // None: there are too many.
+    Done done;
+  };
+  void begin(etcd::Survey::Options options, Done done);
+  void settle();
+  [[nodiscard]] Result shares_of(const etcd::Survey::Result& found, bool sets_rule) const;
+  [[nodiscard]] std::string reason_of(const etcd::CallEnd& failure) const;
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  EtcdLink& link_;
+  const share::RuleBook& book_;
+  etcd::Survey::Merge merge_;
+  etcd::ShareKeys keys_;
+  Rng rng_;
+  std::vector<Round> rounds_;
+  reactor::Timer timer_;
+};
+
+}  // namespace shoal::app

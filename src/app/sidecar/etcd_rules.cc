@@ -1,0 +1,75 @@
+#include "app/sidecar/etcd_rules.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kUnlistWithin = 300ms;
+constexpr std::uint32_t kBadRulesMost = 20;  // Lines about them...
+constexpr Duration kBadRulesEvery = 10s;     // ...in this time.
+constexpr std::size_t kBadRuleShown = 200;
+
+}  // namespace
+
+EtcdRules::EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log, EtcdLink& link, ShareDesk& desk,
+                     Rng rng)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      link_(link),
+      desk_(desk),
+      keys_(config.etcd.prefix),
+      store_(loop, config, link, desk),
+      responder_(
+          keys_, config.node.name, link.calls(), [this](std::string_view question) { return answer(question); },
+          rng.fork(), loop.now()),
+      mirror_(keys_, link.calls(), desk.heard(),
+              {[this](const share::VersionedRule& rule) { desk_.merge(rule); },
+               [this](auto key, auto value, auto why) { log_bad_value(key, value, why); },
+               [this](std::string_view question, std::int64_t lease) { responder_.on_request(question, lease); }},
+              rng.fork(), loop.now()),
+      timer_(loop, [this] {
+        mirror_.on_deadline(loop_.now());
+        responder_.on_deadline(loop_.now());
+      }) {}
+
+void EtcdRules::settle() {
+  const Instant now = loop_.now();
+  mirror_.set_relays(config_.haproxy.accept_shares);
+  mirror_.update(now, static_cast<std::uint64_t>(reactor::wall_clock_ms()));
+  if (mirror_.is_current()) was_followed_ = true;
+  if (mirror_.is_denied() && std::exchange(was_followed_, false) && desk_.rules().in_force() > 0) {
+    log_.warn("share rules in etcd are no longer followed", {{"fix", keys_.permission_fix()}});
+  }
+  responder_.update(now, was_followed_ && leave_by_ == kNever);
+  timer_.at(std::min({mirror_.next_deadline(), responder_.next_deadline(), on_left_ ? leave_by_ : kNever}));
+  if (on_left_ && (responder_.is_gone() || now >= leave_by_)) loop_.post(std::exchange(on_left_, nullptr));
+}
+
+void EtcdRules::leave(std::function<void()> done) {
+  if (responder_.is_gone() || !link_.is_up()) return done();
+  leave_by_ = loop_.now() + kUnlistWithin;
+  on_left_ = std::move(done);
+  timer_.at(loop_.now());
+}
+
+std::string EtcdRules::answer(std::string_view question) const {
+  if (question.starts_with(kSharesQuestion)) return to_json(desk_.own_shares(question.substr(kSharesQuestion.size())));
+  return {};
+}
+
+void EtcdRules::log_bad_value(std::string_view key, std::string_view value, std::string_view why) {
+  if (loop_.now() >= bad_values_since_ + kBadRulesEvery) {
+    bad_values_since_ = loop_.now();
+    bad_values_ = 0;
+  }
+  if (++bad_values_ > kBadRulesMost) return;
+  log_.warn("a share rule in etcd cannot be read",
+            {{"key", key}, {"value", value.substr(0, kBadRuleShown)}, {"reason", why}});
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,222 @@
+"""Shares with etcd as the source: tags in values, rules as keys, and commands that wait for all sidecars."""
+import collections
+import json
+import signal
+import subprocess
+import threading
+
+import etcd
+from harness import POOL, check, http_get, merged, test, wait_until
+from test_etcd_proxy import Front
+
+BASE = f"_shoal:{etcd.PREFIX}:"
+RULE = f"{BASE}rule/{POOL}"
+QUIET = {"log": {"level": "info"}}
+
+
+def run(shoal, *words):
+    """(exit code, all that it prints)"""
+    done = subprocess.run([shoal.binary, *words, "--control-socket", shoal.settings["control"]["socket"]],
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=40)
+    return done.returncode, done.stdout
+
+
+def check_fails(shoal, words, *said):
+    code, text = run(shoal, *words)
+    check(code != 0 and all(part in text for part in said), f"shoal {' '.join(words)} ended with {code}:\n{text}")
+    return text
+
+
+def tagged_task(scene, settings, version, join=(), name=None):
+    more = merged(settings, {"node": {"tags": {"version": version}}, "etcd": {"value": "json"}})
+    return scene.task(join, name or version, more=merged(more, QUIET))
+
+
+def proxy(scene, settings, name):
+    sidecar = scene.sidecar(haproxy := scene.haproxy(name=f"haproxy-{name}", bare=True), name=name,
+                            more=merged(settings, QUIET))
+    sidecar.haproxy = haproxy
+    return sidecar
+
+
+def wait_listed(cluster, *names, base=BASE):
+    wanted = {f"{base}sidecar/{name}" for name in names}
+    wait_until(lambda: set(cluster.get(f"{base}sidecar/")) == wanted, 15, f"etcd lists {names}", every=0.1)
+
+
+def wait_serving(count, *sidecars):
+    for sidecar in sidecars:
+        wait_until(lambda s=sidecar: len(etcd.served_ports(s.haproxy)) == count, 20, f"{count} servers take requests",
+                   every=0.05)
+
+
+def answers(sidecar, requests):
+    return collections.Counter(http_get(sidecar.haproxy.http_port)[1].get("x-worker") for _ in range(requests))
+
+
+def check_share(percent, *sidecars):
+    """As clients see it."""
+    for sidecar in sidecars:
+        found = answers(sidecar, 100)
+        slack = 2 if 0 < percent < 100 else 0
+        check(abs(found["v2"] - percent) <= slack and found["v1"] + found["v2"] == 100,
+              f"{sidecar.name} was to give v2 {percent} %: {found}")
+
+
+def wait_stamped(cluster, text):
+    wait_until(lambda: cluster.get(RULE).get(RULE, "").startswith(f"{text} @".lstrip()), 40, f"etcd has {text!r}",
+               every=0.1)
+
+
+@test()
+def test_commands_with_etcd_alone_reach_all_sidecars(scene):
+    cluster = etcd.Cluster(scene)
+    first, second = (proxy(scene, cluster.settings(), name) for name in ("first", "second"))
+    old = tagged_task(scene, cluster.settings(), "v1")
+    wait_listed(cluster, "first", "second")
+    wait_serving(1, first, second)
+    old.command("share", POOL, "version=v2", "0%")
+    new = tagged_task(scene, cluster.settings(), "v2")
+    for sidecar in (first, second):
+        wait_until(lambda s=sidecar: len(s.haproxy.servers()) == 2, 15, "HAProxy has both servers", every=0.05)
+    check_share(0, first, second)
+    keys = cluster.get(etcd.PREFIX.rstrip("/"))
+    check([json.loads(value)["tags"] for value in keys.values()] == [{"version": "v1"}, {"version": "v2"}], f"{keys}")
+
+    watch = cluster.watch("/")
+    second.command("share", POOL, "version=v2", "20%")
+    check_share(20, first, second)
+    check(watch.events() == [], f"other readers have seen {watch.events()}")
+
+    def counted():
+        sidecars = json.loads(new.command("share", POOL, "-o", "json"))["sidecars"]
+        return [sum(side["requests"] for side in each["backends"][0]["sides"]) >= 100 for each in sidecars]
+    wait_until(lambda: counted() == [True, True], 15, "a task is told both sidecars' counters", every=0.3)
+
+    second.signal(signal.SIGSTOP)
+    try:
+        said = check_fails(old, ("share", POOL, "version=v2", "0%", "--timeout", "1s"), "second", "does not answer")
+    finally:
+        second.signal(signal.SIGCONT)
+    check("1 of 2" in said, said)
+    check_share(0, first)
+
+    third = scene.sidecar(haproxy := scene.haproxy(name="haproxy-third", bare=True), name="third",
+                          more=cluster.settings(), start=False)
+    third.haproxy, seen, stop = haproxy, set(), threading.Event()
+
+    def look():
+        while not stop.wait(0.002):
+            seen.update(server.name for server in haproxy.servers() if server.in_rotation)
+    looker = threading.Thread(target=look)
+    looker.start()
+    try:
+        third.start()
+        wait_until(lambda: len(haproxy.servers()) == 2 and seen, 15, "the new sidecar has both servers")
+        check_share(0, third)
+    finally:
+        stop.set()
+        looker.join()
+    check(all(":v1-" in name for name in seen), f"a new sidecar had in rotation: {seen}")
+
+    third.signal(signal.SIGQUIT)
+    third.wait(10)
+    check(f"{BASE}sidecar/third" not in cluster.get(BASE), "a sidecar that has stopped is still listed")
+
+
+@test(seconds=90)
+def test_rules_by_etcdctl_outlive_an_outage_and_a_restore(scene):
+    cluster = etcd.Cluster(scene)
+    cluster.put(RULE, "version=v2 100")
+    tasks = [tagged_task(scene, cluster.settings(), version) for version in ("v1", "v2")]
+    wait_until(lambda: len(cluster.get()) == 2, 15, "both tasks stand in etcd", every=0.1)
+    sidecar = proxy(scene, cluster.settings(), "proxy")
+    other = proxy(scene, cluster.settings(prefix="/services/backend2"), "other")
+    wait_stamped(cluster, "version=v2 100%")
+    wait_serving(1, sidecar)
+    check_share(100, sidecar)
+    snapshot = cluster.snapshot()
+
+    cluster.delete(RULE)
+    wait_stamped(cluster, "")
+    wait_serving(2, sidecar)
+    cluster.put(RULE, "version=v2 0%")
+    wait_serving(1, sidecar)
+    cluster.put(RULE, "version=v2 120%")
+    sidecar.log.wait_for("a share rule in etcd cannot be read", 10)
+    wait_stamped(cluster, "version=v2 0%")
+    check_share(0, sidecar)
+
+    cluster.stop()
+    check_fails(tasks[0], ("share", POOL, "version=v2", "50%"), "etcd at " + cluster.nodes[0].address)
+    check_share(0, sidecar)
+    cluster.restore(snapshot)
+    wait_stamped(cluster, "version=v2 0%")
+    check_share(0, sidecar)
+    check(other.log.count("share rule") == 0, f"a sidecar with another prefix took the rule:\n{other.log.tail()}")
+
+
+@test()
+def test_rules_in_etcd_need_a_permission_of_their_own(scene):
+    cluster = etcd.Cluster(scene)
+    cluster.add_user("proxy", "one", permission="read")
+    cluster.add_user("task", "two")
+    reader = cluster.settings(**cluster.user_settings("proxy", "one"))
+    writer = cluster.settings(**cluster.user_settings("task", "two"))
+    sidecar = proxy(scene, reader, "proxy")
+    tasks = [tagged_task(scene, writer, version) for version in ("v1", "v2")]
+    wait_serving(2, sidecar)
+    said = check_fails(tasks[0], ("share", POOL, "version=v2", "0%"), f"grant-permission ROLE readwrite {BASE}")
+    for program in (sidecar, *tasks):
+        check(program.log.count('"level":"warn"[^\n]*(etcd|share)') == 0, f"a warning:\n{program.log.tail()}")
+    check(not json.loads(sidecar.command("status", "-o", "json")).get("blockers"), "the sidecar has a blocker")
+
+    def grant(role, permission):
+        words = said[said.index("role grant-permission"):].split()[:6]
+        cluster.ctl(*({"ROLE": role, "readwrite": permission}.get(word, word) for word in words))
+
+    def restart():  # A running one tries again only every 30 s.
+        sidecar.kill()
+        sidecar.start()
+    grant("task", "readwrite")
+    grant("proxy", "read")
+    cluster.put(RULE, "version=v2 100%")
+    restart()
+    wait_serving(1, sidecar)
+    check_share(100, sidecar)
+    check_fails(tasks[0], ("share", POOL, "version=v2", "0%"), f"may not write below {BASE}")
+
+    grant("proxy", "readwrite")
+    restart()
+    wait_listed(cluster, "proxy")
+    tasks[0].command("share", POOL, "version=v2", "0%")
+    check_share(0, sidecar)
+
+    plain = scene.task((), "plain", more=merged(writer, {"node": {"tags": {"version": "v3"}}}))
+    plain.log.wait_for("no sidecar sees this task's tags", 15)
+    _, said = run(tasks[0], "share", POOL, "version=v3", "0%")
+    check('etcd.value = "json"' in said, said)
+
+
+@test()
+def test_rules_pass_between_gossip_and_etcd_behind_a_namespace(scene):
+    """One sidecar has gossip alone, one etcd alone, and one both."""
+    cluster = etcd.Cluster(scene)
+    front = Front(cluster, "grpc-proxy", "--namespace", "/services")
+    both = proxy(scene, front.settings(gossip=True, prefix="/backend/"), "both")
+    by_etcd = proxy(scene, front.settings(prefix="/backend/"), "by-etcd")
+    by_gossip = proxy(scene, {"gossip": {"join": [both.gossip]}}, "by-gossip")
+    sidecars = (both, by_etcd, by_gossip)
+    tasks = [tagged_task(scene, front.settings(gossip=True, prefix="/backend/"), v, both) for v in ("v1", "v2")]
+    wait_serving(2, *sidecars)
+    wait_listed(cluster, "both", "by-etcd", base="/services_shoal:/backend/:")
+
+    said = json.loads(tasks[0].command("share", POOL, "version=v2", "20%", "-o", "json"))
+    check([each["name"] for each in said["sidecars"]] == ["both", "by-etcd", "by-gossip"], f"{said}")
+    check_share(20, *sidecars)
+    by_gossip.command("share", POOL, "version=v2", "100%")
+    wait_serving(1, *sidecars)
+    check_share(100, by_etcd)
+    by_etcd.command("share", POOL, "version=v2", "0%")
+    wait_until(lambda: set(answers(by_gossip, 4)) == {"v1"}, 15, "gossip has etcd's rule", every=0.1)
+    check(len(cluster.get()) == 2, f"{cluster.get()}")
