@@ -76,6 +76,7 @@ swim::BroadcastQueue::Token Node::push_leave_intent(const wire::LeaveIntent& int
   ByteWriter writer(memory);
   wire::encode(writer, intent);
   SHOAL_ASSERT(writer.ok());
+  if (is_observer()) hand_over(writer.written());
   return intents_.push(writer.written());
 }
 
@@ -166,6 +167,7 @@ void Node::on_clocks(const wire::SerfStateClocks& clocks) {
 }
 
 void Node::on_status(std::string_view node, std::uint64_t ltime, bool left) {
+  if (is_observer()) observe_gone(node, ltime, left);
   if (left) {
     if (!clock_.witness_state(ltime + 1)) return void(++counters_.clock_jumps);
     // The peer's swim records have just been merged. A member that is alive after that has restarted, and the peer

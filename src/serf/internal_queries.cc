@@ -253,6 +253,10 @@ QueryToken Node::key_query(Instant now, KeyOperation operation, Bytes key, Outbo
   std::array<std::uint8_t, 64> memory;
   ByteWriter writer(memory);
   wire::encode(writer, wire::KeyRequest{key});
+  // The answers come under the new key, and nobody has told an observer of it.
+  if (is_observer() && operation == KeyOperation::kUse && !keyring().empty()) {
+    static_cast<void>(swim_.keyring().add(key));
+  }
   const QueryToken token =
       writer.ok() ? ask({.name = query_name(operation), .payload = writer.written()}) : QueryToken{0};
   wire::wipe(memory);

@@ -25,6 +25,7 @@ std::string_view to_text(MemberEventKind kind) {
 
 Node::Node(const NodeOptions& options, TextStore& texts, Rng rng, Instant now)
     : options_(options),
+      texts_(texts),
       first_name_(options.swim.name),
       rng_(rng),
       now_(now),
@@ -33,6 +34,7 @@ Node::Node(const NodeOptions& options, TextStore& texts, Rng rng, Instant now)
       queries_queue_(kQueryQueueMax),
       events_(kEventQueueMax),
       coordinates_(rng_.fork()),
+      fan_out_(options.swim.is_observer ? std::make_unique<FanOut>() : nullptr),
       swim_(options.swim, texts, *this, rng_.fork(), now) {
   for (Key& key : options_.swim.keys) key = Key{};  // Swim's keyring alone has them now.
   options_.swim.keys.clear();
@@ -53,7 +55,7 @@ void Node::begin(Instant now, Outbox& out) {
 void Node::start(Instant now, Bytes meta, Outbox& out) {
   begin(now, out);
   reap_at_ = now + kReapInterval;
-  reconnect_at_ = now + rng_.jittered(kReconnectInterval);
+  if (!is_observer()) reconnect_at_ = now + rng_.jittered(kReconnectInterval);
   swim_.start(now, meta, out.net);
   end();
 }
@@ -174,6 +176,7 @@ void Node::on_deadline(Instant now, Outbox& out) {
   swim_.on_deadline(now, out.net);
   advance_leave();
   if (dispute_.deadline <= now) settle_dispute();
+  if (is_observer() && fan_out_->due <= now) advance_fan_out();
   if (reap_at_ <= now) {
     reap_at_ = now + kReapInterval;
     reap();
@@ -188,7 +191,7 @@ void Node::on_deadline(Instant now, Outbox& out) {
 Instant Node::next_deadline() const {
   Instant next = earlier(earlier(swim_.next_deadline(), dispute_.deadline), earlier(reap_at_, reconnect_at_));
   if (leave_ == Leave::kIntent || leave_ == Leave::kIntentOut) next = earlier(next, leave_deadline_);
-  return next;
+  return is_observer() ? earlier(next, fan_out_->due) : next;
 }
 
 Duration Node::default_query_timeout() const {
@@ -297,6 +300,7 @@ void Node::on_incarnations_spent() {
 }
 
 void Node::on_join_result(const swim::JoinResult& result) {
+  if (result.ok) last_partner_ = result.to;
   if (result.ok && join_intent_due_) {
     join_intent_due_ = false;
     // In the middle of a leave it would make us alive again to everybody, and then our death a failure.

@@ -6,11 +6,13 @@
 // goes back: both are asserted.
 //
 // Where each part lives: node.cc (commands, timers, leave), intents.cc (members, intents, push/pull state: facts 5.4,
-// 5.7), user_messages.cc (events, queries, answers, relays: 5.5, 5.6), internal_queries.cc (keys and names: 5.9).
+// 5.7), user_messages.cc (events, queries, answers, relays: 5.5, 5.6), internal_queries.cc (keys and names: 5.9),
+// observer.cc (what a node does instead of gossip if it is no member).
 // Source: gossip-protocol facts 4 and 5.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <type_traits>
@@ -147,6 +149,7 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   [[nodiscard]] LamportTime event_clock() const { return event_clock_.now(); }
   [[nodiscard]] LamportTime query_clock() const { return query_clock_.now(); }
   [[nodiscard]] bool leaving() const { return leave_ != Leave::kNo; }
+  [[nodiscard]] bool is_observer() const { return options_.swim.is_observer; }
   /// Intents, queries and user events that are still to be told.
   [[nodiscard]] std::size_t queued() const { return queued_intents() + queued_queries() + queued_events(); }
   [[nodiscard]] std::size_t queued_intents() const { return intents_.size(); }
@@ -170,6 +173,14 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
     std::uint32_t answers = 0;
     std::uint32_t ours = 0;   // Answers that know us by the name.
     bool giving_way = false;  // To `other`, or for want of an incarnation, at the end of this input.
+  };
+
+  /// An observer's query to all members, which it sends to each of them by itself.
+  struct FanOut {
+    FixedBytes<kQueryBytesMax> message;
+    std::size_t next = 0;  // Of members_.slots().
+    std::uint32_t passes_left = 0;
+    Instant due = kNever;
   };
 
   void begin(Instant now, Outbox& out);
@@ -246,7 +257,15 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   void prune(Slot slot);
   void advance_leave();
 
+  // observer.cc
+  [[nodiscard]] bool is_other_alive(const Member& member) const;
+  void hand_over(Bytes message);
+  void ask_directly(Bytes message, std::span<const std::string_view> nodes);
+  void advance_fan_out();
+  void observe_gone(std::string_view node, LamportTime ltime, bool left);
+
   NodeOptions options_;
+  TextStore& texts_;
   const NodeName first_name_;  // That others are made from, so that they do not grow.
   Rng rng_;
   Instant now_;
@@ -273,6 +292,8 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   bool newcomer_ = false;                                  // We knew nobody when we last asked to join.
   OldEvents old_events_ = OldEvents::kOfFirstJoinIgnored;  // Of the next join that is answered.
   bool ignoring_old_events_ = false;
+  std::unique_ptr<FanOut> fan_out_;  // An observer's alone.
+  Endpoint last_partner_;            // Of a push/pull that has succeeded.
   NodeCounters counters_;
   swim::Core swim_;
 };

@@ -17,6 +17,7 @@ constexpr LamportTime kWindow = 512;    // Serf's event and query buffers; older
 
 void Node::on_user_message(Bytes payload, const swim::UserSource& source) {
   if (payload.empty()) return void(++counters_.malformed);
+  if (is_observer() && payload[0] != static_cast<std::uint8_t>(wire::SerfType::kQueryResponse)) return;
   switch (static_cast<wire::SerfType>(payload[0])) {
     case wire::SerfType::kLeave: return on_intent_message(payload, true);
     case wire::SerfType::kJoin: return on_intent_message(payload, false);
@@ -84,6 +85,7 @@ bool Node::user_event(Instant now, std::string_view name, Bytes payload, bool co
   begin(now, out);
   event_clock_.increment();
   on_user_event_message(writer.written());
+  if (is_observer()) hand_over(writer.written());
   end();
   return true;
 }
@@ -152,6 +154,14 @@ void Node::deliver_query(const wire::Query& query, bool via_stream) {
   ref.ltime = query.ltime;
   ref.id = query.id;
   ref.reply_to = Endpoint{*addr, query.port};
+  if ((query.flags & wire::kQueryFlagObserver) != 0) {
+    // It counts only first hand: what gossip has passed on has another sender.
+    const bool is_direct = (query.flags & wire::kQueryFlagNoBroadcast) != 0 && !via_stream;
+    const std::optional<Endpoint> sender = is_direct ? swim_.allowed_sender() : std::nullopt;
+    if (!sender) return;
+    ref.reply_to = *sender;
+    ref.from_observer = true;
+  }
   ref.via_stream = via_stream;
   ref.relay_factor = query.relay_factor;
   ref.deadline = now_ + Duration(timeout);
@@ -203,6 +213,7 @@ std::size_t Node::encode_query(const QueryParams& params, std::uint32_t flags, s
   query.filters = filters.written();
   query.relay_factor = params.relay_factor;
   query.flags = flags | (params.ack ? wire::kQueryFlagAck : 0);
+  if (is_observer()) query.flags |= wire::kQueryFlagNoBroadcast | wire::kQueryFlagObserver;
   query.timeout_ns = (params.timeout > Duration{} ? params.timeout : default_query_timeout()).count();
   query.name = params.name;
   query.payload = params.payload;
@@ -226,6 +237,10 @@ QueryToken Node::ask(const QueryParams& params) {
   if (size > 0) {
     const Duration timeout = params.timeout > Duration{} ? params.timeout : default_query_timeout();
     token = open_queries_.open(query_clock_.now(), id, now_ + timeout);
+    if (is_observer()) {
+      ask_directly(Bytes(memory).first(size), params.nodes);
+      return token;
+    }
     query_clock_.increment();
     // Handled like anybody's: passed on, and answered by ourselves if we are meant.
     on_query_message(Bytes(memory).first(size), false);
@@ -242,7 +257,8 @@ QueryToken Node::query_direct(Instant now, const Endpoint& to, Route route, cons
   if (size > 0) {
     const Bytes message = Bytes(memory).first(size);
     bool sent = true;
-    if (route == Route::kStream) {
+    // The answer would come by a connection to us, which an observer does not take.
+    if (route == Route::kStream && !is_observer()) {
       sent = swim_.send_user_by_stream(now, to, message, out.net);
     } else {
       swim_.send_user(now, to, message, out.net);

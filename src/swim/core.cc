@@ -83,8 +83,10 @@ void Core::start(Instant now, Bytes meta, Outbox& out) {
   self_ = members_.insert(options_.name, rng_);
   members_[self_].profile = Profile(texts_, options_.advertise, options_.versions, meta);
   const Timing& t = options_.timing;
-  deadline(Timer::kProbe) = now + rng_.below(t.probe_interval) + t.probe_interval;
-  deadline(Timer::kGossip) = now + rng_.below(t.gossip_interval);
+  if (!options_.is_observer) {
+    deadline(Timer::kProbe) = now + rng_.below(t.probe_interval) + t.probe_interval;
+    deadline(Timer::kGossip) = now + rng_.below(t.gossip_interval);
+  }
   deadline(Timer::kPushPull) = now + rng_.below(t.push_pull_interval) + t.push_pull_interval;
   announce_self();
   out_ = nullptr;
@@ -123,6 +125,7 @@ void Core::refuse_foreign(const Endpoint& from, Refusal why) {
 }
 
 void Core::on_message(wire::MessageType type, Bytes body) {
+  if (options_.is_observer && type != wire::MessageType::kUser) return;
   switch (type) {
     case wire::MessageType::kPing: return on_ping(body);
     case wire::MessageType::kIndirectPing: return on_indirect_ping(body);

@@ -11,11 +11,13 @@
 // in the middle of an input: an Upper may queue, and answer by send_user, but must not give other commands.
 //
 // Where each rule lives: core.cc (dispatch, timers, gossip), update_rules.cc (alive, suspect, dead: facts 2.2-2.4),
-// probe.cc (one probe cycle: 3.1), streams.cc (push/pull, TCP ping, user messages over TCP: 2.5).
+// probe.cc (one probe cycle: 3.1), streams.cc (push/pull, TCP ping, user messages over TCP: 2.5),
+// observer.cc (the table of a node that is no member).
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <optional>
 
 #include "base/endpoint.h"
 #include "base/rng.h"
@@ -45,6 +47,8 @@ struct Options {
   std::size_t inbound_streams_max = 16;  // More push/pulls at once are closed unanswered.
   std::size_t outbound_streams_max = 8;
   InlineVector<Cidr, 32> allow;  // Who may be a member; empty = all.
+  /// Not a member: it copies the others' table by push/pulls that tell nothing, and takes only user datagrams.
+  bool is_observer = false;
 };
 
 /// Bytes that one push/pull may have, either way: a record and its status time at their usual size, with room, and the
@@ -164,6 +168,8 @@ class Core final : private wire::MessageSink {
   /// Closed by the peer, could not connect, or finished. Unknown ids are ignored. `why`: what the shell knows of a
   /// stream that brought nothing, in words for people. `refused`: the peer's host has said that nobody listens.
   void on_stream_closed(Instant now, StreamId stream, Outbox& out, std::string_view why = {}, bool refused = false);
+  /// Who has sent the datagram in hand; nothing, and counted as refused, if that is outside `allow`. For an Upper.
+  [[nodiscard]] std::optional<Endpoint> allowed_sender();
   /// That member is the next to be probed.
   void probe_soon(Slot slot);
   /// Afterwards next_deadline() > now.
@@ -205,6 +211,8 @@ class Core final : private wire::MessageSink {
   [[nodiscard]] std::size_t others_alive() const;
   /// Another push/pull with this place would only take one more stream.
   [[nodiscard]] bool is_exchanging_with(const Endpoint& place) const;
+  /// A user message is still on its way over a stream.
+  [[nodiscard]] bool is_sending() const;
   /// Somebody may count on us: a member that is alive, or one that has been sent our state and has not answered yet.
   [[nodiscard]] bool is_known_to_others() const;
   [[nodiscard]] const Options& options() const { return options_; }
@@ -343,6 +351,10 @@ class Core final : private wire::MessageSink {
   void on_bad_stream(Session& session, wire::StreamStatus status);
   void expire_streams();
   void start_tcp_ping(const Endpoint& to, std::string_view node);
+
+  // observer.cc
+  void observe_node(const wire::NodeState& node);
+  void forget_unmentioned();
 
   Options options_;
   TextStore& texts_;

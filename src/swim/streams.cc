@@ -127,7 +127,7 @@ bool Core::on_stream_accepted(Instant now, const Endpoint& from, StreamId& strea
     out_ = nullptr;
     s = free_session(true, false);
   }
-  if (s == nullptr || self_ == kNoSlot) {
+  if (s == nullptr || self_ == kNoSlot || options_.is_observer) {
     refuse(Refusal::kTooManyStreams);
     return false;
   }
@@ -172,6 +172,11 @@ void Core::write_sealed(Session& s, Bytes plain) {
 }
 
 void Core::write_push_pull(Session& s, bool join) {
+  if (options_.is_observer) {
+    ByteWriter empty(plain_.bytes());
+    wire::encode(empty, wire::PushPullHeader{false, 0, 0});
+    return write_sealed(s, empty.written());
+  }
   // The user state is made first, because its length stands in the header; `out` is free until the sealed form.
   ByteWriter state(s.out.bytes());
   upper_.write_state(state);
@@ -325,6 +330,7 @@ void Core::merge(const wire::StreamReader& reader, bool joining) {
   in_join_answer_ = joining;
   reader.for_each_node([this](const wire::NodeState& node) { merge_node(node); });
   in_join_answer_ = false;
+  if (options_.is_observer) forget_unmentioned();
   if (!reader.user_state().empty()) upper_.merge_state(reader.user_state(), joining);
 }
 
@@ -335,6 +341,7 @@ void Core::merge_node(const wire::NodeState& node) {
   if (node.vsn.size() < versions.size()) return refuse(Refusal::kBadVersions);
   std::copy_n(node.vsn.begin(), versions.size(), versions.begin());
   if (!compatible(versions)) return refuse(Refusal::kBadVersions);
+  if (options_.is_observer) return observe_node(node);
   switch (node.state) {
     case static_cast<std::uint8_t>(State::kAlive):
       return apply_alive(AliveNews{.message = {node.incarnation, node.name, node.addr, node.port, node.meta, node.vsn},
@@ -363,6 +370,11 @@ bool Core::is_about_another_address(const wire::NodeState& node) const {
 bool Core::is_exchanging_with(const Endpoint& place) const {
   return std::any_of(sessions_.begin(), sessions_.end(),
                      [&](const Session& s) { return s.kind == Session::Kind::kPushPull && same_place(s.peer, place); });
+}
+
+bool Core::is_sending() const {
+  return std::any_of(sessions_.begin(), sessions_.end(),
+                     [](const Session& s) { return s.kind == Session::Kind::kUser; });
 }
 
 bool Core::is_known_to_others() const {

@@ -146,6 +146,8 @@ struct UserEvent {
 
 inline constexpr std::uint32_t kQueryFlagAck = 1;
 inline constexpr std::uint32_t kQueryFlagNoBroadcast = 2;
+/// shoal's own; others ignore it. The asker is no member, and may be behind NAT: answer to the datagram's sender.
+inline constexpr std::uint32_t kQueryFlagObserver = 1U << 16;
 inline constexpr std::uint32_t kResponseFlagAck = 1;
 
 struct Query {

@@ -68,7 +68,7 @@ class LoneNode {
     for (const auto& key : options.swim.keys) SHOAL_ASSERT(secrets.ring.add(key.view()) == wire::KeyResult::kOk);
     const Memory meta = encode_tags(tags);
     command([&] { node.start(now, meta, out_); });
-    quiet();
+    if (!node.is_observer()) quiet();
   }
 
   static Memory encode_tags(const Tags& tags) {
