@@ -29,6 +29,7 @@
 #include "app/gossip/gossip_keys.h"
 #include "app/haproxy/file_preflight.h"
 #include "app/keeper/supervised_app.h"
+#include "app/observer/observer.h"
 #include "app/sidecar/sidecar_app.h"
 #include "app/task/task_app.h"
 #include "base/base64.h"
@@ -234,7 +235,26 @@ bool shows_colours() {
          reactor::environment_variable("TERM").value_or("dumb") != "dumb";
 }
 
-int ask(const Command& asked, const config::Loaded& loaded) {
+/// Where the command line names a cluster, or the settings do and no shoal runs here, `loaded` names the observer.
+Observer::Failure observe_if_needed(const Command& command, config::Loaded& loaded, Observer& observer) {
+  if (!config::is_about_cluster(command.kind)) return {};
+  const bool asks_members = command.kind != Command::Kind::kMembers;
+  if (names_cluster(loaded)) return observer.start(loaded, asks_members);
+  const config::Config& config = loaded.config;
+  if (config.control.kind != config::Control::Kind::kAuto || !config.gossip.enabled || config.gossip.join.empty()) {
+    return {};
+  }
+  if (!control_sockets_here(loaded).empty()) return {};
+  Observer::Failure failure = observer.start(loaded, asks_members);
+  if (failure.exit_code == 0) return {};
+  // What the command has always answered here, and then why the seeds were of no use.
+  if (const auto none = choose_control_socket(loaded, true).failure) {
+    failure.errors.insert(failure.errors.begin(), none->errors.begin(), none->errors.end());
+  }
+  return {kExitUnavailable, std::move(failure.errors)};
+}
+
+int ask(const Command& asked, config::Loaded loaded) {
   if (!ensure_descriptors(kDescriptorsToAsk)) return asked.kind == Command::Kind::kHealth ? 1 : kExitSystemLimit;
   Command command = asked;
   command.has_colours = shows_colours();
@@ -246,6 +266,11 @@ int ask(const Command& asked, const config::Loaded& loaded) {
   if (!loaded.errors.empty()) {
     const int code = fail_with(loaded);
     return command.kind == Command::Kind::kHealth ? 1 : code;  // Container platforms know 0 and 1 alone.
+  }
+  Observer observer;
+  if (const Observer::Failure failure = observe_if_needed(command, loaded, observer); failure.exit_code != 0) {
+    for (const std::string& error : failure.errors) print_problem("", error);
+    return failure.exit_code;
   }
   const ControlOutcome outcome =
       command.follow ? go_on(command, loaded, print) : run_control_command(command, loaded, STDIN_FILENO);

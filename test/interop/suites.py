@@ -11,7 +11,7 @@ OF_HAPROXY = """accept address_reuse blockers check churn config_advice config_f
 # No request may fail: these run on every HAProxy.
 UNDER_LOAD = "churn reload renewal restart retries services shares twin worker_restart zero_drop".split()
 # serf's version has a say.
-OF_SERF = "events gossip_rules hostile keys mixed_cluster network rpc serf_agent serf_rules snapshot".split()
+OF_SERF = "events gossip_rules hostile join keys mixed_cluster network rpc serf_agent serf_rules snapshot".split()
 # Bytes of other programs come in: worth the sanitizers however long they take.
 FOREIGN_INPUT = "events gossip_rules hostile network serf_agent snapshot".split()
 # About other programs than shoal, or about the release build.

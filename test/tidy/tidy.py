@@ -41,6 +41,7 @@ APP_LAYERS = {  # Each may also include base, config, reactor, share and app/com
                     "etcd", "admin"},
     "app/keeper": {"app/haproxy", "keeper", "task"},
     "app/cli": {"app/control", "app/inspect", "admin", "haproxy"},
+    "app/observer": {"app/gossip", "app/control", "app/etcd", "wire", "serf", "announce", "admin"},
 }
 LAYERS |= {folder: more | {"base", "config", "reactor", "share", "app/common"}
            for folder, more in APP_LAYERS.items()}

@@ -265,9 +265,14 @@ std::vector<const serf::Member*> GossipControl::sidecars_to_ask() const {
 /// A sidecar knows all of them. Where none tells, a task has what each sidecar has answered about itself.
 void GossipControl::ask_for_servers(std::uint64_t ref) {
   const std::vector<const serf::Member*> sidecars = sidecars_to_ask();
-  if (sidecars.empty()) return desk_.ask(ref, admin::Operation::kServers);
-  list_survey_.begin({sidecars.back()}, [this, ref](const ServersSurvey::Servers& servers) {
-    servers ? server_.answer(ref, *servers) : desk_.ask(ref, admin::Operation::kServers);
+  const auto without_sidecar = [this, ref] {
+    if (!gossip_.is_observer()) return desk_.ask(ref, admin::Operation::kServers);
+    // An empty list would say that all servers are gone.
+    server_.fail(ref, 504, "no sidecar tells its servers; is one alive (`shoal members`), and of this version?");
+  };
+  if (sidecars.empty()) return without_sidecar();
+  list_survey_.begin({sidecars.back()}, [this, ref, without_sidecar](const ServersSurvey::Servers& servers) {
+    servers ? server_.answer(ref, *servers) : without_sidecar();
   });
 }
 
@@ -291,7 +296,10 @@ void GossipControl::answer_metrics(std::uint64_t ref) {
 std::vector<admin::Member> GossipControl::members() const {
   std::vector<admin::Member> out;
   const serf::Members& members = gossip_.node().members();
-  for (const Slot slot : members.slots()) out.push_back(told(gossip_.node(), members[slot]));
+  for (const Slot slot : members.slots()) {
+    if (gossip_.is_observer() && gossip_.is_on() && members[slot].name == gossip_.name()) continue;
+    out.push_back(told(gossip_.node(), members[slot]));
+  }
   return out;
 }
 

@@ -219,6 +219,7 @@ void GossipDriver::start(const Tags& tags) {
   options.swim.inbound_streams_max = kInboundStreams;
   options.swim.outbound_streams_max = kOutboundStreams;
   options.swim.allow = ranges_of(config_.gossip);
+  options.swim.is_observer = is_observer_;
   options.reap_after = config_.gossip.reap_after;
   for (serf::Key& key : keys_) {
     options.swim.keys.push_back(key);

@@ -120,6 +120,9 @@ class GossipDriver final : private reactor::StreamHandler {
   /// Finds the address to tell the others (at most a second), then calls `ready`. From `start` on it is followed: when
   /// this host has it no longer, the others are told another one, and the handler hears of it by on_renamed.
   void find_address(std::function<void()> ready);
+  /// Before `start`: this node will only read the members and ask them; see swim::Options::is_observer.
+  void observe() { is_observer_ = true; }
+  [[nodiscard]] bool is_observer() const { return is_observer_; }
   /// Joins for ever. REQUIRES: find_address is done.
   void start(const Tags& tags);
 
@@ -282,6 +285,7 @@ class GossipDriver final : private reactor::StreamHandler {
   bool contact_stale_ = true;
   bool joined_ = false;
   bool left_alone_ = false;
+  bool is_observer_ = false;
   SeedTrouble seed_trouble_;
   GossipTroubles troubles_;
   RefusedNetworks refused_networks_;

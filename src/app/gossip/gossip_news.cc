@@ -287,7 +287,7 @@ void GossipDriver::reload_keys() {
 
 bool GossipDriver::key_operation(serf::KeyOperation operation, Bytes key, KeysDone done) {
   if (key_tally_.busy() || node_ == nullptr) return false;
-  const std::size_t nodes = node_->swim().others_alive() + 1;
+  const std::size_t nodes = node_->swim().others_alive() + (is_observer_ ? 0 : 1);
   const Duration timeout = node_->default_query_timeout();
   serf::QueryToken query = 0;
   drive([&](Instant now) { query = node_->key_query(now, operation, key, outbox_); });

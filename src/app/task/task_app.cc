@@ -200,7 +200,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const auto wanted = announce::decode_steering(query.payload.view());
     announce::SteeringAnswer answer;
     // Gossip may not have told us of the asker yet: it asks again.
-    if (gossip_.node().members().get(query.source.view()) == nullptr) return;
+    if (!query.ref.from_observer && gossip_.node().members().get(query.source.view()) == nullptr) return;
     if (!wanted) {
       static_cast<void>(answer.reason_text.assign("the wish cannot be read; is the asker a shoal of another version?"));
     } else {

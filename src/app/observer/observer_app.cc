@@ -1,0 +1,197 @@
+#include "app/observer/observer_app.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "app/control/gossip_control.h"
+#include "app/gossip/gossip_driver.h"
+#include "base/safe_text.h"
+#include "config/values.h"
+#include "reactor/helper_process.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kSeedsWait = 5s;
+constexpr Duration kSeedsWaitIfRefused = 1500ms;  // Each seed has said no; a name may have further addresses.
+constexpr Duration kPingWait = 3s;
+constexpr Duration kLookEvery = 250ms;
+constexpr Duration kHandOverWait = 2s;
+constexpr std::size_t kPingsAtOnce = 8;
+
+/// An observer has no servers, and nobody asks for its health.
+class NoRole final : public RoleView {
+ public:
+  void observe(Instant) override {}
+  void refresh(Instant, Instant) override {}
+  [[nodiscard]] bool is_fresh(Instant) const override { return true; }
+  [[nodiscard]] bool health_is_open() const override { return false; }
+  [[nodiscard]] admin::Health health(Instant) const override { return {}; }
+  [[nodiscard]] admin::Health ready(Instant, Instant) const override { return {}; }
+  void fill(Instant, Instant, admin::Status&) const override {}
+  void refresh_servers(Instant, Instant) override {}
+  [[nodiscard]] bool has_fresh_servers(Instant) const override { return true; }
+  [[nodiscard]] std::vector<admin::Server> servers(Instant) const override { return {}; }
+  void find_trouble(Instant, Instant, std::vector<admin::Finding>&) const override {}
+  void measure(Instant, admin::Exposition&) const override {}
+};
+
+class ObserverApp final : private GossipHandler, private GossipListener {
+ public:
+  ObserverApp(const config::Config& config, bool asks_members)
+      : config_(config),
+        asks_members_(asks_members),
+        sink_(2),
+        log_(config.log.level, LogFormat::kText, &write_log, this, &reactor::wall_clock_ms),
+        parent_(loop_, [this] { end(); }),
+        gossip_(loop_, config, log_, *this),
+        control_(loop_, config, log_, gossip_, view_, [](const announce::Steering&) { return "this is no task"; }),
+        timer_(loop_, [this] { on_timer(); }) {
+    gossip_.observe();
+    gossip_.set_listener(this);
+    loop_.at_end_of_turn([this] { advance(); });
+  }
+
+  void run(reactor::OwnedFd link) {
+    if (!parent_.open(std::move(link)).ok()) return;
+    Result<void> good = gossip_.load_keys();
+    if (good.ok()) good = gossip_.bind();
+    if (good.ok()) good = control_.open();
+    if (!good.ok()) return parent_.send(good.error().message);
+    enter(Phase::kReadingMembers);
+    gossip_.find_address([this] { gossip_.start({}); });
+    loop_.run();
+  }
+
+ private:
+  enum class Phase : std::uint8_t { kReadingMembers, kPinging, kReported, kEnding };
+
+  /// stderr is the command's, unless somebody looks for a fault.
+  static void write_log(void* context, std::string_view line) {
+    auto* const self = static_cast<ObserverApp*>(context);
+    if (self->config_.log.level == LogLevel::kDebug) self->sink_.write(line);
+  }
+
+  void enter(Phase phase) {
+    phase_ = phase;
+    since_ = loop_.now();
+    timer_.at(phase == Phase::kReported ? kNever : since_ + (phase == Phase::kEnding ? kHandOverWait : kLookEvery));
+  }
+
+  void report(std::string_view text) {
+    parent_.send(text);
+    enter(Phase::kReported);
+  }
+
+  void end() { enter(Phase::kEnding); }
+
+  void advance() {
+    if (phase_ == Phase::kEnding && !(gossip_.started() && gossip_.node().swim().is_sending())) return loop_.stop();
+    if (phase_ != Phase::kReadingMembers || !gossip_.joined()) return;
+    if (!asks_members_ || !gossip_.is_on()) return report(kObserverReady);
+    enter(Phase::kPinging);
+    ping();
+  }
+
+  void on_timer() {
+    if (phase_ == Phase::kEnding) return loop_.stop();
+    timer_.at(loop_.now() + kLookEvery);
+    const Duration waited = loop_.now() - since_;
+    if (phase_ == Phase::kPinging) return waited < kPingWait ? ping() : report(no_answer_text());
+    std::vector<admin::Finding> troubles;
+    gossip_.find_trouble(troubles);
+    std::erase_if(troubles, [](const admin::Finding& finding) { return finding.about != "gossip.join"; });
+    const bool all_refuse = troubles.size() >= config_.gossip.join.size();
+    if (waited >= (all_refuse ? kSeedsWaitIfRefused : kSeedsWait)) report(no_seed_text(troubles));
+  }
+
+  /// Serf's own ping takes the way of every later question and its answer. Sidecars first, the others in turns.
+  void ping() {
+    const serf::Members& members = gossip_.node().members();
+    std::vector<std::string_view> alive;
+    for (const bool sidecars : {true, false}) {
+      for (const Slot slot : members.slots()) {
+        const serf::Member& member = members[slot];
+        if (member.status != serf::Status::kAlive || member.name == gossip_.name()) continue;
+        if (is_sidecar(member) == sidecars) alive.push_back(member.name.view());
+      }
+    }
+    for (std::size_t i = 0; i < std::min(alive.size(), kPingsAtOnce); ++i) {
+      const std::string_view& node = alive[pinged_++ % alive.size()];
+      if (example_.empty()) example_ = to_text(members.get(node)->endpoint()).view();
+      static_cast<void>(gossip_.query({.name = "_serf_ping", .timeout = kPingWait, .nodes = {&node, 1}, .ack = true}));
+    }
+  }
+
+  [[nodiscard]] static bool is_sidecar(const serf::Member& member) {
+    return wire::tag_value(member.meta(), "role") == "sidecar";
+  }
+
+  [[nodiscard]] std::string no_seed_text(const std::vector<admin::Finding>& troubles) const {
+    std::string text;
+    bool is_about_key = false;
+    for (const admin::Finding& trouble : troubles) {
+      text += plain_text(trouble.seen) + "; " + trouble.fix + "\n";
+      is_about_key = is_about_key || trouble.fix.find("gossip.key") != std::string::npos;
+    }
+    if (is_about_key) return text + "a command takes the key from SHOAL_GOSSIP_KEY or gossip.keyring_file";
+    if (troubles.size() >= config_.gossip.join.size()) return text + "no seed can be reached";
+    std::string seeds;
+    for (const config::Seed& seed : config_.gossip.join) seeds += (seeds.empty() ? "" : ", ") + seed.text;
+    return text + "no answer in " + config::duration_text(kSeedsWait) + " from " + seeds +
+           "; this machine needs outgoing TCP and UDP to the members' gossip ports";
+  }
+
+  [[nodiscard]] std::string no_answer_text() const {
+    return "the seed answers over TCP, but no member over UDP (such as " + example_ +
+           "); this machine needs outgoing UDP to the members' gossip ports, and an address in their gossip.allow. "
+           "Members older than shoal 0.2 do not answer through NAT";
+  }
+
+  // GossipHandler
+  void on_member(const serf::MemberEvent& event, const serf::Member* member) override {
+    control_.shares().on_member(event.name, member);
+  }
+  void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
+    static_cast<void>(control_.on_response(token, from, payload));
+  }
+  void on_ask_failed(std::uint64_t) override {}  // The asker's deadline asks again.
+  void on_left() override {}
+  void on_renamed() override {}
+  // Of both; an observer takes no queries.
+  void on_query(std::uint64_t, const serf::QueryEvent&) override {}
+  // GossipListener
+  void on_member(serf::MemberEventKind, std::string_view, const serf::Member*) override {}
+  void on_user_event(serf::LamportTime, std::string_view, Bytes, bool) override {}
+  void on_join(const serf::JoinEvent&) override {}
+  bool on_response(const serf::ResponseEvent& response) override {
+    if (response.ack && phase_ == Phase::kPinging) report(kObserverReady);
+    return false;
+  }
+
+  const config::Config& config_;
+  const bool asks_members_;
+  reactor::LogSink sink_;
+  Log log_;
+  reactor::Loop loop_;
+  reactor::ParentLink parent_;
+  GossipDriver gossip_;
+  NoRole view_;
+  GossipControl control_;
+  reactor::Timer timer_;
+  Phase phase_ = Phase::kReadingMembers;
+  Instant since_{};
+  std::size_t pinged_ = 0;
+  std::string example_;  // Of the addresses that were pinged.
+};
+
+}  // namespace
+
+void run_observer(const config::Config& config, bool asks_members, reactor::OwnedFd link) {
+  ObserverApp(config, asks_members).run(std::move(link));
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,191 @@
+"""Commands with `--join`, on a machine where no shoal runs: they ask the cluster without becoming a member."""
+import base64
+import json
+import os
+import signal
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import KEY_TEXT, SHOAL, Skip, check, children_of, is_running, test, wait_until
+from test_network import Hosts, agent_on, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
+
+SEED = "10.77.0.1"
+NEW_KEY = base64.b64encode(bytes(range(1, 33))).decode()
+RUNS = int(os.environ.get("SHOAL_TEST_JOIN_RUNS", "12"))
+
+
+class Pipeline:
+    """Host 2."""
+
+    def __init__(self, hosts):
+        self.hosts, self.key = hosts, KEY_TEXT
+
+    def env(self, more=None):
+        kept = {k: v for k, v in os.environ.items() if k in ("PATH", "ASAN_OPTIONS", "UBSAN_OPTIONS")}
+        return {**kept, **({"SHOAL_GOSSIP_KEY": self.key} if self.key else {}), **(more or {})}
+
+    def run(self, *words, code=0, join=SEED, env=None):
+        """stdout and stderr; a command that succeeds has no warning about the way it went."""
+        argv = self.hosts.on(2, SHOAL, *words, *(["--join", join] if join else []))
+        done = subprocess.run(argv, capture_output=True, text=True, timeout=40, check=False, env=self.env(env))
+        check(done.returncode == code, f"{words} ended with {done.returncode}, not {code}: {done.stderr}{done.stdout}")
+        return done.stdout + done.stderr
+
+    def members(self, **options):
+        return {m["name"]: m["status"] for m in json.loads(self.run("members", "-o", "json", **options))["members"]}
+
+    def behind_nat(self):
+        """Its own address is unknown outside, its ports are changed, and only answers come in."""
+        run(*self.hosts.on(2, "ip", "addr", "add", "192.168.5.2/32", "dev", "eth0"))
+        run(*self.hosts.on(2, "ip", "route", "replace", "10.77.0.0/24", "dev", "eth0", "src", "192.168.5.2"))
+        self.only_answers_come_in()
+        run(*self.hosts.on(2, "nft", "add table ip nat; "
+                                     "add chain ip nat out { type nat hook postrouting priority 100; }; "
+                                     "add rule ip nat out meta l4proto { tcp, udp } snat to 10.77.0.2:20000-29999"))
+
+    def only_answers_come_in(self):
+        run(*self.hosts.on(2, "nft", "add table inet wall; "
+                                     "add chain inet wall in { type filter hook input priority 0; }; "
+                                     "add rule inet wall in iifname eth0 ct state new drop"))
+
+
+def cluster(scene, hosts, tasks=("web-1", "web-2")):
+    scene.key = KEY_TEXT
+    haproxy = haproxy_on(scene, hosts, 1)
+    proxy = sidecar_on(scene, hosts, 1, haproxy)
+    started = [task_on(scene, hosts, 1, name) for name in tasks]
+    haproxy.wait_in_rotation(*tasks)
+    return haproxy, proxy, started
+
+
+@test()
+def test_commands_work_from_behind_nat_and_leave_no_trace(scene):
+    with Hosts(2) as hosts:
+        haproxy, proxy, (_, second) = cluster(scene, hosts)
+        pipeline = Pipeline(hosts)
+        pipeline.behind_nat()
+        check(pipeline.members() == dict.fromkeys(("proxy", "web-1", "web-2"), "alive"), "the members, and no other")
+        check("web-2" in pipeline.run("servers"), "servers")
+        check("in rotation in 1 of 1" in pipeline.run("explain", "web-1"), "explain")
+        pipeline.run("maint", "web-1")
+        haproxy.wait_out_of_rotation("web-1")
+        pipeline.run("ready", "web-1")
+        haproxy.wait_in_rotation("web-1")
+        pipeline.run("event", "deploy", "begins")
+        second.log.wait_for(r'"event":"user event".*"payload":"begins"', 15)
+
+        check("3 of 3" in pipeline.run("keys", "install", NEW_KEY), "keys install")
+        check("3 of 3" in pipeline.run("keys", "use", NEW_KEY), "keys use")
+        pipeline.key = NEW_KEY
+        check("3 of 3" in pipeline.run("keys", "remove", KEY_TEXT), "keys remove")
+        check(KEY_TEXT not in proxy.command("keys", "list"), "the old key is still there")
+
+        began = time.monotonic()
+        with ThreadPoolExecutor(4) as pool:
+            lists = list(pool.map(lambda _: pipeline.run("servers"), range(RUNS)))
+        scene.say(f"{RUNS} times `servers --join`, 4 at once: {time.monotonic() - began:.2f} s")
+        check(all("web-1" in text for text in lists), "one of several at once")
+        check(set(proxy.members()) == {"proxy", "web-1", "web-2"}, f"a command became a member: {proxy.members()}")
+        check(not proxy.log.find("command-"), "the sidecar's log tells of the commands")
+
+        second.kill()
+        wait_until(lambda: pipeline.members()["web-2"] == "failed", 30, "web-2 has failed", every=0.5)
+        pipeline.run("force-leave", "web-2", "--prune")
+        wait_until(lambda: "web-2" not in proxy.members(), 15, "web-2 is forgotten", every=0.1)
+
+
+@test()
+def test_a_long_command_follows_the_cluster_and_its_helper_ends_with_it(scene):
+    with Hosts(2) as hosts:
+        _, proxy, _ = cluster(scene, hosts, ["web-1"])
+        pipeline = Pipeline(hosts)
+        watch = scene.run("watch", hosts.on(2, SHOAL, "servers", "--watch", "--join", SEED), env=pipeline.env())
+        watch.log.wait_for("web-1", 15)
+        helpers = children_of(watch.pid)
+        check(len(helpers) == 1, f"its children: {helpers}")
+        check("no shoal runs here" in pipeline.run("members", join=None, code=69), "it was taken for a shoal")
+        for number in (signal.SIGINT, signal.SIGTERM):  # As to a whole group: the command may have last words.
+            os.kill(helpers[0], number)
+        task_on(scene, hosts, 1, "web-2")
+        watch.log.wait_for("web-2", 20)
+        watch.kill()
+        wait_until(lambda: not is_running(helpers[0]), 10, "the helper ends")
+        check(set(proxy.members()) == {"proxy", "web-1", "web-2"}, f"a trace of it: {proxy.members()}")
+        # With no sidecar to tell them, the servers are unknown, not gone.
+        proxy.kill()
+        check("no sidecar" in pipeline.run("servers", join=f"{SEED}:7947", code=75), "servers without a sidecar")
+
+
+@test()
+def test_a_command_that_cannot_reach_the_cluster_says_why(scene):
+    with Hosts(3) as hosts:
+        scene.key = KEY_TEXT
+        member_on(scene, hosts, 1, "proxy", allow=["10.77.0.1/32"]).wait_for_control_socket()
+        pipeline = Pipeline(hosts)
+        hosts.drop(3, "")
+        cases = [(["members"], {"env": {"SHOAL_GOSSIP_KEY": NEW_KEY}}, "SHOAL_GOSSIP_KEY"),
+                 (["members"], {"env": {"SHOAL_GOSSIP_KEY": ""}}, "SHOAL_GOSSIP_KEY"),
+                 (["members"], {"join": f"{SEED}:7999"}, "connection refused"),
+                 (["members"], {"join": "10.77.0.3"}, "needs outgoing TCP and UDP"),
+                 (["servers"], {}, "gossip.allow"),
+                 (["members"], {"join": None, "env": {"SHOAL_GOSSIP_JOIN": f"{SEED}:7999"}}, "no shoal runs here")]
+        with ThreadPoolExecutor(len(cases)) as pool:
+            answers = list(pool.map(lambda case: pipeline.run(*case[0], code=69, **case[1]), cases))
+        for answer, (_, _, wanted) in zip(answers, cases):
+            check(wanted in answer, f"no word of {wanted}: {answer}")
+        pipeline.run("members", "--control-socket", "@other", code=64)
+        pipeline.key = None
+        missing = {"SHOAL_GOSSIP_KEYRING_FILE": scene.path("missing.json")}
+        check("no such file" in pipeline.run("members", env=missing, code=78), "a keyring that is not there")
+
+
+@test()
+def test_seeds_of_the_settings_serve_a_command_only_where_no_shoal_runs(scene):
+    with Hosts(2) as hosts:
+        scene.key = KEY_TEXT
+        member_on(scene, hosts, 1, "far").wait_for_control_socket()
+        pipeline = Pipeline(hosts)
+        pipeline.key = None
+        keyring, settings = scene.path("keyring.json"), scene.path("cluster.toml")
+        with open(keyring, "w", encoding="ascii") as f:
+            json.dump([KEY_TEXT], f)
+        with open(settings, "w", encoding="ascii") as f:  # A sidecar's, with what only that may use.
+            f.write(f'role = "sidecar"\n[node]\nname = "far"\n[gossip]\njoin = ["{SEED}"]\nbind = "{SEED}:7946"\n'
+                    f'keyring_file = "{keyring}"\nsnapshot_dir = "{scene.path("snapshots")}"\n')
+        check("1 of 1" in pipeline.run("keys", "install", NEW_KEY, "-c", settings, join=None), "by the file's seeds")
+        with open(keyring, encoding="ascii") as f:
+            check(json.load(f) == [KEY_TEXT], "the command has rewritten its keyring")
+        check(not os.path.exists(scene.path("snapshots")), "the command has written a snapshot")
+        pipeline.run("status", "-c", settings, join=None, code=69)
+
+        near = shoal_on(scene, hosts, 2, "near", {
+            "role": "sidecar", "node": {"name": "near"}, "control": {"socket": "@shoal/sidecar-7946"},
+            "haproxy": {"socket": scene.path("no-haproxy.sock")}}).start()
+        near.wait_status("near", "alive", 20)
+        pipeline.key = KEY_TEXT
+        check(set(pipeline.members(join=None, env={"SHOAL_GOSSIP_JOIN": SEED})) == {"near"}, "the shoal here is asked")
+        check(set(pipeline.members()) == {"far"}, "--join names the cluster")
+
+
+@test()
+def test_commands_reach_a_serf_agent_and_the_first_release_through_a_firewall(scene):
+    if not os.environ.get("SHOAL_TEST_RELEASED"):
+        raise Skip("SHOAL_TEST_RELEASED is not set")
+    with Hosts(3) as hosts:
+        scene.key = KEY_TEXT
+        agent = agent_on(scene, hosts, 3, "agent")
+        old = shoal_on(scene, hosts, 1, "old", {
+            "role": "sidecar", "node": {"name": "old"}, "gossip": {"join": ["10.77.0.3"]},
+            "haproxy": {"socket": scene.path("no-haproxy.sock")}})
+        old.binary = os.path.join(os.environ["SHOAL_TEST_RELEASED"], "a81b911", "shoal")
+        old.start().wait_status("agent", "alive", 20)
+        agent.wait_status("old", "alive", 20)
+        pipeline = Pipeline(hosts)
+        pipeline.only_answers_come_in()
+        for seed in (SEED, "10.77.0.3"):
+            check(pipeline.members(join=seed) == {"agent": "alive", "old": "alive"}, f"the members by {seed}")
+            check("2/2" in pipeline.run("keys", "list", join=seed), f"the keys by {seed}")
+        pipeline.run("event", "deploy", "begins", join="10.77.0.3")
+        old.log.wait_for(r'"event":"user event".*"payload":"begins"', 15)
+        check(set(agent.members()) == set(old.members()) == {"agent", "old"}, "a command became a member")
