@@ -223,8 +223,12 @@ std::string to_json(const SteerRequest& request) {
   JsonWriter w(out);
   w.begin_object();
   w.text("name", request.name);
-  w.text("wish", request.wish);
-  w.boolean("stop", request.stop);
+  if (request.weight > 0) {
+    w.number("weight", request.weight);
+  } else {
+    w.text("wish", request.wish);
+    w.boolean("stop", request.stop);
+  }
   w.end_object();
   return out;
 }
@@ -332,6 +336,7 @@ std::string read_request(std::string_view text, EventRequest& out) {
 }
 
 std::string read_request(std::string_view text, SteerRequest& out) {
+  bool has_weight = false;
   const std::string wrong = read_object(text, [&](JsonReader& r, std::string_view key) {
     if (key == "name") {
       r.text(out.name);
@@ -339,13 +344,21 @@ std::string read_request(std::string_view text, SteerRequest& out) {
       r.text(out.wish);
     } else if (key == "stop") {
       r.boolean(out.stop);
+    } else if (key == "weight") {
+      has_weight = true;
+      r.number(out.weight);
     } else {
       return false;
     }
     return true;
   });
   if (!wrong.empty()) return wrong;
-  if (out.wish != "drain" && out.wish != "maint" && out.wish != "ready") return "the wish is drain, maint or ready";
+  if (has_weight) {
+    if (out.weight < 1 || out.weight > 256) return "the weight is 1 to 256";
+    if (!out.wish.empty() || out.stop) return "a request has a weight or a wish, not both";
+  } else if (out.wish != "drain" && out.wish != "maint" && out.wish != "ready") {
+    return "the wish is drain, maint or ready";
+  }
   if (out.stop && out.wish == "ready") return "what is to stop cannot be wanted ready";
   return out.name.empty() ? "the request names no node" : "";
 }

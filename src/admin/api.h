@@ -12,6 +12,7 @@
 //   POST /v1/force-leave    ForceLeaveRequest  -> {}
 //   POST /v1/event          EventRequest       -> {}
 //   POST /v1/steer          SteerRequest       -> {}
+//   GET  /v1/survey         {"sidecars": [SidecarServers...]} (admin/servers.h), of all living sidecars
 //   every other answer      {"error": "what is wrong, and the fix"} with a status of 400 and more
 //
 // A change of keys that went wrong on some node is still a 200: the answer's `errors` and its counts tell. A byte
@@ -89,11 +90,12 @@ struct EventRequest {
   bool coalesce = false;
 };
 
-/// {"name": "web-1", "wish": "drain", "stop": false}
+/// {"name": "web-1", "wish": "drain", "stop": false}, or {"name": "web-1", "weight": 50}
 struct SteerRequest {
   std::string name;  // A node's, or its server's in HAProxy.
   std::string wish;  // "drain", "maint" or "ready".
   bool stop = false;
+  std::uint16_t weight = 0;  // 1 to 256, in the place of a wish.
 };
 
 [[nodiscard]] std::string to_json(const std::vector<Member>& members);

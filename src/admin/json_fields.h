@@ -4,7 +4,7 @@
 //   void visit(V& v, Row& x) { v("name", x.name); v("rows", x.rows); ... }
 //
 // A field may be a text, a whole number, a bool, such a struct, a vector of these, or optional: then it is left out
-// while it is empty.
+// while it is empty. A vector of pairs of texts is an object.
 #pragma once
 
 #include <optional>
@@ -33,6 +33,11 @@ struct FieldWriter {
 
  private:
   void value(std::string& x) { w.text(x); }
+  void value(std::vector<std::pair<std::string, std::string>>& pairs) {
+    w.begin_object();
+    for (const auto& [name, text] : pairs) w.text(name, text);
+    w.end_object();
+  }
   template <typename T>
   void value(std::vector<T>& rows) {
     w.begin_array();
@@ -71,6 +76,10 @@ struct FieldReader {
 
  private:
   void value(std::string& x) { r.text(x); }
+  void value(std::vector<std::pair<std::string, std::string>>& pairs) {
+    pairs.clear();
+    r.object([&](std::string_view name) { r.text(pairs.emplace_back(std::string(name), std::string()).second); });
+  }
   template <typename T>
   void value(std::optional<T>& x) {
     value(x.emplace());

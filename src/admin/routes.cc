@@ -28,6 +28,7 @@ constexpr std::array kRoutes = {
     Route{Method::kPost, "/v1/steer", Operation::kSteer},
     Route{Method::kGet, "/v1/shares", Operation::kShares, true},
     Route{Method::kPost, "/v1/share", Operation::kShare},
+    Route{Method::kGet, "/v1/survey", Operation::kSurvey},
 };
 
 }  // namespace

@@ -29,6 +29,7 @@ enum class Operation : std::uint8_t {
   kSteer,
   kShares,
   kShare,
+  kSurvey,
 };
 
 struct Route {

@@ -32,6 +32,23 @@ void visit(V& v, Server& x) {
   v("key", x.key);
   v("told_by", x.told_by);
   v("by_hand", x.by_hand);
+  v("proxies_standby", x.proxies_standby);
+  v("tags", x.tags);
+}
+
+template <typename V>
+void visit(V& v, SidecarServers& x) {
+  v("name", x.name);
+  v("error", x.error);
+  v("doubt", x.doubt);
+  v("age_ms", x.age_ms);
+  v("servers", x.servers);
+}
+
+std::string to_json(const std::vector<SidecarServers>& sidecars) { return rows_json("sidecars", sidecars); }
+
+bool from_json(std::string_view text, std::vector<SidecarServers>& out) {
+  return read_rows_json(text, "sidecars", out);
 }
 
 std::string to_json(const std::vector<Server>& servers) { return rows_json("servers", servers); }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace shoal::admin {
@@ -21,6 +22,8 @@ struct Traffic {
   std::vector<std::uint32_t> past_requests;
   std::vector<std::uint32_t> past_failures;  // Errors and retries.
 };
+
+using TagPairs = std::vector<std::pair<std::string, std::string>>;
 
 /// A task in one backend; of a task, one row for each sidecar that serves it there.
 struct Server {
@@ -42,7 +45,23 @@ struct Server {
   std::string key;       // Of etcd, behind the prefix.
   std::string told_by;   // gossip, etcd, gossip and etcd, last pool; of a task's own rows: the sidecar's name.
   bool by_hand = false;  // Taken out on purpose: `shoal drain` or `maint`, HAProxy's socket, or its key in etcd.
+  std::uint32_t proxies_standby = 0;
+  std::optional<TagPairs> tags;  // Its task's, without shoal's own. Absent: not known.
 };
+
+/// One sidecar's part of the answer to GET /v1/survey.
+struct SidecarServers {
+  std::string name;
+  std::string error;         // Why there is no list: it is too old, or does not answer.
+  std::string doubt;         // Why the list may not be what its HAProxies have.
+  std::uint32_t age_ms = 0;  // The list is no older.
+  std::vector<Server> servers;
+};
+
+/// Whether shoal sets this tag of a task, and not the operator.
+[[nodiscard]] inline bool is_own_tag(std::string_view name) {
+  return name == "role" || name == "state" || name == "shoal" || name == "wish";
+}
 
 /// Whether a sidecar's reason says that somebody has taken the server out on purpose, which is no fault. Sidecars of
 /// every release begin such a reason, and no other, with these words.
@@ -51,5 +70,7 @@ struct Server {
 [[nodiscard]] std::string to_json(const std::vector<Server>& servers);
 /// False when the text is no such list; then `out` may hold anything.
 [[nodiscard]] bool from_json(std::string_view text, std::vector<Server>& out);
+[[nodiscard]] std::string to_json(const std::vector<SidecarServers>& sidecars);
+[[nodiscard]] bool from_json(std::string_view text, std::vector<SidecarServers>& out);
 
 }  // namespace shoal::admin

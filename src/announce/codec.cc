@@ -297,6 +297,7 @@ Bytes encode(const Steering& message, MutableBytes memory) {
     case Wish::kMaint: raw.wish = shoal_v1_Wish_WISH_MAINT; break;
   }
   raw.stop = message.stop;
+  if (message.weight > 0) raw = {shoal_v1_Wish_WISH_WEIGHT, false, message.weight};
   return encode(memory, shoal_v1_SteerRequest_fields, raw);
 }
 
@@ -307,6 +308,9 @@ std::optional<Steering> decode_steering(Bytes payload) {
     case shoal_v1_Wish_WISH_NONE: return Steering{Wish::kNone, raw.stop};
     case shoal_v1_Wish_WISH_DRAIN: return Steering{Wish::kDrain, raw.stop};
     case shoal_v1_Wish_WISH_MAINT: return Steering{Wish::kMaint, raw.stop};
+    case shoal_v1_Wish_WISH_WEIGHT:
+      if (raw.weight == 0 || raw.weight > kWeightMax || raw.stop) return std::nullopt;
+      return Steering{Wish::kNone, false, static_cast<std::uint16_t>(raw.weight)};
     default: return std::nullopt;
   }
 }
@@ -339,6 +343,9 @@ std::optional<std::uint32_t> decode_servers_request(Bytes payload) {
 Bytes encode(const ServersAnswer& message, MutableBytes memory) {
   shoal_v1_ServersResponse raw = shoal_v1_ServersResponse_init_zero;
   raw.next = message.next;
+  raw.list_id = message.list_id;
+  raw.age_ms = message.age_ms;
+  set_text(raw.doubt, message.doubt);
   for (const ServerNote& note : message.servers) {
     shoal_v1_Server& to = raw.servers[raw.servers_count++];
     set_text(to.node, note.node);
@@ -362,6 +369,10 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.recent_retries = note.recent_retries;
     to.response_ms_plus_one = note.response_ms_plus_one;
     to.by_hand = note.by_hand;
+    to.proxies_standby = note.proxies_standby;
+    const Bytes tags = note.tags.view();
+    to.tags.size = static_cast<pb_size_t>(tags.size());
+    std::copy(tags.begin(), tags.end(), to.tags.bytes);
   }
   pb_ostream_t stream = pb_ostream_from_buffer(memory.data(), std::min(memory.size(), kServersBytesMax));
   if (!pb_encode(&stream, shoal_v1_ServersResponse_fields, &raw)) return {};
@@ -373,6 +384,9 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
   if (!decode(payload, shoal_v1_ServersResponse_fields, raw)) return std::nullopt;
   ServersAnswer out;
   out.next = raw.next;
+  out.list_id = raw.list_id;
+  out.age_ms = raw.age_ms;
+  out.doubt.assign_cut(text_in(raw.doubt));
   for (std::size_t i = 0; i < raw.servers_count; ++i) {
     const shoal_v1_Server& from = raw.servers[i];
     ServerNote& note = out.servers.push_back({});
@@ -397,6 +411,8 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.recent_retries = from.recent_retries;
     note.response_ms_plus_one = from.response_ms_plus_one;
     note.by_hand = from.by_hand;
+    note.proxies_standby = from.proxies_standby;
+    if (!note.tags.assign(Bytes(from.tags.bytes, from.tags.size))) return std::nullopt;
   }
   return out;
 }

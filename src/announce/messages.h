@@ -120,6 +120,7 @@ inline constexpr std::string_view kWishTag = "wish";
 struct Steering {
   Wish wish = Wish::kNone;
   bool stop = false;  // Stop as on SIGTERM; the wish does not matter then.
+  std::uint16_t weight = 0;  // Above 0: only the weight changes.
 };
 
 struct SteeringAnswer {
@@ -150,12 +151,17 @@ struct ServerNote {
   std::uint32_t recent_retries = 0;
   std::uint32_t response_ms_plus_one = 0;
   bool by_hand = false;
+  std::uint32_t proxies_standby = 0;
+  FixedBytes<512> tags;  // As serf encodes a member's. Empty: not known.
 };
 
 struct ServersAnswer {
   static constexpr std::size_t kMost = 16;
   InlineVector<ServerNote, kMost> servers;
   std::uint32_t next = 0;  // The number to ask for next; 0: that was all.
+  std::uint32_t list_id = 0;  // The same for all pages of one list. 0: an older sidecar.
+  std::uint32_t age_ms = 0;
+  FixedString<47> doubt;
 };
 
 }  // namespace shoal::announce

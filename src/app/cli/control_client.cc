@@ -100,6 +100,7 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
     case admin::Operation::kMetrics:
     case admin::Operation::kPage:
     case admin::Operation::kFindings:
+    case admin::Operation::kSurvey:
     case admin::Operation::kShares:
     case admin::Operation::kShare:
     case admin::Operation::kKeysList: break;

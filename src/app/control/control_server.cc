@@ -73,6 +73,7 @@ struct ControlServer::Impl final : reactor::UnixListenerHandler {
       case admin::Operation::kMetrics:
       case admin::Operation::kPage:
       case admin::Operation::kFindings:
+      case admin::Operation::kSurvey:
       case admin::Operation::kShares:
       case admin::Operation::kKeysList: break;
       case admin::Operation::kEvents: request.from = slot.parser.from(); break;
@@ -102,6 +103,7 @@ struct ControlServer::Impl final : reactor::UnixListenerHandler {
         request.name = steer.name;
         request.wish = steer.wish;
         request.stop = steer.stop;
+        request.weight = steer.weight;
         break;
       case admin::Operation::kShare:
         if (!admin::from_json(body, share)) wrong = "the request is not JSON with backend, rule and after";

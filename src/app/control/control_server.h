@@ -47,12 +47,13 @@ struct ControlRequest {
   Bytes key;
   /// kForceLeave: the member. kEvent: the event. kSteer: the node, or its server; not empty.
   std::string_view name;
-  bool prune = false;     // kForceLeave.
-  Bytes payload;          // kEvent.
-  bool coalesce = false;  // kEvent.
-  std::string_view wish;  // kSteer: "drain", "maint" or "ready".
-  bool stop = false;      // kSteer.
-  std::uint64_t from = 0;  // kEvents.
+  bool prune = false;                          // kForceLeave.
+  Bytes payload;                               // kEvent.
+  bool coalesce = false;                       // kEvent.
+  std::string_view wish;                       // kSteer: "drain", "maint" or "ready".
+  bool stop = false;                           // kSteer.
+  std::uint16_t weight = 0;                    // kSteer: above 0, it takes the place of the wish.
+  std::uint64_t from = 0;                      // kEvents.
   const admin::ShareRequest* share = nullptr;  // kShare.
 };
 

@@ -21,6 +21,7 @@ constexpr std::size_t kEventBytesOfTask = 64 * 1024;
 constexpr std::size_t kEventBytesOfSidecar = 1024 * 1024;
 /// From this version of the tag `shoal` on a sidecar answers the query `servers`.
 constexpr std::uint32_t kTellsServers = 2;
+constexpr std::uint32_t kTakesWeights = 3;  // And a task takes a weight with `steer`.
 constexpr std::array<Duration, 3> kSteerWaits = {1s, 1s, 3s};
 constexpr std::size_t kSteersPendingMax = 8;
 static_assert(kSteersPendingMax + 1 + ServersSurvey::kSidecarsMax <= announce::DirectQueries::kPendingMax);
@@ -119,6 +120,7 @@ void GossipControl::on_control(const ControlRequest& request) {
   if (request.operation == admin::Operation::kShares || request.operation == admin::Operation::kShare) {
     return shares_.on_control(request);
   }
+  if (request.operation == admin::Operation::kSurvey) return survey(request.ref);
   const bool is_for_others =
       request.operation != admin::Operation::kMembers && request.operation != admin::Operation::kSteer;
   if (is_for_others && !gossip_.is_on()) return server_.fail(request.ref, 409, GossipDriver::kOffText);
@@ -130,6 +132,7 @@ void GossipControl::on_control(const ControlRequest& request) {
     case admin::Operation::kEvents:
     case admin::Operation::kMetrics:
     case admin::Operation::kPage:
+    case admin::Operation::kSurvey:
     case admin::Operation::kShares:
     case admin::Operation::kShare:
     case admin::Operation::kFindings: break;  // Answered above.
@@ -162,9 +165,10 @@ void GossipControl::steer(const ControlRequest& request) {
   announce::Steering wish;
   wish.wish = announce::wish_of(request.wish);  // "ready" is none.
   wish.stop = request.stop;
+  wish.weight = request.weight;
   // A node's name works without any sidecar.
   if (gossip_.node().members().get(request.name) != nullptr) return steer_node(ref, request.name, wish);
-  const SteerCommand command{std::string(request.wish), std::string(request.name), request.stop};
+  const SteerCommand command{std::string(request.wish), std::string(request.name), request.stop, request.weight};
   name_survey_.begin(sidecars_to_ask(), [this, ref, wish, command](const ServersSurvey::Servers& of_sidecars) {
     std::vector<admin::Server> servers = of_sidecars.value_or(std::vector<admin::Server>());
     for (admin::Server& own : view_.servers(loop_.now())) {
@@ -192,6 +196,9 @@ void GossipControl::steer_node(std::uint64_t ref, std::string_view node, const a
   }
   if (wire::tag_value(member->meta(), kShoalTag).empty()) {
     return server_.fail(ref, 409, "this task's version of shoal cannot do this; use HAProxy's socket");
+  }
+  if (wish.weight > 0 && shoal_version(wire::tag_value(member->meta(), kShoalTag)) < kTakesWeights) {
+    return server_.fail(ref, 409, "this task's shoal is too old to change its weight; restart it with --weight");
   }
   if (member->name.view() == gossip_.node().name()) {
     const std::string wrong = steer_self_(wish);
@@ -274,6 +281,33 @@ void GossipControl::ask_for_servers(std::uint64_t ref) {
   list_survey_.begin({sidecars.back()}, [this, ref, without_sidecar](const ServersSurvey::Servers& servers) {
     servers ? server_.answer(ref, *servers) : without_sidecar();
   });
+}
+
+void GossipControl::survey(std::uint64_t ref) {
+  name_survey_.begin_each(sidecars_to_ask(), [this, ref](const ServersSurvey::Lists& of_others) {
+    if (config_.role == config::Role::kTask) return answer_survey(ref, of_others);
+    servers_teller_.renew([this, ref, lists = of_others, since = loop_.now()]() mutable {
+      for (admin::SidecarServers& list : lists) list.age_ms += static_cast<std::uint32_t>(to_ms(loop_.now() - since));
+      lists.push_back(servers_teller_.own_list());
+      answer_survey(ref, std::move(lists));
+    });
+  });
+}
+
+/// Every living sidecar is in the answer, with its list or with an error.
+void GossipControl::answer_survey(std::uint64_t ref, ServersSurvey::Lists lists) {
+  const serf::Members& members = gossip_.node().members();
+  for (const Slot slot : members.slots()) {
+    const serf::Member& member = members[slot];
+    if (member.status != serf::Status::kAlive || wire::tag_value(member.meta(), "role") != "sidecar") continue;
+    const auto is_its = [&member](const admin::SidecarServers& list) { return list.name == member.name.view(); };
+    if (std::any_of(lists.begin(), lists.end(), is_its)) continue;
+    const bool is_old = shoal_version(wire::tag_value(member.meta(), kShoalTag)) < kTellsServers;
+    admin::SidecarServers& list = lists.emplace_back();
+    list.name = member.name.view();
+    list.error = is_old ? "it is too old to list its servers" : "it was not asked: it is new, or there are over 32";
+  }
+  server_.answer(ref, admin::to_json(lists), admin::Content::kJson);
 }
 
 /// A task's rows are about itself.

@@ -47,6 +47,8 @@ class GossipControl final : private ControlHandler {
   void answer_status(std::uint64_t ref, const admin::Status& of_role);
   void ask_for_servers(std::uint64_t ref);
   void answer_servers(std::uint64_t ref, std::vector<admin::Server> servers);
+  void survey(std::uint64_t ref);
+  void answer_survey(std::uint64_t ref, ServersSurvey::Lists lists);
   void answer_metrics(std::uint64_t ref);
   [[nodiscard]] std::vector<admin::Member> members() const;
   void change_keys(const ControlRequest& request, serf::KeyOperation operation);
@@ -70,7 +72,7 @@ class GossipControl final : private ControlHandler {
   std::size_t steers_pending_ = 0;
   ServersTeller servers_teller_;
   ServersSurvey list_survey_;  // Of one sidecar, for `shoal servers`.
-  ServersSurvey name_survey_;  // Of all, to resolve a server's name.
+  ServersSurvey name_survey_;  // Of all, to resolve a server's name and for `shoal wait`.
   SteerSelf steer_self_;
   ShareDesk shares_;
 };

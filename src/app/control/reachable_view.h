@@ -32,6 +32,9 @@ class ReachableView final : public RoleView {
   void refresh_servers(Instant now, Instant since) override { role_.refresh_servers(now, since); }
   [[nodiscard]] bool has_fresh_servers(Instant since) const override { return role_.has_fresh_servers(since); }
   [[nodiscard]] std::vector<admin::Server> servers(Instant now) const override { return role_.servers(now); }
+  [[nodiscard]] std::string_view doubt_about_servers(Instant now) const override {
+    return role_.doubt_about_servers(now);
+  }
   [[nodiscard]] std::vector<admin::BackendShares> shares(Instant now, std::string_view backend) const override {
     return role_.shares(now, backend);
   }

@@ -35,6 +35,8 @@ class RoleView {
   virtual void refresh_servers(Instant now, Instant since) = 0;
   [[nodiscard]] virtual bool has_fresh_servers(Instant since) const = 0;
   [[nodiscard]] virtual std::vector<admin::Server> servers(Instant now) const = 0;
+  /// Of a sidecar: why that list may not be what its HAProxies have, in at most 47 bytes.
+  [[nodiscard]] virtual std::string_view doubt_about_servers(Instant /*now*/) const { return {}; }
   /// Of a sidecar: that backend, or with an empty name all that have a rule. Nobody is asked.
   [[nodiscard]] virtual std::vector<admin::BackendShares> shares(Instant /*now*/, std::string_view /*backend*/) const {
     return {};

@@ -4,12 +4,19 @@
 #include <array>
 #include <utility>
 
+#include "reactor/system.h"
+
 namespace shoal::app {
 namespace {
 
 constexpr std::array<Duration, 3> kPageWaits = {400ms, 600ms, 1s};
 constexpr Duration kSurveyTimeout = 4s;
 constexpr std::size_t kReasonCut = 200;  // So that one server always fits.
+constexpr std::uint32_t kAgeAtOlderSidecarMs = 1500;
+constexpr std::uint32_t kAgeMostMs = 60000;
+constexpr const char* kSidecarSilent = "it does not answer";
+
+std::uint32_t ms_between(Instant from, Instant to) { return static_cast<std::uint32_t>(to_ms(to - from)); }
 
 announce::ServerNote note_of(const admin::Server& server) {
   announce::ServerNote out;
@@ -36,6 +43,9 @@ announce::ServerNote note_of(const admin::Server& server) {
   out.key.assign_cut(std::string_view(server.key).substr(0, kReasonCut));
   out.told_by.assign_cut(server.told_by);
   out.by_hand = server.by_hand;
+  out.proxies_standby = server.proxies_standby;
+  std::array<std::uint8_t, swim::kMetaBytesMax> memory{};
+  if (server.tags) static_cast<void>(out.tags.assign(encode_meta(*server.tags, memory)));
   return out;
 }
 
@@ -59,6 +69,10 @@ admin::Server server_of(const announce::ServerNote& note) {
   out.key = note.key.view();
   out.told_by = note.told_by.view();
   out.by_hand = note.by_hand;
+  out.proxies_standby = note.proxies_standby;
+  admin::TagPairs tags;
+  const auto add = [&tags](std::string_view name, std::string_view value) { tags.emplace_back(name, value); };
+  if (!note.tags.view().empty() && wire::for_each_tag(note.tags.view(), add)) out.tags = std::move(tags);
   return out;
 }
 
@@ -74,29 +88,52 @@ void ServersTeller::on_query(std::uint64_t ref, Bytes payload) {
   if (!from) return;
   const Instant now = loop_.now();
   const bool is_listed = listed_at_ != kNever && now - listed_at_ < kShareFor;
-  if (is_listed && (*from > 0 || now - listed_at_ < kShareFor / 2)) return answer({ref, *from});
+  const bool is_recent = is_listed && now - listed_at_ < (readers_ > 0 ? kShareFor / 2 : kRenewAfter);
+  if (is_recent || (is_listed && *from > 0)) return answer({ref, *from});
   if (waiting_.full()) return;
-  if (waiting_.empty()) {
-    asked_at_ = now;
-    view_.refresh_servers(now, now);
-  }
+  ask_haproxy();
   waiting_.push_back({ref, *from});
+}
+
+void ServersTeller::renew(std::function<void()> done) {
+  if (readers_ > 0 && loop_.now() - listed_at_ < kShareFor / 2) return done();
+  ask_haproxy();
+  waiting_here_.push_back(std::move(done));
+}
+
+admin::SidecarServers ServersTeller::own_list() const {
+  return {std::string(gossip_.name()), {}, std::string(doubt_), ms_between(listed_at_, loop_.now()), servers_};
+}
+
+void ServersTeller::ask_haproxy() {
+  if (is_awaited()) return;
+  asked_at_ = loop_.now();
+  view_.refresh_servers(asked_at_, asked_at_);
   timer_.at(asked_at_ + kConfirmMost);
 }
 
 void ServersTeller::settle() {
-  if (waiting_.empty()) return;
+  if (!is_awaited()) return;
   const Instant now = loop_.now();
   if (now < asked_at_ + kConfirmMost && !view_.has_fresh_servers(asked_at_)) return;
   timer_.stop();
   servers_ = view_.servers(now);
+  doubt_ = view_.doubt_about_servers(now);
   listed_at_ = now;
+  list_id_ = static_cast<std::uint32_t>(reactor::entropy_u64()) | 1U;
+  readers_ = 0;
   for (const Waiting& waiting : std::exchange(waiting_, {})) answer(waiting);
+  for (const auto& done : std::exchange(waiting_here_, {})) done();
 }
 
 void ServersTeller::answer(const Waiting& waiting) {
   std::array<std::uint8_t, announce::kServersBytesMax> memory;
   announce::ServersAnswer out;
+  out.list_id = list_id_;
+  if (waiting.from == 0) {
+    out.age_ms = ms_between(listed_at_, loop_.now());
+    out.doubt.assign_cut(doubt_);
+  }
   Bytes payload = announce::encode(out, memory);
   const std::size_t all = servers_.size();
   for (std::size_t i = waiting.from; i < all && !out.servers.full(); ++i) {
@@ -109,22 +146,45 @@ void ServersTeller::answer(const Waiting& waiting) {
       more.servers[0].reason.assign_cut(std::string_view(servers_[i].reason).substr(0, kReasonCut / 2));
       longer = announce::encode(more, next_memory);
     }
+    if (longer.empty() && out.servers.empty()) {  // The asker has most tags from gossip, too.
+      more.servers[0].tags = {};
+      longer = announce::encode(more, next_memory);
+    }
+    if (longer.empty() && out.servers.empty()) {
+      more.servers[0].reason = {};
+      longer = announce::encode(more, next_memory);
+    }
     if (longer.empty()) break;
     out = more;
     memory = next_memory;
     payload = Bytes(memory).first(longer.size());
   }
+  if (waiting.from == 0 && out.next != 0) ++readers_;
+  if (waiting.from != 0 && out.next == 0 && readers_ > 0) --readers_;
   gossip_.answer(waiting.ref, payload);
 }
 
 void ServersSurvey::begin(const std::vector<const serf::Member*>& sidecars, Done done) {
+  begin_each(sidecars, [done = std::move(done)](const Lists& lists) {
+    Servers servers;
+    for (const admin::SidecarServers& list : lists) {
+      if (!list.error.empty()) continue;
+      if (!servers) servers.emplace();
+      servers->insert(servers->end(), list.servers.begin(), list.servers.end());
+    }
+    done(servers);
+  });
+}
+
+void ServersSurvey::begin_each(const std::vector<const serf::Member*>& sidecars,
+                               std::function<void(const Lists&)> done) {
   done_.push_back(std::move(done));
   if (done_.size() > 1) return;
   for (const serf::Member* sidecar : sidecars) {
-    if (fetches_.size() < kSidecarsMax)
-      fetches_.push_back({std::string(sidecar->name.view()), sidecar->endpoint(), 0, {}});
+    if (fetches_.size() == kSidecarsMax) break;
+    fetches_.push_back({sidecar->endpoint(), 0, 0, {std::string(sidecar->name.view()), kSidecarSilent, {}, 0, {}}});
   }
-  deadline_ = loop_.now() + kSurveyTimeout;
+  began_ = loop_.now();
   pending_ = fetches_.size() + 1;  // One for this call.
   for (Fetch& fetch : fetches_) request_page(fetch);
   end_fetch();
@@ -133,27 +193,41 @@ void ServersSurvey::begin(const std::vector<const serf::Member*>& sidecars, Done
 void ServersSurvey::request_page(Fetch& fetch) {
   std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
   const Bytes request = announce::encode_servers_request(fetch.offset, memory);
-  const bool started = client_.start({fetch.node, fetch.to, announce::kServersQuery, request, kPageWaits, deadline_},
-                                     [this, &fetch](std::optional<Bytes> payload) { on_page(fetch, payload); });
+  const bool started =
+      client_.start({fetch.list.name, fetch.to, announce::kServersQuery, request, kPageWaits, began_ + kSurveyTimeout},
+                    [this, &fetch](std::optional<Bytes> payload) { on_page(fetch, payload); });
   if (!started) end_fetch();
 }
 
 void ServersSurvey::on_page(Fetch& fetch, std::optional<Bytes> payload) {
   const auto page = payload ? announce::decode_servers_answer(*payload) : std::nullopt;
   if (!page || (page->next != 0 && page->next <= fetch.offset)) return end_fetch();
-  for (const announce::ServerNote& note : page->servers) fetch.servers.push_back(server_of(note));
+  if (fetch.offset == 0) {
+    fetch.list_id = page->list_id;
+    fetch.list.doubt = page->doubt.view();
+    fetch.list.age_ms = std::min(page->list_id == 0 ? kAgeAtOlderSidecarMs : page->age_ms, kAgeMostMs);
+    fetch.list.servers.clear();
+  } else if (page->list_id != fetch.list_id) {
+    // Pages of two lists together may lack a server.
+    fetch.offset = 0;
+    return loop_.now() < began_ + kSurveyTimeout ? request_page(fetch) : end_fetch();
+  }
+  for (const announce::ServerNote& note : page->servers) fetch.list.servers.push_back(server_of(note));
   fetch.offset = page->next;
   if (page->next != 0) return request_page(fetch);
-  if (!servers_) servers_.emplace();
-  servers_->insert(servers_->end(), fetch.servers.begin(), fetch.servers.end());
+  fetch.list.error.clear();
   end_fetch();
 }
 
 void ServersSurvey::end_fetch() {
   if (--pending_ > 0) return;
-  fetches_.clear();
-  const Servers servers = std::exchange(servers_, std::nullopt);
-  for (const Done& done : std::exchange(done_, {})) done(servers);
+  Lists lists;
+  for (Fetch& fetch : std::exchange(fetches_, {})) {
+    if (!fetch.list.error.empty()) fetch.list.servers.clear();
+    fetch.list.age_ms += ms_between(began_, loop_.now());
+    lists.push_back(std::move(fetch.list));
+  }
+  for (const auto& done : std::exchange(done_, {})) done(lists);
 }
 
 }  // namespace shoal::app

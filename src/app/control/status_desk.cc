@@ -61,6 +61,7 @@ bool StatusDesk::is_over(const Waiting& waiting) const {
     case admin::Operation::kKeysRemove:
     case admin::Operation::kForceLeave:
     case admin::Operation::kEvent:
+    case admin::Operation::kSurvey:
     case admin::Operation::kShares:
     case admin::Operation::kShare:
     case admin::Operation::kSteer: return false;

@@ -36,8 +36,9 @@ std::string command_text(const SteerCommand& command, std::string_view node) {
   const auto is_plain = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_' || c == ':';
   };
-  std::string out = "`shoal " + command.verb;
+  std::string out = "`shoal " + (command.weight > 0 ? "weight" : command.verb);
   out.append(" ").append(std::all_of(node.begin(), node.end(), is_plain) ? node : "NODE");
+  if (command.weight > 0) out.append(" ").append(std::to_string(command.weight));
   return out.append(command.stop ? " --stop`" : "`");
 }
 
@@ -114,7 +115,7 @@ std::string etcd_server_error(const SteerCommand& command, std::span<const admin
         .append(" on its task's host or in its container (")
         .append(server.address)
         .append("), and every sidecar follows");
-    if (command.stop) return out;
+    if (command.stop || command.weight > 0) return out;
     // Each HAProxy assigns the slots of a server-template by itself.
     const bool is_same_everywhere = server.server.find("etcd:") != std::string::npos;
     out.append(". If it is no shoal task, send `set server ").append(server.pool).append("/");

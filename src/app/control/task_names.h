@@ -35,6 +35,7 @@ struct SteerCommand {
   std::string verb;  // drain, maint or ready.
   std::string name;
   bool stop = false;
+  std::uint16_t weight = 0;  // Above 0: the command is `shoal weight`.
 };
 
 /// Only its task can take a key's server out everywhere, and without gossip there is no way to that task. So the error

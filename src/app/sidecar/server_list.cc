@@ -15,9 +15,9 @@ constexpr Duration kCountsFor = 3s;  // Older ones are not told.
 struct Shown {
   bool is_there = false;
   bool is_held = false;
-  bool is_standby = false;
   bool by_hand = false;
   std::uint32_t in_rotation = 0;
+  std::uint32_t standby = 0;
   std::uint64_t requests_now = 0;
   std::uint64_t requests = 0;
   TrafficReport report;
@@ -26,7 +26,7 @@ struct Shown {
     report.add(now, *server.row);
     is_there = is_there || server.is_ejected || server.observed.present || server.old_in_flight > 0;
     is_held = is_held || server.held;
-    is_standby = is_standby || server.is_standby;
+    standby += server.is_standby && !server.observed.in_rotation() ? 1 : 0;
     by_hand = by_hand || condition.by_hand;
     in_rotation += server.observed.in_rotation() ? 1 : 0;
     requests_now += condition.requests;
@@ -38,7 +38,7 @@ struct Shown {
     if (report.is_ejected && in_rotation == 0) return "ejected";
     if (is_held) return "held";
     if (in_rotation > 0) return "serving";
-    if (is_standby && otherwise == "waiting") return "standby";
+    if (standby > 0 && otherwise == "waiting") return "standby";
     const bool wants_requests = otherwise == "waiting" || otherwise == "refused";
     return requests_now > 0 && !wants_requests ? "draining" : otherwise;
   }
@@ -132,6 +132,19 @@ bool has_request_counts(const sidecar::Core& core, Instant now) {
   return core.has_counted(now - kCountsFor);
 }
 
+std::string_view doubt_about_list(const sidecar::Core& core, Instant now) {
+  bool is_any_read = false;
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    const sidecar::Visibility visibility = core.instance(i).visibility();
+    is_any_read = is_any_read || visibility == sidecar::Visibility::kRead;
+    // One that is not running has no servers.
+    const bool is_unseen = visibility != sidecar::Visibility::kRead && visibility != sidecar::Visibility::kGone;
+    if (is_unseen) return "a HAProxy does not answer";
+  }
+  if (!is_any_read) return "no HAProxy answers";
+  return core.has_counted(now - kCountsFor) ? "" : "HAProxy has not counted its requests";
+}
+
 std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
                                        const std::function<std::string(std::string_view)>& key_of) {
   std::uint32_t proxies = 0;
@@ -160,6 +173,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
     }
     row.proxies = proxies;
     row.proxies_in_rotation = shown.in_rotation;
+    row.proxies_standby = shown.standby;
     if (!has_counts || !shown.is_there) return;
     row.requests_now = shown.requests_now;
     row.requests = shown.requests;
@@ -172,6 +186,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
     if (!is_live_task(core, i) && !of_fact[i].is_there) continue;
     const announce::Standing standing = core.standing(record, record.announcement->generation);
     ListedServer& row = out.emplace_back();
+    row.task = &record;
     if (!record.by_key) row.node = record.node.view();
     if (record.by_key && key_of) row.key = key_of(record.node);
     row.pool = record.announcement->pool.view();

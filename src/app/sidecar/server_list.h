@@ -35,9 +35,13 @@ struct ServerCondition {
 /// Every HAProxy that answers has just counted its servers' requests.
 [[nodiscard]] bool has_request_counts(const sidecar::Core& core, Instant now);
 
+/// Why the list below may not be what the HAProxies have; empty: it is.
+[[nodiscard]] std::string_view doubt_about_list(const sidecar::Core& core, Instant now);
+
 struct ListedServer : admin::Server {
-  const char* severity = nullptr;  // Of `reason`, for `shoal doctor`; null if it is nothing to report.
-  bool fails_requests = false;     // That is the reason.
+  const char* severity = nullptr;             // Of `reason`, for `shoal doctor`; null if it is nothing to report.
+  const sidecar::TaskRecord* task = nullptr;  // Null: none claims it.
+  bool fails_requests = false;                // That is the reason.
 };
 
 /// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims. `key_of`: etcd's

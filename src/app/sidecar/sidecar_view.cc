@@ -172,10 +172,18 @@ void SidecarView::refresh_servers(Instant, Instant since) {
 
 std::vector<admin::Server> SidecarView::servers(Instant now) const {
   if (core_ == nullptr) return {};
-  const std::vector<ListedServer> rows = list_servers(*core_, now, [this](std::string_view record) {
+  std::vector<ListedServer> rows = list_servers(*core_, now, [this](std::string_view record) {
     return etcd_ == nullptr ? std::string() : std::string(etcd_->key_of(record));
   });
+  for (ListedServer& row : rows) {
+    const bool has_known_tags = row.task != nullptr && tags_.find(*row.task, "role").has_value();
+    if (has_known_tags) row.tags = tags_.of(*row.task);
+  }
   return {rows.begin(), rows.end()};
+}
+
+std::string_view SidecarView::doubt_about_servers(Instant now) const {
+  return core_ == nullptr ? "it is starting" : doubt_about_list(*core_, now);
 }
 
 std::vector<admin::BackendShares> SidecarView::shares(Instant now, std::string_view backend) const {

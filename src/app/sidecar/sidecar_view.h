@@ -54,6 +54,7 @@ class SidecarView final : public RoleView {
     return core_ == nullptr || core_->has_counted(since);
   }
   [[nodiscard]] std::vector<admin::Server> servers(Instant now) const override;
+  [[nodiscard]] std::string_view doubt_about_servers(Instant now) const override;
   [[nodiscard]] std::vector<admin::BackendShares> shares(Instant now, std::string_view backend) const override;
   void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override;
   void measure(Instant now, admin::Exposition& out) const override;
@@ -72,7 +73,7 @@ class SidecarView final : public RoleView {
   const ConfigMonitor& configs_;
   const ConfigWriter& writer_;
   const SidecarShares& shares_;
-  [[maybe_unused]] const TaskTags& tags_;
+  const TaskTags& tags_;
   const std::uint64_t start_id_ = reactor::entropy_u64();
   std::function<void()> count_requests_;
   std::uint32_t shown_ = UINT32_MAX;

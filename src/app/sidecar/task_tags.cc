@@ -1,5 +1,7 @@
 #include "app/sidecar/task_tags.h"
 
+#include "admin/servers.h"
+
 namespace shoal::app {
 
 const serf::Member* TaskTags::member_of(const sidecar::TaskRecord& task) const {
@@ -27,8 +29,7 @@ Tags TaskTags::of(const sidecar::TaskRecord& task) const {
   Tags tags;
   if (const serf::Member* const member = member_of(task)) {
     static_cast<void>(wire::for_each_tag(member->meta(), [&tags](std::string_view name, std::string_view value) {
-      const bool is_own = name == "role" || name == "state" || name == kShoalTag || name == announce::kWishTag;
-      if (!is_own) tags.emplace_back(name, value);
+      if (!admin::is_own_tag(name)) tags.emplace_back(name, value);
     }));
     return tags;
   }

@@ -168,6 +168,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       request_stop();
       return {};
     }
+    if (wanted.weight > 0) return set_weight(wanted.weight, from);
     if (wanted.wish == wish_) return {};
     wish_ = wanted.wish;
     if (wish_ == announce::Wish::kNone) {
@@ -179,6 +180,14 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     gossip_.set_tags(tags(state_tag_));
     tell_sidecars_tags();
     etcd_.set_wish(wish_ != announce::Wish::kNone);
+    return {};
+  }
+
+  std::string set_weight(std::uint16_t weight, std::string_view from) {
+    if (!gossip_.is_on() && !etcd_.is_json()) return "its key in etcd has no weight; set etcd.value = \"json\"";
+    log_.info("an operator sets this task's weight", {{"weight", weight}, {"asked_by", from}});
+    services_.set_weight(weight);
+    for (std::size_t i = 0; i < services_.size(); ++i) on_weight(i);
     return {};
   }
 

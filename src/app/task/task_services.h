@@ -51,6 +51,9 @@ class TaskServices {
     return is_of_worker(0) ? watches_[0]->reason() : std::string_view();
   }
   [[nodiscard]] std::uint16_t weight(std::size_t service) const { return watches_[service]->weight(); }
+  void set_weight(std::uint16_t weight) {
+    for (const auto& watch : watches_) watch->set_weight(weight);
+  }
   [[nodiscard]] bool is_of_worker(std::size_t service) const { return watches_[service]->is_of_worker(); }
 
   /// For the tag `services`: "http:41233 grpc:41234"; empty for one without a name.

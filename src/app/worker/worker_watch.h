@@ -44,6 +44,8 @@ class WorkerWatch {
   [[nodiscard]] const task::QueueGauge& queue() const { return gauge_; }
   /// The weight to announce.
   [[nodiscard]] std::uint16_t weight() const { return feedback_.weight(); }
+  /// In the place of task.weight, also for later workers. An adaptive weight starts from it anew.
+  void set_weight(std::uint16_t whole) { feedback_ = task::LoadFeedback(whole, loop_.now()); }
   [[nodiscard]] const task::Health& health() const { return health_; }
   /// Why it is unhealthy; empty while it is not.
   [[nodiscard]] std::string_view reason() const { return health_.is_healthy() ? std::string_view() : reason_; }

@@ -174,7 +174,12 @@ TEST_CASE("an operator's wish and its answer come back as they were, and an unkn
     CHECK(wish_of(to_text(wish)) == wish);
   }
   CHECK(to_hex(Steering{Wish::kMaint, true}) == "50025801");
-  CHECK_FALSE(decode_steering(from_hex("5003")).has_value());
+  CHECK_FALSE(decode_steering(from_hex("5004")).has_value());
+  // A weight is a wish of its own, which an older task refuses; as "no wish" it would undo a drain.
+  CHECK(to_hex(Steering{Wish::kNone, false, 256}) == "5003608002");
+  CHECK(decode_steering(from_hex("5003608002")).value_or(Steering{}).weight == 256);
+  CHECK(decode_steering(from_hex("50016005")).value_or(Steering{Wish::kNone, false, 1}).weight == 0);
+  for (const char* wrong : {"5003", "5003608102", "500358016005"}) CHECK_FALSE(decode_steering(from_hex(wrong)));
   CHECK(wish_of("dance") == Wish::kNone);
   SteeringAnswer answer;
   answer.reason_text = ReasonText("the task is stopping");
@@ -305,8 +310,13 @@ TEST_CASE("servers are told in pieces that fit, and come back as they were") {
   note.proxies = 2;
   note.is_counted = true;
   note.requests = 1'000'000;
+  note.proxies_standby = 1;
+  REQUIRE(note.tags.assign(as_bytes("tags")));
   ServersAnswer answer;
   answer.next = 2;
+  answer.list_id = 7;
+  answer.age_ms = 80;
+  answer.doubt.assign_cut("no HAProxy answers");
   answer.servers.push_back(note);
   const auto back = decode_servers_answer(encode(answer, memory));
   REQUIRE(back);
@@ -317,6 +327,11 @@ TEST_CASE("servers are told in pieces that fit, and come back as they were") {
   CHECK(back->servers[0].reason == note.reason);
   CHECK(back->servers[0].requests == note.requests);
   CHECK(back->servers[0].is_counted);
+  CHECK(back->servers[0].proxies_standby == 1);
+  CHECK(back->servers[0].tags.view().size() == 4);
+  CHECK(back->list_id == 7);
+  CHECK(back->age_ms == 80);
+  CHECK(back->doubt == answer.doubt);
   // The longest that a sidecar tells of one server fits; two such do not.
   ServersAnswer longest;
   note.node.assign_cut(std::string(128, 'n'));

@@ -139,6 +139,10 @@ TEST_CASE("a bad request never reaches the handler") {
   CHECK(f.post("/v1/steer", R"({"name":"a","wish":"dance"})").find("HTTP/1.1 400") == 0);
   CHECK(f.post("/v1/steer", R"({"name":"a","wish":"ready","stop":true})").find("HTTP/1.1 400") == 0);
   CHECK(f.post("/v1/steer", R"({"wish":"drain"})").find("HTTP/1.1 400") == 0);
+  for (const char* rest : {"0", "257", "65537", "-1", R"(5,"wish":"drain")", R"(5,"stop":true)"}) {
+    CHECK(f.post("/v1/steer", R"({"name":"a","weight":)" + std::string(rest) + "}").find("HTTP/1.1 400") == 0);
+  }
+  CHECK(f.post("/v1/survey", "{}").find("HTTP/1.1 405") == 0);
   CHECK(f.post("/v1/status", "{}").find("HTTP/1.1 405") == 0);
   CHECK(f.ask("GET /v1/metrics HTTP/1.1\r\nHost: x\r\n\r\n").find("HTTP/1.1 404") == 0);
   CHECK(f.ask("nonsense\r\n\r\n").find("HTTP/1.1 400") == 0);
