@@ -26,17 +26,17 @@ _shoal() {
     --log-format) COMPREPLY=($(compgen -W "auto text json" -- "$word")); return ;;
   esac
   if [ "$COMP_CWORD" -eq 1 ]; then
-    COMPREPLY=($(compgen -W "task sidecar health status members servers events explain doctor keys keygen event force-leave drain maint ready config help version -c --help" -- "$word"))
+    COMPREPLY=($(compgen -W "task sidecar health status members servers events explain doctor keys keygen event force-leave drain maint ready weight wait share rollout config help version -c --help" -- "$word"))
     return
   fi
   case ${COMP_WORDS[1]} in
     task) words="--advertise --allow --backend --bind --control-socket --drain-timeout --etcd-ca-file --etcd-cert-file --etcd-endpoints --etcd-key-file --etcd-password-file --etcd-prefix --etcd-ttl --etcd-user --etcd-value --gossip-enabled --gossip-label --gossip-members-max --gossip-reap-after --gossip-timing-awareness-max --gossip-timing-dead-gossip-time --gossip-timing-gossip-interval --gossip-timing-gossip-nodes --gossip-timing-indirect-checks --gossip-timing-probe-interval --gossip-timing-probe-timeout --gossip-timing-push-pull-interval --gossip-timing-retransmit-mult --gossip-timing-suspicion-max-mult --gossip-timing-suspicion-mult --gossip-timing-tcp-timeout --health --health-min-proxies --http --join --listen --log-format --log-level --node --profile --ready --restart --rpc-bind --service --snapshot-dir --stop-timeout --tag --task-adaptive-weight --task-advertise-port --task-drain-on --weight --worker --worker-backlog-wait --worker-health-action --worker-health-command --worker-health-fall --worker-health-host --worker-health-interval --worker-health-port --worker-health-rise --worker-health-status --worker-health-timeout --worker-log --worker-on-hup --worker-ready-check-timeout --worker-ready-command --worker-ready-host --worker-ready-port --worker-ready-status --worker-ready-timeout --worker-signal-scope --worker-socket --worker-stop-signal --worker-terminal -c --help" ;;
     sidecar) words="--advertise --allow --bind --control-socket --drain-timeout --etcd-ca-file --etcd-cert-file --etcd-endpoints --etcd-key-file --etcd-password-file --etcd-prefix --etcd-user --gossip-enabled --gossip-label --gossip-members-max --gossip-reap-after --gossip-timing-awareness-max --gossip-timing-dead-gossip-time --gossip-timing-gossip-interval --gossip-timing-gossip-nodes --gossip-timing-indirect-checks --gossip-timing-probe-interval --gossip-timing-probe-timeout --gossip-timing-push-pull-interval --gossip-timing-retransmit-mult --gossip-timing-suspicion-max-mult --gossip-timing-suspicion-mult --gossip-timing-tcp-timeout --haproxy-accept-shares --haproxy-adopt --haproxy-backend --haproxy-backends --haproxy-config-file --haproxy-config-paths --haproxy-dry-run --haproxy-eject --haproxy-grace --haproxy-inherit-default-server --haproxy-method --haproxy-mode --haproxy-prefer --haproxy-reconcile-interval --haproxy-removal-floor --haproxy-server-options --haproxy-server-prefix --haproxy-shares --haproxy-socket --haproxy-state-file --haproxy-template --haproxy-verify --http --join --log-format --log-level --node --profile --rpc-bind --snapshot-dir --solicit-interval --stop-timeout --tag -c --help" ;;
-    help) words="task sidecar health status members servers events explain doctor keys keygen event force-leave drain maint ready config help version" ;;
+    help) words="task sidecar health status members servers events explain doctor keys keygen event force-leave drain maint ready weight wait share rollout config help version" ;;
     health) words="--ready --timeout --help" ;;
     status) words="--watch --timeout --help" ;;
-    members) words="--role --status --tag --help" ;;
-    servers) words="--watch --help" ;;
+    members) words="--role --status --tag --join --help" ;;
+    servers) words="--watch --tag --join --help" ;;
     events) words="--follow --help" ;;
     explain) words="--help" ;;
     doctor) words="--help" ;;
@@ -44,15 +44,19 @@ _shoal() {
     keygen) words="--help" ;;
     event) words="--coalesce --help" ;;
     force-leave) words="--prune --help" ;;
-    drain) words="--stop --help" ;;
-    maint) words="--stop --help" ;;
-    ready) words="--help" ;;
+    drain) words="--stop --tag --backend --wait --timeout --join --help" ;;
+    maint) words="--stop --tag --backend --wait --timeout --join --help" ;;
+    ready) words="--tag --backend --wait --timeout --join --help" ;;
+    weight) words="--join --help" ;;
+    wait) words="--backend --tag --serving --gone --timeout --join --help" ;;
+    share) words="--clear --move-clients --timeout --join --help" ;;
+    rollout) words="--steps --hold --min-requests --keep-clients --timeout --join --help" ;;
     config) words="check print reference --help" ;;
     version) words="--help" ;;
     *) words="--advertise --allow --backend --bind --control-socket --drain-timeout --etcd-ca-file --etcd-cert-file --etcd-endpoints --etcd-key-file --etcd-password-file --etcd-prefix --etcd-ttl --etcd-user --etcd-value --gossip-enabled --gossip-label --gossip-members-max --gossip-reap-after --gossip-timing-awareness-max --gossip-timing-dead-gossip-time --gossip-timing-gossip-interval --gossip-timing-gossip-nodes --gossip-timing-indirect-checks --gossip-timing-probe-interval --gossip-timing-probe-timeout --gossip-timing-push-pull-interval --gossip-timing-retransmit-mult --gossip-timing-suspicion-max-mult --gossip-timing-suspicion-mult --gossip-timing-tcp-timeout --haproxy-accept-shares --haproxy-adopt --haproxy-backend --haproxy-backends --haproxy-config-file --haproxy-config-paths --haproxy-dry-run --haproxy-eject --haproxy-grace --haproxy-inherit-default-server --haproxy-method --haproxy-mode --haproxy-prefer --haproxy-reconcile-interval --haproxy-removal-floor --haproxy-server-options --haproxy-server-prefix --haproxy-shares --haproxy-socket --haproxy-state-file --haproxy-template --haproxy-verify --health --health-min-proxies --http --join --listen --log-format --log-level --node --profile --ready --restart --rpc-bind --service --snapshot-dir --solicit-interval --stop-timeout --tag --task-adaptive-weight --task-advertise-port --task-drain-on --weight --worker --worker-backlog-wait --worker-health-action --worker-health-command --worker-health-fall --worker-health-host --worker-health-interval --worker-health-port --worker-health-rise --worker-health-status --worker-health-timeout --worker-log --worker-on-hup --worker-ready-check-timeout --worker-ready-command --worker-ready-host --worker-ready-port --worker-ready-status --worker-ready-timeout --worker-signal-scope --worker-socket --worker-stop-signal --worker-terminal" ;;
   esac
   case ${COMP_WORDS[1]} in
-    members|servers|explain|force-leave|drain|maint|ready) [ "${word:0:1}" = - ] || words=$(shoal members 2>/dev/null | sed '1d; s/ .*//') ;;
+    members|servers|explain|force-leave|drain|maint|ready|weight) [ "${word:0:1}" = - ] || words=$(shoal members 2>/dev/null | sed '1d; s/ .*//') ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$word"))
 }

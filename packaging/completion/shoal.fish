@@ -14,9 +14,12 @@ complete -c shoal -n __fish_use_subcommand -a members -d 'show the cluster'
 complete -c shoal -n '__fish_seen_subcommand_from members' -l role
 complete -c shoal -n '__fish_seen_subcommand_from members' -l status
 complete -c shoal -n '__fish_seen_subcommand_from members' -l tag
+complete -c shoal -n '__fish_seen_subcommand_from members' -l join
 complete -c shoal -n '__fish_seen_subcommand_from members' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
 complete -c shoal -n __fish_use_subcommand -a servers -d 'show every server, and why it does not serve'
 complete -c shoal -n '__fish_seen_subcommand_from servers' -l watch
+complete -c shoal -n '__fish_seen_subcommand_from servers' -l tag
+complete -c shoal -n '__fish_seen_subcommand_from servers' -l join
 complete -c shoal -n '__fish_seen_subcommand_from servers' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
 complete -c shoal -n __fish_use_subcommand -a events -d 'show what has happened'
 complete -c shoal -n '__fish_seen_subcommand_from events' -l follow
@@ -34,14 +37,51 @@ complete -c shoal -n '__fish_seen_subcommand_from event' -l coalesce
 complete -c shoal -n __fish_use_subcommand -a force-leave -d 'call a failed member gone for good'
 complete -c shoal -n '__fish_seen_subcommand_from force-leave' -l prune
 complete -c shoal -n '__fish_seen_subcommand_from force-leave' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
-complete -c shoal -n __fish_use_subcommand -a drain -d 'take a task out of rotation, softly'
+complete -c shoal -n __fish_use_subcommand -a drain -d 'take tasks out of rotation, softly'
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l stop
+complete -c shoal -n '__fish_seen_subcommand_from drain' -l tag
+complete -c shoal -n '__fish_seen_subcommand_from drain' -l backend
+complete -c shoal -n '__fish_seen_subcommand_from drain' -l wait
+complete -c shoal -n '__fish_seen_subcommand_from drain' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from drain' -l join
 complete -c shoal -n '__fish_seen_subcommand_from drain' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
-complete -c shoal -n __fish_use_subcommand -a maint -d 'take a task out of rotation'
+complete -c shoal -n __fish_use_subcommand -a maint -d 'take tasks out of rotation'
 complete -c shoal -n '__fish_seen_subcommand_from maint' -l stop
+complete -c shoal -n '__fish_seen_subcommand_from maint' -l tag
+complete -c shoal -n '__fish_seen_subcommand_from maint' -l backend
+complete -c shoal -n '__fish_seen_subcommand_from maint' -l wait
+complete -c shoal -n '__fish_seen_subcommand_from maint' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from maint' -l join
 complete -c shoal -n '__fish_seen_subcommand_from maint' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
-complete -c shoal -n __fish_use_subcommand -a ready -d 'take it back'
+complete -c shoal -n __fish_use_subcommand -a ready -d 'take them back'
+complete -c shoal -n '__fish_seen_subcommand_from ready' -l tag
+complete -c shoal -n '__fish_seen_subcommand_from ready' -l backend
+complete -c shoal -n '__fish_seen_subcommand_from ready' -l wait
+complete -c shoal -n '__fish_seen_subcommand_from ready' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from ready' -l join
 complete -c shoal -n '__fish_seen_subcommand_from ready' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
+complete -c shoal -n __fish_use_subcommand -a weight -d 'change the weight of a task'
+complete -c shoal -n '__fish_seen_subcommand_from weight' -l join
+complete -c shoal -n '__fish_seen_subcommand_from weight' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
+complete -c shoal -n __fish_use_subcommand -a wait -d 'wait until tasks serve, or are gone'
+complete -c shoal -n '__fish_seen_subcommand_from wait' -l backend
+complete -c shoal -n '__fish_seen_subcommand_from wait' -l tag
+complete -c shoal -n '__fish_seen_subcommand_from wait' -l serving
+complete -c shoal -n '__fish_seen_subcommand_from wait' -l gone
+complete -c shoal -n '__fish_seen_subcommand_from wait' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from wait' -l join
+complete -c shoal -n __fish_use_subcommand -a share -d 'give tasks with a tag a share of the requests'
+complete -c shoal -n '__fish_seen_subcommand_from share' -l clear
+complete -c shoal -n '__fish_seen_subcommand_from share' -l move-clients
+complete -c shoal -n '__fish_seen_subcommand_from share' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from share' -l join
+complete -c shoal -n __fish_use_subcommand -a rollout -d 'raise a share in steps, or roll back'
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l steps
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l hold
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l min-requests
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l keep-clients
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l join
 complete -c shoal -n __fish_use_subcommand -a config -d 'check and show the settings'
 complete -c shoal -n '__fish_seen_subcommand_from config' -a check
 complete -c shoal -n '__fish_seen_subcommand_from config' -a print

@@ -22,9 +22,13 @@ _shoal() {
     'keygen:make a key'
     'event:send an event to every member'
     'force-leave:call a failed member gone for good'
-    'drain:take a task out of rotation, softly'
-    'maint:take a task out of rotation'
-    'ready:take it back'
+    'drain:take tasks out of rotation, softly'
+    'maint:take tasks out of rotation'
+    'ready:take them back'
+    'weight:change the weight of a task'
+    'wait:wait until tasks serve, or are gone'
+    'share:give tasks with a tag a share of the requests'
+    'rollout:raise a share in steps, or roll back'
     'config:check and show the settings'
     'help:show the flags of a command'
     'version:show the version'
@@ -180,8 +184,8 @@ _shoal() {
     help) _describe -t commands command commands ;;
     health) _arguments --ready --timeout --help ;;
     status) _arguments --watch --timeout --help ;;
-    members) _arguments --role --status --tag --help '*:member:_shoal_members' ;;
-    servers) _arguments --watch --help '*:member:_shoal_members' ;;
+    members) _arguments --role --status --tag --join --help '*:member:_shoal_members' ;;
+    servers) _arguments --watch --tag --join --help '*:member:_shoal_members' ;;
     events) _arguments --follow --help ;;
     explain) _arguments --help '*:member:_shoal_members' ;;
     doctor) _arguments --help ;;
@@ -189,9 +193,13 @@ _shoal() {
     keygen) _arguments --help ;;
     event) _arguments --coalesce --help ;;
     force-leave) _arguments --prune --help '*:member:_shoal_members' ;;
-    drain) _arguments --stop --help '*:member:_shoal_members' ;;
-    maint) _arguments --stop --help '*:member:_shoal_members' ;;
-    ready) _arguments --help '*:member:_shoal_members' ;;
+    drain) _arguments --stop --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
+    maint) _arguments --stop --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
+    ready) _arguments --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
+    weight) _arguments --join --help '*:member:_shoal_members' ;;
+    wait) _arguments --backend --tag --serving --gone --timeout --join --help ;;
+    share) _arguments --clear --move-clients --timeout --join --help ;;
+    rollout) _arguments --steps --hold --min-requests --keep-clients --timeout --join --help ;;
     config) _arguments --help '1:what:(check print reference)' ;;
     version) _arguments --help ;;
   esac

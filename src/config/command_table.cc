@@ -224,8 +224,8 @@ constexpr std::array kCommandRows = {
 std::span<const CommandRow> command_rows() { return kCommandRows; }
 
 const CommandRow* find_command(std::string_view name) {
-  const auto* found =
-      std::find_if(kCommandRows.begin(), kCommandRows.end(), [name](const CommandRow& row) { return row.name == name; });
+  const auto* found = std::find_if(kCommandRows.begin(), kCommandRows.end(),
+                                   [name](const CommandRow& row) { return row.name == name; });
   return found == kCommandRows.end() ? nullptr : found;
 }
 

@@ -237,13 +237,14 @@ constexpr std::string_view kSteerHelp =
 
 constexpr std::string_view kWeightHelp =
     "Usage: shoal weight NAME WEIGHT\n\n"
-    "Sets a task's weight, 1 to 256, in every HAProxy and in its key in etcd, until the task ends. NAME is as for\n"
-    "shoal drain.\n\n";
+    "Sets a task's weight, 1 to 256, in every HAProxy and in its key in etcd, until the task ends. It takes the place\n"
+    "of task.weight for all of the task's services. NAME is as for shoal drain.\n\n";
 
 constexpr std::string_view kWaitHelp =
     "Usage: shoal wait [--backend BACKEND] [--tag NAME=VALUE]... --serving N|--gone [--timeout TIME] [-o json]\n\n"
-    "Waits until every sidecar says the same of the tasks with these tags. At the timeout it says what is missing and\n"
-    "exits 1.\n\n"
+    "Waits for tasks, as all living sidecars see them. At the timeout it says what is missing and exits 1.\n\n"
+    "  --backend BACKEND                     Only tasks of this backend.\n"
+    "  --tag NAME=VALUE                      Only tasks with this tag; * is any characters. Repeatable: all of them.\n"
     "  --serving N                           At least N of them serve, or are on standby, in every HAProxy.\n"
     "  --gone                                None of them is in rotation, on standby, or has a request.\n"
     "  --timeout TIME                        Default: 2m\n\n";

@@ -7,7 +7,7 @@ EXTRA = """background chaos documents ecs etcd_compose examples image launchers 
 OF_HAPROXY = """accept address_reuse blockers check churn config_advice config_file config_reading cookies documents
     dry_run external_check hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals
     reload reload_state renewal restart rotation server_options services sidecar_killed look reports retries slots sorry
-    status stop storm silent_host supervised traps twin worker_restart zero_drop eject drained shares""".split()
+    status stop storm silent_host supervised traps twin worker_restart zero_drop eject drained shares wait""".split()
 # No request may fail: these run on every HAProxy.
 UNDER_LOAD = "churn reload renewal restart retries services shares twin worker_restart zero_drop".split()
 # serf's version has a say.

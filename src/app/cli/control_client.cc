@@ -14,6 +14,9 @@
 #include "app/cli/look_commands.h"
 #include "app/cli/share_command.h"
 #include "app/cli/status_text.h"
+#include "app/cli/steer_command.h"
+#include "app/cli/task_choice.h"
+#include "app/cli/wait_command.h"
 #include "app/common/process.h"
 #include "app/control/control_server.h"
 #include "config/text.h"
@@ -43,6 +46,7 @@ admin::Operation operation_of(Command::Kind kind, bool ready) {
     case Command::Kind::kKeysUse: return admin::Operation::kKeysUse;
     case Command::Kind::kKeysRemove: return admin::Operation::kKeysRemove;
     case Command::Kind::kForceLeave: return admin::Operation::kForceLeave;
+    case Command::Kind::kWeight:
     case Command::Kind::kSteer: return admin::Operation::kSteer;
     case Command::Kind::kEvent: return admin::Operation::kEvent;
     case Command::Kind::kRun:
@@ -53,7 +57,6 @@ admin::Operation operation_of(Command::Kind kind, bool ready) {
     case Command::Kind::kHelp:
     case Command::Kind::kExplain:
     case Command::Kind::kDoctor:
-    case Command::Kind::kWeight:
     case Command::Kind::kWait:
     case Command::Kind::kShare:
     case Command::Kind::kRollout:
@@ -85,6 +88,15 @@ Duration wait_of(const Command& command) {
 bool is_task_without_gossip(const std::string& socket) {
   const std::vector<admin::Member> members = members_at(socket);
   return is_without_gossip(members) && tag_of(members[0], "role") == "task";
+}
+
+/// An older shoal lists servers without tags, but has those of the members.
+std::string with_tags(const std::string& socket, const std::string& body) {
+  std::vector<admin::Server> servers;
+  const auto lacks_tags = [](const admin::Server& server) { return !server.tags && !server.node.empty(); };
+  if (!admin::from_json(body, servers) || std::none_of(servers.begin(), servers.end(), lacks_tags)) return body;
+  add_tags_of_members(servers, members_at(socket));
+  return admin::to_json(servers);
 }
 
 ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key_input) {
@@ -121,12 +133,13 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
       body = admin::to_json(admin::EventRequest{command.subject, command.payload, command.coalesce});
       break;
     case admin::Operation::kSteer:
-      body = admin::to_json(admin::SteerRequest{command.subject, command.wish, command.stop});
+      body = admin::to_json(
+          admin::SteerRequest{command.subject, command.wish, command.stop, static_cast<std::uint16_t>(command.weight)});
       break;
   }
   // Health and status are a shoal's own; all else is the cluster's.
   const bool is_its_own = command.kind == Command::Kind::kHealth || command.kind == Command::Kind::kStatus;
-  const std::string_view task = command.kind == Command::Kind::kSteer ? std::string_view(command.subject) : "";
+  const std::string_view task = route.operation == admin::Operation::kSteer ? std::string_view(command.subject) : "";
   const ControlChoice choice = choose_control_socket(loaded, !is_its_own, task);
   if (choice.failure) return *choice.failure;
   std::string warning;
@@ -138,7 +151,13 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
     const bool answers = answer.error().code == ETIME;
     return failed(answers ? kExitTemporary : kExitUnavailable, answer.error().message);
   }
-  ControlOutcome out = tell_answer(command, answer.value().status, answer.value().body);
+  if (command.kind == Command::Kind::kWeight && answer.value().status == 400) {
+    return failed(kExitFailed,
+                  "the shoal that was asked is too old to change a weight; ask a newer one, or use --join");
+  }
+  const bool lists_servers = command.kind == Command::Kind::kServers && answer.value().status == 200;
+  ControlOutcome out = tell_answer(command, answer.value().status,
+                                   lists_servers ? with_tags(choice.socket, answer.value().body) : answer.value().body);
   if (!warning.empty() && out.exit_code != kExitFailed) out.errors.insert(out.errors.begin(), "warning: " + warning);
   const bool has_no_rows = !command.json && std::count(out.out.begin(), out.out.end(), '\n') == 1;
   if (command.kind == Command::Kind::kServers && has_no_rows && is_task_without_gossip(choice.socket)) {
@@ -147,35 +166,20 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
   return out;
 }
 
-/// `*` in the pattern is any characters.
-bool fits(std::string_view pattern, std::string_view text) {
-  const std::size_t star = pattern.find('*');
-  if (star == std::string_view::npos) return pattern == text;
-  if (text.substr(0, star) != pattern.substr(0, star)) return false;
-  const std::string_view rest = pattern.substr(star + 1);
-  for (std::size_t at = star; at <= text.size(); ++at) {
-    if (fits(rest, text.substr(at))) return true;
-  }
-  return false;
-}
-
 bool is_asked_for(const Command& command, const admin::Member& member) {
-  const auto has_tag = [&member](const std::string& tag) {
-    const std::size_t equals = tag.find('=');
-    return fits(tag.substr(equals + 1), tag_of(member, tag.substr(0, equals)));
-  };
-  return (command.subject.empty() || fits(command.subject, member.name)) &&
+  return (command.subject.empty() || fits_pattern(command.subject, member.name)) &&
          (command.status.empty() || command.status == member.status) &&
          (command.of_role.empty() || command.of_role == tag_of(member, "role")) &&
-         std::all_of(command.tags.begin(), command.tags.end(), has_tag);
+         has_all_tags(member.tags, command.tags);
 }
 
 bool is_asked_for(const Command& command, const admin::Server& server) {
+  if (!has_all_tags(server.tags.value_or(admin::TagPairs()), command.tags)) return false;
   if (command.subject.empty()) return true;
   const std::string* const columns[] = {&server.node, &server.key,     &server.server,
                                         &server.pool, &server.address, &server.state};
   return std::any_of(std::begin(columns), std::end(columns),
-                     [&command](const std::string* text) { return fits(command.subject, *text); });
+                     [&command](const std::string* text) { return fits_pattern(command.subject, *text); });
 }
 
 /// Well or not, and why: a health check's log shows both streams.
@@ -197,6 +201,8 @@ ControlOutcome tell_health(const Command& command, const admin::Health& health, 
 ControlOutcome run_control_command(const Command& command, const config::Loaded& loaded, int key_input) {
   if (command.kind == Command::Kind::kExplain) return run_explain(command, loaded);
   if (command.kind == Command::Kind::kShare) return run_share(command, loaded);
+  if (command.kind == Command::Kind::kWait) return run_wait(command, loaded);
+  if (steers_a_set(command)) return run_steer_set(command, loaded);
   ControlOutcome out = ask(command, loaded, key_input);
   // Container platforms know 0 and 1 alone.
   if (command.kind == Command::Kind::kHealth && out.exit_code != 0) out.exit_code = kExitFailed;
@@ -243,7 +249,7 @@ ControlOutcome tell_answer(const Command& command, int status, const std::string
       out.out += command.json ? event_json(event) + "\n" : event_text(event, command.has_colours);
     }
   } else if (command.kind == Command::Kind::kForceLeave || command.kind == Command::Kind::kEvent ||
-             command.kind == Command::Kind::kSteer) {
+             command.kind == Command::Kind::kSteer || command.kind == Command::Kind::kWeight) {
     if (command.json) out.out = "{}\n";
   } else {
     admin::KeysAnswer keys;

@@ -37,6 +37,12 @@ std::string address_of(const admin::Member& member) {
   return (v6 ? "[" + plain_text(member.addr) + "]" : plain_text(member.addr)) + ":" + std::to_string(member.port);
 }
 
+std::string tags_text(const admin::TagPairs& tags) {
+  std::string out;
+  for (const auto& [name, value] : tags) out += (out.empty() ? "" : ",") + plain_text(name) + "=" + plain_text(value);
+  return out;
+}
+
 std::string round_trip_of(const admin::Member& member) {
   if (!member.rtt_us) return "-";
   char text[32];
@@ -48,6 +54,7 @@ std::string round_trip_of(const admin::Member& member) {
 
 Tone tone_of_state(std::string_view state) {
   if (state == "serving") return Tone::kGood;
+  if (state == "standby") return Tone::kQuiet;
   return state == "refused" ? Tone::kBad : Tone::kWarn;
 }
 
@@ -92,13 +99,9 @@ std::string_view tag_of(const admin::Member& member, std::string_view name) {
 std::string members_text(const std::vector<admin::Member>& members, bool has_colours) {
   std::vector<std::vector<std::string>> rows = {{"NAME", "ADDRESS", "STATUS", "RTT", "TAGS"}};
   for (const admin::Member& member : members) {
-    std::string tags;
-    for (const auto& [name, value] : member.tags) {
-      tags += (tags.empty() ? "" : ",") + plain_text(name) + "=" + plain_text(value);
-    }
     rows.push_back({plain_text(member.name), address_of(member),
                     toned(plain_text(member.status), tone_of_status(member.status), has_colours), round_trip_of(member),
-                    tags});
+                    tags_text(member.tags)});
   }
   return columns(rows);
 }
@@ -122,6 +125,9 @@ TrafficText traffic_text(const std::optional<admin::Traffic>& traffic) {
 std::string servers_text(const std::vector<admin::Server>& servers, bool has_colours) {
   std::vector<std::vector<std::string>> rows = {{"TASK", "BACKEND", "ADDRESS", "WEIGHT", "STATE", "NOW", "REQUESTS",
                                                  "REQ/S", "ERRORS", "RETRIES", "TIME", "WHY"}};
+  const auto is_tagged = [](const admin::Server& server) { return server.tags && !server.tags->empty(); };
+  const bool has_tags = std::any_of(servers.begin(), servers.end(), is_tagged);
+  if (has_tags) rows[0].insert(rows[0].end() - 1, "TAGS");
   for (const admin::Server& server : servers) {
     const std::string& name = !server.node.empty() ? server.node : !server.key.empty() ? server.key : server.server;
     std::string state = plain_text(server.state);
@@ -133,6 +139,7 @@ std::string servers_text(const std::vector<admin::Server>& servers, bool has_col
                     toned(state, tone_of_state(server.state), has_colours), number_or_dash(server.requests_now),
                     number_or_dash(server.requests), traffic.rate, traffic.errors, traffic.retries, traffic.response,
                     plain_text(server.reason)});
+    if (has_tags) rows.back().insert(rows.back().end() - 1, is_tagged(server) ? tags_text(*server.tags) : "-");
   }
   return columns(rows);
 }

@@ -8,6 +8,7 @@
 #include "app/cli/control_client.h"
 #include "app/cli/control_text.h"
 #include "app/cli/event_text.h"
+#include "app/cli/task_choice.h"
 #include "app/common/process.h"
 #include "app/control/task_names.h"
 #include "config/text.h"
@@ -177,20 +178,8 @@ std::string last_server_warning(const std::string& socket, std::string_view name
   const auto body = ask_for(socket, admin::Operation::kServers, 0, kWarningWait);
   std::vector<admin::Server> servers;
   if (!body.ok() || !admin::from_json(body.value(), servers)) return {};
-  const auto serves = [](const admin::Server& server) { return server.proxies_in_rotation > 0; };
-  for (const admin::Server& mine : servers) {
-    if ((mine.node != name && !is_server_named(mine, name)) || !serves(mine)) continue;
-    const bool has_others = std::any_of(servers.begin(), servers.end(), [&](const admin::Server& other) {
-      return other.pool == mine.pool && other.node != mine.node && serves(other);
-    });
-    // A task knows of itself alone: each of its rows is a sidecar's word.
-    const bool is_known = mine.told_by == "gossip" || mine.told_by == "gossip and etcd" || mine.told_by == "last pool";
-    if (has_others || !is_known) continue;
-    return plain_text(mine.node) + " is the last server of the backend " + plain_text(mine.pool) +
-           " that serves: until another one does, its requests fail; `shoal ready " + plain_text(mine.node) +
-           "` takes it back";
-  }
-  return {};
+  const std::vector<std::string> warnings = last_server_warnings(servers, {std::string(name)});
+  return warnings.empty() ? "" : warnings[0];
 }
 
 }  // namespace shoal::app

@@ -265,6 +265,49 @@ TEST_CASE("commands that ask a running shoal take their words, their flags and t
   CHECK(good({"keys", "--help"}).help_topic == "keys");
 }
 
+TEST_CASE("drain, maint and ready take several names or tags, and can wait") {
+  const Command named = good({"drain", "a", "b", "--stop", "--wait", "--timeout", "90s"});
+  CHECK(named.names == std::vector<std::string>{"a", "b"});
+  CHECK((named.stop && named.waits && named.timeout == 90s));
+  const Command tagged = good({"ready", "--tag", "version=v1", "--tag=zone=a*", "--backend", "web"});
+  CHECK(tagged.tags == std::vector<std::string>{"version=v1", "zone=a*"});
+  CHECK((tagged.names.empty() && tagged.backend == "web"));
+  CHECK(says({"drain", "--backend", "web"}, "name a task"));
+  CHECK(says({"drain", "a", "--tag", "version=v1"}, "not both"));
+  CHECK(says({"drain", "a", ""}, "empty"));
+  CHECK(says({"maint", "--tag", "version="}, "has no value"));
+  CHECK(says({"maint", "--tag", "version"}, "NAME=VALUE"));
+  CHECK(says({"drain", "a", "--timeout", "1s"}, "without --wait"));
+  CHECK(good({"servers", "--tag", "version="}).tags.size() == 1);
+}
+
+TEST_CASE("wait takes one goal, and weight one number") {
+  const Command wait = good({"wait", "--backend", "web", "--tag", "version=v2", "--serving", "3", "--timeout", "2m"});
+  CHECK((wait.kind == Kind::kWait && wait.serving == 3 && wait.timeout == 2min && !wait.gone));
+  CHECK(good({"wait", "--gone"}).gone);
+  CHECK(says({"wait"}, "either --serving N or --gone"));
+  CHECK(says({"wait", "--gone", "--serving", "1"}, "either --serving N or --gone"));
+  CHECK(says({"wait", "--gone", "--backend", "a", "--backend", "b"}, "twice"));
+  for (const char* count : {"0", "1x", "4294967297"}) CHECK(says({"wait", "--serving", count}, "write 1 to"));
+  for (const char* time : {"0s", "25h", "soon"}) CHECK(says({"wait", "--gone", "--timeout", time}, "1ms to 24h"));
+  const Command weight = good({"weight", "web-1", "256"});
+  CHECK((weight.kind == Kind::kWeight && weight.subject == "web-1" && weight.weight == 256));
+  for (const char* number : {"0", "257", "50%", "1.5"}) CHECK(says({"weight", "web-1", number}, "1 to 256"));
+}
+
+TEST_CASE("share and rollout take a backend, tags and shares") {
+  const Command share = good({"share", "web", "version=v2", "5%", "version=v3", "0%", "--move-clients"});
+  CHECK((share.backend == "web" && share.rule.shares.size() == 2 && share.rule.moves_clients));
+  CHECK(good({"share", "web", "version=v2", "--clear"}).rule.shares.size() == 1);
+  CHECK(says({"share", "version=v2", "5%"}, "name the backend first"));
+  CHECK(says({"share", "--clear"}, "needs a backend"));
+  CHECK(says({"share", "web", "version=v2", "120%"}, "0% to 100%"));
+  CHECK(says({"share", "web", "--move-clients"}, "goes with a share"));
+  CHECK(good({"rollout", "web", "version=v2"}).steps == std::vector<std::uint16_t>{500, 2500, 10000});
+  CHECK(good({"rollout", "web", "version=v2", "--steps", "0.5,50%"}).steps == std::vector<std::uint16_t>{50, 5000});
+  CHECK(says({"rollout", "web", "version=v2", "--steps", "25,5"}, "above the one before"));
+}
+
 TEST_CASE("mistakes in such a command are named, a key never") {
   CHECK(says({"membres"}, "did you mean members?"));
   CHECK(says({"keys"}, "needs one of list, install, use, remove"));

@@ -1,0 +1,124 @@
+#include "app/cli/steer_command.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "admin/status.h"
+#include "app/cli/control_client.h"
+#include "app/cli/control_text.h"
+#include "app/cli/task_choice.h"
+#include "app/cli/wait_command.h"
+#include "app/common/process.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kSteerAnswerWait = 7s;  // The shoal that is asked gives up after 5 s.
+constexpr int kExitNotEverywhere = 1;
+
+/// The members, and the servers of all sidecars in one list. An error's code is the exit code.
+Result<void> look_for_tasks(const config::Command& command, const std::string& socket,
+                            std::vector<admin::Member>& members, std::vector<admin::Server>& servers) {
+  Result<ClusterLook> look = look_at_cluster(socket, kSteerAnswerWait);
+  if (look.ok()) {
+    members = std::move(look.value().members);
+    for (const admin::SidecarServers& sidecar : look.value().sidecars) {
+      servers.insert(servers.end(), sidecar.servers.begin(), sidecar.servers.end());
+    }
+    return {};
+  }
+  if (command.waits || look.error().code != kExitNotEverywhere) return look.error();
+  // An older shoal has the list of one sidecar.
+  const auto of_members = ask_for(socket, admin::Operation::kMembers);
+  const auto of_servers = ask_for(socket, admin::Operation::kServers);
+  if (!of_members.ok()) return Error{kExitUnavailable, of_members.error().message};
+  if (!admin::from_json(of_members.value(), members)) return Error{kExitNotEverywhere, kNoShoalAnswers};
+  if (!of_servers.ok() || !admin::from_json(of_servers.value(), servers)) servers.clear();
+  return {};
+}
+
+/// If it stopped first, nobody would pass the command on to the others.
+void put_asked_task_last(const std::string& socket, std::vector<std::string>& tasks) {
+  const auto body = ask_for(socket, admin::Operation::kStatus);
+  admin::Status status;
+  if (!body.ok() || !admin::from_json(body.value(), status)) return;
+  const auto asked = std::find(tasks.begin(), tasks.end(), status.name);
+  if (asked != tasks.end()) std::iter_swap(asked, tasks.end() - 1);
+}
+
+/// What went wrong; empty: it is done. Sets `is_lost` when the shoal at `socket` no longer answers.
+std::string steer_one(const config::Command& command, const std::string& socket, const std::string& task,
+                      bool& is_lost) {
+  if (is_lost) return "not tried: the shoal that was asked does not answer";
+  const auto reply =
+      ask_control(socket, admin::route_of(admin::Operation::kSteer),
+                  admin::to_json(admin::SteerRequest{task, command.wish, command.stop}), 0, kSteerAnswerWait);
+  is_lost = !reply.ok();
+  if (is_lost) return reply.error().message;
+  const ControlOutcome told = tell_answer(command, reply.value().status, reply.value().body);
+  return told.errors.empty() ? "" : told.errors[0];
+}
+
+WaitGoal goal_of(const config::Command& command, std::vector<std::string> tasks) {
+  WaitGoal goal;
+  if (command.wish != "ready") goal.kind = command.stop ? WaitGoal::Kind::kEnded : WaitGoal::Kind::kGone;
+  goal.count = static_cast<std::uint32_t>(tasks.size());
+  std::sort(tasks.begin(), tasks.end());
+  goal.names = std::move(tasks);
+  return goal;
+}
+
+}  // namespace
+
+bool steers_a_set(const config::Command& command) {
+  return command.kind == config::Command::Kind::kSteer &&
+         (command.names.size() > 1 || !command.tags.empty() || !command.backend.empty() || command.waits);
+}
+
+ControlOutcome run_steer_set(const config::Command& command, const config::Loaded& loaded) {
+  const ControlChoice asked = choose_control_socket(loaded, true, command.subject);
+  if (asked.failure) return *asked.failure;
+  std::vector<admin::Member> members;
+  std::vector<admin::Server> servers;
+  const Result<void> looked = look_for_tasks(command, asked.socket, members, servers);
+  if (!looked.ok()) return failed(looked.error().code, looked.error().message);
+  TaskChoice choice = choose_tasks(command, members, servers);
+  if (!choice.errors.empty()) {
+    choice.errors.emplace_back("nothing was changed");
+    return {kExitNotEverywhere, {}, std::move(choice.errors)};
+  }
+  if (command.stop) put_asked_task_last(asked.socket, choice.tasks);
+  ControlOutcome out;
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  json.key("tasks");
+  json.begin_array();
+  std::vector<std::string> done;
+  bool is_lost = false;
+  for (const std::string& task : choice.tasks) {
+    const std::string error = steer_one(command, asked.socket, task, is_lost);
+    json.begin_object();
+    json.text("name", task);
+    json.text("error", error);
+    json.end_object();
+    if (error.empty()) {
+      done.push_back(task);
+      out.out += plain_text(task) + ": " + (command.stop ? "stop" : command.wish) + "\n";
+    } else {
+      out.exit_code = kExitNotEverywhere;
+      out.errors.push_back(plain_text(task) + ": " + error);
+    }
+  }
+  json.end_array();
+  const WaitGoal goal = goal_of(command, std::move(done));
+  if (command.wish != "ready") {
+    for (const std::string& line : last_server_warnings(servers, goal.names)) out.errors.push_back("warning: " + line);
+  }
+  if (command.waits && !goal.names.empty()) wait_for_goal(command, loaded, asked.socket, goal, json, out);
+  json.end_object();
+  if (command.json) out.out = text + "\n";
+  return out;
+}
+
+}  // namespace shoal::app

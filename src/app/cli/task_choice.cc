@@ -1,0 +1,183 @@
+#include "app/cli/task_choice.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "app/cli/control_exchange.h"
+#include "app/cli/control_text.h"
+#include "app/control/task_names.h"
+#include "config/text.h"
+
+namespace shoal::app {
+namespace {
+
+/// Adds the task of that name, or why there is none.
+void choose_by_name(const config::Command& command, const std::string& name, const std::vector<admin::Member>& members,
+                    const std::vector<admin::Server>& servers, TaskChoice& out) {
+  std::vector<std::string_view> nodes;
+  nodes.reserve(members.size());
+  for (const admin::Member& member : members) nodes.push_back(member.name);
+  const ResolvedTask task = resolve_task(name, nodes, servers);
+  if (task.node.empty()) {
+    const SteerCommand typed{command.wish, name, command.stop};
+    std::string error = task.http_status == 404 ? etcd_server_error(typed, servers) : "";
+    if (error.empty() && is_without_gossip(members)) {
+      error = unknown_without_gossip_error(typed, is_living_task(members[0]) ? members[0].name : "", servers);
+    }
+    out.errors.push_back(plain_text(error.empty() ? task.error : error));
+    return;
+  }
+  const auto is_it = [&task](const admin::Member& member) {
+    return member.name == task.node && is_living_task(member);
+  };
+  if (std::any_of(members.begin(), members.end(), is_it)) {
+    out.tasks.push_back(task.node);
+  } else {
+    out.errors.push_back(config::in_quotes(name) + " is no living task; `shoal members` shows roles and status");
+  }
+}
+
+/// Members count before they have a server: one that is starting would otherwise serve after a rollback.
+void choose_by_tags(const config::Command& command, const std::vector<admin::Member>& members,
+                    const std::vector<admin::Server>& servers, TaskChoice& out) {
+  std::set<std::string> addresses;  // Of members.
+  for (const admin::Member& member : members) {
+    if (is_living_task(member) && has_all_tags(member.tags, command.tags)) out.tasks.push_back(member.name);
+  }
+  for (const admin::Server& server : servers) {
+    if (!server.node.empty()) addresses.insert(server.address);
+  }
+  // The shoal that is asked then says where to run the command for these.
+  for (const admin::Server& server : servers) {
+    const bool is_of_etcd = !server.key.empty() && server.state != "gone" && !addresses.contains(server.address);
+    if (is_of_etcd && server.tags && has_all_tags(*server.tags, command.tags)) out.tasks.push_back(server.key);
+  }
+}
+
+void keep_those_of_backend(const config::Command& command, const std::vector<admin::Server>& servers, TaskChoice& out) {
+  std::set<std::string> of_backend;
+  for (const admin::Server& server : servers) {
+    if (server.pool == command.backend) of_backend.insert(task_name_of(server));
+  }
+  std::erase_if(out.tasks, [&](const std::string& task) {
+    if (of_backend.contains(task)) return false;
+    if (!command.names.empty()) {
+      out.errors.push_back(config::in_quotes(task) + " has no server" + choice_text({}, command.backend));
+    }
+    return true;
+  });
+}
+
+}  // namespace
+
+bool fits_pattern(std::string_view pattern, std::string_view text) {
+  constexpr std::size_t kNoStar = std::string_view::npos;
+  std::size_t star = kNoStar;  // The last one passed, which is stretched when the rest does not fit.
+  std::size_t stretched_to = 0;
+  std::size_t at = 0;
+  for (std::size_t i = 0; i < text.size();) {
+    if (at < pattern.size() && pattern[at] == '*') {
+      star = at++;
+      stretched_to = i;
+    } else if (at < pattern.size() && pattern[at] == text[i]) {
+      ++at;
+      ++i;
+    } else if (star != kNoStar) {
+      at = star + 1;
+      i = ++stretched_to;
+    } else {
+      return false;
+    }
+  }
+  return pattern.find_first_not_of('*', at) == std::string_view::npos;
+}
+
+bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted) {
+  return std::all_of(wanted.begin(), wanted.end(), [&tags](std::string_view one) {
+    const std::size_t equals = one.find('=');
+    const auto is_named = [name = one.substr(0, equals)](const auto& tag) { return tag.first == name; };
+    const auto found = std::find_if(tags.begin(), tags.end(), is_named);
+    return fits_pattern(one.substr(equals + 1), found == tags.end() ? std::string_view() : found->second);
+  });
+}
+
+void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members) {
+  for (admin::Server& server : servers) {
+    if (server.tags || server.node.empty()) continue;
+    const auto is_its = [&server](const admin::Member& member) { return member.name == server.node; };
+    const auto member = std::find_if(members.begin(), members.end(), is_its);
+    if (member == members.end()) continue;
+    server.tags = member->tags;
+    std::erase_if(*server.tags, [](const auto& tag) { return admin::is_own_tag(tag.first); });
+  }
+}
+
+const std::string& task_name_of(const admin::Server& server) {
+  if (!server.node.empty()) return server.node;
+  return server.key.empty() ? server.server : server.key;
+}
+
+bool is_living_task(const admin::Member& member) {
+  return member.status == "alive" && tag_of(member, "role") == "task";
+}
+
+std::string choice_text(const std::vector<std::string>& tags, const std::string& backend) {
+  std::string out;
+  for (const std::string& tag : tags) out.append(out.empty() ? " with " : " and ").append(plain_text(tag));
+  return backend.empty() ? out : out + " in the backend " + plain_text(backend);
+}
+
+TaskChoice choose_tasks(const config::Command& command, const std::vector<admin::Member>& members,
+                        const std::vector<admin::Server>& servers) {
+  TaskChoice out;
+  for (const std::string& name : command.names) choose_by_name(command, name, members, servers, out);
+  if (command.names.empty()) choose_by_tags(command, members, servers, out);
+  std::sort(out.tasks.begin(), out.tasks.end());
+  out.tasks.erase(std::unique(out.tasks.begin(), out.tasks.end()), out.tasks.end());
+  if (!command.backend.empty()) keep_those_of_backend(command, servers, out);
+  if (out.tasks.empty() && out.errors.empty()) {
+    out.errors.push_back("there is no task" + choice_text(command.tags, command.backend) +
+                         "; `shoal servers` shows the tags");
+  }
+  return out;
+}
+
+std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
+                                              const std::vector<std::string>& names) {
+  const auto is_named = [&names](const std::string& name) {
+    return std::binary_search(names.begin(), names.end(), name);
+  };
+  std::map<std::string, std::set<std::string>> leaving;  // The nodes of each backend.
+  std::set<std::string> served;
+  for (const admin::Server& server : servers) {
+    // One on standby gets the requests when no other is left.
+    if (server.proxies_in_rotation + server.proxies_standby == 0) continue;
+    // A task knows of itself alone: each of its rows is a sidecar's word.
+    const bool is_known =
+        server.told_by == "gossip" || server.told_by == "gossip and etcd" || server.told_by == "last pool";
+    if (!is_named(server.node) && !is_named(server.server) && !is_named(server.pool + "/" + server.server)) {
+      served.insert(server.pool);
+    } else if (is_known) {
+      leaving[server.pool].insert(server.node);
+    }
+  }
+  std::vector<std::string> out;
+  for (const auto& [pool, nodes] : leaving) {
+    if (served.contains(pool)) continue;
+    const std::string node = plain_text(*nodes.begin());
+    std::string& line = out.emplace_back();
+    if (nodes.size() == 1) {
+      line.append(node).append(" is the last server of the backend ").append(plain_text(pool));
+      line.append(" that serves: until another one does, its requests fail; `shoal ready ").append(node);
+      line.append("` takes it back");
+    } else {
+      line.append("these ").append(std::to_string(nodes.size())).append(" tasks are the last servers of the backend ");
+      line.append(plain_text(pool)).append(" that serve: until another one does, its requests fail; ");
+      line.append("`shoal ready` takes them back");
+    }
+  }
+  return out;
+}
+
+}  // namespace shoal::app

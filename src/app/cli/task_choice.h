@@ -1,0 +1,40 @@
+// Which tasks a command is about, by names, tags and backend. Nobody is asked here.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "admin/api.h"
+#include "admin/servers.h"
+#include "config/cli.h"
+
+namespace shoal::app {
+
+/// `*` in the pattern is any characters.
+[[nodiscard]] bool fits_pattern(std::string_view pattern, std::string_view text);
+/// `wanted`: NAME=PATTERN each. A tag that is not there is empty.
+[[nodiscard]] bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted);
+/// For rows without tags, as older sidecars tell them.
+void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members);
+
+/// The node, else the key in etcd, else the server.
+[[nodiscard]] const std::string& task_name_of(const admin::Server& server);
+[[nodiscard]] bool is_living_task(const admin::Member& member);
+/// " with version=v2 in the backend web", or less.
+[[nodiscard]] std::string choice_text(const std::vector<std::string>& tags, const std::string& backend);
+
+struct TaskChoice {
+  std::vector<std::string> tasks;   // Sorted, each once.
+  std::vector<std::string> errors;  // If there is any, nothing is to be changed.
+};
+/// For drain, maint and ready. `servers` may hold the lists of several sidecars.
+[[nodiscard]] TaskChoice choose_tasks(const config::Command& command, const std::vector<admin::Member>& members,
+                                      const std::vector<admin::Server>& servers);
+
+/// Before tasks are taken out of rotation: one line for each backend that then has no server. `names` are sorted, and
+/// those of nodes or servers.
+[[nodiscard]] std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
+                                                            const std::vector<std::string>& names);
+
+}  // namespace shoal::app

@@ -1,0 +1,231 @@
+#include "app/cli/wait_command.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <map>
+#include <utility>
+
+#include "app/cli/control_text.h"
+#include "app/cli/share_client.h"
+#include "app/cli/task_choice.h"
+#include "app/common/process.h"
+#include "config/duration.h"
+#include "config/text.h"
+#include "config/values.h"
+#include "reactor/loop.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr int kExitNotReached = 1;
+constexpr int kExitNotAnswered = 75;
+constexpr Duration kWaitByDefault = 2min;
+constexpr Duration kLookLeast = 3s;  // A silent sidecar is named after 2 s.
+constexpr Duration kLookMost = 6s;
+constexpr Duration kFirstPause = 50ms;
+constexpr Duration kLongestPause = 500ms;
+constexpr Duration kBackendsHoldFor = 5s;
+/// A member that has just restarted does not know all sidecars yet.
+constexpr Duration kSidecarMissedFor = 5s;
+constexpr std::size_t kMissingShownMost = 50;
+
+Instant time_now() { return reactor::Loop().now(); }
+
+void sleep_for(Duration time) {
+  reactor::Loop loop;
+  reactor::Timer timer(loop, [&loop] { loop.stop(); });
+  timer.at(loop.now() + time);
+  loop.run();
+}
+
+Result<std::string> body_for_look(const std::string& socket, admin::Operation operation, Duration wait) {
+  const auto reply = ask_control(socket, admin::route_of(operation), {}, 0, wait);
+  if (!reply.ok()) {
+    return Error{reply.error().code == ETIME ? kExitNotAnswered : kExitUnavailable, reply.error().message};
+  }
+  if (reply.value().status == 200) return reply.value().body;
+  if (reply.value().status == 404) {
+    return Error{kExitNotReached, "the shoal that was asked is too old to wait; ask a newer one, or use --join"};
+  }
+  return Error{kExitNotAnswered, plain_text(admin::error_from_json(reply.value().body).value_or(kNoShoalAnswers))};
+}
+
+class GoalWait {
+ public:
+  GoalWait(const config::Loaded& loaded, std::string socket, const WaitGoal& goal, Duration timeout)
+      : loaded_(loaded), socket_(std::move(socket)), goal_(goal), timeout_(timeout) {}
+
+  /// The exit code.
+  int run() {
+    for (Duration pause = kFirstPause;; pause = std::min(pause * 3 / 2, kLongestPause)) {
+      const int code = look_once();
+      if (is_refused_ || code == 0) return code;
+      const Duration left = began_ + timeout_ - time_now();
+      if (left <= Duration{}) return code;
+      const auto jitter = pause * static_cast<std::int64_t>(reactor::entropy_u64() % 25) / 100;
+      sleep_for(std::min(left, pause + jitter));
+    }
+  }
+
+  [[nodiscard]] const WaitVerdict& verdict() const { return verdict_; }
+  [[nodiscard]] bool is_refused() const { return is_refused_; }
+  /// Their HAProxies may still send requests.
+  [[nodiscard]] const std::vector<std::string>& failed_sidecars() const { return failed_sidecars_; }
+
+ private:
+  int look_once() {
+    Result<ClusterLook> looked =
+        look_at_cluster(socket_, std::clamp(began_ + timeout_ - time_now(), kLookLeast, kLookMost));
+    const bool is_first = std::exchange(is_first_, false);
+    if (!looked.ok()) {
+      const int code = looked.error().code;
+      is_refused_ = is_first && code != kExitNotAnswered && goal_.names.empty();
+      verdict_ = {false, 0, "the cluster cannot be asked", {looked.error().message}, {}};
+      const ControlChoice choice = choose_control_socket(loaded_, true);
+      if (!choice.failure) socket_ = choice.socket;
+      return code;
+    }
+    ClusterLook& look = looked.value();
+    check_sidecars(look);
+    if (!goal_.backend.empty() && is_unknown(goal_.backend) && !has_seen_backend_) {
+      is_refused_ = true;
+      verdict_ = {};
+      verdict_.summary = "no sidecar has the backend " + config::in_quotes(goal_.backend) +
+                         ShareClient(socket_, goal_.backend).suggest_backend();
+      return kExitNotReached;
+    }
+    look.absent_backends = absent_backends_;
+    verdict_ = judge_wait(goal_, look);
+    if (!verdict_.holds && !verdict_.backends.empty()) {
+      const Instant until = time_now() + kLookLeast;
+      for (const std::string& backend : verdict_.backends) {
+        if (time_now() < until) static_cast<void>(is_unknown(backend));
+      }
+      look.absent_backends = absent_backends_;
+      verdict_ = judge_wait(goal_, look);
+    }
+    return verdict_.holds ? 0 : kExitNotReached;
+  }
+
+  /// Sets the error of those whose word does not count, and adds those that are missing.
+  void check_sidecars(ClusterLook& look) {
+    const Instant now = time_now();
+    failed_sidecars_.clear();
+    for (admin::SidecarServers& sidecar : look.sidecars) {
+      seen_at_[sidecar.name] = now;
+      // It may be from before the command whose effect is waited for.
+      const bool is_stale = std::chrono::milliseconds(sidecar.age_ms) > now - began_;
+      if (is_stale && sidecar.doubt.empty()) sidecar.doubt = "its list is older than this command";
+    }
+    for (const admin::Member& member : look.members) {
+      if (member.status == "alive" || tag_of(member, "role") != "sidecar") continue;
+      if (member.status == "failed") failed_sidecars_.push_back(member.name);
+      seen_at_.erase(member.name);
+    }
+    for (const auto& [name, at] : seen_at_) {
+      if (at == now || now - at > kSidecarMissedFor) continue;
+      look.sidecars.push_back({name, "the shoal that is asked no longer knows it", {}, 0, {}});
+    }
+  }
+
+  /// Asks which sidecars have that backend, unless that was done lately. True if all have just said that they do not.
+  bool is_unknown(const std::string& backend) {
+    const auto asked = asked_at_.find(backend);
+    if (asked != asked_at_.end() && time_now() - asked->second < kBackendsHoldFor) return false;
+    const Result<admin::ShareAnswer> answer = ShareClient(socket_, backend).look();
+    asked_at_[backend] = time_now();
+    if (!answer.ok()) return false;
+    std::size_t without = 0;
+    for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
+      const bool has_said = sidecar.error.empty() && !sidecar.backends.empty();
+      if (has_said && !sidecar.backends[0].exists) {
+        absent_backends_.insert(backend_at(sidecar.name, backend));
+        ++without;
+      } else {
+        absent_backends_.erase(backend_at(sidecar.name, backend));
+        has_seen_backend_ = has_seen_backend_ || (has_said && backend == goal_.backend);
+      }
+    }
+    return without > 0 && without == answer.value().sidecars.size();
+  }
+
+  const config::Loaded& loaded_;
+  std::string socket_;
+  const WaitGoal& goal_;
+  const Duration timeout_;
+  const Instant began_ = time_now();
+  bool is_first_ = true;
+  bool is_refused_ = false;  // To wait on would not help.
+  bool has_seen_backend_ = false;
+  std::map<std::string, Instant> seen_at_;   // Sidecars.
+  std::map<std::string, Instant> asked_at_;  // Backends.
+  std::set<std::string> absent_backends_;
+  std::vector<std::string> failed_sidecars_;
+  WaitVerdict verdict_;
+};
+
+}  // namespace
+
+Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
+  const Result<std::string> sidecars = body_for_look(socket, admin::Operation::kSurvey, wait);
+  if (!sidecars.ok()) return sidecars.error();
+  const Result<std::string> members = body_for_look(socket, admin::Operation::kMembers, wait);
+  if (!members.ok()) return members.error();
+  ClusterLook look;
+  if (!admin::from_json(sidecars.value(), look.sidecars) || !admin::from_json(members.value(), look.members)) {
+    return Error{kExitNotReached, kNoShoalAnswers};
+  }
+  for (admin::SidecarServers& sidecar : look.sidecars) add_tags_of_members(sidecar.servers, look.members);
+  return look;
+}
+
+void wait_for_goal(const config::Command& command, const config::Loaded& loaded, const std::string& socket,
+                   const WaitGoal& goal, JsonWriter& json, ControlOutcome& out) {
+  const Duration timeout = command.timeout > Duration{} ? command.timeout : kWaitByDefault;
+  GoalWait wait(loaded, socket, goal, timeout);
+  const int code = wait.run();
+  if (out.exit_code == 0) out.exit_code = code;
+  const WaitVerdict& verdict = wait.verdict();
+  json.boolean("reached", verdict.holds);
+  json.number("count", verdict.tasks);
+  json.text("summary", verdict.summary);
+  json.key("missing");
+  json.begin_array();
+  for (const std::string& line : verdict.missing) json.text(line);
+  json.end_array();
+  for (const std::string& name : wait.failed_sidecars()) {
+    out.errors.push_back("warning: the sidecar " + plain_text(name) + " has failed, and its HAProxy was not looked at");
+  }
+  if (verdict.holds) {
+    out.out += verdict.summary + "\n";
+    return;
+  }
+  const std::string after = wait.is_refused() ? "" : "timed out after " + config::duration_text(timeout) + ": ";
+  out.errors.push_back(after + verdict.summary);
+  const std::size_t shown = std::min(verdict.missing.size(), kMissingShownMost);
+  for (std::size_t i = 0; i < shown; ++i) out.errors.push_back("  " + verdict.missing[i]);
+  if (shown < verdict.missing.size()) {
+    out.errors.push_back("  and " + std::to_string(verdict.missing.size() - shown) + " more; -o json has all");
+  }
+}
+
+ControlOutcome run_wait(const config::Command& command, const config::Loaded& loaded) {
+  const ControlChoice choice = choose_control_socket(loaded, true);
+  if (choice.failure) return *choice.failure;
+  const WaitGoal goal{command.gone ? WaitGoal::Kind::kGone : WaitGoal::Kind::kServing,
+                      command.serving,
+                      command.backend,
+                      command.tags,
+                      {}};
+  ControlOutcome out;
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  wait_for_goal(command, loaded, choice.socket, goal, json, out);
+  json.end_object();
+  if (command.json) out.out = text + "\n";
+  return out;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,179 @@
+#include "app/cli/wait_verdict.h"
+
+#include <algorithm>
+#include <map>
+
+#include "app/cli/control_text.h"
+#include "app/cli/task_choice.h"
+
+namespace shoal::app {
+namespace {
+
+bool serves_everywhere(const admin::Server& server) {
+  return (server.state == "serving" || server.state == "standby") && server.proxies > 0 &&
+         server.proxies_in_rotation + server.proxies_standby >= server.proxies;
+}
+
+/// One that is ejected or waiting gets requests again without anybody's doing.
+bool is_out_and_idle(const admin::Server& server) {
+  return (server.state == "out" || server.state == "gone" || server.state == "refused") &&
+         server.proxies_in_rotation + server.proxies_standby == 0 && server.requests_now.value_or(0) == 0;
+}
+
+std::string condition_text(const admin::Server& server) {
+  std::string out = server.state + " in the backend " + server.pool;
+  const std::uint32_t there = server.proxies_in_rotation + server.proxies_standby;
+  if (there > 0 && there < server.proxies) {
+    out += ", in " + std::to_string(there) + " of " + std::to_string(server.proxies) + " HAProxies";
+  }
+  if (const std::uint64_t now = server.requests_now.value_or(0); now > 0) {
+    out += ", with " + std::to_string(now) + (now == 1 ? " request" : " requests");
+  }
+  return server.reason.empty() ? out : out + ": " + server.reason;
+}
+
+class WaitJudge {
+ public:
+  WaitJudge(const WaitGoal& goal, const ClusterLook& look) : goal_(goal), look_(look) {}
+
+  WaitVerdict judge() {
+    collect_rows();
+    check_sidecars();
+    const bool is_all_told = out_.missing.empty();
+    const bool wants_serving = goal_.kind == WaitGoal::Kind::kServing;
+    for (const auto& [name, rows] : tasks_) {
+      out_.tasks += (wants_serving ? is_serving(name, rows) : is_left_over(name, rows)) ? 1 : 0;
+    }
+    check_members();
+    out_.holds = is_all_told && (wants_serving ? out_.tasks >= goal_.count : out_.missing.empty());
+    if (out_.holds) out_.missing.clear();
+    const std::string tasks = (out_.tasks == 1 ? " task" : " tasks") + choice_text(goal_.tags, goal_.backend);
+    out_.summary = std::to_string(out_.tasks) + tasks +
+                   (wants_serving ? " serving or on standby, " + std::to_string(goal_.count) + " wanted" : " left");
+    return std::move(out_);
+  }
+
+ private:
+  struct Row {
+    const admin::SidecarServers* sidecar;
+    const admin::Server* server;
+  };
+
+  [[nodiscard]] bool is_named(const std::string& name) const {
+    return goal_.names.empty() || std::binary_search(goal_.names.begin(), goal_.names.end(), name);
+  }
+  [[nodiscard]] bool has_backend(const admin::SidecarServers& sidecar, const std::string& backend) const {
+    return !look_.absent_backends.contains(backend_at(sidecar.name, backend));
+  }
+  void miss(const std::string& who, const std::string& why) { out_.missing.push_back(plain_text(who + ": " + why)); }
+
+  void collect_rows() {
+    // One sidecar may know a task by its key alone, or have its server before it knows whose it is.
+    std::map<std::string, std::string> node_at;
+    for (const admin::SidecarServers& sidecar : look_.sidecars) {
+      for (const admin::Server& server : sidecar.servers) {
+        if (!server.node.empty() && server.state != "gone") node_at[server.address] = server.node;
+      }
+    }
+    for (const admin::SidecarServers& sidecar : look_.sidecars) {
+      for (const admin::Server& server : sidecar.servers) {
+        if (!goal_.backend.empty() && server.pool != goal_.backend) continue;
+        const auto known = server.node.empty() && server.state != "gone" ? node_at.find(server.address) : node_at.end();
+        const std::string& name = known == node_at.end() ? task_name_of(server) : known->second;
+        // A server whose tags nobody knows may be one of those that are to be gone.
+        const bool has_tags = server.tags ? has_all_tags(*server.tags, goal_.tags)
+                                          : goal_.tags.empty() || goal_.kind != WaitGoal::Kind::kServing;
+        if (has_tags && is_named(name)) tasks_[name].push_back({&sidecar, &server});
+      }
+    }
+  }
+
+  void check_sidecars() {
+    if (look_.sidecars.empty()) out_.missing.emplace_back("no living sidecar is known");
+    for (const admin::SidecarServers& sidecar : look_.sidecars) {
+      if (!sidecar.error.empty()) {
+        miss("sidecar " + sidecar.name, sidecar.error);
+      } else if (!sidecar.doubt.empty() && (goal_.backend.empty() || has_backend(sidecar, goal_.backend))) {
+        miss("sidecar " + sidecar.name, sidecar.doubt);
+      }
+    }
+  }
+
+  bool is_serving(const std::string& name, const std::vector<Row>& rows) {
+    std::set<std::string> backends;
+    for (const Row& row : rows) {
+      if (row.server->state != "gone") backends.insert(row.server->pool);
+    }
+    const std::size_t missed_before = out_.missing.size();
+    bool serves_somewhere = false;
+    for (const admin::SidecarServers& sidecar : look_.sidecars) {
+      for (const std::string& backend : backends) {
+        if (!sidecar.error.empty()) continue;
+        const admin::Server* const server = best_row(rows, sidecar, backend);
+        if (server != nullptr && serves_everywhere(*server)) {
+          serves_somewhere = true;
+          continue;
+        }
+        out_.backends.insert(backend);
+        if (!has_backend(sidecar, backend)) continue;
+        miss(name + " at " + sidecar.name,
+             server == nullptr ? "no server in the backend " + backend : condition_text(*server));
+      }
+    }
+    if (out_.missing.size() > missed_before) return false;
+    if (!serves_somewhere) miss(name, condition_text(*rows[0].server));
+    return serves_somewhere;
+  }
+
+  /// An earlier start of the task may still have one, too.
+  static const admin::Server* best_row(const std::vector<Row>& rows, const admin::SidecarServers& sidecar,
+                                       const std::string& backend) {
+    const admin::Server* best = nullptr;
+    for (const Row& row : rows) {
+      if (row.sidecar != &sidecar || row.server->pool != backend) continue;
+      if (best == nullptr || serves_everywhere(*row.server)) best = row.server;
+    }
+    return best;
+  }
+
+  bool is_left_over(const std::string& name, const std::vector<Row>& rows) {
+    bool is_left = false;
+    for (const Row& row : rows) {
+      if (is_out_and_idle(*row.server)) continue;
+      is_left = true;
+      const bool is_guess = !goal_.tags.empty() && !row.server->tags;
+      miss(name + " at " + row.sidecar->name,
+           condition_text(*row.server) + (is_guess ? " (its tags are not known)" : ""));
+    }
+    return is_left;
+  }
+
+  void check_members() {
+    for (const admin::Member& member : look_.members) {
+      if (!is_living_task(member) || !is_named(member.name) || !has_all_tags(member.tags, goal_.tags)) continue;
+      if (goal_.kind == WaitGoal::Kind::kEnded) miss(member.name, "it is still running");
+      if (goal_.kind != WaitGoal::Kind::kServing || tasks_.contains(member.name)) continue;
+      const std::string_view state = tag_of(member, "state");
+      if (state == "starting") {
+        miss(member.name, "its worker is not ready yet");
+      } else if (state == "unhealthy") {
+        miss(member.name, "its worker is unhealthy");
+      } else if (goal_.backend.empty() || !goal_.tags.empty()) {
+        miss(member.name, "no sidecar has a server of it" + choice_text({}, goal_.backend));
+      }
+    }
+  }
+
+  const WaitGoal& goal_;
+  const ClusterLook& look_;
+  std::map<std::string, std::vector<Row>> tasks_;  // That the goal is about.
+  WaitVerdict out_;
+};
+
+}  // namespace
+
+std::string backend_at(const std::string& sidecar, const std::string& backend) { return backend + " " + sidecar; }
+
+WaitVerdict judge_wait(const WaitGoal& goal, const ClusterLook& look) { return WaitJudge(goal, look).judge(); }
+
+}  // namespace shoal::app

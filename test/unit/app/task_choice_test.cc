@@ -1,0 +1,113 @@
+#include "app/cli/task_choice.h"
+
+#include <doctest/doctest.h>
+#include <fnmatch.h>
+
+#include <random>
+
+#include "app/cli/control_text.h"
+
+namespace shoal::app::task_choice_test {
+namespace {
+
+using Names = std::vector<std::string>;
+
+admin::Member member(const char* name, const char* version, const char* status = "alive", const char* role = "task") {
+  admin::Member out;
+  out.name = name;
+  out.status = status;
+  out.tags = {{"role", role}, {"version", version}};
+  return out;
+}
+
+admin::Server server(const std::string& node, const char* backend) {
+  admin::Server out;
+  out.node = node;
+  out.pool = backend;
+  out.server = "shoal-" + node;
+  out.address = node + ":80";
+  out.state = "serving";
+  out.told_by = "gossip";
+  out.proxies = out.proxies_in_rotation = 1;
+  return out;
+}
+
+std::vector<admin::Member> members() {
+  return {member("a", "v1"),
+          member("b", "v1"),
+          member("c", "v2"),
+          member("starting", "v1"),
+          member("ended", "v1", "left"),
+          member("proxy", "v1", "alive", "sidecar")};
+}
+
+TaskChoice choose(Names names, Names tags = {}, const char* backend = "") {
+  config::Command command;
+  command.wish = "drain";
+  command.names = std::move(names);
+  command.tags = std::move(tags);
+  command.backend = backend;
+  return choose_tasks(command, members(), {server("a", "web"), server("b", "api"), server("c", "web")});
+}
+
+}  // namespace
+
+TEST_CASE("a pattern fits what fnmatch says it fits") {
+  std::mt19937 random(30);  // NOLINT(cert-msc32-c,cert-msc51-cpp)
+  const auto text_of = [&random](std::string_view letters) {
+    std::string out(random() % 8, ' ');
+    for (char& c : out) c = letters[random() % letters.size()];
+    return out;
+  };
+  for (int i = 0; i < 20000; ++i) {
+    const std::string pattern = text_of("ab*");
+    const std::string text = text_of("aab*");
+    CAPTURE(pattern);
+    CAPTURE(text);
+    REQUIRE(fits_pattern(pattern, text) == (fnmatch(pattern.c_str(), text.c_str(), 0) == 0));
+  }
+}
+
+TEST_CASE("tags choose the living tasks that have all of them, also those without a server yet") {
+  CHECK(choose({}, {"version=v1"}).tasks == Names{"a", "b", "starting"});
+  CHECK(choose({}, {"version=v*"}, "web").tasks == Names{"a", "c"});
+  CHECK(choose({}, {"version=v1", "zone=x"}).errors ==
+        Names{"there is no task with version=v1 and zone=x; `shoal servers` shows the tags"});
+}
+
+TEST_CASE("names are those of nodes or servers, and each wrong one is an error") {
+  const TaskChoice good = choose({"c", "web/shoal-a", "a"});
+  CHECK(good.tasks == Names{"a", "c"});
+  CHECK(good.errors.empty());
+  CHECK(choose({"a", "nobody", "ended", "proxy"}).errors.size() == 3);
+  CHECK(choose({"a", "b"}, {}, "web").errors == Names{"\"b\" has no server in the backend web"});
+}
+
+TEST_CASE("a warning names each backend that loses its last servers") {
+  std::vector<admin::Server> servers = {server("a", "web"), server("b", "api"), server("c", "web")};
+  CHECK(last_server_warnings(servers, {"a"}).empty());
+  const Names warnings = last_server_warnings(servers, {"a", "b", "c"});
+  REQUIRE(warnings.size() == 2);
+  CHECK(warnings[0].starts_with("b is the last server of the backend api"));
+  CHECK(warnings[1].starts_with("these 2 tasks are the last servers of the backend web"));
+  servers[2].proxies_in_rotation = 0;
+  CHECK(last_server_warnings(servers, {"a"}).size() == 1);
+  servers[2].proxies_standby = 1;
+  CHECK(last_server_warnings(servers, {"a"}).empty());
+}
+
+TEST_CASE("servers get a column of tags only if one has any, and tags stay text") {
+  std::vector<admin::Server> servers = {server("a", "web"), server("unknown", "web")};
+  CHECK(servers_text(servers, false).find("TAGS") == std::string::npos);
+  add_tags_of_members(servers, {member("a", "v1\x1b[2J")});
+  const std::string text = servers_text(servers, false);
+  CHECK(text.find("version=v1") != std::string::npos);
+  CHECK(text.find("role=") == std::string::npos);
+  CHECK(text.find('\x1b') == std::string::npos);
+  std::vector<admin::Server> read;
+  REQUIRE(admin::from_json(admin::to_json(servers), read));
+  CHECK(read[0].tags == servers[0].tags);
+  CHECK_FALSE(read[1].tags.has_value());
+}
+
+}  // namespace shoal::app::task_choice_test
