@@ -238,16 +238,12 @@ bool shows_colours() {
 /// Where the command line names a cluster, or the settings do and no shoal runs here, `loaded` names the observer.
 Observer::Failure observe_if_needed(const Command& command, config::Loaded& loaded, Observer& observer) {
   if (!config::is_about_cluster(command.kind)) return {};
-  const bool asks_members = command.kind != Command::Kind::kMembers;
-  if (names_cluster(loaded)) return observer.start(loaded, asks_members);
-  const config::Config& config = loaded.config;
-  if (config.control.kind != config::Control::Kind::kAuto || !config.gossip.enabled || config.gossip.join.empty()) {
-    return {};
-  }
+  if (names_cluster(loaded)) return observer.start(loaded, command.kind);
+  if (loaded.config.control.kind != config::Control::Kind::kAuto || !knows_cluster(loaded.config)) return {};
   if (!control_sockets_here(loaded).empty()) return {};
-  Observer::Failure failure = observer.start(loaded, asks_members);
+  Observer::Failure failure = observer.start(loaded, command.kind);
   if (failure.exit_code == 0) return {};
-  // What the command has always answered here, and then why the seeds were of no use.
+  // What the command has always answered here, and then why the cluster was of no use.
   if (const auto none = choose_control_socket(loaded, true).failure) {
     failure.errors.insert(failure.errors.begin(), none->errors.begin(), none->errors.end());
   }

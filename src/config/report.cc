@@ -286,8 +286,8 @@ constexpr std::string_view kAskHelp =
     "time; 78 bad settings.\n";
 
 constexpr std::string_view kJoinHelp =
-    "Where no shoal runs, --join HOST[:PORT] or --join-srv NAME joins the cluster for this command; the key and the\n"
-    "other settings of gossip and etcd are those of shoal task.\n\n";
+    "Where no shoal runs, --join HOST[:PORT], --join-srv NAME or --etcd-endpoints URL asks the cluster without\n"
+    "joining it; the key (SHOAL_GOSSIP_KEY) and the other settings of gossip and etcd are those of shoal task.\n\n";
 
 struct CommandHelp {
   std::string_view topic;

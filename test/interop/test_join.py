@@ -7,7 +7,9 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import KEY_TEXT, SHOAL, Skip, check, children_of, is_running, test, wait_until
+import etcd
+from harness import KEY_TEXT, POOL, SHOAL, Skip, check, children_of, is_running, test, wait_until
+from test_etcd_shares import BASE, RULE, check_share, proxy as etcd_proxy, tagged_task, wait_listed, wait_serving
 from test_network import Hosts, agent_on, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
 
 SEED = "10.77.0.1"
@@ -16,9 +18,9 @@ RUNS = int(os.environ.get("SHOAL_TEST_JOIN_RUNS", "12"))
 
 
 class Pipeline:
-    """Host 2."""
+    """Host 2; without `hosts`, the test's own."""
 
-    def __init__(self, hosts):
+    def __init__(self, hosts=None):
         self.hosts, self.key = hosts, KEY_TEXT
 
     def env(self, more=None):
@@ -27,7 +29,7 @@ class Pipeline:
 
     def run(self, *words, code=0, join=SEED, env=None):
         """stdout and stderr; a command that succeeds has no warning about the way it went."""
-        argv = self.hosts.on(2, SHOAL, *words, *(["--join", join] if join else []))
+        argv = [*(self.hosts.on(2) if self.hosts else []), SHOAL, *words, *(["--join", join] if join else [])]
         done = subprocess.run(argv, capture_output=True, text=True, timeout=40, check=False, env=self.env(env))
         check(done.returncode == code, f"{words} ended with {done.returncode}, not {code}: {done.stderr}{done.stdout}")
         return done.stdout + done.stderr
@@ -68,10 +70,20 @@ def test_commands_work_from_behind_nat_and_leave_no_trace(scene):
         check(pipeline.members() == dict.fromkeys(("proxy", "web-1", "web-2"), "alive"), "the members, and no other")
         check("web-2" in pipeline.run("servers"), "servers")
         check("in rotation in 1 of 1" in pipeline.run("explain", "web-1"), "explain")
-        pipeline.run("maint", "web-1")
-        haproxy.wait_out_of_rotation("web-1")
-        pipeline.run("ready", "web-1")
-        haproxy.wait_in_rotation("web-1")
+        for wish in ("maint", "drain"):
+            pipeline.run(wish, "web-1", "--wait")
+            check(not haproxy.in_rotation("web-1"), f"{wish} has not waited")
+            pipeline.run("ready", "web-1")
+            pipeline.run("wait", "--backend", POOL, "--serving", "2", "--timeout", "20s")
+            check(haproxy.in_rotation("web-1"), "wait has not waited")
+        pipeline.run("weight", "web-1", "7")
+        wait_until(lambda: haproxy.server_of("web-1").weight == 7, 15, "HAProxy has the weight")
+        pipeline.run("share", POOL, "version=v2", "0%")
+        second.log.wait_for('share rule received.*"rule":"version=v2 0%"', 30)  # The sidecar has spread it.
+        pipeline.run("share", POOL, "version=v3", "5%")
+        rule = json.loads(proxy.command("share", POOL, "-o", "json"))["rule"]
+        check(set(rule.split()) == {"version=v2", "0%", "version=v3", "5%"}, f"a second command has left {rule!r}")
+        pipeline.run("share", POOL, "--clear")
         pipeline.run("event", "deploy", "begins")
         second.log.wait_for(r'"event":"user event".*"payload":"begins"', 15)
 
@@ -87,7 +99,8 @@ def test_commands_work_from_behind_nat_and_leave_no_trace(scene):
         scene.say(f"{RUNS} times `servers --join`, 4 at once: {time.monotonic() - began:.2f} s")
         check(all("web-1" in text for text in lists), "one of several at once")
         check(set(proxy.members()) == {"proxy", "web-1", "web-2"}, f"a command became a member: {proxy.members()}")
-        check(not proxy.log.find("command-"), "the sidecar's log tells of the commands")
+        told = [line for line in proxy.log.text().splitlines() if "command-" in line and "share rule" not in line]
+        check(not told, f"the sidecar's log tells of the commands: {told}")
 
         second.kill()
         wait_until(lambda: pipeline.members()["web-2"] == "failed", 30, "web-2 has failed", every=0.5)
@@ -189,3 +202,26 @@ def test_commands_reach_a_serf_agent_and_the_first_release_through_a_firewall(sc
         pipeline.run("event", "deploy", "begins", join="10.77.0.3")
         old.log.wait_for(r'"event":"user event".*"payload":"begins"', 15)
         check(set(agent.members()) == set(old.members()) == {"agent", "old"}, "a command became a member")
+
+
+@test()
+def test_commands_from_another_machine_with_etcd_alone(scene):
+    store = etcd.Cluster(scene)
+    sidecar = etcd_proxy(scene, store.settings(), "proxy")
+    for version in ("v1", "v2"):
+        tagged_task(scene, store.settings(), version)
+    wait_listed(store, "proxy")
+    wait_serving(2, sidecar)
+
+    def ask(*words, to=store.endpoints[0], **options):
+        return Pipeline().run(*words, "--etcd-endpoints", to, join=None, **options)
+
+    ask("share", POOL, "version=v2", "20%")
+    check_share(20, sidecar)
+    check("20" in ask("share", POOL), "a second command does not see the rule")
+    check("needs gossip" in ask("drain", "v1", code=64), "drain")
+    check("etcd.password_file" in ask("share", "--etcd-user", "u", "--etcd-password-file", scene.path("none"), code=78),
+          "a password that is not there")
+    wait_until(lambda: set(store.get(BASE)) == {RULE, f"{BASE}sidecar/proxy"}, 20, "only the rule is left", every=0.3)
+    store.stop()
+    check("nobody listens there" in ask("share", POOL, "version=v2", "0%", code=69), "etcd is away")

@@ -6,14 +6,16 @@
 
 #include "app/common/process.h"
 #include "app/common/process_limits.h"
+#include "app/etcd/etcd_files.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/observer/observer_app.h"
-#include "config/cli.h"
 #include "config/text.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
+
+using CommandKind = config::Command::Kind;
 
 constexpr Duration kReportWait = 20s;  // Beyond all deadlines of the observer's own.
 constexpr Duration kPullInterval = 1s;
@@ -24,14 +26,14 @@ bool is_flag(const config::Loaded& loaded, std::string_view key) {
   });
 }
 
-}  // namespace
-
-bool names_cluster(const config::Loaded& loaded) {
-  if (!loaded.config.gossip.enabled) return is_flag(loaded, "etcd.endpoints");
-  return is_flag(loaded, "gossip.join");
+/// These ask only sidecars, which etcd reaches too.
+bool works_with_etcd_alone(CommandKind kind) {
+  return kind == CommandKind::kServers || kind == CommandKind::kExplain || kind == CommandKind::kShare ||
+         kind == CommandKind::kWait || kind == CommandKind::kRollout;
 }
 
-config::Config observer_config(const config::Loaded& loaded) {
+/// The settings may be a running shoal's: this takes from them the way to the cluster, and nothing that it owns.
+config::Config observer_config(const config::Loaded& loaded, CommandKind kind) {
   config::Config config = loaded.config;
   const std::string id = std::to_string(reactor::entropy_u64());
   config.role = config::Role::kTask;  // Like a task it has no HAProxy, and asks the sidecars.
@@ -40,7 +42,9 @@ config::Config observer_config(const config::Loaded& loaded) {
   config.http = {};
   // Not under @shoal/, where other commands look for a shoal.
   config.control = {config::Control::Kind::kSocket, "@shoal-command/" + id};
+  if (!works_with_etcd_alone(kind) && kind != CommandKind::kSteer) config.etcd.endpoints.clear();  // For --wait.
   config::Gossip& gossip = config.gossip;
+  gossip.enabled = gossip.enabled && !gossip.join.empty();
   if (!is_flag(loaded, "gossip.bind")) gossip.bind = {IpAddress::parse("::").value_or(IpAddress{}), 0};
   gossip.bind.port = gossip.bind.port.value_or(0);
   if (!is_flag(loaded, "gossip.advertise")) gossip.advertise = {};
@@ -50,15 +54,44 @@ config::Config observer_config(const config::Loaded& loaded) {
   return config;
 }
 
-Observer::Failure Observer::start(config::Loaded& loaded, bool asks_members) {
+Observer::Failure check_way(const config::Loaded& loaded, const config::Config& config, CommandKind kind) {
   if (is_flag(loaded, "control.socket")) {
-    return {config::kExitUsage, {"--control-socket names a shoal here, and --join a cluster; give one of them"}};
+    const std::string other = is_flag(loaded, "gossip.join") ? "--join" : "--etcd-endpoints";
+    return {config::kExitUsage, {"--control-socket names a shoal here, and " + other + " a cluster; give one of them"}};
   }
-  const config::Config config = observer_config(loaded);
+  if (!loaded.config.gossip.enabled && is_flag(loaded, "gossip.join")) {
+    return {config::kExitUsage, {"--join needs gossip, and gossip.enabled is false; leave one of them out"}};
+  }
+  if (!config.gossip.enabled && (!works_with_etcd_alone(kind) || config.etcd.endpoints.empty())) {
+    return {config::kExitUsage,
+            {"from another machine this command needs gossip; give a member's address with --join, or, with etcd "
+             "alone, run it where the task runs"}};
+  }
   if (config.gossip.enabled) {
     const auto keys = load_gossip_keys(config.gossip);
     if (!keys.ok()) return {config::kExitBadSettings, {"gossip.keyring_file: " + keys.error().message}};
   }
+  if (!config.etcd.endpoints.empty()) {
+    const Result<void> files = check_etcd_files(config.etcd);
+    if (!files.ok()) return {config::kExitBadSettings, {files.error().message}};
+  }
+  return {};
+}
+
+}  // namespace
+
+bool names_cluster(const config::Loaded& loaded) {
+  return is_flag(loaded, "gossip.join") || is_flag(loaded, "etcd.endpoints");
+}
+
+bool knows_cluster(const config::Config& config) {
+  return (config.gossip.enabled && !config.gossip.join.empty()) || !config.etcd.endpoints.empty();
+}
+
+Observer::Failure Observer::start(config::Loaded& loaded, CommandKind kind) {
+  const config::Config config = observer_config(loaded, kind);
+  if (Failure failure = check_way(loaded, config, kind); failure.exit_code != 0) return failure;
+  const bool asks_members = kind != CommandKind::kMembers;
   if (!ensure_descriptors(kDescriptorsToRun)) return {kExitSystemLimit, {}};
   const Result<void> started =
       process_.start([&](reactor::OwnedFd link) { run_observer(config, asks_members, std::move(link)); });

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "config/config.h"
+#include "config/cli.h"
 #include "config/load.h"
 #include "reactor/helper_process.h"
 
@@ -15,8 +15,8 @@ namespace shoal::app {
 /// Whether the command line says where the cluster is, so that a shoal that runs here is not meant.
 [[nodiscard]] bool names_cluster(const config::Loaded& loaded);
 
-/// The settings may be a running shoal's: this takes from them the way to the cluster, and nothing that it owns.
-[[nodiscard]] config::Config observer_config(const config::Loaded& loaded);
+/// Whether the settings have seeds or etcd's endpoints.
+[[nodiscard]] bool knows_cluster(const config::Config& config);
 
 class Observer {
  public:
@@ -25,9 +25,8 @@ class Observer {
     std::vector<std::string> errors;
   };
 
-  /// Returns once the cluster has answered, and then has `loaded` name the observer's control socket. `asks_members`:
-  /// the command needs more than their list.
-  [[nodiscard]] Failure start(config::Loaded& loaded, bool asks_members);
+  /// Returns once the cluster has answered, and then has `loaded` name the observer's control socket.
+  [[nodiscard]] Failure start(config::Loaded& loaded, config::Command::Kind kind);
 
  private:
   reactor::HelperProcess process_;

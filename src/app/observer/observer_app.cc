@@ -1,11 +1,14 @@
 #include "app/observer/observer_app.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "app/control/gossip_control.h"
+#include "app/etcd/etcd_link.h"
+#include "app/etcd/etcd_rule_store.h"
 #include "app/gossip/gossip_driver.h"
 #include "base/safe_text.h"
 #include "config/values.h"
@@ -17,6 +20,7 @@ namespace {
 
 constexpr Duration kSeedsWait = 5s;
 constexpr Duration kSeedsWaitIfRefused = 1500ms;  // Each seed has said no; a name may have further addresses.
+constexpr Duration kEtcdWait = 8s;  // Time to get past three silent endpoints.
 constexpr Duration kPingWait = 3s;
 constexpr Duration kLookEvery = 250ms;
 constexpr Duration kHandOverWait = 2s;
@@ -60,10 +64,12 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     Result<void> good = gossip_.load_keys();
     if (good.ok()) good = gossip_.bind();
     if (good.ok()) good = control_.open();
+    if (good.ok() && !config_.etcd.endpoints.empty()) good = open_etcd();
     if (!good.ok()) return parent_.send(good.error().message);
     enter(Phase::kReadingMembers);
     gossip_.find_address([this] { gossip_.start({}); });
     loop_.run();
+    if (etcd_ != nullptr) etcd_->close();
   }
 
  private:
@@ -73,6 +79,14 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   static void write_log(void* context, std::string_view line) {
     auto* const self = static_cast<ObserverApp*>(context);
     if (self->config_.log.level == LogLevel::kDebug) self->sink_.write(line);
+  }
+
+  Result<void> open_etcd() {
+    etcd_ = std::make_unique<EtcdLink>(loop_, config_, log_, Rng(reactor::entropy_u64()));
+    if (Result<void> opened = etcd_->open(EtcdRuleStore::kCallsMax); !opened.ok()) return opened;
+    store_ = std::make_unique<EtcdRuleStore>(loop_, config_, *etcd_, control_.shares());
+    etcd_->start();
+    return {};
   }
 
   void enter(Phase phase) {
@@ -91,6 +105,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   void advance() {
     if (phase_ == Phase::kEnding && !(gossip_.started() && gossip_.node().swim().is_sending())) return loop_.stop();
     if (phase_ != Phase::kReadingMembers || !gossip_.joined()) return;
+    if (!gossip_.is_on() && !etcd_->is_up()) return;  // Beside gossip, etcd's absence is a note in the answers.
     if (!asks_members_ || !gossip_.is_on()) return report(kObserverReady);
     enter(Phase::kPinging);
     ping();
@@ -101,11 +116,19 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     timer_.at(loop_.now() + kLookEvery);
     const Duration waited = loop_.now() - since_;
     if (phase_ == Phase::kPinging) return waited < kPingWait ? ping() : report(no_answer_text());
+    if (!gossip_.is_on()) return give_up_etcd(waited);
     std::vector<admin::Finding> troubles;
     gossip_.find_trouble(troubles);
     std::erase_if(troubles, [](const admin::Finding& finding) { return finding.about != "gossip.join"; });
     const bool all_refuse = troubles.size() >= config_.gossip.join.size();
     if (waited >= (all_refuse ? kSeedsWaitIfRefused : kSeedsWait)) report(no_seed_text(troubles));
+  }
+
+  void give_up_etcd(Duration waited) {
+    const std::string_view trouble = etcd_->trouble();
+    const bool has_tried_all = config_.etcd.endpoints.size() == 1 && !trouble.empty();
+    if (waited < (has_tried_all ? kSeedsWaitIfRefused : kEtcdWait)) return;
+    report("no connection to etcd: " + (trouble.empty() ? "no answer" : plain_text(trouble)));
   }
 
   /// Serf's own ping takes the way of every later question and its answer. Sidecars first, the others in turns.
@@ -181,6 +204,8 @@ class ObserverApp final : private GossipHandler, private GossipListener {
   GossipDriver gossip_;
   NoRole view_;
   GossipControl control_;
+  std::unique_ptr<EtcdLink> etcd_;  // None: etcd is not set.
+  std::unique_ptr<EtcdRuleStore> store_;
   reactor::Timer timer_;
   Phase phase_ = Phase::kReadingMembers;
   Instant since_{};

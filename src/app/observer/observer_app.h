@@ -1,4 +1,4 @@
-// The observer's process: gossip that only reads and asks, and a control socket.
+// The observer's process: gossip that only reads and asks, a client of etcd, and a control socket.
 #pragma once
 
 #include <string_view>
