@@ -61,6 +61,22 @@ std::string to_json(const SidecarShares& shares) { return object_json(shares); }
 std::string to_json(const ShareRequest& request) { return object_json(request); }
 std::string to_json(const ShareAnswer& answer) { return object_json(answer); }
 
+std::string read_request(std::string_view text, ShareRequest& out) {
+  JsonReader r(text);
+  std::string wrong;
+  r.object([&](std::string_view key) {
+    FieldReader reader{r, key};
+    visit(reader, out);
+    if (reader.taken) return;
+    wrong = "the request has no member ";
+    append_json_text(wrong, key);
+    r.fail();
+  });
+  if (!wrong.empty()) return wrong;
+  if (!r.at_end()) return "the body is not a JSON object with the texts backend and rule, and the number after";
+  return out.rule && out.backend.empty() ? "a rule needs a backend" : "";
+}
+
 bool from_json(std::string_view text, SidecarShares& out) { return read_object_json(text, out); }
 bool from_json(std::string_view text, ShareRequest& out) { return read_object_json(text, out); }
 bool from_json(std::string_view text, ShareAnswer& out) { return read_object_json(text, out); }

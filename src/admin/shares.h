@@ -47,8 +47,8 @@ struct BackendShares {
 
 struct SidecarShares {
   std::string name;
-  std::string error;          // Why nothing is known of it: it is too old, or does not answer.
-  bool accepts_rules = true;  // haproxy.accept_shares
+  std::string error;                    // Why nothing is known of it: it is too old, or does not answer.
+  bool accepts_rules = true;            // haproxy.accept_shares
   std::vector<BackendShares> backends;  // The one that was asked for; else those with a rule.
 };
 
@@ -70,6 +70,8 @@ struct ShareAnswer {
 [[nodiscard]] std::string to_json(const SidecarShares& shares);
 [[nodiscard]] std::string to_json(const ShareRequest& request);
 [[nodiscard]] std::string to_json(const ShareAnswer& answer);
+/// For the server: what is wrong in words for the caller, empty when all is well.
+[[nodiscard]] std::string read_request(std::string_view text, ShareRequest& out);
 // False when the text is no such object; then `out` may hold anything.
 [[nodiscard]] bool from_json(std::string_view text, SidecarShares& out);
 [[nodiscard]] bool from_json(std::string_view text, ShareRequest& out);

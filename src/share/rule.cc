@@ -37,7 +37,7 @@ std::size_t count_wholes(const Rule& rule) {
 }
 
 std::string too_many_shares() {
-  return "a rule has at most " + std::to_string(kSharesMax) + " shares; remove one that is no longer needed";
+  return "a rule has at most " + std::to_string(kSharesMax) + " shares; clear it, and set those that are still needed";
 }
 
 std::string check_limits(const Rule& rule) {
@@ -133,6 +133,8 @@ std::string change_rule(Rule& rule, const Rule& change) {
   }
   return check_limits(rule);
 }
+
+std::uint32_t tolerance_of(std::uint32_t wanted) { return std::clamp<std::uint32_t>(wanted / 10, 1, 50); }
 
 std::string amount_text(std::uint32_t amount) {
   std::string text = std::to_string(amount / 100);

@@ -67,6 +67,9 @@ struct Rule {
 /// the previous one of 100%.
 [[nodiscard]] std::string change_rule(Rule& rule, const Rule& change);
 
+/// How far a side may be from what it is to get before people are told: a tenth of it, at most half a percent.
+[[nodiscard]] std::uint32_t tolerance_of(std::uint32_t wanted);
+
 /// "5%", "0.25%"
 [[nodiscard]] std::string amount_text(std::uint32_t amount);
 /// "version=v2"

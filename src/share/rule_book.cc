@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/hash.h"
+#include "base/safe_text.h"
 
 namespace shoal::share {
 namespace {
@@ -38,6 +39,7 @@ bool RuleBook::merge(const VersionedRule& rule) {
   if (known != nullptr && !rule.is_newer_than(*known)) return false;
   Rule parsed;
   if (rule.backend.empty() || rule.version == 0 || rule.version > kVersionMax) return false;
+  if (plain_text(rule.backend) != rule.backend.view()) return false;
   if (!parse_rule(rule.text, parsed).empty() || parsed.empty() != rule.text.empty()) return false;
   if (known != nullptr) {
     rules_[position(rule.backend)] = rule;

@@ -41,6 +41,7 @@ fuzz_targets = {
   'rpc': [rpc_dep, 'rpc'],
   'serf_state': [wire_dep, 'gossip'],
   'settings': [config_dep, 'settings'],
+  'share': [[share_dep, admin_dep], ''],
   'snapshot': [serf_dep, ''],
   'stream': [wire_dep, 'gossip'],
   'tags': [serf_dep, 'gossip'],

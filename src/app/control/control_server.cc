@@ -106,7 +106,7 @@ struct ControlServer::Impl final : reactor::UnixListenerHandler {
         request.weight = steer.weight;
         break;
       case admin::Operation::kShare:
-        if (!admin::from_json(body, share)) wrong = "the request is not JSON with backend, rule and after";
+        wrong = admin::read_request(body, share);
         request.share = &share;
         break;
     }

@@ -142,8 +142,7 @@ class ShareReport {
   void note_weights() {
     const admin::ShareSide* worst = nullptr;
     for (const admin::ShareSide& side : out_.sides) {
-      const std::uint32_t tolerance = std::clamp<std::uint32_t>(side.wanted / 10, 1, 50);
-      if (side.possible <= side.wanted + tolerance) continue;
+      if (side.possible <= side.wanted + share::tolerance_of(side.wanted)) continue;
       if (worst == nullptr || side.possible - side.wanted > worst->possible - worst->wanted) worst = &side;
     }
     if (worst == nullptr) return;

@@ -1,5 +1,6 @@
 # share: one doctest binary; each *_test.cc mirrors a file of src/share/.
 unit_share_sources = files(
+  'rule_book_test.cc',
   'rule_test.cc',
   'weights_test.cc',
 )
