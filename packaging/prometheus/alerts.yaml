@@ -59,6 +59,29 @@ groups:
         annotations:
           summary: "Servers of {{ $labels.backend }} are ejected again and again"
           description: "`shoal servers {{ $labels.backend }}` says which, and why."
+      - alert: ShoalShareWithoutTasks
+        expr: shoal_share_wanted_ratio > 0 and shoal_share_healthy_tasks == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The rule of {{ $labels.backend }} gives {{ $labels.tag }} a share, and no such task is healthy"
+          description: "The other tasks get its requests. `shoal share {{ $labels.backend }}` shows the rule."
+      - alert: ShoalShareNotKept
+        expr: >-
+          shoal_share_possible_ratio > shoal_share_wanted_ratio + 0.005
+          unless on (instance, backend) (shoal_share_wanted_ratio > 0 and shoal_share_healthy_tasks == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.tag }} gets {{ $value | humanizePercentage }} of {{ $labels.backend }}, more than its share"
+          description: "`shoal share {{ $labels.backend }}` says why HAProxy's weights cannot give the share."
+      - alert: ShoalShareErrors
+        expr: rate(shoal_share_failures_total[5m]) > 0.05 * rate(shoal_share_requests_total[5m])
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 5 % of the requests to {{ $labels.tag }} in {{ $labels.backend }} fail"
+          description: "`shoal share {{ $labels.backend }}` compares the sides; a share of 0% rolls a release back."
       - alert: ShoalTableNotCompared
         expr: time() - shoal_last_reconcile_timestamp_seconds > 60
         for: 1m

@@ -62,6 +62,10 @@ void Exposition::value(Labels labels, std::uint64_t value) {
   number(value);
 }
 
+void Exposition::ratio(Labels labels, std::uint32_t part, std::uint32_t whole) {
+  seconds(labels, Duration(1s) * part / whole);  // Written with the same decimals.
+}
+
 void Exposition::seconds(Labels labels, Duration value) {
   start({}, labels);
   number(value);

@@ -30,6 +30,8 @@ class Exposition {
   void value(Labels labels, std::uint64_t value);
   void value(std::uint64_t number) { value({}, number); }
   void seconds(Labels labels, Duration value);
+  /// REQUIRES: whole > 0.
+  void ratio(Labels labels, std::uint32_t part, std::uint32_t whole);
   void value(Labels labels, const Histogram& times);
 
   [[nodiscard]] const std::string& text() const { return out_; }

@@ -100,6 +100,7 @@ void visit(V& v, ProxyRow& x) {
   v("claimed", x.claimed);
   v("missing", x.missing);
   v("by_hand", x.by_hand);
+  v("standby", x.standby);
   v("compared_ms", x.compared_ms);
   v("commands", x.commands);
   v("refused", x.refused);
@@ -131,6 +132,13 @@ void visit(V& v, BackendRow& x) {
 }
 
 template <typename V>
+void visit(V& v, RuleRow& x) {
+  v("backend", x.backend);
+  v("rule", x.rule);
+  v("is_from_settings", x.is_from_settings);
+}
+
+template <typename V>
 void visit(V& v, EtcdStatus& x) {
   v("prefix", x.prefix);
   v("followed", x.followed);
@@ -155,6 +163,8 @@ void visit(V& v, SidecarStatus& x) {
   v("foreign", x.foreign);
   v("backends", x.backends);
   v("backends_left_out", x.backends_left_out);
+  v("rules", x.rules);
+  v("rules_left_out", x.rules_left_out);
   v("findings", x.findings);
   v("findings_left_out", x.findings_left_out);
   v("etcd", x.etcd);

@@ -107,6 +107,7 @@ struct ProxyRow {
   std::uint32_t claimed = 0;                // Of all of these, those that a known task claims.
   std::uint32_t missing = 0;                // Wanted in rotation, and not there, though nobody set it so by hand.
   std::uint32_t by_hand = 0;                // Taken out by an operator, in any way (Server::by_hand).
+  std::uint32_t standby = 0;                // Healthy, with a share of 0%. Neither `in_rotation` nor `out`.
   std::optional<std::int64_t> compared_ms;  // Since its whole table was last compared.
   std::uint64_t commands = 0;
   std::uint64_t refused = 0;
@@ -137,6 +138,13 @@ struct BackendRow {
   bool needs_a_fix = false;  // Somebody has to change something for that.
 };
 
+/// A backend's rule for shares that is in force.
+struct RuleRow {
+  std::string backend;
+  std::string rule;
+  bool is_from_settings = false;
+};
+
 /// etcd as a source of backends.
 struct EtcdStatus {
   std::string prefix;
@@ -161,6 +169,8 @@ struct SidecarStatus {
   std::vector<ServerRow> foreign;    // Not shoal's, and get requests for a task beside its own (haproxy.adopt).
   std::vector<BackendRow> backends;  // Those that serve nowhere first.
   std::uint32_t backends_left_out = 0;
+  std::vector<RuleRow> rules;
+  std::uint32_t rules_left_out = 0;
   std::optional<EtcdStatus> etcd;                // Where it is a source.
   std::optional<std::vector<Finding>> findings;  // The errors in HAProxy's configuration. An older shoal has no list.
   std::uint32_t findings_left_out = 0;

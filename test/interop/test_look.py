@@ -271,6 +271,13 @@ def metrics_in(text):
     return {re.sub(r"_(bucket|sum|count)$", "", name) for name in names}
 
 
+@test(seconds=60)
+def test_the_alerts_about_shares_fire_with_a_cause_and_not_without(_scene):
+    found = subprocess.run(["promtool", "test", "rules", os.path.join(HERE, "alerts_test.yaml")], capture_output=True,
+                           text=True, timeout=40, check=False)
+    check(found.returncode == 0, f"promtool test rules: {found.stdout}{found.stderr}")
+
+
 @test(seconds=120)
 def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
     port, task_port, etcd_port, web = free_port(), free_port(), free_port(), free_port()

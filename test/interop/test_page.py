@@ -3,7 +3,8 @@ import os
 
 from browser import Browser
 from harness import POOL, check, free_port, test, wait_until
-from test_eject import Cluster
+from test_eject import Cluster, Traffic
+from test_share_status import Release
 
 PICTURES = os.environ.get("SHOAL_TEST_PICTURES")  # A folder for what the page looks like.
 
@@ -69,6 +70,39 @@ def test_the_page_shows_each_servers_errors_with_a_plot(scene):
             browser.picture(os.path.join(PICTURES, "page-traffic.png"))
     check([row[7] for row in rows] == ["100 %", "0 %", "0 %", "0 %"] and "fails requests" in rows[0][-1], f"{rows}")
     check([plot.endswith(" 0 failed") for plot in plots] == [False, True, True, True], f"{plots}")
+    check(browser.errors() == [], f"errors: {browser.errors()}")
+
+
+@test(seconds=120)
+def test_the_page_shows_each_sides_share_and_errors(scene):
+    odd = "<img/src=x>"
+    release = Release(scene, f"version={odd} 0%", version=odd)
+    browser = browser_at(scene, release.port)
+    sides = ROWS.replace("#servers", "#shares tbody")
+    wait_until(lambda: browser.look(sides) == [[f"version={odd}", "0 %", "0 %", "", "0", "", "1 of 1"],
+                                               ["all others", "100 %", "100 %", "", "0", "", "1 of 1"]], 30, "standby")
+    wait_until(lambda: states(browser) == {"oldversion=v1": "serving", f"newversion={odd}": "standby"}, 15, "the tags")
+    check(browser.look("document.querySelectorAll('#servers td.good').length") == 2, "standby does not look healthy")
+
+    release.set_rules(f"{POOL} version={odd} 25% version=v3 5%")
+    wait_until(lambda: len(browser.look(sides)) == 3, 15, "the new rule")
+    with Traffic(release.haproxy.http_port):
+        wait_until(lambda: int(browser.look(sides)[0][4]) >= 20, 30, "requests", every=0.5)
+        new, absent, others = browser.look(sides)
+    check((new[1], new[5], others[5], absent[6]) == ("25 %", "100 %", "0 %", "0 of 0"), f"{new} {absent} {others}")
+    check(15 < float(new[3].rstrip(" %")) < 40, f"measured: {new}")
+    text = browser.look("document.getElementById('shares').textContent")
+    check(f"{POOL}: version={odd} 25% version=v3 5%" in text and "no task with version=v3 is healthy" in text, text)
+    for name, width, scheme in (("page-shares", 1280, "light"), ("page-shares-phone", 390, "dark")):
+        browser.screen(width, 1300, scheme)
+        check(browser.look(CONTRASTS) == {}, f"{name}: text that is hard to read")
+        check(browser.look("document.documentElement.scrollWidth <= innerWidth"), f"{name}: it scrolls sideways")
+        check(heard(browser).get(f"Shares of {POOL}") == 3, f"{name}: a screen reader hears {heard(browser)}")
+        if PICTURES:
+            browser.picture(os.path.join(PICTURES, name + ".png"))
+    check(browser.look("document.images.length") == 0, "a tag became markup")
+    release.set_rules()
+    wait_until(lambda: browser.look("document.getElementById('shares-part').hidden"), 15, "no rule, no table")
     check(browser.errors() == [], f"errors: {browser.errors()}")
 
 

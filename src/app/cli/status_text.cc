@@ -133,6 +133,7 @@ std::string proxies_text(const admin::SidecarStatus& s) {
       words += plain_text(p.socket) + ": " + number(p.old_processes) + " old processes end their last requests\n";
     if (p.by_hand > 0)
       words += plain_text(p.socket) + ": " + number(p.by_hand) + " taken out by hand; `shoal servers` says how\n";
+    if (p.standby > 0) words += plain_text(p.socket) + ": " + number(p.standby) + " on standby, with a share of 0%\n";
     if (!p.method.empty()) words += plain_text(p.socket) + ": servers are set by " + plain_text(p.method) + "\n";
   }
   return "\n" + columns(rows) + words;
@@ -148,6 +149,18 @@ std::string servers_text(const char* heading, const std::vector<admin::ServerRow
         {plain_text(row.server), plain_text(row.pool), or_dash(plain_text(row.node)), plain_text(row.socket)});
   }
   return "\n" + columns(rows) + more(shown, servers.size(), left_out);
+}
+
+std::string rules_text(const admin::SidecarStatus& s) {
+  if (s.rules.empty()) return {};
+  Rows rows = {{"BACKEND", "RULE FOR SHARES", "SET BY"}};
+  const std::size_t shown = std::min(s.rules.size(), kRowsShown);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const admin::RuleRow& row = s.rules[i];
+    const char* const source = row.is_from_settings ? "the settings" : "a command";
+    rows.push_back({plain_text(row.backend), plain_text(row.rule), source});
+  }
+  return "\n" + columns(rows) + more(shown, s.rules.size(), s.rules_left_out);
 }
 
 std::string config_errors_text(const admin::SidecarStatus& s) {
@@ -233,7 +246,8 @@ std::string status_text(const admin::Status& status, bool has_colours) {
   if (status.task) out += services_text(*status.task) + sidecars_text(*status.task);
   if (status.sidecar) {
     const admin::SidecarStatus& sidecar = *status.sidecar;
-    out += proxies_text(sidecar) + (sidecar.etcd || has_several_of_one(sidecar) ? backends_text(sidecar) : "") +
+    out += proxies_text(sidecar) + rules_text(sidecar);
+    out += (sidecar.etcd || has_several_of_one(sidecar) ? backends_text(sidecar) : "") +
            refused_text(sidecar) + servers_text("HELD IN ROTATION", sidecar.held, sidecar.held_left_out) +
            servers_text("NOT SHOAL'S, BUT AT A TASK'S ADDRESS", sidecar.foreign, 0) + config_errors_text(sidecar);
   }

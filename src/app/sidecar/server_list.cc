@@ -73,7 +73,11 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
   } else if (shown.is_held || needs_a_fix || (is_stuck && !is_leaving) || (is_withdrawn && row.state == "out")) {
     row.severity = admin::kWarning;
   }
-  if (row.state == "standby" && row.reason.empty()) row.reason = "its share of the requests is 0% (`shoal share`)";
+  if (row.state == "standby" && row.reason.empty()) {
+    row.reason = "its share of the requests is 0% (`shoal share`)";
+    const sidecar::BackendRule* const rule = core.shares().find(record.announcement->pool.view());
+    if (rule != nullptr) row.reason += "; the rule is " + share::to_text(rule->rule);
+  }
   if (shown.is_held) {
     row.reason = std::string(core.why_out(record)) + "; haproxy.removal_floor keeps it";
     if (shown.in_rotation == 0) row.reason += ", but HAProxy's own check keeps requests away";

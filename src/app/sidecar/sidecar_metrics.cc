@@ -17,9 +17,9 @@ namespace {
 constexpr std::size_t kBackendsMax = 64;  // With a label of their own, for each HAProxy; the rest are `other`.
 constexpr std::string_view kOther = "other";
 
-enum ServerState : std::size_t { kServing, kHeld, kDraining, kOut, kByHand, kEjected, kStates };
-constexpr std::array<std::string_view, kStates> kStateNames = {"serving", "held",    "draining",
-                                                               "out",     "by_hand", "ejected"};
+enum ServerState : std::size_t { kServing, kHeld, kDraining, kOut, kByHand, kEjected, kStandby, kStates };
+constexpr std::array<std::string_view, kStates> kStateNames = {"serving", "held",    "draining", "out",
+                                                               "by_hand", "ejected", "standby"};
 
 enum TrafficCount : std::size_t { kRequests, kErrors, kRetries, kEjections, kTrafficCounts };
 constexpr std::array<std::array<std::string_view, 2>, kTrafficCounts> kTrafficCounters = {{
@@ -48,10 +48,11 @@ Backend& backend_of(Backends& backends, std::string_view pool) {
 
 void count(const sidecar::ServerView& server, const ServerCondition& condition, Backend& out) {
   if (condition.missing) ++out.missing;
-  if (!server.observed.present && !server.is_ejected) return;
+  if (!server.observed.present && !server.is_ejected && !server.is_standby) return;
   const auto state = server.is_ejected                              ? kEjected
                      : server.held                                  ? kHeld
                      : server.observed.in_rotation()                ? kServing
+                     : server.is_standby                            ? kStandby
                      : condition.requests > 0 && !condition.missing ? kDraining
                      : condition.by_hand                            ? kByHand
                                                                     : kOut;

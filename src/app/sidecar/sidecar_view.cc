@@ -7,6 +7,7 @@
 
 #include "app/sidecar/server_list.h"
 #include "app/sidecar/share_report.h"
+#include "app/sidecar/share_status.h"
 #include "app/sidecar/sidecar_findings.h"
 #include "app/sidecar/sidecar_metrics.h"
 #include "reactor/system.h"
@@ -19,6 +20,8 @@ void count_server(const sidecar::Core& core, const sidecar::ServerView& server, 
   const ServerCondition condition = condition_of(core, server, false);
   if (server.observed.in_rotation()) {
     ++row.in_rotation;
+  } else if (server.is_standby) {
+    ++row.standby;
   } else if (server.observed.present) {
     ++row.out;
   }
@@ -96,7 +99,8 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
     out.tasks_refused += record.is_refused ? 1 : 0;
     if (out.backends.size() == admin::kRowsMax) continue;
     const announce::Standing standing = core_->standing(record, record.announcement->generation);
-    std::vector<admin::BackendRow>& rows = standing.proxies_in_rotation == 0 ? out.backends : serving;
+    const bool is_out = standing.proxies_in_rotation + standing.proxies_standby == 0;
+    std::vector<admin::BackendRow>& rows = is_out ? out.backends : serving;
     if (rows.size() == admin::kRowsMax) continue;
     admin::BackendRow& row = rows.emplace_back();
     row.server = standing.server.view();
@@ -105,6 +109,7 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
     row.proxies_in_rotation = standing.proxies_in_rotation;
     row.reason = standing.reason_text.view();
     if (row.reason.empty() && standing.proxies_ejected > 0) row.reason = "it is ejected for a while (haproxy.eject)";
+    if (row.reason.empty() && standing.proxies_standby > 0) row.reason = "it is on standby: its share is 0%";
     row.needs_a_fix = standing.reason == announce::Reason::kFix && !admin::is_by_operator(row.reason);
     if (record.by_key && etcd_ != nullptr) row.key = etcd_->key_of(record.node);
     if (!record.by_key) row.node = record.node.view();
@@ -114,6 +119,17 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
     if (out.backends.size() < admin::kRowsMax) out.backends.push_back(std::move(row));
   }
   out.backends_left_out = all - static_cast<std::uint32_t>(out.backends.size());
+}
+
+void SidecarView::fill_rules(admin::SidecarStatus& out) const {
+  for (const sidecar::BackendRule& rule : core_->shares().all()) {
+    if (out.rules.size() == admin::kRowsMax) {
+      ++out.rules_left_out;
+      continue;
+    }
+    out.rules.push_back(
+        {std::string(rule.backend.view()), share::to_text(rule.rule), shares_.is_from_settings(rule.backend)});
+  }
 }
 
 void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
@@ -126,6 +142,7 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
   if (etcd_ != nullptr) status.etcd = etcd_->status(now);
   if (core_ == nullptr) return;
   fill_backends(status);
+  fill_rules(status);
   status.members_refused = core_->counts().members_refused;
   std::uint32_t by_hand = 0;
   for (std::uint32_t i = 0; i < core_->registry().size(); ++i) by_hand += is_task_out_by_hand(*core_, i) ? 1 : 0;
@@ -204,6 +221,7 @@ void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>
   if (core_ == nullptr) return;
   for (const admin::Blocker& blocker : blockers()) out.push_back(finding_of(blocker));
   find_in_sidecar(*core_, config_.haproxy, now, reactor::wall_clock_ms(), out);
+  for (const admin::BackendShares& backend : shares(now, {})) add_share_findings(backend, out);
   configs_.add_findings(out);
 }
 
@@ -211,6 +229,7 @@ void SidecarView::measure(Instant now, admin::Exposition& out) const {
   if (core_ == nullptr) return;
   measure_blockers(out, admin::kCausesOfSidecar, blockers());
   measure_sidecar(out, *core_, config_.haproxy, now, std::chrono::milliseconds(reactor::wall_clock_ms()));
+  measure_shares(out, shares(now, {}));
 }
 
 std::string_view SidecarView::take_line() {

@@ -65,6 +65,7 @@ class SidecarView final : public RoleView {
   [[nodiscard]] admin::SidecarFacts facts(const ProxyFacts& proxies, const admin::EtcdStatus& etcd) const;
   [[nodiscard]] admin::EtcdStatus etcd_status(Instant now) const;
   void fill_backends(admin::SidecarStatus& out) const;
+  void fill_rules(admin::SidecarStatus& out) const;
 
   const config::Config& config_;
   const sidecar::Core* const& core_;

@@ -22,6 +22,13 @@ TEST_CASE("a value stands under its name, kind and help") {
         "# HELP shoal_age_seconds How long.\n# TYPE shoal_age_seconds gauge\nshoal_age_seconds 1.5\n");
 }
 
+TEST_CASE("a ratio is written as a decimal fraction") {
+  Exposition out;
+  out.gauge("x", "X.");
+  for (const std::uint32_t part : {0U, 1U, 525U, 10000U}) out.ratio({}, part, 10000);
+  CHECK(out.text().ends_with("\nx 0\nx 0.0001\nx 0.0525\nx 1\n"));
+}
+
 TEST_CASE("what comes from outside cannot end a label") {
   Exposition out;
   out.gauge("x", "X.");

@@ -1,0 +1,60 @@
+# For `promtool test rules`, which test_look.py runs.
+rule_files: [../../packaging/prometheus/alerts.yaml]
+tests:
+  - name: a release that goes well, with tasks on standby
+    interval: 1m
+    input_series:
+      - {series: 'shoal_servers{instance="a",socket="s",backend="web",state="serving"}', values: 3x10}
+      - {series: 'shoal_servers{instance="a",socket="s",backend="web",state="standby"}', values: 2x10}
+      - {series: 'shoal_share_wanted_ratio{instance="a",backend="web",tag="v=2"}', values: 0.05x10}
+      - {series: 'shoal_share_possible_ratio{instance="a",backend="web",tag="v=2"}', values: 0.052x10}
+      - {series: 'shoal_share_healthy_tasks{instance="a",backend="web",tag="v=2"}', values: 1x10}
+      - {series: 'shoal_share_requests_total{instance="a",backend="web",tag="v=2"}', values: 0+100x4 0+100x5}
+      - {series: 'shoal_share_failures_total{instance="a",backend="web",tag="v=2"}', values: 0+1x4 0+1x5}
+      - {series: 'shoal_share_wanted_ratio{instance="a",backend="web",tag="v=3"}', values: 0x10}
+      - {series: 'shoal_share_possible_ratio{instance="a",backend="web",tag="v=3"}', values: 0x10}
+      - {series: 'shoal_share_healthy_tasks{instance="a",backend="web",tag="v=3"}', values: 0x10}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 8m, exp_samples: []}
+
+  - name: a share without tasks is one alert, although the others get too much
+    interval: 1m
+    input_series:
+      - {series: 'shoal_share_wanted_ratio{instance="a",backend="web",tag="v=2"}', values: 0.05x10}
+      - {series: 'shoal_share_possible_ratio{instance="a",backend="web",tag="v=2"}', values: 0x10}
+      - {series: 'shoal_share_healthy_tasks{instance="a",backend="web",tag="v=2"}', values: 0x10}
+      - {series: 'shoal_share_wanted_ratio{instance="a",backend="web",tag="others"}', values: 0.95x10}
+      - {series: 'shoal_share_possible_ratio{instance="a",backend="web",tag="others"}', values: 1x10}
+      - {series: 'shoal_share_healthy_tasks{instance="a",backend="web",tag="others"}', values: 3x10}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: []}
+      - expr: count by (alertname, tag) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="ShoalShareWithoutTasks",tag="v=2"}', value: 1}]
+
+  - name: the weights cannot give a share
+    interval: 1m
+    input_series:
+      - {series: 'shoal_share_wanted_ratio{instance="a",backend="web",tag="v=2"}', values: 0.01x10}
+      - {series: 'shoal_share_possible_ratio{instance="a",backend="web",tag="v=2"}', values: 0.25x10}
+      - {series: 'shoal_share_healthy_tasks{instance="a",backend="web",tag="v=2"}', values: 1x10}
+    alert_rule_test:
+      - alertname: ShoalShareNotKept
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {instance: a, backend: web, tag: v=2, severity: warning}
+            exp_annotations:
+              summary: v=2 gets 25% of web, more than its share
+              description: "`shoal share web` says why HAProxy's weights cannot give the share."
+
+  - name: a canary fails a fifth of its requests, too few for an alert about the backend
+    interval: 1m
+    input_series:
+      - {series: 'shoal_backend_requests_total{instance="a",socket="s",backend="web"}', values: 0+2000x10}
+      - {series: 'shoal_backend_errors_total{instance="a",socket="s",backend="web"}', values: 0+20x10}
+      - {series: 'shoal_share_requests_total{instance="a",backend="web",tag="v=2"}', values: 0+100x10}
+      - {series: 'shoal_share_failures_total{instance="a",backend="web",tag="v=2"}', values: 0+20x10}
+    promql_expr_test:
+      - expr: count by (alertname, tag) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="ShoalShareErrors",tag="v=2"}', value: 1}]
