@@ -20,7 +20,7 @@ namespace {
 
 constexpr Duration kSeedsWait = 5s;
 constexpr Duration kSeedsWaitIfRefused = 1500ms;  // Each seed has said no; a name may have further addresses.
-constexpr Duration kEtcdWait = 8s;  // Time to get past three silent endpoints.
+constexpr Duration kEtcdWait = 8s;                // Time to get past three silent endpoints.
 constexpr Duration kPingWait = 3s;
 constexpr Duration kLookEvery = 250ms;
 constexpr Duration kHandOverWait = 2s;
