@@ -1,5 +1,7 @@
 # share: rules that give the tasks with a tag a share of a backend's requests.
 share_sources = files(
+  'judge.cc',
+  'rollout.cc',
   'rule.cc',
   'rule_book.cc',
   'rule_page.cc',

@@ -1,5 +1,7 @@
 # share: one doctest binary; each *_test.cc mirrors a file of src/share/.
 unit_share_sources = files(
+  'judge_test.cc',
+  'rollout_test.cc',
   'rule_book_test.cc',
   'rule_test.cc',
   'weights_test.cc',
