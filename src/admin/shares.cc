@@ -16,6 +16,7 @@ void visit(V& v, ShareSide& x) {
   v("ejections", x.ejections);
   v("recent_requests", x.recent_requests);
   v("recent_failures", x.recent_failures);
+  v("unanswered", x.unanswered);
 }
 
 template <typename V>

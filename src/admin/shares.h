@@ -28,6 +28,7 @@ struct ShareSide {
   // Of those, in the last 10 to 20 seconds.
   std::uint32_t recent_requests = 0;
   std::uint32_t recent_failures = 0;
+  std::uint32_t unanswered = 0;  // Requests in flight, or those since a server's last answer if they are more.
 };
 
 struct BackendShares {

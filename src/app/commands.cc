@@ -18,6 +18,7 @@
 #include "app/cli/control_client.h"
 #include "app/cli/doctor.h"
 #include "app/cli/look_commands.h"
+#include "app/cli/rollout_command.h"
 #include "app/commit.h"
 #include "app/common/process.h"
 #include "app/common/process_limits.h"
@@ -268,8 +269,10 @@ int ask(const Command& asked, config::Loaded loaded) {
     for (const std::string& error : failure.errors) print_problem("", error);
     return failure.exit_code;
   }
-  const ControlOutcome outcome =
-      command.follow ? go_on(command, loaded, print) : run_control_command(command, loaded, STDIN_FILENO);
+  const ControlOutcome outcome = [&] {
+    if (command.kind == Command::Kind::kRollout) return run_rollout(command, loaded, print);
+    return command.follow ? go_on(command, loaded, print) : run_control_command(command, loaded, STDIN_FILENO);
+  }();
   const int printed = outcome.out.empty() ? 0 : print(outcome.out);
   for (const std::string& error : outcome.errors) print_problem("", error);
   return outcome.exit_code != 0 ? outcome.exit_code : printed;

@@ -266,8 +266,8 @@ constexpr std::string_view kRolloutHelp =
     "more requests than the others. If it is interrupted, the last share stays.\n\n"
     "  --steps LIST                          Rising shares, in percent. Default: 5,25,100\n"
     "  --hold TIME                           How long each step lasts at least. Default: 2m\n"
-    "  --min-requests N                      How many requests the new tasks must have had to pass a step.\n"
-    "  --timeout TIME                        The longest wait for those.\n"
+    "  --min-requests N                      How many requests the new tasks must have in a step. Default: 200\n"
+    "  --timeout TIME                        How much longer than --hold a step may last. Default: 10m\n"
     "  --keep-clients                        After a rollback, clients with a cookie stay on the new tasks.\n\n";
 
 constexpr std::string_view kKeygenHelp =

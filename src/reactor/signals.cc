@@ -16,6 +16,11 @@ void ignore_signals(std::initializer_list<int> signals) {
   for (const int signal : signals) ::signal(signal, SIG_IGN);
 }
 
+bool is_signal_ignored(int signal) {
+  struct sigaction action {};
+  return ::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
 Signals::Signals(Loop& loop, std::initializer_list<int> signals, Handler handler)
     : handler_(std::move(handler)),
       watch_(

@@ -1,13 +1,14 @@
 """Which interop tests run where. A subject is the name of a file of tests without `test_` and `.py`."""
 
 # Left to `test/run --all`, because they need large packages or other builds of shoal. Any other file is a main one.
-EXTRA = """background chaos documents ecs etcd_compose examples image launchers look packaging page passed_socket
+EXTRA = """background chaos demo documents ecs etcd_compose examples image launchers look packaging page passed_socket
     services upgrade worker_environment zoo""".split()
 # HAProxy's version has a say.
 OF_HAPROXY = """accept address_reuse blockers check churn config_advice config_file config_reading cookies documents
     dry_run external_check hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals
     reload reload_state renewal restart rotation server_options services sidecar_killed look reports retries slots sorry
-    status stop storm silent_host supervised traps twin worker_restart zero_drop eject drained shares wait""".split()
+    status stop storm silent_host supervised traps twin worker_restart zero_drop eject drained shares wait
+    releases""".split()
 # No request may fail: these run on every HAProxy.
 UNDER_LOAD = "churn reload renewal restart retries services shares twin worker_restart zero_drop".split()
 # serf's version has a say.

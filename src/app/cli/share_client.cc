@@ -3,7 +3,6 @@
 #include <cerrno>
 #include <vector>
 
-#include "admin/servers.h"
 #include "app/cli/control_exchange.h"
 #include "app/common/process.h"
 #include "app/control/task_names.h"
@@ -53,13 +52,20 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
   return ask({backend_, rule, after});
 }
 
-std::string ShareClient::suggest_backend() const {
-  const auto body = ask_for(socket_, admin::Operation::kServers);
+Result<std::vector<admin::Server>> ShareClient::servers() const {
+  const auto body = ask_for(socket_, admin::Operation::kServers, 0, kRoundWait);
+  if (!body.ok()) return Error{kExitUnavailable, plain_text(body.error().message)};
   std::vector<admin::Server> servers;
-  if (!body.ok() || !admin::from_json(body.value(), servers)) return {};
+  if (!admin::from_json(body.value(), servers)) return Error{kExitRefused, kNoShoalAnswers};
+  return servers;
+}
+
+std::string ShareClient::suggest_backend() const {
+  const Result<std::vector<admin::Server>> all = servers();
+  if (!all.ok()) return {};
   std::vector<std::string_view> known;
-  known.reserve(servers.size());
-  for (const admin::Server& server : servers) known.push_back(server.pool);
+  known.reserve(all.value().size());
+  for (const admin::Server& server : all.value()) known.push_back(server.pool);
   return plain_text(suggest_name(backend_, known));
 }
 

@@ -3,7 +3,9 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "admin/servers.h"
 #include "admin/shares.h"
 #include "base/result.h"
 
@@ -19,6 +21,9 @@ class ShareClient {
   [[nodiscard]] Result<admin::ShareAnswer> look_until_answered() const;
   /// An empty rule clears. `after`: the highest version seen.
   [[nodiscard]] Result<admin::ShareAnswer> set(const std::string& rule, std::uint64_t after) const;
+
+  /// Of all backends.
+  [[nodiscard]] Result<std::vector<admin::Server>> servers() const;
 
   /// "; did you mean X?" with a backend that has servers, or nothing.
   [[nodiscard]] std::string suggest_backend() const;

@@ -96,6 +96,8 @@ class ShareReport {
       const bool serves = server != nullptr && server->observed().in_rotation();
       is_healthy = is_healthy && (serves || (server != nullptr && server->is_on_standby()));
       if (serves) add_serving(side, server->observed().weight);
+      if (serves)
+        unanswered_[side] += std::max<std::uint64_t>(server->traffic.in_flight(), server->traffic.unanswered());
       has_slots_ = has_slots_ || (server != nullptr && server->slot.exists());
     }
     healthy_[side] += is_healthy ? 1 : 0;
@@ -113,6 +115,7 @@ class ShareReport {
     row.possible = part_of(weights_, side);
     row.tasks = static_cast<std::uint32_t>(tasks_[side]);
     row.healthy = static_cast<std::uint32_t>(healthy_[side]);
+    row.unanswered = static_cast<std::uint32_t>(unanswered_[side]);
     if (found_ == nullptr) return;
     const sidecar::SideCounters& counters = found_->counters[side];
     row.requests = counters.requests();
@@ -178,7 +181,7 @@ class ShareReport {
   share::Rule rule_;
   admin::BackendShares out_;
   InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;  // That have the backend.
-  SideSums tasks_{}, healthy_{}, serving_{}, weights_{};
+  SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{};
   std::uint32_t foreign_ = 0;
   bool has_slots_ = false;
 };

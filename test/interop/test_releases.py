@@ -1,0 +1,219 @@
+"""`shoal share` and `shoal rollout` as an operator uses them, with two sidecars and their HAProxies."""
+import collections
+import json
+import os
+import signal
+import subprocess
+
+from harness import HERE, POOL, PYTHON, SHOAL, check, http_get, merged, test, wait_until
+from test_eject import Traffic
+
+QUICK = ("--hold", "1s", "--min-requests", "20")
+
+
+class Release:
+    """Two tasks of v1. `bare`: HAProxy repeats no request."""
+
+    def __init__(self, scene, second=None):
+        self.scene = scene
+        self.proxies = [scene.haproxy(name=name, bare=True) for name in ("haproxy-a", "haproxy-b")]
+        self.sidecar = scene.sidecar(self.proxies[0], name="proxy-a")
+        more = merged({"gossip": {"join": [self.sidecar.gossip]}}, second)
+        self.second = scene.sidecar(self.proxies[1], name="proxy-b", more=more)
+        self.tasks = {}
+        self.start("v1-a")
+        self.start("v1-b")
+        for proxy in self.proxies:
+            proxy.wait_in_rotation("v1-a", "v1-b", timeout=30)
+        self.sidecar.wait_status("proxy-b", "alive", 20)
+
+    def start(self, name, mode=0):
+        """Its version is the first part of its name."""
+        self.fail(name, mode)
+        worker = [PYTHON, os.path.join(HERE, "failing_worker.py"), name, self.scene.path(f"{name}.mode")]
+        more = {"node": {"tags": {"version": name.split("-")[0]}}, "worker": {"command": worker}}
+        self.tasks[name] = self.scene.task(self.sidecar, name, more=more)
+
+    def stage(self, name, mode=0):
+        """One more version, on standby."""
+        tag = "version=" + name.split("-")[0]
+        self.sidecar.command("share", POOL, tag, "0%")
+        self.start(name, mode)
+        wait_until(lambda: self.sides()[tag]["healthy"] == 1, 30, f"{name} is healthy", every=0.1)
+
+    def fail(self, name, mode):
+        with open(self.scene.path("mode"), "w", encoding="ascii") as f:
+            f.write(str(mode))
+        os.replace(f.name, self.scene.path(f"{name}.mode"))
+
+    def argv(self, *words, at=None):
+        return [SHOAL, *words, "--control-socket", (at or self.sidecar).settings["control"]["socket"]]
+
+    def run(self, *words):
+        return subprocess.run(self.argv(*words), capture_output=True, text=True, timeout=50, check=False)
+
+    def look(self):
+        return json.loads(self.sidecar.command("share", POOL, "-o", "json"))
+
+    def sides(self):
+        return {side["tag"]: side for side in self.look()["backends"][0]["sides"]}
+
+    def rollout(self, version, *words):
+        """(exit code, its events, stderr)"""
+        done = self.run("rollout", POOL, f"version={version}", *words, "-o", "json")
+        return done.returncode, [json.loads(line) for line in done.stdout.splitlines()], done.stderr
+
+    def begin(self, version, *words, at=None, before=()):
+        """A rollout that has set its first step."""
+        program = subprocess.Popen([*before, *self.argv("rollout", POOL, f"version={version}", *words, at=at)],
+                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        line = program.stdout.readline()
+        check("step 1 of" in line, line or program.stderr.read())
+        return program
+
+    def traffic(self, proxy):
+        return Traffic(self.proxies[proxy].http_port, rate=40)
+
+    def check_served_by(self, *versions):
+        for proxy in self.proxies:
+            seen = collections.Counter(http_get(proxy.http_port)[1]["x-worker"][:2] for _ in range(40))
+            check(set(seen) == set(versions), f"{proxy.name} is served by {seen}")
+
+
+def check_ends(program, code, *words):
+    try:
+        status = program.wait(30)
+    finally:
+        program.kill()
+    said = program.stderr.read()
+    check(status == code and all(word in said for word in words), f"{status}: {said}")
+
+
+REFUSED = (  # Words, exit code, what is said.
+    (("share", POOL + "x", "version=v2", "5%"), 1, f"did you mean {POOL}?"),
+    (("share", "nowhere"), 1, "no sidecar has the backend"),
+    (("share", POOL, "version=v2", "120%"), 64, "0% to 100%"),
+    (("share", POOL, "version", "5%"), 64, "NAME=VALUE"),
+    (("share", POOL, "version=v2", "60%", "version=v3", "60%"), 64, "more than 100%"),
+    (("share", POOL, "version=v3", "60%"), 1, "more than 100%"),
+    (("share", POOL, "version=v3", "100%"), 1, "set the others to 0%"),
+    (("share", POOL, "version=v9", "--clear"), 1, "has no share"),
+    (("rollout", "nowhere", "version=v2"), 1, "no sidecar has the backend"),
+    (("rollout", POOL, "version=v2", "--steps", "60"), 1, "no task with version=v2 is healthy"),
+    (("rollout", POOL, "version=v2", "--steps", "10"), 1, "has 50% already"),
+    (("rollout", POOL, "version=v1", "--steps", "10"), 1, "nothing to compare with"),
+    (("rollout", POOL, "version=v2", "--steps", "25,5"), 64, "--steps"),
+)
+
+
+@test()
+def test_share_refuses_bad_input_and_names_the_sidecars_that_lack_its_rule(scene):
+    release = Release(scene)
+    done = release.run("share", POOL, "version=v2", "50%")
+    check(done.returncode == 0 and "no task has the tag version=v2 yet" in done.stderr, done)
+    check([POOL, "version=v2", "50%", "0%"] in [line.split()[:4] for line in done.stdout.splitlines()], done.stdout)
+    version = release.look()["version"]
+    for words, code, said in REFUSED:
+        done = release.run(*words)
+        check(done.returncode == code and said in done.stderr, done)
+    check(release.look()["version"] == version, "a refused command has changed the rule")
+    release.check_served_by("v1")
+
+    # Shares of 0% without tasks make room; others do not.
+    release.sidecar.command("share", POOL, "version=v1", "0%")
+    for number in range(3, 9):
+        release.sidecar.command("share", POOL, f"version=v{number}", "0%")
+    check(list(release.sides()) == [f"version=v{n}" for n in (2, 1, 5, 6, 7, 8)] + [""], release.sides())
+    release.sidecar.command("share", POOL, "version=v1", "--clear")
+    check("version=v1" not in release.sides() and "version=v8" in release.sidecar.command("share"), release.look())
+
+    release.start("v2-a")
+    release.proxies[1].wait_in_rotation("v2-a")
+    release.proxies[1].program.signal(signal.SIGSTOP)
+    done = release.run("share", POOL, "version=v1", "10%", "version=v2", "0%", "--timeout", "1s")
+    release.proxies[1].program.signal(signal.SIGCONT)
+    check(done.returncode == 1 and "the rule stays set" in done.stderr and "  proxy-b: HAProxy" in done.stderr and
+          "  proxy-a" not in done.stderr, done)
+    release.sidecar.command("share", POOL, "--clear")
+    check(all(sidecar["backends"][0]["rule"] == "" for sidecar in release.look()["sidecars"]), release.look())
+
+
+@test()
+def test_share_fails_and_rollout_refuses_where_a_sidecar_forbids_rules(scene):
+    release = Release(scene, {"haproxy": {"accept_shares": False}})
+    for words, said in ((("rollout", POOL, "version=v2"), "nothing was changed"),
+                        (("share", POOL, "version=v2", "5%", "--timeout", "10m"), "the rule stays set")):
+        done = release.run(*words)
+        check(done.returncode == 1 and said in done.stderr and "proxy-b: its settings forbid" in done.stderr, done)
+
+
+@test(seconds=120)
+def test_rollout_takes_a_good_version_to_the_end_and_a_bad_one_back(scene):
+    release = Release(scene)
+    release.stage("v2-a")
+    with release.traffic(0) as first, release.traffic(1) as second:
+        code, events, said = release.rollout("v2", "--steps", "25,100", *QUICK)
+        passed = [event for event in events if event["event"] == "passed"]
+        check(code == 0 and [event["share"] for event in passed] == [2500, 10000], (events, said))
+        check(all(event["new_requests"] >= 20 for event in passed) and events[-1]["result"] == "done", events)
+        release.check_served_by("v2")
+        check(not first.failed() and not second.failed(), "requests failed")
+
+        release.stage("v3-a", 20)
+        code, events, said = release.rollout("v3", "--steps", "25,100", "--hold", "1s", "--min-requests", "100")
+        check(code == 1 and "fail clearly more requests" in said, (events, said))
+        check({event["step"] for event in events} == {1} and events[-1]["result"] == "rolled_back", events)
+        scene.say(f"fails 20 % of 20 requests a second: rolled back after {events[-1]['elapsed_ms']} ms")
+    check(release.look()["rule"] == "version=v2 100% version=v3 0% move-clients", release.look())
+    release.check_served_by("v2")
+
+
+@test(seconds=120)
+def test_rollout_goes_back_to_the_last_release_when_the_new_tasks_hang_or_die(scene):
+    release = Release(scene)
+    release.sidecar.command("share", POOL, "version=v1", "100%")
+    release.stage("v2-a", "hang")
+    with Traffic(release.proxies[0].http_port, rate=10):
+        code, events, said = release.rollout("v2", "--steps", "25,100", *QUICK, "--keep-clients")
+    check(code == 1 and "do not answer" in said, (events, said))
+    scene.say(f"hangs: rolled back after {events[-1]['elapsed_ms']} ms")
+    check(release.look()["rule"] == "version=v1 100% version=v2 0%", release.look())
+
+    release.fail("v2-a", 0)
+    program = release.begin("v2", "--steps", "100")
+    release.proxies.pop().program.stop(10)
+    release.second.stop()
+    release.tasks["v2-a"].kill()
+    check_ends(program, 1, "rolled back to version=v1 100% version=v2 0% move-clients", "no new task is healthy",
+               "the sidecar proxy-b has gone")
+    release.check_served_by("v1")
+
+
+@test(seconds=120)
+def test_rollout_leaves_the_last_share_without_requests_or_when_it_is_interrupted(scene):
+    release = Release(scene)
+    release.stage("v2-a")
+    code, events, said = release.rollout("v2", "--steps", "25,100", "--hold", "100ms", "--timeout", "1s")
+    check(code == 75 and "too few requests" in said and events[-1]["result"] == "undecided", (events, said))
+    stays = "the last share stays (version=v2 25%)"
+    check(stays in said, said)
+
+    # Each goes on from 25%.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        program = release.begin("v2", before=("env", "--default-signal"))
+        program.send_signal(number)
+        check_ends(program, 128 + number, "interrupted", stays)
+    program = release.begin("v2", *QUICK)
+    program.stdout.close()
+    check_ends(program, 69, stays)
+    release.check_served_by("v1", "v2")
+
+    program = release.begin("v2", before=("nohup",))
+    program.send_signal(signal.SIGHUP)
+    release.second.command("share", POOL, "version=v2", "30%")
+    check_ends(program, 1, "another command has changed the rule")
+    check(release.look()["rule"] == "version=v2 30%", release.look())
+
+    program = release.begin("v2", "--steps", "30,100", at=release.tasks["v1-b"])
+    release.tasks["v1-b"].kill()
+    check_ends(program, 69, "the last share stays (version=v2 30%)")
