@@ -4,11 +4,12 @@ starts and ends the programs, test/interop/worker.py is the HTTP worker on descr
 the requests."""
 import os
 import signal
+import subprocess
 import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "test", "interop"))
-from harness import GRACE_SECONDS, Failure, Scene, http_get, wait_until  # noqa: E402
+from harness import GRACE_SECONDS, HERE, POOL, PYTHON, SHOAL, Failure, Scene, http_get, wait_until  # noqa: E402
 from load import Load  # noqa: E402
 
 BEGUN = time.monotonic()
@@ -42,6 +43,40 @@ def show_answers(port, requests):
 def show_file(shoal):
     with open(shoal.config, encoding="utf-8") as f:
         print("".join(f"    {line}" for line in f), end="", flush=True)
+
+
+def show_command(sidecar, *words, expected=0):
+    print(f"    $ shoal {' '.join(words)}", flush=True)
+    argv = [SHOAL, *words, "--control-socket", sidecar.settings["control"]["socket"]]
+    with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as command:
+        try:
+            for line in command.stdout:
+                print(f"    {line}", end="", flush=True)
+        except KeyboardInterrupt:
+            command.kill()
+            raise
+    if command.returncode != expected:
+        raise Failure(f"shoal {words[0]} exited {command.returncode}")
+
+
+def play_bad_release(scene, haproxy, sidecar):
+    tell("Version v2 answers a fifth of its requests with 500, but nobody knows yet. It starts on standby:")
+    show_command(sidecar, "share", POOL, "version=v2", "0%")
+    with open(scene.path("canary.mode"), "w", encoding="ascii") as f:
+        f.write("20")
+    worker = [PYTHON, os.path.join(HERE, "failing_worker.py"), "canary", f.name]
+    scene.task(sidecar, "canary", more={"node": {"tags": {"version": "v2"}}, "worker": {"command": worker}})
+    show_command(sidecar, "wait", "--backend", POOL, "--tag", "version=v2", "--serving", "1", "--timeout", "30s")
+
+    tell("It is rolled out while requests go on:")
+    load = Load(haproxy.http_port, seconds=60, clients=2, posts=False)
+    show_command(sidecar, "rollout", POOL, "version=v2", "--steps", "5,25,100", "--hold", "8s", "--timeout", "40s",
+                 expected=1)
+    result = load.result(stop_now=True)
+    print(f"    it exited 1; {result['failed']} of {result['ok'] + result['failed']} requests failed meanwhile")
+    tell("300 requests after the rollback; answers came from:")
+    if set(show_answers(haproxy.http_port, 300)) != {"one", "four"}:
+        raise Failure("the bad version still gets requests")
 
 
 def play(scene):
@@ -99,6 +134,7 @@ def play(scene):
         print(f"    failed: {error}")
     if result["failed"]:
         raise Failure("requests failed")
+    play_bad_release(scene, haproxy, sidecar)
 
 
 def main():
