@@ -11,6 +11,7 @@ import etcd
 from harness import KEY_TEXT, POOL, SHOAL, Skip, check, children_of, is_running, test, wait_until
 from test_etcd_shares import BASE, RULE, check_share, proxy as etcd_proxy, tagged_task, wait_listed, wait_serving
 from test_network import Hosts, agent_on, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
+from test_releases import Release
 
 SEED = "10.77.0.1"
 NEW_KEY = base64.b64encode(bytes(range(1, 33))).decode()
@@ -128,6 +129,25 @@ def test_a_long_command_follows_the_cluster_and_its_helper_ends_with_it(scene):
         # With no sidecar to tell them, the servers are unknown, not gone.
         proxy.kill()
         check("no sidecar" in pipeline.run("servers", join=f"{SEED}:7947", code=75), "servers without a sidecar")
+
+
+@test(seconds=120)
+def test_a_rollout_with_join_goes_back_and_ctrl_c_leaves_no_process(scene):
+    release = Release(scene)
+    release.stage("v2-a", 50)
+    pipeline, seed = Pipeline(), release.tasks["v1-a"].gossip
+    pipeline.key = scene.key
+    words = ["rollout", POOL, "version=v2", "--steps", "25,100"]
+    rollout = scene.run("rollout", ["env", "--default-signal", SHOAL, *words, "--join", seed], env=pipeline.env())
+    rollout.log.wait_for("step 1 of", 30)
+    (helper,) = children_of(rollout.pid)
+    os.killpg(rollout.pid, signal.SIGINT)
+    check(rollout.wait(20) == 130 and rollout.log.find("the last share stays"), rollout.log.tail())
+    check(not is_running(helper), "the helper has outlived the command")
+    with release.traffic(0), release.traffic(1):
+        said = pipeline.run(*words, "--hold", "1s", "--min-requests", "50", join=seed, code=1)
+    check("rolled back" in said, said)
+    release.check_served_by("v1")
 
 
 @test()
