@@ -23,7 +23,8 @@ std::uint64_t poisson(Rng& rng, double mean) {
     return static_cast<std::uint64_t>(std::max(0.0, mean + 0.5 + normal * std::sqrt(mean)));
   }
   std::uint64_t count = 0;
-  for (double left = uniform(rng) * std::exp(mean); left > 1; left *= uniform(rng)) ++count;
+  double left = std::exp(mean);
+  while ((left *= uniform(rng)) > 1) ++count;
   return count;
 }
 
