@@ -95,7 +95,9 @@ std::optional<Survey::Step> Survey::take(Instant now, Bytes message) {
   if (step_ == Step::kReadAnswers) return take_answers(range);
   result_.sidecars.clear();
   for (KeyValue kv; range.kvs.next(kv);) {
-    result_.sidecars.push_back({std::string(name_behind(keys_.sidecar(), kv.key)), std::nullopt});
+    const std::string_view name = name_behind(keys_.sidecar(), kv.key);
+    if (std::find(options_.skipped.begin(), options_.skipped.end(), name) != options_.skipped.end()) continue;
+    result_.sidecars.push_back({std::string(name), std::nullopt});
   }
   if (!result_.sidecars.empty()) return Step::kGrant;
   result_.outcome = Outcome::kAsked;

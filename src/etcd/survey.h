@@ -29,6 +29,7 @@ class Survey final : private CallHandler {
   struct Options {
     std::string question;
     std::optional<share::VersionedRule> rule;  // Stored, unless etcd has a newer one.
+    std::vector<std::string> skipped{};        // Sidecars that are not waited for, and not in the result.
   };
   struct Sidecar {
     std::string name;

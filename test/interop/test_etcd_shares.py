@@ -1,12 +1,15 @@
 """Shares with etcd as the source: tags in values, rules as keys, and commands that wait for all sidecars."""
 import collections
 import json
+import os
+import pathlib
 import signal
 import subprocess
 import threading
 
 import etcd
-from harness import POOL, check, http_get, merged, test, wait_until
+from harness import HERE, POOL, PYTHON, check, http_get, merged, test, wait_until
+from load import Load
 from test_etcd_proxy import Front
 
 BASE = f"_shoal:{etcd.PREFIX}:"
@@ -77,8 +80,9 @@ def test_commands_with_etcd_alone_reach_all_sidecars(scene):
     wait_serving(1, first, second)
     old.command("share", POOL, "version=v2", "0%")
     new = tagged_task(scene, cluster.settings(), "v2")
-    for sidecar in (first, second):
-        wait_until(lambda s=sidecar: len(s.haproxy.servers()) == 2, 15, "HAProxy has both servers", every=0.05)
+    wait_for_v2 = ("wait", "--backend", POOL, "--tag", "version=v2", "--serving", "1", "--timeout")
+    for member in (old, first):
+        member.command(*wait_for_v2, "15s")
     check_share(0, first, second)
     keys = cluster.get(etcd.PREFIX.rstrip("/"))
     check([json.loads(value)["tags"] for value in keys.values()] == [{"version": "v1"}, {"version": "v2"}], f"{keys}")
@@ -95,7 +99,12 @@ def test_commands_with_etcd_alone_reach_all_sidecars(scene):
 
     second.signal(signal.SIGSTOP)
     try:
+        check_fails(first, (*wait_for_v2, "1s"), "sidecar second: it does not answer")
         said = check_fails(old, ("share", POOL, "version=v2", "0%", "--timeout", "1s"), "second", "does not answer")
+        wait_listed(cluster, "first")
+        # What a command with a longer timeout is told by now.
+        check("its lease in etcd has ended" in run(old, "share", POOL)[1], "the frozen sidecar is forgotten")
+        old.command("share", POOL, "version=v2", "0%")
     finally:
         second.signal(signal.SIGCONT)
     check("1 of 2" in said, said)
@@ -122,6 +131,34 @@ def test_commands_with_etcd_alone_reach_all_sidecars(scene):
     third.signal(signal.SIGQUIT)
     third.wait(10)
     check(f"{BASE}sidecar/third" not in cluster.get(BASE), "a sidecar that has stopped is still listed")
+
+
+@test()
+def test_a_release_with_etcd_alone_is_rolled_back_or_completed(scene):
+    cluster = etcd.Cluster(scene)
+    sidecar = proxy(scene, cluster.settings(), "proxy")
+    old = tagged_task(scene, cluster.settings(), "v1")
+    wait_serving(1, sidecar)
+    wait_listed(cluster, "proxy")
+    old.command("share", POOL, "version=v2", "0%")
+    mode = pathlib.Path(scene.path("v2.mode"))
+    mode.write_text("100", encoding="ascii")
+    worker = {"worker": {"command": [PYTHON, os.path.join(HERE, "failing_worker.py"), "v2", str(mode)]}}
+    tagged_task(scene, merged(cluster.settings(), worker), "v2")
+    old.command("wait", "--serving", "1", "--tag", "version=v2", "--timeout", "15s")
+
+    rollout = ("rollout", POOL, "version=v2", "--steps", "50,100", "--hold", "1s", "--min-requests", "20")
+    load = Load(sidecar.haproxy.http_port, 50, clients=2, pause_ms=20, kind="close")
+    try:
+        check_fails(old, rollout, "rolled back")
+        check_share(0, sidecar)
+        mode.write_text("0", encoding="ascii")
+        code, said = run(old, *rollout)
+        check(code == 0, said)
+    finally:
+        load.result(stop_now=True)
+    check_share(100, sidecar)
+    old.command("drain", "v1", "--wait", "--timeout", "15s")
 
 
 @test(seconds=90)
@@ -167,6 +204,7 @@ def test_rules_in_etcd_need_a_permission_of_their_own(scene):
     tasks = [tagged_task(scene, writer, version) for version in ("v1", "v2")]
     wait_serving(2, sidecar)
     said = check_fails(tasks[0], ("share", POOL, "version=v2", "0%"), f"grant-permission ROLE readwrite {BASE}")
+    check_fails(tasks[0], ("wait", "--tag", "version=v2", "--gone", "--timeout", "1s"), "grant-permission")
     for program in (sidecar, *tasks):
         check(program.log.count('"level":"warn"[^\n]*(etcd|share)') == 0, f"a warning:\n{program.log.tail()}")
     check(not json.loads(sidecar.command("status", "-o", "json")).get("blockers"), "the sidecar has a blocker")
@@ -214,6 +252,8 @@ def test_rules_pass_between_gossip_and_etcd_behind_a_namespace(scene):
     said = json.loads(tasks[0].command("share", POOL, "version=v2", "20%", "-o", "json"))
     check([each["name"] for each in said["sidecars"]] == ["both", "by-etcd", "by-gossip"], f"{said}")
     check_share(20, *sidecars)
+    said = check_fails(tasks[0], ("wait", "--tag", "version=v2", "--gone", "--timeout", "1s"))
+    check(all(said.count(f"v2 at {each.name}:") == 1 for each in sidecars), said)
     by_gossip.command("share", POOL, "version=v2", "100%")
     wait_serving(1, *sidecars)
     check_share(100, by_etcd)

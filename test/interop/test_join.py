@@ -239,6 +239,7 @@ def test_commands_from_another_machine_with_etcd_alone(scene):
     ask("share", POOL, "version=v2", "20%")
     check_share(20, sidecar)
     check("20" in ask("share", POOL), "a second command does not see the rule")
+    ask("wait", "--tag", "version=v2", "--serving", "1", "--timeout", "15s")
     check("needs gossip" in ask("drain", "v1", code=64), "drain")
     check("etcd.password_file" in ask("share", "--etcd-user", "u", "--etcd-password-file", scene.path("none"), code=78),
           "a password that is not there")

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <string>
+#include <memory>
 #include <utility>
 
 #include "admin/page.h"
@@ -277,21 +278,59 @@ void GossipControl::ask_for_servers(std::uint64_t ref) {
     // An empty list would say that all servers are gone.
     server_.fail(ref, 504, "no sidecar tells its servers; is one alive (`shoal members`), and of this version?");
   };
+  if (sidecars.empty() && gossip_.is_observer() && shares_.store() != nullptr) {
+    return shares_.store()->ask_servers({}, [this, ref, without_sidecar](const RuleStore::Lists& found) {
+      for (const admin::SidecarServers& list : found.sidecars) {
+        if (list.error.empty()) return server_.answer(ref, list.servers);
+      }
+      if (gossip_.is_on()) return without_sidecar();
+      server_.fail(ref, 504, found.error.empty() ? "no sidecar tells its servers through etcd" : found.error);
+    });
+  }
   if (sidecars.empty()) return without_sidecar();
   list_survey_.begin({sidecars.back()}, [this, ref, without_sidecar](const ServersSurvey::Servers& servers) {
     servers ? server_.answer(ref, *servers) : without_sidecar();
   });
 }
 
+/// Gossip and etcd are asked side by side, and a sidecar lists its own servers last.
+struct GossipControl::SurveyRound {
+  std::uint64_t ref = 0;
+  int pending = 0;
+  ServersSurvey::Lists lists;
+  Instant aged_at{};  // Their `age_ms` are as of then.
+};
+
 void GossipControl::survey(std::uint64_t ref) {
-  name_survey_.begin_each(sidecars_to_ask(), [this, ref](const ServersSurvey::Lists& of_others) {
-    if (config_.role == config::Role::kTask) return answer_survey(ref, of_others);
-    servers_teller_.renew([this, ref, lists = of_others, since = loop_.now()]() mutable {
-      for (admin::SidecarServers& list : lists) list.age_ms += static_cast<std::uint32_t>(to_ms(loop_.now() - since));
-      lists.push_back(servers_teller_.own_list());
-      answer_survey(ref, std::move(lists));
+  const bool is_sidecar = config_.role == config::Role::kSidecar;
+  RuleStore* const store = shares_.store();
+  const auto round = std::make_shared<SurveyRound>();
+  round->ref = ref;
+  round->pending = 1 + (store != nullptr ? 1 : 0) + (is_sidecar ? 1 : 0);
+  const auto add = [this, round, is_sidecar](const ServersSurvey::Lists& lists) {
+    add_to_survey(*round, lists);
+    if (!is_sidecar || round->pending != 1) return;
+    servers_teller_.renew([this, round] { add_to_survey(*round, {servers_teller_.own_list()}); });
+  };
+  const std::vector<const serf::Member*> members = sidecars_to_ask();
+  if (store != nullptr) {
+    std::vector<std::string> skipped;
+    if (is_sidecar) skipped.emplace_back(gossip_.name());
+    for (const serf::Member* const member : members) skipped.emplace_back(member->name.view());
+    store->ask_servers(std::move(skipped), [this, add](RuleStore::Lists found) {
+      // Beside gossip, etcd's user need not have the permission.
+      if (!found.error.empty() && !gossip_.is_on()) found.sidecars.push_back({"*", found.error, {}, 0, {}});
+      add(found.sidecars);
     });
-  });
+  }
+  name_survey_.begin_each(members, add);
+}
+
+void GossipControl::add_to_survey(SurveyRound& round, const ServersSurvey::Lists& lists) {
+  const Duration passed = loop_.now() - std::exchange(round.aged_at, loop_.now());
+  for (admin::SidecarServers& list : round.lists) list.age_ms += static_cast<std::uint32_t>(to_ms(passed));
+  round.lists.insert(round.lists.end(), lists.begin(), lists.end());
+  if (--round.pending == 0) answer_survey(round.ref, std::move(round.lists));
 }
 
 /// Every living sidecar is in the answer, with its list or with an error.

@@ -41,6 +41,7 @@ class GossipControl final : private ControlHandler {
   /// As GossipHandler::on_query; false when the query is the role's own.
   [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
   [[nodiscard]] ShareDesk& shares() { return shares_; }
+  [[nodiscard]] ServersTeller& servers_teller() { return servers_teller_; }
 
  private:
   void on_control(const ControlRequest& request) override;
@@ -48,6 +49,8 @@ class GossipControl final : private ControlHandler {
   void ask_for_servers(std::uint64_t ref);
   void answer_servers(std::uint64_t ref, std::vector<admin::Server> servers);
   void survey(std::uint64_t ref);
+  struct SurveyRound;
+  void add_to_survey(SurveyRound& round, const ServersSurvey::Lists& lists);
   void answer_survey(std::uint64_t ref, ServersSurvey::Lists lists);
   void answer_metrics(std::uint64_t ref);
   [[nodiscard]] std::vector<admin::Member> members() const;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/servers.h"
 #include "admin/shares.h"
 #include "app/control/control_server.h"
 #include "app/control/role_view.h"
@@ -32,6 +33,13 @@ class RuleStore {
   /// of `backend`. Calls `done` once, later, within 3 s.
   virtual void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) = 0;
 
+  struct Lists {
+    std::string error;  // With the fix.
+    std::vector<admin::SidecarServers> sidecars;
+  };
+  /// Collects the servers of the sidecars there, except those in `skipped`. Calls `done` likewise.
+  virtual void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) = 0;
+
  protected:
   ~RuleStore() = default;
 };
@@ -55,6 +63,7 @@ class ShareDesk {
   void listen_for_awaits(std::function<void(bool)> listener) { exchanges_.set_awaits_listener(std::move(listener)); }
   /// It outlives this.
   void set_store(RuleStore* store) { store_ = store; }
+  [[nodiscard]] RuleStore* store() const { return store_; }
   /// What this member says of itself.
   [[nodiscard]] admin::SidecarShares own_shares(std::string_view backend) const;
   /// A sidecar's value of share::kDigestTag; empty: no tag.

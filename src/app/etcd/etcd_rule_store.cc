@@ -10,6 +10,9 @@
 namespace shoal::app {
 namespace {
 
+constexpr Duration kAwaitedFor = 10min;
+constexpr std::size_t kAwaitedMax = 1024;
+
 bool has_tag_without_task(const std::vector<admin::SidecarShares>& sidecars) {
   for (const admin::SidecarShares& sidecar : sidecars) {
     for (const admin::BackendShares& backend : sidecar.backends) {
@@ -19,6 +22,11 @@ bool has_tag_without_task(const std::vector<admin::SidecarShares>& sidecars) {
     }
   }
   return false;
+}
+
+const char* why_no_answer(const etcd::Survey::Sidecar& sidecar) {
+  if (!sidecar.answer) return "it does not answer through etcd";
+  return sidecar.answer->empty() ? "its answer is too long for etcd" : "its answer in etcd cannot be read";
 }
 
 }  // namespace
@@ -48,14 +56,29 @@ EtcdRuleStore::EtcdRuleStore(reactor::Loop& loop, const config::Config& config, 
 void EtcdRuleStore::ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) {
   etcd::Survey::Options options{std::string(kSharesQuestion).append(backend), std::nullopt};
   if (rule != nullptr) options.rule = *rule;
-  begin(std::move(options), [this, sets_rule = rule != nullptr, done = std::move(done)](const auto& found) {
-    done(shares_of(found, sets_rule));
-  });
+  begin(std::move(options),
+        [this, name = std::string(backend), sets_rule = rule != nullptr, done = std::move(done)](const auto& found) {
+          Result result = shares_of(found, sets_rule);
+          if (result.error.empty()) follow_awaited(name, sets_rule, result.sidecars);
+          done(std::move(result));
+        });
+}
+
+void EtcdRuleStore::ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) {
+  begin({std::string(kServersQuestion), std::nullopt, std::move(skipped)},
+        [this, began = loop_.now(), done = std::move(done)](const auto& found) {
+          done(lists_of(found, loop_.now() - began));
+        });
 }
 
 void EtcdRuleStore::begin(etcd::Survey::Options options, Done done) {
-  Round& round = rounds_.emplace_back(Round{nullptr, std::move(done)});
-  if (rounds_.size() <= kCallsMax) {
+  Round& round = rounds_.emplace_back(Round{nullptr, {}, std::move(done)});
+  if (rounds_.size() > kCallsMax) {
+    round.refusal = etcd::call_end(etcd::Code::kResourceExhausted, "too many commands at once; try again");
+  } else if (config_.gossip.enabled && !link_.is_up() && !link_.trouble().empty()) {
+    // A command that gossip serves does not wait for etcd to return. Sidecars write its rule there later.
+    round.refusal = etcd::call_end(etcd::Code::kUnavailable, link_.trouble());
+  } else {
     round.survey = std::make_unique<etcd::Survey>(keys_, std::move(options), link_.calls(), book_, merge_, rng_.fork(),
                                                   loop_.now());
   }
@@ -70,13 +93,39 @@ void EtcdRuleStore::settle() {
     }
     const Round round = std::move(rounds_[i]);
     rounds_.erase(rounds_.begin() + static_cast<std::ptrdiff_t>(i));
-    etcd::Survey::Result busy;
-    busy.failure = etcd::call_end(etcd::Code::kResourceExhausted, "too many commands at once; try again");
-    round.done(round.survey != nullptr ? round.survey->result() : busy);
+    round.done(round.survey != nullptr ? round.survey->result()
+                                       : etcd::Survey::Result{etcd::Survey::Outcome::kUnchanged, round.refusal, {}});
   }
   Instant next = kNever;
   for (const Round& round : rounds_) next = earlier(next, round.survey->next_deadline());
   timer_.at(next);
+}
+
+/// A frozen sidecar's lease ends after 10 s, which must not turn into a command's success.
+/// So it stays in `sidecars` until it has applied the rule, or the next one is set.
+void EtcdRuleStore::follow_awaited(const std::string& backend, bool sets_rule,
+                                   std::vector<admin::SidecarShares>& sidecars) {
+  const Instant now = loop_.now();
+  std::erase_if(awaited_, [&](const Awaited& awaited) {
+    return now - awaited.since > kAwaitedFor || (sets_rule && awaited.backend == backend);
+  });
+  for (const admin::SidecarShares& sidecar : sidecars) {
+    if (sets_rule && awaited_.size() < kAwaitedMax) awaited_.push_back({backend, sidecar.name, now});
+  }
+  for (Awaited& awaited : std::exchange(awaited_, {})) {
+    const auto is_it = [&awaited](const admin::SidecarShares& sidecar) { return sidecar.name == awaited.name; };
+    const auto listed = std::find_if(sidecars.begin(), sidecars.end(), is_it);
+    if (awaited.backend == backend && listed != sidecars.end()) {
+      awaited.is_silent = !listed->error.empty();
+      if (!awaited.is_silent && (listed->backends.empty() || listed->backends.front().waits_for.empty())) continue;
+    } else if (awaited.backend == backend) {
+      if (!awaited.is_silent) continue;  // It has stopped.
+      admin::SidecarShares& lost = sidecars.emplace_back();
+      lost.name = awaited.name;
+      lost.error = "it does not answer, and its lease in etcd has ended";
+    }
+    awaited_.push_back(std::move(awaited));
+  }
 }
 
 std::string EtcdRuleStore::reason_of(const etcd::CallEnd& failure) const {
@@ -100,7 +149,7 @@ RuleStore::Result EtcdRuleStore::shares_of(const etcd::Survey::Result& found, bo
     admin::SidecarShares& shares = out.sidecars.emplace_back();
     if (!sidecar.answer || !from_json(*sidecar.answer, shares)) {
       shares = {};
-      shares.error = sidecar.answer ? "its answer in etcd cannot be read" : "it does not answer through etcd";
+      shares.error = why_no_answer(sidecar);
     }
     shares.name = plain_text(sidecar.name);
   }
@@ -109,6 +158,26 @@ RuleStore::Result EtcdRuleStore::shares_of(const etcd::Survey::Result& found, bo
                       keys_.base());
   if (has_tag_without_task(out.sidecars)) {
     out.notes.emplace_back("a key in etcd has its task's tags only with etcd.value = \"json\"");
+  }
+  return out;
+}
+
+RuleStore::Lists EtcdRuleStore::lists_of(const etcd::Survey::Result& found, Duration took) const {
+  if (found.outcome != etcd::Survey::Outcome::kAsked) {
+    return {"the sidecars cannot be asked through etcd: " + reason_of(found.failure), {}};
+  }
+  Lists out;
+  for (const etcd::Survey::Sidecar& sidecar : found.sidecars) {
+    std::vector<admin::SidecarServers> told;
+    const bool is_told = sidecar.answer && from_json(*sidecar.answer, told) && told.size() == 1;
+    admin::SidecarServers& list = out.sidecars.emplace_back();
+    if (is_told) {
+      list = std::move(told.front());
+    } else {
+      list.error = why_no_answer(sidecar);
+    }
+    list.name = plain_text(sidecar.name);
+    list.age_ms += static_cast<std::uint32_t>(to_ms(took));
   }
   return out;
 }

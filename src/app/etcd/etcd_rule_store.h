@@ -21,8 +21,9 @@
 
 namespace shoal::app {
 
-// A question. It has the backend's name behind it, and admin::SidecarShares as its answer.
-inline constexpr std::string_view kSharesQuestion = "shares:";
+// The questions.
+inline constexpr std::string_view kSharesQuestion = "shares:";   // And the backend. Answer: admin::SidecarShares.
+inline constexpr std::string_view kServersQuestion = "servers";  // Answer: a list of one admin::SidecarServers.
 
 class EtcdRuleStore final : public RuleStore {
  public:
@@ -36,16 +37,27 @@ class EtcdRuleStore final : public RuleStore {
   EtcdRuleStore(reactor::Loop& loop, const config::Config& config, EtcdLink& link, ShareDesk& desk);
 
   void ask(std::string_view backend, const share::VersionedRule* rule, std::function<void(Result)> done) override;
+  void ask_servers(std::vector<std::string> skipped, std::function<void(Lists)> done) override;
 
  private:
   using Done = std::function<void(const etcd::Survey::Result&)>;
   struct Round {
-    std::unique_ptr<etcd::Survey> survey;  // None: there are too many.
+    std::unique_ptr<etcd::Survey> survey;  // None: it was not begun...
+    etcd::CallEnd refusal;                 // ...for this reason.
     Done done;
+  };
+  /// A sidecar that has not yet applied the last rule that was set here for the backend.
+  struct Awaited {
+    std::string backend;
+    std::string name;
+    Instant since;
+    bool is_silent = false;  // When it was last listed.
   };
   void begin(etcd::Survey::Options options, Done done);
   void settle();
+  void follow_awaited(const std::string& backend, bool sets_rule, std::vector<admin::SidecarShares>& sidecars);
   [[nodiscard]] Result shares_of(const etcd::Survey::Result& found, bool sets_rule) const;
+  [[nodiscard]] Lists lists_of(const etcd::Survey::Result& found, Duration took) const;
   [[nodiscard]] std::string reason_of(const etcd::CallEnd& failure) const;
 
   reactor::Loop& loop_;
@@ -56,6 +68,7 @@ class EtcdRuleStore final : public RuleStore {
   etcd::ShareKeys keys_;
   Rng rng_;
   std::vector<Round> rounds_;
+  std::vector<Awaited> awaited_;
   reactor::Timer timer_;
 };
 

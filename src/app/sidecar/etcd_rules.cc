@@ -15,22 +15,23 @@ constexpr std::size_t kBadRuleShown = 200;
 
 }  // namespace
 
-EtcdRules::EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log, EtcdLink& link, ShareDesk& desk,
-                     Rng rng)
+EtcdRules::EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log, EtcdLink& link,
+                     GossipControl& control, Rng rng)
     : loop_(loop),
       config_(config),
       log_(log),
       link_(link),
-      desk_(desk),
+      desk_(control.shares()),
+      servers_(control.servers_teller()),
       keys_(config.etcd.prefix),
-      store_(loop, config, link, desk),
+      store_(loop, config, link, desk_),
       responder_(
           keys_, config.node.name, link.calls(), [this](std::string_view question) { return answer(question); },
           rng.fork(), loop.now()),
-      mirror_(keys_, link.calls(), desk.heard(),
+      mirror_(keys_, link.calls(), desk_.heard(),
               {[this](const share::VersionedRule& rule) { desk_.merge(rule); },
                [this](auto key, auto value, auto why) { log_bad_value(key, value, why); },
-               [this](std::string_view question, std::int64_t lease) { responder_.on_request(question, lease); }},
+               [this](std::string_view question, std::int64_t lease) { on_request(question, lease); }},
               rng.fork(), loop.now()),
       timer_(loop, [this] {
         mirror_.on_deadline(loop_.now());
@@ -57,9 +58,25 @@ void EtcdRules::leave(std::function<void()> done) {
   timer_.at(loop_.now());
 }
 
+void EtcdRules::on_request(std::string_view question, std::int64_t lease) {
+  if (question != kServersQuestion) return responder_.on_request(question, lease);
+  if (std::exchange(servers_lease_, lease) != 0) return;
+  servers_.renew([this] {
+    responder_.on_request(kServersQuestion, std::exchange(servers_lease_, 0));
+    loop_.post([] {});  // `settle` may have had its turn.
+  });
+}
+
 std::string EtcdRules::answer(std::string_view question) const {
   if (question.starts_with(kSharesQuestion)) return to_json(desk_.own_shares(question.substr(kSharesQuestion.size())));
-  return {};
+  if (question != kServersQuestion) return {};
+  std::vector<admin::SidecarServers> own{servers_.own_list()};
+  for (admin::Server& server : own.front().servers) {
+    if (!server.traffic) continue;
+    server.traffic->past_requests.clear();  // etcd keeps each answer until its history is compacted.
+    server.traffic->past_failures.clear();
+  }
+  return to_json(own);
 }
 
 void EtcdRules::log_bad_value(std::string_view key, std::string_view value, std::string_view why) {

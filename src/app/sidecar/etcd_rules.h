@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "app/control/share_desk.h"
+#include "app/control/gossip_control.h"
 #include "app/etcd/etcd_link.h"
 #include "app/etcd/etcd_rule_store.h"
 #include "base/log.h"
@@ -25,7 +25,8 @@ class EtcdRules {
       etcd::RuleMirror::kCallsMax + etcd::Responder::kCallsMax + EtcdRuleStore::kCallsMax;
 
   /// `link` is started. All outlive this object's use.
-  EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log, EtcdLink& link, ShareDesk& desk, Rng rng);
+  EtcdRules(reactor::Loop& loop, const config::Config& config, Log& log, EtcdLink& link, GossipControl& control,
+            Rng rng);
 
   /// At the end of each turn of the loop.
   void settle();
@@ -35,6 +36,7 @@ class EtcdRules {
   void leave(std::function<void()> done);
 
  private:
+  void on_request(std::string_view question, std::int64_t lease);
   [[nodiscard]] std::string answer(std::string_view question) const;
   void log_bad_value(std::string_view key, std::string_view value, std::string_view why);
 
@@ -43,11 +45,13 @@ class EtcdRules {
   Log& log_;
   EtcdLink& link_;
   ShareDesk& desk_;
+  ServersTeller& servers_;
   etcd::ShareKeys keys_;
   EtcdRuleStore store_;
   etcd::Responder responder_;
   etcd::RuleMirror mirror_;
-  bool was_followed_ = false;  // Since the start, or the last denial.
+  bool was_followed_ = false;       // Since the start, or the last denial.
+  std::int64_t servers_lease_ = 0;  // Of the request that waits for a new list. 0: none does.
   Instant leave_by_ = kNever;
   std::function<void()> on_left_;
   Instant bad_values_since_{};

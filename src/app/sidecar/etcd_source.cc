@@ -64,7 +64,7 @@ EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& l
 
 Result<void> EtcdSource::open() { return link_.open(EtcdRules::kCallsMax); }
 
-void EtcdSource::start(const sidecar::Core& core, ShareDesk& desk) {
+void EtcdSource::start(const sidecar::Core& core, GossipControl& control) {
   core_ = &core;
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& fact = core.registry()[i];
@@ -72,7 +72,7 @@ void EtcdSource::start(const sidecar::Core& core, ShareDesk& desk) {
   }
   watcher_ = std::make_unique<etcd::Watcher>(watcher_options(config_), link_.calls(), rng_.fork(), loop_.now());
   link_.start();
-  rules_ = std::make_unique<EtcdRules>(loop_, config_, log_, link_, desk, rng_.fork());
+  rules_ = std::make_unique<EtcdRules>(loop_, config_, log_, link_, control, rng_.fork());
   watcher_->start(loop_.now());
   outage_ = std::make_unique<etcd::Outage>(config_.etcd.prefix, link_.calls(), loop_.now());
   leases_ = std::make_unique<etcd::LeaseProbe>(link_.calls(), rng_.fork());

@@ -40,7 +40,7 @@ class EtcdSource {
   /// The error names setting, file and fix.
   [[nodiscard]] Result<void> open();
   /// What `core` remembers keeps its names. All outlive this object's use.
-  void start(const sidecar::Core& core, ShareDesk& desk);
+  void start(const sidecar::Core& core, GossipControl& control);
   /// At the end of each turn of the loop. The core is told nothing before `tell_from`, nor before the rules.
   void settle(Instant tell_from);
   /// Before `close`. Calls `done` at once, or within 300 ms.

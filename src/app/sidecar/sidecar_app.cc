@@ -189,7 +189,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     for (const sidecar::LastServer& server : last.servers) {
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
-    if (etcd_ != nullptr) etcd_->start(*core_, control_.shares());
+    if (etcd_ != nullptr) etcd_->start(*core_, control_);
     pool_file_.follow(*core_);
     config_writer_.follow(*core_);
     service_manager_.ready();

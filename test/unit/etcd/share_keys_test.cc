@@ -9,9 +9,20 @@ namespace shoal::etcd::share_keys_test {
 
 TEST_CASE("no reader of a prefix sees its share keys, and no two prefixes have any in common") {
   CHECK(ShareKeys("/services/backend/").rule("web") == "_shoal:/services/backend/:rule/web");
-  const std::array<std::string, 14> prefixes = {"/services/backend/", "/services/backend", "/services/backend2",
-                                                "/services/", "/a:", "/a%3A", "/a", "/a:rule/", "_", "_shoal/",
-                                                "_shoal:", "shoal/", "s", "\xff"};
+  const std::array<std::string, 14> prefixes = {"/services/backend/",
+                                                "/services/backend",
+                                                "/services/backend2",
+                                                "/services/",
+                                                "/a:",
+                                                "/a%3A",
+                                                "/a",
+                                                "/a:rule/",
+                                                "_",
+                                                "_shoal/",
+                                                "_shoal:",
+                                                "shoal/",
+                                                "s",
+                                                "\xff"};
   for (const std::string& prefix : prefixes) {
     const std::string base = ShareKeys(prefix).base();
     CAPTURE(base);
@@ -49,8 +60,8 @@ TEST_CASE("a rule's value is its text on the command line, with or without a ver
 }
 
 TEST_CASE("whatever is taken as a rule's value reads the same once written") {
-  const std::array<std::string_view, 12> parts = {"a=b ", "v=@1 ", "5% ", "100 ", "@", "7", " ",
-                                                  "\n",   "=",     "%",   "\x1b", "move-clients "};
+  const std::array<std::string_view, 12> parts = {"a=b ", "v=@1 ", "5% ", "100 ", "@",    "7",
+                                                  " ",    "\n",    "=",   "%",    "\x1b", "move-clients "};
   Rng rng(30);
   int taken = 0;
   for (int round = 0; round < 5000; ++round) {

@@ -18,7 +18,8 @@ struct Pair : ShareStage {
 
 std::string answers(const Survey::Result& result) {
   std::string out;
-  for (const Survey::Sidecar& sidecar : result.sidecars) out += sidecar.name + ": " + sidecar.answer.value_or("-") + ";";
+  for (const Survey::Sidecar& sidecar : result.sidecars)
+    out += sidecar.name + ": " + sidecar.answer.value_or("-") + ";";
   return result.outcome == Outcome::kAsked ? out : "not asked";
 }
 
@@ -46,6 +47,15 @@ TEST_CASE("a frozen sidecar's last answer does not count, and it is listed until
   s.run(100ms);
   CHECK(s.a.responder.is_gone());
   CHECK(answers(s.ask(Pair::look())).empty());
+}
+
+TEST_CASE("skipped sidecars are not waited for, and nothing is written if all are") {
+  Pair s;
+  s.b.is_frozen = true;
+  CHECK(answers(s.ask({"q", std::nullopt, {"b"}})) == "a: q none;");
+  const std::int64_t revision = s.store.revision();
+  CHECK(answers(s.ask({"q", std::nullopt, {"a", "b"}})).empty());
+  CHECK(s.store.revision() == revision);
 }
 
 TEST_CASE("surveys at the same time all get their answers") {
