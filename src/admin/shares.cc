@@ -56,6 +56,7 @@ void visit(V& v, ShareAnswer& x) {
   v("rule", x.rule);
   v("sidecars", x.sidecars);
   v("notes", x.notes);
+  v("lost", x.lost);
 }
 
 std::string to_json(const SidecarShares& shares) { return object_json(shares); }

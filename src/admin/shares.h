@@ -66,6 +66,7 @@ struct ShareAnswer {
   std::string rule;
   std::vector<SidecarShares> sidecars;  // Sorted by name.
   std::vector<std::string> notes;       // For instance, why the list of sidecars may be incomplete.
+  std::vector<std::string> lost;        // Sidecars that gossip has lately declared failed. Their HAProxy may serve on.
 };
 
 [[nodiscard]] std::string to_json(const SidecarShares& shares);

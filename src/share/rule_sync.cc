@@ -68,7 +68,7 @@ void RuleSync::on_sidecar(Instant now, std::string_view node, std::string_view d
 void RuleSync::on_other(Instant now, std::string_view node) {
   meet(now);
   const std::size_t at = find_peer(node);
-  if (at < peers_.size()) peers_.erase(peers_.begin() + static_cast<std::ptrdiff_t>(at));
+  if (at < peers_.size() && !peers_[at].is_task) peers_.erase(peers_.begin() + static_cast<std::ptrdiff_t>(at));
   if (!is_sidecar_ && tasks_due_ == kNever) tasks_due_ = now + rng_.below(pace());
 }
 
@@ -114,11 +114,11 @@ void RuleSync::end_exchange(Instant now, std::size_t index, bool is_equal) {
   const std::size_t at = find_peer(exchange.node);
   if (at == peers_.size()) return;
   Peer& peer = peers_[at];
-  if (is_equal && !peer.digest.empty()) awaits_until_ = kNever;
   if (peer.is_task) {
     peers_.erase(peers_.begin() + static_cast<std::ptrdiff_t>(at));
     return;
   }
+  if (is_equal && !peer.digest.empty()) awaits_until_ = kNever;
   // Also after a success: the tag is to follow, and if it does not, the sidecar may have lost its book again.
   peer.due = peer.digest == digest_ ? kNever : now + rng_.jittered(peer.retry) + rng_.below(pace());
   peer.retry = std::min(2 * peer.retry, kRetryMost);

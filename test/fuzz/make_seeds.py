@@ -61,8 +61,8 @@ def varint(value: int) -> bytes:
 def protobuf(fields: dict) -> bytes:
     out = b""
     for number, value in fields.items():
-        if isinstance(value, str):
-            out += varint(number << 3 | 2) + varint(len(value)) + value.encode()
+        if isinstance(value, (str, bytes)):
+            out += varint(number << 3 | 2) + varint(len(value)) + (value.encode() if isinstance(value, str) else value)
         else:
             out += varint(number << 3) + varint(value)
     return out
@@ -91,6 +91,16 @@ ANNOUNCE = {
     "departure": protobuf({1: "10.0.0.7", 2: 8080, 3: 30, 10: 1795235379123, 11: 4, 12: "web"}),
     "depart-answer": protobuf({1: 1, 2: "why", 10: 1, 11: 1, 12: "shoal-a-1", 13: 1, 14: 9, 15: 1, 16: 2}),
     "solicitation": protobuf({10: 77}),
+}
+
+RULE = protobuf({1: "web", 2: 1795235379123, 3: "version=v2 100% version=v3 0.25% move-clients"})
+RULE_PAGE = b"\x09" + bytes(range(8)) + protobuf({2: RULE}) + protobuf({2: protobuf({1: "api", 2: 2**53 - 1}), 3: 1})
+RULES = {
+    "page": RULE_PAGE,
+    "full-page": b"".join(protobuf({2: protobuf({1: f"web-{n}", 2: 1 + n % 3, 3: "a=b 5%"})}) for n in range(16)),
+    "announcement": ANNOUNCE["announcement"] + protobuf({30: RULE_PAGE}),
+    "request": protobuf({1: "web", 2: RULE, 3: 1, 5: 689}) + b"\x21" + bytes(range(8)),
+    "part": protobuf({1: 2000, 2: '{"version":1,"rule":"a=b 5%","sidecars":['}),
 }
 
 
@@ -243,6 +253,8 @@ def main(root: pathlib.Path, out: pathlib.Path) -> None:
             count += 1
     for name, data in ANNOUNCE.items():
         seeds.add("announce", name, data)
+    for name, data in RULES.items():
+        seeds.add("rules", name, data)
     add_etcd(seeds, root / "test" / "vectors" / "etcd")
     seeds.add("snapshot", "plain", SNAPSHOT)
     seeds.add("snapshot", "left", SNAPSHOT + b"leave\n")

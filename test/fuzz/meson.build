@@ -39,6 +39,7 @@ fuzz_targets = {
   'regexp': [[serf_dep, re2], 'regexp'],
   'resolv_conf': [reactor_dep, ''],
   'rpc': [rpc_dep, 'rpc'],
+  'rules': [announce_dep, ''],
   'serf_state': [wire_dep, 'gossip'],
   'settings': [config_dep, 'settings'],
   'share': [[share_dep, admin_dep], ''],

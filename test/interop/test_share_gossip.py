@@ -5,13 +5,12 @@ import http.client
 import json
 import signal
 import socket
-import time
+import subprocess
 
 from harness import (KEY_TEXT, POOL, Log, RotationWatch, check, hold_true, merged, own_network, test, toml_text,
                      wait_until)
 from load import Load
 from test_mixed_cluster import cut, heal, side_of
-from test_upgrade import program_of, start
 
 STANDBY = "version=v2 0%"
 SWITCHED = "version=v2 100%"
@@ -36,6 +35,17 @@ def ask(member, **request):
     names = [sidecar["name"] for sidecar in answer["sidecars"]]
     check(names == sorted(set(names)), f"not sorted, or not once each: {names}")
     return {**answer, "sidecars": dict(zip(names, answer["sidecars"]))}
+
+
+def share(member, *words):
+    """The ended `shoal share`."""
+    member.wait_for_control_socket()
+    argv = [*member.inside, member.binary, "share", *words, "--control-socket", member.settings["control"]["socket"]]
+    return subprocess.run(argv, capture_output=True, timeout=40, check=False, text=True)
+
+
+def check_fails(done, *phrases):
+    check(done.returncode == 1 and all(phrase in done.stderr for phrase in phrases), f"not {phrases}: {done}")
 
 
 def tagged_task(scene, join, name, version, more=None, **options):
@@ -91,29 +101,31 @@ def test_a_command_at_a_task_reaches_two_sidecars_and_bad_ones_change_nothing(sc
     # As from a member whose clock is an hour ahead.
     ahead = ask(second, rule=SWITCHED, after=answer["version"] + 3_600_000)["version"]
     wait_heard(new, SWITCHED)
-    check(ask(new, rule="")["version"] > ahead, "the later command has the lower version")
+    new.command("share", POOL, "--clear")
+    check(ask(new)["version"] > ahead, "the later command has the lower version")
     for haproxy in haproxies:
         haproxy.wait_in_rotation("old", "new")
-    check({**first.members()["new"]["tags"], "state": ""} == {**tags_before, "state": ""}, "a task has changed its tags")
+    tags = first.members()["new"]["tags"]
+    check({**tags, "state": ""} == {**tags_before, "state": ""}, "a task has changed its tags")
 
     for number in range(64):
         ask(old, backend=f"other-{number}", rule=f"version=v{number} 5%")
-    status, refusal = post(old, rule=STANDBY)
-    check(status == 400 and "at most 64 backends" in refusal["error"], f"{status} {refusal}")
+    check_fails(share(old, POOL, *STANDBY.split()), "at most 64 backends", "--clear")
     counts = [len(sidecar["backends"]) for sidecar in ask(old, backend="")["sidecars"].values()]
     check(counts == [64, 64], f"rules in the reports: {counts}")
     late = scene.member("late", join=[first], profile="local")
     wait_until(lambda: late.log.text().count("share rule received") == 65, 20, "all rules at a new sidecar", every=0.1)
+    old.command("share", "other-7", "--clear")
+    old.command("share", POOL, *STANDBY.split())
 
 
-@test(seconds=60)
-def test_a_rule_survives_the_replacement_of_all_sidecars_and_standby_never_gets_a_request(scene):
+def replace_all_sidecars(scene, start_serving_task):
     scene.key = KEY_TEXT
     haproxy = scene.haproxy()
     first = scene.sidecar(haproxy, "first")
     old = tagged_task(scene, first, "old", "v1")
     haproxy.wait_in_rotation("old")
-    ask(first, rule=STANDBY)
+    first.command("share", POOL, *STANDBY.split())
     wait_heard(old, STANDBY)
     load, watch = Load(haproxy.http_port, 50, clients=2, pause_ms=10), RotationWatch(haproxy)
     first.signal(signal.SIGQUIT)
@@ -123,9 +135,8 @@ def test_a_rule_survives_the_replacement_of_all_sidecars_and_standby_never_gets_
     new = tagged_task(scene, old, "new", "v2")
     wait_heard(new, STANDBY)
     old.kill()
-    old = tagged_task(scene, new, "released", "v1", start=False)
-    start(old, program_of("a81b911"))
-    new.wait_status("released", "alive", 20)
+    start_serving_task(tagged_task(scene, new, "serving", "v1", start=False))
+    new.wait_status("serving", "alive", 20)
     load.result(stop_now=True)
 
     fresh = scene.haproxy(name="fresh")
@@ -133,39 +144,44 @@ def test_a_rule_survives_the_replacement_of_all_sidecars_and_standby_never_gets_
     watches = [watch, RotationWatch(fresh)]
     for name, each in (("second", fresh), ("third", haproxy)):
         sidecar = scene.sidecar(each, name, more={"gossip": {"join": [new.gossip]}})
-        wait_for_only(each, "released", "new")
+        wait_for_only(each, "serving", "new")
         each.wait_requests(100)
         sidecar.kill()
     for load, watch in zip(loads, watches):
         served = load.result(stop_now=True)["by_worker"]
-        check(served.get("released") and "new" not in served, f"requests: {served}")
+        check(served.get("serving") and "new" not in served, f"requests: {served}")
         check_never_in_rotation(watch, "new")
 
 
 @test(seconds=60)
-def test_a_sidecar_restarted_with_its_haproxy_keeps_the_shares_before_gossip_is_back(scene):
-    haproxy = scene.haproxy()
+def test_a_rule_survives_the_replacement_of_all_sidecars_and_standby_never_gets_a_request(scene):
+    replace_all_sidecars(scene, lambda task: task.start())
+
+
+def restart_with_state_file(scene, haproxy):
+    """After a switch, HAProxy starts again. Returns its next sidecar, which has another port and no seed."""
     kept = {"haproxy": {"state_file": scene.path("pool.json")}}
     proxy = scene.sidecar(haproxy, more=kept)
     tagged_task(scene, proxy, "old", "v1")
     tagged_task(scene, proxy, "new", "v2")
     haproxy.wait_in_rotation("old", "new")
-    ask(proxy, rule=SWITCHED)
+    proxy.command("share", POOL, *SWITCHED.split())
     wait_until(lambda: SWITCHED in Log(scene.path("pool.json")).text(), 15, "the rule in the file")
     proxy.kill()
     haproxy.kill()
     haproxy.start()
+    return scene.sidecar(haproxy, name="lonely", more=kept, start=False)
+
+
+@test(seconds=60)
+def test_a_sidecar_restarted_with_its_haproxy_keeps_the_shares_before_gossip_is_back(scene):
+    haproxy = scene.haproxy()
+    lonely = restart_with_state_file(scene, haproxy)
     watch = RotationWatch(haproxy)
-    lonely = scene.sidecar(haproxy, name="lonely", more=kept)  # On another port and without a seed.
+    lonely.start()
     wait_for_only(haproxy, "new", "old")
     check_never_in_rotation(watch, "old")
     check(lonely.log.find('share rule received.*"from":"haproxy.state_file"'), "the rule is not from the file")
-
-    lonely.kill()
-    haproxy.kill()
-    haproxy.start()
-    start(scene.sidecar(haproxy, name="released", more=kept, start=False), program_of("a81b911"))
-    haproxy.wait_in_rotation("old", "new")
 
 
 @test(seconds=90)
@@ -186,12 +202,12 @@ def test_after_a_partition_the_newest_rule_wins(scene):
         haproxy.wait_in_rotation("old", "new", timeout=30)
     cut()
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        earlier = pool.submit(ask, tasks[0], rule=SWITCHED)
+        earlier = pool.submit(share, tasks[0], POOL, *SWITCHED.split(), "--timeout", "1ms")
         wait_heard(sidecars[0], SWITCHED)
-        answers = [ask(tasks[1], rule=STANDBY), earlier.result()]
-    for answer, silent in zip(answers, ("proxy-0", "proxy-1")):
-        errors = {name: sidecar["error"] for name, sidecar in answer["sidecars"].items() if sidecar["error"]}
-        check(list(errors) == [silent] and "does not answer" in errors[silent], f"{answer}")
+        later = share(tasks[1], POOL, *STANDBY.split(), "--timeout", "1ms")
+        check_fails(earlier.result(), "proxy-1: it does not answer")
+    check("proxy-0" in later.stderr, f"the other side's sidecar is not named: {later}")  # Silent, or failed by now.
+    wait_for_only(haproxies[0], "new", "old")
     check(not sidecars[0].log.find(STANDBY), "the partition lets rules through")
     heal()
     for member in sidecars + tasks:
@@ -201,39 +217,26 @@ def test_after_a_partition_the_newest_rule_wins(scene):
 
 
 @test(seconds=60)
-def test_released_tasks_get_shares_and_a_released_sidecar_is_named(scene):
-    haproxy, of_released, fresh = (scene.haproxy(name=name) for name in ("haproxy", "of-released", "fresh"))
+def test_a_frozen_sidecar_fails_the_command_and_its_stale_rule_does_not_come_back(scene):
+    haproxy, of_frozen = scene.haproxy(), scene.haproxy(name="of-frozen")
     proxy = scene.sidecar(haproxy)
-    joins = {"gossip": {"join": [proxy.gossip]}}
-    released = start(scene.sidecar(of_released, "released", more=joins, start=False), program_of("a81b911"))
-    start(tagged_task(scene, proxy, "old", "v1", start=False), program_of("de8c104"))
-    start(tagged_task(scene, proxy, "new", "v2", start=False), program_of("a81b911"))
-    for each in (haproxy, of_released):
+    frozen = scene.sidecar(of_frozen, "frozen", more={"gossip": {"join": [proxy.gossip]}})
+    old, new = tagged_task(scene, proxy, "old", "v1"), tagged_task(scene, proxy, "new", "v2")
+    for each in (haproxy, of_frozen):
         each.wait_in_rotation("old", "new")
-    proxy.wait_status("released", "alive", 20)
-    sidecars = ask(proxy, rule=STANDBY)["sidecars"]
-    check("too old" in sidecars["released"]["error"] and not sidecars["proxy"]["error"], f"{sidecars}")
-    wait_for_only(haproxy, "old", "new")
-
-    # No task can tell it the rule, and the sidecar that can is slower than the tasks.
-    watch = RotationWatch(fresh)
-    wait_until(lambda: "rules=" in released.members()["proxy"]["tags"], 20, "the digest at a released member")
-    proxy.signal(signal.SIGSTOP)
-    begun = time.monotonic()
-    late = scene.sidecar(fresh, "late", more={"gossip": {"join": [released.gossip]}})
-    late.log.wait_for('member joined.*"node":"new"', 20)
-    time.sleep(0.5)  # The delay under test.
-    proxy.signal(signal.SIGCONT)
-    wait_heard(late, STANDBY)
-    is_in_time = time.monotonic() - begun < 2  # On a very slow machine it has rightly stopped waiting.
-    wait_for_only(fresh, "old", "new")
-    if is_in_time:
-        check_never_in_rotation(watch, "new")
-
-    # A released sidecar takes an announcement that carries a rule.
-    today = tagged_task(scene, proxy, "today", "v1", worker=["--accept-after", "1"])
-    wait_heard(today, STANDBY)
-    of_released.wait_in_rotation("old", "new", "today")
+    old.wait_status("frozen", "alive", 20)
+    old.command("share", POOL, *STANDBY.split())
+    wait_for_only(of_frozen, "old", "new")
+    frozen.signal(signal.SIGSTOP)
+    # Gossip declares it failed while the command waits.
+    check_fails(share(old, POOL, "--clear", "--timeout", "30s"), "1 of 2 sidecars", "frozen: it does not answer")
+    haproxy.wait_in_rotation("old", "new")
+    again = share(old, POOL, "--clear")
+    check(again.returncode == 0 and "the sidecar frozen has failed" in again.stderr, f"{again}")
+    frozen.signal(signal.SIGCONT)
+    frozen.log.wait_for("share rule ended", 30)
+    of_frozen.wait_in_rotation("old", "new")
+    check(ask(new)["rule"] == "" and proxy.log.text().count("share rule in force") == 1, "the stale rule is back")
 
 
 @test(seconds=60)
@@ -243,6 +246,7 @@ def test_a_sidecar_that_forbids_rules_neither_applies_nor_relays_them(scene):
     old = tagged_task(scene, proxy, "old", "v1")
     tagged_task(scene, proxy, "new", "v2")
     haproxy.wait_in_rotation("old", "new")
+    check_fails(share(old, POOL, *STANDBY.split()), "nothing was changed", "proxy: ", "haproxy.accept_shares")
     status, refusal = post(proxy, rule=STANDBY)
     check(status == 409 and "haproxy.accept_shares" in refusal["error"], f"{status} {refusal}")
     said = ask(old, rule=STANDBY)["sidecars"]["proxy"]
@@ -270,6 +274,16 @@ def test_a_command_from_outside_gossip_allow_is_ignored(scene):
     outsider.wait_status("proxy", "alive", 20)
     check("does not answer" in ask(outsider, rule=STANDBY)["sidecars"]["proxy"]["error"], "it has answered")
     check(ask(proxy)["version"] == 0, "it has taken the rule")
+
+
+@test(seconds=60)
+def test_the_digest_fits_beside_the_longest_tags(scene):
+    def with_tags(name, size):
+        return scene.member(name, more={"node.tags": {"a": "x" * 255, "b": "x" * size}})
+    check(with_tags("too-long", 199).wait(10) != 0, "the test's tags are not the longest")
+    proxy = with_tags("proxy", 198)
+    ask(proxy, rule=STANDBY)
+    wait_until(lambda: "rules=" in proxy.members()["proxy"]["tags"], 10, "the digest's tag")
 
 
 @test(seconds=120)

@@ -1,6 +1,7 @@
 #include "app/cli/share_command.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "app/cli/share_answer.h"
@@ -18,21 +19,36 @@ constexpr Duration kApplyPollMost = 500ms;
 
 ControlOutcome share_failure(const Error& error) { return failed(error.code, error.message); }
 
+/// Gossip declares a frozen or cut off sidecar failed within seconds. That must not turn into the command's success.
+/// Returns how many it has added.
+std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<PendingSidecar>& earlier_pending,
+                     const admin::ShareAnswer& answer) {
+  const std::size_t living = pending.size();
+  for (const PendingSidecar& sidecar : earlier_pending) {
+    const auto is_it = [&sidecar](const std::string& name) { return plain_text(name) == sidecar.name; };
+    if (std::none_of(answer.lost.begin(), answer.lost.end(), is_it)) continue;
+    pending.push_back({sidecar.name, "it does not answer, and gossip has declared it failed", true});
+  }
+  return pending.size() - living;
+}
+
 /// Polls until the rule that `answer` tells of is applied everywhere, is replaced, or the time is up.
 ControlOutcome await_rule(const config::Command& command, const ShareClient& client, const std::string& rule,
-                          admin::ShareAnswer answer) {
+                          const admin::ShareAnswer& before, admin::ShareAnswer answer) {
   reactor::Loop loop;
   reactor::Timer timer(loop, [&loop] { loop.stop(); });
   const auto deadline = loop.now() + (command.timeout > Duration{} ? command.timeout : kApplyWait);
   const std::string stays = rule.empty() ? "the rule stays cleared" : "the rule stays set";
   const std::uint64_t version = answer.version;
-  std::vector<PendingSidecar> pending;
+  std::vector<PendingSidecar> pending = pending_sidecars(before, command.backend, version);
+  std::size_t lost = 0;
   for (Duration pause = kApplyPollFirst;; pause = std::min(2 * pause, kApplyPollMost)) {
     if (answer.version >= version && answer.rule != rule) {
       return failed(1, "another command has changed the rule meanwhile; now it is " +
                            (answer.rule.empty() ? "cleared" : config::in_quotes(plain_text(answer.rule))));
     }
-    pending = pending_sidecars(answer, command.backend, version);
+    const auto earlier_pending = std::exchange(pending, pending_sidecars(answer, command.backend, version));
+    lost = add_lost(pending, earlier_pending, answer);
     const auto is_final = [](const PendingSidecar& sidecar) { return sidecar.is_final; };
     if (std::all_of(pending.begin(), pending.end(), is_final) || loop.now() >= deadline) break;
     timer.at(std::min(loop.now() + pause, deadline));
@@ -49,7 +65,7 @@ ControlOutcome await_rule(const config::Command& command, const ShareClient& cli
   if (pending.empty()) return out;
   out.exit_code = 1;
   out.errors.push_back(stays + ", but " + std::to_string(pending.size()) + " of " +
-                       std::to_string(answer.sidecars.size()) + " sidecars have not applied that:");
+                       std::to_string(answer.sidecars.size() + lost) + " sidecars have not applied that:");
   for (const PendingSidecar& sidecar : pending) out.errors.push_back("  " + to_text(sidecar));
   return out;
 }
@@ -109,7 +125,7 @@ ControlOutcome run_share(const config::Command& command, const config::Loaded& l
   if (!rule.ok()) return share_failure(rule.error());
   Result<admin::ShareAnswer> set = client.set(rule.value(), before.version);
   if (!set.ok()) return share_failure(set.error());
-  return await_rule(command, client, rule.value(), std::move(set.value()));
+  return await_rule(command, client, rule.value(), before, std::move(set.value()));
 }
 
 }  // namespace shoal::app

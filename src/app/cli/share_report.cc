@@ -189,6 +189,9 @@ ControlOutcome share_report(const admin::ShareAnswer& answer, const std::vector<
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
     if (pending.empty() && !sidecar.error.empty()) add_note(told.notes, sidecar.name + ": " + sidecar.error);
   }
+  for (const std::string& name : answer.lost) {
+    add_note(told.notes, "the sidecar " + name + " has failed; its HAProxy keeps its weights until it is back");
+  }
   std::vector<BackendSum> sums = newest_rules(answer);
   for (BackendSum& sum : sums) fill_sum(sum, answer, told.notes);
   if (json) return {0, shares_json(told, sums, pending), {}};

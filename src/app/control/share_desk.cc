@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t kDeskQueriesMax =
     ShareDesk::kCommandsMax * SharesSurvey::kAtOnce + share::RuleSync::kExchangesMax;
 constexpr std::uint8_t kDeskLane = 1;
+constexpr Duration kLostIsNewsFor = 10min;
 
 std::string check_backend(const admin::ShareRequest& request) {
   if (request.backend.empty()) return request.rule ? "a rule needs a backend; name one" : "";
@@ -34,6 +35,19 @@ void add_sidecar(std::vector<admin::SidecarShares>& sidecars, const admin::Sidec
     sidecars.insert(at, sidecar);
   } else if (rank(sidecar) > rank(*at)) {
     *at = sidecar;
+  }
+}
+
+/// Not those that etcd still reaches.
+void add_lost_sidecars(admin::ShareAnswer& answer, const serf::Members& members, Instant now) {
+  for (const serf::Slot slot : members.slots()) {
+    const serf::Member& member = members[slot];
+    if (member.status != serf::Status::kFailed || now - member.gone_since > kLostIsNewsFor) continue;
+    const auto is_it = [&member](const admin::SidecarShares& each) { return each.name == member.name.view(); };
+    if (wire::tag_value(member.meta(), "role") == "sidecar" &&
+        std::none_of(answer.sidecars.begin(), answer.sidecars.end(), is_it)) {
+      answer.lost.emplace_back(member.name.view());
+    }
   }
 }
 
@@ -240,6 +254,7 @@ void ShareDesk::end_step(Command& command) {
   if (gossip_.is_on() && !gossip_.joined() && gossip_.node().members().count(serf::Status::kAlive) < 2) {
     answer.notes.emplace_back("this member has not joined the cluster yet, and knows no other sidecar");
   }
+  if (gossip_.is_on()) add_lost_sidecars(answer, gossip_.node().members(), loop_.now());
   server_.answer(ref, to_json(answer), admin::Content::kJson);
 }
 

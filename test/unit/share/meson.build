@@ -3,6 +3,7 @@ unit_share_sources = files(
   'judge_test.cc',
   'rollout_test.cc',
   'rule_book_test.cc',
+  'rule_sync_test.cc',
   'rule_test.cc',
   'weights_test.cc',
 )

@@ -23,6 +23,26 @@ LastServer server(std::string_view node, int last, std::uint64_t start = 1) {
 
 }  // namespace
 
+TEST_CASE("A last pool keeps rules and tags, and a torn file has no server without them") {
+  LastPool pool;
+  pool.servers = {server("web-1", 1), server("web-2", 2)};
+  CHECK(to_json(pool).find("rules") == std::string::npos);
+  CHECK(to_json(pool).find("tags") == std::string::npos);
+  pool.rules.push_back({std::string_view("shoal"), share::kVersionMax, std::string_view("version=v2 5%")});
+  pool.rules.push_back({std::string_view("cleared"), 7, {}});
+  pool.tags = {{"web-1", {{"version", "v2"}, {"zone", "a \"b\""}}}, {"web-2", {}}};
+  const std::string text = to_json(pool);
+  REQUIRE(last_pool_from_json(text, 10).has_value());
+  CHECK(to_json(*last_pool_from_json(text, 10)) == text);
+  CHECK(last_pool_from_json(text, 1)->tags.size() == 1);
+  for (std::size_t size = 0; size < text.size(); ++size) {
+    const auto torn = last_pool_from_json(text.substr(0, size), 10);
+    if (torn) CHECK((torn->rules.size() == 2 && torn->tags.size() == 2));
+  }
+  const std::string odd = R"({"version": 1, "rules": [{"new": 1, "backend": ")" + std::string(65, 'x') + R"("}]})";
+  CHECK(last_pool_from_json(odd, 10)->rules.empty());
+}
+
 TEST_CASE("A last pool comes back from its text as it was") {
   LastPool pool;
   pool.written_ms = 1'700'000'000'000;

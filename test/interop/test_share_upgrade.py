@@ -1,0 +1,58 @@
+"""Rules for shares in a cluster with released programs, which know none."""
+import signal
+import time
+
+from harness import POOL, RotationWatch, check, test, wait_until
+from test_share_gossip import (STANDBY, check_fails, check_never_in_rotation, replace_all_sidecars,
+                               restart_with_state_file, share, tagged_task, wait_for_only, wait_heard)
+from test_upgrade import program_of, start
+
+
+@test(seconds=60)
+def test_released_tasks_get_shares_and_a_released_sidecar_is_named(scene):
+    haproxy, of_released, fresh = (scene.haproxy(name=name) for name in ("haproxy", "of-released", "fresh"))
+    proxy = scene.sidecar(haproxy)
+    joins = {"gossip": {"join": [proxy.gossip]}}
+    released = start(scene.sidecar(of_released, "released", more=joins, start=False), program_of("a81b911"))
+    start(tagged_task(scene, proxy, "old", "v1", start=False), program_of("de8c104"))
+    start(tagged_task(scene, proxy, "new", "v2", start=False), program_of("a81b911"))
+    for each in (haproxy, of_released):
+        each.wait_in_rotation("old", "new")
+    proxy.wait_status("released", "alive", 20)
+    check_fails(share(proxy, POOL, *STANDBY.split()), "1 of 2 sidecars", "released: its version of shoal is too old")
+    wait_for_only(haproxy, "old", "new")
+
+    # No task can tell it the rule, and the sidecar that can is slower than the tasks.
+    watch = RotationWatch(fresh)
+    wait_until(lambda: "rules=" in released.members()["proxy"]["tags"], 20, "the digest at a released member")
+    proxy.signal(signal.SIGSTOP)
+    begun = time.monotonic()
+    late = scene.sidecar(fresh, "late", more={"gossip": {"join": [released.gossip]}})
+    late.log.wait_for('member joined.*"node":"new"', 20)
+    time.sleep(0.5)  # The delay under test.
+    proxy.signal(signal.SIGCONT)
+    wait_heard(late, STANDBY)
+    is_in_time = time.monotonic() - begun < 2  # On a very slow machine it has rightly stopped waiting.
+    wait_for_only(fresh, "old", "new")
+    if is_in_time:
+        check_never_in_rotation(watch, "new")
+
+    # A released sidecar takes an announcement that carries a rule.
+    today = tagged_task(scene, proxy, "today", "v1", worker=["--accept-after", "1"])
+    wait_heard(today, STANDBY)
+    of_released.wait_in_rotation("old", "new", "today")
+    check(released.members()["late"]["status"] == "alive", "the released sidecar has lost a member")
+
+
+@test(seconds=60)
+def test_one_task_among_released_ones_keeps_a_rule_for_new_sidecars(scene):
+    program = program_of("a81b911")
+    replace_all_sidecars(scene, lambda task: start(task, program))
+
+
+@test(seconds=60)
+def test_a_released_sidecar_reads_a_state_file_with_rules(scene):
+    program = program_of("a81b911")
+    haproxy = scene.haproxy()
+    start(restart_with_state_file(scene, haproxy), program)
+    haproxy.wait_in_rotation("old", "new")
