@@ -69,9 +69,8 @@ std::string parse_amount(std::string_view text, std::uint16_t& out) {
   std::uint32_t amount = kWhole + 1;
   if (is_number && whole.size() <= 3 && fraction.size() <= 2) {
     amount = 0;
-    for (const char digit : std::string(whole).append(fraction).append(2 - fraction.size(), '0')) {
-      amount = amount * 10 + static_cast<std::uint32_t>(digit - '0');
-    }
+    const std::string digits = std::string(whole).append(fraction).append(2 - fraction.size(), '0');
+    for (const char digit : digits) amount = amount * 10 + static_cast<std::uint32_t>(digit - '0');
   }
   if (amount > kWhole) return quoted(text) + " is no share; write 0% to 100%, with at most two decimals";
   out = static_cast<std::uint16_t>(amount);
