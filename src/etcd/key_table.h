@@ -32,7 +32,7 @@ class KeyTable {
     bool too_long = false;
     bool removed = false;
     bool is_missing = false;  // With `removed`: a reading did not meet it.
-    std::int64_t lease = 0;  // 0: none. Another lease alone is no change.
+    std::int64_t lease = 0;   // 0: none. Another lease alone is no change.
     // The table's own.
     bool is_queued = false;
     bool was_told = false;

@@ -57,9 +57,9 @@ class RuleMirror final : private CallHandler {
  private:
   struct Entry {
     std::string backend;
-    std::optional<std::string> value;  // None: deleted by hand.
-    bool is_too_long = false;          // So the value is not known.
-    share::VersionedRule stored;       // Version 0: none, or a bad value.
+    std::optional<std::string> value;   // None: deleted by hand.
+    bool is_too_long = false;           // So the value is not known.
+    share::VersionedRule stored;        // Version 0: none, or a bad value.
     share::VersionedRule hand_written;  // With the version that it is to get; 0: it is not.
   };
 

@@ -41,9 +41,9 @@ class Watcher final : private CallHandler {
   struct Change {
     std::string_view key;  // Behind the prefix. Borrowed until the next call of anything here.
     std::string_view value;
-    bool removed = false;    // `value` is empty then.
-    bool too_long = false;   // And here.
-    std::int64_t lease = 0;  // 0: none. With `removed`, the one that it had.
+    bool removed = false;     // `value` is empty then.
+    bool too_long = false;    // And here.
+    std::int64_t lease = 0;   // 0: none. With `removed`, the one that it had.
     bool is_missing = false;  // With `removed`: no deletion was seen. The store may have lost it.
   };
   /// What has changed since it was last asked, each key once and as it is now; false when there is nothing more. After

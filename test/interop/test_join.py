@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import etcd
 from harness import KEY_TEXT, POOL, SHOAL, Skip, check, children_of, is_running, test, wait_until
+from test_eject import Traffic
 from test_etcd_shares import BASE, RULE, check_share, proxy as etcd_proxy, tagged_task, wait_listed, wait_serving
 from test_network import Hosts, agent_on, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
 from test_releases import Release
@@ -239,7 +240,13 @@ def test_commands_from_another_machine_with_etcd_alone(scene):
     ask("share", POOL, "version=v2", "20%")
     check_share(20, sidecar)
     check("20" in ask("share", POOL), "a second command does not see the rule")
-    ask("wait", "--tag", "version=v2", "--serving", "1", "--timeout", "15s")
+    check("v1" in ask("servers"), "servers")
+    check("in rotation" in ask("explain", "v2"), "explain")
+    ask("wait", "--backend", POOL, "--tag", "version=v2", "--serving", "1", "--timeout", "20s")
+    ask("wait", "--backend", POOL, "--tag", "version=v2", "--gone", "--timeout", "1s", code=1)
+    with Traffic(sidecar.haproxy.http_port, rate=40):
+        ask("rollout", POOL, "version=v2", "--steps", "100", "--hold", "1s", "--min-requests", "20")
+    check_share(100, sidecar)
     check("needs gossip" in ask("drain", "v1", code=64), "drain")
     check("etcd.password_file" in ask("share", "--etcd-user", "u", "--etcd-password-file", scene.path("none"), code=78),
           "a password that is not there")

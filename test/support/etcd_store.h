@@ -48,7 +48,8 @@ class EtcdStore {
   [[nodiscard]] std::int64_t lease_of(std::string_view key) const;
   [[nodiscard]] std::size_t leases() const { return leases_.size(); }
 
-  /// Range, Put, a Txn as SwapRequest has it, LeaseGrant, LeaseRevoke, LeaseTimeToLive; and one request of LeaseKeepAlive.
+  /// Range, Put, a Txn as SwapRequest has it, LeaseGrant, LeaseRevoke, LeaseTimeToLive; and one request of
+  /// LeaseKeepAlive.
   [[nodiscard]] Answer answer(Instant now, etcd::Method method, Bytes request);
 
   /// One watch, from its request on.

@@ -21,6 +21,8 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kLookWait = 1s;
+constexpr Duration kJoinWait = 2s;
+constexpr Duration kJoinPoll = 50ms;
 // systemd gives these to units with DynamicUser, and to nobody else.
 constexpr uid_t kDynamicUserFirst = 61184;
 constexpr uid_t kDynamicUserLast = 65519;
@@ -133,21 +135,29 @@ std::size_t choose_without_gossip(const std::vector<std::vector<admin::Member>>&
   return has_one_sidecar && std::all_of(views.begin(), views.end(), is_without_gossip) ? 0 : views.size();
 }
 
+bool has_not_joined(const std::vector<admin::Member>& view) { return view.size() == 1 && !is_without_gossip(view); }
+
 /// Of several shoals the one to ask what every member of a cluster can answer; nothing when they are of several.
+/// A script may run this right behind `shoal task &`, so one that is alone gets a moment to join.
 std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::string_view task) {
   // A sidecar lives longer than a task.
   std::stable_partition(places.begin(), places.end(), [](const ControlPlace& p) { return p.role == "sidecar"; });
-  std::vector<std::vector<admin::Member>> views;
-  std::vector<ControlPlace> answering;
-  for (const ControlPlace& place : places) {
-    std::vector<admin::Member> members = members_at(place.socket);
-    if (members.empty()) continue;
-    views.push_back(std::move(members));
-    answering.push_back(place);
+  const Instant deadline = reactor::Loop().now() + kJoinWait;
+  while (true) {
+    std::vector<std::vector<admin::Member>> views;
+    std::vector<ControlPlace> answering;
+    for (const ControlPlace& place : places) {
+      std::vector<admin::Member> members = members_at(place.socket);
+      if (members.empty()) continue;
+      views.push_back(std::move(members));
+      answering.push_back(place);
+    }
+    if (views.empty()) return std::nullopt;
+    const std::size_t chosen = is_one_cluster(views) ? 0 : choose_without_gossip(views, answering, task);
+    if (chosen < answering.size()) return answering[chosen];
+    if (std::none_of(views.begin(), views.end(), has_not_joined) || reactor::Loop().now() >= deadline) return {};
+    pause_command(kJoinPoll);
   }
-  if (views.empty()) return std::nullopt;
-  const std::size_t chosen = is_one_cluster(views) ? 0 : choose_without_gossip(views, answering, task);
-  return chosen < answering.size() ? std::optional(answering[chosen]) : std::nullopt;
 }
 
 /// Those that may be asked, out of all that listen at default places. `refused`: why some may not.
@@ -174,6 +184,13 @@ std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector
 }
 
 }  // namespace
+
+void pause_command(Duration time) {
+  reactor::Loop loop;
+  reactor::Timer timer(loop, [&loop] { loop.stop(); });
+  timer.at(loop.now() + time);
+  loop.run();
+}
 
 ControlOutcome failed(int exit_code, std::string error) { return {exit_code, {}, {std::move(error)}}; }
 

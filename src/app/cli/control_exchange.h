@@ -27,6 +27,9 @@ struct ControlOutcome {
 /// Said of an answer that cannot be read.
 inline constexpr const char* kNoShoalAnswers = "what answers there is not shoal, or one of another version";
 
+/// Between two questions of a command, which has nothing else to do meanwhile.
+void pause_command(Duration time);
+
 /// With one line for stderr.
 [[nodiscard]] ControlOutcome failed(int exit_code, std::string error);
 

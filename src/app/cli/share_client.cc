@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <vector>
 
+#include "app/cli/cluster_look.h"
 #include "app/cli/control_exchange.h"
 #include "app/common/process.h"
 #include "app/control/task_names.h"
@@ -53,10 +54,13 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
 }
 
 Result<std::vector<admin::Server>> ShareClient::servers() const {
-  const auto body = ask_for(socket_, admin::Operation::kServers, 0, kRoundWait);
-  if (!body.ok()) return Error{kExitUnavailable, plain_text(body.error().message)};
+  // Not GET /v1/servers: without gossip a task lists only its own there.
+  const Result<ClusterLook> look = look_at_cluster(socket_, kRoundWait);
+  if (!look.ok()) return look.error();
   std::vector<admin::Server> servers;
-  if (!admin::from_json(body.value(), servers)) return Error{kExitRefused, kNoShoalAnswers};
+  for (const admin::SidecarServers& sidecar : look.value().sidecars) {
+    servers.insert(servers.end(), sidecar.servers.begin(), sidecar.servers.end());
+  }
   return servers;
 }
 

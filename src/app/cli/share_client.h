@@ -22,7 +22,7 @@ class ShareClient {
   /// An empty rule clears. `after`: the highest version seen.
   [[nodiscard]] Result<admin::ShareAnswer> set(const std::string& rule, std::uint64_t after) const;
 
-  /// Of all backends.
+  /// Of all backends; a server is listed once for each sidecar that has it.
   [[nodiscard]] Result<std::vector<admin::Server>> servers() const;
 
   /// "; did you mean X?" with a backend that has servers, or nothing.

@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include "admin/status.h"
+#include "app/cli/cluster_look.h"
 #include "app/cli/control_client.h"
 #include "app/cli/control_text.h"
 #include "app/cli/task_choice.h"

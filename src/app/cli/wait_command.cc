@@ -1,10 +1,10 @@
 #include "app/cli/wait_command.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <map>
 #include <utility>
 
+#include "app/cli/cluster_look.h"
 #include "app/cli/control_text.h"
 #include "app/cli/share_client.h"
 #include "app/cli/task_choice.h"
@@ -19,7 +19,6 @@ namespace shoal::app {
 namespace {
 
 constexpr int kExitNotReached = 1;
-constexpr int kExitNotAnswered = 75;
 constexpr Duration kWaitByDefault = 2min;
 constexpr Duration kLookLeast = 3s;  // A silent sidecar is named after 2 s.
 constexpr Duration kLookMost = 6s;
@@ -31,25 +30,6 @@ constexpr Duration kSidecarMissedFor = 5s;
 constexpr std::size_t kMissingShownMost = 50;
 
 Instant time_now() { return reactor::Loop().now(); }
-
-void sleep_for(Duration time) {
-  reactor::Loop loop;
-  reactor::Timer timer(loop, [&loop] { loop.stop(); });
-  timer.at(loop.now() + time);
-  loop.run();
-}
-
-Result<std::string> body_for_look(const std::string& socket, admin::Operation operation, Duration wait) {
-  const auto reply = ask_control(socket, admin::route_of(operation), {}, 0, wait);
-  if (!reply.ok()) {
-    return Error{reply.error().code == ETIME ? kExitNotAnswered : kExitUnavailable, reply.error().message};
-  }
-  if (reply.value().status == 200) return reply.value().body;
-  if (reply.value().status == 404) {
-    return Error{kExitNotReached, "the shoal that was asked is too old to wait; ask a newer one, or use --join"};
-  }
-  return Error{kExitNotAnswered, plain_text(admin::error_from_json(reply.value().body).value_or(kNoShoalAnswers))};
-}
 
 class GoalWait {
  public:
@@ -64,7 +44,7 @@ class GoalWait {
       const Duration left = began_ + timeout_ - time_now();
       if (left <= Duration{}) return code;
       const auto jitter = pause * static_cast<std::int64_t>(reactor::entropy_u64() % 25) / 100;
-      sleep_for(std::min(left, pause + jitter));
+      pause_command(std::min(left, pause + jitter));
     }
   }
 
@@ -166,19 +146,6 @@ class GoalWait {
 };
 
 }  // namespace
-
-Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
-  const Result<std::string> sidecars = body_for_look(socket, admin::Operation::kSurvey, wait);
-  if (!sidecars.ok()) return sidecars.error();
-  const Result<std::string> members = body_for_look(socket, admin::Operation::kMembers, wait);
-  if (!members.ok()) return members.error();
-  ClusterLook look;
-  if (!admin::from_json(sidecars.value(), look.sidecars) || !admin::from_json(members.value(), look.members)) {
-    return Error{kExitNotReached, kNoShoalAnswers};
-  }
-  for (admin::SidecarServers& sidecar : look.sidecars) add_tags_of_members(sidecar.servers, look.members);
-  return look;
-}
 
 void wait_for_goal(const config::Command& command, const config::Loaded& loaded, const std::string& socket,
                    const WaitGoal& goal, JsonWriter& json, ControlOutcome& out) {

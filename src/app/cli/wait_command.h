@@ -10,10 +10,6 @@
 
 namespace shoal::app {
 
-/// The members and all sidecars' servers, as the shoal at that socket finds them. An error's code is the command's exit
-/// code: 1 if that shoal is too old.
-[[nodiscard]] Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait);
-
 /// Adds the result to `out`: as text, or with -o json as members of the open object of `json`. When the shoal at
 /// `socket` goes away, one is chosen anew.
 void wait_for_goal(const config::Command& command, const config::Loaded& loaded, const std::string& socket,

@@ -19,8 +19,8 @@ class QueryClient {
   using Done = std::function<void(std::optional<Bytes>)>;
 
   /// Each client of one driver needs a `lane` of its own.
-  QueryClient(reactor::Loop& loop, GossipDriver& gossip,
-              std::size_t pending_max = announce::DirectQueries::kPendingMax, std::uint8_t lane = 0);
+  QueryClient(reactor::Loop& loop, GossipDriver& gossip, std::size_t pending_max = announce::DirectQueries::kPendingMax,
+              std::uint8_t lane = 0);
 
   /// False when too many queries are pending. Otherwise `done` is called once, later.
   [[nodiscard]] bool start(const announce::DirectQueries::Request& request, Done done);

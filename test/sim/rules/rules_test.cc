@@ -169,8 +169,8 @@ TEST_CASE("a command costs 1,000 tasks about one request each, however many rule
   world.run_for(6s);
   CHECK(everybody_has(world, sidecars[0]->book));
   world.run_for(1min);
-  MESSAGE("requests: " << world.requests << "; at a sidecar in a second: "
-                       << most_in_a_second(sidecars[0]->requests_got));
+  MESSAGE("requests: " << world.requests
+                       << "; at a sidecar in a second: " << most_in_a_second(sidecars[0]->requests_got));
   CHECK(world.requests < 1200);
 
   for (int i = 0; i < 100; ++i) {  // A script that has gone wild.

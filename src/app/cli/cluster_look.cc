@@ -1,0 +1,43 @@
+#include "app/cli/cluster_look.h"
+
+#include <cerrno>
+
+#include "app/cli/control_exchange.h"
+#include "app/cli/control_text.h"
+#include "app/cli/task_choice.h"
+#include "app/common/process.h"
+#include "base/safe_text.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr int kExitUnusable = 1;
+
+Result<std::string> body_for_look(const std::string& socket, admin::Operation operation, Duration wait) {
+  const auto reply = ask_control(socket, admin::route_of(operation), {}, 0, wait);
+  if (!reply.ok()) {
+    return Error{reply.error().code == ETIME ? kExitNotAnswered : kExitUnavailable, reply.error().message};
+  }
+  if (reply.value().status == 200) return reply.value().body;
+  if (reply.value().status == 404) {
+    return Error{kExitUnusable, "the shoal that was asked is too old for this command; ask a newer one, or use --join"};
+  }
+  return Error{kExitNotAnswered, plain_text(admin::error_from_json(reply.value().body).value_or(kNoShoalAnswers))};
+}
+
+}  // namespace
+
+Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
+  const Result<std::string> sidecars = body_for_look(socket, admin::Operation::kSurvey, wait);
+  if (!sidecars.ok()) return sidecars.error();
+  const Result<std::string> members = body_for_look(socket, admin::Operation::kMembers, wait);
+  if (!members.ok()) return members.error();
+  ClusterLook look;
+  if (!admin::from_json(sidecars.value(), look.sidecars) || !admin::from_json(members.value(), look.members)) {
+    return Error{kExitUnusable, kNoShoalAnswers};
+  }
+  for (admin::SidecarServers& sidecar : look.sidecars) add_tags_of_members(sidecar.servers, look.members);
+  return look;
+}
+
+}  // namespace shoal::app

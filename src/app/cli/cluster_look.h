@@ -1,0 +1,17 @@
+// Asks one shoal for the members and for the servers of all sidecars, which it reaches by gossip or through etcd.
+#pragma once
+
+#include <string>
+
+#include "app/cli/wait_verdict.h"
+#include "base/result.h"
+#include "base/time.h"
+
+namespace shoal::app {
+
+inline constexpr int kExitNotAnswered = 75;
+
+/// An error's code is the command's exit code: 1 if that shoal is too old.
+[[nodiscard]] Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait);
+
+}  // namespace shoal::app
