@@ -2,7 +2,7 @@
 
 # Left to `test/run --all`, because they need large packages or other builds of shoal. Any other file is a main one.
 EXTRA = """background chaos demo documents ecs etcd_compose examples image launchers look packaging page passed_socket
-    services upgrade worker_environment zoo""".split()
+    services share_upgrade upgrade worker_environment zoo""".split()
 # HAProxy's version has a say.
 OF_HAPROXY = """accept address_reuse blockers check churn config_advice config_file config_reading cookies documents
     dry_run external_check hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals
@@ -16,7 +16,7 @@ OF_SERF = "events gossip_rules hostile join keys mixed_cluster network rpc serf_
 # Bytes of other programs come in: worth the sanitizers however long they take.
 FOREIGN_INPUT = "events gossip_rules hostile network serf_agent snapshot".split()
 # About other programs than shoal, or about the release build.
-NOT_SANITIZED = "crash examples hardening process_limits released upgrade zoo".split()
+NOT_SANITIZED = "crash examples hardening process_limits released share_upgrade upgrade zoo".split()
 # A variable makes them longer; test/long sets it.
 WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".split()
 
@@ -45,7 +45,7 @@ SUITES = {
     # For the newest HAProxy and etcd.
     "haproxy": lambda test: subject(test) in OF_HAPROXY or uses_etcd(test) or "chaos_with" in test.__name__,
     "etcd": uses_etcd,
-    "upgrade": lambda test: subject(test) == "upgrade",
+    "upgrade": lambda test: subject(test) in ("share_upgrade", "upgrade"),
     "release": lambda test: subject(test) in ("crash", "hardening", "image", "pid1"),
     "soak": lambda test: subject(test) in WITH_LONG_PROFILE,
     "sanitized": is_sanitized,

@@ -1,4 +1,4 @@
-"""Rules for shares in a cluster with released programs, which know none."""
+"""Shares, `wait` and `weight` in a cluster with released programs, which know none of them."""
 import signal
 import time
 
@@ -6,6 +6,7 @@ from harness import POOL, RotationWatch, check, test, wait_until
 from test_share_gossip import (STANDBY, check_fails, check_never_in_rotation, replace_all_sidecars,
                                restart_with_state_file, share, tagged_task, wait_for_only, wait_heard)
 from test_upgrade import program_of, start
+from test_wait import check_rotation, know_each_other, run, versioned, wait_weight
 
 
 @test(seconds=60)
@@ -56,3 +57,30 @@ def test_a_released_sidecar_reads_a_state_file_with_rules(scene):
     haproxy = scene.haproxy()
     start(restart_with_state_file(scene, haproxy), program)
     haproxy.wait_in_rotation("old", "new")
+
+
+@test(seconds=60)
+def test_members_of_the_last_release_are_drained_and_waited_for_and_refuse_a_weight(scene):
+    released = program_of("a81b911")
+    haproxies = [scene.haproxy(name=name) for name in ("haproxy-a", "haproxy-b")]
+    new = scene.sidecar(haproxies[0], "new")
+    old = start(scene.sidecar(haproxies[1], "old", more={"gossip": {"join": [new.gossip]}}, start=False), released)
+    tasks = [start(versioned(scene, new, "w1", "v1", start=False), released), versioned(scene, new, "w2", "v2")]
+    know_each_other(new, old, *tasks)
+    run(new, "wait --tag version=v* --serving 2 --timeout 30s")
+    check_rotation(haproxies, ["w1", "w2"], ["w1", "w2"])
+    check("w2" not in run(old, "servers --tag version=v1", says=["w1", "version=v1"]), "it does not filter")
+
+    run(new, "weight w1 9", 1, ["too old to change its weight"])
+    run(old, "weight w2 9", 1, ["too old to change a weight"])
+    run(old, "wait --serving 1", 1, ["too old to wait"])
+    run(old, "drain w1 --wait", 1, ["too old to wait"])
+    check(not any(task.log.find("an operator") for task in tasks), "a refused command has reached a task")
+    run(new, "weight w2 9")
+    wait_weight(haproxies, "w2", 9)
+
+    run(tasks[1], "drain --tag version=v1 --wait --timeout 30s")
+    check_rotation(haproxies, ["w1", "w2"], ["w2"])
+    run(old, "ready --tag version=v1", says=["w1: ready"])
+    for haproxy in haproxies:
+        haproxy.wait_in_rotation("w1")

@@ -7,7 +7,6 @@ import subprocess
 import etcd
 from harness import POOL, SHOAL, check, freeze, http_get, merged, test, wait_until
 from load import Load
-from test_upgrade import program_of, start
 
 
 def begin(member, *words):
@@ -157,33 +156,6 @@ def test_several_tasks_are_drained_waited_for_and_stopped_and_a_weight_outlives_
     check([task.wait(20) for task in tasks[:2]] == [0, 0], "they have not stopped well")
     result = load.result(stop_now=True)
     check(result["ok"] > 0 and result["failed"] == 0, f"{result}")
-
-
-@test(seconds=60)
-def test_members_of_the_last_release_are_drained_and_waited_for_and_refuse_a_weight(scene):
-    released = program_of("a81b911")
-    haproxies = [scene.haproxy(name=name) for name in ("haproxy-a", "haproxy-b")]
-    new = scene.sidecar(haproxies[0], "new")
-    old = start(scene.sidecar(haproxies[1], "old", more={"gossip": {"join": [new.gossip]}}, start=False), released)
-    tasks = [start(versioned(scene, new, "w1", "v1", start=False), released), versioned(scene, new, "w2", "v2")]
-    know_each_other(new, old, *tasks)
-    run(new, "wait --tag version=v* --serving 2 --timeout 30s")
-    check_rotation(haproxies, ["w1", "w2"], ["w1", "w2"])
-    check("w2" not in run(old, "servers --tag version=v1", says=["w1", "version=v1"]), "it does not filter")
-
-    run(new, "weight w1 9", 1, ["too old to change its weight"])
-    run(old, "weight w2 9", 1, ["too old to change a weight"])
-    run(old, "wait --serving 1", 1, ["too old to wait"])
-    run(old, "drain w1 --wait", 1, ["too old to wait"])
-    check(not any(task.log.find("an operator") for task in tasks), "a refused command has reached a task")
-    run(new, "weight w2 9")
-    wait_weight(haproxies, "w2", 9)
-
-    run(tasks[1], "drain --tag version=v1 --wait --timeout 30s")
-    check_rotation(haproxies, ["w1", "w2"], ["w2"])
-    run(old, "ready --tag version=v1", says=["w1: ready"])
-    for haproxy in haproxies:
-        haproxy.wait_in_rotation("w1")
 
 
 @test(seconds=60)
