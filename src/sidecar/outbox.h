@@ -28,9 +28,6 @@ enum class EventKind : std::uint8_t {
   kServerHoldEnded,       // node, server, pool, place; text: why
   kServerEjected,         // node, server, pool, place, pause; text: why
   kEjectionEnded,         // node, server, pool, place; text: why
-  kServerOnStandby,       // node, server, pool, place
-  kSideEmpty,             // pool; text: the tag of a share that has no healthy server; empty: the others
-  kSideBack,              // The same, and it has one again.
   kHaproxyUp,             // text: version
   kHaproxyReplaced,       // text: version
   kHaproxyDown,           // text: why
@@ -53,6 +50,10 @@ enum class EventKind : std::uint8_t {
   // A task that is ready and not in rotation: node, pool; text: why, as it is told itself. Once for each reason
   kTaskWaits,     // It will mend itself.
   kTaskNeedsFix,  // Somebody has to change something.
+  // Under a rule for shares
+  kServerOnStandby,  // node, server, pool, place
+  kSideEmpty,        // pool; text: the tag of a share that has no healthy server; empty: the others
+  kSideBack,         // The same, and it has one again.
 };
 
 struct Event {

@@ -13,7 +13,7 @@ constexpr std::string_view kAnswer =
     R"("backends":[{"backend":"web","exists":true,"rule":"v=2 6%","is_from_settings":true,"version":1,"waits_for":"w",)"
     R"("algorithm":"random","has_cookie":true,"is_counted":true,"counting_id":2,"sides":[{"tag":"v=2","wanted":3,)"
     R"("possible":4,"tasks":5,"healthy":6,"requests":5000000000,"failures":8,"ejections":9,"recent_requests":10,)"
-    R"("recent_failures":11}],"notes":["a"]}]}],"notes":["b"]})";
+    R"("recent_failures":11,"unanswered":12}],"notes":["a"]}]}],"notes":["b"],"lost":["c"]})";
 
 std::string fault_of(std::string_view body) {
   ShareRequest request;

@@ -288,13 +288,14 @@ TEST_CASE("a status is one screen, the troubled first, and says what it leaves o
   admin::SidecarStatus& sidecar = of_sidecar.sidecar.emplace();
   sidecar.dry_run = true;
   sidecar.proxies.resize(2);
-  sidecar.proxies[0] = {"/run/a", true, "", "2.6.12", 9, "", 3, 1, 4, 0, 5, 1500, 77, 2, 0, 0, 1};
+  sidecar.proxies[0] = {"/run/a", true, "", "2.6.12", 9, "", 3, 1, 4, 0, 5, 6, 1500, 77, 2, 0, 0, 1};
   sidecar.proxies[1].socket = "/run/b";
   sidecar.proxies[1].reason = "no such socket";
   sidecar.held = {{"shoal-a-1", "web", "", "/run/a"}};
   const std::string shown = status_text(of_sidecar);
   CHECK(shown.find("/run/a  2.6.12   9    3        1    4        0        1s        77    2\n") != std::string::npos);
   CHECK(shown.find("/run/a: 5 taken out by hand") != std::string::npos);
+  CHECK(shown.find("/run/a: 6 on standby") != std::string::npos);
   CHECK(shown.find("/run/b  away     -    ?") != std::string::npos);
   CHECK(shown.find("/run/b is away: no such socket\n") != std::string::npos);
   CHECK(shown.find("/run/a: 1 old processes") != std::string::npos);

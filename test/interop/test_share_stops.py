@@ -1,0 +1,50 @@
+"""A member may be stopped at any moment of a command that goes through it."""
+import os
+import random
+import signal
+import subprocess
+import time
+
+import etcd
+from harness import POOL, SHOAL, check, merged, test
+from test_share_gossip import tagged_task
+
+ROUNDS = int(os.environ.get("SHOAL_TEST_STOP_ROUNDS", "4"))
+
+
+def stop_during_commands(scene, settings, frozen_peer):
+    """`frozen_peer` keeps the commands waiting."""
+    chance = random.Random(1)
+    join = [frozen_peer.gossip] if settings.get("gossip", {}).get("enabled", True) else []
+    for number in range(ROUNDS):
+        more = merged(settings, {"gossip": {"join": join}})
+        if number % 2:
+            member = tagged_task(scene, (), f"task-{number}", "v2", more=more)
+        else:
+            more = merged(more, {"haproxy": {"state_file": scene.path(f"pool-{number}.json")}})
+            member = scene.sidecar(scene.haproxy(name=f"haproxy-{number}"), f"sidecar-{number}", more=more)
+        member.wait_for_control_socket()
+        time.sleep(chance.random() / 2)  # The moments under test.
+        frozen_peer.signal(signal.SIGSTOP)
+        commands = [subprocess.Popen([SHOAL, *words.split(), "--timeout", "2s", "--control-socket",
+                                      member.settings["control"]["socket"]],
+                                     stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                    for words in (f"share {POOL} version=v2 {number % 100}%", "share", "wait --serving 9")]
+        time.sleep(chance.random() / 2)
+        member.signal(signal.SIGQUIT)
+        code = member.wait(30)
+        frozen_peer.signal(signal.SIGCONT)
+        check(code == 0, f"{member.name} ended with {code}")
+        codes = [command.wait(30) for command in commands]
+        check(min(codes) >= 0 and codes[-1] != 0, f"the commands ended with {codes}")
+
+
+@test(seconds=15 * ROUNDS)
+def test_a_member_stops_cleanly_while_commands_wait_for_a_sidecar(scene):
+    stop_during_commands(scene, {}, scene.sidecar(scene.haproxy()))
+
+
+@test(seconds=15 * ROUNDS)
+def test_a_member_stops_cleanly_while_commands_wait_for_a_sidecar_through_etcd(scene):
+    settings = etcd.Cluster(scene).settings()
+    stop_during_commands(scene, settings, scene.sidecar(scene.haproxy(), more=settings))
