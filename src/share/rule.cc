@@ -85,6 +85,8 @@ std::string parse_tag(std::string_view text, Share& out) {
   if (text.find_first_of(kSpaces) != std::string_view::npos || plain_text(text) != text) {
     return quoted(text) + " has a space or a control character; use a tag without";
   }
+  // --tag takes patterns. Taken literally here, one would keep no new task on standby.
+  if (text.find('*') != std::string_view::npos) return quoted(text) + " is a pattern; a share needs the exact value";
   if (!out.tag.assign(text.substr(0, equals)) || !out.value.assign(text.substr(equals + 1))) {
     return quoted(text) + " is too long; in a rule a tag's name has at most 63 bytes, and its value 127";
   }

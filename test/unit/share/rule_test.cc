@@ -84,6 +84,7 @@ TEST_CASE("a bad rule is refused in words that are safe to print") {
       {"v2 5%", "is no tag"},
       {"=v2 5%", "is no tag"},
       {"v= 5%", "is no tag"},
+      {"v=2.* 0%", "is a pattern"},
       {"v=2", "has no share"},
       {"v=2 v=3 5%", "is no share"},
       {"v=2 5% v=2 6%", "is named twice"},
