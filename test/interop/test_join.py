@@ -8,10 +8,10 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import etcd
-from harness import KEY_TEXT, POOL, SHOAL, Skip, check, children_of, is_running, test, wait_until
+from harness import KEY_TEXT, POOL, SHOAL, check, children_of, is_running, test, wait_until
 from test_eject import Traffic
 from test_etcd_shares import BASE, RULE, check_share, proxy as etcd_proxy, tagged_task, wait_listed, wait_serving
-from test_network import Hosts, agent_on, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
+from test_network import Hosts, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
 from test_releases import Release
 
 SEED = "10.77.0.1"
@@ -200,29 +200,6 @@ def test_seeds_of_the_settings_serve_a_command_only_where_no_shoal_runs(scene):
         pipeline.key = KEY_TEXT
         check(set(pipeline.members(join=None, env={"SHOAL_GOSSIP_JOIN": SEED})) == {"near"}, "the shoal here is asked")
         check(set(pipeline.members()) == {"far"}, "--join names the cluster")
-
-
-@test()
-def test_commands_reach_a_serf_agent_and_the_first_release_through_a_firewall(scene):
-    if not os.environ.get("SHOAL_TEST_RELEASED"):
-        raise Skip("SHOAL_TEST_RELEASED is not set")
-    with Hosts(3) as hosts:
-        scene.key = KEY_TEXT
-        agent = agent_on(scene, hosts, 3, "agent")
-        old = shoal_on(scene, hosts, 1, "old", {
-            "role": "sidecar", "node": {"name": "old"}, "gossip": {"join": ["10.77.0.3"]},
-            "haproxy": {"socket": scene.path("no-haproxy.sock")}})
-        old.binary = os.path.join(os.environ["SHOAL_TEST_RELEASED"], "a81b911", "shoal")
-        old.start().wait_status("agent", "alive", 20)
-        agent.wait_status("old", "alive", 20)
-        pipeline = Pipeline(hosts)
-        pipeline.only_answers_come_in()
-        for seed in (SEED, "10.77.0.3"):
-            check(pipeline.members(join=seed) == {"agent": "alive", "old": "alive"}, f"the members by {seed}")
-            check("2/2" in pipeline.run("keys", "list", join=seed), f"the keys by {seed}")
-        pipeline.run("event", "deploy", "begins", join="10.77.0.3")
-        old.log.wait_for(r'"event":"user event".*"payload":"begins"', 15)
-        check(set(agent.members()) == set(old.members()) == {"agent", "old"}, "a command became a member")
 
 
 @test()

@@ -1,8 +1,10 @@
-"""Shares, `wait` and `weight` in a cluster with released programs, which know none of them."""
+"""Shares, `wait`, `weight` and `--join` in a cluster with released programs, which know none of them."""
 import signal
 import time
 
-from harness import POOL, RotationWatch, check, test, wait_until
+from harness import KEY_TEXT, POOL, RotationWatch, check, test, wait_until
+from test_join import SEED, Pipeline
+from test_network import Hosts, agent_on, shoal_on
 from test_share_gossip import (STANDBY, check_fails, check_never_in_rotation, replace_all_sidecars,
                                restart_with_state_file, share, tagged_task, wait_for_only, wait_heard)
 from test_upgrade import program_of, start
@@ -84,3 +86,24 @@ def test_members_of_the_last_release_are_drained_and_waited_for_and_refuse_a_wei
     run(old, "ready --tag version=v1", says=["w1: ready"])
     for haproxy in haproxies:
         haproxy.wait_in_rotation("w1")
+
+
+@test()
+def test_commands_reach_a_serf_agent_and_the_first_release_through_a_firewall(scene):
+    released = program_of("a81b911")
+    with Hosts(3) as hosts:
+        scene.key = KEY_TEXT
+        agent = agent_on(scene, hosts, 3, "agent")
+        old = shoal_on(scene, hosts, 1, "old", {
+            "role": "sidecar", "node": {"name": "old"}, "gossip": {"join": ["10.77.0.3"]},
+            "haproxy": {"socket": scene.path("no-haproxy.sock")}})
+        start(old, released).wait_status("agent", "alive", 20)
+        agent.wait_status("old", "alive", 20)
+        pipeline = Pipeline(hosts)
+        pipeline.only_answers_come_in()
+        for seed in (SEED, "10.77.0.3"):
+            check(pipeline.members(join=seed) == {"agent": "alive", "old": "alive"}, f"the members by {seed}")
+            check("2/2" in pipeline.run("keys", "list", join=seed), f"the keys by {seed}")
+        pipeline.run("event", "deploy", "begins", join="10.77.0.3")
+        old.log.wait_for(r'"event":"user event".*"payload":"begins"', 15)
+        check(set(agent.members()) == set(old.members()) == {"agent", "old"}, "a command became a member")

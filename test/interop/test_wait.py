@@ -70,6 +70,7 @@ def test_wait_returns_when_every_haproxy_agrees_and_says_what_is_missing(scene):
     haproxies, first, second = two_proxies(scene)
     old = versioned(scene, first, "old", "v1")
     know_each_other(first, second, old)
+    run(old, "wait --serving 1 --timeout 30s")
     run(old, f"wait --backend {POOL}x --gone", 1, ["no sidecar has the backend", f"did you mean {POOL}"])
     waiting = begin(old, *f"wait --backend {POOL} --tag version=v2 --serving 2 --timeout 40s -o json".split())
     nodes = ["new-1", "new-2"]

@@ -1,5 +1,6 @@
 #include "app/cli/cluster_look.h"
 
+#include <algorithm>
 #include <cerrno>
 
 #include "app/cli/control_exchange.h"
@@ -7,11 +8,14 @@
 #include "app/cli/task_choice.h"
 #include "app/common/process.h"
 #include "base/safe_text.h"
+#include "reactor/loop.h"
 
 namespace shoal::app {
 namespace {
 
 constexpr int kExitUnusable = 1;
+constexpr Duration kFreshListWait = 2s;
+constexpr Duration kFreshListPoll = 50ms;
 
 Result<std::string> body_for_look(const std::string& socket, admin::Operation operation, Duration wait) {
   const auto reply = ask_control(socket, admin::route_of(operation), {}, 0, wait);
@@ -38,6 +42,20 @@ Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
   }
   for (admin::SidecarServers& sidecar : look.sidecars) add_tags_of_members(sidecar.servers, look.members);
   return look;
+}
+
+Result<ClusterLook> look_at_cluster_afresh(const std::string& socket, Duration wait) {
+  const Instant began = reactor::Loop().now();
+  while (true) {
+    Result<ClusterLook> look = look_at_cluster(socket, wait);
+    const Duration passed = reactor::Loop().now() - began;
+    if (!look.ok() || passed >= kFreshListWait) return look;
+    const auto is_stale = [passed](const admin::SidecarServers& list) {
+      return list.error.empty() && std::chrono::milliseconds(list.age_ms) > passed;
+    };
+    if (std::none_of(look.value().sidecars.begin(), look.value().sidecars.end(), is_stale)) return look;
+    pause_command(kFreshListPoll);
+  }
 }
 
 }  // namespace shoal::app

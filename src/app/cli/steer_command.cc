@@ -20,7 +20,7 @@ constexpr int kExitNotEverywhere = 1;
 /// The members, and the servers of all sidecars in one list. An error's code is the exit code.
 Result<void> look_for_tasks(const config::Command& command, const std::string& socket,
                             std::vector<admin::Member>& members, std::vector<admin::Server>& servers) {
-  Result<ClusterLook> look = look_at_cluster(socket, kSteerAnswerWait);
+  Result<ClusterLook> look = look_at_cluster_afresh(socket, kSteerAnswerWait);
   if (look.ok()) {
     members = std::move(look.value().members);
     for (const admin::SidecarServers& sidecar : look.value().sidecars) {
