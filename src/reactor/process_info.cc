@@ -145,7 +145,7 @@ bool same_program(pid_t one, pid_t other) {
   struct stat first {};
   struct stat second {};
   if (::stat(path_of(one, "exe").c_str(), &first) != 0 || ::stat(path_of(other, "exe").c_str(), &second) != 0) {
-    return errno == EACCES && same_command(one, other);
+    return (errno == EACCES || errno == ENOENT) && same_command(one, other);
   }
   return first.st_dev == second.st_dev && first.st_ino == second.st_ino;
 }

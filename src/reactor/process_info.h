@@ -33,8 +33,8 @@ bool each_number_in(const std::string& directory, const std::function<void(int)>
 [[nodiscard]] bool is_in_family(pid_t pid, pid_t leader, std::string_view mark);
 /// Whose process it is; nothing when it is gone.
 [[nodiscard]] std::optional<uid_t> user_of(pid_t pid);
-/// Both run the same executable file. Where /proc hides that (another user's process, and no CAP_SYS_PTRACE), whether
-/// they have the same command name.
+/// Both run the same executable file. Where /proc hides that (another user's process, and no CAP_SYS_PTRACE; one that
+/// has exited and is not reaped yet), whether they have the same command name.
 [[nodiscard]] bool same_program(pid_t one, pid_t other);
 /// It was executed with this "NAME=VALUE" in its environment. False in the middle of an exec.
 [[nodiscard]] bool was_given_variable(pid_t pid, std::string_view variable);

@@ -1,6 +1,7 @@
 #include "reactor/process_info.h"
 
 #include <doctest/doctest.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -39,7 +40,12 @@ TEST_CASE("a child is found by its parent, its program and its environment") {
   CHECK(was_given_variable(one.value(), "MARK=a b"));
   CHECK_FALSE(was_given_variable(one.value(), "MARK=a"));
   CHECK_FALSE(was_given_variable(other.value(), "MARK=a b"));
-  for (const pid_t pid : {one.value(), two.value(), other.value()}) CHECK(signal_process(pid, SIGKILL).ok());
+  CHECK(signal_process(one.value(), SIGKILL).ok());
+  siginfo_t exited{};
+  REQUIRE(::waitid(P_PID, static_cast<id_t>(one.value()), &exited, WEXITED | WNOWAIT) == 0);
+  CHECK(same_program(one.value(), two.value()));
+  CHECK_FALSE(same_program(one.value(), other.value()));
+  for (const pid_t pid : {two.value(), other.value()}) CHECK(signal_process(pid, SIGKILL).ok());
   REQUIRE(t.run_until([&] { return ended == 3; }));
   CHECK(parent_of(one.value()) == 0);
   CHECK_FALSE(same_program(one.value(), two.value()));
