@@ -75,8 +75,8 @@ def test_members_of_the_last_release_are_drained_and_waited_for_and_refuse_a_wei
 
     run(new, "weight w1 9", 1, ["too old to change its weight"])
     run(old, "weight w2 9", 1, ["too old to change a weight"])
-    run(old, "wait --serving 1", 1, ["too old to wait"])
-    run(old, "drain w1 --wait", 1, ["too old to wait"])
+    run(old, "wait --serving 1", 1, ["too old for this command"])
+    run(old, "drain w1 --wait", 1, ["too old for this command"])
     check(not any(task.log.find("an operator") for task in tasks), "a refused command has reached a task")
     run(new, "weight w2 9")
     wait_weight(haproxies, "w2", 9)
