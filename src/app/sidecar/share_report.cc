@@ -32,7 +32,7 @@ class ShareReport {
     out_.counting_id = mix64(start_id + (found_ == nullptr ? 0 : found_->number)) & share::kVersionMax;
     read_proxies();
     count_tasks();
-    for (share::Side side = 0; side < rule_.shares.size(); ++side) add_side(side);
+    for (std::size_t side = 0; side < rule_.shares.size(); ++side) add_side(static_cast<share::Side>(side));
     add_side(share::kOthers);
     if (!rule_.empty()) add_notes();
     return std::move(out_);
