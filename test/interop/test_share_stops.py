@@ -16,12 +16,13 @@ def stop_during_commands(scene, settings, frozen_peer):
     """`frozen_peer` keeps the commands waiting."""
     chance = random.Random(1)
     join = [frozen_peer.gossip] if settings.get("gossip", {}).get("enabled", True) else []
+    settings = merged(settings, {"gossip": {"join": join}})
+    tagged_task(scene, (), "steady", "v1", more=settings)
     for number in range(ROUNDS):
-        more = merged(settings, {"gossip": {"join": join}})
         if number % 2:
-            member = tagged_task(scene, (), f"task-{number}", "v2", more=more)
+            member = tagged_task(scene, (), f"task-{number}", "v2", more=settings)
         else:
-            more = merged(more, {"haproxy": {"state_file": scene.path(f"pool-{number}.json")}})
+            more = merged(settings, {"haproxy": {"state_file": scene.path(f"pool-{number}.json")}})
             member = scene.sidecar(scene.haproxy(name=f"haproxy-{number}"), f"sidecar-{number}", more=more)
         member.wait_for_control_socket()
         time.sleep(chance.random() / 2)  # The moments under test.
