@@ -42,7 +42,9 @@ def measure(haproxy, part, requests):
 
 def by_weights(haproxy, part):
     serving = [s for s in haproxy.servers() or [] if s.in_rotation]
-    return 100 * sum(s.weight for s in serving if part in s.name) / max(1, sum(s.weight for s in serving))
+    # Without the name's end, which comes from the clock and may hold any two characters.
+    chosen = [s for s in serving if part in s.name.rpartition("-")[0]]
+    return 100 * sum(s.weight for s in chosen) / max(1, sum(s.weight for s in serving))
 
 
 def wait_serving(haproxy, count):
