@@ -8,25 +8,23 @@
 #include "app/cli/task_choice.h"
 #include "app/common/process.h"
 #include "base/safe_text.h"
-#include "reactor/loop.h"
 
 namespace shoal::app {
 namespace {
 
-constexpr int kExitUnusable = 1;
 constexpr Duration kFreshListWait = 2s;
 constexpr Duration kFreshListPoll = 50ms;
 
 Result<std::string> body_for_look(const std::string& socket, admin::Operation operation, Duration wait) {
   const auto reply = ask_control(socket, admin::route_of(operation), {}, 0, wait);
   if (!reply.ok()) {
-    return Error{reply.error().code == ETIME ? kExitNotAnswered : kExitUnavailable, reply.error().message};
+    return Error{reply.error().code == ETIME ? kExitTemporary : kExitUnavailable, reply.error().message};
   }
   if (reply.value().status == 200) return reply.value().body;
   if (reply.value().status == 404) {
-    return Error{kExitUnusable, "the shoal that was asked is too old for this command; ask a newer one, or use --join"};
+    return Error{kExitFailed, "the shoal that was asked is too old for this command; ask a newer one, or use --join"};
   }
-  return Error{kExitNotAnswered, plain_text(admin::error_from_json(reply.value().body).value_or(kNoShoalAnswers))};
+  return Error{kExitTemporary, plain_text(admin::error_from_json(reply.value().body).value_or(kNoShoalAnswers))};
 }
 
 }  // namespace
@@ -38,17 +36,17 @@ Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
   if (!members.ok()) return members.error();
   ClusterLook look;
   if (!admin::from_json(sidecars.value(), look.sidecars) || !admin::from_json(members.value(), look.members)) {
-    return Error{kExitUnusable, kNoShoalAnswers};
+    return Error{kExitFailed, kNoShoalAnswers};
   }
   for (admin::SidecarServers& sidecar : look.sidecars) add_tags_of_members(sidecar.servers, look.members);
   return look;
 }
 
 Result<ClusterLook> look_at_cluster_afresh(const std::string& socket, Duration wait) {
-  const Instant began = reactor::Loop().now();
+  const Instant began = time_now();
   while (true) {
     Result<ClusterLook> look = look_at_cluster(socket, wait);
-    const Duration passed = reactor::Loop().now() - began;
+    const Duration passed = time_now() - began;
     if (!look.ok() || passed >= kFreshListWait) return look;
     const auto is_stale = [passed](const admin::SidecarServers& list) {
       return list.error.empty() && std::chrono::milliseconds(list.age_ms) > passed;
@@ -56,6 +54,14 @@ Result<ClusterLook> look_at_cluster_afresh(const std::string& socket, Duration w
     if (std::none_of(look.value().sidecars.begin(), look.value().sidecars.end(), is_stale)) return look;
     pause_command(kFreshListPoll);
   }
+}
+
+std::vector<admin::Server> all_servers(const ClusterLook& look) {
+  std::vector<admin::Server> servers;
+  for (const admin::SidecarServers& sidecar : look.sidecars) {
+    servers.insert(servers.end(), sidecar.servers.begin(), sidecar.servers.end());
+  }
+  return servers;
 }
 
 }  // namespace shoal::app

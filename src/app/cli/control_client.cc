@@ -30,8 +30,6 @@ using config::Command;
 constexpr Duration kWaitMost = ControlServer::kAnswerMost + 3s;
 constexpr Duration kHealthWait = 1s;
 constexpr Duration kStatusWait = 5s;
-constexpr int kExitFailed = 1;
-constexpr int kExitTemporary = 75;
 constexpr const char* kServersAreElsewhere = "gossip is off here; `shoal servers` at a sidecar lists the tasks in etcd";
 
 admin::Operation operation_of(Command::Kind kind, bool ready) {

@@ -142,7 +142,7 @@ bool has_not_joined(const std::vector<admin::Member>& view) { return view.size()
 std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::string_view task) {
   // A sidecar lives longer than a task.
   std::stable_partition(places.begin(), places.end(), [](const ControlPlace& p) { return p.role == "sidecar"; });
-  const Instant deadline = reactor::Loop().now() + kJoinWait;
+  const Instant deadline = time_now() + kJoinWait;
   while (true) {
     std::vector<std::vector<admin::Member>> views;
     std::vector<ControlPlace> answering;
@@ -155,7 +155,7 @@ std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::st
     if (views.empty()) return std::nullopt;
     const std::size_t chosen = is_one_cluster(views) ? 0 : choose_without_gossip(views, answering, task);
     if (chosen < answering.size()) return answering[chosen];
-    if (std::none_of(views.begin(), views.end(), has_not_joined) || reactor::Loop().now() >= deadline) return {};
+    if (std::none_of(views.begin(), views.end(), has_not_joined) || time_now() >= deadline) return {};
     pause_command(kJoinPoll);
   }
 }
@@ -184,6 +184,8 @@ std::vector<ControlPlace> running_here(const config::Loaded& loaded, std::vector
 }
 
 }  // namespace
+
+Instant time_now() { return reactor::Loop().now(); }
 
 void pause_command(Duration time) {
   reactor::Loop loop;

@@ -27,6 +27,11 @@ struct ControlOutcome {
 /// Said of an answer that cannot be read.
 inline constexpr const char* kNoShoalAnswers = "what answers there is not shoal, or one of another version";
 
+inline constexpr int kExitFailed = 1;
+inline constexpr int kExitTemporary = 75;  // No answer, or no verdict, in time.
+
+/// For a command that has no loop of its own.
+[[nodiscard]] Instant time_now();
 /// Between two questions of a command, which has nothing else to do meanwhile.
 void pause_command(Duration time);
 

@@ -23,7 +23,6 @@ constexpr Duration kLookEvery = 1s;  // As often as a sidecar reads HAProxy's co
 constexpr Duration kQuickLookFirst = 10ms;
 constexpr Duration kProgressEveryMost = 10s;
 constexpr Duration kMemberLostAfter = 5s;
-constexpr int kExitUndecided = 75;
 constexpr int kExitSignalled = 128;
 
 class RolloutDriver {
@@ -218,7 +217,7 @@ class RolloutDriver {
     }
     if (rollout_.has_failed()) return rolled_back();
     if (rollout_.reason() == share::Rollout::Reason::kDone) return finish(0, "done", "done: " + plain_text(set_rule_));
-    return finish(kExitUndecided, "undecided",
+    return finish(kExitTemporary, "undecided",
                   "undecided after " + config::duration_text(rollout_.plan().hold + rollout_.plan().timeout) + ": " +
                       reason() + "; " + what_stays());
   }

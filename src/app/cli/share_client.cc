@@ -14,8 +14,6 @@ namespace {
 
 constexpr Duration kRoundWait = 6s;  // A round of questions takes 3 s at most.
 constexpr int kLooksMax = 3;
-constexpr int kExitRefused = 1;
-constexpr int kExitNoAnswer = 75;
 
 }  // namespace
 
@@ -23,17 +21,17 @@ Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& request) 
   const auto reply = ask_control(socket_, admin::route_of(admin::Operation::kShare), to_json(request), 0, kRoundWait);
   if (!reply.ok()) {
     if (reply.error().code != ETIME) return Error{kExitUnavailable, reply.error().message};
-    return Error{kExitNoAnswer, reply.error().message + (request.rule ? "; the rule may be set all the same" : "")};
+    return Error{kExitTemporary, reply.error().message + (request.rule ? "; the rule may be set all the same" : "")};
   }
   const int status = reply.value().status;
-  if (status == 404) return Error{kExitRefused, "the shoal that was asked is too old for shares; ask a newer one"};
+  if (status == 404) return Error{kExitFailed, "the shoal that was asked is too old for shares; ask a newer one"};
   if (status != 200) {
     const auto why = admin::error_from_json(reply.value().body);
-    return Error{status == 503 || status == 504 ? kExitNoAnswer : kExitRefused,
+    return Error{status == 503 || status == 504 ? kExitTemporary : kExitFailed,
                  plain_text(why.value_or("it answered " + std::to_string(status) + " without a reason"))};
   }
   admin::ShareAnswer answer;
-  if (!admin::from_json(reply.value().body, answer)) return Error{kExitRefused, kNoShoalAnswers};
+  if (!admin::from_json(reply.value().body, answer)) return Error{kExitFailed, kNoShoalAnswers};
   return answer;
 }
 
@@ -57,11 +55,7 @@ Result<std::vector<admin::Server>> ShareClient::servers() const {
   // Not GET /v1/servers: without gossip a task lists only its own there.
   const Result<ClusterLook> look = look_at_cluster(socket_, kRoundWait);
   if (!look.ok()) return look.error();
-  std::vector<admin::Server> servers;
-  for (const admin::SidecarServers& sidecar : look.value().sidecars) {
-    servers.insert(servers.end(), sidecar.servers.begin(), sidecar.servers.end());
-  }
-  return servers;
+  return all_servers(look.value());
 }
 
 std::string ShareClient::suggest_backend() const {

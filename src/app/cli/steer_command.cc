@@ -15,7 +15,6 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kSteerAnswerWait = 7s;  // The shoal that is asked gives up after 5 s.
-constexpr int kExitNotEverywhere = 1;
 
 /// The members, and the servers of all sidecars in one list. An error's code is the exit code.
 Result<void> look_for_tasks(const config::Command& command, const std::string& socket,
@@ -23,17 +22,15 @@ Result<void> look_for_tasks(const config::Command& command, const std::string& s
   Result<ClusterLook> look = look_at_cluster_afresh(socket, kSteerAnswerWait);
   if (look.ok()) {
     members = std::move(look.value().members);
-    for (const admin::SidecarServers& sidecar : look.value().sidecars) {
-      servers.insert(servers.end(), sidecar.servers.begin(), sidecar.servers.end());
-    }
+    servers = all_servers(look.value());
     return {};
   }
-  if (command.waits || look.error().code != kExitNotEverywhere) return look.error();
+  if (command.waits || look.error().code != kExitFailed) return look.error();
   // An older shoal has the list of one sidecar.
   const auto of_members = ask_for(socket, admin::Operation::kMembers);
   const auto of_servers = ask_for(socket, admin::Operation::kServers);
   if (!of_members.ok()) return Error{kExitUnavailable, of_members.error().message};
-  if (!admin::from_json(of_members.value(), members)) return Error{kExitNotEverywhere, kNoShoalAnswers};
+  if (!admin::from_json(of_members.value(), members)) return Error{kExitFailed, kNoShoalAnswers};
   if (!of_servers.ok() || !admin::from_json(of_servers.value(), servers)) servers.clear();
   return {};
 }
@@ -86,7 +83,7 @@ ControlOutcome run_steer_set(const config::Command& command, const config::Loade
   TaskChoice choice = choose_tasks(command, members, servers);
   if (!choice.errors.empty()) {
     choice.errors.emplace_back("nothing was changed");
-    return {kExitNotEverywhere, {}, std::move(choice.errors)};
+    return {kExitFailed, {}, std::move(choice.errors)};
   }
   if (command.stop) put_asked_task_last(asked.socket, choice.tasks);
   ControlOutcome out;
@@ -107,7 +104,7 @@ ControlOutcome run_steer_set(const config::Command& command, const config::Loade
       done.push_back(task);
       out.out += plain_text(task) + ": " + (command.stop ? "stop" : command.wish) + "\n";
     } else {
-      out.exit_code = kExitNotEverywhere;
+      out.exit_code = kExitFailed;
       out.errors.push_back(plain_text(task) + ": " + error);
     }
   }

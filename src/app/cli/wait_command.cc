@@ -12,13 +12,11 @@
 #include "config/duration.h"
 #include "config/text.h"
 #include "config/values.h"
-#include "reactor/loop.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
 
-constexpr int kExitNotReached = 1;
 constexpr Duration kWaitByDefault = 2min;
 constexpr Duration kLookLeast = 3s;  // A silent sidecar is named after 2 s.
 constexpr Duration kLookMost = 6s;
@@ -28,8 +26,6 @@ constexpr Duration kBackendsHoldFor = 5s;
 /// A member that has just restarted does not know all sidecars yet.
 constexpr Duration kSidecarMissedFor = 5s;
 constexpr std::size_t kMissingShownMost = 50;
-
-Instant time_now() { return reactor::Loop().now(); }
 
 class GoalWait {
  public:
@@ -60,7 +56,7 @@ class GoalWait {
     const bool is_first = std::exchange(is_first_, false);
     if (!looked.ok()) {
       const int code = looked.error().code;
-      is_refused_ = is_first && code != kExitNotAnswered && goal_.names.empty();
+      is_refused_ = is_first && code != kExitTemporary && goal_.names.empty();
       verdict_ = {false, 0, "the cluster cannot be asked", {looked.error().message}, {}};
       const ControlChoice choice = choose_control_socket(loaded_, true);
       if (!choice.failure) socket_ = choice.socket;
@@ -73,7 +69,7 @@ class GoalWait {
       verdict_ = {};
       verdict_.summary = "no sidecar has the backend " + config::in_quotes(goal_.backend) +
                          ShareClient(socket_, goal_.backend).suggest_backend();
-      return kExitNotReached;
+      return kExitFailed;
     }
     look.absent_backends = absent_backends_;
     verdict_ = judge_wait(goal_, look);
@@ -85,7 +81,7 @@ class GoalWait {
       look.absent_backends = absent_backends_;
       verdict_ = judge_wait(goal_, look);
     }
-    return verdict_.holds ? 0 : kExitNotReached;
+    return verdict_.holds ? 0 : kExitFailed;
   }
 
   /// Sets the error of those whose word does not count, and adds those that are missing.
