@@ -4,6 +4,7 @@ import json
 import os
 import signal
 import subprocess
+import threading
 
 from harness import HERE, POOL, PYTHON, SHOAL, check, http_get, merged, test, wait_until
 from test_eject import Traffic
@@ -145,6 +146,27 @@ def test_share_fails_and_rollout_refuses_where_a_sidecar_forbids_rules(scene):
                         (("share", POOL, "version=v2", "5%", "--timeout", "10m"), "the rule stays set")):
         done = release.run(*words)
         check(done.returncode == 1 and said in done.stderr and "proxy-b: its settings forbid" in done.stderr, done)
+
+
+@test(seconds=120)
+def test_rollout_waits_for_a_sidecar_that_is_behind_but_not_for_ever(scene):
+    release = Release(scene)
+    release.stage("v2-a")
+    frozen = release.proxies[1].program
+    frozen.signal(signal.SIGSTOP)
+    release.run("share", POOL, "version=v2", "5%", "--timeout", "100ms")
+    wait_until(lambda: "proxy-b: HAProxy" in release.run("share", POOL, "version=v2", "5%", "--timeout", "1ms").stderr,
+               20, "proxy-b is behind")
+    done = release.run("rollout", POOL, "version=v2")
+    check(done.returncode == 1 and "needs all sidecars" in done.stderr and "proxy-b: HAProxy" in done.stderr, done)
+
+    threading.Timer(1, frozen.signal, [signal.SIGCONT]).start()
+    release.begin("v2").kill()
+
+    # That gossip gives up on a sidecar meanwhile does not make it fit.
+    release.second.signal(signal.SIGSTOP)
+    done = release.run("rollout", POOL, "version=v2", "--hold", "1s", "--timeout", "1s")
+    check(done.returncode == 1 and "needs all sidecars" in done.stderr and "proxy-b: " in done.stderr, done)
 
 
 @test(seconds=120)

@@ -23,7 +23,31 @@ constexpr Duration kLookEvery = 1s;  // As often as a sidecar reads HAProxy's co
 constexpr Duration kQuickLookFirst = 10ms;
 constexpr Duration kProgressEveryMost = 10s;
 constexpr Duration kMemberLostAfter = 5s;
+constexpr Duration kFitWait = 5s;
 constexpr int kExitSignalled = 128;
+
+/// The sidecars that keep a rollout from beginning. Each is busy for a moment whenever a task comes or goes, which is
+/// what happens just before a rollout, so this looks again for a while. `answer` becomes the last look.
+Result<std::vector<PendingSidecar>> await_fit_sidecars(const ShareClient& client, const std::string& backend,
+                                                       admin::ShareAnswer& answer) {
+  reactor::Loop loop;
+  reactor::Timer timer(loop, [&loop] { loop.stop(); });
+  const Instant deadline = loop.now() + kFitWait;
+  const auto is_final = [](const PendingSidecar& sidecar) { return sidecar.is_final; };
+  std::vector<PendingSidecar> unfit = unfit_sidecars(answer, backend);
+  for (Duration pause = kQuickLookFirst; !unfit.empty(); pause = std::min(2 * pause, kLookEvery)) {
+    if (std::any_of(unfit.begin(), unfit.end(), is_final)) break;
+    timer.at(loop.now() + pause);
+    loop.run();
+    if (loop.now() >= deadline) break;
+    Result<admin::ShareAnswer> next = client.look();
+    if (!next.ok()) return next.error();
+    answer = std::move(next.value());
+    const auto earlier_unfit = std::exchange(unfit, unfit_sidecars(answer, backend));
+    add_lost(unfit, earlier_unfit, answer);
+  }
+  return unfit;
+}
 
 class RolloutDriver {
  public:
@@ -254,12 +278,14 @@ ControlOutcome run_rollout(const config::Command& command, const config::Loaded&
   const ShareClient client(choice.socket, command.backend);
   Result<admin::ShareAnswer> looked = client.look_until_answered();
   if (!looked.ok()) return failed(looked.error().code, looked.error().message);
-  const admin::ShareAnswer& answer = looked.value();
+  admin::ShareAnswer& answer = looked.value();
   if (is_unknown_backend(answer, command.backend)) return unknown_backend(client, answer, command.backend);
   if (std::vector<std::string> why = why_no_rule(answer, command.backend); !why.empty()) return {1, {}, std::move(why)};
-  if (const std::vector<std::string> unfit = unfit_sidecars(answer, command.backend); !unfit.empty()) {
+  const Result<std::vector<PendingSidecar>> unfit = await_fit_sidecars(client, command.backend, answer);
+  if (!unfit.ok()) return failed(unfit.error().code, unfit.error().message + "; nothing was changed");
+  if (!unfit.value().empty()) {
     ControlOutcome out = failed(1, "a rollout needs all sidecars, so nothing was changed");
-    for (const std::string& line : unfit) out.errors.push_back("  " + line);
+    for (const PendingSidecar& sidecar : unfit.value()) out.errors.push_back("  " + to_text(sidecar));
     return out;
   }
   const Result<std::vector<admin::Server>> servers = client.servers();

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "app/cli/share_answer.h"
 #include "base/safe_text.h"
 
 namespace shoal::app {
@@ -69,17 +68,18 @@ share::SidecarLook sidecar_look(const std::string& name, const admin::BackendSha
 
 }  // namespace
 
-std::vector<std::string> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend) {
-  std::vector<std::string> lines;
-  for (const PendingSidecar& sidecar : pending_sidecars(answer, backend, 0)) lines.push_back(to_text(sidecar));
-  if (!lines.empty()) return lines;
+std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend) {
+  std::vector<PendingSidecar> unfit = pending_sidecars(answer, backend, 0);
+  if (!unfit.empty()) return unfit;
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
     const admin::BackendShares* const shares = backend_at(sidecar, backend);
     if (shares == nullptr || shares->is_counted) continue;
-    lines.push_back(plain_text(sidecar.name) + ": it cannot count requests; that takes a running HAProxy with a " +
-                    "runtime socket, and at most 5,000 servers");
+    unfit.push_back({plain_text(sidecar.name),
+                     "it cannot count requests; that takes a running HAProxy with a runtime socket, and at most 5,000 "
+                     "servers",
+                     false});
   }
-  return lines;
+  return unfit;
 }
 
 Result<share::RolloutPlan> plan_rollout(const config::Command& command, const admin::ShareAnswer& answer,

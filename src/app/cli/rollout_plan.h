@@ -7,14 +7,15 @@
 
 #include "admin/servers.h"
 #include "admin/shares.h"
+#include "app/cli/share_answer.h"
 #include "base/result.h"
 #include "config/cli.h"
 #include "share/rollout.h"
 
 namespace shoal::app {
 
-/// The sidecars that cannot apply a rule or count its requests, a line each.
-[[nodiscard]] std::vector<std::string> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend);
+/// The sidecars that cannot apply a rule or count its requests.
+[[nodiscard]] std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend);
 
 /// Steps below the tag's present share are left out. `servers` tell which tasks have the tag. The error says why the
 /// rollout cannot begin.

@@ -68,6 +68,17 @@ std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, s
   return pending;
 }
 
+std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<PendingSidecar>& earlier_pending,
+                     const admin::ShareAnswer& answer) {
+  const std::size_t living = pending.size();
+  for (const PendingSidecar& sidecar : earlier_pending) {
+    const auto is_it = [&sidecar](const std::string& name) { return plain_text(name) == sidecar.name; };
+    if (std::none_of(answer.lost.begin(), answer.lost.end(), is_it)) continue;
+    pending.push_back({sidecar.name, "it does not answer, and gossip has declared it failed", true});
+  }
+  return pending.size() - living;
+}
+
 std::string to_text(const PendingSidecar& sidecar) { return sidecar.name + ": " + sidecar.reason; }
 
 std::vector<std::string> why_no_rule(const admin::ShareAnswer& answer, std::string_view backend) {

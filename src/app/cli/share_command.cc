@@ -19,19 +19,6 @@ constexpr Duration kApplyPollMost = 500ms;
 
 ControlOutcome share_failure(const Error& error) { return failed(error.code, error.message); }
 
-/// Gossip declares a frozen or cut off sidecar failed within seconds. That must not turn into the command's success.
-/// Returns how many it has added.
-std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<PendingSidecar>& earlier_pending,
-                     const admin::ShareAnswer& answer) {
-  const std::size_t living = pending.size();
-  for (const PendingSidecar& sidecar : earlier_pending) {
-    const auto is_it = [&sidecar](const std::string& name) { return plain_text(name) == sidecar.name; };
-    if (std::none_of(answer.lost.begin(), answer.lost.end(), is_it)) continue;
-    pending.push_back({sidecar.name, "it does not answer, and gossip has declared it failed", true});
-  }
-  return pending.size() - living;
-}
-
 /// Polls until the rule that `answer` tells of is applied everywhere, is replaced, or the time is up.
 ControlOutcome await_rule(const config::Command& command, const ShareClient& client, const std::string& rule,
                           const admin::ShareAnswer& before, admin::ShareAnswer answer) {
