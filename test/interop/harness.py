@@ -748,6 +748,7 @@ class RotationWatch:
 # What agents call an error although it is none of ours: a peer that the test has killed or cut off does not answer.
 AGENTS_MAY_SAY = (r"connect: connection refused"           # A killed one, for an anti-entropy exchange or a reconnect.
                   r"|i/o timeout|operation not permitted"  # The firewall's drop, on the way in and on the way out.
+                  r"|use of closed network connection"     # Its own, by a probe that is under way while it leaves.
                   r"|connection reset by peer|broken pipe")  # Killed or cut off in the middle of an exchange.
 
 

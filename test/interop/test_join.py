@@ -11,6 +11,7 @@ import etcd
 from harness import KEY_TEXT, POOL, SHOAL, check, children_of, is_running, test, wait_until
 from test_eject import Traffic
 from test_etcd_shares import BASE, RULE, check_share, proxy as etcd_proxy, tagged_task, wait_listed, wait_serving
+from test_mixed_cluster import until_all_answer
 from test_network import Hosts, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
 from test_releases import Release
 
@@ -93,7 +94,7 @@ def test_commands_work_from_behind_nat_and_leave_no_trace(scene):
         check("3 of 3" in pipeline.run("keys", "use", NEW_KEY), "keys use")
         pipeline.key = NEW_KEY
         check("3 of 3" in pipeline.run("keys", "remove", KEY_TEXT), "keys remove")
-        check(KEY_TEXT not in proxy.command("keys", "list"), "the old key is still there")
+        check(KEY_TEXT not in until_all_answer(lambda: proxy.command("keys", "list")), "the old key is still there")
 
         began = time.monotonic()
         with ThreadPoolExecutor(4) as pool:

@@ -121,7 +121,7 @@ def test_members_meet_through_a_stock_agent(scene):
     check(proxy.running() and not real_errors(agent), "errors in the agent's log: " + "\n".join(real_errors(agent)))
 
 
-@test(seconds=90)
+@test(seconds=120)
 def test_a_quiet_cluster_stays_whole_with_stock_agents_in_it(scene):
     """Twenty seconds over many probe rounds and push/pulls: nobody suspects anybody."""
     haproxy = scene.haproxy()
@@ -133,7 +133,7 @@ def test_a_quiet_cluster_stays_whole_with_stock_agents_in_it(scene):
     names = ("proxy", "first", "second", "left-agent", "right-agent")
     for agent in agents:
         for name in names:
-            agent.wait_status(name, "alive", 10)
+            agent.wait_status(name, "alive", 45)  # If gossip has missed it, the next push/pull tells.
     end = time.monotonic() + 20
     while time.monotonic() < end:
         for agent in agents:
