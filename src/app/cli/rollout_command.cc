@@ -30,16 +30,13 @@ constexpr int kExitSignalled = 128;
 /// what happens just before a rollout, so this looks again for a while. `answer` becomes the last look.
 Result<std::vector<PendingSidecar>> await_fit_sidecars(const ShareClient& client, const std::string& backend,
                                                        admin::ShareAnswer& answer) {
-  reactor::Loop loop;
-  reactor::Timer timer(loop, [&loop] { loop.stop(); });
-  const Instant deadline = loop.now() + kFitWait;
+  const Instant deadline = time_now() + kFitWait;
   const auto is_final = [](const PendingSidecar& sidecar) { return sidecar.is_final; };
   std::vector<PendingSidecar> unfit = unfit_sidecars(answer, backend);
   for (Duration pause = kQuickLookFirst; !unfit.empty(); pause = std::min(2 * pause, kLookEvery)) {
     if (std::any_of(unfit.begin(), unfit.end(), is_final)) break;
-    timer.at(loop.now() + pause);
-    loop.run();
-    if (loop.now() >= deadline) break;
+    pause_command(pause);
+    if (time_now() >= deadline) break;
     Result<admin::ShareAnswer> next = client.look();
     if (!next.ok()) return next.error();
     answer = std::move(next.value());

@@ -27,8 +27,8 @@ struct PendingSidecar {
 /// Those that have not applied `version`, and may have the backend.
 [[nodiscard]] std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, std::string_view backend,
                                                            std::uint64_t version);
-/// Gossip declares a frozen or cut off sidecar failed within seconds. That must not turn into the command's success.
-/// Returns how many it has added.
+/// Keeps pending those of `earlier_pending` that gossip has declared failed since. It does so within seconds for a
+/// frozen or cut off sidecar, and that must not turn into the command's success. Returns how many it has added.
 std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<PendingSidecar>& earlier_pending,
                      const admin::ShareAnswer& answer);
 /// "NAME: REASON"
