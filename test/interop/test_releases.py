@@ -154,7 +154,6 @@ def test_rollout_waits_for_a_sidecar_that_is_behind_but_not_for_ever(scene):
     release.stage("v2-a")
     frozen = release.proxies[1].program
     frozen.signal(signal.SIGSTOP)
-    release.run("share", POOL, "version=v2", "5%", "--timeout", "100ms")
     wait_until(lambda: "proxy-b: HAProxy" in release.run("share", POOL, "version=v2", "5%", "--timeout", "1ms").stderr,
                20, "proxy-b is behind")
     done = release.run("rollout", POOL, "version=v2")

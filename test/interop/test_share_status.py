@@ -6,7 +6,7 @@ import signal
 import subprocess
 from http.client import HTTPConnection
 
-from harness import HERE, POOL, PYTHON, check, free_port, merged, test, toml_text, wait_until
+from harness import HERE, POOL, PYTHON, accepts_tcp, check, free_port, merged, test, toml_text, wait_until
 from test_eject import Traffic
 from test_look import asking, http, sample, with_http
 from test_settings_input import check_reload_refused, config_check
@@ -27,6 +27,7 @@ class Release:
         self.new = scene.task(self.sidecar, "new", more={
             **with_http(self.task_port), "node": {"tags": {"version": version}},
             "worker": {"command": [PYTHON, os.path.join(HERE, "failing_worker.py"), "new", scene.path("new.mode")]}})
+        wait_until(lambda: accepts_tcp(f"127.0.0.1:{self.port}"), 20, "the sidecar's HTTP listener")
 
     def set_rules(self, *rules):
         self.sidecar.settings["haproxy"]["shares"] = list(rules)
