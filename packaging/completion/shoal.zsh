@@ -81,6 +81,7 @@ _shoal() {
         '--log-format[auto\: text on a terminal, else JSON.]:value:(auto text json)' \
         '--log-level[Lines below it are not written.]:value:(debug info warn error)' \
         '--node[Name in the cluster; must differ at each start.]:value:_files' \
+        '--node-ecs-tags[On ECS\: the tags zone and version come from the task'\''s metadata, unless node.tags has them.]:value:(false true)' \
         '--profile[Set of timings; use the same on all members.]:value:(lan wan local)' \
         '--ready[Ready when it accepts (auto), and has said READY=1, had its time, or passes a check.]:value:_files' \
         '--restart[Whether a worker that has ended is restarted, instead of ending the task.]:value:(never on-failure always)' \
@@ -174,6 +175,7 @@ _shoal() {
         '--log-format[auto\: text on a terminal, else JSON.]:value:(auto text json)' \
         '--log-level[Lines below it are not written.]:value:(debug info warn error)' \
         '--node[Name in the cluster; must differ at each start.]:value:_files' \
+        '--node-ecs-tags[On ECS\: the tags zone and version come from the task'\''s metadata, unless node.tags has them.]:value:(false true)' \
         '--profile[Set of timings; use the same on all members.]:value:(lan wan local)' \
         '--rpc-bind[serf'\''s own RPC, for serf members -rpc-addr=...; beyond loopback it needs rpc.auth_key.]:value:_files' \
         '--snapshot-dir[Keeps <role>.snapshot there, serf'\''s file, to find the members again after a restart.]:value:_files' \

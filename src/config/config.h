@@ -38,6 +38,7 @@ struct Tag {
 struct Node {
   std::string name;       // Never empty, at most 255 bytes, no control bytes.
   std::vector<Tag> tags;  // Without those that are shoal's own. Each name once.
+  bool ecs_tags = false;  // `zone` and `version` are asked of ECS.
 };
 
 /// Where an existing member may be found. Names are resolved anew at each attempt, so they stay text here.

@@ -232,6 +232,9 @@ constexpr std::array kSettings = {
             &set_text<&check_node_name, &Config::node, &Node::name>},
     Setting{"node.tags", "--tag", Type::kTags, Concerns::kBoth, false, "NAME=VALUE", "", "no further tags",
             "{ zone = \"a\" }", "Further serf tags; role, state, shoal and wish are shoal's own.", 0, 0, &set_tags},
+    Setting{"node.ecs_tags", "", Type::kChoice, Concerns::kBoth, false, kFalseOrTrue, "false", "", "true",
+            "On ECS: the tags zone and version come from the task's metadata, unless node.tags has them.", 0, 0,
+            &set_read<&read_bool, &Config::node, &Node::ecs_tags>},
 
     Setting{"gossip.enabled", "", Type::kChoice, Concerns::kBoth, false, kFalseOrTrue, "true", "", "false",
             "false: no gossip at all; tasks and sidecars meet in etcd alone.", 0, 0,

@@ -22,6 +22,7 @@ sys.path[:0] = [HERE, os.path.dirname(HERE)]
 sys.dont_write_bytecode = False  # Otherwise each test's process compiles the harness again.
 import harness  # noqa: E402
 import schedule  # noqa: E402
+import tools  # noqa: E402
 from count import Tally  # noqa: E402
 from suites import SUITES  # noqa: E402
 from verdict import Verdict, brief_reason, judge  # noqa: E402
@@ -122,6 +123,15 @@ def provide_released_programs():
         os.environ["SHOAL_TEST_RELEASED"] = built.stdout.splitlines()[-1]
 
 
+def provide_tools(tests):
+    """A set that cannot be had is left out, and the tests that need it are skipped."""
+    for name in sorted({name for test in tests for name in tools.needed_by(sys.modules[test.__module__])}):
+        made = subprocess.run([os.path.join(harness.ROOT, "test", "tools"), name], stdout=subprocess.PIPE, text=True,
+                              check=False)
+        if made.returncode == 0:
+            os.environ[tools.variable_of(name)] = made.stdout.strip()
+
+
 def main(arguments):
     if arguments[:1] == ["--one"]:
         return judge(tests_of(arguments[1])[arguments[2]])
@@ -152,6 +162,7 @@ def main(arguments):
             print(f"with {words[0]}: {(out.splitlines() or ['?'])[0]}", flush=True)
     if options.suite != "all" and any(map(SUITES["upgrade"], tests.values())):
         provide_released_programs()
+    provide_tools(tests.values())
     if options.repeat > 1:
         tests = {f"{name}#{turn + 1}": test for turn in range(options.repeat) for name, test in tests.items()}
     return Run(tests).all(max(options.j, 1), 0 if options.repeat > 1 else RETRIES_MAX).report()

@@ -3,6 +3,10 @@
 # Left to `test/run --all`, because they need large packages or other builds of shoal. Any other file is a main one.
 EXTRA = """background chaos demo documents ecs etcd_compose examples image launchers look packaging page passed_socket
     services share_upgrade upgrade worker_environment zoo""".split()
+# The deployment files on real platform tools, which need root and test/tools. In no other suite: CI runs the first
+# list, test/long both.
+PLATFORMS = "compose platform_files terraform".split()
+LONG_PLATFORMS = "compose_long kubernetes nomad terraform_apply".split()
 # HAProxy's version has a say.
 OF_HAPROXY = """accept address_reuse blockers check churn config_advice config_file config_reading cookies documents
     dry_run external_check hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals
@@ -38,7 +42,7 @@ def is_sanitized(test):
             (marks["seconds"] <= 60 or subject(test) in FOREIGN_INPUT))
 
 
-SUITES = {
+PROGRAM_SUITES = {
     "all": lambda test: True,
     "main": lambda test: subject(test) not in EXTRA,
     "extra": lambda test: subject(test) in EXTRA,
@@ -51,4 +55,18 @@ SUITES = {
     "sanitized": is_sanitized,
     # Together with `sanitized`, all that matters on another Debian's HAProxy and serf.
     "unsanitized": lambda test: subject(test) in UNDER_LOAD + OF_SERF and not is_sanitized(test),
+}
+
+
+def is_of_platforms(test):
+    return subject(test) in PLATFORMS + LONG_PLATFORMS
+
+
+def without_platforms(suite):
+    return lambda test: not is_of_platforms(test) and suite(test)
+
+
+SUITES = {name: without_platforms(suite) for name, suite in PROGRAM_SUITES.items()} | {
+    "platforms": lambda test: subject(test) in PLATFORMS,
+    "all-platforms": is_of_platforms,
 }
