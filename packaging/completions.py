@@ -28,6 +28,7 @@ COMMANDS: list[tuple[str, str, str, bool]] = [
     ("rollout", "raise a share in steps, or roll back", "--steps --hold --min-requests --keep-clients --timeout --join",
      False),
     ("config", "check and show the settings", "check print reference", False),
+    ("install", "copy this program into a folder", "", False),
     ("help", "show the flags of a command", "", False),
     ("version", "show the version", "", False),
 ]

@@ -86,11 +86,13 @@ complete -c shoal -n __fish_use_subcommand -a config -d 'check and show the sett
 complete -c shoal -n '__fish_seen_subcommand_from config' -a check
 complete -c shoal -n '__fish_seen_subcommand_from config' -a print
 complete -c shoal -n '__fish_seen_subcommand_from config' -a reference
+complete -c shoal -n __fish_use_subcommand -a install -d 'copy this program into a folder'
 complete -c shoal -n __fish_use_subcommand -a help -d 'show the flags of a command'
 complete -c shoal -n __fish_use_subcommand -a version -d 'show the version'
 complete -c shoal -n '__fish_seen_subcommand_from task' -F
 complete -c shoal -n '__fish_seen_subcommand_from task' -l advertise -r -d 'The address that other members connect to; auto: that of the route to a seed.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l allow -r -d 'Addresses that may be a member.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l attach -r -d 'Where a server listens that shoal does not start; instead of a command.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l backend -r -d 'The backend to join.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l bind -r -d 'Where gossip listens, UDP and TCP; [::] takes both families.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l control-socket -r -d 'Where shoal members, shoal keys and the like reach this process; @ is an abstract name.'

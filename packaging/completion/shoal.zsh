@@ -30,6 +30,7 @@ _shoal() {
     'share:give tasks with a tag a share of the requests'
     'rollout:raise a share in steps, or roll back'
     'config:check and show the settings'
+    'install:copy this program into a folder'
     'help:show the flags of a command'
     'version:show the version'
   )
@@ -44,6 +45,7 @@ _shoal() {
       _arguments \
         '--advertise[The address that other members connect to; auto\: that of the route to a seed.]:value:_files' \
         '*--allow[Addresses that may be a member.]:value:_files' \
+        '--attach[Where a server listens that shoal does not start; instead of a command.]:value:_files' \
         '--backend[The backend to join.]:value:_files' \
         '--bind[Where gossip listens, UDP and TCP; \[\:\:\] takes both families.]:value:_files' \
         '--control-socket[Where shoal members, shoal keys and the like reach this process; @ is an abstract name.]:value:_files' \
@@ -203,6 +205,7 @@ _shoal() {
     share) _arguments --clear --move-clients --timeout --join --help ;;
     rollout) _arguments --steps --hold --min-requests --keep-clients --timeout --join --help ;;
     config) _arguments --help '1:what:(check print reference)' ;;
+    install) _arguments --help ;;
     version) _arguments --help ;;
   esac
 }

@@ -71,6 +71,7 @@ template <typename V>
 void visit(V& v, TaskStatus& x) {
   v("state", x.state);
   v("workers", x.workers);
+  v("attached", x.attached);
   v("restarts", x.restarts);
   v("listen", x.listen);
   v("port", x.port);

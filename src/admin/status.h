@@ -76,6 +76,7 @@ struct ServiceRow {
 struct TaskStatus {
   std::string state;  // Of the supervisor: idle, spawning, starting, ready, draining, ...
   std::vector<WorkerRow> workers;
+  std::string attached;  // With task.attach, the server: absent, starting, serving. Else empty.
   std::uint32_t restarts = 0;
   // Of the first service, and its first backend.
   std::string listen;      // Where the worker listens.

@@ -17,6 +17,7 @@
 
 #include "app/cli/control_client.h"
 #include "app/cli/doctor.h"
+#include "app/cli/install_command.h"
 #include "app/cli/look_commands.h"
 #include "app/cli/rollout_command.h"
 #include "app/commit.h"
@@ -251,6 +252,12 @@ Observer::Failure observe_if_needed(const Command& command, config::Loaded& load
   return {kExitUnavailable, std::move(failure.errors)};
 }
 
+int print_outcome(const ControlOutcome& outcome) {
+  const int printed = outcome.out.empty() ? 0 : print(outcome.out);
+  for (const std::string& error : outcome.errors) print_problem("", error);
+  return outcome.exit_code != 0 ? outcome.exit_code : printed;
+}
+
 int ask(const Command& asked, config::Loaded loaded) {
   if (!ensure_descriptors(kDescriptorsToAsk)) return asked.kind == Command::Kind::kHealth ? 1 : kExitSystemLimit;
   Command command = asked;
@@ -269,13 +276,9 @@ int ask(const Command& asked, config::Loaded loaded) {
     for (const std::string& error : failure.errors) print_problem("", error);
     return failure.exit_code;
   }
-  const ControlOutcome outcome = [&] {
-    if (command.kind == Command::Kind::kRollout) return run_rollout(command, loaded, print);
-    return command.follow ? go_on(command, loaded, print) : run_control_command(command, loaded, STDIN_FILENO);
-  }();
-  const int printed = outcome.out.empty() ? 0 : print(outcome.out);
-  for (const std::string& error : outcome.errors) print_problem("", error);
-  return outcome.exit_code != 0 ? outcome.exit_code : printed;
+  if (command.kind == Command::Kind::kRollout) return print_outcome(run_rollout(command, loaded, print));
+  if (command.follow) return print_outcome(go_on(command, loaded, print));
+  return print_outcome(run_control_command(command, loaded, STDIN_FILENO));
 }
 
 }  // namespace
@@ -311,6 +314,7 @@ int run_command(int argc, char** argv, char** environment) {
     case Command::Kind::kConfigCheck: return check(command, load_settings(command, variables, input));
     case Command::Kind::kConfigPrint: return print_values(command, load_settings(command, variables, input));
     case Command::Kind::kKeygen: return print_new_key(command.json);
+    case Command::Kind::kInstall: return print_outcome(install_program(command.subject, command.json));
     case Command::Kind::kHealth:
     case Command::Kind::kStatus:
     case Command::Kind::kMembers:

@@ -148,7 +148,9 @@ std::string read_check(std::string_view field, const Words& words, Check& out) {
 }
 
 std::vector<CheckProblem> settle_checks(Config& config) {
-  constexpr char kNoQueue[] = "needs worker.socket = \"pass\": shoal cannot see the queue of the worker's own socket";
+  const std::string needs_queue =
+      config.task.attach ? "needs a worker that shoal starts, not task.attach" : "needs worker.socket = \"pass\"";
+  const std::string no_queue = needs_queue + ": shoal cannot see the queue of the worker's own socket";
   std::vector<CheckProblem> out;
   Worker& worker = config.worker;
   if (worker.ready == Ready::kAuto && !worker.ready_check.command.empty()) worker.ready = Ready::kCommand;
@@ -159,7 +161,7 @@ std::vector<CheckProblem> settle_checks(Config& config) {
       service.health = WorkerHealth::kQueue;
     }
     if (!has_queue && service.health == WorkerHealth::kQueue) {
-      out.push_back({"task.service", "has health = \"queue\", which needs worker.socket = \"pass\"; use tcp"});
+      out.push_back({"task.service", "has health = \"queue\", which " + needs_queue + "; use tcp"});
     }
     CheckRules rules(config, &service, out);
     rules.judge(service.ready.value_or(Ready::kAuto), service.ready_check);
@@ -180,9 +182,9 @@ std::vector<CheckProblem> settle_checks(Config& config) {
                 "is about the first service, which has a ready of its own in task.service; set one of the two");
     }
   }
-  if (!has_queue && worker.health == WorkerHealth::kQueue) rules.add("health", std::string(kNoQueue) + "; use tcp");
-  if (!has_queue && config.task.adaptive_weight) out.push_back({"task.adaptive_weight", kNoQueue});
-  if (worker.ready == Ready::kDelay && worker.ready_timeout <= worker.ready_delay) {
+  if (!has_queue && worker.health == WorkerHealth::kQueue) rules.add("health", no_queue + "; use tcp");
+  if (!has_queue && config.task.adaptive_weight) out.push_back({"task.adaptive_weight", no_queue});
+  if (worker.ready == Ready::kDelay && !config.task.attach && worker.ready_timeout <= worker.ready_delay) {
     rules.add("ready", "is not shorter than worker.ready_timeout, so the worker would never be ready");
   }
   if (worker.health == WorkerHealth::kQueue) {

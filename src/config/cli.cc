@@ -380,7 +380,8 @@ class ArgumentWalk {
 
 bool asks_running(Command::Kind kind) {
   const auto has_kind = [kind](const CommandRow& row) { return row.kind == kind; };
-  return kind != Kind::kKeygen && std::any_of(command_rows().begin(), command_rows().end(), has_kind);
+  return kind != Kind::kKeygen && kind != Kind::kInstall &&
+         std::any_of(command_rows().begin(), command_rows().end(), has_kind);
 }
 
 bool is_about_cluster(Command::Kind kind) {

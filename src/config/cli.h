@@ -27,6 +27,7 @@ struct Command {
     kVersion,
     kHelp,
     kKeygen,
+    kInstall,
     // These ask a running shoal; see asks_running().
     kHealth,
     kStatus,

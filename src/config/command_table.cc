@@ -198,6 +198,7 @@ constexpr std::array kCommandRows = {
     CommandRow{"explain", RowKind::kExplain, "shoal explain NAME", 1, 1, "", take_subject},
     CommandRow{"doctor", RowKind::kDoctor, "shoal doctor [-c FILE]", 0, 0, "", take_subject},
     CommandRow{"keygen", RowKind::kKeygen, "shoal keygen", 0, 0, "", take_subject},
+    CommandRow{"install", RowKind::kInstall, "shoal install DIR", 1, 1, "", take_subject},
     CommandRow{"keys list", RowKind::kKeysList, "shoal keys list", 0, 0, "", take_subject},
     CommandRow{"keys install", RowKind::kKeysInstall, "shoal keys install KEY (- reads it from stdin)", 1, 1, "",
                take_subject},

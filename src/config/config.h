@@ -291,6 +291,7 @@ struct Task {
   Duration stop_timeout{};
   std::vector<int> drain_on;                    // Signals that stop the task with a drain, as SIGTERM does.
   std::optional<std::uint16_t> advertise_port;  // Not set: the bound port.
+  std::optional<Endpoint> attach;               // Set: the server is not shoal's to start.
 };
 
 struct Health {
@@ -307,6 +308,7 @@ enum class WorkerSocket : std::uint8_t {
   kPass,          // shoal; the worker inherits the listening socket.
   kReserve,       // The worker, which sets SO_REUSEADDR; shoal keeps the port until it exits.
   kReserveClose,  // The worker; shoal lets go of the port just before it starts the worker.
+  kAttached,      // The server of task.attach. No value of the setting.
 };
 enum class WorkerLog : std::uint8_t {
   kInherit,  // The worker writes to shoal's own stdout and stderr.
@@ -318,7 +320,7 @@ enum class OnHup : std::uint8_t { kRenew, kForward };
 enum class SignalScope : std::uint8_t { kGroup, kLeader };
 
 struct Worker {
-  /// argv; never empty for a task. Placeholders are checked but still in it: config/placeholders.h fills them in.
+  /// argv; for a task empty only with task.attach. Its placeholders are checked; config/placeholders.h fills them in.
   std::vector<std::string> command;
   WorkerSocket socket = WorkerSocket::kPass;
   WorkerLog log = WorkerLog::kInherit;

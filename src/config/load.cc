@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/stop_time.h"
+#include "config/attach.h"
 #include "config/checks.h"
 #include "config/environment.h"
 #include "config/member_rules.h"
@@ -542,10 +543,11 @@ class Loader {
 
   void check_task() {
     if (out_.config.role != Role::kTask) return;
-    if (value_of("worker.command") == nullptr) {
+    const bool attaches = value_of("task.attach") != nullptr;
+    if (value_of("worker.command") == nullptr && !attaches) {
       constexpr std::string_view kWhat =
           "a task needs its worker's command; write it after --, as in "
-          "`shoal task --join HOST --worker-socket reserve -- ./server --port {port}`";
+          "`shoal task --join HOST --worker-socket reserve -- ./server --port {port}`, or write --attach PORT";
       // In a file alone that is no mistake: the command may stand on the command line.
       if (sources_.role_needed) {
         error_unset("worker.command", kWhat);
@@ -553,7 +555,7 @@ class Loader {
         warn_unset("worker.command", kWhat);
       }
     }
-    check_socket();
+    if (!attaches) check_socket();
     if (out_.config.gossip.join.empty() && out_.config.etcd.endpoints.empty()) {
       warn_unset("gossip.join", "this task finds no sidecar by itself and waits until another member joins it");
     }
@@ -567,7 +569,12 @@ class Loader {
       value.words = {"command"};
       worker.health = WorkerHealth::kCommand;
     }
-    for (const CheckProblem& problem : settle_checks(out_.config)) {
+    if (out_.config.task.attach && !out_.config.task.services.empty()) report(settle_attach(out_.config));
+    report(settle_checks(out_.config));
+  }
+
+  void report(const std::vector<CheckProblem>& problems) {
+    for (const CheckProblem& problem : problems) {
       const Given* const given = value_of(problem.key);
       if (is_default(given)) continue;
       (problem.is_error ? out_.errors : out_.warnings).push_back(problem_with(*given, problem.text));

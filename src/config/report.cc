@@ -61,9 +61,11 @@ std::string role_help(Role role) {
   if (role == Role::kTask) {
     out =
         "Usage: shoal task [flags] -- WORKER ARGS...\n"
-        "       shoal task [flags] --worker WORKER ARGS...\n\n"
+        "       shoal task [flags] --worker WORKER ARGS...\n"
+        "       shoal task [flags] --attach [ADDRESS:]PORT\n\n"
         "Starts a worker, gives it a listening socket, and announces it to the sidecars of the cluster.\n"
-        "{addr}, {port} and {fd} in its arguments are replaced by their values; {{ is a brace.\n\n";
+        "{addr}, {port} and {fd} in its arguments are replaced by their values; {{ is a brace.\n"
+        "With --attach it announces a server that something else starts, and never signals it.\n\n";
   } else {
     out =
         "Usage: shoal sidecar [flags] [-- HAPROXY ARGS...]\n\n"
@@ -88,6 +90,7 @@ constexpr std::string_view kTopHelp =
     "shoal: adds servers to HAProxy when they start and takes them out before they stop.\n\n"
     "Usage:\n"
     "  shoal task [flags] -- WORKER ARGS...  Run a server and add it to HAProxy.\n"
+    "  shoal task [flags] --attach PORT      Add a server that something else runs.\n"
     "  shoal sidecar [flags]                 Keep HAProxy's servers in sync; runs beside HAProxy.\n"
     "  shoal sidecar [flags] -- HAPROXY ...  The same, and run HAProxy, too.\n"
     "  shoal -c FILE [flags]                 Run the role that the file names.\n"
@@ -111,6 +114,7 @@ constexpr std::string_view kTopHelp =
     "  shoal config check [-c FILE] [flags]  Check all settings and start nothing.\n"
     "  shoal config print [-c FILE] [flags]  Show each value and where it came from.\n"
     "  shoal config reference                Describe every setting.\n"
+    "  shoal install DIR                     Copy this program into DIR, for an init container.\n"
     "  shoal version                         Show the version, as shoal -v.\n"
     "  shoal help COMMAND                    Show the flags of a command, as shoal COMMAND --help.\n\n"
     "`-o json` gives what a command prints as JSON. Data goes to stdout, logs to stderr.\n\n";
@@ -274,6 +278,11 @@ constexpr std::string_view kKeygenHelp =
     "Usage: shoal keygen [-o json]\n\n"
     "Prints 32 random bytes in base64, a key for gossip.key or a keyring file.\n";
 
+constexpr std::string_view kInstallHelp =
+    "Usage: shoal install DIR [-o json]\n\n"
+    "Copies this program to DIR/shoal, mode 755, so that a container whose image lacks it can run it from a volume.\n"
+    "DIR is created if needed. Exit code 73 if it cannot be written.\n";
+
 constexpr std::string_view kAskHelp =
     "Flags:\n"
     "  -c, --config FILE                     The settings of the shoal to ask (control.socket, role, gossip.bind).\n"
@@ -379,6 +388,7 @@ std::string help_text(std::string_view topic) {
   for (const CommandHelp& help : kCommandHelps) {
     if (help.topic == topic) return std::string(help.text).append(help.can_join ? kJoinHelp : "").append(kAskHelp);
   }
+  if (topic == "install") return std::string(kInstallHelp);
   if (topic == "keygen") return std::string(kKeygenHelp);
   return std::string(kTopHelp) + std::string(kSources) + "\n" + std::string(kExitCodes);
 }

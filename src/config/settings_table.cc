@@ -4,7 +4,7 @@
 #include <array>
 #include <type_traits>
 
-#include "config/checks.h"
+#include "config/attach.h"
 #include "config/limits.h"
 #include "config/member_rules.h"
 #include "config/runtime_socket.h"
@@ -458,6 +458,9 @@ constexpr std::array kSettings = {
     Setting{"task.listen", "--listen", Type::kText, Concerns::kTask, false, "ADDRESS:PORT", "0.0.0.0:0", "",
             "\"0.0.0.0:8080\"", "The service socket, given to the worker; port 0: any free port.", 0, 0,
             &set_read<&read_listen, &Config::task, &Task::listen>},
+    Setting{"task.attach", "--attach", Type::kText, Concerns::kTask, false, "[ADDRESS:]PORT", "", "a worker is started",
+            "\"9000\"", "Where a server listens that shoal does not start; instead of a command.", 0, 0,
+            &set_read<&read_attach, &Config::task, &Task::attach>},
     Setting{"task.weight", "--weight", Type::kInteger, Concerns::kTask, false, "NUMBER", "100", "", "100",
             "Weight in HAProxy, 1 to 256.", 1, 256, &set_integer<&Config::task, &Task::weight>},
     Setting{"task.adaptive_weight", "", Type::kChoice, Concerns::kTask, false, kFalseOrTrue, "false", "", "true",

@@ -104,7 +104,7 @@ bool takes_unquoted(const Setting& setting, const toml::node& node) {
   if (node.is_boolean())
     return setting.unit == kFalseOrTrue || (!node.as_boolean()->get() && has_choice(setting, "off"));
   if (!node.is_integer()) return false;
-  return setting.unit == "PERCENT" || setting.unit == "PORT|SERVICE" ||
+  return setting.unit == "PERCENT" || setting.unit == "PORT|SERVICE" || setting.unit == "[ADDRESS:]PORT" ||
          (setting.type == Type::kDuration && node.as_integer()->get() == 0);
 }
 

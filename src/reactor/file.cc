@@ -213,6 +213,17 @@ Result<void> make_directory(const std::string& path, mode_t mode) {
   return file_error(code, "make the directory", path);
 }
 
+Result<void> make_directories(const std::string& path, mode_t mode) {
+  for (std::size_t end = 0; end != std::string::npos;) {
+    end = path.find('/', end + 1);
+    const std::string directory = path.substr(0, end);
+    if (mark_of(directory) != FileMark{}) continue;
+    if (Result<void> made = make_directory(directory, mode); !made.ok()) return made;
+    if (::chmod(directory.c_str(), mode) != 0) return file_error(errno, "set the mode of", directory);
+  }
+  return {};
+}
+
 Result<void> AppendFile::open(const std::string& path, mode_t mode, Start start) {
   SHOAL_ASSERT(!is_open());
   const int flags = O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;

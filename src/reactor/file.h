@@ -73,6 +73,9 @@ class StagedFile {
 /// mkdir, no parents. A directory that is there is fine and keeps its mode.
 [[nodiscard]] Result<void> make_directory(const std::string& path, mode_t mode);
 
+/// The same with its parents. New ones have `mode` whatever the umask.
+[[nodiscard]] Result<void> make_directories(const std::string& path, mode_t mode);
+
 /// A file that only grows, and has one owner: it is locked (flock) while it is open, and a second one is refused.
 class AppendFile {
  public:

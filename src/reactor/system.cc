@@ -92,6 +92,12 @@ Result<std::vector<Interface>> interfaces() {
   return out;
 }
 
+bool is_own_address(const IpAddress& address) {
+  auto all = interfaces();
+  return all.ok() &&
+         std::any_of(all->begin(), all->end(), [&](const Interface& i) { return same_host(i.addr, address); });
+}
+
 std::optional<std::string_view> environment_variable(const char* name) {
   const char* value = ::getenv(name);
   if (value == nullptr) return std::nullopt;

@@ -40,6 +40,8 @@ struct Interface {
 };
 /// One entry an address, in the kernel's order.
 [[nodiscard]] Result<std::vector<Interface>> interfaces();
+/// One of an interface. Behind a port mapping others reach this machine at an address of somebody else's.
+[[nodiscard]] bool is_own_address(const IpAddress& address);
 
 [[nodiscard]] std::optional<std::string_view> environment_variable(const char* name);
 /// All of it, NAME=VALUE each.

@@ -1,6 +1,7 @@
 #include "reactor/tcp_table.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
@@ -25,6 +26,8 @@ constexpr unsigned kEstablished = 1;
 constexpr unsigned kSynReceived = 3;
 constexpr unsigned kCloseWait = 8;  // The client has said all, and may wait for its answer.
 constexpr unsigned kListen = 10;
+
+constexpr std::size_t kConnectionsSkipped = 1000;  // In each table, on the search for a listener.
 
 /// "0100007F": each word of four bytes in the machine's order.
 bool read_address(std::string_view text, IpAddress& out) {
@@ -125,6 +128,17 @@ PortState ask_kernel(std::uint16_t port) {
   return state;
 }
 
+/// Of the message about one socket; empty where it has none of this type.
+std::string_view attribute_of(const char* bytes, std::size_t size, std::uint16_t type) {
+  nlattr head;
+  for (std::size_t at = NLMSG_ALIGN(sizeof(inet_diag_msg)); at + sizeof head <= size; at += NLA_ALIGN(head.nla_len)) {
+    std::memcpy(&head, bytes + at, sizeof head);
+    if (head.nla_len < sizeof head || at + head.nla_len > size) return {};
+    if (head.nla_type == type) return {bytes + at + sizeof head, head.nla_len - sizeof head};
+  }
+  return {};
+}
+
 /// What an answer's message says of one connection. Of one that is not accepted yet an old kernel may tell no more than
 /// that it is there.
 TcpConnection read_connection(const char* bytes, std::size_t size) {
@@ -145,26 +159,24 @@ TcpConnection read_connection(const char* bytes, std::size_t size) {
   const bool has_end = out.peer_closed && socket.idiag_rqueue > 0;
   out.unread = socket.idiag_rqueue - (has_end ? 1 : 0);
   out.unsent = socket.idiag_wqueue;
-  nlattr head;
-  for (std::size_t at = NLMSG_ALIGN(sizeof socket); at + sizeof head <= size; at += NLA_ALIGN(head.nla_len)) {
-    std::memcpy(&head, bytes + at, sizeof head);
-    if (head.nla_len < sizeof head || at + head.nla_len > size) return out;
-    if (head.nla_type != INET_DIAG_INFO) continue;
-    tcp_info info{};  // The kernel's may be older and shorter, or newer and longer.
-    std::memcpy(&info, bytes + at + sizeof head, std::min<std::size_t>(sizeof info, head.nla_len - sizeof head));
-    out.received = info.tcpi_bytes_received;
-    out.packets_received = info.tcpi_data_segs_in;
-    out.packets_sent = info.tcpi_data_segs_out;
-    out.since_received = std::chrono::milliseconds(info.tcpi_last_data_recv);
-    out.since_sent = std::chrono::milliseconds(info.tcpi_last_data_sent);
-    out.since_acked = std::chrono::milliseconds(info.tcpi_last_ack_recv);
-  }
+  const std::string_view told = attribute_of(bytes, size, INET_DIAG_INFO);
+  if (told.empty()) return out;
+  tcp_info info{};  // The kernel's may be older and shorter, or newer and longer.
+  std::memcpy(&info, told.data(), std::min(sizeof info, told.size()));
+  out.received = info.tcpi_bytes_received;
+  out.packets_received = info.tcpi_data_segs_in;
+  out.packets_sent = info.tcpi_data_segs_out;
+  out.since_received = std::chrono::milliseconds(info.tcpi_last_data_recv);
+  out.since_sent = std::chrono::milliseconds(info.tcpi_last_data_sent);
+  out.since_acked = std::chrono::milliseconds(info.tcpi_last_ack_recv);
   return out;
 }
 
 enum class Dump : std::uint8_t { kGoesOn, kOver, kEndedByCaller, kFailed };
 
-Dump read_connections(const char* bytes, std::size_t size, const std::function<bool(const TcpConnection&)>& f) {
+using OnSocket = std::function<bool(const char* message, std::size_t size)>;
+
+Dump read_sockets(const char* bytes, std::size_t size, const OnSocket& f) {
   nlmsghdr head;
   for (std::size_t at = 0; at + sizeof head <= size; at += NLMSG_ALIGN(head.nlmsg_len)) {
     std::memcpy(&head, bytes + at, sizeof head);
@@ -172,9 +184,27 @@ Dump read_connections(const char* bytes, std::size_t size, const std::function<b
     if (head.nlmsg_type == NLMSG_ERROR || head.nlmsg_len < sizeof head || at + head.nlmsg_len > size) {
       return Dump::kFailed;
     }
-    if (!f(read_connection(bytes + at + NLMSG_HDRLEN, head.nlmsg_len - NLMSG_HDRLEN))) return Dump::kEndedByCaller;
+    if (!f(bytes + at + NLMSG_HDRLEN, head.nlmsg_len - NLMSG_HDRLEN)) return Dump::kEndedByCaller;
   }
   return Dump::kGoesOn;
+}
+
+/// False when the kernel does not tell.
+bool each_socket_at(std::uint16_t port, std::uint32_t states, std::uint8_t extensions, const OnSocket& f) {
+  const OwnedFd fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG));
+  if (!fd.open()) return false;
+  for (const int family : {AF_INET, AF_INET6}) {
+    if (!ask_for_sockets(fd.get(), family, port, states, extensions)) return false;
+    Dump dump = Dump::kGoesOn;
+    while (dump == Dump::kGoesOn) {
+      char answer[32768];
+      const ssize_t size = ::recv(fd.get(), answer, sizeof answer, 0);
+      dump = size <= 0 ? Dump::kFailed : read_sockets(answer, static_cast<std::size_t>(size), f);
+    }
+    if (dump == Dump::kEndedByCaller) return true;
+    if (dump == Dump::kFailed && family == AF_INET) return false;  // There may be no IPv6.
+  }
+  return true;
 }
 
 PortState read_tables(std::uint16_t port) {
@@ -212,21 +242,25 @@ Connections connections_at(std::uint16_t port) {
 }
 
 bool each_connection_at(std::uint16_t port, const std::function<bool(const TcpConnection&)>& f) {
-  const OwnedFd fd(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG));
-  if (!fd.open()) return false;
-  for (const int family : {AF_INET, AF_INET6}) {
-    if (!ask_for_sockets(fd.get(), family, port, 1U << kEstablished | 1U << kCloseWait, 1U << (INET_DIAG_INFO - 1))) {
-      return false;
-    }
-    Dump dump = Dump::kGoesOn;
-    while (dump == Dump::kGoesOn) {
-      char answer[32768];
-      const ssize_t size = ::recv(fd.get(), answer, sizeof answer, 0);
-      dump = size <= 0 ? Dump::kFailed : read_connections(answer, static_cast<std::size_t>(size), f);
-    }
-    if (dump == Dump::kEndedByCaller) return true;
-    if (dump == Dump::kFailed && family == AF_INET) return false;  // There may be no IPv6.
-  }
+  return each_socket_at(port, 1U << kEstablished | 1U << kCloseWait, 1U << (INET_DIAG_INFO - 1),
+                        [&](const char* message, std::size_t size) { return f(read_connection(message, size)); });
+}
+
+bool each_listener_at(std::uint16_t port, const std::function<void(const PortListener&)>& f) {
+  const bool is_told = each_socket_at(port, 1U << kListen, 0, [&](const char* message, std::size_t size) {
+    const TcpConnection socket = read_connection(message, size);
+    const std::string_view v6_only = attribute_of(message, size, INET_DIAG_SKV6ONLY);
+    if (socket.local.port == port) f({socket.local.addr, socket.inode, !v6_only.empty() && v6_only[0] != 0});
+    return true;
+  });
+  if (is_told) return true;
+  if (!OwnedFd(::open("/proc/net/tcp", O_RDONLY | O_CLOEXEC)).open()) return false;
+  // Linux lists the listeners first; a sandbox may not.
+  std::size_t connections = 0;
+  each_tcp_socket("/proc/net", [&](const TcpSocket& socket) {
+    if (socket.listens && socket.local.port == port) f({socket.local.addr, socket.inode, false});
+    return socket.listens || ++connections % kConnectionsSkipped != 0;
+  });
   return true;
 }
 

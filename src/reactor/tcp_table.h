@@ -25,6 +25,14 @@ struct TcpSocket {
 /// that table. Listening sockets come first. Tables that cannot be read are empty.
 void each_tcp_socket(const std::string& net, const std::function<bool(const TcpSocket&)>& f);
 
+struct PortListener {
+  IpAddress address;
+  ino_t inode = 0;
+  bool is_v6_only = false;  // False where the kernel does not tell.
+};
+/// Calls `f` with each socket of this network namespace that listens on the port. False when that cannot be found out.
+[[nodiscard]] bool each_listener_at(std::uint16_t port, const std::function<void(const PortListener&)>& f);
+
 enum class Connections : std::uint8_t {
   kNone,  // Nobody is connected to that port of this host, accepted or not: no request can be under way there.
   kSome,  // Idle ones that a client keeps for later count too: nothing tells them from a slow request.

@@ -213,9 +213,9 @@ void Supervisor::spawn_first(Instant now, SupervisorOutbox& out) {
 void Supervisor::spawn(Instant now, SupervisorOutbox& out) {
   worker_ = {};
   worker_.generation = ++last_generation_;
-  worker_.life = Life::kSpawning;
+  worker_.life = options_.is_attached ? Life::kNone : Life::kSpawning;
   worker_.since = now;
-  state_ = State::kSpawning;
+  state_ = options_.is_attached ? State::kStarting : State::kSpawning;
   renewal_wanted_ = false;  // This one is as new as can be.
   // From here on, so that a fork or an exec that hangs is covered too.
   if (options_.ready_timeout > Duration{}) deadline(Timer::kReady) = now + options_.ready_timeout;

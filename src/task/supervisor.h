@@ -34,6 +34,9 @@
 // The change is made when the drain (drain.h) says so, or its share of a stop's budget is over, as for a worker that is
 // replaced. The task returns shortly after the old generation has ended, at most kReturnMost after the change.
 //
+// An attached server has no process here. SpawnWorker asks only that it be watched, on_worker_paused says that it has
+// gone away, and a stop ends with the drain and the leave.
+//
 // When a leader has exited, what is left of its process group gets SIGKILL: at once when it has exited by itself, when
 // the time is up in a stop.
 //
@@ -90,6 +93,7 @@ class Supervisor final {
     Restart restart = Restart::kNever;
     Duration backlog_wait{};   // How long a crashed worker stays announced.
     Duration aside_most = 1s;  // For all who send requests to hear that a renewal's change is about to be made.
+    bool is_attached = false;  // The server is not ours: it is never started, signalled or waited for.
   };
   enum class State : std::uint8_t {
     kIdle,

@@ -112,6 +112,7 @@ void Supervisor::send_stop_signal(Instant now, SupervisorOutbox& out) {
     out.note(Kind::kStopSignalSent, since_stop(now), options_.stop_signal);
   }
   start_leave(now, out);
+  if (options_.is_attached) finish_or_leave(now, out);
 }
 
 void Supervisor::stop_late_starter(Instant now, SupervisorOutbox& out) {
@@ -137,6 +138,7 @@ void Supervisor::kill(Instant now, SupervisorOutbox& out) {
     out.note(Kind::kWorkerKilled, since_stop(now), kSigKill);
   }
   start_leave(now, out);
+  if (options_.is_attached) finish_or_leave(now, out);
 }
 
 // Nobody has told it to: what is left of its group is of no use.

@@ -58,6 +58,7 @@ admin::Operation operation_of(Command::Kind kind, bool ready) {
     case Command::Kind::kWait:
     case Command::Kind::kShare:
     case Command::Kind::kRollout:
+    case Command::Kind::kInstall:
     case Command::Kind::kKeygen: break;
   }
   SHOAL_UNREACHABLE();

@@ -81,7 +81,8 @@ void add_task(const admin::TaskStatus& t, Rows& rows) {
   for (const admin::WorkerRow& worker : t.workers)
     rows.push_back({"worker", "process " + std::to_string(worker.pid) + ", " + plain_text(worker.state) + ", up " +
                                   age_text(worker.up_ms) + ", generation " + number(worker.generation)});
-  if (t.workers.empty()) rows.push_back({"worker", "none"});
+  if (t.workers.empty())
+    rows.push_back({"worker", t.attached.empty() ? "none" : "attached, " + plain_text(t.attached)});
   if (t.restarts > 0) rows.push_back({"restarts", number(t.restarts)});
   if (has_services(t)) {
     rows.push_back({"in rotation", "in each of its backends in " + number(t.proxies_in_rotation) + " HAProxies"});

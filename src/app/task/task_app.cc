@@ -19,7 +19,7 @@
 #include "app/task/task_drain.h"
 #include "app/task/task_services.h"
 #include "app/task/task_view.h"
-#include "app/worker/worker_processes.h"
+#include "app/task/worker_setup.h"
 #include "config/cli.h"
 #include "reactor/signals.h"
 #include "task/supervisor.h"
@@ -30,28 +30,6 @@ namespace {
 constexpr std::string_view kServicesTag = "services";
 constexpr std::size_t kSidecarsToldAtOnce = 4;  // By a stream each; others by gossip.
 constexpr std::initializer_list<int> kTaskSignals = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH};
-
-task::Restart restart_of(config::Restart restart) {
-  switch (restart) {
-    case config::Restart::kNever: return task::Restart::kNever;
-    case config::Restart::kOnFailure: return task::Restart::kOnFailure;
-    case config::Restart::kAlways: return task::Restart::kAlways;
-  }
-  SHOAL_UNREACHABLE();
-}
-
-task::Supervisor::Options supervisor_options(const config::Config& config) {
-  task::Supervisor::Options options;
-  options.drain_timeout = config.task.drain_timeout;
-  options.stop_timeout = config.task.stop_timeout;
-  options.ready_timeout = config.worker.ready_timeout;
-  options.stop_signal = config.worker.stop_signal;
-  options.signals_leader_only = config.worker.signal_scope == config::SignalScope::kLeader;
-  options.restart = restart_of(config.worker.restart);
-  options.backlog_wait = config.worker.backlog_wait;
-  if (!config.etcd.endpoints.empty()) options.aside_most += EtcdRegistrar::kControllersAct;
-  return options;
-}
 
 /// For the tag `state`, before a stop.
 std::string_view word_of(task::Supervisor::State state) {
@@ -68,8 +46,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         process_log_(config.log),
         log_(process_log_.log()),
         rng_(reactor::entropy_u64()),
-        workers_(loop_, config, process_log_, rng_.fork(), *this),
-        services_(loop_, config, log_, rng_.fork(), workers_.checks(), *this),
+        workers_(make_worker(loop_, config, process_log_, rng_.fork(), *this)),
+        services_(loop_, config, log_, rng_.fork(), workers_->checks(), *this),
         signals_(loop_, kTaskSignals, [this](int signal, int sender) { on_signal(signal, sender); }),
         gossip_(loop_, config, log_, *this),
         etcd_(loop_, config, log_, rng_.fork()),
@@ -82,7 +60,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         supervisor_timer_(
             loop_,
             [this] { drive_supervisor([this](Instant now) { supervisor_.on_deadline(now, supervisor_out_); }); }),
-        drain_(loop_, log_, announcements_, etcd_, services_, workers_) {}
+        drain_(loop_, log_, announcements_, etcd_, services_, *workers_) {}
 
   int run() {
     for (const std::string& warning : config_.warnings) log_.warn(warning);
@@ -103,13 +81,13 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       const auto rpc = rpc_->open();
       if (!rpc.ok()) return unavailable(rpc.error().message);
     }
-    const auto workers = workers_.open();
+    const auto workers = workers_->open();
     if (!workers.ok()) return unavailable(workers.error().message);
     loop_.at_end_of_turn([this] { settle(); });
     gossip_.find_address([this] { start(); });
     loop_.run();
     reactor::ignore_signals(kTaskSignals);
-    workers_.end_all();
+    workers_->end_all();
     control_.close();
     rpc_.reset();
     etcd_.close();
@@ -283,6 +261,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   void on_stopped_or_continued() override {
+    follow_worker();
     if (is_stopped(0)) {
       drive_supervisor([this](Instant now) { supervisor_.on_worker_paused(now, supervisor_out_); });
     } else if (supervisor_.is_serving()) {
@@ -292,12 +271,12 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     }
   }
   [[nodiscard]] std::string_view worker_fault() const {
-    if (is_stopped(0)) return kWorkerStopped;
-    return supervisor_.has_ready_worker() ? services_.worker_fault() : workers_.ready_check_failure();
+    if (is_stopped(0)) return workers_->why_stopped();
+    return supervisor_.has_ready_worker() ? services_.worker_fault() : workers_->why_not_ready();
   }
-  void on_connections_wait() override { workers_.suspect_stop(); }
+  void on_connections_wait() override { workers_->suspect_stop(); }
   [[nodiscard]] bool is_stopped(std::size_t service) const {
-    return (workers_.stopped_services() >> service & 1U) != 0;
+    return (workers_->stopped_services() >> service & 1U) != 0;
   }
   [[nodiscard]] bool is_well(std::size_t service) const {
     return services_.is_healthy(service) && !is_stopped(service);
@@ -354,23 +333,23 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     using State = task::Supervisor::State;
     const State state = supervisor_.state();
     const bool drains = state == State::kDraining || state == State::kEnding || state == State::kChanging;
-    if (!std::exchange(drains_, drains) && drains) workers_.resume();
+    if (!std::exchange(drains_, drains) && drains) workers_->resume();
   }
 
   void follow_worker() {
-    workers_.follow(supervisor_.generation());
+    workers_->follow(supervisor_.generation());
     const std::uint32_t generation = supervisor_.has_ready_worker() ? supervisor_.generation() : 0;
-    services_.follow(generation, workers_.accepts(generation));
+    services_.follow(generation, workers_->accepts(generation));
   }
 
   void carry_out(const task::SupervisorEffect& effect) {
     if (const auto* spawn = std::get_if<task::SpawnWorker>(&effect)) {
-      workers_.start(spawn->generation, services_.sockets(), gossip_.advertise().addr);
+      workers_->start(spawn->generation, services_.sockets(), gossip_.advertise().addr);
     } else if (std::holds_alternative<task::CloseListener>(effect)) {
-      workers_.stop_watching();
+      workers_->stop_watching();
       services_.stop_serving();
     } else if (const auto* signal = std::get_if<task::SignalWorker>(&effect)) {
-      workers_.signal(signal->generation, signal->signal, signal->whole_group);
+      workers_->signal(signal->generation, signal->signal, signal->whole_group);
     } else if (std::holds_alternative<task::AnnounceReady>(effect)) {
       service_manager_.ready();
       for (std::size_t i = 0; i < services_.size(); ++i) say(i);
@@ -381,7 +360,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       // Not just "unready": a sidecar acts on a depart at once, without connecting to our listener, which stays open.
       depart(withdraw->timeout, EtcdRegistrar::Depart::kForAWhile);
     } else if (const auto* depart_for_good = std::get_if<task::Depart>(&effect)) {
-      workers_.stop_watching();
+      workers_->stop_watching();
       const Duration timeout = depart_for_good->timeout;
       depart(timeout, timeout == Duration{} ? EtcdRegistrar::Depart::kAtOnce : EtcdRegistrar::Depart::kForGood);
     } else if (std::holds_alternative<task::StartLeave>(effect)) {
@@ -399,9 +378,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       log_note(log_, *note,
                {.stopping = stop_requested_,
                 .advice = services_.first().advice(),
-                .left_behind = workers_.left_behind(),
+                .left_behind = workers_->left_behind(),
                 .port = services_.first().bound().port,
-                .taken_by_others = workers_.taken_by_others(),
+                .taken_by_others = workers_->taken_by_others(),
                 .in_flight = left.requests,
                 .sidecars_silent = left.sidecars_silent,
                 .left_alone = !gossip_.started() || gossip_.left_alone()});
@@ -410,12 +389,12 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   TaskView::Source view_source() {
     return {[this] { return view_facts(); }, [this](Instant now, admin::TaskStatus& out) { fill_status(now, out); },
-            [this]() -> const WorkerTrouble& { return workers_.trouble(); },
+            [this]() -> const WorkerTrouble& { return workers_->trouble(); },
             [this] { return std::string(gossip_.name()); }};
   }
 
   [[nodiscard]] TaskView::Facts view_facts() const {
-    return {worker_phase_of(supervisor_.state(), workers_.any_runs()),
+    return {worker_phase_of(supervisor_.state(), workers_->any_runs()),
             stop_requested_,
             etcd_.registered(),
             etcd_.trouble(),
@@ -427,7 +406,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   void fill_status(Instant now, admin::TaskStatus& out) {
     out.state = to_text(supervisor_.state());
-    workers_.fill_status(now, supervisor_.generation(), supervisor_.has_ready_worker(), out);
+    workers_->fill_status(now, supervisor_.generation(), supervisor_.has_ready_worker(), out);
     out.restarts = supervisor_.restarts();
     out.wish = announce::to_text(wish_);
     const std::vector<admin::EtcdKey> keys = etcd_.status();
@@ -459,7 +438,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   [[nodiscard]] bool accepts_at(std::size_t service) const {
-    return supervisor_.has_ready_worker() && (workers_.accepts(supervisor_.generation()) >> service & 1U) != 0;
+    return supervisor_.has_ready_worker() && (workers_->accepts(supervisor_.generation()) >> service & 1U) != 0;
   }
 
   /// What is so of this service. REQUIRES: the supervisor wants the task announced.
@@ -541,6 +520,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   void on_renamed() override {
     services_.advertised_at(gossip_.advertise().addr);
+    workers_->advertised_at(gossip_.advertise().addr);
     announcements_.repeat();
     etcd_.move_to(gossip_.advertise().addr);
   }
@@ -553,7 +533,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   Log& log_;
   Rng rng_;
   reactor::Loop loop_;
-  WorkerProcesses workers_;
+  std::unique_ptr<Worker> workers_;
   TaskServices services_;
   reactor::Signals signals_;
   GossipDriver gossip_;

@@ -11,7 +11,7 @@ using task::Drain;
 using task::Evidence;
 
 TaskDrain::TaskDrain(reactor::Loop& loop, Log& log, Announcements& announcements, const EtcdKeys& etcd,
-                     TaskServices& services, const WorkerProcesses& workers)
+                     TaskServices& services, const Worker& workers)
     : loop_(loop),
       log_(log),
       announcements_(announcements),
@@ -113,6 +113,11 @@ void TaskDrain::update_block() {
       continue;
     }
     drain_.on_block_failed();
+    if (socket.is_attached()) {
+      log_.info("a HAProxy cannot be told of the drain, and may send requests to the attached server until it stops",
+                {port});
+      continue;
+    }
     log_.info(
         "a HAProxy cannot be told of the drain, and new connections cannot be dropped; use worker.socket = pass, or "
         "allow shoal to trace the worker (CAP_SYS_PTRACE)",

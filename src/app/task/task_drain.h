@@ -8,7 +8,7 @@
 #include "app/task/announcements.h"
 #include "app/task/etcd_keys.h"
 #include "app/task/task_services.h"
-#include "app/worker/worker_processes.h"
+#include "app/worker/worker.h"
 #include "app/worker/worker_requests.h"
 #include "reactor/connection_block.h"
 #include "task/drain.h"
@@ -19,7 +19,7 @@ namespace shoal::app {
 class TaskDrain {
  public:
   TaskDrain(reactor::Loop& loop, Log& log, Announcements& announcements, const EtcdKeys& etcd, TaskServices& services,
-            const WorkerProcesses& workers);
+            const Worker& workers);
 
   /// After each input to the supervisor, before its effects are carried out.
   void follow(const task::Supervisor& supervisor);
@@ -43,7 +43,7 @@ class TaskDrain {
   Announcements& announcements_;
   const EtcdKeys& etcd_;
   TaskServices& services_;
-  const WorkerProcesses& workers_;
+  const Worker& workers_;
   task::Drain drain_;
   reactor::Timer timer_;
   bool is_draining_ = false;

@@ -12,6 +12,8 @@ etcd::Binding binding_of(const config::Config& config, std::size_t service) {
   const config::Service& its = config.task.services[service];
   const Kind advertise = config.gossip.advertise.kind;
   if (advertise == Kind::kAddress) return {its.listen.addr, Route::kForwarded};  // Perhaps a NAT's.
+  // Of an attached server loopback is only where shoal reaches it.
+  if (config.task.attach && its.listen.addr.is_loopback()) return {its.listen.addr, Route::kForwarded};
   if (config.worker.socket == config::WorkerSocket::kPass && !its.advertise_port)
     return {its.listen.addr, Route::kDirect};
   return {its.listen.addr, advertise == Kind::kAuto ? Route::kUnknown : Route::kForwarded};
@@ -65,7 +67,7 @@ void TaskServices::advertised_at(const IpAddress& address) {
 
 void TaskServices::follow(std::uint32_t ready_generation, std::uint32_t accepts) {
   for (std::size_t i = 0; i < watches_.size(); ++i) {
-    watches_[i]->follow(i == 0 || (accepts >> i & 1U) != 0 ? ready_generation : 0);
+    watches_[i]->follow((accepts >> i & 1U) != 0 ? ready_generation : 0);
   }
 }
 

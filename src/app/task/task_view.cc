@@ -322,12 +322,14 @@ std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, b
 admin::Finding TaskView::worker_finding(const Facts& facts, const std::string& seen) const {
   if (facts.stopping) return admin::intended_finding(source_.name(), seen, "it gets no requests");
   admin::Finding out{source_.name(), seen, "it gets no requests", "see in the worker's own output why", admin::kError};
-  if (facts.worker == admin::WorkerPhase::kUnhealthy) {
+  const WorkerTrouble& trouble = source_.worker_trouble();
+  if (facts.worker == admin::WorkerPhase::kUnhealthy && facts.worker_fault == trouble.seen && !trouble.fix.empty()) {
+    out.fix = trouble.fix;  // An attached server has gone away.
+  } else if (facts.worker == admin::WorkerPhase::kUnhealthy) {
     const bool is_stopped = facts.worker_fault == kWorkerStopped;
     out.fix = is_stopped ? "let it continue; the task's log names the process"
                          : "see in the worker's own output why it does not answer as worker.health asks";
-  } else if (const WorkerTrouble& trouble = source_.worker_trouble();
-             facts.worker == admin::WorkerPhase::kStarting && !trouble.seen.empty()) {
+  } else if (facts.worker == admin::WorkerPhase::kStarting && !trouble.seen.empty()) {
     out.seen = trouble.seen;
     if (!trouble.fix.empty()) out.fix = trouble.fix;
   } else if (facts.worker == admin::WorkerPhase::kStarting) {  // It has run for a moment only.

@@ -7,7 +7,7 @@
 
 #include "app/control/role_view.h"
 #include "app/task/announcements.h"
-#include "app/worker/worker_advice.h"
+#include "app/worker/worker.h"
 #include "base/containers.h"
 #include "task/supervisor.h"
 
@@ -18,9 +18,6 @@ namespace shoal::app {
 
 /// `runs`: some process of the worker does.
 [[nodiscard]] admin::WorkerPhase worker_phase_of(task::Supervisor::State state, bool runs);
-
-inline constexpr std::string_view kWorkerStopped =
-    "it is stopped, by a signal (SIGCONT continues it), a debugger or a frozen cgroup";
 
 class TaskView final : public RoleView {
  public:

@@ -1,11 +1,14 @@
 #include "app/worker/check_command.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <csignal>
 #include <utility>
 
 #include "base/utf8.h"
+#include "config/services.h"
 #include "reactor/process.h"
 #include "reactor/process_info.h"
 
@@ -36,6 +39,31 @@ std::string as_one_line(std::string_view output) {
 }
 
 }  // namespace
+
+task::WorkerSurroundings CheckContext::describe(const config::Task& task, std::span<const ServiceSocket> sockets,
+                                                const IpAddress& address) {
+  services.clear();
+  listeners.clear();
+  advertised = address;
+  task::WorkerSurroundings around;
+  around.addr = address;
+  for (std::size_t i = 0; i < sockets.size(); ++i) {
+    const std::string& name = task.services[i].name;
+    const std::uint16_t port = sockets[i].bound().port;
+    services.push_back({name, port, task::kListenerFd + static_cast<int>(i)});
+    listeners.push_back(sockets[i].bound());
+    around.services.push_back({name, config::name_in_variables(name), port});
+  }
+  std::size_t variables = 0;
+  while (environ[variables] != nullptr) ++variables;
+  around.parent_environment = {environ, variables};
+  // A check gets no socket, and cannot speak for the worker.
+  around.socket_is_passed = false;
+  around.output_is_read = true;
+  if (has_commands()) environment = task::worker_environment(around);
+  std::erase_if(environment, [](const std::string& variable) { return variable.starts_with("MAINPID="); });
+  return around;
+}
 
 void CheckContext::aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const {
   for (std::size_t i = 0; i < services.size(); ++i) {
@@ -80,7 +108,7 @@ void CheckCommand::run(pid_t worker) {
     options.argv.push_back(config::fill_placeholders(word, {address.view(), context_.services}));
   }
   options.env = context_.environment;
-  options.env.push_back("MAINPID=" + std::to_string(worker));
+  if (worker != 0) options.env.push_back("MAINPID=" + std::to_string(worker));
   const auto output = pipe_.open();
   if (!output.ok()) return fail_soon(Result::kNotTried, output.error().message);
   options.stdout_fd = options.stderr_fd = output.value().get();

@@ -4,20 +4,23 @@
 #include <sys/types.h>
 
 #include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
+#include "app/worker/service_socket.h"
 #include "app/worker/worker_probe.h"
 #include "config/config.h"
 #include "config/placeholders.h"
 #include "reactor/pipe_reader.h"
 #include "reactor/reaper.h"
+#include "task/worker_env.h"
 
 namespace shoal::app {
 
 class CheckCommand;
 
-/// One for each task. WorkerProcesses fills it in before it starts a worker.
+/// One for each task. The Worker fills it in at each start.
 struct CheckContext {
   std::vector<config::PlaceholderValues::Service> services;
   std::vector<Endpoint> listeners;  // Of the same services.
@@ -26,6 +29,9 @@ struct CheckContext {
   pid_t serving = 0;  // The leader of the generation that serves.
   std::vector<CheckCommand*> commands;
 
+  /// Sets all but `serving`. Gives what a worker's environment has in common with a check's.
+  task::WorkerSurroundings describe(const config::Task& task, std::span<const ServiceSocket> sockets,
+                                    const IpAddress& address);
   /// At the port that the check names, on the address of this service.
   void aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const;
   /// Each child that has ended is told here. True where it was a check.
@@ -50,7 +56,7 @@ class CheckCommand {
   CheckCommand(const CheckCommand&) = delete;
   CheckCommand& operator=(const CheckCommand&) = delete;
 
-  /// `worker`: for MAINPID. The result never comes inside the call.
+  /// `worker`: for MAINPID; 0 where there is none. The result never comes inside the call.
   void run(pid_t worker);
   /// SIGKILL to what runs; no result comes.
   void end();

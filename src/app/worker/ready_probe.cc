@@ -141,7 +141,10 @@ void ReadyProbe::carry_out() {
     const bool defers = worker_.listener_fd >= 0 && reactor::has_defer_accept(worker_.listener_fd);
     answer([&] { readiness_.on_owner(loop_.now(), owner(), defers, out_); });
   }
-  if (ask_doubt) answer([this] { readiness_.on_doubt(loop_.now(), doubt_about(worker_), out_); });
+  if (!ask_doubt) return;
+  // An attached server is checked only while it is seen to listen.
+  const task::Doubt doubt = config_.task.attach ? task::Doubt::kNone : doubt_about(worker_);
+  answer([&] { readiness_.on_doubt(loop_.now(), doubt, out_); });
 }
 
 template <typename F>
@@ -191,6 +194,10 @@ void ReadyProbe::say_late(const task::NotReadyYet& late) {
     trouble_ = say_check_fails(log_, service, check_failure_.empty() ? "no answer yet" : check_failure(), late.elapsed);
   } else if (late.http_status != 0 && (service_ > 0 || ready_.check.statuses != StatusSet())) {
     trouble_ = say_check_fails(log_, service, status_failure(late.http_status), late.elapsed);
+  } else if (config_.task.attach && late.http_status == 0) {
+    const bool accepts = probe_.accepted() == reactor::Accepted::kTaken;
+    trouble_ = say_check_fails(
+        log_, service, accepts ? "it accepts, and does not answer" : "it listens, and does not accept", late.elapsed);
   } else if (service_ > 0) {
     say_nobody_accepts(log_, service, worker_, late.elapsed, probe_.is_queued());
   } else {

@@ -10,6 +10,10 @@ constexpr int kListenBacklog = 1024;
 }  // namespace
 
 Result<void> ServiceSocket::open(const Endpoint& local) {
+  if (is_attached()) {
+    socket_.bound = local;
+    return {};
+  }
   auto opened = is_passed() ? reactor::listen_service(local, kListenBacklog) : reactor::reserve_port(local);
   if (!opened.ok()) return opened.error();
   socket_ = std::move(opened.value());
@@ -32,6 +36,7 @@ std::string_view ServiceSocket::advice() const {
              "SO_REUSEADDR; a program without that needs reserve-close";
     case config::WorkerSocket::kReserveClose:
       return "nobody listens on its port: with worker.socket = reserve-close it must bind SHOAL_PORT itself";
+    case config::WorkerSocket::kAttached: return {};  // It has all the time that it needs.
   }
   SHOAL_UNREACHABLE();
 }

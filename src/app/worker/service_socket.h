@@ -22,6 +22,8 @@ class ServiceSocket {
 
   /// The worker inherits the listener. Else nobody but the worker can accept there.
   [[nodiscard]] bool is_passed() const { return how_ == config::WorkerSocket::kPass; }
+  /// The port is a server's that shoal does not start: nothing is bound here.
+  [[nodiscard]] bool is_attached() const { return how_ == config::WorkerSocket::kAttached; }
   /// For the worker, and for a look at the accept queue; -1 where the worker binds the port itself.
   [[nodiscard]] int listener() const { return is_passed() ? socket_.fd.get() : -1; }
 

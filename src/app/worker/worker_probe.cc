@@ -25,13 +25,6 @@ Endpoint reachable(Endpoint listener) {
   return listener;
 }
 
-/// Behind a port mapping others reach this machine at an address of somebody else's.
-bool is_own(const IpAddress& address) {
-  auto all = reactor::interfaces();
-  return all.ok() &&
-         std::any_of(all->begin(), all->end(), [&](const reactor::Interface& i) { return same_host(i.addr, address); });
-}
-
 }  // namespace
 
 task::HealthFault fault_of(WorkerProbe::Result result) {
@@ -66,7 +59,9 @@ void WorkerProbe::aim(const Endpoint& listener, const IpAddress& advertised, std
     if (std::find(targets_.begin(), targets_.end(), target) == targets_.end()) targets_.push_back(target);
   };
   add(reachable(listener).addr);
-  if (listener.addr.is_unspecified() && !advertised.is_loopback() && is_own(advertised)) add(advertised);
+  if (listener.addr.is_unspecified() && !advertised.is_loopback() && reactor::is_own_address(advertised)) {
+    add(advertised);
+  }
   if (other_port != 0) {
     add(IpAddress::v4(127, 0, 0, 1));
     add(*IpAddress::parse("::1"));

@@ -8,7 +8,6 @@
 #include <csignal>
 
 #include "config/placeholders.h"
-#include "config/services.h"
 #include "reactor/process_info.h"
 
 namespace shoal::app {
@@ -65,24 +64,12 @@ Result<void> WorkerProcesses::open() {
 reactor::SpawnOptions WorkerProcesses::spawn_options(std::span<ServiceSocket> services, IpAddress advertised) {
   const AddressText addr = to_text(advertised);
   reactor::SpawnOptions options;
-  checks_.services.clear();
-  checks_.listeners.clear();
-  checks_.advertised = advertised;
-  task::WorkerSurroundings around;
-  around.addr = advertised;
-  for (std::size_t i = 0; i < services.size(); ++i) {
-    const std::string& name = config_.task.services[i].name;
-    const std::uint16_t port = services[i].bound().port;
-    checks_.services.push_back({name, port, task::kListenerFd + static_cast<int>(i)});
-    checks_.listeners.push_back(services[i].bound());
-    around.services.push_back({name, config::name_in_variables(name), port});
-    if (services[i].is_passed()) options.pass_fds.push_back(services[i].listener());
+  task::WorkerSurroundings around = checks_.describe(config_.task, services, advertised);
+  for (const ServiceSocket& service : services) {
+    if (service.is_passed()) options.pass_fds.push_back(service.listener());
   }
   const config::PlaceholderValues values{addr.view(), checks_.services};
   around.notify_socket = probes_.front()->new_notify_socket();
-  std::size_t variables = 0;
-  while (environ[variables] != nullptr) ++variables;
-  around.parent_environment = {environ, variables};
   for (const std::string& word : config_.worker.command) {
     options.argv.push_back(config::fill_placeholders(word, values));
   }
@@ -90,14 +77,6 @@ reactor::SpawnOptions WorkerProcesses::spawn_options(std::span<ServiceSocket> se
   around.output_is_read = config_.worker.log == config::WorkerLog::kWrap;
   options.env = task::worker_environment(around);
   options.own_session = config_.worker.terminal && reactor::in_foreground_of_terminal();
-  if (checks_.has_commands()) {
-    // A check gets no socket, and cannot speak for the worker.
-    around.socket_is_passed = false;
-    around.notify_socket.clear();
-    around.output_is_read = true;
-    checks_.environment = task::worker_environment(around);
-    std::erase_if(checks_.environment, [](const std::string& variable) { return variable.starts_with("MAINPID="); });
-  }
   return options;
 }
 

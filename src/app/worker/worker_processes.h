@@ -22,6 +22,7 @@
 #include "app/worker/ready_probe.h"
 #include "app/worker/service_socket.h"
 #include "app/worker/stop_watch.h"
+#include "app/worker/worker.h"
 #include "app/worker/worker_output.h"
 #include "config/config.h"
 #include "reactor/left_behind.h"
@@ -33,26 +34,7 @@
 
 namespace shoal::app {
 
-/// What is told of generations. A call may ask for anything.
-class WorkerHandler {
- public:
-  virtual ~WorkerHandler() = default;
-  virtual void on_worker_started(std::uint32_t generation, pid_t pid) = 0;
-  /// `exit_code`: 126 not executable, 127 not found. It has been said in the log. Nothing else comes of this
-  /// generation.
-  virtual void on_worker_not_started(std::uint32_t generation, int exit_code) = 0;
-  virtual void on_worker_ready(std::uint32_t generation, task::ReadyBy by) = 0;
-  /// After it was ready: somebody accepts at this service too, or nobody has for some seconds.
-  virtual void on_service(std::uint32_t generation, std::size_t service, bool accepts) = 0;
-  /// `in_background`: what was started has ended with 0 as soon as its server was there, or before, and that runs on.
-  virtual void on_worker_exit(std::uint32_t generation, const reactor::ExitStatus& status, bool in_background) = 0;
-  /// WorkerProcesses::stopped_services has changed.
-  virtual void on_stopped_or_continued() = 0;
-  /// After its exit, often at once.
-  virtual void on_worker_gone(std::uint32_t generation) = 0;
-};
-
-class WorkerProcesses {
+class WorkerProcesses final : public Worker {
  public:
   /// At once: one that serves, one that comes or goes, and some that nothing can end.
   static constexpr std::size_t kGenerationsMax = 6;
@@ -60,45 +42,30 @@ class WorkerProcesses {
   /// To be made before the first child of the process.
   WorkerProcesses(reactor::Loop& loop, const config::Config& config, ProcessLog& log, Rng rng, WorkerHandler& handler);
 
-  /// The notify socket. The error is finished for the log.
-  [[nodiscard]] Result<void> open();
-
-  /// Starts the worker with its listeners, where they are passed, as descriptors 3, 4, ... and watches until it is
-  /// ready. Command line and environment are made anew each time. One at a time is watched: the last that was started.
-  /// `services`: as config::Task has them.
-  void start(std::uint32_t generation, std::span<ServiceSocket> services, IpAddress advertised);
-  /// Nothing more is asked or told about readiness.
-  void stop_watching();
-  /// A bit for each service at which somebody of this generation was seen to accept.
-  [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const;
-  /// Connections of ours that should have shown that the last generation accepts, and that another one accepted.
-  [[nodiscard]] std::uint32_t taken_by_others() const { return probes_.front()->taken_by_others(); }
-  /// Why the last generation is not ready, as far as it was looked for.
-  [[nodiscard]] const WorkerTrouble& trouble() const { return probes_.front()->trouble(); }
-  /// Why its ready check last failed, where that is a command or on another port; else empty.
-  [[nodiscard]] std::string_view ready_check_failure() const { return probes_.front()->check_failure(); }
-  [[nodiscard]] CheckContext& checks() { return checks_; }
-  /// Its leader and what that has started; none where it has exited. For the generation that was started last.
-  [[nodiscard]] std::vector<pid_t> processes_of(std::uint32_t generation) const;
-  /// The leader of some generation runs.
-  [[nodiscard]] bool any_runs() const;
-  /// What runs on of the last worker that went into the background.
-  [[nodiscard]] std::string_view left_behind() const { return left_behind_; }
-  /// The workers of `out`. `serving` is the supervisor's generation.
-  void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const;
-  /// Nothing happens where it is gone. `whole_group`: not the leader alone.
-  void signal(std::uint32_t generation, int signal, bool whole_group);
-
-  /// The generation that serves, or is to: it is watched for being stopped (SIGSTOP and the like).
-  void follow(std::uint32_t generation);
-  /// Of that generation: see StopWatch.
-  [[nodiscard]] std::uint32_t stopped_services() const { return stop_watch_.stopped_services(); }
-  void suspect_stop() { stop_watch_.suspect(); }
-  /// SIGCONT to that generation, in case it is stopped: requests in flight are about to be waited for.
-  void resume();
-
-  /// For the way out: SIGKILL to everybody below us, a wait for their ends, and their last words.
-  void end_all();
+  /// The notify socket.
+  [[nodiscard]] Result<void> open() override;
+  /// The worker gets its listeners, where they are passed, as descriptors 3, 4, ... Command line and environment are
+  /// made anew each time. One at a time is watched: the last that was started.
+  void start(std::uint32_t generation, std::span<ServiceSocket> services, IpAddress advertised) override;
+  void stop_watching() override;
+  [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const override;
+  [[nodiscard]] std::uint32_t taken_by_others() const override { return probes_.front()->taken_by_others(); }
+  [[nodiscard]] const WorkerTrouble& trouble() const override { return probes_.front()->trouble(); }
+  /// Why its ready check last failed, where that is a command or on another port.
+  [[nodiscard]] std::string_view why_not_ready() const override { return probes_.front()->check_failure(); }
+  [[nodiscard]] CheckContext& checks() override { return checks_; }
+  [[nodiscard]] std::vector<pid_t> processes_of(std::uint32_t generation) const override;
+  [[nodiscard]] bool any_runs() const override;
+  [[nodiscard]] std::string_view left_behind() const override { return left_behind_; }
+  void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const override;
+  void signal(std::uint32_t generation, int signal, bool whole_group) override;
+  void follow(std::uint32_t generation) override;
+  /// See StopWatch.
+  [[nodiscard]] std::uint32_t stopped_services() const override { return stop_watch_.stopped_services(); }
+  [[nodiscard]] std::string_view why_stopped() const override { return kWorkerStopped; }
+  void suspect_stop() override { stop_watch_.suspect(); }
+  void resume() override;
+  void end_all() override;
 
  private:
   struct Generation {

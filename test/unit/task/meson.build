@@ -1,5 +1,5 @@
 # task: one doctest binary; each *_test.cc mirrors a file of src/task/.
-unit_task_sources = files('drain_test.cc', 'health_test.cc', 'in_flight_test.cc', 'line_log_test.cc', 'load_feedback_test.cc',
+unit_task_sources = files('attachment_test.cc', 'drain_test.cc', 'health_test.cc', 'in_flight_test.cc', 'line_log_test.cc', 'load_feedback_test.cc',
   'readiness_test.cc', 'renewal_test.cc', 'stop_detector_test.cc', 'supervisor_restart_test.cc', 'supervisor_table_test.cc',
   'supervisor_test.cc', 'worker_env_test.cc')
 if unit_task_sources.length() > 0

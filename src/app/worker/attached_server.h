@@ -1,0 +1,67 @@
+// A server that something else starts and stops (task.attach), in shoal's network namespace. The shell of
+// task::Attachment. To the task it is one generation of a worker that never exits: while it does not listen, or is not
+// ready again, it counts as stopped.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "app/worker/ready_probe.h"
+#include "app/worker/worker.h"
+#include "config/config.h"
+#include "reactor/loop.h"
+#include "reactor/reaper.h"
+#include "task/attachment.h"
+
+namespace shoal::app {
+
+class AttachedServer final : public Worker {
+ public:
+  /// To be made before the first child of the process.
+  AttachedServer(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng, WorkerHandler& handler);
+
+  [[nodiscard]] Result<void> open() override;
+  void start(std::uint32_t generation, std::span<ServiceSocket> services, IpAddress advertised) override;
+  void advertised_at(const IpAddress& address) override;
+  void stop_watching() override;
+  [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const override;
+  [[nodiscard]] const WorkerTrouble& trouble() const override;
+  [[nodiscard]] std::string_view why_not_ready() const override;
+  [[nodiscard]] CheckContext& checks() override { return checks_; }
+  [[nodiscard]] bool any_runs() const override { return ports_.front().attachment.listens(); }
+  void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const override;
+  [[nodiscard]] std::uint32_t stopped_services() const override { return is_away() ? 1 : 0; }
+  [[nodiscard]] std::string_view why_stopped() const override;
+  void end_all() override;
+
+ private:
+  struct Port {
+    std::unique_ptr<ReadyProbe> probe;
+    task::Attachment attachment{};
+    std::optional<IpAddress> for_proxies{};  // Where HAProxy connects, if that is a socket of this namespace.
+    WorkerTrouble absence{};                 // Why nobody counts as listening; else empty.
+  };
+
+  [[nodiscard]] bool is_away() const { return was_ready_ && !ports_.front().attachment.serves(); }
+  void look();
+  void look_at(std::size_t service);
+  void note_absence(std::size_t service, WorkerTrouble absence, bool is_wrong);
+  void on_ready(std::size_t service, task::ReadyBy by);
+  void tell(std::size_t service);
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  Log& log_;
+  WorkerHandler& handler_;
+  CheckContext checks_;
+  reactor::Reaper reaper_;  // For check commands, and for orphans where shoal is process 1.
+  std::vector<Port> ports_;
+  reactor::Timer timer_;
+  std::uint32_t generation_ = 0;
+  bool is_watching_ = false;
+  bool was_ready_ = false;
+};
+
+}  // namespace shoal::app
