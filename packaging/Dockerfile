@@ -2,9 +2,14 @@
 #   docker build -f packaging/Dockerfile -t shoal .
 #   docker buildx build -f packaging/Dockerfile --platform linux/amd64,linux/arm64 -t NAME --push .
 # packaging/image/build makes the same one from static programs without an engine. docs/containers.md tells of both.
+#
+# The targets `haproxy` and `worker` are haproxy.Dockerfile and compose/worker.Dockerfile with the program compiled on the
+# way, so that the compose files need no image to be built before them.
 
 # For certificates and time zones, which shoal does not need: --build-arg BASE=gcr.io/distroless/static-debian12:nonroot
 ARG BASE=scratch
+# Where the other targets take the program from. With an image's name, such as a release's `shoal`, nothing is compiled.
+ARG SHOAL=compiled
 
 # On the machine's own architecture: it compiles for another one instead of emulating it.
 FROM --platform=${BUILDPLATFORM:-linux/amd64} debian:bookworm-slim AS build
@@ -34,7 +39,7 @@ ARG SOURCE_COMMIT
 RUN meson setup --wrap-mode=nodownload $(cat /options) -Dstatic=true -Dtests=false /build && ninja -C /build && \
     packaging/image/build --program "${TARGETARCH:-$(dpkg --print-architecture)}=/build/src/app/shoal" --root /image
 
-FROM ${BASE}
+FROM ${BASE} AS compiled
 COPY --from=build /image/ /
 LABEL org.opencontainers.image.title="shoal" \
       org.opencontainers.image.description="Keeps HAProxy's servers true by gossip: sidecar and task" \
@@ -48,3 +53,44 @@ STOPSIGNAL SIGTERM
 # Red until a task has been in rotation once: the start period is as long as the worker may take (worker.ready_timeout).
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s --retries=3 CMD ["/usr/bin/shoal", "health"]
 ENTRYPOINT ["/usr/bin/shoal"]
+
+FROM ${SHOAL} AS shoal
+
+FROM debian:bookworm-slim AS haproxy
+USER root
+# User and group 99 as in the official image, so that a volume or a tmpfs can name them.
+RUN set -eu; \
+    if ! command -v haproxy >/dev/null; then \
+      apt-get update; \
+      DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends haproxy; \
+      rm -rf /var/lib/apt/lists/*; \
+      groupmod -g 99 haproxy; usermod -u 99 haproxy; \
+    fi; \
+    mkdir -p /run/haproxy /var/lib/shoal; \
+    chown haproxy:haproxy /run/haproxy /var/lib/shoal; \
+    chmod 770 /run/haproxy
+COPY --from=shoal /usr/bin/shoal /usr/bin/shoal
+COPY --from=shoal /usr/share/doc/shoal/ /usr/share/doc/shoal/
+COPY packaging/haproxy.cfg packaging/hold.lua /etc/haproxy/
+WORKDIR /var/lib/shoal
+USER haproxy
+# The admin socket. A volume, so that it can be made under a read-only root too, and keeps its owner.
+VOLUME /run/haproxy
+EXPOSE 8080/tcp 7946/tcp 7946/udp
+STOPSIGNAL SIGTERM
+HEALTHCHECK --interval=10s --timeout=3s --start-period=60s --retries=3 CMD ["/usr/bin/shoal", "health"]
+ENTRYPOINT ["/usr/bin/shoal"]
+CMD ["sidecar", "--", "haproxy", "-W", "-db", "-f", "/etc/haproxy/haproxy.cfg"]
+
+FROM python:3-slim AS worker
+COPY --from=shoal /usr/bin/shoal /usr/bin/shoal
+COPY --from=shoal /usr/share/doc/shoal/ /usr/share/doc/shoal/
+COPY packaging/examples/python/server.py /app/
+USER 65532:65532
+STOPSIGNAL SIGTERM
+HEALTHCHECK --interval=10s --timeout=3s --start-period=60s --retries=3 CMD ["/usr/bin/shoal", "health"]
+ENTRYPOINT ["/usr/bin/shoal"]
+CMD ["task", "--", "python3", "/app/server.py"]
+
+# The default target.
+FROM shoal

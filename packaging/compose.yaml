@@ -1,20 +1,21 @@
-# HAProxy with shoal inside, and workers, on one machine. The image `shoal` comes first:
-#   docker build -f packaging/Dockerfile -t shoal .
-#   docker compose -f packaging/compose.yaml up --build --scale worker=3
+# HAProxy with shoal inside, and three workers, on one machine:
+#   docker compose -f packaging/compose.yaml up
 #   curl -i http://localhost:8080/
+# The first time it compiles shoal. With SHOAL=shoal in front it takes the program from a release's image instead.
 # Then scale up and down while requests go on. docs/containers.md has the rest.
 name: shoal
 
 services:
   haproxy:
     image: shoal-haproxy
-    build: {context: ., dockerfile: haproxy.Dockerfile}
+    pull_policy: never
+    build: {context: .., dockerfile: packaging/Dockerfile, target: haproxy, args: {SHOAL: "${SHOAL:-compiled}"}}
     environment:
       SHOAL_HAPROXY_EJECT: "true"
       SHOAL_LOG_FORMAT: text
     ports: ["127.0.0.1:8080:8080"]  # For this machine alone.
-    # For the admin socket, and the snapshot by which a sidecar that crashed finds its cluster again; of the image's user.
-    tmpfs: ["/run/haproxy:uid=99,gid=99,mode=770", "/var/lib/shoal:uid=99,gid=99,mode=700"]
+    # For the snapshot by which a sidecar that crashed finds its cluster again. It gets its owner from the image.
+    volumes: [/var/lib/shoal]
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
@@ -23,7 +24,9 @@ services:
 
   worker:
     image: shoal-worker
-    build: {context: ., dockerfile: compose/worker.Dockerfile}
+    pull_policy: never
+    build: {context: .., dockerfile: packaging/Dockerfile, target: worker, args: {SHOAL: "${SHOAL:-compiled}"}}
+    scale: 3
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
       SHOAL_LOG_FORMAT: text

@@ -1,6 +1,5 @@
-# Tasks and sidecars that meet in etcd alone: three nodes of it, two HAProxies with shoal inside, and workers. The image
-# `shoal` comes first, as in ../compose.yaml.
-#   docker compose -f packaging/compose/etcd.yaml up --build --detach --scale worker=3
+# Tasks and sidecars that meet in etcd alone: three nodes of it, two HAProxies with shoal inside, and workers.
+#   docker compose -f packaging/compose/etcd.yaml up --detach --scale worker=3
 #   curl -i http://localhost:8081/; curl -i http://localhost:8082/
 #   docker compose -f packaging/compose/etcd.yaml exec etcd1 etcdctl get --prefix /services/backend/
 # docs/etcd.md has the rest.
@@ -35,17 +34,15 @@ services:
               "--initial-cluster=etcd1=http://etcd1:2380,etcd2=http://etcd2:2380,etcd3=http://etcd3:2380"]
     volumes: ["etcd3:/var/lib/etcd"]
 
-  haproxy1: &haproxy
+  haproxy2: &haproxy
     image: shoal-haproxy
-    build: {context: .., dockerfile: haproxy.Dockerfile}
+    pull_policy: never
     environment:
       SHOAL_ETCD_ENDPOINTS: &endpoints etcd1:2379,etcd2:2379,etcd3:2379
       SHOAL_GOSSIP_ENABLED: "false"
       SHOAL_HAPROXY_EJECT: "true"
       SHOAL_LOG_FORMAT: text
-    ports: ["127.0.0.1:8081:8080"]  # For this machine alone.
-    # For the admin socket; of the image's user.
-    tmpfs: ["/run/haproxy:uid=99,gid=99,mode=770", "/var/lib/shoal:uid=99,gid=99,mode=700"]
+    ports: ["127.0.0.1:8082:8080"]  # For this machine alone.
     depends_on: [etcd1, etcd2, etcd3]
     read_only: true
     cap_drop: [ALL]
@@ -53,13 +50,15 @@ services:
     # As long as the stop may take: task.stop_timeout.
     stop_grace_period: 30s
 
-  haproxy2:
+  haproxy1:
     <<: *haproxy
-    ports: ["127.0.0.1:8082:8080"]
+    build: {context: ../.., dockerfile: packaging/Dockerfile, target: haproxy, args: {SHOAL: "${SHOAL:-compiled}"}}
+    ports: ["127.0.0.1:8081:8080"]
 
   worker:
     image: shoal-worker
-    build: {context: .., dockerfile: compose/worker.Dockerfile}
+    pull_policy: never
+    build: {context: ../.., dockerfile: packaging/Dockerfile, target: worker, args: {SHOAL: "${SHOAL:-compiled}"}}
     environment:
       SHOAL_ETCD_ENDPOINTS: *endpoints
       SHOAL_GOSSIP_ENABLED: "false"

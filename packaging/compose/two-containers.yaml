@@ -1,6 +1,6 @@
 # HAProxy and the sidecar in a container each: for a HAProxy image that has to stay as it is. The admin socket lies in a
-# volume that both have. The image `shoal` comes first, as in ../compose.yaml.
-#   docker compose -f packaging/compose/two-containers.yaml up --build --scale worker=3
+# volume that both have.
+#   docker compose -f packaging/compose/two-containers.yaml up --scale worker=3
 name: shoal-two-containers
 
 services:
@@ -22,6 +22,8 @@ services:
 
   sidecar:
     image: shoal
+    pull_policy: never
+    build: {context: ../.., dockerfile: packaging/Dockerfile, target: shoal, args: {SHOAL: "${SHOAL:-compiled}"}}
     command: [sidecar]
     # HAProxy's group, 99: the socket has mode 660. The volume has it too, for the lock beside the socket.
     user: "65532:99"
@@ -30,8 +32,7 @@ services:
       SHOAL_LOG_FORMAT: text
     volumes:
       - admin:/run/haproxy
-    # The snapshot.
-    tmpfs: ["/var/lib/shoal:uid=65532,gid=99,mode=700"]
+      - /var/lib/shoal  # The snapshot.
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
@@ -39,7 +40,8 @@ services:
 
   worker:
     image: shoal-worker
-    build: {context: .., dockerfile: compose/worker.Dockerfile}
+    pull_policy: never
+    build: {context: ../.., dockerfile: packaging/Dockerfile, target: worker, args: {SHOAL: "${SHOAL:-compiled}"}}
     environment:
       SHOAL_GOSSIP_JOIN: sidecar
       SHOAL_LOG_FORMAT: text

@@ -64,7 +64,8 @@ class Client(threading.Thread):
         number = 0
         while not self.stop.is_set() and number < REQUESTS_MAX // self.options.clients:
             number += 1
-            method = "POST" if number % 3 == 0 and self.kind != "slow" and not self.options.gets else "GET"
+            posts = self.options.posts or number % 3 == 0 and self.kind != "slow" and not self.options.gets
+            method = "POST" if posts else "GET"
             begun = time.monotonic()
             try:
                 status, worker = self.request(method)
@@ -171,12 +172,13 @@ class Load:
     """load.py as a process of its own, so that its threads do not share this interpreter."""
 
     def __init__(self, port, seconds, clients=12, pause_ms=4, kind="mixed", host="load", inside=(),
-                 posts=True):
+                 posts=True, gets=True):
         """Returns when the clients have started. `inside`: words before the command, for another network."""
         self.kind = kind
         self._process = subprocess.Popen(
             [*inside, "/usr/bin/python3", os.path.abspath(__file__), str(port), "--seconds", str(seconds), "--clients",
-             str(clients), "--pause-ms", str(pause_ms), "--kind", kind, "--host", host, *([] if posts else ["--gets"])],
+             str(clients), "--pause-ms", str(pause_ms), "--kind", kind, "--host", host, *([] if posts else ["--gets"]),
+             *([] if gets else ["--posts"])],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True)
         self._process.stdout.readline()
 
@@ -202,6 +204,7 @@ def main():
     parser.add_argument("--kind", default="mixed")
     parser.add_argument("--host", default="load")
     parser.add_argument("--gets", action="store_true", help="no POST, for servers that refuse it")
+    parser.add_argument("--posts", action="store_true", help="nothing but POST, which HAProxy does not repeat")
     options = parser.parse_args()
     counts, stop, begun = Counts(), threading.Event(), time.monotonic()
     kinds = ["keep", "close"] if options.kind == "mixed" else [options.kind]

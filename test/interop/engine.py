@@ -1,0 +1,182 @@
+"""A container engine of one test's own: podman with runc, and docker-compose in front of it.
+
+Containers and their networks lie in the test's network namespace. Only `build` leaves it, for apt.
+"""
+import csv
+import json
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+
+import tools
+from harness import PYTHON, ROOT, Failure, Skip, check, own_tmpfs, runtime, servers_in, wait_until
+from release_program import releases
+
+PACKAGING = os.path.join(ROOT, "packaging")
+# The public images that the shipped files name -> what test/base-images makes in their place, and how it starts.
+STAND_INS = {
+    "docker.io/library/debian:bookworm-slim": ("debian", []),
+    "docker.io/library/python:3-slim": ("python", []),
+    "docker.io/library/haproxy:lts": ("haproxy", ["USER=99:99", "STOPSIGNAL=SIGUSR1"]),
+    "quay.io/coreos/etcd:v3.5.17": ("etcd", []),
+}
+SETTINGS = """[engine]
+cgroup_manager = "cgroupfs"
+events_logger = "file"
+runtime = "runc"
+lock_type = "file"
+[containers]
+log_driver = "k8s-file"
+default_ulimits = ["nofile=20000:20000", "nproc=4096:4096"]
+[network]
+network_backend = "netavark"
+network_config_dir = "{folder}/networks"
+"""
+STORAGE = """[storage]
+driver = "overlay"
+graphroot = "{folder}/storage"
+runroot = "/run/containers"
+"""
+DOCKER = """#!/bin/sh
+if [ "$1" = compose ]; then shift; exec docker-compose "$@"; fi
+exec podman "$@"
+"""
+
+
+class Engine:
+    """For `with`. `docker` on its PATH is podman, and `docker compose` docker-compose."""
+
+    def __init__(self, scene, *bases):
+        """`bases`: names of test/base-images."""
+        if not shutil.which("podman"):
+            raise Skip("needs podman")
+        self.scene, self.folder = scene, pathlib.Path(scene.path("engine"))
+        (self.folder / "bin").mkdir(parents=True)
+        own_tmpfs("/run")
+        for name, text in (("containers.conf", SETTINGS), ("storage.conf", STORAGE), ("bin/docker", DOCKER)):
+            (self.folder / name).write_text(text.replace("{folder}", str(self.folder)), encoding="utf-8")
+        (self.folder / "bin/docker").chmod(0o755)
+        self.env = {"PATH": f"{self.folder}/bin:{tools.folder_of('compose')}/bin:/usr/sbin:/usr/bin",
+                    "HOME": str(self.folder), "CONTAINERS_CONF": f"{self.folder}/containers.conf",
+                    "CONTAINERS_STORAGE_CONF": f"{self.folder}/storage.conf", "DOCKER_HOST": "unix:///run/podman.sock",
+                    "DOCKER_BUILDKIT": "0", "BUILDAH_FORMAT": "docker", "DISABLE_HC_SYSTEMD": "true"}
+        # Of the runner, which has the machine's network.
+        self._online = ["nsenter", f"--net=/proc/{os.getppid()}/ns/net"]
+        images = subprocess.run([*self._online, os.path.join(ROOT, "test", "base-images"), *bases], check=True,
+                                stdout=subprocess.PIPE, text=True).stdout.strip()
+        for image, (name, changes) in STAND_INS.items():
+            if name in bases:
+                changes = [*changes, "ENV=PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]
+                self.podman("import", *(f"--change={change}" for change in changes), f"{images}/{name}.tar", image)
+        scene.run("podman", ["podman", "system", "service", "--time=0", self.env["DOCKER_HOST"]], env=self.env)
+        wait_until(lambda: os.path.exists("/run/podman.sock"), 30, "podman's socket")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        for name in self.podman("ps", "--all", "--format={{.Names}}").split() if failure else []:
+            pathlib.Path(self.scene.path(f"{name}.log")).write_text(self.logs(name), encoding="utf-8")
+        self.run("podman", "rm", "--all", "--force", "--depend", "--time=0", "--volumes", may_fail=True)
+        subprocess.run(["umount", "--lazy", self.folder / "storage/overlay"], check=False, capture_output=True)
+
+    def run(self, *words, timeout=180, may_fail=False):
+        done = subprocess.run(words, env=self.env, cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              errors="replace", timeout=timeout, check=False)
+        if done.returncode != 0 and not may_fail:
+            raise Failure(f"{' '.join(words)} ended with {done.returncode}: {(done.stdout + done.stderr)[-3000:]}")
+        return done
+
+    def podman(self, *words):
+        return self.run("podman", *words).stdout
+
+    def compose(self, file, *words):
+        """`file`: below packaging/."""
+        return self.run("docker-compose", "-f", os.path.join(PACKAGING, file), *words).stdout
+
+    def build(self, *words, timeout=300):
+        self.run(*self._online, "podman", "build", "--network=host", "--pull-never", "--layers", *words,
+                 timeout=timeout)
+
+    def load_release(self):
+        """The image of the program under test, under the names that a release gives it."""
+        archive = self.scene.path("shoal.tar")
+        self.run(PYTHON, os.path.join(PACKAGING, "image", "build"), "--program", f"amd64={releases()[0].path}",
+                 "--name", "shoal:0.0.0", "--name", "shoal:latest", "--output", archive)
+        self.podman("load", "--input", archive)
+        self.env["SHOAL"] = "shoal"
+
+    def build_targets(self, *targets):
+        """Of packaging/Dockerfile, as the compose files would."""
+        for target in targets:
+            self.build("-f", "packaging/Dockerfile", f"--target={target}", "--build-arg=SHOAL=shoal",
+                       f"--tag=docker.io/library/shoal-{target}", ".")
+
+    def inspect(self, name):
+        return json.loads(self.podman("container", "inspect", name))[0]
+
+    def logs(self, name):
+        done = self.run("podman", "logs", name, may_fail=True)
+        return done.stdout + done.stderr
+
+    def exit_code(self, name):
+        return int(self.podman("wait", name))
+
+    def admin_socket(self, name):
+        """Of the HAProxy in that container, as it is reached from out here."""
+        return f"/proc/{self.inspect(name)['State']['Pid']}/root/run/haproxy/admin.sock"
+
+    def wait_healthy(self, name):
+        """By the image's or the compose file's own check."""
+        wait_until(lambda: self.run("podman", "healthcheck", "run", name, may_fail=True).returncode == 0, 30,
+                   f"{name} is healthy", every=0.5)
+
+    def check_confined(self, name):
+        """Not root, no capability, a read-only root."""
+        pid = self.inspect(name)["State"]["Pid"]
+        lines = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="utf-8").splitlines()
+        status = {key: value.split() for key, _, value in (line.partition(":") for line in lines)}
+        held = [key for key in ("CapInh", "CapPrm", "CapEff", "CapBnd", "CapAmb") if int(status[key][0], 16)]
+        check(status["NSpid"][-1] == "1" and "0" not in status["Uid"] and not held and status["NoNewPrivs"] == ["1"],
+              f"{name} may do too much: {status}")
+        check(os.statvfs(f"/proc/{pid}/root").f_flag & os.ST_RDONLY, f"the root of {name} can be written to")
+
+
+def wait_serving(admin, count):
+    wait_until(lambda: sum(server.in_rotation for server in servers_in(admin, "shoal") or []) == count, 60,
+               f"{count} servers in rotation", every=0.1)
+
+
+def requests_in_flight(admin):
+    """At each server that is in rotation."""
+    rows = csv.DictReader(runtime(admin, "show stat shoal 4 -1").splitlines())
+    return [int(row["scur"]) for row in rows if row["svname"].startswith("shoal-") and row["status"] == "UP"]
+
+
+def wait_all_busy(admin):
+    wait_until(lambda: all(requests_in_flight(admin)), 60, "a request in flight at each server", every=0.1)
+
+
+def check_no_failure(scene, load, what):
+    result = load.result(stop_now=True)
+    check(result["failed"] == 0 and result["ok"] > 20, f"{result}")
+    scene.say(f"{what}: {result['ok']} requests, none failed")
+    return result
+
+
+class HalfARequest:
+    """A POST through HAProxy whose second half is still to come: in flight at the worker."""
+
+    def __init__(self, admin, port=8080):
+        self.socket = socket.create_connection(("127.0.0.1", port), 20)
+        self.socket.sendall(b"POST / HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length: 8\r\n\r\nhalf")
+        wait_until(lambda: any(requests_in_flight(admin)), 10, "a request in flight")
+
+    def rest(self):
+        """The status of its answer."""
+        self.socket.sendall(b"half")
+        answer = self.socket.makefile("rb").readline()
+        self.socket.close()
+        return int(answer.split()[1]) if answer else None
