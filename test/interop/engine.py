@@ -126,7 +126,7 @@ class Engine:
 
     def admin_socket(self, name):
         """Of the HAProxy in that container, as it is reached from out here."""
-        return f"/proc/{self.inspect(name)['State']['Pid']}/root/run/haproxy/admin.sock"
+        return os.path.join("/proc", str(self.inspect(name)["State"]["Pid"]), "root", "run/haproxy/admin.sock")
 
     def wait_healthy(self, name):
         """By the image's or the compose file's own check."""

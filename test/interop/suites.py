@@ -1,7 +1,7 @@
 """Which interop tests run where. A subject is the name of a file of tests without `test_` and `.py`."""
 
 # Left to `test/run --all`, because they need large packages or other builds of shoal. Any other file is a main one.
-EXTRA = """background chaos demo documents ecs etcd_compose examples image launchers look packaging page passed_socket
+EXTRA = """background chaos demo documents ecs examples image launchers look packaging page passed_socket
     services share_upgrade upgrade worker_environment zoo""".split()
 # The deployment files on real platform tools, which need root and test/tools. In no other suite: CI runs the first
 # list, test/long both.
