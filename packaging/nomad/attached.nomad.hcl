@@ -1,0 +1,83 @@
+# A server with shoal beside it, on Nomad. The hosts have `shoal` on their PATH; HAProxy and its sidecar run already.
+#   nomad var put nomad/jobs gossip_key=THE-SIDECARS-KEY
+#   nomad job run -var join=haproxy.internal packaging/nomad/attached.nomad.hcl
+
+variable "join" {
+  type        = string
+  description = "The hosts with HAProxy: names or addresses, with commas between them."
+}
+
+job "app" {
+  update {
+    max_parallel     = 1
+    min_healthy_time = "2s"
+    auto_revert      = true
+  }
+
+  group "app" {
+    count = 3
+
+    network {
+      port "http" {}
+      port "gossip" {}
+      port "admin" {}
+    }
+
+    # /livez is green once the task has been in rotation, and stays so while HAProxy is redeployed.
+    service {
+      name     = "app"
+      provider = "nomad"
+      port     = "http"
+
+      check {
+        type     = "http"
+        port     = "admin"
+        path     = "/livez"
+        interval = "2s"
+        timeout  = "1s"
+      }
+    }
+
+    task "app" {
+      driver = "raw_exec"
+      user   = "nobody"
+
+      # Nomad stops such a task only after the main one has ended, so the server runs until the drain is over.
+      lifecycle {
+        hook    = "prestart"
+        sidecar = true
+      }
+
+      config {
+        command = "python3"
+        args    = ["-m", "http.server", "${NOMAD_PORT_http}"]
+      }
+    }
+
+    task "shoal" {
+      driver = "raw_exec"
+      user   = "nobody"
+      # As long as task.stop_timeout. Nomad's default of 5 s cuts the drain.
+      kill_timeout = "30s"
+      kill_signal  = "SIGTERM"
+
+      config {
+        command = "shoal"
+        args    = ["task", "--attach", "${NOMAD_ADDR_http}"]
+      }
+
+      env {
+        SHOAL_GOSSIP_JOIN = var.join
+        SHOAL_GOSSIP_BIND = "${NOMAD_ADDR_gossip}"
+        SHOAL_HTTP_BIND   = "${NOMAD_ADDR_admin}"
+      }
+
+      template {
+        data        = "SHOAL_GOSSIP_KEY={{ with nomadVar \"nomad/jobs\" }}{{ .gossip_key }}{{ end }}"
+        destination = "secrets/shoal.env"
+        env         = true
+        change_mode = "noop" # The default would restart all tasks at once.
+      }
+    }
+  }
+}
