@@ -39,6 +39,12 @@ build_released() { "$root/test/released"; }
 build_tidy() { "$root/test/lint" --tidy; }
 build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true; }
 
+build_platform_tools() {
+  local name
+  for name in compose nomad terraform; do "$root/test/tools" $name || return 1; done
+  "$root/test/base-images" debian python
+}
+
 # The second compiler as well: libFuzzer is clang's. Not `fuzzer-no-link`: that tells the fuzzer of each comparison,
 # too, and costs a third of the time. The first report ends the process, so there is no code to go on after it.
 build_clang() {

@@ -6,7 +6,7 @@
 # The targets `haproxy` and `worker` are haproxy.Dockerfile and compose/worker.Dockerfile with the program compiled on the
 # way, so that the compose files need no image to be built before them.
 
-# For certificates and time zones, which shoal does not need: --build-arg BASE=gcr.io/distroless/static-debian12:nonroot
+# For public CA certificates (etcd over HTTPS): --build-arg BASE=gcr.io/distroless/static-debian12:nonroot
 ARG BASE=scratch
 # Where the other targets take the program from. With an image's name, such as a release's `shoal`, nothing is compiled.
 ARG SHOAL=compiled

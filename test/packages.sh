@@ -23,6 +23,8 @@ LINT_PACKAGES="git python3 clang-format-14 shellcheck flake8 mypy"
 # With the headers that test/own_declarations.cc needs, 510 MB on disk.
 TIDY_PACKAGES="clang-14 clang-tidy-14 libclang-14-dev llvm-14-dev"
 CI_PACKAGES="libclang-rt-14-dev debootstrap file lintian valgrind patchelf"
+# What runs the compose files, and makes their base images.
+ENGINE_PACKAGES="podman runc netavark aardvark-dns iptables mmdebstrap"
 # What builds for arm64 on amd64, and runs it.
 ARM64_PACKAGES="g++-aarch64-linux-gnu qemu-user-static pkgconf:arm64 libuv1-dev:arm64 libc-ares-dev:arm64
   libnanopb-dev:arm64 nettle-dev:arm64 libtomlplusplus-dev:arm64 libre2-dev:arm64

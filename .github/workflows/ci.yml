@@ -24,7 +24,7 @@ jobs:
       CCACHE_MAXSIZE: 1G
     steps:
       - name: Install git
-        run: apt-get update -qq && apt-get install -qq -y --no-install-recommends ca-certificates git zstd
+        run: apt-get update -qq && apt-get install -qq -y --no-install-recommends bzip2 ca-certificates git zstd
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0  # The linters and the upgrade tests need the history.
@@ -36,6 +36,10 @@ jobs:
             /var/cache/shoal-tests/released
           key: ci-${{ github.sha }}
           restore-keys: ci-
+      - uses: mamba-org/setup-micromamba@v2  # For test/tools.
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
       - name: Run the checks
         run: |
           git config --global --add safe.directory '*'

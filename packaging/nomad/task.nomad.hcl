@@ -47,7 +47,7 @@ job "app" {
 
       config {
         command = "shoal"
-        args    = ["task", "--worker-socket", "reserve", "--", "python3", "-m", "http.server", "${NOMAD_PORT_http}"]
+        args    = ["task", "--worker-socket", "reserve", "--", "python3", "-m", "http.server", "{port}"]
       }
 
       env {

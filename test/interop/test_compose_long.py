@@ -191,5 +191,6 @@ def test_the_documents_container_commands_work_and_the_dockerfile_compiles(scene
                 engine.run("bash", "-euo", "pipefail", "-c", block, timeout=600)
             if document == "README.md":
                 wait_serving(engine.admin_socket("shoal-haproxy-1"), 4)
+                engine.podman("rm", "--force", "my-server")
         check("tls: 1.2 and 1.3" in engine.podman("run", "--rm", "shoal", "version"), "not the release's TLS")
         engine.build("-f", "packaging/compose/worker.Dockerfile", "packaging")

@@ -1,0 +1,65 @@
+"""A Nomad of one test's own: server and client in one process, with the driver raw_exec."""
+import json
+import pathlib
+import shutil
+import subprocess
+
+import tools
+from harness import HERE, ROOT, SHOAL, accepts_tcp, check, own_tmpfs, wait_until
+
+JOBS = pathlib.Path(ROOT, "packaging", "nomad")
+ADDRESS = "10.99.0.2"  # Of the harness's own_host().
+PROGRAMS = "/run/programs"
+# It asks no cloud's metadata service, no Consul and no Vault.
+SETTINGS = """disable_update_check = true
+consul {
+  auto_advertise = false
+  server_auto_join = false
+  client_auto_join = false
+}
+client {
+  cpu_total_compute = 4000
+  network_interface = "eth0"
+  options = {
+    "fingerprint.denylist" = "env_aws,env_gce,env_azure,env_digitalocean,consul,vault"
+    "driver.allowlist" = "raw_exec"
+  }
+}
+"""
+
+
+def command(*words):
+    """Nomad's command line; `job validate` and `fmt` need no agent."""
+    return subprocess.run([f"{tools.folder_of('nomad')}/bin/nomad", *map(str, words)], env={}, capture_output=True,
+                          text=True, timeout=240, check=False)
+
+
+class Nomad:
+    """For `with`. Its tasks find `shoal` on their PATH, and slow_server.py in PROGRAMS."""
+
+    def __init__(self, scene):
+        own_tmpfs("/run")
+        pathlib.Path(PROGRAMS).mkdir()
+        shutil.copy(SHOAL, f"{PROGRAMS}/shoal")
+        shutil.copy(f"{HERE}/slow_server.py", PROGRAMS)
+        pathlib.Path(scene.path("agent.hcl")).write_text(SETTINGS, encoding="utf-8")
+        self.agent = scene.run("nomad", [f"{tools.folder_of('nomad')}/bin/nomad", "agent", "-dev", "-log-level=info",
+                                         "-config", scene.path("agent.hcl")],
+                               env={"PATH": f"{PROGRAMS}:/usr/sbin:/usr/bin", "TMPDIR": "/run"})
+        wait_until(lambda: accepts_tcp("127.0.0.1:4646") and "ready" in command("node", "status").stdout, 60,
+                   "Nomad's node is ready", every=0.5)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.agent.stop(60)  # With -dev it stops its tasks, and removes their mounts and control groups.
+
+    @staticmethod
+    def run(*words):
+        done = command(*words)
+        check(done.returncode == 0, f"nomad {' '.join(map(str, words))}: {(done.stdout + done.stderr)[-3000:]}")
+        return done.stdout
+
+    def allocations(self, job):
+        return json.loads(self.run("job", "allocs", "-json", job))
