@@ -54,7 +54,8 @@ STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s --retries=3 CMD ["/usr/bin/shoal", "health"]
 ENTRYPOINT ["/usr/bin/shoal"]
 
-FROM ${SHOAL} AS shoal
+# The default once more: podman 4 does not see that of ARG when it decides which stages to build.
+FROM ${SHOAL:-compiled} AS shoal
 
 FROM debian:bookworm-slim AS haproxy
 USER root

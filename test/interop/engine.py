@@ -124,6 +124,10 @@ class Engine:
     def exit_code(self, name):
         return int(self.podman("wait", name))
 
+    def address(self, name):
+        """In its network."""
+        return next(iter(self.inspect(name)["NetworkSettings"]["Networks"].values()))["IPAddress"]
+
     def admin_socket(self, name):
         """Of the HAProxy in that container, as it is reached from out here."""
         return os.path.join("/proc", str(self.inspect(name)["State"]["Pid"]), "root", "run/haproxy/admin.sock")
@@ -152,11 +156,20 @@ def wait_serving(admin, count):
 def requests_in_flight(admin):
     """At each server that is in rotation."""
     rows = csv.DictReader(runtime(admin, "show stat shoal 4 -1").splitlines())
-    return [int(row["scur"]) for row in rows if row["svname"].startswith("shoal-") and row["status"] == "UP"]
+    return [int(row["scur"]) for row in rows
+            if row["svname"].startswith("shoal-") and row["status"].startswith(("UP", "no check"))]
 
 
 def wait_all_busy(admin):
     wait_until(lambda: all(requests_in_flight(admin)), 60, "a request in flight at each server", every=0.1)
+
+
+def wait_requests(admin, count):
+    """Until so many more have reached the backend."""
+    def total():
+        return int(next(csv.DictReader(runtime(admin, "show stat shoal 2 -1").splitlines()))["stot"])
+    goal = total() + count
+    wait_until(lambda: total() >= goal, 60, f"{count} more requests", every=0.1)
 
 
 def check_no_failure(scene, load, what):
@@ -169,8 +182,8 @@ def check_no_failure(scene, load, what):
 class HalfARequest:
     """A POST through HAProxy whose second half is still to come: in flight at the worker."""
 
-    def __init__(self, admin, port=8080):
-        self.socket = socket.create_connection(("127.0.0.1", port), 20)
+    def __init__(self, admin, host):
+        self.socket = socket.create_connection((host, 8080), 20)
         self.socket.sendall(b"POST / HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length: 8\r\n\r\nhalf")
         wait_until(lambda: any(requests_in_flight(admin)), 10, "a request in flight")
 

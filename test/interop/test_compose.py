@@ -1,5 +1,5 @@
 """packaging/compose.yaml under docker-compose and podman."""
-from engine import Engine, HalfARequest, check_no_failure, wait_serving
+from engine import Engine, HalfARequest, check_no_failure, wait_requests, wait_serving
 from harness import accepts_tcp, check, test, wait_until
 from load import Load
 
@@ -30,9 +30,10 @@ def test_compose_haproxy_in_one_container_with_shoal_reloads_scales_and_stops_so
         check(engine.exit_code("shoal-worker-4") == 0, "a worker's task did not end with 0")
         engine.compose("compose.yaml", "up", "--detach", "--no-recreate", "--scale", "worker=2")
         wait_serving(admin, 2)
+        wait_requests(admin, 30)
         check_no_failure(scene, load, "3, 4, a reload, 2")
-        half = HalfARequest(admin)
-        inside = engine.inspect(HAPROXY)["NetworkSettings"]["Networks"]["shoal_default"]["IPAddress"]
+        inside = engine.address(HAPROXY)
+        half = HalfARequest(admin, inside)
         engine.podman("kill", "--signal=TERM", HAPROXY)
         wait_until(lambda: not accepts_tcp(f"{inside}:8080"), 20, "no new connection", every=0.1)
         check(half.rest() == 200, "the request in flight was cut")

@@ -3,7 +3,7 @@ import os
 import pathlib
 import re
 
-from engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_serving
+from engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_requests, wait_serving
 from harness import HERE, ROOT, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
 from load import Load
 from test_pid1 import compiled_worker
@@ -55,11 +55,15 @@ def test_compose_an_unchanged_image_with_shoal_attached_scales_without_a_failed_
         engine.wait_healthy("app-0-shoal-1")
         load = Load(8080, seconds=200, clients=8, pause_ms=10, gets=False)
         for service in ("shoal", "app"):
+            wait_all_busy(admin)
             engine.compose("compose/attached.yaml", *slow, "-p", "app-0", "restart", service)
             wait_serving(admin, 2)
             wait_all_busy(admin)
             if service == "shoal":
+                wait_requests(admin, 24)
                 check_no_failure(scene, load, "a restart of shoal alone")
+                load = Load(8080, seconds=200, clients=8, pause_ms=10, gets=False)
+        load.result(stop_now=True)  # The server was restarted without a drain: only its return counts.
 
 
 @test(seconds=600)
@@ -100,8 +104,8 @@ def test_compose_haproxy_and_the_sidecar_in_two_containers_share_the_admin_socke
         engine.compose(file, "start", "haproxy")
         admin = engine.admin_socket(haproxy)
         wait_serving(admin, 1)
-        half = HalfARequest(admin)
-        inside = engine.inspect(haproxy)["NetworkSettings"]["Networks"]["shoal-two-containers_default"]["IPAddress"]
+        inside = engine.address(haproxy)
+        half = HalfARequest(admin, inside)
         scene.run("stop", ["podman", "stop", haproxy], env=engine.env)
         wait_until(lambda: not accepts_tcp(f"{inside}:8080"), 20, "no new connection", every=0.1)
         engine.podman("kill", "--signal=TERM", sidecar)
