@@ -38,6 +38,17 @@ Health with_blockers(Health ready, const Blockers& blockers) {
   return ready;
 }
 
+Health sidecar_joined(const SidecarFacts& facts, const Blockers& blockers) {
+  if (!facts.gossips) return {false, "this node has not begun to gossip"};
+  std::string reason(facts.is_joining ? kJoiningText : "");
+  for (const Blocker& blocker : blockers) {
+    if (blocker.cause != kCauseJoin && blocker.cause != kCauseHaproxy) continue;
+    reason += (reason.empty() ? "" : "; ") + blocker.reason;
+  }
+  return reason.empty() ? Health{true, "no seed keeps this sidecar out, and no HAProxy is away"}
+                        : Health{false, reason};
+}
+
 Finding finding_of(const Blocker& blocker) {
   return {blocker.about, blocker.reason, blocker.matters, blocker.fix, blocker.fails_ready ? kError : kWarning};
 }

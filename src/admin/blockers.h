@@ -26,9 +26,10 @@ inline constexpr std::string_view kCauseTemplate = "template";
 inline constexpr std::string_view kCauseConfigFile = "config_file";
 inline constexpr std::string_view kCauseReload = "reload";
 inline constexpr std::string_view kCauseNotLoaded = "not_loaded";
+inline constexpr std::string_view kCauseJoin = "join";
 inline constexpr std::array kCausesOfTask = {kCauseEtcd};
-inline constexpr std::array kCausesOfSidecar = {kCauseEtcd,       kCauseHaproxy, kCauseBackend,  kCauseTemplate,
-                                                kCauseConfigFile, kCauseReload,  kCauseNotLoaded};
+inline constexpr std::array kCausesOfSidecar = {kCauseEtcd,       kCauseHaproxy, kCauseBackend,   kCauseTemplate,
+                                                kCauseConfigFile, kCauseReload,  kCauseNotLoaded, kCauseJoin};
 
 struct Blocker {
   /// What has a log line of its own, written by whoever found the fault.
@@ -49,6 +50,9 @@ Blocker& add_blocker(Blockers& out, std::string_view cause, std::string_view abo
 
 /// `ready`, with the reason of each blocker that it does not name yet; red if one of them fails it.
 [[nodiscard]] Health with_blockers(Health ready, const Blockers& blockers);
+/// /joinedz, for a load balancer: red only while the sidecar is joining or a HAProxy is away. The other causes can hit
+/// all proxies at once while they serve.
+[[nodiscard]] Health sidecar_joined(const SidecarFacts& facts, const Blockers& blockers);
 [[nodiscard]] Finding finding_of(const Blocker& blocker);
 /// `causes`: all that the role can have.
 void measure_blockers(Exposition& out, std::span<const std::string_view> causes, const Blockers& blockers);

@@ -136,6 +136,7 @@ Health sidecar_ready(const SidecarFacts& facts) {
     }
     if (!proxy.pool_fault.empty()) return red(std::string(proxy.pool_fault));
   }
+  if (facts.is_joining) return red(std::string(kJoiningText));
   if (facts.waits_for_etcd) {
     const std::string why(facts.etcd_trouble);
     return red("etcd has not been read since the sidecar's start" + (why.empty() ? "" : ": " + why));

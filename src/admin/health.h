@@ -26,6 +26,7 @@
 //
 //   sidecar            health                                          ready
 //   no gossip yet      red                                             red
+//   joining            green                                           red
 //   running            green, whatever HAProxy does                    green while every socket is connected and its
 //                                                                   table was compared lately, and shows no
 //                                                                   reason why it would take no task
@@ -128,12 +129,15 @@ struct SidecarFacts {
   Duration reconcile_interval{};
   std::span<const ProxyFacts> proxies;
   bool waits_for_file = false;  // A HAProxy has none of the servers that it is to get by the written file.
+  bool is_joining = false;      // It has not found its cluster yet, nor that it is the first.
 };
 
 /// No HAProxy for so long in a container that is to run one. Longer than the longest wait before it is started again.
 inline constexpr Duration kNoProxyMost = 60s;
 /// A comparison is fresh for three intervals and so much more: one may be late, and HAProxy may take its time.
 inline constexpr Duration kComparisonSlack = 2s;
+
+inline constexpr std::string_view kJoiningText = "this sidecar has not joined its cluster yet (gossip.join)";
 
 [[nodiscard]] Health sidecar_health(const SidecarFacts& facts);
 [[nodiscard]] Health sidecar_ready(const SidecarFacts& facts);

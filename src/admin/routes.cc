@@ -12,6 +12,7 @@ constexpr std::array kRoutes = {
     Route{Method::kGet, "/v1/ready", Operation::kReady, true},
     Route{Method::kGet, "/livez", Operation::kHealth, true},
     Route{Method::kGet, "/readyz", Operation::kReady, true},
+    Route{Method::kGet, "/joinedz", Operation::kJoined, true},
     Route{Method::kGet, "/v1/status", Operation::kStatus, true},
     Route{Method::kGet, "/v1/members", Operation::kMembers, true},
     Route{Method::kGet, "/v1/servers", Operation::kServers, true},

@@ -13,6 +13,7 @@ enum class Method : std::uint8_t { kGet, kPost };
 enum class Operation : std::uint8_t {
   kHealth,
   kReady,
+  kJoined,
   kStatus,
   kMembers,
   kServers,

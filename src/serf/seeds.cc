@@ -4,6 +4,14 @@
 
 namespace shoal::serf {
 
+bool is_worth_joining(const Endpoint& address, const Node& node) {
+  for (const Slot slot : node.members().slots()) {
+    const Member& member = node.members()[slot];
+    if (member.status == Status::kAlive && same_place(member.endpoint(), address)) return false;
+  }
+  return !same_place(address, node.swim().self().endpoint());
+}
+
 Seeds::Seeds(const SeedOptions& options, Rng rng) : options_(options), rng_(rng), pause_(options.retry_first) {
   SHOAL_ASSERT(options.seeds <= kSeedsMax);
 }
@@ -43,13 +51,7 @@ void Seeds::join_each(std::size_t seed, std::span<const Endpoint> addresses, con
   for (std::size_t i = 0; i < addresses.size() && i < kAddressesMax; ++i) {
     const Endpoint& address = addresses[(first + i) % addresses.size()];
     if (out.full()) return;
-    if (same_place(address, node.swim().self().endpoint())) continue;
-    bool alive = false;
-    for (const Slot slot : node.members().slots()) {
-      const Member& member = node.members()[slot];
-      alive = alive || (member.status == Status::kAlive && same_place(member.endpoint(), address));
-    }
-    if (!alive) out.push_back({SeedEffect::Kind::kJoin, seed, address});
+    if (is_worth_joining(address, node)) out.push_back({SeedEffect::Kind::kJoin, seed, address});
   }
 }
 

@@ -26,6 +26,9 @@ struct SeedEffect {
   Endpoint to{};         // kJoin: Node::join.
 };
 
+/// It is neither this node's address nor a living member's.
+[[nodiscard]] bool is_worth_joining(const Endpoint& address, const Node& node);
+
 class Seeds {
  public:
   static constexpr std::size_t kSeedsMax = 64;

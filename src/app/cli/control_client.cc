@@ -104,6 +104,7 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
   switch (route.operation) {
     case admin::Operation::kHealth:
     case admin::Operation::kReady:
+    case admin::Operation::kJoined:
     case admin::Operation::kStatus:
     case admin::Operation::kMembers:
     case admin::Operation::kServers:

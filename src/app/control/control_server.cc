@@ -67,6 +67,7 @@ struct ControlServer::Impl final : reactor::UnixListenerHandler {
     switch (request.operation) {
       case admin::Operation::kHealth:
       case admin::Operation::kReady:
+      case admin::Operation::kJoined:
       case admin::Operation::kStatus:
       case admin::Operation::kMembers:
       case admin::Operation::kServers:

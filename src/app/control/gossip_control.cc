@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <string>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "admin/page.h"
@@ -109,6 +109,7 @@ void GossipControl::on_control(const ControlRequest& request) {
   const bool is_task = config_.role == config::Role::kTask;
   if (request.operation == admin::Operation::kServers && is_task) return ask_for_servers(request.ref);
   if (is_for_desk) return desk_.ask(request.ref, request.operation);
+  if (request.operation == admin::Operation::kJoined) return server_.answer(request.ref, view_.joined());
   if (request.operation == admin::Operation::kEvents) {
     return server_.answer(request.ref, events_.to_json(request.from), admin::Content::kJson);
   }
@@ -128,6 +129,7 @@ void GossipControl::on_control(const ControlRequest& request) {
   switch (request.operation) {
     case admin::Operation::kHealth:
     case admin::Operation::kReady:
+    case admin::Operation::kJoined:
     case admin::Operation::kStatus:
     case admin::Operation::kServers:
     case admin::Operation::kEvents:

@@ -23,6 +23,7 @@ class ReachableView final : public RoleView {
   [[nodiscard]] admin::Health ready(Instant now, Instant since) const override {
     return gossip_.unreachable().empty() ? role_.ready(now, since) : admin::Health{false, gossip_.unreachable()};
   }
+  [[nodiscard]] admin::Health joined() const override { return role_.joined(); }
   void fill(Instant now, Instant since, admin::Status& out) const override {
     role_.fill(now, since, out);
     out.health = health(now);

@@ -28,6 +28,8 @@ class RoleView {
   [[nodiscard]] virtual admin::Health health(Instant now) const = 0;
   /// Counts what was said since `since` alone.
   [[nodiscard]] virtual admin::Health ready(Instant now, Instant since) const = 0;
+  /// /joinedz. It is about sidecars: a task has neither of its causes.
+  [[nodiscard]] virtual admin::Health joined() const { return {true, "this is no sidecar"}; }
   /// The role's part, and both answers.
   virtual void fill(Instant now, Instant since, admin::Status& out) const = 0;
 

@@ -48,6 +48,7 @@ bool StatusDesk::is_over(const Waiting& waiting) const {
   switch (waiting.operation) {
     case admin::Operation::kHealth: return !view_.health_is_open();
     case admin::Operation::kReady: return view_.ready(now, waiting.since).healthy;
+    case admin::Operation::kJoined:
     case admin::Operation::kStatus:
     case admin::Operation::kMembers:
     case admin::Operation::kServers:

@@ -69,6 +69,10 @@ std::string_view words_for_failed(reactor::StreamEnd why) {
   SHOAL_UNREACHABLE();
 }
 
+JoinGate gate_of(const config::Config& config) {
+  return JoinGate(config.role == config::Role::kSidecar && config.gossip.enabled ? config.gossip.join.size() : 0);
+}
+
 std::size_t members_max(const config::Config& config) {
   return config.gossip.enabled ? config.gossip.members_max : GossipDriver::kMembersAlone;
 }
@@ -111,6 +115,7 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
       handler_(handler),
       operator_tags_(config.node.tags),
       address_(loop, config, log, [this] { check_address(); }),
+      gate_(gate_of(config)),
       outbox_(members_max(config)),
       news_(members_max(config)),
       snapshot_(loop, log),
@@ -252,6 +257,7 @@ void GossipDriver::start(const Tags& tags) {
 }
 
 void GossipDriver::settings_changed() {
+  if (!gate_.is_open()) gate_ = gate_of(config_);
   if (node_ == nullptr || !is_on()) return;
   node_->set_allow(ranges_of(config_.gossip));
   seeds_ = std::make_unique<serf::Seeds>(seed_options(config_), Rng(reactor::entropy_u64()));
@@ -307,7 +313,9 @@ void GossipDriver::carry_out(const swim::StreamEffect& effect) {
         lifelines_[stream->index()] = std::exchange(opening_lifeline_, 0);
       } else {
         const swim::StreamId id = effect.stream;
-        loop_.post([this, id] { drive([&](Instant now) { node_->on_stream_closed(now, id, outbox_); }); });
+        loop_.post([this, id] {
+          drive([&](Instant now) { node_->on_stream_closed(now, id, outbox_, seed_reason::kFailed); });
+        });
       }
       return;
     case swim::StreamEffect::Kind::kWrite:
@@ -420,9 +428,14 @@ void GossipDriver::update_contact() {
     const serf::Member& member = node_->members()[slot];
     if (member.status != serf::Status::kAlive || member.name == node_->name()) continue;
     known = known || sidecar || wire::tag_value(member.meta(), "role") == "sidecar";
+    if (gate_.is_open()) continue;
+    const bool is_joining =
+        wire::tag_value(member.meta(), "role") == "sidecar" && wire::tag_value(member.meta(), "state") == kStateJoining;
+    if (!is_joining) gate_.on_settled_member();
   }
   if (known) address_.on_contact();
-  seeds_->on_contact(loop_.now(), known);
+  // Behind a closed gate the seeds are tried at the quick pace, whoever is known.
+  seeds_->on_contact(loop_.now(), known && gate_.is_open());
   seeds_timer_.at(seeds_->next_deadline());
 }
 
@@ -438,13 +451,9 @@ void GossipDriver::run_seeds(serf::Seeds::Effects& effects) {
     }
     const config::Seed& seed = config_.gossip.join[effect.seed];
     switch (seed.kind) {
-      case config::Seed::Kind::kAddress: {
-        serf::Seeds::Effects joins;
-        const Endpoint address[] = {seed.address};
-        if (node_ != nullptr) seeds_->on_resolved(loop_.now(), effect.seed, address, *node_, joins);
-        run_seeds(joins);
+      case config::Seed::Kind::kAddress:
+        if (node_ != nullptr) join_seed(effect.seed, {&seed.address, 1});
         break;
-      }
       case config::Seed::Kind::kHost:
         static_cast<void>(resolver_.resolve_host(effect.seed, seed.host, seed.port));
         break;
@@ -461,6 +470,8 @@ void GossipDriver::on_resolved(const reactor::Resolved& answer) {
   if (answer.token >= config_.gossip.join.size()) return;  // The seeds have changed meanwhile.
   const config::Seed& seed = config_.gossip.join[answer.token];
   if (answer.endpoints.empty()) {
+    if (node_ != nullptr && answer.is_absent) join_seed(answer.token, {});
+    if (node_ != nullptr && !answer.is_absent) gate_.on_lookup_failed(answer.token);
     if (!joined_) {
       troubles_.note(
           loop_.now(), GossipTroubles::kSeed + seed.text,
@@ -473,8 +484,18 @@ void GossipDriver::on_resolved(const reactor::Resolved& answer) {
     return;
   }
   if (node_ == nullptr) return address_.on_resolved(endpoints);
+  join_seed(answer.token, endpoints, answer.preferred);
+}
+
+void GossipDriver::join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred) {
+  if (!gate_.is_open()) {
+    std::vector<Endpoint> others(addresses.begin(), addresses.end());
+    std::erase_if(others, [this](const Endpoint& address) { return !serf::is_worth_joining(address, *node_); });
+    gate_.on_resolved(seed, others);
+    contact_stale_ = true;
+  }
   serf::Seeds::Effects joins;
-  seeds_->on_resolved(loop_.now(), answer.token, endpoints, *node_, joins, answer.preferred);
+  seeds_->on_resolved(loop_.now(), seed, addresses, *node_, joins, preferred);
   run_seeds(joins);
 }
 

@@ -22,6 +22,7 @@
 #include "app/gossip/gossip_address.h"
 #include "app/gossip/gossip_sockets.h"
 #include "app/gossip/gossip_troubles.h"
+#include "app/gossip/join_gate.h"
 #include "app/gossip/refused_networks.h"
 #include "app/gossip/seed_trouble.h"
 #include "app/gossip/snapshot_file.h"
@@ -196,6 +197,8 @@ class GossipDriver final : private reactor::StreamHandler {
   [[nodiscard]] std::string_view name() const { return started() ? node_->name() : config_.node.name; }
   /// A join has succeeded, or there is nobody to join.
   [[nodiscard]] bool joined() const { return joined_; }
+  /// Open from the beginning, except in a sidecar with seeds.
+  [[nodiscard]] const JoinGate& gate() const { return gate_; }
 
  private:
   struct OpenQuestion {
@@ -254,6 +257,7 @@ class GossipDriver final : private reactor::StreamHandler {
   void send_question(const Question& question, serf::Route route);
   void run_seeds(serf::Seeds::Effects& effects);
   void on_resolved(const reactor::Resolved& answer);
+  void join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred = SIZE_MAX);
   void update_contact();
   void check_address();
 
@@ -274,6 +278,7 @@ class GossipDriver final : private reactor::StreamHandler {
   std::vector<config::Tag> operator_tags_;
   Endpoint bound_;
   GossipAddress address_;
+  JoinGate gate_;
 
   std::unique_ptr<TextStore> texts_;  // Of the node.
   std::unique_ptr<serf::Node> node_;

@@ -112,6 +112,11 @@ void GossipDriver::on_member(const serf::MemberEvent& event) {
 
 void GossipDriver::tell_join(const serf::JoinEvent& join) {
   if (join.ok) rejoin_.clear();
+  if (join.tried && !gate_.is_open()) {
+    const std::string_view error = join.error.empty() ? seed_reason::kHungUp : join.error.view();
+    gate_.on_join(loop_.now(), join.to, join.ok ? "" : error);
+    contact_stale_ = true;
+  }
   if (stranger_.port != 0 && same_place(stranger_, join.to)) {
     stranger_ = {};
     stranger_after_ = loop_.now() + kStrangerPause;

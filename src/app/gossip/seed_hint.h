@@ -14,12 +14,16 @@ inline constexpr std::string_view kNoWay = "no way there: no host has this addre
 inline constexpr std::string_view kFailed = "the connection failed";
 }  // namespace seed_reason
 
+/// As opposed to somebody who is there and does not let this node in.
+[[nodiscard]] inline bool is_nobody_there(std::string_view reason) {
+  using namespace seed_reason;
+  return reason == kRefused || reason == kTimedOut || reason == kNoWay || reason == kFailed;
+}
+
 [[nodiscard]] inline std::string_view hint_at_seed(std::string_view reason) {
   using namespace seed_reason;
   const auto says = [reason](std::string_view word) { return reason.find(word) != std::string_view::npos; };
-  if (reason == kRefused || reason == kTimedOut || reason == kNoWay || reason == kFailed) {
-    return "is a member up there, on that port, and is TCP open on the way?";
-  }
+  if (is_nobody_there(reason)) return "is a member up there, on that port, and is TCP open on the way?";
   // Who has another label says nothing; who has another key says so.
   if (reason == kHungUp || says("label")) {
     return "is gossip.label the same on both sides, and is that the gossip port of a member?";

@@ -6,14 +6,15 @@ namespace shoal::app {
 
 OwnTags::OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareDesk& desk, const sidecar::Stop& stop)
     : loop_(loop), gossip_(gossip), desk_(desk), stop_(stop), timer_(loop, [this] { publish(); }) {
-  loop_.at_end_of_turn([this] { follow_digest(); });
+  loop_.at_end_of_turn([this] { follow(); });
 }
 
 Tags OwnTags::all() {
-  Tags tags = tags_of(gossip_.operator_tags(), "sidecar", "ready");
+  is_joining_ = !gossip_.gate().is_open();
+  Tags tags = tags_of(gossip_.operator_tags(), "sidecar", is_joining_ ? kStateJoining : "ready");
   digest_ = desk_.digest_tag();
-  // check_tags has left room for a wish and a longer state, which a sidecar never has.
-  if (!digest_.empty()) tags.emplace_back(share::kDigestTag, digest_.view());
+  // check_tags has left room for a wish, which a sidecar never has, and for the longer state.
+  if (!digest_.empty() && !is_joining_) tags.emplace_back(share::kDigestTag, digest_.view());
   return tags;
 }
 
@@ -23,9 +24,11 @@ void OwnTags::publish() {
   gossip_.set_tags(all());
 }
 
-void OwnTags::follow_digest() {
+void OwnTags::follow() {
   const bool gossips = gossip_.started() && gossip_.is_on() && !stop_.is_leaving();
-  if (gossips && desk_.digest_tag() != digest_) timer_.at(std::max(paused_until_, loop_.now()));
+  if (!gossips) return;
+  if (is_joining_ && gossip_.gate().is_open()) return timer_.at(loop_.now());
+  if (desk_.digest_tag() != digest_) timer_.at(std::max(paused_until_, loop_.now()));
 }
 
 }  // namespace shoal::app

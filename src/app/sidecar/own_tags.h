@@ -20,13 +20,14 @@ class OwnTags {
   void publish();
 
  private:
-  void follow_digest();
+  void follow();
 
   reactor::Loop& loop_;
   GossipDriver& gossip_;
   const ShareDesk& desk_;
   const sidecar::Stop& stop_;
   share::DigestText digest_;
+  bool is_joining_ = false;  // As published.
   Instant paused_until_{};
   reactor::Timer timer_;
 };

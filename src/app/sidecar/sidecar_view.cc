@@ -57,6 +57,7 @@ admin::EtcdStatus SidecarView::etcd_status(Instant now) const {
 admin::SidecarFacts SidecarView::facts(const ProxyFacts& proxies, const admin::EtcdStatus& etcd) const {
   admin::SidecarFacts out;
   out.gossips = core_ != nullptr;
+  out.is_joining = !gate_.is_open();
   out.stopping = stop_.is_asked();
   out.supervises = !config_.haproxy.command.empty();
   out.reconcile_interval = config_.haproxy.reconcile_interval;
@@ -71,6 +72,7 @@ admin::Blockers SidecarView::blockers() const {
   admin::Blockers out;
   if (core_ == nullptr) return out;
   add_haproxy_blockers(*core_, config_.haproxy, out);
+  gate_.add_blockers(out);
   writer_.add_blockers(out);
   if (etcd_ != nullptr) etcd_->add_blocker(out);
   return out;
@@ -86,6 +88,8 @@ admin::Health SidecarView::ready(Instant now, Instant) const {
   const admin::EtcdStatus etcd = etcd_status(now);
   return with_blockers(admin::sidecar_ready(facts(proxies, etcd)), blockers());
 }
+
+admin::Health SidecarView::joined() const { return admin::sidecar_joined(facts({}, admin::EtcdStatus()), blockers()); }
 
 /// Those that serve nowhere first, then others while there is room.
 void SidecarView::fill_backends(admin::SidecarStatus& out) const {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "app/control/role_view.h"
+#include "app/gossip/join_gate.h"
 #include "app/haproxy/config_writer.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
@@ -25,7 +26,8 @@ class SidecarView final : public RoleView {
   /// `count_requests`: has the core ask HAProxy.
   SidecarView(const config::Config& config, const sidecar::Core* const& core, const std::unique_ptr<EtcdSource>& etcd,
               const sidecar::Stop& stop, const ConfigMonitor& configs, const ConfigWriter& writer,
-              const SidecarShares& shares, const TaskTags& tags, std::function<void()> count_requests)
+              const SidecarShares& shares, const TaskTags& tags, const JoinGate& gate,
+              std::function<void()> count_requests)
       : config_(config),
         core_(core),
         etcd_(etcd),
@@ -34,6 +36,7 @@ class SidecarView final : public RoleView {
         writer_(writer),
         shares_(shares),
         tags_(tags),
+        gate_(gate),
         count_requests_(std::move(count_requests)) {}
 
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
@@ -48,6 +51,7 @@ class SidecarView final : public RoleView {
   [[nodiscard]] bool health_is_open() const override { return false; }
   [[nodiscard]] admin::Health health(Instant now) const override;
   [[nodiscard]] admin::Health ready(Instant now, Instant since) const override;
+  [[nodiscard]] admin::Health joined() const override;
   void fill(Instant now, Instant since, admin::Status& out) const override;
   void refresh_servers(Instant now, Instant since) override;
   [[nodiscard]] bool has_fresh_servers(Instant since) const override {
@@ -75,6 +79,7 @@ class SidecarView final : public RoleView {
   const ConfigWriter& writer_;
   const SidecarShares& shares_;
   const TaskTags& tags_;
+  const JoinGate& gate_;
   const std::uint64_t start_id_ = reactor::entropy_u64();
   std::function<void()> count_requests_;
   std::uint32_t shown_ = UINT32_MAX;

@@ -70,5 +70,22 @@ TEST_CASE("What has a log line of its own gets no second one") {
   CHECK(b.logs({}, "no longer blocked"));
 }
 
+TEST_CASE("/joinedz is red while the sidecar joins or a HAProxy is away, and for no other blocker") {
+  SidecarFacts facts;
+  CHECK_FALSE(sidecar_joined(facts, {}).healthy);
+  facts.gossips = true;
+  facts.waits_for_etcd = facts.waits_for_file = true;
+  for (const std::string_view cause : kCausesOfSidecar) {
+    Blockers blockers;
+    add_blocker(blockers, cause, "/run/a", "the reason", "", "", true);
+    const Health joined = sidecar_joined(facts, blockers);
+    CHECK(joined.healthy == (cause != kCauseJoin && cause != kCauseHaproxy));
+    CHECK((joined.reason == "the reason") != joined.healthy);
+  }
+  facts.is_joining = true;
+  CHECK_FALSE(sidecar_joined(facts, {}).healthy);
+  CHECK(sidecar_ready(facts).reason == kJoiningText);
+}
+
 }  // namespace
 }  // namespace shoal::admin::blockers_test
