@@ -35,6 +35,18 @@ std::string meant_variable(std::string_view name, const std::vector<std::string>
   return {};
 }
 
+/// What shoal gives its own children (task/worker_env, app/keeper/proxy_process), who may run `shoal` in their turn.
+/// A SHOAL_PORT without SHOAL_ADDR is somebody else's: a container link's, or meant as a setting.
+bool is_set_by_shoal(std::string_view name, std::span<const std::string> variables) {
+  if (name == "SHOAL_SUPERVISED") return true;
+  const auto has = [variables](std::string_view start) {
+    return std::any_of(variables.begin(), variables.end(), [start](const auto& one) { return one.starts_with(start); });
+  };
+  const bool is_for_workers = name == "SHOAL_ADDR" || name == "SHOAL_PORT" || name.starts_with("SHOAL_PORT_") ||
+                              name == "SHOAL_LISTENER_FD" || name.starts_with("SHOAL_LISTENER_FD_");
+  return is_for_workers && has("SHOAL_ADDR=") && has("SHOAL_PORT=");
+}
+
 bool is_value(const Setting& setting, std::string_view text) {
   Words words;
   Config config;
@@ -95,7 +107,7 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
                               "); remove the variable"});
       continue;
     }
-    if (warnings.size() >= kProblemsMax) continue;
+    if (warnings.size() >= kProblemsMax || is_set_by_shoal(name, variables)) continue;
     std::vector<std::string_view> candidates;
     for (const std::string& known : names) {
       if (!known.empty()) candidates.push_back(known);

@@ -266,8 +266,8 @@ class RuntimeSession final {
   Info new_info_;  // Of a connection that is not ready yet.
   Level level_ = Level::kUnknown;
   bool known_ = false;  // info_ holds a process that was once connected.
-  FixedString<191> down_text_{"not connected yet"};
-  FixedString<191> told_text_;  // What the last kDown said.
+  FixedString<383> down_text_{"not connected yet"};
+  FixedString<383> told_text_;  // What the last kDown said.
   Instant reload_until_{};      // Since the last session ended: until then no other reason is told.
 
   FixedVector<Command> batch_;

@@ -166,8 +166,10 @@ void Keeper::on_looked(Instant now, Looked looked, KeeperOutbox& out) {
     stale_ = false;
     return ask(out);
   }
+  if (const bool is = looked == Looked::kUnreachable; std::exchange(is_unreachable_, is) != is) silences_ = 0;
   switch (looked) {
     case Looked::kNobody: return happen(now, ProxyEvent::kNobody, out);
+    case Looked::kUnreachable:
     case Looked::kSilent: return happen(now, ProxyEvent::kSilent, out);
     case Looked::kForeign: return happen(now, ProxyEvent::kForeign, out);
     case Looked::kOurs: return happen(now, ProxyEvent::kOurs, out);
@@ -297,7 +299,11 @@ void Keeper::start_or_look_again(Instant now, KeeperOutbox& out) {
 void Keeper::wait_for_silent(Instant now, KeeperOutbox& out) {
   misses_ = 0;
   ++silences_;
-  if (silences_ == kSilencesMost) note(Note::Kind::kSocketSilent, Duration{}, 0, out);
+  if (silences_ == kSilencesMost) {
+    note(is_unreachable_ ? Note::Kind::kSocketUnreachable : Note::Kind::kSocketSilent, Duration{}, 0, out);
+    // Without a sidecar nobody would tell `shoal status` and `shoal doctor` why.
+    if (is_unreachable_) happen(now, SidecarEvent::kProxyGood, out);
+  }
   look_in(now, silences_ < kSilencesMost ? kMissLook : kForeignLook);
 }
 

@@ -77,6 +77,7 @@ struct Note {
     kProxyAdopted,        // an earlier shoal's
     kProxyForeign,        // somebody else's
     kSocketSilent,        // something holds the socket and says nothing: nobody is started beside it
+    kSocketUnreachable,   // no connection to it can be made: a HAProxy may be there, so none is started
     kProxyNotAnswering,   // it runs, but not on this socket. elapsed: since its start
     kProxyExited,         // number: its status, 128+n for a signal; -1: unknown. elapsed: since its start
     kProxyFailedAtStart,  // the same, at the very first start
@@ -142,6 +143,7 @@ enum class Looked : std::uint8_t {
   kSilent,   // Somebody listens and gives no answer of HAProxy's.
   kForeign,  // A HAProxy answers that no shoal started for this socket, or that cannot be signalled.
   kOurs,     // A HAProxy answers that a shoal started for this socket; SignalProxy and ReloadProxy now reach it.
+  kUnreachable,  // No connection can be made, for want of permission, say: it is not known who listens.
 };
 
 class Keeper final {
@@ -225,7 +227,7 @@ class Keeper final {
     kCount
   };
   enum class SidecarEvent : std::uint8_t {
-    kProxyGood,
+    kProxyGood,  // Or its socket cannot be opened, which only a sidecar can tell those who ask.
     kStarted,
     kNotStarted,
     kExited,
@@ -325,6 +327,7 @@ class Keeper final {
   Duration soft_again_ = 1s;  // Until the soft stop is said once more.
   int misses_wanted_ = 1;  // Before one is started.
   int silences_ = 0;
+  bool is_unreachable_ = false;  // The last look's silence was Looked::kUnreachable.
   bool came_up_ = false;        // A HAProxy has been good once: nothing ends us any more but a stop.
   bool in_background_ = false;  // The one that was started last has ended with 0.
   bool reload_later_ = false;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 
 #include "base/check.h"
@@ -24,11 +25,28 @@ bool is_something_else(const std::string& path) {
   return path.rfind('@', 0) != 0 && ::stat(path.c_str(), &found) == 0 && !S_ISSOCK(found.st_mode);
 }
 
-const char* advice_for_connect(int code, const std::string& path) {
+/// Who is kept out, and by what: the last thing on the path that this user can still look at.
+std::string advice_for_denied(std::string path) {
+  std::string out = "; user " + std::to_string(::geteuid());
+  struct stat found {};
+  bool is_socket = true;
+  while (::stat(path.c_str(), &found) != 0) {
+    const std::size_t slash = path.rfind('/');
+    if (errno != EACCES || slash == std::string::npos || slash == 0) return out + " may not connect there";
+    path.resize(slash);
+    is_socket = false;
+  }
+  char rights[64];
+  std::snprintf(rights, sizeof rights, " (owner %u:%u, mode %o)", found.st_uid, found.st_gid, found.st_mode & 0777U);
+  return out + (is_socket ? " may not write to the socket" : " may not enter " + path) + rights +
+         ": change its mode or owner, or run as a user or group that may";
+}
+
+std::string advice_for_connect(int code, const std::string& path) {
   switch (code) {
     case ENOENT: return "; no such socket yet: is the path right, and is the program that makes it running?";
     case EACCES:
-    case EPERM: return "; the socket's mode or owner does not let this user in: run as a user or group that may";
+    case EPERM: return advice_for_denied(path);
     case ECONNREFUSED:
       if (is_something_else(path)) return "; that path is a file or a directory, not a socket";
       return "; the socket is there but nobody listens: its program has ended or is starting";

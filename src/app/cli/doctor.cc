@@ -137,10 +137,10 @@ void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
     look.start();
     loop.run();
     if (found == HaproxyLook::Answer::kHaproxy) continue;
-    out.push_back({socket.text,
-                   found == HaproxyLook::Answer::kNobody ? "nobody listens on HAProxy's socket"
-                                                         : "HAProxy's socket does not answer, or may not be opened",
-                   "the sidecar can change nothing there",
+    const std::string seen = found == HaproxyLook::Answer::kNobody   ? "nobody listens on HAProxy's socket"
+                             : found == HaproxyLook::Answer::kSilent ? "HAProxy's socket does not answer"
+                                                                     : look.failure();
+    out.push_back({socket.text, seen, "the sidecar can change nothing there",
                    "is HAProxy up, does its `stats socket` line name this socket, and may this user write to it?",
                    admin::kError});
   }

@@ -11,11 +11,6 @@ constexpr std::size_t kTextMost = 8192;  // The whole answer has 1 to 2 kB.
 
 reactor::ClientStream::Options small() { return {.write_buffer_bytes = 64, .read_buffer_bytes = 4096}; }
 
-HaproxyLook::Answer answer_of(const Error& why) {
-  const bool nobody = why.code == ENOENT || why.code == ECONNREFUSED || why.code == ENOTDIR;
-  return nobody ? HaproxyLook::Answer::kNobody : HaproxyLook::Answer::kSilent;
-}
-
 }  // namespace
 
 pid_t pid_in_info(std::string_view text) {
@@ -43,19 +38,29 @@ HaproxyLook::HaproxyLook(reactor::Loop& loop, const config::RuntimeSocket& socke
 void HaproxyLook::start() {
   using Kind = config::RuntimeSocket::Kind;
   text_.clear();
+  failure_.clear();
+  has_asked_ = false;
   const Result<void> begun = socket_.kind == Kind::kTcp
                                  ? stream_.connect(socket_.place)
                                  : stream_.connect(socket_.name, socket_.kind == Kind::kAbstract);
   if (!begun.ok()) {
-    loop_.post([this, answer = answer_of(begun.error())] { end(answer, 0); });
+    loop_.post([this, answer = not_connected(begun.error())] { end(answer, 0); });
     return;
   }
   timer_.at(loop_.now() + kTimeout);
   if (socket_.kind != Kind::kTcp) ask();
 }
 
+HaproxyLook::Answer HaproxyLook::not_connected(const Error& why) {
+  if (why.code == ENOENT || why.code == ECONNREFUSED || why.code == ENOTDIR) return Answer::kNobody;
+  if (why.code == EAGAIN || why.code == ECONNRESET) return Answer::kSilent;  // A full queue; an abrupt listener.
+  failure_ = why.message;
+  return Answer::kUnreachable;
+}
+
 // The master passes on what begins with @1, to the worker of now.
 void HaproxyLook::ask() {
+  has_asked_ = true;
   static_cast<void>(stream_.write(as_bytes(std::string_view(socket_.is_master ? "@1 show info\n" : "show info\n"))));
 }
 
@@ -65,7 +70,7 @@ void HaproxyLook::on_bytes(Bytes bytes) {
   if (const pid_t pid = pid_in_info(text_); pid > 0) end(Answer::kHaproxy, pid);
 }
 
-void HaproxyLook::on_closed(const Error& why) { end(answer_of(why), 0); }
+void HaproxyLook::on_closed(const Error& why) { end(has_asked_ ? Answer::kSilent : not_connected(why), 0); }
 
 void HaproxyLook::end(Answer answer, pid_t pid) {
   timer_.stop();

@@ -93,9 +93,11 @@ class SupervisedApp {
 
   void on_look(HaproxyLook::Answer answer, pid_t pid) {
     keeper::Looked looked = keeper::Looked::kForeign;
+    unreachable_ = look_.failure();
     switch (answer) {
       case HaproxyLook::Answer::kNobody: looked = keeper::Looked::kNobody; break;
       case HaproxyLook::Answer::kSilent: looked = keeper::Looked::kSilent; break;
+      case HaproxyLook::Answer::kUnreachable: looked = keeper::Looked::kUnreachable; break;
       case HaproxyLook::Answer::kHaproxy:
         answering_ = pid;
         if (proxy_.is_launcher_of(pid)) {
@@ -219,7 +221,14 @@ class SupervisedApp {
       case Kind::kSocketSilent:
         return log_.warn("the socket is held and no HAProxy answers: none is started beside it; tried again for ever",
                          {{"socket", config_.haproxy.sockets[0].text}});
+      case Kind::kSocketUnreachable:
+        return log_.error("HAProxy's socket cannot be opened: no HAProxy is started until it can; tried again for ever",
+                          {{"socket", config_.haproxy.sockets[0].text}, {"reason", unreachable_}});
       case Kind::kProxyNotAnswering:
+        if (!unreachable_.empty()) {
+          return log_.error("HAProxy's socket cannot be opened: the HAProxy that was started gets no servers",
+                            {{"socket", config_.haproxy.sockets[0].text}, {"reason", unreachable_}});
+        }
         return log_.warn("HAProxy runs and does not answer: does its `stats socket` stand in haproxy.socket?",
                          {{"socket", config_.haproxy.sockets[0].text}, {"elapsed_ms", n.elapsed}});
       case Kind::kProxyExited: return ended("HAProxy ended", n);
@@ -259,6 +268,7 @@ class SupervisedApp {
     if (is_up) service_manager_.status("HAProxy is up");
     if (is_up) service_manager_.ready();
     if (kind == Kind::kProxyExited || kind == Kind::kForeignGone) service_manager_.status("HAProxy has ended");
+    if (kind == Kind::kSocketUnreachable) service_manager_.status("HAProxy's socket cannot be opened");
     if (kind == Kind::kStopRequested) service_manager_.status("stopping HAProxy");
     if (kind == Kind::kStopRequested) service_manager_.stopping();
   }
@@ -284,7 +294,8 @@ class SupervisedApp {
   Ring<keeper::KeeperEffect> effects_{2 * keeper::KeeperOutbox::kEffectsMax};
   reactor::Timer timer_;
   pid_t sidecar_ = 0;
-  pid_t answering_ = 0;  // Who answered the last look.
+  pid_t answering_ = 0;      // Who answered the last look.
+  std::string unreachable_;  // Why the last look could not connect.
   bool carrying_out_ = false;
   bool stopping_ = false;
   int exit_code_ = kExitOk;

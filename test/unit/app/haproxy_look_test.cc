@@ -91,6 +91,14 @@ TEST_CASE("no socket, and a socket that nobody listens on any more, is nobody") 
   CHECK(stale.told() == Answer::kNobody);
 }
 
+TEST_CASE("a socket that no connection can be made to is not called silent, and the reason is kept") {
+  Stage loops;
+  REQUIRE(::symlink(loops.path.c_str(), loops.path.c_str()) == 0);
+  loops.start();
+  CHECK(loops.told() == Answer::kUnreachable);
+  CHECK(loops.look->failure().find(loops.path + ": Too many levels of symbolic links") != std::string::npos);
+}
+
 TEST_CASE("an answer in pieces is read to its pid, whether the connection is closed behind it or not") {
   Stage s;
   s.listen();

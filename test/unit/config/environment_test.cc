@@ -57,6 +57,14 @@ TEST_CASE("an unknown SHOAL_ variable is a warning that names the nearest, for c
   CHECK(out.warnings[1].text.find("did you mean SHOAL_TASK_WEIGHT?") != std::string::npos);
 }
 
+TEST_CASE("what shoal sets for a worker, a check or HAProxy is no warning") {
+  CHECK(read({"SHOAL_SUPERVISED=/run/haproxy/admin.sock"}).warnings.empty());
+  const Read out = read({"SHOAL_PORT=80", "SHOAL_ADDR=10.0.0.1", "SHOAL_PORT_GRPC=81", "SHOAL_LISTENER_FD=3",
+                         "SHOAL_LISTENER_FD_GRPC=4", "SHOAL_PORTS=80"});
+  REQUIRE(out.warnings.size() == 1);
+  CHECK(out.warnings[0].place == "env SHOAL_PORTS");
+}
+
 TEST_CASE("a variable of a later version is an error that does not show its value") {
   const Read out = read({"SHOAL_HAPROXY_ALLOW_ADDR=c2VjcmV0"});
   REQUIRE(out.problems.size() == 1);

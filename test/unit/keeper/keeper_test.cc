@@ -218,6 +218,22 @@ TEST_CASE("nobody is started beside a socket that is held and silent") {
   CHECK(t.take() == "haproxy");
 }
 
+TEST_CASE("beside a socket that cannot be opened only the sidecar is started, and HAProxy once it can") {
+  Trace t;
+  t.start();
+  for (int i = 0; i < 20; ++i) t.looked(Looked::kUnreachable).next();
+  const std::string effects = t.take();
+  CHECK(effects.find("haproxy") == std::string::npos);
+  CHECK(effects.find("sidecar") != std::string::npos);
+  CHECK(t.count(Note::Kind::kSocketUnreachable) == 1);
+  CHECK(t.count(Note::Kind::kSocketSilent) == 0);
+  for (int i = 0; i < 20; ++i) t.looked(Looked::kSilent).next();
+  CHECK(t.count(Note::Kind::kSocketSilent) == 1);
+  t.take();
+  t.looked(Looked::kNobody).proxy_started().next().looked(Looked::kOurs);
+  CHECK(t.take() == "haproxy, look");
+}
+
 TEST_CASE("a HAProxy that goes into the background is adopted, and one that only ends is an error at the first start") {
   Trace t;
   t.start().looked(Looked::kNobody).proxy_started().proxy_exited(0);

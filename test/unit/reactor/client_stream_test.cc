@@ -187,7 +187,15 @@ TEST_CASE("why a connect failed is said in words, with the path") {
   REQUIRE(::seteuid(0) == 0);
   REQUIRE(!denied.ok());
   CHECK(denied.error().code == EACCES);
-  CHECK(denied.error().message.find("mode or owner") != std::string::npos);
+  CHECK(denied.error().message.find("user 65534 may not write to the socket (owner 0:0, mode 600)") !=
+        std::string::npos);
+  ::chmod(closed_door.directory.c_str(), 0700);
+  REQUIRE(::seteuid(65534) == 0);
+  const Result<void> outside = stream.connect(closed_door.path);
+  REQUIRE(::seteuid(0) == 0);
+  REQUIRE(!outside.ok());
+  CHECK(outside.error().message.find("may not enter " + closed_door.directory + " (owner 0:0, mode 700)") !=
+        std::string::npos);
 }
 
 TEST_CASE("a handler may connect again inside on_closed") {
