@@ -94,7 +94,7 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l advertise -r -d 'The 
 complete -c shoal -n '__fish_seen_subcommand_from task' -l allow -r -d 'Addresses that may be a member.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l attach -r -d 'Where a server listens that shoal does not start; instead of a command.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l backend -r -d 'The backend to join.'
-complete -c shoal -n '__fish_seen_subcommand_from task' -l bind -r -d 'Where gossip listens, UDP and TCP; [::] takes both families.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l bind -r -d 'Where gossip listens, UDP and TCP; [::] takes both families, and is the default on an IPv6-only host.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l control-socket -r -d 'Where shoal members, shoal keys and the like reach this process; @ is an abstract name.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l drain-timeout -r -d 'Longest time from SIGTERM to exit, if it should be less than the platform allows.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l etcd-ca-file -r -d 'The certificate authorities for etcd\'s certificate, for https://.'
@@ -169,7 +169,7 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-terminal -x -a
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -F
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l advertise -r -d 'The address that other members connect to; auto: that of the route to a seed.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l allow -r -d 'Addresses that may be a member.'
-complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l bind -r -d 'Where gossip listens, UDP and TCP; [::] takes both families.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l bind -r -d 'Where gossip listens, UDP and TCP; [::] takes both families, and is the default on an IPv6-only host.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l control-socket -r -d 'Where shoal members, shoal keys and the like reach this process; @ is an abstract name.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l drain-timeout -r -d 'Longest time from SIGTERM to exit, if it should be less than the platform allows.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l etcd-ca-file -r -d 'The certificate authorities for etcd\'s certificate, for https://.'

@@ -47,7 +47,7 @@ _shoal() {
         '*--allow[Addresses that may be a member.]:value:_files' \
         '--attach[Where a server listens that shoal does not start; instead of a command.]:value:_files' \
         '--backend[The backend to join.]:value:_files' \
-        '--bind[Where gossip listens, UDP and TCP; \[\:\:\] takes both families.]:value:_files' \
+        '--bind[Where gossip listens, UDP and TCP; \[\:\:\] takes both families, and is the default on an IPv6-only host.]:value:_files' \
         '--control-socket[Where shoal members, shoal keys and the like reach this process; @ is an abstract name.]:value:_files' \
         '--drain-timeout[Longest time from SIGTERM to exit, if it should be less than the platform allows.]:value:_files' \
         '--etcd-ca-file[The certificate authorities for etcd'\''s certificate, for https\://.]:value:_files' \
@@ -124,7 +124,7 @@ _shoal() {
       _arguments \
         '--advertise[The address that other members connect to; auto\: that of the route to a seed.]:value:_files' \
         '*--allow[Addresses that may be a member.]:value:_files' \
-        '--bind[Where gossip listens, UDP and TCP; \[\:\:\] takes both families.]:value:_files' \
+        '--bind[Where gossip listens, UDP and TCP; \[\:\:\] takes both families, and is the default on an IPv6-only host.]:value:_files' \
         '--control-socket[Where shoal members, shoal keys and the like reach this process; @ is an abstract name.]:value:_files' \
         '--drain-timeout[Longest time from SIGTERM to exit, if it should be less than the platform allows.]:value:_files' \
         '--etcd-ca-file[The certificate authorities for etcd'\''s certificate, for https\://.]:value:_files' \

@@ -3,6 +3,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <cstdio>
@@ -29,6 +30,7 @@
 #include "app/etcd/etcd_tls.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/gossip/gossip_keys.h"
+#include "app/gossip/own_address.h"
 #include "app/haproxy/file_preflight.h"
 #include "app/keeper/supervised_app.h"
 #include "app/observer/observer.h"
@@ -37,6 +39,7 @@
 #include "base/base64.h"
 #include "base/safe_text.h"
 #include "config/cli.h"
+#include "config/ipv6_only.h"
 #include "config/load.h"
 #include "config/report.h"
 #include "config/text.h"
@@ -133,6 +136,13 @@ config::Problem etcd_problem(const config::Loaded& loaded, const std::string& wh
   return {{}, key, what};
 }
 
+void fit_defaults_to_host(config::Loaded& loaded) {
+  const auto all = reactor::interfaces();
+  if (!all.ok() || !is_ipv6_only(all.value())) return;
+  const auto is_v4_loopback = [](const reactor::Interface& one) { return one.addr.is_v4() && one.addr.is_loopback(); };
+  config::default_to_ipv6(loaded, std::any_of(all.value().begin(), all.value().end(), is_v4_loopback));
+}
+
 config::Loaded load_settings(const Command& command, std::span<const std::string> environment, SettingsInput& input) {
   config::Sources sources;
   sources.file_name = command.file;
@@ -145,6 +155,7 @@ config::Loaded load_settings(const Command& command, std::span<const std::string
   sources.random_hex = hex;
   config::Loaded loaded = input.load(std::move(sources));
   if (loaded.errors.empty()) {
+    if (command.kind == Command::Kind::kRun) fit_defaults_to_host(loaded);
     // Only here are both the wire's form and the operator's place of the value known, and files at hand.
     for (const config::Given& given : loaded.values) {
       Result<void> good;

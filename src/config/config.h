@@ -367,6 +367,7 @@ struct Config {
   LogSettings log;
   /// What is odd but no error, one sentence each. The program logs them once it has a log.
   std::vector<std::string> warnings;
+  bool is_host_ipv6_only = false;  // No setting: config/ipv6_only.h has changed the defaults.
 };
 
 }  // namespace shoal::config

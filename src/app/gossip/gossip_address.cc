@@ -133,7 +133,13 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
   }
   if (addr.empty()) {
     addr = IpAddress::v4(127, 0, 0, 1);
-    log_.warn("no address but loopback was found: only this machine can reach this node; set gossip.advertise");
+    if (!reach_of(config_).v6 && is_ipv6_only(interfaces_here())) {
+      log_.warn(
+          "no address but loopback was found: this host has IPv6 alone, and shoal listens for IPv4; write [::] as the "
+          "address in task.listen and gossip.bind, and name the seeds by IPv6");
+    } else {
+      log_.warn("no address but loopback was found: only this machine can reach this node; set gossip.advertise");
+    }
   }
   const std::uint16_t port = wanted.kind == Kind::kAddress ? wanted.port.value_or(bound_.port) : bound_.port;
   tracker_ = Tracker({addr, port}, source, config_.role == config::Role::kTask);

@@ -59,6 +59,15 @@ IpAddress choose_address(Reach reach, const Ways& ways) {
   return found.empty() ? loopback : found;
 }
 
+bool is_ipv6_only(std::span<const reactor::Interface> interfaces) {
+  const auto has = [interfaces](Reach family) {
+    return std::any_of(interfaces.begin(), interfaces.end(), [family](const reactor::Interface& one) {
+      return one.up && !is_bridge(one) && leads_elsewhere(family, one.addr);
+    });
+  };
+  return has({.v6 = true}) && !has({.v4 = true});
+}
+
 bool listen_on_loopback_alone(std::span<const Endpoint> places, std::span<const Endpoint> listeners) {
   bool any = false;
   for (const Endpoint& place : places) {

@@ -40,6 +40,10 @@ struct Ways {
 /// says where the seed is, and not that the proxy is to look for us there. Empty when there is none.
 [[nodiscard]] IpAddress choose_address(Reach reach, const Ways& ways);
 
+/// Other machines can come here by IPv6 and not by IPv4. Bridges of container engines and link-local addresses, such as
+/// the one that leads to a cloud's metadata endpoint, do not count.
+[[nodiscard]] bool is_ipv6_only(std::span<const reactor::Interface> interfaces);
+
 /// Whether all of these places are on loopback and have a listener there that takes nothing from elsewhere.
 /// `listeners`: where this machine listens.
 [[nodiscard]] bool listen_on_loopback_alone(std::span<const Endpoint> places, std::span<const Endpoint> listeners);

@@ -17,6 +17,7 @@
 #include "reactor/process_info.h"
 #include "reactor/reaper.h"
 #include "reactor/signals.h"
+#include "reactor/system.h"
 #include "task/worker_env.h"
 
 namespace shoal::app {
@@ -123,7 +124,12 @@ class SupervisedApp {
 
   void start_proxy() {
     const std::vector<std::string>& command = config_.haproxy.command;
-    const auto started = proxy_.start(command, task::inherited_environment(reactor::environment()));
+    std::vector<std::string> environment = task::inherited_environment(reactor::environment());
+    // The shipped haproxy.cfg then takes IPv6 clients, the only ones that there can be.
+    if (config_.is_host_ipv6_only && !reactor::environment_variable("BIND_IPV6")) {
+      environment.emplace_back("BIND_IPV6=1");
+    }
+    const auto started = proxy_.start(command, std::move(environment));
     if (!started.ok()) {
       const int code = reactor::exec_exit_code(started.error());
       log_.error(reactor::is_resource_error(started.error()) ? "HAProxy cannot be started"

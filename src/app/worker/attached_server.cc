@@ -103,7 +103,9 @@ void AttachedServer::look_at(std::size_t service) {
     note_absence(service,
                  {"it listens on " + std::string(to_text(Endpoint{*elsewhere, wanted.port}).view()) +
                       " alone, and HAProxy connects to " + std::string(to_text(*port.for_proxies).view()),
-                  "let the server listen on all addresses, or set gossip.advertise"},
+                  elsewhere->is_v4() && !port.for_proxies->is_v4()
+                      ? "let the server listen on [::], which takes IPv6"
+                      : "let the server listen on all addresses, or set gossip.advertise"},
                  true);
   } else if (check == task::Attachment::Check::kStop || port.absence.seen.empty()) {
     note_absence(service,

@@ -91,6 +91,14 @@ WorkerTrouble trouble_of_passed(bool elsewhere, bool closed, bool wants_port, st
   return {not_ready, ""};
 }
 
+/// Its port was reserved for IPv6, and it has bound 0.0.0.0.
+bool listens_for_ipv4_alone(const reactor::WorkerSockets& sockets, const WatchedWorker& worker) {
+  if (worker.listener_fd >= 0 || worker.port.addr.is_v4()) return false;
+  std::vector<ListeningSocket> all = sockets.listeners(0);
+  std::erase_if(all, [&](const ListeningSocket& s) { return !s.path.empty() || s.at.port != worker.port.port; });
+  return !all.empty() && std::all_of(all.begin(), all.end(), [](const auto& s) { return s.at.addr.is_v4(); });
+}
+
 WorkerTrouble trouble_of_reserved(bool elsewhere, std::string_view claim) {
   if (elsewhere) {
     return {"the worker is not ready yet: it listens on another port than SHOAL_PORT",
@@ -145,6 +153,8 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Read
   if (ready.how == config::Ready::kNotify && !late.claims) {  // It may accept: nobody has tried.
     trouble.seen = "the worker is not ready yet: it has not said READY=1, which worker.ready = \"notify\" waits for";
     level = LogLevel::kInfo;
+  } else if (listens_for_ipv4_alone(sockets, worker)) {
+    trouble = {"the worker is not ready yet: it listens for IPv4 alone", "let it listen on [::], which takes IPv6"};
   } else {
     std::string_view claim;
     if (late.claims) claim = ready.how == config::Ready::kDelay ? "its delay is over" : "it says READY=1";

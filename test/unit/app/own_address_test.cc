@@ -43,6 +43,18 @@ constexpr Reach kBoth{.v4 = true, .v6 = true};
 
 }  // namespace
 
+TEST_CASE("a host has IPv6 alone when no IPv4 address leads to other machines") {
+  std::vector<Interface> all = {interface("lo", "127.0.0.1"), interface("lo", "::1"), interface("eth0", "fe80::1"),
+                                interface("eth1", "169.254.172.2"), interface("docker0", "172.17.0.1")};
+  CHECK_FALSE(is_ipv6_only(all));
+  all.push_back(interface("eth0", "2001:db8::2"));
+  CHECK(is_ipv6_only(all));
+  all.push_back(interface("eth2", "10.0.0.2"));
+  CHECK_FALSE(is_ipv6_only(all));
+  all.back().up = false;
+  CHECK(is_ipv6_only(all));
+}
+
 TEST_CASE("others reach a node in the families of gossip, and a task in those of its service socket too") {
   const auto reach = [](config::Role role, const char* gossip, const char* service) {
     const Reach found = reach_of(bound_to(role, gossip, service));

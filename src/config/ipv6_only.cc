@@ -1,0 +1,40 @@
+#include "config/ipv6_only.h"
+
+#include <algorithm>
+#include <string_view>
+
+namespace shoal::config {
+namespace {
+
+/// The setting's text has an IPv4 address in it, and not only a port or `localhost`.
+bool spells_out_ipv4(const Loaded& loaded, std::string_view key) {
+  return std::any_of(loaded.values.begin(), loaded.values.end(), [key](const Given& value) {
+    return value.setting->key == key && !value.words.empty() && value.words[0].find('.') != std::string::npos;
+  });
+}
+
+}  // namespace
+
+void default_to_ipv6(Loaded& loaded, bool has_v4_loopback) {
+  Config& config = loaded.config;
+  const auto is_remote_v4 = [](const Seed& seed) {
+    return seed.kind == Seed::Kind::kAddress && seed.address.addr.is_v4() && !seed.address.addr.is_loopback();
+  };
+  if (std::any_of(config.gossip.join.begin(), config.gossip.join.end(), is_remote_v4)) return;
+  config.is_host_ipv6_only = true;
+  const auto widen = [](IpAddress& address) {
+    if (address.is_unspecified()) address = *IpAddress::parse("::");
+  };
+  if (!spells_out_ipv4(loaded, "gossip.bind")) widen(config.gossip.bind.addr);
+  // An attached server binds its port itself, so there 0.0.0.0 only means "any address".
+  const auto widen_service = [&](Endpoint& listen) {
+    if (listen.port == 0 || config.task.attach) widen(listen.addr);
+  };
+  widen_service(config.task.listen);
+  for (Service& service : config.task.services) widen_service(service.listen);
+  if (!has_v4_loopback && config.http.bind && config.http.bind->addr.is_v4() && !spells_out_ipv4(loaded, "http.bind")) {
+    config.http.bind->addr = *IpAddress::parse("::1");
+  }
+}
+
+}  // namespace shoal::config
