@@ -1,13 +1,13 @@
-# Two HAProxy tasks behind a network load balancer, and workers that find them by gossip, on Fargate. The task definitions
-# are the JSON files beside this one; docs/ecs.md explains both. The secret with the gossip key is made by hand
-# (docs/ecs.md), so that the key is in no state file.
+# Two HAProxy tasks behind a network load balancer, and workers that find them by gossip, on Fargate. tasks.tf makes the
+# task definitions from the JSON files beside it; docs/ecs.md explains both. The secret with the gossip key is made by
+# hand (docs/ecs.md), so that the key is in no state file.
 
 terraform {
   required_version = ">= 1.5"
   required_providers {
     aws = {
       source  = "hashicorp/aws"
-      version = ">= 5.0"
+      version = "~> 6.46"
     }
   }
 }
@@ -18,22 +18,8 @@ data "aws_partition" "here" {}
 
 locals {
   seed = "haproxy.${var.namespace}"
-  values = {
-    region             = data.aws_region.here.id
-    execution_role_arn = aws_iam_role.execution.arn
-    gossip_key_arn     = var.gossip_key_arn
-    log_group          = aws_cloudwatch_log_group.shoal.name
-    seed               = local.seed
-    pool               = var.pool
-    haproxy_image      = var.haproxy_image
-    worker_image       = var.worker_image
-    worker_program     = var.worker_command[0]
-  }
-  haproxy = jsondecode(templatefile("${path.module}/haproxy-task.json", local.values))
-  worker  = jsondecode(templatefile("${path.module}/worker-task.json", local.values))
-  worker_container = merge(local.worker.containerDefinitions[0], {
-    command = concat(["task", "--"], var.worker_command)
-  })
+  # SHOAL_HTTP_BIND of the HAProxy tasks. Nothing can be changed through this port.
+  check_port = 8405
 
   # Who sends gossip to whom: everybody to everybody, by UDP and by TCP.
   gossip_groups = { haproxy = aws_security_group.haproxy.id, worker = aws_security_group.worker.id }
@@ -116,6 +102,23 @@ resource "aws_iam_role_policy" "gossip_key" {
   })
 }
 
+resource "aws_iam_role_policy" "secrets" {
+  for_each    = toset([for name, service in local.services : name if length(service.secrets) > 0])
+  name_prefix = "secrets-"
+  role        = aws_iam_role.execution.id
+  policy = jsonencode({
+    Version = "2012-10-17"
+    Statement = [{
+      Effect = "Allow"
+      Action = ["secretsmanager:GetSecretValue", "ssm:GetParameters"]
+      # ECS takes a JSON key and a version after a secret's ARN; IAM does not.
+      Resource = distinct([
+        for arn in values(local.services[each.key].secrets) : regex("^(?:[^:]*:){5}(?:secret:)?[^:]+", arn)
+      ])
+    }]
+  })
+}
+
 # ---- who may reach whom
 
 resource "aws_security_group" "lb" {
@@ -155,6 +158,15 @@ resource "aws_vpc_security_group_ingress_rule" "requests" {
   to_port                      = 8080
 }
 
+resource "aws_vpc_security_group_ingress_rule" "check" {
+  security_group_id            = aws_security_group.haproxy.id
+  description                  = "Health checks of the sidecar from the load balancer"
+  referenced_security_group_id = aws_security_group.lb.id
+  ip_protocol                  = "tcp"
+  from_port                    = local.check_port
+  to_port                      = local.check_port
+}
+
 resource "aws_vpc_security_group_ingress_rule" "service" {
   security_group_id            = aws_security_group.worker.id
   description                  = "HAProxy to the workers"
@@ -190,7 +202,7 @@ resource "aws_lb" "shoal" {
   load_balancer_type = "network"
   subnets            = var.lb_subnets
   security_groups    = [aws_security_group.lb.id]
-  # Off by default, and then a zone whose only HAProxy task is being replaced answers nobody who still knows its address.
+  # Off by default, and then a zone whose only HAProxy task is being replaced fails the clients that know its address.
   enable_cross_zone_load_balancing = true
 }
 
@@ -201,15 +213,20 @@ resource "aws_lb_target_group" "haproxy" {
   target_type = "ip"
   vpc_id      = var.vpc_id
   # ECS waits for so long between taking a task out here and its SIGTERM. A network load balancer sends new connections
-  # for some two minutes more; see "The stop, second by second".
+  # for some two minutes more; see "Stop times" in docs/ecs.md.
   deregistration_delay = var.deregistration_delay
 
+  # A HAProxy that cannot join the cluster has no servers, but passes a TCP check and would replace the good ones.
   health_check {
-    protocol            = "TCP"
+    protocol            = upper(var.haproxy_check)
+    port                = var.haproxy_check == "http" ? local.check_port : "traffic-port"
+    path                = var.haproxy_check == "http" ? "/joinedz" : null
     interval            = 10
     healthy_threshold   = 2
     unhealthy_threshold = 2
   }
+
+  depends_on = [aws_vpc_security_group_ingress_rule.check]
 }
 
 resource "aws_lb_listener" "shoal" {
@@ -225,32 +242,10 @@ resource "aws_lb_listener" "shoal" {
 
 # ---- HAProxy
 
-resource "aws_ecs_task_definition" "haproxy" {
-  family                   = "${var.name}-haproxy"
-  requires_compatibilities = local.haproxy.requiresCompatibilities
-  network_mode             = local.haproxy.networkMode
-  cpu                      = local.haproxy.cpu
-  memory                   = local.haproxy.memory
-  execution_role_arn       = local.haproxy.executionRoleArn
-  container_definitions    = jsonencode(local.haproxy.containerDefinitions)
-
-  runtime_platform {
-    cpu_architecture        = var.cpu_architecture
-    operating_system_family = local.haproxy.runtimePlatform.operatingSystemFamily
-  }
-
-  dynamic "volume" {
-    for_each = local.haproxy.volumes
-    content {
-      name = volume.value.name
-    }
-  }
-}
-
 resource "aws_ecs_service" "haproxy" {
   name            = "haproxy"
   cluster         = aws_ecs_cluster.shoal.id
-  task_definition = aws_ecs_task_definition.haproxy.arn
+  task_definition = aws_ecs_task_definition.task["haproxy"].arn
   desired_count   = var.haproxy_count
   launch_type     = "FARGATE"
 
@@ -290,26 +285,14 @@ resource "aws_ecs_service" "haproxy" {
 
 # ---- the workers
 
-resource "aws_ecs_task_definition" "worker" {
-  family                   = "${var.name}-worker"
-  requires_compatibilities = local.worker.requiresCompatibilities
-  network_mode             = local.worker.networkMode
-  cpu                      = local.worker.cpu
-  memory                   = local.worker.memory
-  execution_role_arn       = local.worker.executionRoleArn
-  container_definitions    = jsonencode([local.worker_container])
-
-  runtime_platform {
-    cpu_architecture        = var.cpu_architecture
-    operating_system_family = local.worker.runtimePlatform.operatingSystemFamily
-  }
-}
-
 resource "aws_ecs_service" "worker" {
-  name            = "worker"
+  for_each        = toset(keys(local.services))
+  name            = each.key
   cluster         = aws_ecs_cluster.shoal.id
-  task_definition = aws_ecs_task_definition.worker.arn
-  desired_count   = var.worker_count
+  task_definition = aws_ecs_task_definition.task[each.key].arn
+  desired_count   = local.services[each.key].count
+  # ECS changes the capacity providers only with a new deployment. The price: a new count replaces the tasks too.
+  force_new_deployment = true
 
   # A new worker counts as healthy once it has been in rotation; only then an old one is told to stop.
   deployment_minimum_healthy_percent = 100
@@ -322,12 +305,12 @@ resource "aws_ecs_service" "worker" {
 
   capacity_provider_strategy {
     capacity_provider = "FARGATE"
-    base              = var.worker_on_demand
-    weight            = var.worker_spot_weight > 0 ? 0 : 1
+    base              = local.services[each.key].on_demand
+    weight            = local.services[each.key].spot_weight > 0 ? 0 : 1
   }
 
   dynamic "capacity_provider_strategy" {
-    for_each = var.worker_spot_weight > 0 ? [var.worker_spot_weight] : []
+    for_each = local.services[each.key].spot_weight > 0 ? [local.services[each.key].spot_weight] : []
     content {
       capacity_provider = "FARGATE_SPOT"
       weight            = capacity_provider_strategy.value
@@ -340,5 +323,10 @@ resource "aws_ecs_service" "worker" {
     assign_public_ip = var.assign_public_ip
   }
 
-  depends_on = [aws_ecs_service.haproxy, aws_ecs_cluster_capacity_providers.shoal]
+  depends_on = [aws_ecs_service.haproxy, aws_ecs_cluster_capacity_providers.shoal, aws_iam_role_policy.secrets]
+}
+
+moved {
+  from = aws_ecs_service.worker
+  to   = aws_ecs_service.worker["worker"]
 }

@@ -41,20 +41,81 @@ variable "haproxy_image" {
   description = "The image with HAProxy and shoal, your haproxy.cfg in it (docs/containers.md)."
 }
 
+variable "haproxy_task_file" {
+  type        = string
+  default     = "haproxy-task.json"
+  description = "Or haproxy-task-two-containers.json, which needs shoal_image."
+}
+
+variable "haproxy_environment" {
+  type        = map(string)
+  default     = {}
+  description = "Further settings of the sidecar, such as SHOAL_HAPROXY_PREFER = \"zone\"."
+}
+
+variable "haproxy_check" {
+  type        = string
+  default     = "http"
+  description = "The load balancer's check: \"http\" asks the sidecar's /joinedz; \"tcp\" is for tasks that lack it."
+
+  validation {
+    condition     = contains(["http", "tcp"], var.haproxy_check)
+    error_message = "haproxy_check is \"${var.haproxy_check}\"; write \"http\" or \"tcp\"."
+  }
+}
+
+variable "shoal_image" {
+  type        = string
+  default     = ""
+  description = "The image with shoal alone, for task files in which it has a container of its own."
+}
+
+variable "services" {
+  type = map(object({
+    image         = string
+    command       = optional(list(string), []) # The server's program and its arguments.
+    task_file     = optional(string, "worker-task.json")
+    pool          = optional(string)          # HAProxy's backend; by default the service's name.
+    environment   = optional(map(string), {}) # SHOAL_... goes to shoal's container, the rest to the server's.
+    secrets       = optional(map(string), {}) # Likewise; the values are ARNs.
+    task_role_arn = optional(string)
+    count         = optional(number, 2)
+    on_demand     = optional(number, 1) # As worker_on_demand.
+    spot_weight   = optional(number, 0) # As worker_spot_weight.
+  }))
+  default     = {}
+  description = "ECS services of workers, by name; beside the one of worker_image and worker_command, or instead of it."
+
+  validation {
+    condition     = !contains(keys(var.services), "haproxy")
+    error_message = "services has the name \"haproxy\", which is HAProxy's own service; choose another."
+  }
+
+  validation {
+    condition = alltrue([
+      for arn in flatten([for service in var.services : values(service.secrets)]) :
+      can(regex("^arn:[^:]+:(secretsmanager|ssm):[^:]*:[^:]*:[^:]", arn))
+    ])
+    error_message = "A value in a service's secrets is not the ARN of a secret or an SSM parameter; write the full ARN."
+  }
+}
+
 variable "worker_image" {
   type        = string
-  description = "Your image, with shoal at /usr/bin/shoal."
+  default     = ""
+  description = "The image of the service \"worker\", with shoal at /usr/bin/shoal."
 }
 
 variable "worker_command" {
   type        = list(string)
-  description = "The worker's program and its arguments, as after `shoal task --`."
+  default     = []
+  description = "Its program and arguments, as after `shoal task --`."
 }
 
 variable "pool" {
   type        = string
   default     = "shoal"
-  description = "HAProxy's backend that the workers join."
+  description = "HAProxy's backend that the service \"worker\" joins."
 }
 
 variable "namespace" {
@@ -90,13 +151,13 @@ variable "worker_spot_weight" {
 variable "worker_ports" {
   type        = object({ from = number, to = number })
   default     = { from = 8080, to = 8080 }
-  description = "Service ports of the workers: SHOAL_TASK_LISTEN of worker-task.json; 32768 to 60999 where it is port 0."
+  description = "The ports of all services: 8080 in the task files; 32768 to 60999 for port 0."
 }
 
 variable "cpu_architecture" {
   type        = string
-  default     = "X86_64"
-  description = "X86_64 or ARM64, for which both images must be."
+  default     = null
+  description = "X86_64 or ARM64, for which all images must be; by default what each task file says."
 }
 
 variable "internal" {

@@ -50,6 +50,9 @@ std::string set_preferred_tag(const Setting& /*setting*/, const Words& words, Co
 std::string check_preferred_tag(std::string_view name, const Node& node) {
   const auto has_value = [name](const Tag& tag) { return tag.name == name && !tag.value.empty(); };
   if (name.empty() || std::any_of(node.tags.begin(), node.tags.end(), has_value)) return {};
+  const auto is_named = [name](const Tag& tag) { return tag.name == name; };
+  const bool comes_from_ecs = node.ecs_tags && (name == "zone" || name == "version");
+  if (comes_from_ecs && std::none_of(node.tags.begin(), node.tags.end(), is_named)) return {};
   if (name.find('=') != std::string_view::npos) {
     return "is a tag with its value; write the name alone, as in \"zone\", and the sidecar's value in node.tags";
   }

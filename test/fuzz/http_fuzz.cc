@@ -1,9 +1,11 @@
 // The control socket: a request is read the same however it is cut, ends in a route with a body or in an answer of 4xx
 // or 5xx, and what a body says is taken or refused in words. Then the clients' side, which
-// reads answers: the control socket's, and the probe of a worker.
+// reads answers: the control socket's, the probe of a worker, and ECS's task metadata.
+#include <algorithm>
 #include <string>
 
 #include "admin/api.h"
+#include "admin/ecs_metadata.h"
 #include "admin/http_client.h"
 #include "admin/http_request.h"
 #include "admin/status.h"
@@ -95,6 +97,19 @@ void statuses(Bytes all) {
   SHOAL_ASSERT(whole.status() >= 101 && whole.status() <= 599);
 }
 
+/// Further bytes do not change what was read, and a URL cannot add a line to the request.
+void ecs_metadata(const std::string& text) {
+  if (const auto early = read_ecs_task(text.substr(0, text.size() / 2)); early.ok() && text.size() <= kEcsAnswerMax) {
+    SHOAL_ASSERT(read_ecs_task(text).value() == early.value());
+  }
+  if (const auto task = read_ecs_task(text); task.ok()) {
+    SHOAL_ASSERT((task.value().zone + task.value().revision).find_first_of(" ,=\n") == std::string::npos);
+  }
+  if (const auto request = ecs_task_request(text); request.ok()) {
+    SHOAL_ASSERT(std::count(request.value().text.begin(), request.value().text.end(), '\n') == 4);
+  }
+}
+
 void read_answers(std::string_view text) {
   Status status;
   if (from_json(text, status)) {
@@ -143,6 +158,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   statuses(as_bytes(text));
   bodies(text);
   read_answers(text);
+  ecs_metadata(text);
   if (size < 64) round_trip(text);
   return 0;
 }

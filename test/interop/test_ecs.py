@@ -1,13 +1,12 @@
-"""packaging/ecs: task definitions that ECS takes and whose settings shoal takes, and Terraform in which every name that
-is used is declared. Neither AWS nor Terraform is there to be asked."""
+"""packaging/ecs: task definitions that keep the rules of AWS's documents, and whose settings shoal takes. AWS is not
+asked; test_terraform.py has the tests that need its tools."""
 import copy
 import json
 import os
 import re
 import subprocess
 
-import hcl
-from ecs_schema import problems
+from ecs_rules import problems
 from harness import POOL, ROOT, SHOAL, Log, check, children_of, free_port, test, wait_until
 
 ECS = os.path.join(ROOT, "packaging", "ecs")
@@ -32,13 +31,18 @@ def definition(name, **values):
 
 
 def runs_shoal(container):
-    return any("shoal" in word for word in container["entryPoint"])
+    """As a task or a sidecar."""
+    return any("shoal" in word for word in container.get("entryPoint", [])) and container["command"][0] != "install"
+
+
+def program_of(container):
+    return next(word for word in container["entryPoint"] + container["command"] if word.endswith("/shoal"))
 
 
 def arguments(container):
     """What shoal itself gets, whatever stands in front of it."""
     words = container["entryPoint"] + container.get("command", [])
-    return words[words.index("/usr/bin/shoal") + 1:]
+    return words[words.index(program_of(container)) + 1:]
 
 
 def environment(container, **more):
@@ -67,7 +71,10 @@ def of_shoal(task):
     found = []
     for one in task["containerDefinitions"]:
         name, stop = one["name"], one.get("stopTimeout", 30)
-        if one.get("readonlyRootFilesystem") is not True or one.get("user", "root").split(":")[0] in ("root", "0"):
+        # An unchanged image keeps its own user and files; a new volume on Fargate belongs to root.
+        is_unchanged = name == "worker" and task["family"] in ("shoal-worker-attached", "shoal-worker-volume")
+        is_root = one.get("user", "root").split(":")[0] in ("root", "0") and name != "install"
+        if not is_unchanged and (one.get("readonlyRootFilesystem") is not True or is_root):
             found.append(f"{name}: it needs neither root nor a root file system to write to")
         if not runs_shoal(one):
             continue
@@ -84,7 +91,7 @@ def of_shoal(task):
             found.append(f"{name}: shoal is process 1 itself")
         health = one.get("healthCheck")
         if health is not None:
-            if health["command"] != ["CMD", "/usr/bin/shoal", "health"]:
+            if health["command"] != ["CMD", program_of(one), "health"]:
                 found.append(f"{name}: healthCheck.command {health['command']}")
             ready = seconds(values.get("worker.ready_timeout", "0s"))
             if ready and health["startPeriod"] < ready:
@@ -94,19 +101,30 @@ def of_shoal(task):
 
 @test(seconds=60)
 def test_the_task_definitions_are_what_ecs_takes_and_their_settings_what_shoal_takes(scene):
-    check(len(FILES) >= 6, f"only {FILES}")
+    check(len(FILES) >= 8, f"only {FILES}")
     for name in FILES:
         task = definition(name)
         check(not problems(task), f"{name}: {problems(task)}")
         check(not of_shoal(task), f"{name}: {of_shoal(task)}")
         # envsubst would fill in `$NAME` too, and Terraform takes `%{` for its own.
         check("$" not in json.dumps(task) and "%{" not in json.dumps(task), f"{name} has a $ that is not a value")
-    # A sidecar that ends takes no HAProxy along, at the first time.
+    # A sidecar that ends takes no HAProxy along, even if it ends too early to be restarted.
     sidecar = definition("haproxy-task-two-containers.json")["containerDefinitions"][0]
     check(runs_shoal(sidecar) and sidecar.get("restartPolicy", {}).get("enabled") is True, f"{sidecar['name']}")
+    check(sidecar["essential"] is False, "the sidecar's end would be HAProxy's")
+    # ECS stops containers in the reverse order of their dependencies: the server outlives the drain.
+    server, shoal = definition("worker-task-attached.json")["containerDefinitions"]
+    check([d["containerName"] for d in shoal["dependsOn"]] == [server["name"]] and "dependsOn" not in server, "order")
+    check(server["stopTimeout"] + shoal["stopTimeout"] <= 120, "Fargate Spot gives two minutes for both")
+    for name in set(FILES) - {"keys-task.json"}:
+        container, = filter(runs_shoal, definition(name)["containerDefinitions"])
+        check(environment(container).get("SHOAL_NODE_ECS_TAGS") == "true", f"{name} does not ask ECS for tags")
     # HAProxy's own end of a stop fits in as well.
     with open(os.path.join(ROOT, "packaging", "haproxy.cfg"), encoding="utf-8") as f:
-        hard_stop = seconds(re.search(r"hard-stop-after (\S+)", f.read()).group(1))
+        shipped = f.read()
+    hard_stop = seconds(re.search(r"hard-stop-after (\S+)", shipped).group(1))
+    longest = seconds(re.search(r"timeout server (\S+)", shipped).group(1))
+    check(f"requests of up to {longest:g} s" in document(), f"docs/ecs.md promises other requests than of {longest} s")
     for name in ("haproxy-task.json", "haproxy-task-two-containers.json"):
         stop = next(c for c in definition(name)["containerDefinitions"] if c["name"] == "haproxy")["stopTimeout"]
         check(stop >= hard_stop + 10, f"{name}: stopTimeout {stop} s, hard-stop-after {hard_stop:g} s")
@@ -128,17 +146,8 @@ def changed(task, path, value):
 
 C = "containerDefinitions/0/"
 BROKEN = [  # (file, where, what stands there instead, what has to be said)
-    ("worker-task.json", "networkmode", "awsvpc", "no such field"),
-    ("worker-task.json", C + "stoptimeout", 60, "no such field"),
-    ("worker-task.json", C + "healthCheck/period", 5, "no such field"),
-    ("worker-task.json", "family", None, "missing"),
-    ("worker-task.json", C + "healthCheck/command", None, "missing"),
-    ("worker-task.json", "cpu", 256, "is not a str"),
-    ("worker-task.json", C + "stopTimeout", "60", "is not an integer"),
-    ("worker-task.json", C + "essential", "true", "is not a bool"),
-    ("worker-task.json", C + "command", "task", "not a list"),
-    ("worker-task.json", C + "environment/0/value", 1, "is not a str"),
-    ("worker-task.json", C + "portMappings/0/protocol", "TCP", "is none of"),
+    ("worker-task.json", C + "image", None, "missing"),
+    ("worker-task-volume.json", "containerDefinitions/1/essential", True, "may not end"),
     ("worker-task.json", C + "healthCheck/interval", 4, "not within 5 and 300"),
     ("worker-task.json", C + "healthCheck/timeout", 61, "not within 2 and 60"),
     ("worker-task.json", C + "healthCheck/retries", 0, "not within 1 and 10"),
@@ -182,140 +191,6 @@ def test_a_task_definition_with_a_mistake_is_found_to_have_it(scene):
         found = problems(task) or of_shoal(task)
         check(any(said in problem for problem in found), f"{name} with {path} = {value!r}: {found}")
         check(len(found) <= 2, f"{name} with {path} = {value!r} is said to have more: {found}")
-
-
-# ---- Terraform
-
-# The arguments and nested blocks that packaging/ecs uses, as the provider documents them, a page for each resource:
-# registry.terraform.io/providers/hashicorp/aws/latest/docs. What is exported and used: id, arn, name, dns_name.
-ANYWHERE = {"for_each", "depends_on", "count", "content", "dynamic"}
-ARGUMENTS = {
-    "aws_cloudwatch_log_group": {"name", "retention_in_days"},
-    "aws_ecs_cluster": {"name"},
-    "aws_ecs_cluster_capacity_providers": {"cluster_name", "capacity_providers"},
-    "aws_service_discovery_private_dns_namespace": {"name", "vpc"},
-    "aws_service_discovery_service": {"name", "dns_config", "namespace_id", "routing_policy", "dns_records", "type",
-                                      "ttl", "health_check_custom_config", "failure_threshold"},
-    "aws_iam_role": {"name_prefix", "assume_role_policy"},
-    "aws_iam_role_policy": {"name_prefix", "role", "policy"},
-    "aws_iam_role_policy_attachment": {"role", "policy_arn"},
-    "aws_security_group": {"name_prefix", "description", "vpc_id"},
-    "aws_vpc_security_group_ingress_rule": {"security_group_id", "description", "cidr_ipv4", "ip_protocol", "from_port",
-                                            "to_port", "referenced_security_group_id"},
-    "aws_vpc_security_group_egress_rule": {"security_group_id", "description", "cidr_ipv4", "ip_protocol"},
-    "aws_lb": {"name", "internal", "load_balancer_type", "subnets", "security_groups",
-               "enable_cross_zone_load_balancing"},
-    "aws_lb_target_group": {"name", "port", "protocol", "target_type", "vpc_id", "deregistration_delay", "health_check",
-                            "interval", "healthy_threshold", "unhealthy_threshold"},
-    "aws_lb_listener": {"load_balancer_arn", "port", "protocol", "default_action", "type", "target_group_arn"},
-    "aws_ecs_task_definition": {"family", "requires_compatibilities", "network_mode", "cpu", "memory",
-                                "execution_role_arn", "container_definitions", "runtime_platform", "cpu_architecture",
-                                "operating_system_family", "volume", "name"},
-    "aws_ecs_service": {"name", "cluster", "task_definition", "desired_count", "launch_type",
-                        "deployment_minimum_healthy_percent", "deployment_maximum_percent",
-                        "health_check_grace_period_seconds", "wait_for_steady_state", "deployment_circuit_breaker",
-                        "enable", "rollback", "network_configuration", "subnets", "security_groups", "assign_public_ip",
-                        "service_registries", "registry_arn", "load_balancer", "target_group_arn", "container_name",
-                        "container_port", "capacity_provider_strategy", "capacity_provider", "base", "weight"},
-}
-EXPORTED = {"id", "arn", "name", "dns_name"}
-TERRAFORM = ("main.tf", "variables.tf", "outputs.tf")
-
-
-def terraform():
-    return "\n".join(text_of(name) for name in TERRAFORM)
-
-
-def mistakes(text):
-    """Names that nobody declares or nobody uses, arguments that the provider does not have."""
-    try:
-        top = hcl.parse(text)
-    except hcl.Broken as broken:
-        return [str(broken)]
-    declared = {("var", b.labels[0]) for b in top.blocks if b.kind == "variable"}
-    declared |= {tuple(b.labels) for b in top.blocks if b.kind == "resource"}
-    declared |= {("data", *b.labels) for b in top.blocks if b.kind == "data"}
-    declared |= {("local", name) for b in top.blocks if b.kind == "locals" for name in b.attributes}
-    used, found = set(), []
-    of_loop = {"path", "each"} | {b.labels[0] for b in top.all_blocks() if b.kind == "dynamic"}
-    for block in top.all_blocks():
-        for name, expression in block.attributes.items():
-            for words in hcl.references(expression):
-                if words[0] in of_loop:
-                    continue
-                length = 3 if words[0] == "data" else 2
-                used.add(words[:length])
-                if words[:length] not in declared:
-                    found.append(f"{name}: nobody declares {'.'.join(words[:length])}")
-                if words[0].startswith("aws_") and words[2:] and words[2] not in EXPORTED:
-                    found.append(f"{name}: {'.'.join(words)} is exported by nothing")
-    found += [f"nobody uses {'.'.join(name)}" for name in sorted(declared - used)
-              if name[0] in ("var", "local", "data")]
-    for resource in (b for b in top.blocks if b.kind == "resource"):
-        known = ARGUMENTS.get(resource.labels[0], set()) | ANYWHERE
-        names = {name for block in resource.all_blocks() for name in block.attributes}
-        names |= {b.labels[0] if b.kind == "dynamic" else b.kind for b in list(resource.all_blocks())[1:]}
-        found += [f"{'.'.join(resource.labels)} has no {name}" for name in sorted(names - known)]
-    return found
-
-
-@test(seconds=20)
-def test_every_name_in_the_terraform_is_declared_and_the_mistakes_that_show_are_found(scene):
-    text = terraform()
-    check(not mistakes(text), f"{mistakes(text)}")
-    for there, instead, said in (
-            ("var.vpc_id", "var.vpc", "nobody declares var.vpc"),
-            ("aws_lb.shoal.arn", "aws_lb.main.arn", "nobody declares aws_lb.main"),
-            ("data.aws_region.here.id", "data.aws_region.current.id", "nobody declares data.aws_region.current"),
-            ('"/ecs/${var.name}"', '"/ecs/${var.nam}"', "nobody declares var.nam"),
-            ("aws_ecs_cluster.shoal.id", "aws_ecs_cluster.shoal.identity", "exported by nothing"),
-            ("retention_in_days = var.log_days", "retention_in_days = 14", "nobody uses var.log_days"),
-            ("desired_count   = var.worker_count", "desired_tasks = var.worker_count", "has no desired_tasks"),
-            ("  deployment_circuit_breaker {", "  deployment_breaker {", "has no deployment_breaker"),
-            ("    rollback = true\n  }\n", "    rollback = true\n", "}"),
-            ("toset(var.client_cidrs)", "toset(var.client_cidrs", "closes nothing")):
-        check(there in text, f"nothing to break: {there}")
-        found = mistakes(text.replace(there, instead, 1))
-        check(any(said in mistake for mistake in found), f"{instead}: {found}")
-
-
-@test(seconds=20)
-def test_the_terraform_fits_the_task_definitions_beside_it(scene):
-    top = hcl.parse(terraform())
-    blocks = {tuple(b.labels): b for b in top.blocks if b.kind == "resource"}
-    local = next(b for b in top.blocks if b.kind == "locals").attributes
-    files = {name: re.search(r'"\$\{path.module\}/(\S+)"', local[name]).group(1) for name in ("haproxy", "worker")}
-    given = set(re.findall(r"(?m)(?:^|[{\n]) *(\w+) =(?!=)", local["values"].replace(" \n ", "\n")))
-    needed = {value for file in files.values() for value in re.findall(r"\$\{(\w+)\}", text_of(file))}
-    check(given == needed, f"given {given - needed} for nothing, missing {needed - given}")
-    service = blocks["aws_ecs_service", "haproxy"]
-    target = next(b for b in service.blocks if b.kind == "load_balancer").attributes
-    container = next(c for c in definition(files["haproxy"])["containerDefinitions"]
-                     if f'"{c["name"]}"' == target["container_name"])
-    ports = [p["containerPort"] for p in container["portMappings"]]
-    # A port that is there for two protocols could stand in no service.
-    check(ports.count(int(target["container_port"])) == 1, f"{target} of {ports}")
-    worker = definition(files["worker"])["containerDefinitions"][0]
-    listens = dict((v["name"], v["value"]) for v in worker["environment"])["SHOAL_TASK_LISTEN"].split(":")[1]
-    ports = next(b for b in top.blocks if b.kind == "variable" and b.labels == ["worker_ports"]).attributes["default"]
-    check(re.findall(r"\d+", ports) == [listens, listens], f"the worker listens on {listens}, open is {ports}")
-    gossip = blocks["aws_vpc_security_group_ingress_rule", "gossip"].attributes
-    check((gossip["from_port"], gossip["to_port"]) == ("7946", "7999"), f"gossip's ports: {gossip}")
-    paths = local["gossip_paths"]
-    check(paths.count('[ "haproxy" , "worker" ]') == 2 and '[ "tcp" , "udp" ]' in paths,
-          f"gossip is not open from everybody to everybody: {paths}")
-    asked = {b.labels[0] for b in top.blocks if b.kind == "variable" and "default" not in b.attributes}
-    shown = set(re.findall(r"(?m)^(\w+) +=", re.search(r"(?s)```hcl\n(.*?)```", document()).group(1)))
-    check(asked == shown, f"docs/ecs.md shows {shown}, without a default are {asked}")
-    # Time for a stop: HAProxy serves on while the load balancer lets go of it.
-    delay = int(next(b for b in top.blocks if b.labels == ["deregistration_delay"]).attributes["default"])
-    check(120 < delay <= 300, f"deregistration_delay {delay}: a network load balancer goes on for two minutes")
-    check(blocks["aws_lb", "shoal"].attributes.get("enable_cross_zone_load_balancing") == "true", "zones are alone")
-    # The role may read every secret that a definition names.
-    role = blocks["aws_iam_role_policy", "gossip_key"].attributes["policy"]
-    secrets = {re.sub(r"\W", "", s["valueFrom"]) for name in FILES
-               for c in json.loads(text_of(name))["containerDefinitions"] for s in c.get("secrets", [])}
-    check(len(secrets) == 2 and all(f"var.{name}" in role.replace(" ", "") for name in secrets), f"{secrets}: {role}")
 
 
 # ---- what the definitions run

@@ -21,7 +21,9 @@ void SidecarShares::on_settings_changed() {
   for (const config::Tag& tag : config_.node.tags) {
     if (tag.name == config_.haproxy.prefer) zone = tag.value;
   }
-  tell_core_({}, [&](sidecar::ShareRules& rules) { return rules.set_zone(config_.haproxy.prefer, zone); });
+  // Without a value, because ECS has given none, no task is preferred.
+  const std::string_view preferred = zone.empty() ? std::string_view() : config_.haproxy.prefer;
+  tell_core_({}, [&](sidecar::ShareRules& rules) { return rules.set_zone(preferred, zone); });
   std::vector<std::string> backends;
   for (const sidecar::BackendRule& rule : core_->shares().all()) backends.emplace_back(rule.backend.view());
   for (const config::BackendShare& share : config_.haproxy.backend_shares) backends.push_back(share.backend);

@@ -1,8 +1,5 @@
-"""What ECS takes as a task definition: the fields of RegisterTaskDefinition and the rules of its documentation, as far
-as they can be told from the file alone. No AWS is asked.
-
-The fields, types and enumerations are those of the API's own model (service ecs, 2014-11-13; compared with the copy in
-botocore 1.29, what is newer added from [api]); limits and rules are those of these pages:
+"""The rules for a task definition that AWS has only in its documents. Names, types and enumerations are left to
+botocore's model of the API (ecs_model.py). No AWS is asked.
 
   [api]     docs.aws.amazon.com/AmazonECS/latest/APIReference/API_RegisterTaskDefinition.html,
             API_ContainerDefinition.html, API_PortMapping.html, API_LinuxParameters.html, API_EphemeralStorage.html
@@ -11,64 +8,13 @@ botocore 1.29, what is newer added from [api]); limits and rules are those of th
   [size]    docs.aws.amazon.com/AmazonECS/latest/developerguide/task-cpu-memory-error.html
   [fargate] docs.aws.amazon.com/AmazonECS/latest/developerguide/fargate-tasks-services.html
   [logs]    docs.aws.amazon.com/AmazonECS/latest/developerguide/specify-log-config.html
-
-In the table: a type; a tuple of the strings that are allowed; a range of integers; [X], a list of X; {str: X}, a map;
-a dict with a "!" behind the names that must be there.
 """
 
-KEY_VALUES = [{"name": str, "value": str}]
-SECRETS = [{"name!": str, "valueFrom!": str}]
-CONTAINER = {
-    "name!": str, "image!": str, "cpu": int, "memory": range(6, 1 << 31), "memoryReservation": range(6, 1 << 31),
-    "essential": bool, "entryPoint": [str], "command": [str], "user": str, "workingDirectory": str, "hostname": str,
-    "links": [str], "privileged": bool, "readonlyRootFilesystem": bool, "interactive": bool, "pseudoTerminal": bool,
-    "disableNetworking": bool, "dnsServers": [str], "dnsSearchDomains": [str], "dockerSecurityOptions": [str],
-    "credentialSpecs": [str], "startTimeout": range(2, 1 << 31), "stopTimeout": range(0, 1 << 31),
-    "versionConsistency": ("enabled", "disabled"), "dockerLabels": {str: str},
-    "environment": KEY_VALUES, "secrets": SECRETS, "systemControls": [{"namespace": str, "value": str}],
-    "environmentFiles": [{"type!": ("s3",), "value!": str}],
-    "extraHosts": [{"hostname!": str, "ipAddress!": str}],
-    "mountPoints": [{"sourceVolume": str, "containerPath": str, "readOnly": bool}],
-    "volumesFrom": [{"sourceContainer": str, "readOnly": bool}],
-    "repositoryCredentials": {"credentialsParameter!": str},
-    "resourceRequirements": [{"type!": ("GPU", "InferenceAccelerator"), "value!": str}],
-    "restartPolicy": {"enabled!": bool, "ignoredExitCodes": [int], "restartAttemptPeriod": range(60, 1801)},
-    "firelensConfiguration": {"type!": ("fluentd", "fluentbit"), "options": {str: str}},
-    "dependsOn": [{"containerName!": str, "condition!": ("START", "COMPLETE", "SUCCESS", "HEALTHY")}],
-    "portMappings": [{"containerPort": range(1, 65536), "hostPort": range(0, 65536), "protocol": ("tcp", "udp"),
-                      "name": str, "appProtocol": ("http", "http2", "grpc"), "containerPortRange": str}],
-    "ulimits": [{"name!": ("core", "cpu", "data", "fsize", "locks", "memlock", "msgqueue", "nice", "nofile", "nproc",
-                           "rss", "rtprio", "rttime", "sigpending", "stack"),
-                 "softLimit!": int, "hardLimit!": int}],
-    "linuxParameters": {"initProcessEnabled": bool, "capabilities": {"add": [str], "drop": [str]},
-                        "sharedMemorySize": int, "maxSwap": int, "swappiness": range(0, 101),
-                        "tmpfs": [{"containerPath!": str, "size!": int, "mountOptions": [str]}],
-                        "devices": [{"hostPath!": str, "containerPath": str,
-                                     "permissions": [("read", "write", "mknod")]}]},
-    "healthCheck": {"command!": [str], "interval": range(5, 301), "timeout": range(2, 61), "retries": range(1, 11),
-                    "startPeriod": range(0, 301)},  # [health]
-    "logConfiguration": {"logDriver!": ("awslogs", "awsfirelens", "splunk", "json-file", "syslog", "journald", "gelf",
-                                        "fluentd"),
-                         "options": {str: str}, "secretOptions": SECRETS},
-}
-VOLUME = {
-    "name": str, "host": {"sourcePath": str}, "configuredAtLaunch": bool,
-    "dockerVolumeConfiguration": {"scope": ("task", "shared"), "autoprovision": bool, "driver": str,
-                                  "driverOpts": {str: str}, "labels": {str: str}},
-    "efsVolumeConfiguration": {"fileSystemId!": str, "rootDirectory": str, "transitEncryption": ("ENABLED", "DISABLED"),
-                               "transitEncryptionPort": range(0, 65536),
-                               "authorizationConfig": {"accessPointId": str, "iam": ("ENABLED", "DISABLED")}},
-}
-TASK = {
-    "family!": str, "containerDefinitions!": [CONTAINER], "volumes": [VOLUME], "taskRoleArn": str,
-    "executionRoleArn": str, "networkMode": ("awsvpc", "bridge", "host", "none"), "cpu": str, "memory": str,
-    "requiresCompatibilities": [("EC2", "FARGATE", "EXTERNAL")], "pidMode": ("host", "task"),
-    "ipcMode": ("host", "task", "none"), "tags": [{"key": str, "value": str}], "enableFaultInjection": bool,
-    "placementConstraints": [{"type": ("memberOf",), "expression": str}],
-    "ephemeralStorage": {"sizeInGiB!": range(21, 201)},
-    "runtimePlatform": {"cpuArchitecture": ("X86_64", "ARM64"), "operatingSystemFamily": ("LINUX",)},
-    "proxyConfiguration": {"type": ("APPMESH",), "containerName!": str, "properties": KEY_VALUES},
-}
+RANGES = {  # [api], [health]; by the field's name, wherever it stands.
+    "interval": (5, 300), "timeout": (2, 60), "retries": (1, 10), "startPeriod": (0, 300),
+    "restartAttemptPeriod": (60, 1800), "containerPort": (1, 65535), "hostPort": (0, 65535),
+    "transitEncryptionPort": (0, 65535), "swappiness": (0, 100), "sizeInGiB": (21, 200), "memory": (6, 2**31),
+    "memoryReservation": (6, 2**31), "startTimeout": (2, 2**31), "stopTimeout": (0, 2**31)}
 FARGATE_SIZES = {  # [size] CPU units: MiB.
     256: (512, 1024, 2048), 512: range(1024, 4097, 1024), 1024: range(2048, 8193, 1024),
     2048: range(4096, 16385, 1024), 4096: range(8192, 30721, 1024), 8192: range(16384, 61441, 4096),
@@ -81,31 +27,15 @@ AWSLOGS_OPTIONS = {  # [logs]
     "awslogs-multiline-pattern", "mode", "max-buffer-size"}
 
 
-def of_schema(value, spec, where):
-    """What is wrong with the value, a sentence each."""
-    if isinstance(spec, list):
-        if not isinstance(value, list):
-            return [f"{where}: not a list"]
-        return [p for i, entry in enumerate(value) for p in of_schema(entry, spec[0], f"{where}[{i}]")]
-    if isinstance(spec, tuple):
-        return [] if value in spec else [f"{where}: {value!r} is none of {', '.join(spec)}"]
-    if isinstance(spec, range):
-        if isinstance(value, bool) or not isinstance(value, int):
-            return [f"{where}: {value!r} is not an integer"]
-        return [] if value in spec else [f"{where}: {value} is not within {spec[0]} and {spec[-1]}"]
-    if isinstance(spec, type):
-        right = isinstance(value, spec) and (spec is bool or not isinstance(value, bool))
-        return [] if right else [f"{where}: {value!r} is not a {spec.__name__}"]
-    if not isinstance(value, dict):
-        return [f"{where}: not an object"]
-    if str in spec:
-        return [p for key, entry in value.items() for p in of_schema(entry, spec[str], f"{where}.{key}")]
-    known = {name.rstrip("!"): one for name, one in spec.items()}
-    found = [f"{where}.{name[:-1]}: missing" for name in spec if name.endswith("!") and name[:-1] not in value]
-    for name, entry in value.items():
-        one = f"{where}.{name}"
-        found += of_schema(entry, known[name], one) if name in known else [f"{one}: no such field"]
-    return found
+def of_ranges(value, name=""):
+    if isinstance(value, dict):
+        return [found for key, entry in value.items() for found in of_ranges(entry, key)]
+    if isinstance(value, list):
+        return [found for entry in value for found in of_ranges(entry, name)]
+    if name not in RANGES or isinstance(value, str):  # The task's own memory is a string.
+        return []
+    low, high = RANGES[name]
+    return [] if low <= value <= high and value is not True else [f"{name}: {value} is not within {low} and {high}"]
 
 
 def of_fargate(task):
@@ -162,7 +92,8 @@ def of_containers(task):
     volumes = {volume.get("name") for volume in task.get("volumes", [])}
     if len(set(names)) != len(names):
         found.append("containerDefinitions: two have one name")
-    if not any(one.get("essential", True) for one in task["containerDefinitions"]):
+    essential = [one["name"] for one in task["containerDefinitions"] if one.get("essential", True)]
+    if not essential:
         found.append("containerDefinitions: none is essential")
     for one in task["containerDefinitions"]:
         name = one["name"]
@@ -171,6 +102,9 @@ def of_containers(task):
                   if mount.get("sourceVolume") not in volumes]
         found += [f"{name}.dependsOn: no container {other['containerName']}" for other in one.get("dependsOn", [])
                   if other["containerName"] not in set(names) - {name}]
+        found += [f"{name}.dependsOn: {other['containerName']} is essential, so it may not end"
+                  for other in one.get("dependsOn", []) if other["condition"] in ("COMPLETE", "SUCCESS") and
+                  other["containerName"] in essential]
         if one.get("healthCheck", {"command": ["CMD"]})["command"][:1] not in (["CMD"], ["CMD-SHELL"]):
             found.append(f"{name}.healthCheck.command: begins with neither CMD nor CMD-SHELL")
         if "memory" not in task and "memory" not in one and "memoryReservation" not in one:
@@ -196,8 +130,9 @@ def of_containers(task):
 
 
 def problems(task):
-    """All that ECS would not take, a sentence each."""
-    found = of_schema(task, TASK, "task")
+    """What these rules forbid, a sentence each."""
+    found = of_ranges(task) + [f"a container's {name}: missing" for one in task["containerDefinitions"]
+                               for name in ("name", "image") if name not in one]
     if found:
         return found
     if "FARGATE" in task.get("requiresCompatibilities", []):

@@ -1,0 +1,244 @@
+# The task definitions of HAProxy and of each service, from their JSON files. A field of a file is passed on, or the
+# plan fails and names it. The family is always NAME-SERVICE.
+
+locals {
+  services = merge({
+    for name in length(var.worker_command) > 0 ? ["worker"] : [] : name => {
+      image         = var.worker_image
+      command       = var.worker_command
+      task_file     = "worker-task.json"
+      pool          = var.pool
+      environment   = {}
+      secrets       = {}
+      task_role_arn = null
+      count         = var.worker_count
+      on_demand     = var.worker_on_demand
+      spot_weight   = var.worker_spot_weight
+    }
+  }, var.services)
+  tasks = merge(local.services, {
+    haproxy = {
+      image         = var.worker_image
+      command       = []
+      task_file     = var.haproxy_task_file
+      pool          = var.pool
+      environment   = var.haproxy_environment
+      secrets       = {}
+      task_role_arn = null
+    }
+  })
+
+  paths = {
+    for name, task in local.tasks :
+    name => startswith(task.task_file, "/") ? task.task_file : "${path.module}/${task.task_file}"
+  }
+  values = {
+    for name, task in local.tasks : name => {
+      region             = data.aws_region.here.region
+      execution_role_arn = aws_iam_role.execution.arn
+      gossip_key_arn     = var.gossip_key_arn
+      log_group          = aws_cloudwatch_log_group.shoal.name
+      seed               = local.seed
+      pool               = coalesce(task.pool, name)
+      haproxy_image      = var.haproxy_image
+      shoal_image        = var.shoal_image
+      worker_image       = task.image
+      worker_program     = try(task.command[0], "")
+    }
+  }
+  files = { for name, path in local.paths : name => jsondecode(templatefile(path, local.values[name])) }
+  # The same with @NAME@ for each value. The role's ARN is unknown during the first plan, and with it all of `files`;
+  # checks of `files` would wait until half of the resources exist.
+  outlines = {
+    for name, path in local.paths :
+    name => jsondecode(templatefile(path, { for key in keys(local.values[name]) : key => "@${key}@" }))
+  }
+
+  # The first container is the server's. shoal runs in the one named "shoal", or else in the first too.
+  shoal_index = { for name, file in local.outlines : name => try(index(file.containerDefinitions[*].name, "shoal"), 0) }
+  added = {
+    for name, task in local.tasks : name => [
+      for i, container in local.outlines[name].containerDefinitions : {
+        for kind in ["environment", "secrets"] : kind => {
+          for key, value in task[kind] : key => value if i == (startswith(key, "SHOAL_") ? local.shoal_index[name] : 0)
+        }
+      }
+    ]
+  }
+  # What stays of the first container's command before the service's own: `task ... --`, where shoal starts the server.
+  first_words = { for name, file in local.files : name => try(file.containerDefinitions[0].command, []) }
+  command_prefix = {
+    for name, words in local.first_words :
+    name => local.shoal_index[name] > 0 ? [] : concat(slice(words, 0, try(index(words, "--"), length(words))), ["--"])
+  }
+  containers = {
+    for name, task in local.tasks : name => [
+      for i, added in local.added[name] : merge(
+        local.files[name].containerDefinitions[i],
+        {
+          for kind, field in { environment = "value", secrets = "valueFrom" } : kind => concat(
+            [
+              for entry in try(local.files[name].containerDefinitions[i][kind], []) :
+              entry if !contains(keys(merge(added.environment, added.secrets)), entry.name)
+            ],
+            [for key, value in added[kind] : { name = key, (field) = value }]
+          )
+        },
+        {
+          for key in ["command"] :
+          key => concat(local.command_prefix[name], task.command) if i == 0 && length(task.command) > 0
+        }
+      )
+    ]
+  }
+
+  # The fields that are passed on. The provider would drop an unknown field of a container without a word.
+  known_fields = {
+    "" = [
+      "family", "requiresCompatibilities", "networkMode", "cpu", "memory", "runtimePlatform", "executionRoleArn",
+      "taskRoleArn", "volumes", "containerDefinitions", "ephemeralStorage", "pidMode", "enableFaultInjection", "tags"
+    ]
+    "runtimePlatform."  = ["cpuArchitecture", "operatingSystemFamily"]
+    "ephemeralStorage." = ["sizeInGiB"]
+    "volumes."          = ["name", "host", "efsVolumeConfiguration"]
+    "volumes.host."     = []
+    "volumes.efsVolumeConfiguration." = [
+      "fileSystemId", "rootDirectory", "transitEncryption", "transitEncryptionPort", "authorizationConfig"
+    ]
+    "volumes.efsVolumeConfiguration.authorizationConfig." = ["accessPointId", "iam"]
+    "containerDefinitions." = [
+      "name", "image", "repositoryCredentials", "cpu", "memory", "memoryReservation", "links", "portMappings",
+      "essential", "restartPolicy", "entryPoint", "command", "environment", "environmentFiles", "mountPoints",
+      "volumesFrom", "linuxParameters", "secrets", "dependsOn", "startTimeout", "stopTimeout", "versionConsistency",
+      "hostname", "user", "workingDirectory", "disableNetworking", "privileged", "readonlyRootFilesystem", "dnsServers",
+      "dnsSearchDomains", "extraHosts", "dockerSecurityOptions", "interactive", "pseudoTerminal", "dockerLabels",
+      "ulimits", "logConfiguration", "healthCheck", "systemControls", "resourceRequirements", "firelensConfiguration",
+      "credentialSpecs"
+    ]
+  }
+  volumes = { for name, file in local.outlines : name => try(file.volumes, []) }
+  unknown_fields = {
+    for name, file in local.outlines : name => distinct(flatten([
+      for prefix, objects in {
+        ""                                = [file]
+        "runtimePlatform."                = [try(file.runtimePlatform, {})]
+        "ephemeralStorage."               = [try(file.ephemeralStorage, {})]
+        "containerDefinitions."           = file.containerDefinitions
+        "volumes."                        = local.volumes[name]
+        "volumes.host."                   = [for one in local.volumes[name] : try(one.host, {})]
+        "volumes.efsVolumeConfiguration." = [for one in local.volumes[name] : try(one.efsVolumeConfiguration, {})]
+        "volumes.efsVolumeConfiguration.authorizationConfig." = [
+          for one in local.volumes[name] : try(one.efsVolumeConfiguration.authorizationConfig, {})
+        ]
+      } : [for one in objects : formatlist("${prefix}%s", setsubtract(keys(one), local.known_fields[prefix]))]
+    ]))
+  }
+}
+
+resource "aws_ecs_task_definition" "task" {
+  for_each                 = toset(keys(local.tasks))
+  family                   = "${var.name}-${each.key}"
+  requires_compatibilities = local.files[each.key].requiresCompatibilities
+  network_mode             = local.files[each.key].networkMode
+  cpu                      = local.files[each.key].cpu
+  memory                   = local.files[each.key].memory
+  execution_role_arn       = local.files[each.key].executionRoleArn
+  pid_mode                 = try(local.files[each.key].pidMode, null)
+  enable_fault_injection   = try(local.files[each.key].enableFaultInjection, null)
+  container_definitions    = jsonencode(local.containers[each.key])
+  task_role_arn = try(
+    coalesce(local.tasks[each.key].task_role_arn), local.files[each.key].taskRoleArn, null
+  )
+  tags = can(local.outlines[each.key].tags) ? { for tag in local.files[each.key].tags : tag.key => tag.value } : null
+
+  runtime_platform {
+    cpu_architecture = try(
+      coalesce(var.cpu_architecture), local.outlines[each.key].runtimePlatform.cpuArchitecture, "X86_64"
+    )
+    operating_system_family = try(local.outlines[each.key].runtimePlatform.operatingSystemFamily, "LINUX")
+  }
+
+  dynamic "ephemeral_storage" {
+    for_each = try([local.outlines[each.key].ephemeralStorage], [])
+    content {
+      size_in_gib = ephemeral_storage.value.sizeInGiB
+    }
+  }
+
+  dynamic "volume" {
+    for_each = try(local.files[each.key].volumes, [])
+    content {
+      name = volume.value.name
+
+      dynamic "efs_volume_configuration" {
+        for_each = try([volume.value.efsVolumeConfiguration], [])
+        iterator = efs
+        content {
+          file_system_id          = efs.value.fileSystemId
+          root_directory          = try(efs.value.rootDirectory, null)
+          transit_encryption      = try(efs.value.transitEncryption, null)
+          transit_encryption_port = try(efs.value.transitEncryptionPort, null)
+
+          dynamic "authorization_config" {
+            for_each = try([efs.value.authorizationConfig], [])
+            content {
+              access_point_id = try(authorization_config.value.accessPointId, null)
+              iam             = try(authorization_config.value.iam, null)
+            }
+          }
+        }
+      }
+    }
+  }
+
+  lifecycle {
+    precondition {
+      condition = length(local.unknown_fields[each.key]) == 0
+      error_message = format(
+        "%s has fields that tasks.tf does not pass on: %s. Correct or remove them, or add them to tasks.tf.",
+        local.tasks[each.key].task_file, join(", ", local.unknown_fields[each.key])
+      )
+    }
+    precondition {
+      condition     = try(contains(local.outlines[each.key].requiresCompatibilities, "FARGATE"), false)
+      error_message = "${local.tasks[each.key].task_file} is not for Fargate. Register it without this Terraform."
+    }
+    precondition {
+      condition = length(local.tasks[each.key].command) > 0 || !strcontains(
+        jsonencode(local.outlines[each.key]), "@worker_program@"
+      )
+      error_message = "${local.tasks[each.key].task_file} starts the server: set services.${each.key}.command."
+    }
+    precondition {
+      condition     = var.shoal_image != "" || !strcontains(jsonencode(local.outlines[each.key]), "@shoal_image@")
+      error_message = "${local.tasks[each.key].task_file} has a container for shoal: set shoal_image."
+    }
+    precondition {
+      condition = each.key != "haproxy" || var.haproxy_check == "tcp" || strcontains(
+        jsonencode([local.outlines[each.key], var.haproxy_environment]), ":${local.check_port}\""
+      )
+      error_message = format(
+        "The load balancer would check a closed port: set SHOAL_HTTP_BIND=0.0.0.0:%d in %s, or haproxy_check = %q.",
+        local.check_port, var.haproxy_task_file, "tcp"
+      )
+    }
+    precondition {
+      condition     = each.key != "haproxy" || (var.worker_image != "") == (length(var.worker_command) > 0)
+      error_message = "Only one of worker_image and worker_command is set. Set both, or neither and use services."
+    }
+    precondition {
+      condition     = each.key != "worker" || length(var.worker_command) == 0 || !contains(keys(var.services), "worker")
+      error_message = "services.worker and worker_command both define the service \"worker\". Remove one."
+    }
+  }
+}
+
+moved {
+  from = aws_ecs_task_definition.haproxy
+  to   = aws_ecs_task_definition.task["haproxy"]
+}
+
+moved {
+  from = aws_ecs_task_definition.worker
+  to   = aws_ecs_task_definition.task["worker"]
+}

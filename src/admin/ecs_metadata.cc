@@ -1,0 +1,88 @@
+#include "admin/ecs_metadata.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/http_status.h"
+#include "base/json.h"
+
+namespace shoal::admin {
+namespace {
+
+constexpr std::size_t kEcsValueMax = 64;
+
+bool is_chunked(std::string_view head) {
+  std::string plain;
+  for (const char c : head) {
+    if (c != ' ' && c != '\t') plain += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  }
+  return plain.find("\r\ntransfer-encoding:chunked") != std::string::npos;
+}
+
+/// The data of the chunks, up to the first one that is incomplete or malformed.
+std::string join_chunks(std::string_view body) {
+  std::string out;
+  for (;;) {
+    std::size_t size = 0;
+    const std::size_t line_end = body.find("\r\n");
+    if (line_end == std::string_view::npos) return out;
+    if (std::from_chars(body.data(), body.data() + line_end, size, 16).ec != std::errc{} || size == 0) return out;
+    body.remove_prefix(line_end + 2);
+    if (size > body.size()) return out;
+    out += body.substr(0, size);
+    if (body.substr(size, 2) != "\r\n") return out;
+    body.remove_prefix(size + 2);
+  }
+}
+
+bool is_plain_value(std::string_view value) {
+  return value.size() <= kEcsValueMax && std::all_of(value.begin(), value.end(), [](char c) {
+           return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' ||
+                  c == '-';
+         });
+}
+
+}  // namespace
+
+Result<EcsRequest> ecs_task_request(std::string_view url) {
+  constexpr std::string_view kScheme = "http://";
+  const Error wrong{0, "it is not http://ADDRESS[:PORT]/PATH with an IP address"};
+  if (!url.starts_with(kScheme) || url.size() > 1024) return wrong;
+  url.remove_prefix(kScheme.size());
+  if (!std::all_of(url.begin(), url.end(), [](char c) { return c > ' ' && c <= '~' && c != '?' && c != '#'; })) {
+    return wrong;
+  }
+  const std::string host(url.substr(0, url.find('/')));
+  std::string_view path = url.substr(host.size());
+  if (path.ends_with('/')) path.remove_suffix(1);
+  auto server = Endpoint::parse(host);
+  if (!server) server = Endpoint::parse(host + ":80");
+  if (!server || server->port == 0) return wrong;
+  return EcsRequest{*server,
+                    "GET " + std::string(path) + "/task HTTP/1.1\r\nHost: " + host + "\r\nConnection: close\r\n\r\n"};
+}
+
+Result<EcsTask> read_ecs_task(std::string_view answer) {
+  if (answer.size() > kEcsAnswerMax) return Error{0, "the answer is longer than 1 MiB"};
+  const std::size_t head_end = answer.find("\r\n\r\n");
+  const auto first = parse_http_status_line(answer.substr(0, answer.find("\r\n")));
+  if (head_end == std::string_view::npos || !first) return Error{0, "the answer is not HTTP, or is incomplete"};
+  if (first->status != 200) return Error{0, "the answer has the status " + std::to_string(first->status)};
+  const std::string_view rest = answer.substr(head_end + 4);
+  const std::string body = is_chunked(answer.substr(0, head_end)) ? join_chunks(rest) : std::string(rest);
+  EcsTask task;
+  JsonReader reader(body);
+  const bool is_whole = reader.object([&](std::string_view key) {
+    std::string* const field = key == "AvailabilityZone" ? &task.zone : key == "Revision" ? &task.revision : nullptr;
+    if (field == nullptr) return static_cast<void>(reader.skip());
+    bool is_text = false;
+    if (reader.scalar(*field, is_text) && !is_text && *field == "null") field->clear();
+  });
+  if (!is_whole) return Error{0, "the answer is not a JSON object, or is incomplete"};
+  if (!is_plain_value(task.zone) || !is_plain_value(task.revision)) {
+    return Error{0, "AvailabilityZone or Revision is not a word of up to 64 letters, digits, '.', '_' and '-'"};
+  }
+  return task;
+}
+
+}  // namespace shoal::admin

@@ -1,0 +1,27 @@
+"""Checks task definitions against botocore's model of the ECS API. Run by the Python of `test/tools terraform`: reads
+a JSON list of definitions, prints a list of problems for each."""
+import json
+import sys
+
+import botocore.session
+from botocore.validate import ParamValidator
+
+
+def of_enumerations(value, shape):
+    """The model has them, but botocore leaves their check to the server."""
+    if shape.type_name == "structure":
+        return [found for name, entry in value.items() for found in of_enumerations(entry, shape.members[name])]
+    if shape.type_name == "list":
+        return [found for entry in value for found in of_enumerations(entry, shape.member)]
+    allowed = getattr(shape, "enum", None)
+    return [f"{value!r} is none of {allowed}"] if allowed and value not in allowed else []
+
+
+def main():
+    shape = botocore.session.get_session().get_service_model("ecs").operation_model("RegisterTaskDefinition").input_shape
+    json.dump([ParamValidator().validate(task, shape).generate_report().splitlines() or of_enumerations(task, shape)
+               for task in json.load(sys.stdin)], sys.stdout)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,79 @@
+"""OpenTofu with the AWS provider on a copy of packaging/ecs, and moto as AWS. Both stay on loopback."""
+import glob
+import json
+import os
+import shutil
+import subprocess
+import urllib.request
+
+import tools
+from harness import accepts_tcp, check, free_port, wait_until
+from test_ecs import ECS, VALUES
+
+REGION = VALUES["region"]
+
+
+def program(name):
+    return os.path.join(tools.folder_of("terraform"), "bin", name)
+
+
+class Tofu:
+    """`variables` are written before each command."""
+
+    def __init__(self, scene, port=None):
+        self.dir = scene.path("deployment")
+        shutil.copytree(ECS, self.dir)
+        self.variables = {"vpc_id": "vpc-1", "task_subnets": ["subnet-1"], "lb_subnets": ["subnet-1"],
+                          "worker_command": ["/app/server", "--fast"],
+                          **{name: VALUES[name] for name in ("gossip_key_arn", "haproxy_image", "worker_image", "pool")}}
+        self.env = {"PATH": os.environ["PATH"], "HOME": scene.dir, "AWS_EC2_METADATA_DISABLED": "true",
+                    "AWS_ACCESS_KEY_ID": "dummy", "AWS_SECRET_ACCESS_KEY": "dummy", "AWS_DEFAULT_REGION": REGION,
+                    "AWS_REGION": REGION, "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port or free_port()}"}
+        # conda-forge files the provider under Terraform's registry.
+        mirror = scene.path("mirror")
+        source, = glob.glob(os.path.join(tools.folder_of("terraform"), "plugins", "*", "hashicorp"))
+        shutil.copytree(source, os.path.join(mirror, "registry.opentofu.org", "hashicorp"), copy_function=os.symlink)
+        self.run("init", "-plugin-dir", mirror)
+        self.write("provider.tf.json", {"provider": {"aws": {
+            "skip_credentials_validation": True, "skip_requesting_account_id": True, "max_retries": 1}}})
+
+    def write(self, name, value):
+        with open(os.path.join(self.dir, name), "w", encoding="utf-8") as f:
+            json.dump(value, f)
+
+    def run(self, command, *words, fails=False):
+        self.write("terraform.tfvars.json", self.variables)
+        done = subprocess.run([program("tofu"), command, "-no-color", *words], cwd=self.dir, env=self.env, text=True,
+                              capture_output=True, stdin=subprocess.DEVNULL, check=False, timeout=400)
+        check((done.returncode != 0) == fails, f"tofu {command}: {done.returncode}\n{done.stdout[-2000:]}{done.stderr}")
+        return " ".join(done.stderr.split()) if fails else done.stdout
+
+    def plan(self):
+        """By address, the changes of the plan that it saves as `plan`. Without a refresh: moto forgets some fields."""
+        self.run("plan", "-refresh=false", "-out=plan")
+        return {one["address"]: one["change"] for one in json.loads(self.run("show", "-json", "plan"))["resource_changes"]}
+
+
+class Moto:
+    def __init__(self, scene):
+        self.port = free_port()
+        scene.run("moto", [program("moto_server"), "-H", "127.0.0.1", "-p", self.port],
+                  env={"MOTO_IAM_LOAD_MANAGED_POLICIES": "true", "AWS_EC2_METADATA_DISABLED": "true",
+                       "MOTO_EC2_LOAD_DEFAULT_AMIS": "false"})
+        wait_until(lambda: accepts_tcp(f"127.0.0.1:{self.port}"), 90, "moto", every=0.2)
+
+    def _post(self, service, body, headers):
+        # moto takes service and region from the signature's scope, and checks nothing else of it.
+        scope = f"AWS4-HMAC-SHA256 Credential=dummy/20260101/{REGION}/{service}/aws4_request, Signature=0"
+        request = urllib.request.Request(f"http://127.0.0.1:{self.port}/", body.encode(),
+                                         {"Authorization": scope, **headers})
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=90) as answer:
+            return answer.read().decode()
+
+    def ec2(self, query):
+        return self._post("ec2", f"Version=2016-11-15&{query}", {})
+
+    def ecs(self, action, **fields):
+        return json.loads(self._post("ecs", json.dumps(fields), {
+            "X-Amz-Target": f"AmazonEC2ContainerServiceV20141113.{action}",
+            "Content-Type": "application/x-amz-json-1.1"}))

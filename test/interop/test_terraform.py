@@ -1,0 +1,91 @@
+"""packaging/ecs before OpenTofu, the AWS provider and botocore's model of the ECS API. Nothing is applied."""
+import json
+import os
+import re
+import subprocess
+
+from harness import HERE, check, test
+from terraform import Tofu, program
+from test_ecs import C, ECS, FILES, VALUES, changed, definition, document, environment, text_of
+
+TOOLS = ["terraform"]
+MISTAKES = [  # In worker-task.json: (where, what stands there instead, what has to be said)
+    ("networkmode", "awsvpc", "Unknown parameter"),
+    (C + "stoptimeout", 60, "Unknown parameter"),
+    (C + "healthCheck/period", 5, "Unknown parameter"),
+    ("family", None, "Missing required"),
+    (C + "healthCheck/command", None, "Missing required"),
+    ("cpu", 256, "Invalid type"),
+    (C + "stopTimeout", "60", "Invalid type"),
+    (C + "essential", "true", "Invalid type"),
+    (C + "command", "task", "Invalid type"),
+    (C + "environment/0/value", 1, "Invalid type"),
+    (C + "portMappings/0/protocol", "TCP", "is none of"),
+]
+
+
+@test(seconds=60)
+def test_the_task_definitions_fit_botocores_model_of_the_ecs_api(scene):
+    tasks = [definition(name) for name in FILES]
+    tasks += [changed(definition("worker-task.json"), path, value) for path, value, _ in MISTAKES]
+    found = json.loads(subprocess.run([program("python"), os.path.join(HERE, "ecs_model.py")], input=json.dumps(tasks),
+                                      stdout=subprocess.PIPE, text=True, check=True, timeout=50).stdout)
+    check(not any(found[:len(FILES)]), f"{dict(zip(FILES, found))}")
+    for (path, value, said), problems in zip(MISTAKES, found[len(FILES):], strict=True):
+        check(len(problems) == 1 and said in problems[0], f"{path} = {value!r}: {problems}")
+
+
+def check_names():
+    """What `tofu validate` lets pass: names that nothing uses, and a document that shows other variables."""
+    text = "".join(text_of(name) for name in os.listdir(ECS) if name.endswith(".tf"))
+    variables = dict(re.findall(r'(?ms)^variable "(\w+)" \{$(.*?)^\}', text))
+    names = [f"var.{name}" for name in variables]
+    names += [f"data.{kind}.{name}" for kind, name in re.findall(r'(?m)^data "(\w+)" "(\w+)"', text)]
+    names += [f"local.{name}" for block in re.findall(r"(?ms)^locals \{$(.*?)^\}", text)
+              for name in re.findall(r"(?m)^  (\w+) +=", block)]
+    unused = [name for name in names if not re.search(rf"\b{re.escape(name)}\b", text)]
+    check(len(names) > 30 and not unused, f"nothing uses {unused}")
+    needed = {name for name, body in variables.items() if "  default " not in body} | {"worker_image", "worker_command"}
+    shown = set(re.findall(r"(?m)^(\w+) +=", re.search(r"(?s)```hcl\n(.*?)```", document()).group(1)))
+    check(needed == shown, f"docs/ecs.md shows {shown}, needed are {needed}")
+
+
+def check_ports(planned):
+    def is_open(rule, port):
+        rule = planned[f"aws_vpc_security_group_ingress_rule.{rule}"]
+        return rule["from_port"] == rule["to_port"] == int(port)
+
+    target, = planned["aws_ecs_service.haproxy"]["load_balancer"]
+    health, = planned["aws_lb_target_group.haproxy"]["health_check"]
+    check((health["protocol"], health["path"]) == ("HTTP", "/joinedz") and is_open("check", health["port"]), f"{health}")
+    for name in ("haproxy-task.json", "haproxy-task-two-containers.json"):
+        containers = definition(name)["containerDefinitions"]
+        ports = [p["containerPort"] for c in containers if c["name"] == target["container_name"]
+                 for p in c["portMappings"]]
+        # A port that is there for two protocols could stand in no service.
+        check(ports.count(target["container_port"]) == 1 and is_open("requests", target["container_port"]), f"{ports}")
+        check(environment(containers[0])["SHOAL_HTTP_BIND"] == f"0.0.0.0:{health['port']}", f"{name}: {health}")
+    for name in ("worker-task.json", "worker-task-volume.json", "worker-task-attached.json"):
+        port, = re.findall(r'(?:"--attach", "|"SHOAL_TASK_LISTEN", "value": "0.0.0.0:)(\d+)', text_of(name))
+        check(is_open("service", port), f"{name} listens on {port}")
+    for path in (f"{a}-{b}-{c}" for a in ("haproxy", "worker") for b in ("haproxy", "worker") for c in ("tcp", "udp")):
+        rule = planned[f'aws_vpc_security_group_ingress_rule.gossip["{path}"]']
+        check((rule["from_port"], rule["to_port"], rule["ip_protocol"]) == (7946, 7999, path[-3:]), f"{path}: {rule}")
+
+
+@test(seconds=180)
+def test_the_terraform_is_valid_and_its_plan_fits_the_task_definitions(scene):
+    check_names()
+    tofu = Tofu(scene)
+    tofu.run("fmt", "-check", "-diff")
+    tofu.variables["changed_key_arn"] = VALUES["changed_key_arn"]
+    planned = {address: change["after"] for address, change in tofu.plan().items()}  # A plan validates first.
+    check_ports(planned)
+    # Time for a stop: HAProxy serves on while the load balancer lets go of it.
+    delay = int(planned["aws_lb_target_group.haproxy"]["deregistration_delay"])
+    check(120 < delay <= 300, f"deregistration_delay {delay}: a network load balancer goes on for two minutes")
+    check(planned["aws_lb.shoal"]["enable_cross_zone_load_balancing"], "zones are alone")
+    readable = json.loads(planned["aws_iam_role_policy.gossip_key"]["policy"])["Statement"][0]["Resource"]
+    secrets = {secret["valueFrom"] for name in FILES for container in definition(name)["containerDefinitions"]
+               for secret in container.get("secrets", [])}
+    check(secrets == set(readable), f"the definitions name {secrets}, the role may read {readable}")

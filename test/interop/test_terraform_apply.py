@@ -1,0 +1,185 @@
+"""packaging/ecs applied by OpenTofu to moto, a mock of AWS that stores what it is given and runs no container."""
+import glob
+import json
+import os
+import re
+import shutil
+import subprocess
+
+from harness import ROOT, Skip, check, test
+from terraform import REGION, Moto, Tofu
+from test_ecs import C, ECS, changed, definition
+
+TOOLS = ["terraform"]
+RELEASED = "a81b911"
+ROLE = "arn:aws:iam::123456789012:role/"
+SECRET = f"arn:aws:secretsmanager:{REGION}:123456789012:secret:db-a1b2c3"
+PARAMETER = f"arn:aws:ssm:{REGION}:123456789012:parameter/token"
+WORKER = 'aws_ecs_service.worker["worker"]'
+
+
+def deployment(scene):
+    moto = Moto(scene)
+    tofu = Tofu(scene, moto.port)
+    vpc = re.search(r"<vpcId>(.*?)<", moto.ec2("Action=CreateVpc&CidrBlock=10.0.0.0/16")).group(1)
+    subnet = re.search(r"<subnetId>(.*?)<", moto.ec2(f"Action=CreateSubnet&VpcId={vpc}&CidrBlock=10.0.0.0/24")).group(1)
+    tofu.variables.update(vpc_id=vpc, task_subnets=[subnet], lb_subnets=[subnet])
+    # moto lacks ListServiceDeployments, so the wait would never end.
+    tofu.write("moto_override.tf.json", {"resource": {"aws_ecs_service": {"haproxy": {"wait_for_steady_state": False}}}})
+    return moto, tofu
+
+
+def state_of(tofu):
+    with open(os.path.join(tofu.dir, "terraform.tfstate"), encoding="utf-8") as f:
+        return json.load(f)
+
+
+def instances(state, kind, name):
+    found, = (one for one in state["resources"] if (one["type"], one["name"]) == (kind, name))
+    return {one.get("index_key"): one["attributes"] for one in found["instances"]}
+
+
+def restore_what_moto_forgets(tofu):
+    """Else the next plan would differ from the state in these, whatever the files say."""
+    state = state_of(tofu)
+    for service in instances(state, "aws_ecs_service", "worker").values():
+        service.update(launch_type="", capacity_provider_strategy=[
+            {"capacity_provider": "FARGATE", "base": 1, "weight": 1}])
+    tofu.write("terraform.tfstate", state)
+
+
+def leaves(value, path=""):
+    """By path, all values that are not empty. Lists of named entries are in no order."""
+    if isinstance(value, list):
+        value = {entry["name"] if isinstance(entry, dict) and "name" in entry else i: entry
+                 for i, entry in enumerate(value)}
+    if isinstance(value, dict):
+        return {key: leaf for name, entry in value.items() for key, leaf in leaves(entry, f"{path}/{name}").items()}
+    return {path: value}
+
+
+def check_registered(moto, service, expected):
+    """The definition that the service runs has all of `expected`, and beyond it only what ECS adds."""
+    arn = moto.ecs("DescribeServices", cluster="shoal", services=[service])["services"][0]["taskDefinition"]
+    answer = moto.ecs("DescribeTaskDefinition", taskDefinition=arn, include=["TAGS"])
+    has = leaves({**answer["taskDefinition"], "tags": answer.get("tags") or []})
+    wanted = leaves({**expected, "family": f"shoal-{service}"})
+    added = r"/(taskDefinitionArn|revision|status|registeredAt|compatibilities/\d)$|/(hostPort|cpu|configuredAtLaunch)$"
+    wrong = {path: (wanted.get(path), has.get(path)) for path in wanted.keys() | has.keys()
+             if wanted.get(path) != has.get(path) and (path in wanted or not re.search(added, path))}
+    check(not wrong, f"{service}, (in the file, registered): {wrong}")
+
+
+def rich_task():
+    """worker-task.json with what people add to it."""
+    task = definition("worker-task.json", pool="rich")
+    task.update(taskRoleArn=ROLE + "of-the-file", pidMode="task", ephemeralStorage={"sizeInGiB": 30},
+                tags=[{"key": "team", "value": "a"}], volumes=[{"name": "tmp"}, {
+                    "name": "data", "efsVolumeConfiguration": {
+                        "fileSystemId": "fs-1", "rootDirectory": "/", "transitEncryption": "ENABLED",
+                        "transitEncryptionPort": 2999,
+                        "authorizationConfig": {"accessPointId": "fsap-1", "iam": "ENABLED"}}}])
+    task["runtimePlatform"]["cpuArchitecture"] = "ARM64"
+    task["containerDefinitions"][0].update(mountPoints=[{"sourceVolume": "tmp", "containerPath": "/tmp"}],
+                                           command=["task", "--ready", "tcp", "--", "/app/server"])
+    task["containerDefinitions"].append({"name": "agent", "image": "agent", "essential": False})
+    return task
+
+
+@test(seconds=900)
+def test_terraform_registers_all_that_the_task_files_and_services_say(scene):
+    moto, tofu = deployment(scene)
+    tofu.write("rich.json", rich_task())
+    tofu.variables.update(
+        shoal_image="shoal", haproxy_task_file="haproxy-task-two-containers.json",
+        haproxy_environment={"SHOAL_HAPROXY_PREFER": "zone"}, services={
+            "rich": {"image": "worker", "task_file": "rich.json", "command": ["/other"]},
+            "volume": {"image": "v", "task_file": "worker-task-volume.json", "command": ["/v", "{port}"], "pool": "p"},
+            "api": {"image": "api", "task_file": "worker-task-attached.json", "task_role_arn": ROLE + "api", "count": 3,
+                    "environment": {"MODE": "x", "SHOAL_TASK_STOP_TIMEOUT": "50s"},
+                    "secrets": {"PASSWORD": SECRET + ":password::", "TOKEN": PARAMETER}}})
+    tofu.run("apply", "-auto-approve")
+    state = state_of(tofu)
+    role = {"execution_role_arn": state["outputs"]["execution_role_arn"]["value"]}
+    haproxy = definition("haproxy-task-two-containers.json", **role)
+    haproxy["containerDefinitions"][0]["environment"].append({"name": "SHOAL_HAPROXY_PREFER", "value": "zone"})
+    check_registered(moto, "haproxy", haproxy)
+    check_registered(moto, "worker", changed(definition("worker-task.json", **role), C + "command",
+                                             ["task", "--", "/app/server", "--fast"]))
+    check_registered(moto, "rich", changed(rich_task(), C + "command/4", "/other"))
+    check_registered(moto, "volume", changed(definition("worker-task-volume.json", worker_image="v", pool="p", **role),
+                                             C + "command", ["task", "--", "/v", "{port}"]))
+    api = {**definition("worker-task-attached.json", worker_image="api", pool="api", **role), "taskRoleArn": ROLE + "api"}
+    api["containerDefinitions"][0].update(environment=[{"name": "MODE", "value": "x"}], secrets=[
+        {"name": "PASSWORD", "valueFrom": SECRET + ":password::"}, {"name": "TOKEN", "valueFrom": PARAMETER}])
+    next(v for v in api["containerDefinitions"][1]["environment"] if "STOP_TIMEOUT" in v["name"])["value"] = "50s"
+    check_registered(moto, "api", api)
+    counts = {name: one["desired_count"] for name, one in instances(state, "aws_ecs_service", "worker").items()}
+    check(counts == {"worker": 2, "rich": 2, "volume": 2, "api": 3}, f"{counts}")
+    policy, = instances(state, "aws_iam_role_policy", "secrets").values()
+    check(set(json.loads(policy["policy"])["Statement"][0]["Resource"]) == {SECRET, PARAMETER}, policy["policy"])
+
+
+def copy_released(folder):
+    for path in glob.glob(os.path.join(folder, "*.tf")):
+        os.remove(path)
+    archive = subprocess.run(["git", "-C", ROOT, "archive", f"{RELEASED}:packaging/ecs"], capture_output=True,
+                             check=False)
+    if archive.returncode != 0:
+        raise Skip(f"needs the repository's history with {RELEASED}")
+    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+
+
+def replaced(plan):
+    return {address for address, change in plan.items() if "delete" in change["actions"]}
+
+
+@test(seconds=900)
+def test_terraform_upgrades_a_released_deployment_in_place_and_moves_its_workers_to_spot(scene):
+    moto, tofu = deployment(scene)
+    copy_released(tofu.dir)
+    tofu.run("apply", "-auto-approve")
+    outputs = state_of(tofu)["outputs"]
+    restore_what_moto_forgets(tofu)
+    shutil.copytree(ECS, tofu.dir, dirs_exist_ok=True)
+    # The two steps of docs/ecs.md: the running tasks have no port for the new check.
+    tofu.variables["haproxy_check"] = "tcp"
+    plan = tofu.plan()
+    check(replaced(plan) == {f'aws_ecs_task_definition.task["{name}"]' for name in ("haproxy", "worker")},
+          f"replaced: {replaced(plan)}")
+    check(plan["aws_lb_target_group.haproxy"]["actions"] == ["no-op"], f"{plan['aws_lb_target_group.haproxy']}")
+    tofu.run("apply", "plan")
+    check(state_of(tofu)["outputs"] == outputs, f"the outputs were {outputs}, and are {state_of(tofu)['outputs']}")
+    check_registered(moto, "haproxy", definition(
+        "haproxy-task.json", execution_role_arn=outputs["execution_role_arn"]["value"]))
+    restore_what_moto_forgets(tofu)
+    tofu.variables.update(haproxy_check="http", worker_spot_weight=1)
+    plan = tofu.plan()
+    check(not replaced(plan), f"replaced: {replaced(plan)}")
+    weights = {one["capacity_provider"]: one["weight"] for one in plan[WORKER]["after"]["capacity_provider_strategy"]}
+    check(weights == {"FARGATE": 0, "FARGATE_SPOT": 1}, f"{weights}")
+    tofu.run("apply", "plan")
+    health, = instances(state_of(tofu), "aws_lb_target_group", "haproxy")[None]["health_check"]
+    check((health["protocol"], health["port"], health["path"]) == ("HTTP", "8405", "/joinedz"), f"{health}")
+
+
+@test(seconds=300)
+def test_terraform_fails_the_first_plan_for_what_it_cannot_pass_on(scene):
+    tofu = Tofu(scene)
+    odd = changed(changed(rich_task(), "volumes/0/host", {"sourcePath": "/tmp"}), C + "stop_timeout", 1)
+    tofu.write("odd.json", {**odd, "ipcMode": "task", "executionRoleArn": "${execution_role_arn}"})
+    tofu.write("old.json", changed(definition("haproxy-task.json"), C + "environment", []))
+    tofu.variables.update(haproxy_task_file="old.json", worker_image="", services={
+        "worker": {"image": "a", "command": ["a"]}, "odd": {"image": "a", "task_file": "odd.json"},
+        "ec2": {"image": "a", "command": ["a"], "task_file": "worker-task-ec2-host.json"},
+        "mute": {"image": "a"}, "alone": {"image": "a", "task_file": "worker-task-attached.json"}})
+    said = tofu.run("plan", fails=True)
+    for words in ("odd.json has fields that tasks.tf does not pass on: ipcMode, containerDefinitions.stop_timeout, "
+                  "volumes.host.sourcePath.", "worker-task-ec2-host.json is not for Fargate", "set services.mute.command",
+                  "set shoal_image", "set SHOAL_HTTP_BIND=0.0.0.0:8405 in old.json", "Only one of worker_image and",
+                  "both define the service"):
+        check(words in said, f"not said: {words}; but {said}")
+    tofu.variables.update(haproxy_check="udp", services={"haproxy": {"image": "a", "secrets": {"A": "hunter2"}}})
+    said = tofu.run("plan", fails=True)
+    for words in ('haproxy_check is "udp"', "HAProxy's own service", "write the full ARN"):
+        check(words in said, f"not said: {words}; but {said}")
