@@ -18,7 +18,8 @@ def of_enumerations(value, shape):
 
 
 def main():
-    shape = botocore.session.get_session().get_service_model("ecs").operation_model("RegisterTaskDefinition").input_shape
+    model = botocore.session.get_session().get_service_model("ecs")
+    shape = model.operation_model("RegisterTaskDefinition").input_shape
     json.dump([ParamValidator().validate(task, shape).generate_report().splitlines() or of_enumerations(task, shape)
                for task in json.load(sys.stdin)], sys.stdout)
 

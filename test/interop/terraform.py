@@ -24,8 +24,8 @@ class Tofu:
         self.dir = scene.path("deployment")
         shutil.copytree(ECS, self.dir)
         self.variables = {"vpc_id": "vpc-1", "task_subnets": ["subnet-1"], "lb_subnets": ["subnet-1"],
-                          "worker_command": ["/app/server", "--fast"],
-                          **{name: VALUES[name] for name in ("gossip_key_arn", "haproxy_image", "worker_image", "pool")}}
+                          "worker_command": ["/app/server", "--fast"]}
+        self.variables |= {name: VALUES[name] for name in ("gossip_key_arn", "haproxy_image", "worker_image", "pool")}
         self.env = {"PATH": os.environ["PATH"], "HOME": scene.dir, "AWS_EC2_METADATA_DISABLED": "true",
                     "AWS_ACCESS_KEY_ID": "dummy", "AWS_SECRET_ACCESS_KEY": "dummy", "AWS_DEFAULT_REGION": REGION,
                     "AWS_REGION": REGION, "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port or free_port()}"}
@@ -51,7 +51,8 @@ class Tofu:
     def plan(self):
         """By address, the changes of the plan that it saves as `plan`. Without a refresh: moto forgets some fields."""
         self.run("plan", "-refresh=false", "-out=plan")
-        return {one["address"]: one["change"] for one in json.loads(self.run("show", "-json", "plan"))["resource_changes"]}
+        changes = json.loads(self.run("show", "-json", "plan"))["resource_changes"]
+        return {one["address"]: one["change"] for one in changes}
 
 
 class Moto:

@@ -57,7 +57,8 @@ def check_ports(planned):
 
     target, = planned["aws_ecs_service.haproxy"]["load_balancer"]
     health, = planned["aws_lb_target_group.haproxy"]["health_check"]
-    check((health["protocol"], health["path"]) == ("HTTP", "/joinedz") and is_open("check", health["port"]), f"{health}")
+    check((health["protocol"], health["path"]) == ("HTTP", "/joinedz") and is_open("check", health["port"]),
+          f"{health}")
     for name in ("haproxy-task.json", "haproxy-task-two-containers.json"):
         containers = definition(name)["containerDefinitions"]
         ports = [p["containerPort"] for c in containers if c["name"] == target["container_name"]

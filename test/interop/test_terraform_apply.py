@@ -25,7 +25,8 @@ def deployment(scene):
     subnet = re.search(r"<subnetId>(.*?)<", moto.ec2(f"Action=CreateSubnet&VpcId={vpc}&CidrBlock=10.0.0.0/24")).group(1)
     tofu.variables.update(vpc_id=vpc, task_subnets=[subnet], lb_subnets=[subnet])
     # moto lacks ListServiceDeployments, so the wait would never end.
-    tofu.write("moto_override.tf.json", {"resource": {"aws_ecs_service": {"haproxy": {"wait_for_steady_state": False}}}})
+    tofu.write("moto_override.tf.json",
+               {"resource": {"aws_ecs_service": {"haproxy": {"wait_for_steady_state": False}}}})
     return moto, tofu
 
 
@@ -109,7 +110,8 @@ def test_terraform_registers_all_that_the_task_files_and_services_say(scene):
     check_registered(moto, "rich", changed(rich_task(), C + "command/4", "/other"))
     check_registered(moto, "volume", changed(definition("worker-task-volume.json", worker_image="v", pool="p", **role),
                                              C + "command", ["task", "--", "/v", "{port}"]))
-    api = {**definition("worker-task-attached.json", worker_image="api", pool="api", **role), "taskRoleArn": ROLE + "api"}
+    api = {**definition("worker-task-attached.json", worker_image="api", pool="api", **role),
+           "taskRoleArn": ROLE + "api"}
     api["containerDefinitions"][0].update(environment=[{"name": "MODE", "value": "x"}], secrets=[
         {"name": "PASSWORD", "valueFrom": SECRET + ":password::"}, {"name": "TOKEN", "valueFrom": PARAMETER}])
     next(v for v in api["containerDefinitions"][1]["environment"] if "STOP_TIMEOUT" in v["name"])["value"] = "50s"
@@ -175,9 +177,9 @@ def test_terraform_fails_the_first_plan_for_what_it_cannot_pass_on(scene):
         "mute": {"image": "a"}, "alone": {"image": "a", "task_file": "worker-task-attached.json"}})
     said = tofu.run("plan", fails=True)
     for words in ("odd.json has fields that tasks.tf does not pass on: ipcMode, containerDefinitions.stop_timeout, "
-                  "volumes.host.sourcePath.", "worker-task-ec2-host.json is not for Fargate", "set services.mute.command",
-                  "set shoal_image", "set SHOAL_HTTP_BIND=0.0.0.0:8405 in old.json", "Only one of worker_image and",
-                  "both define the service"):
+                  "volumes.host.sourcePath.", "worker-task-ec2-host.json is not for Fargate",
+                  "set services.mute.command", "set shoal_image", "set SHOAL_HTTP_BIND=0.0.0.0:8405 in old.json",
+                  "Only one of worker_image and", "both define the service"):
         check(words in said, f"not said: {words}; but {said}")
     tofu.variables.update(haproxy_check="udp", services={"haproxy": {"image": "a", "secrets": {"A": "hunter2"}}})
     said = tofu.run("plan", fails=True)
