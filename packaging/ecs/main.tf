@@ -221,6 +221,7 @@ resource "aws_lb_target_group" "haproxy" {
     protocol            = upper(var.haproxy_check)
     port                = var.haproxy_check == "http" ? local.check_port : "traffic-port"
     path                = var.haproxy_check == "http" ? "/joinedz" : null
+    matcher             = var.haproxy_check == "http" ? "200" : null # Else a change from "tcp" sends an empty one.
     interval            = 10
     healthy_threshold   = 2
     unhealthy_threshold = 2

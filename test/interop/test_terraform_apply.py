@@ -181,7 +181,9 @@ def test_terraform_fails_the_first_plan_for_what_it_cannot_pass_on(scene):
                   "set services.mute.command", "set shoal_image", "set SHOAL_HTTP_BIND=0.0.0.0:8405 in old.json",
                   "Only one of worker_image and", "both define the service"):
         check(words in said, f"not said: {words}; but {said}")
-    tofu.variables.update(haproxy_check="udp", services={"haproxy": {"image": "a", "secrets": {"A": "hunter2"}}})
-    said = tofu.run("plan", fails=True)
-    for words in ('haproxy_check is "udp"', "HAProxy's own service", "write the full ARN"):
+    for wrong, words in (({"services": {"a": {"image": "a", "secrets": {"A": "hunter2"}}}}, "write the full ARN"),
+                         ({"services": {"haproxy": {"image": "a"}}}, "HAProxy's own service"),
+                         ({"haproxy_check": "udp"}, 'haproxy_check is "udp"')):
+        tofu.variables.update(wrong)
+        said = tofu.run("plan", fails=True)
         check(words in said, f"not said: {words}; but {said}")
