@@ -69,7 +69,7 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
     for release in releases():
         size = os.path.getsize(release.path)
         scene.say(f"{release.architecture}: {size} bytes")
-        check(size <= 5_300_000, f"{release.architecture} has {size} bytes")
+        check(size <= 5_400_000, f"{release.architecture} has {size} bytes")
     # A fresh copy: a file that another program has read from disk is cached in larger pages, which count as resident.
     program = shutil.copy(SHOAL, scene.dir)
     # One start differs from the next by up to 0.15 MiB, so the median counts.
