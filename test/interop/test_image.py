@@ -207,8 +207,9 @@ def test_recipes_name_only_what_is_there_and_copy_all_that_a_build_reads(scene):
         for stage, instructions in recipe.stages.items():
             for word, rest in instructions:
                 if word == "FROM":
-                    base = re.sub(r"\$\{(\w+)\}", lambda name: declared[name.group(1)], rest.split(" AS ")[0])
-                    check(base.split()[-1] in BASES, f"{path}: FROM {rest}")
+                    base = re.sub(r"\$\{(\w+)(?::-(\w+))?\}", lambda name: declared.get(name[1]) or name[2],
+                                  rest.split(" AS ")[0]).split()[-1]
+                    check(base in BASES or (base in recipe.stages and base != stage), f"{path}: FROM {rest}")
                 if word == "COPY" and not rest.startswith("--from="):
                     gone = [w for w in rest.split()[:-1] if not os.path.exists(os.path.join(context, w))]
                     check(not gone, f"{path}: COPY of {gone}, which is not there")
