@@ -9,10 +9,10 @@
 namespace shoal::app::join_gate_test {
 namespace {
 
-const Endpoint kOne = *Endpoint::parse("10.0.0.1:7946");
-const Endpoint kTwo = *Endpoint::parse("10.0.0.2:7946");
+const Endpoint one = *Endpoint::parse("10.0.0.1:7946");
+const Endpoint two = *Endpoint::parse("10.0.0.2:7946");
 constexpr std::string_view kBadKey = "none of this node's gossip keys opens what the peer sends";
-const Instant kStart = Instant{} + 1h;
+constexpr Instant kStart = Instant{} + 1h;
 
 admin::Blockers blockers_of(const JoinGate& gate) {
   admin::Blockers out;
@@ -22,8 +22,8 @@ admin::Blockers blockers_of(const JoinGate& gate) {
 
 JoinGate refused_by_one() {
   JoinGate gate(1);
-  gate.on_resolved(0, std::array{kOne});
-  gate.on_join(kStart, kOne, kBadKey);
+  gate.on_resolved(0, std::array{one});
+  gate.on_join(kStart, one, kBadKey);
   REQUIRE_FALSE(gate.is_open());
   return gate;
 }
@@ -41,22 +41,22 @@ TEST_CASE("a stale address holds the gate until its first attempt has ended, and
   using namespace seed_reason;
   for (const std::string_view reason : {kRefused, kTimedOut, kNoWay, kFailed}) {
     JoinGate gate(1);
-    gate.on_resolved(0, std::array{kOne, kTwo});
-    gate.on_join(kStart, kOne, reason);
-    gate.on_resolved(0, std::array{kTwo, kOne});
+    gate.on_resolved(0, std::array{one, two});
+    gate.on_join(kStart, one, reason);
+    gate.on_resolved(0, std::array{two, one});
     CHECK_FALSE(gate.is_open());
     CHECK(blockers_of(gate).empty());
-    gate.on_join(kStart, kTwo, reason);
+    gate.on_join(kStart, two, reason);
     CHECK(gate.is_open());
   }
 }
 
 TEST_CASE("a seed that refuses is named once, with the reason and the fix") {
   JoinGate gate(2);
-  gate.on_resolved(0, std::array{kOne});
-  gate.on_resolved(1, std::array{kOne, kTwo});
-  gate.on_join(kStart, kOne, kBadKey);
-  gate.on_join(kStart, kTwo, seed_reason::kHungUp);
+  gate.on_resolved(0, std::array{one});
+  gate.on_resolved(1, std::array{one, two});
+  gate.on_join(kStart, one, kBadKey);
+  gate.on_join(kStart, two, seed_reason::kHungUp);
   const admin::Blockers blockers = blockers_of(gate);
   REQUIRE(blockers.size() == 2);
   CHECK(blockers[0].reason == "the seed 10.0.0.1:7946 is there and cannot be joined: " + std::string(kBadKey));
@@ -67,10 +67,10 @@ TEST_CASE("a seed that refuses is named once, with the reason and the fix") {
 
 TEST_CASE("beside a seed that refuses, a join is not enough, but a settled member is") {
   JoinGate gate(1);
-  gate.on_resolved(0, std::array{kOne, kTwo});
-  gate.on_join(kStart, kTwo, "");
-  gate.on_join(kStart, kOne, kBadKey);
-  gate.on_resolved(0, std::array{kOne});
+  gate.on_resolved(0, std::array{one, two});
+  gate.on_join(kStart, two, "");
+  gate.on_join(kStart, one, kBadKey);
+  gate.on_resolved(0, std::array{one});
   CHECK_FALSE(gate.is_open());
   gate.on_settled_member();
   CHECK(gate.is_open());
@@ -79,7 +79,7 @@ TEST_CASE("beside a seed that refuses, a join is not enough, but a settled membe
 
 TEST_CASE("a refusal ends when the seed is joined or leaves DNS, not when DNS fails") {
   JoinGate joined = refused_by_one();
-  joined.on_join(kStart, kOne, "");
+  joined.on_join(kStart, one, "");
   CHECK(joined.is_open());
   JoinGate gone = refused_by_one();
   gone.on_lookup_failed(0);
@@ -90,17 +90,17 @@ TEST_CASE("a refusal ends when the seed is joined or leaves DNS, not when DNS fa
 
 TEST_CASE("a refusal outlasts a restart of the seed, but not its end") {
   JoinGate gate = refused_by_one();
-  gate.on_join(kStart + JoinGate::kRestartTakes - 1ms, kOne, seed_reason::kRefused);
+  gate.on_join(kStart + JoinGate::kRestartTakes - 1ms, one, seed_reason::kRefused);
   CHECK_FALSE(gate.is_open());
-  gate.on_join(kStart + JoinGate::kRestartTakes, kOne, seed_reason::kRefused);
+  gate.on_join(kStart + JoinGate::kRestartTakes, one, seed_reason::kRefused);
   CHECK(gate.is_open());
 }
 
 TEST_CASE("an open gate stays open when a seed appears that refuses") {
   JoinGate gate(1);
   gate.on_resolved(0, {});
-  gate.on_resolved(0, std::array{kOne});
-  gate.on_join(kStart, kOne, kBadKey);
+  gate.on_resolved(0, std::array{one});
+  gate.on_join(kStart, one, kBadKey);
   CHECK(gate.is_open());
   CHECK(blockers_of(gate).empty());
 }
