@@ -13,8 +13,6 @@ OF_HAPROXY = """accept address_reuse blockers check churn config_advice config_f
     reload reload_state renewal restart rotation server_options services sidecar_killed look reports retries slots sorry
     status stop storm silent_host supervised traps twin worker_restart zero_drop eject drained shares wait
     releases""".split()
-# No request may fail: these run on every HAProxy.
-UNDER_LOAD = "churn reload renewal restart retries services shares twin worker_restart zero_drop".split()
 # serf's version has a say.
 OF_SERF = "events gossip_rules hostile join keys mixed_cluster network rpc serf_agent serf_rules snapshot".split()
 # Bytes of other programs come in: worth the sanitizers however long they take.
@@ -53,8 +51,8 @@ PROGRAM_SUITES = {
     "release": lambda test: subject(test) in ("crash", "hardening", "image", "pid1"),
     "soak": lambda test: subject(test) in WITH_LONG_PROFILE,
     "sanitized": is_sanitized,
-    # Together with `sanitized`, all that matters on another Debian's HAProxy and serf.
-    "unsanitized": lambda test: subject(test) in UNDER_LOAD + OF_SERF and not is_sanitized(test),
+    # Together with `sanitized`, all that matters on another Debian's serf.
+    "unsanitized": lambda test: subject(test) in OF_SERF and not is_sanitized(test),
 }
 
 

@@ -248,8 +248,8 @@ std::string status_text(const admin::Status& status, bool has_colours) {
   if (status.sidecar) {
     const admin::SidecarStatus& sidecar = *status.sidecar;
     out += proxies_text(sidecar) + rules_text(sidecar);
-    out += (sidecar.etcd || has_several_of_one(sidecar) ? backends_text(sidecar) : "") +
-           refused_text(sidecar) + servers_text("HELD IN ROTATION", sidecar.held, sidecar.held_left_out) +
+    out += (sidecar.etcd || has_several_of_one(sidecar) ? backends_text(sidecar) : "") + refused_text(sidecar) +
+           servers_text("HELD IN ROTATION", sidecar.held, sidecar.held_left_out) +
            servers_text("NOT SHOAL'S, BUT AT A TASK'S ADDRESS", sidecar.foreign, 0) + config_errors_text(sidecar);
   }
   return out;

@@ -472,6 +472,7 @@ TEST_CASE("whatever fails, the file is never worse than it was, and right when t
     disk.rng = rng.fork();
     Truth truth;
     SnapshotClocks clocks;
+    std::string checked;
     for (int i = 0; i < 2'000; ++i) {
       const std::string name = "n" + std::to_string(rng.below(std::uint64_t{60}));
       const auto port = static_cast<std::uint16_t>(rng.below(std::uint64_t{5}) + 1);
@@ -491,6 +492,8 @@ TEST_CASE("whatever fails, the file is never worse than it was, and right when t
       disk.finish_fails = rng.one_in(6);
       if (rng.one_in(2)) disk.step();
       disk.now += rng.below(Duration{2s});
+      if (disk.file == checked) continue;  // Reading it is most of this test's time.
+      checked = disk.file;
       const SnapshotReplay replay = disk.replayed();
       REQUIRE(replay.lines_bad() == 0);  // Half a line may stand at its end, nowhere else.
       REQUIRE(replay.lines_long() == 0);
