@@ -34,8 +34,9 @@ class Tofu:
         source, = glob.glob(os.path.join(tools.folder_of("terraform"), "plugins", "*", "hashicorp"))
         shutil.copytree(source, os.path.join(mirror, "registry.opentofu.org", "hashicorp"), copy_function=os.symlink)
         self.run("init", "-plugin-dir", mirror)
+        # Now and then a connection to moto closes while its answer is read, so a call has several attempts.
         self.write("provider.tf.json", {"provider": {"aws": {
-            "skip_credentials_validation": True, "skip_requesting_account_id": True, "max_retries": 1}}})
+            "skip_credentials_validation": True, "skip_requesting_account_id": True, "max_retries": 5}}})
 
     def write(self, name, value):
         with open(os.path.join(self.dir, name), "w", encoding="utf-8") as f:
