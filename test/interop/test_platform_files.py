@@ -1,5 +1,4 @@
 """The deployment files as the platforms' own tools read them, and whether shoal accepts what they give it."""
-import functools
 import json
 import pathlib
 import re
@@ -8,6 +7,7 @@ import subprocess
 import nomad
 import tools
 import yaml
+from documents import settings
 from harness import KEY_TEXT, ROOT, SHOAL, check, test
 
 TOOLS = ["compose", "nomad"]
@@ -21,13 +21,8 @@ def run(*words, **options):
     return subprocess.run(words, capture_output=True, text=True, timeout=60, check=False, **options)
 
 
-@functools.cache
-def settings():
-    return json.loads(run(SHOAL, "config", "reference", "-o", "json").stdout)
-
-
 def stop_seconds():
-    return int(next(one["default"] for one in settings() if one["key"] == "task.stop_timeout").strip('"s'))
+    return int(settings()["task.stop_timeout"]["default"].strip('"s'))
 
 
 def haproxy_ports():
@@ -44,7 +39,7 @@ def shoal_words(image, entry_point, command):
 
 
 def check_accepted(where, words, environment):
-    unknown = set(environment) - {one["variable"] for one in settings()}
+    unknown = set(environment) - {one["variable"] for one in settings().values()}
     check(not unknown, f"{where}: {unknown} are no settings")
     said = run(SHOAL, "config", "check", *words, env=environment)
     check(said.returncode == 0, f"{where}: {said.stderr}")
