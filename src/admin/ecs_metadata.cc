@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/ascii.h"
 #include "base/http_status.h"
 #include "base/json.h"
 
@@ -14,7 +15,7 @@ constexpr std::size_t kEcsValueMax = 64;
 bool is_chunked(std::string_view head) {
   std::string plain;
   for (const char c : head) {
-    if (c != ' ' && c != '\t') plain += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    if (c != ' ' && c != '\t') plain += ascii_lower(c);
   }
   return plain.find("\r\ntransfer-encoding:chunked") != std::string::npos;
 }

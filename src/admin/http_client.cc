@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/ascii.h"
 #include "base/http_status.h"
 
 namespace shoal::admin {
@@ -13,7 +14,7 @@ constexpr std::string_view kHeadEnd = "\r\n\r\n";
 bool begins_with_name(std::string_view line, std::string_view lower_case) {
   return line.size() >= lower_case.size() &&
          std::equal(lower_case.begin(), lower_case.end(), line.begin(),
-                    [](char want, char is) { return (is >= 'A' && is <= 'Z' ? is - 'A' + 'a' : is) == want; });
+                    [](char want, char is) { return ascii_lower(is) == want; });
 }
 
 template <typename Int>

@@ -9,23 +9,23 @@
 #include "admin/exposition.h"
 #include "admin/page.h"
 
+#include "base/ascii.h"
+
 namespace shoal::admin {
 namespace {
 
 constexpr std::array<std::string_view, 7> kOtherMethods = {"HEAD",  "PUT",   "DELETE", "OPTIONS",
                                                            "PATCH", "TRACE", "CONNECT"};
 
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
 bool same_name(std::string_view a, std::string_view lower_case) {
   return a.size() == lower_case.size() &&
-         std::equal(a.begin(), a.end(), lower_case.begin(), [](char x, char y) { return lower(x) == y; });
+         std::equal(a.begin(), a.end(), lower_case.begin(), [](char x, char y) { return ascii_lower(x) == y; });
 }
 
 /// RFC 9110 section 5.6.2.
 bool is_token(std::string_view text) {
   return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= '0' && c <= '9') || (lower(c) >= 'a' && lower(c) <= 'z') ||
+    return (c >= '0' && c <= '9') || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z') ||
            std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
   });
 }

@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/saved_text.h"
 
 #include "haproxy/server_id.h"
@@ -57,7 +58,7 @@ std::optional<std::string_view> marker_words(std::string_view line) {
     line = trimmed(line);
     if (line.size() < expected.size()) return false;
     for (std::size_t i = 0; i < expected.size(); ++i) {
-      const char c = line[i] >= 'A' && line[i] <= 'Z' ? static_cast<char>(line[i] - 'A' + 'a') : line[i];
+      const char c = ascii_lower(line[i]);
       if (c != expected[i]) return false;
     }
     line.remove_prefix(expected.size());
