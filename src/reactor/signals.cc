@@ -38,8 +38,9 @@ Signals::Signals(Loop& loop, std::initializer_list<int> signals, Handler handler
     sigaddset(&set, signal);
     mask_ |= std::uint64_t{1} << (signal - 1);
     // A disposition of "ignore" inherited from our parent (nohup, a shell's background job) would make us deaf; for
-    // SIGCHLD it would make the kernel throw exit statuses away.
-    ::signal(signal, SIG_DFL);
+    // SIGCHLD it would make the kernel throw exit statuses away. Only then: setting the default discards a pending
+    // SIGWINCH.
+    if (is_signal_ignored(signal)) ::signal(signal, SIG_DFL);
   }
   SHOAL_ASSERT(::sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
   OwnedFd fd(::signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC));

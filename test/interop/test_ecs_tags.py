@@ -97,14 +97,17 @@ def test_a_task_that_gets_no_tags_from_ecs_says_why_and_serves(scene):
              for name in cases}
     # A stop during the wait is neither lost nor the end of the process by the signal.
     stopped = scene.task(proxy, "stopped", more=ON, env=ecs.env("silent"))
-    wait_until(lambda: ecs.asked.count("/v4/silent/task") == 2, 10, "the request")
+    httpd = scene.task(proxy, "httpd", more=merged(ON, {"task": {"drain_on": ["SIGWINCH"]}}), env=ecs.env("silent"))
+    wait_until(lambda: ecs.asked.count("/v4/silent/task") == 3, 10, "the requests")
+    httpd.signal(signal.SIGWINCH)
     check(stopped.stop(20) == 0, "SIGTERM during the wait did not end the task with 0")
+    check(httpd.wait(20) == 0, "a signal of task.drain_on during the wait did not end the task with 0")
     haproxy.wait_in_rotation(*cases)
     for name, reason in cases.items():
         check(tasks[name].log.find(f"{WARNING}.*{reason}"), f"{name} does not say: {reason}")
     some = {name: tags for name, tags in tags_of(proxy).items() if any(tags)}
     check(some == {"zoneless": (None, "7"), "full": ("eu-1a", None)}, f"{some}")
-    check(len(ecs.asked) == 7, f"{ecs.asked}")
+    check(len(ecs.asked) == 8, f"{ecs.asked}")
     # A sidecar without a zone does not prefer the tasks that have none either.
     check(proxy.log.find(WARNING) and weight(haproxy, "full") == weight(haproxy, "unset"), "a zone is preferred")
 

@@ -61,7 +61,7 @@ Result<admin::EcsTask> ask_ecs() {
   if (url.empty()) return Error{0, "ECS_CONTAINER_METADATA_URI_V4 is not set, so this is not an ECS task"};
   const Result<admin::EcsRequest> request = admin::ecs_task_request(url);
   // Process 1 would lose a SIGTERM that comes during the wait, and any other process would die of a SIGHUP.
-  reactor::block_signals({SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2});
+  reactor::block_signals({SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH});
   Result<admin::EcsTask> task = request.ok() ? EcsExchange(request.value()).run() : request.error();
   if (task.ok()) return task;
   return Error{0, "ECS_CONTAINER_METADATA_URI_V4 is \"" + url + "\": " + task.error().message};
