@@ -957,6 +957,13 @@ class Shoal:
         return self.program.stop(timeout)
 
 
+def know_each_other(*members):
+    """A command asks the sidecars that its member has heard of, which may be fewer than those that run."""
+    for member in members:
+        for other in members:
+            member.wait_status(other.name, "alive", 20)
+
+
 class Worker:
     """What worker.py has written about itself."""
 

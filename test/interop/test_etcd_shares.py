@@ -8,7 +8,7 @@ import subprocess
 import threading
 
 import etcd
-from harness import HERE, POOL, PYTHON, check, http_get, merged, test, wait_until
+from harness import HERE, POOL, PYTHON, check, http_get, know_each_other, merged, test, wait_until
 from load import Load
 from test_etcd_proxy import Front
 
@@ -248,6 +248,7 @@ def test_rules_pass_between_gossip_and_etcd_behind_a_namespace(scene):
     tasks = [tagged_task(scene, front.settings(gossip=True, prefix="/backend/"), v, both) for v in ("v1", "v2")]
     wait_serving(2, *sidecars)
     wait_listed(cluster, "both", "by-etcd", base="/services_shoal:/backend/:")
+    know_each_other(both, by_gossip, *tasks)
 
     said = json.loads(tasks[0].command("share", POOL, "version=v2", "20%", "-o", "json"))
     check([each["name"] for each in said["sidecars"]] == ["both", "by-etcd", "by-gossip"], f"{said}")

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import threading
 
-from harness import HERE, POOL, PYTHON, SHOAL, check, http_get, merged, test, wait_until
+from harness import HERE, POOL, PYTHON, SHOAL, check, http_get, know_each_other, merged, test, wait_until
 from test_eject import Traffic
 
 QUICK = ("--hold", "1s", "--min-requests", "20")
@@ -26,7 +26,7 @@ class Release:
         self.start("v1-b")
         for proxy in self.proxies:
             proxy.wait_in_rotation("v1-a", "v1-b", timeout=30)
-        self.sidecar.wait_status("proxy-b", "alive", 20)
+        know_each_other(self.sidecar, self.second, *self.tasks.values())
 
     def start(self, name, mode=0):
         """Its version is the first part of its name."""

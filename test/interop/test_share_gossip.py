@@ -7,8 +7,8 @@ import signal
 import socket
 import subprocess
 
-from harness import (KEY_TEXT, POOL, Log, RotationWatch, check, hold_true, merged, own_network, test, toml_text,
-                     wait_until)
+from harness import (KEY_TEXT, POOL, Log, RotationWatch, check, hold_true, know_each_other, merged, own_network, test,
+                     toml_text, wait_until)
 from load import Load
 from test_mixed_cluster import cut, heal, side_of
 
@@ -77,6 +77,7 @@ def test_a_command_at_a_task_reaches_two_sidecars_and_bad_ones_change_nothing(sc
     new = tagged_task(scene, first, "new", "v2")
     for haproxy in haproxies:
         haproxy.wait_in_rotation("old", "new")
+    know_each_other(first, second, old, new)
     check(ask(old)["version"] == 0 and "rules=" not in old.members()["a"]["tags"], "a rule before any command")
     tags_before = first.members()["new"]["tags"]
 
@@ -200,6 +201,7 @@ def test_after_a_partition_the_newest_rule_wins(scene):
             member.start()
     for haproxy in haproxies:
         haproxy.wait_in_rotation("old", "new", timeout=30)
+    know_each_other(*sidecars, *tasks)
     cut()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         earlier = pool.submit(share, tasks[0], POOL, *SWITCHED.split(), "--timeout", "1ms")

@@ -5,7 +5,7 @@ import signal
 import subprocess
 
 import etcd
-from harness import POOL, SHOAL, check, freeze, http_get, merged, test, wait_until
+from harness import POOL, SHOAL, check, freeze, http_get, know_each_other, merged, test, wait_until
 from load import Load
 
 
@@ -39,12 +39,6 @@ def two_proxies(scene):
     haproxies = [scene.haproxy(name=name) for name in ("haproxy-a", "haproxy-b")]
     first = scene.sidecar(haproxies[0], "a")
     return haproxies, first, scene.sidecar(haproxies[1], "b", more={"gossip": {"join": [first.gossip]}})
-
-
-def know_each_other(*members):
-    for member in members:
-        for other in members:
-            member.wait_status(other.name, "alive", 20)
 
 
 def check_rotation(haproxies, nodes, wanted):
