@@ -129,6 +129,9 @@ class Node:
                 "--initial-cluster", cluster.initial, "--initial-cluster-token", cluster.name,
                 "--heartbeat-interval", HEARTBEAT_MS, "--election-timeout", ELECTION_MS,
                 "--bcrypt-cost", 4,  # The least; a login costs 60 ms of CPU by default. A later option overrides it.
+                # Commit each write at once. Of a user changed twice within one batch (100 ms), etcd 3.5.30 can go on
+                # reading the first version, and then denies root.
+                "--backend-batch-limit", 1,
                 "--max-txn-ops", KEYS_AT_ONCE, *cluster.tls_options(), *self._options]
         self.program = cluster.scene.run(self.name, argv, env={"PATH": os.environ["PATH"], "GOMAXPROCS": "2"})
         if wait:
