@@ -131,12 +131,14 @@ def test_a_sidecar_whose_seeds_have_gone_finds_its_cluster_by_its_snapshot(scene
     task = scene.task([seed.address], "task")
     haproxy.wait_in_rotation("task", timeout=20)
     wait_until(lambda: "task" in alive_in(snapshot_of(proxy)), 10, "the task in the snapshot")
+    # A task answers a sidecar that it has not heard of yet, and so gets into rotation.
+    task.wait_status("proxy", "alive", 30)
+    mark = task.log.mark()
     proxy.kill()
     seed.kill()
     haproxy.kill()
     haproxy.start()  # An empty table: only the task's own word brings it back.
     # Not before the task has given it up: until then the task's own pings would lead it back.
-    mark = task.log.mark()
     task.log.wait_for(Say.of(Say.MEMBER_FAILED, "proxy"), 40, since=mark)
     mark = proxy.log.mark()
     proxy.start()
