@@ -28,7 +28,7 @@ class Chaos final : public CallHandler {
     // Time goes on alone: requests end, streams wait or live on.
     const Instant until = now_ + 1min;
     for (int turns = 0; now_ < until; ++turns) {
-      REQUIRE(turns < 2000);
+      SHOAL_ASSERT(turns < 2000);
       now_ = std::max(now_, earlier(until, client_.next_deadline()));
       client_.on_deadline(now_);
       follow();
@@ -54,7 +54,7 @@ class Chaos final : public CallHandler {
     }
     if (open_.empty()) open_.emplace(client_.start(now_, Method::kWatch, {}, *this), Method::kWatch);
     for (int turns = 0; !client_.is_up(); ++turns) {
-      REQUIRE(turns < 1000);
+      SHOAL_ASSERT(turns < 1000);
       now_ = std::max(now_, client_.next_deadline());
       client_.on_deadline(now_);
       for (int said = 0; said < 4; ++said) {
@@ -180,7 +180,7 @@ class Chaos final : public CallHandler {
   /// What the driver does after each input.
   void follow() {
     for (int turns = 0;; ++turns) {
-      REQUIRE(turns < 50);
+      SHOAL_ASSERT(turns < 50);
       const Client::Step step = client_.next_step(now_);
       if (step == Client::Step::kClose) {
         CHECK((connected_ || connecting_));

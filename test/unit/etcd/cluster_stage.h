@@ -46,7 +46,7 @@ class ClusterStage : public CredentialFiles, public ClientStage {
     for (int turns = 0;; ++turns) {
       settle();
       store.pass(now);
-      REQUIRE(turns < 100);  // Or it never rests.
+      SHOAL_ASSERT(turns < 100);  // Or it never rests.
       if (serve()) continue;
       const Instant next = std::min({core_deadline_(), client.next_deadline(), until});
       if (next > now) turns = 0;

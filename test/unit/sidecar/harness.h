@@ -126,7 +126,7 @@ class Harness {
     const Instant end = now + duration;
     settle();
     for (int steps = 0;; ++steps) {
-      REQUIRE(steps < 200000);  // A live-lock is a failure, not a hang.
+      SHOAL_ASSERT(steps < 200000);  // A live-lock. Without exceptions, REQUIRE would not end the loop.
       const Instant next = earlier(core->next_deadline(), late_.empty() ? kNever : late_.front().at);
       if (next > end) break;
       now = std::max(now, next);
@@ -240,7 +240,7 @@ class Harness {
   void settle() {
     collect();
     for (int steps = 0;; ++steps) {
-      REQUIRE(steps < 100000);
+      SHOAL_ASSERT(steps < 100000);
       for (std::size_t p = 0; p < lines_.size(); ++p) {
         for (std::size_t s = 0; s < haproxy::kStreams; ++s) {
           if (lines_[p][s] == 0 || fakes_[p]->alive(lines_[p][s])) continue;
