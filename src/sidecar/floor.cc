@@ -18,7 +18,7 @@ void PlaceAnswer::take(Instant now, ConnectResult said) {
 Duration quick_probe_interval(std::size_t servers, Duration usual) {
   constexpr Duration kLeast = 250ms;
   constexpr Duration kPerServer = 10ms;  // A hundred connects a second in all.
-  return std::clamp<Duration>(kPerServer * static_cast<int>(servers), kLeast, usual);
+  return std::min(usual, std::max(kLeast, kPerServer * static_cast<int>(servers)));
 }
 
 std::uint32_t least_staying(std::uint32_t whole, std::uint32_t floor_percent) {

@@ -92,4 +92,11 @@ TEST_CASE("Five minutes of time-outs end a hold; one other answer in between beg
   CHECK(rule(kNow, Ask::kFloor, answer, share(0, 0), 1) == Ruling::kHold);
 }
 
+TEST_CASE("A quick probe is never later than the usual one") {
+  CHECK(quick_probe_interval(1, 5s) == 250ms);
+  CHECK(quick_probe_interval(100, 5s) == 1s);
+  CHECK(quick_probe_interval(10'000, 5s) == 5s);
+  CHECK(quick_probe_interval(1, 100ms) == 100ms);
+}
+
 }  // namespace floor_test
