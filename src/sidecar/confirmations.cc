@@ -12,12 +12,12 @@ void Registry::doubt(Instant now, std::uint32_t index) {
   const bool has_lease = record.owner != 0 && record.is_present() && can_ask_leases_;
   const bool is_new_wait = has_lease && !record.awaits_renewal();
   if (is_new_wait) ++lease_doubts_;
-  record.can_confirm = is_task || has_lease;
+  const bool could_confirm = std::exchange(record.can_confirm, is_task || has_lease);
+  const bool is_news = record.lapsed_at == kNever || is_new_wait || (could_confirm && !record.can_confirm);
   // Of one that cannot be asked the last lapse counts: see set_member.
-  if (record.lapsed_at == kNever || !record.can_confirm || is_new_wait) {
-    record.lapsed_at = now;
-    mark_changed(index);
-  }
+  if (is_news || !record.can_confirm) record.lapsed_at = now;
+  // A change starts a probe, whose result may lead here again.
+  if (is_news) mark_changed(index);
   if (is_task) doubted_.insert(first);
 }
 
@@ -70,6 +70,7 @@ void Registry::stop_waiting(Instant now, std::uint32_t index) {
 
 void Registry::set_can_ask_leases(Instant now, bool can_ask) {
   can_ask_leases_ = can_ask;
+  has_watched_ = has_watched_ || can_ask;
   if (can_ask) watched_since_ = earlier(watched_since_, now);
   for (std::uint32_t i = 0; i < records_.size(); ++i) {
     if (can_ask) {

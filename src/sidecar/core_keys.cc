@@ -40,7 +40,7 @@ void Core::contest_shared_endpoints(Instant now) {
   const bool is_first = !std::exchange(has_compared_keys_, true);
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     const TaskRecord& key = registry_[i];
-    if (!key.used || key.owner == 0 || !key.is_present() || key.shadowed) continue;
+    if (!key.used || key.owner == 0 || !key.is_present()) continue;
     if (key.conflict.is_suspected()) {
       registry_.contest(now, i);
     } else if (is_first || !is_in_any_table(key)) {

@@ -419,7 +419,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   if (std::exchange(server.ejection.has_just_ended, false)) identity_.on_ejection_ended(now, server);
   const Step check_step = options_.may_change_haproxy() ? identity_.check_step(now, server) : Step::kNone;
   if (check_step != Step::kNone) return {row, 0, check_step};
-  const bool waits = (task == nullptr || task->shadowed) && waits_for_successor(server, table_, registry_);
+  const bool waits = (task == nullptr || task->shadowed) && waits_for_successor(now, server, table_, registry_);
   Wanted goal = !waits ? goal_of(now, server, shared_.goal_inputs()) : task ? stay_in_rotation(*task) : Wanted{};
   if (waits || goal.ask != Ask::kNothing || server.adoption.is_foreign()) schedule_.plan_with_others(row);
   goal = floor_.apply(now, row, goal, report);

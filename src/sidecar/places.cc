@@ -187,7 +187,8 @@ void Registry::suspend_keys(Instant now, const TaskRecord& later) {
     const Instant since = record.announcement.ready_since();
     if (!conflicts_with(record, later) || since == kNever) continue;
     if (now - since >= kPutTogetherWithin) {
-      record.conflict.suspend(now);
+      // In the first reading it is known from the state file, which does not show that it was put before the other.
+      has_watched_ ? record.conflict.suspend(now) : record.conflict.suspect(now);
     } else if (watched_since_ != kNever && since < watched_since_ + kPutTogetherWithin) {
       record.conflict.suspect(now);  // It came with a reading of all keys, or with missed changes: its age is unknown.
     } else {
@@ -200,12 +201,13 @@ void Registry::suspend_keys(Instant now, const TaskRecord& later) {
 }
 
 /// If another owner's key names it for another backend, one of the two may be dead: both have to renew their leases.
+/// So does a key that waits behind another of its own backend, since it gets the endpoint when that one ends.
 void Registry::contest_shared_endpoint(Instant now, std::uint32_t index) {
   const TaskRecord& key = records_[index];
   for (std::uint32_t i = 0; place_keys_[index] != 0 && i < place_keys_.size(); ++i) {
     if (place_keys_[i] != place_keys_[index]) continue;
     const TaskRecord& other = records_[i];
-    if (!conflicts_with(other, key) || !other.is_present() || other.shadowed) continue;
+    if (!conflicts_with(other, key) || !other.is_present()) continue;
     for (const std::uint32_t each : {i, index}) {
       records_[each].conflict.suspect(now);
       contest(now, each);

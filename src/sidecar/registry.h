@@ -258,6 +258,7 @@ class Registry {
   std::uint64_t stale_words_ = 0;
   std::uint64_t lease_doubts_ = 0;
   Instant watched_since_ = kNever;  // Of etcd's keys, without a break.
+  bool has_watched_ = false;
   bool can_ask_leases_ = false;
 };
 

@@ -118,7 +118,7 @@ Wanted stay_in_rotation(const TaskRecord& task) {
   return result;
 }
 
-bool waits_for_successor(const Server& server, const ServerTable& table, const Registry& registry) {
+bool waits_for_successor(Instant now, const Server& server, const ServerTable& table, const Registry& registry) {
   const Observed& last = server.last_known();
   if (!last.in_rotation()) return false;
   const TaskRecord* const task = task_of(server, registry);
@@ -131,6 +131,8 @@ bool waits_for_successor(const Server& server, const ServerTable& table, const R
   // Of two tasks in a backend of slots, the later one takes over the slot itself (SlotAllocator::assign).
   if (task != nullptr && !task->by_key && !successor.by_key && !server.slot.exists()) return false;
   if (successor.shadowed || !successor.is_present() || !is_ready(successor)) return false;
+  // Whatever keeps the successor's own server away from this endpoint holds for the one that stands in for it.
+  if (now < successor.suspended_until() || lapsed_since(server, &successor) != kNever) return false;
   if (task == nullptr && successor.wish != announce::Wish::kNone) return false;
   const Reachability& reach = successor.reachability;
   if (reach.has_failed() && reach.result() == ConnectResult::kRefused) return false;

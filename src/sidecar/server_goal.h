@@ -41,8 +41,10 @@ inline constexpr std::string_view kUnconfirmedText = "somebody else may have its
 /// The goal of a server that stays in rotation although its task's goal is another.
 [[nodiscard]] Wanted stay_in_rotation(const TaskRecord& task);
 
-/// Another record stands for the same worker now, and its server is not in rotation yet: until then this one stays.
-[[nodiscard]] bool waits_for_successor(const Server& server, const ServerTable& table, const Registry& registry);
+/// Another record stands for the same worker now, and its server is not in rotation yet: until then this one stays,
+/// unless somebody else may have the endpoint by now.
+[[nodiscard]] bool waits_for_successor(Instant now, const Server& server, const ServerTable& table,
+                                       const Registry& registry);
 
 /// Where HAProxy sends the server's requests, or will once it has the server again. Its task may have moved since.
 [[nodiscard]] Endpoint endpoint_of(const Server& server, const Registry& registry);

@@ -59,8 +59,8 @@ def test_etcd_lease_brings_a_server_back_when_it_is_renewed_or_cannot_be_asked(s
         hold_true(lambda: stage.serves(2), 3, "the server in rotation")
 
 
-@test(seconds=90)
-def test_a_sidecar_that_finds_two_tasks_keys_for_one_address_serves_only_the_living_one(scene):
+def check_only_the_living_key_serves(scene, has_dead_successor):
+    """The address goes to a task of another backend while no sidecar runs."""
     cluster, haproxy = etcd.Cluster(scene), scene.haproxy(pools=(POOL, "api"))
     sidecar = scene.sidecar(haproxy, more=cluster.settings())
     with socket.create_server(("127.0.0.1", 0), backlog=1000) as listener:
@@ -68,6 +68,9 @@ def test_a_sidecar_that_finds_two_tasks_keys_for_one_address_serves_only_the_liv
         cluster.put(etcd.PREFIX + "dead", f"127.0.0.1:{port}", cluster.grant(30))
         etcd.wait_served(haproxy, port)
         sidecar.kill()
+        if has_dead_successor:
+            cluster.delete(etcd.PREFIX + "dead")
+            cluster.put(etcd.PREFIX + "successor", f"127.0.0.1:{port}", cluster.grant(30))
         lease = cluster.grant(6)
         cluster.keep_alive(lease)
         cluster.put(etcd.PREFIX + "alive", json.dumps({"address": f"127.0.0.1:{port}", "backend": "api"}), lease)
@@ -75,6 +78,16 @@ def test_a_sidecar_that_finds_two_tasks_keys_for_one_address_serves_only_the_liv
         etcd.wait_served(haproxy, port, pool="api")
         etcd.wait_served(haproxy, timeout=5)
         check(len(cluster.get()) == 2, "the dead task's lease has ended too soon to tell")
+
+
+@test(seconds=90)
+def test_a_sidecar_that_finds_two_tasks_keys_for_one_address_serves_only_the_living_one(scene):
+    check_only_the_living_key_serves(scene, has_dead_successor=False)
+
+
+@test(seconds=90)
+def test_a_server_does_not_stand_in_for_a_dead_successor_at_another_backends_address(scene):
+    check_only_the_living_key_serves(scene, has_dead_successor=True)
 
 
 @test(seconds=120)

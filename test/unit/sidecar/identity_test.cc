@@ -232,6 +232,11 @@ TEST_CASE("A task from the state file has to confirm its server, unless its goss
 
 TEST_CASE("A later key for another backend suspends an earlier one, unless both are one task's") {
   Stage s;
+  SUBCASE("in the first reading") {}
+  SUBCASE("by the watch") {
+    s.lease(LeaseFact::Kind::kCanAsk);
+    s.lease(LeaseFact::Kind::kCannotAsk);
+  }
   s.key(leased_key("old", "shoal"));
   s.run(5s);
   s.key(leased_key("old.other", "other"));
@@ -276,6 +281,50 @@ TEST_CASE("Keys of two tasks that a new sidecar finds at one endpoint serve only
   s.run(1s);
   lose_etcd();
   CHECK((serves("etcd:old") && serves("etcd:new")));
+}
+
+TEST_CASE("A dead task's key that waits behind another of its backend does not serve when that one ends") {
+  Stage s;
+  KeyFact first = leased_key("first", "shoal");
+  s.key(first);
+  s.key(leased_key("second", "shoal"));
+  s.key(leased_key("alive", "other"));
+  s.lease(LeaseFact::Kind::kCanAsk);
+  s.run(2s);
+  first.status = MemberStatus::kFailed;
+  s.key(first);
+  s.lease(LeaseFact::Kind::kCannotAsk);
+  s.run(2s);
+  CHECK(!s.standing("etcd:second", 0).in_rotation);
+}
+
+TEST_CASE("A key from the state file does not count as older than the others of the first reading") {
+  Stage s;
+  s.remember({announce::NodeName("etcd:alive"), Harness::host(2), Harness::word(0, 0)});
+  s.run(1s);
+  s.key(leased_key("alive", "shoal"));
+  s.key(leased_key("dead", "other"));
+  s.lease(LeaseFact::Kind::kCanAsk);
+  s.run(2s);
+  s.lease(LeaseFact::Kind::kRenewed, "etcd:alive");
+  s.run(1s);
+  CHECK(s.standing("etcd:alive", 0).in_rotation);
+  CHECK(!s.standing("etcd:dead", 0).in_rotation);
+}
+
+TEST_CASE("A key from the state file whose endpoint has lapsed is not probed without pause while etcd is away") {
+  Stage s;
+  s.leaving_takes = 1ms;
+  s.remember({announce::NodeName("etcd:k"), Harness::host(2), Harness::word(0, 0)});
+  s.run(1s);
+  auto& server = *s.haproxy().find("shoal", "shoal-etcd:k-8080");
+  for (const int status : {kTimedOut, kConnected}) {
+    server.check_status = status;
+    server.check_down = status == kTimedOut;
+    s.run(7s);
+  }
+  CHECK(!s.standing("etcd:k", 0).in_rotation);
+  CHECK(s.asked_leaving.size() < 10);
 }
 
 TEST_CASE("Two keys count as put together only if the watch has seen both come") {
