@@ -230,7 +230,6 @@ class Core final {
   FixedVector<HaproxyInstance> proxies_;
   Instant facts_at_ = kNever;  // When a record changes by time alone.
   bool has_remembered_ = false;
-  bool has_compared_keys_ = false;
   std::optional<Options> new_options_;  // They wait.
 };
 

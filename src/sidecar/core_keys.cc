@@ -1,7 +1,6 @@
 // Where a task is told by gossip and by a key of etcd, or by two keys, one of them has its place (registry.h), and that
 // may change while the worker serves.
 #include <algorithm>
-#include <utility>
 
 #include "sidecar/core.h"
 
@@ -34,18 +33,13 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   pump(now, out);
 }
 
-/// The keys have just been read. A server that HAProxy has may be from an earlier sidecar or the state file, so it
-/// counts as judged only from the second time on.
+/// The keys have just been read. Of those that no watch has seen come, it is not known which was put first.
 void Core::contest_shared_endpoints(Instant now) {
-  const bool is_first = !std::exchange(has_compared_keys_, true);
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     const TaskRecord& key = registry_[i];
     if (!key.used || key.owner == 0 || !key.is_present()) continue;
-    if (key.conflict.is_suspected()) {
-      registry_.contest(now, i);
-    } else if (is_first || !is_in_any_table(key)) {
-      registry_.contest_shared_endpoint(now, i);
-    }
+    if (key.conflict.is_suspected()) registry_.contest(now, i);
+    if (!key.conflict.is_compared()) registry_.contest_shared_endpoint(now, i);
   }
 }
 

@@ -203,7 +203,8 @@ void Registry::suspend_keys(Instant now, const TaskRecord& later) {
 /// If another owner's key names it for another backend, one of the two may be dead: both have to renew their leases.
 /// So does a key that waits behind another of its own backend, since it gets the endpoint when that one ends.
 void Registry::contest_shared_endpoint(Instant now, std::uint32_t index) {
-  const TaskRecord& key = records_[index];
+  TaskRecord& key = records_[index];
+  key.conflict.on_compared();
   for (std::uint32_t i = 0; place_keys_[index] != 0 && i < place_keys_.size(); ++i) {
     if (place_keys_[i] != place_keys_[index]) continue;
     const TaskRecord& other = records_[i];
@@ -220,7 +221,10 @@ void Registry::contest_shared_endpoint(Instant now, std::uint32_t index) {
 void Registry::contest_endpoint(Instant now, std::uint32_t index) {
   const TaskRecord& later = records_[index];
   if (!later.occupies_endpoint() || place_keys_[index] == 0) return;
-  if (later.owner != 0) suspend_keys(now, later);
+  if (later.owner != 0) {
+    suspend_keys(now, later);
+    if (watched_since_ != kNever) records_[index].conflict.on_compared();
+  }
   for (const std::uint32_t i : at_place_) {
     const TaskRecord& record = records_[i];
     if (record.by_key || record.shadowed || !record.is_present()) continue;

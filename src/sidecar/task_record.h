@@ -172,11 +172,14 @@ class EndpointConflict {
   void suspect(Instant now);
   /// Likewise, but the other key was put later, so this one is out at once.
   void suspend(Instant now);
+  /// It has been compared with the other keys at its endpoint: when a watch saw it come, or after a reading.
+  void on_compared() { is_compared_ = true; }
   void on_renewal() { suspected_until_ = {}; }
   /// Without a watch the end of the lease would not be seen, so the wait for it starts again when the watch resumes.
   void on_watch_lost(Instant now);
   void on_watch_resumed(Instant now);
 
+  [[nodiscard]] bool is_compared() const { return is_compared_; }
   [[nodiscard]] bool is_suspected() const { return suspected_until_ != Instant{}; }
   /// Until when its server is out. While its lease is being asked, the answer decides instead (identity.h).
   [[nodiscard]] Instant out_until(bool is_asked) const {
@@ -186,6 +189,7 @@ class EndpointConflict {
  private:
   Instant suspected_until_{};
   Instant suspended_until_{};
+  bool is_compared_ = false;
 };
 
 /// How to talk to the member. Written by Queries, in the node's first record only.

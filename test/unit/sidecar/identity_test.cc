@@ -298,6 +298,20 @@ TEST_CASE("A dead task's key that waits behind another of its backend does not s
   CHECK(!s.standing("etcd:second", 0).in_rotation);
 }
 
+TEST_CASE("A living key that waits behind another is not compared again each time that etcd returns") {
+  Stage s;
+  s.key(leased_key("first", "shoal"));
+  s.key(leased_key("second", "shoal"));
+  s.key(leased_key("third", "other"));
+  s.lease(LeaseFact::Kind::kCanAsk);
+  for (const char* const node : {"etcd:first", "etcd:second", "etcd:third"}) s.lease(LeaseFact::Kind::kRenewed, node);
+  s.run(2s);
+  s.lease(LeaseFact::Kind::kCannotAsk);
+  s.lease(LeaseFact::Kind::kCanAsk);
+  s.run(2s);
+  CHECK(s.standing("etcd:third", 0).in_rotation);
+}
+
 TEST_CASE("A key from the state file does not count as older than the others of the first reading") {
   Stage s;
   s.remember({announce::NodeName("etcd:alive"), Harness::host(2), Harness::word(0, 0)});
