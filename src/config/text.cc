@@ -7,9 +7,6 @@
 #include "base/json.h"
 
 namespace shoal::config {
-namespace {
-
-}  // namespace
 
 std::string in_quotes(std::string_view text) {
   std::string out;
