@@ -39,7 +39,7 @@ if is_static
   add_project_link_arguments('-static-pie', '-Wl,--gc-sections', language: ['c', 'cpp'])
 endif
 
-# Every build is hardened: shoal parses network input, often as process 1. test/interop/test_hardening.py checks the
+# Every build is hardened: shoal parses network input, often as process 1. test/interop/cases/process/test_hardening.py checks the
 # release. Fortify needs optimisation, and hides faults from the sanitizers.
 hardening = ['-D_GLIBCXX_ASSERTIONS'] + cpp.get_supported_arguments('-fstack-protector-strong', '-fstack-clash-protection',
   host_machine.cpu_family() == 'aarch64' ? '-mbranch-protection=standard' : '-fcf-protection=full')

@@ -13,7 +13,7 @@ HERE = Path(__file__).resolve().parent
 # `planted` goes wrong the first time only, so a retry would turn it green.
 PLANTED = """
 import os, socket
-from harness import *
+from rig import *
 
 def time_out():
     wait_until(lambda: False, 0, "nothing")
@@ -44,7 +44,7 @@ def run_planted(statement, *arguments, **variables):
         shutil.copytree(HERE / "interop", interop, ignore=shutil.ignore_patterns("test_*", "zoo"))
         shutil.copy(HERE / "count.py", interop.parent)
         Path(folder, "packaging").symlink_to(HERE.parent / "packaging")
-        (interop / "test_planted.py").write_text(PLANTED.format(statement), encoding="utf-8")
+        (interop / "cases/cli/test_planted.py").write_text(PLANTED.format(statement), encoding="utf-8")
         status, lines = summary([sys.executable, interop / "run.py", *arguments], SHOAL_BIN="/bin/true", **variables)
     return status, lines[-2:]
 

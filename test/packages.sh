@@ -5,7 +5,7 @@ BUILD_PACKAGES="g++ meson ninja-build pkg-config libuv1-dev libc-ares-dev libnan
 EXAMPLE_PACKAGES="gunicorn uvicorn nodejs gccgo-12 nginx-light"
 # What looks at the image.
 IMAGE_PACKAGES="umoci"
-# The servers of interop/zoo_servers.py. MB on disk: Java's runtime and a compiler 200, PostgreSQL 170 with its LLVM,
+# The servers of the zoo. MB on disk: Java's runtime and a compiler 200, PostgreSQL 170 with its LLVM,
 # caddy 42, Ruby with puma and unicorn 30, PHP 22, the others together 25. npm (150 in 390 packages) comes with nodejs
 # where that is not Debian's.
 ZOO_PACKAGES="python3-hypercorn python3-waitress puma unicorn caddy apache2 lighttpd php8.2-fpm uwsgi-core

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The demo behind packaging/demo/run. It plays on the same stage as the interop tests: test/interop/harness.py
-starts and ends the programs, test/interop/worker.py is the HTTP worker on descriptor 3, test/interop/load.py sends
+"""The demo behind packaging/demo/run. It plays on the same stage as the interop tests: test/interop/rig
+starts and ends the programs, programs/worker.py is the HTTP worker on descriptor 3, test/interop/load.py sends
 the requests."""
 import os
 import signal
@@ -9,8 +9,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "test", "interop"))
-from harness import GRACE_SECONDS, HERE, POOL, PYTHON, SHOAL, Failure, Scene, http_get, wait_until  # noqa: E402
-from load import Load  # noqa: E402
+from rig import GRACE_SECONDS, POOL, PROGRAMS, PYTHON, SHOAL, Failure, Scene, http_get, wait_until  # noqa: E402
+from rig.clients import Load  # noqa: E402
 
 BEGUN = time.monotonic()
 
@@ -64,7 +64,7 @@ def play_bad_release(scene, haproxy, sidecar):
     show_command(sidecar, "share", POOL, "version=v2", "0%")
     with open(scene.path("canary.mode"), "w", encoding="ascii") as f:
         f.write("20")
-    worker = [PYTHON, os.path.join(HERE, "failing_worker.py"), "canary", f.name]
+    worker = [PYTHON, os.path.join(PROGRAMS, "failing_worker.py"), "canary", f.name]
     scene.task(sidecar, "canary", more={"node": {"tags": {"version": "v2"}}, "worker": {"command": worker}})
     show_command(sidecar, "wait", "--backend", POOL, "--tag", "version=v2", "--serving", "1", "--timeout", "30s")
 

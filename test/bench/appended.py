@@ -5,7 +5,7 @@ import os
 import select
 import time
 
-from harness import Failure
+from rig import Failure
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 IN_MODIFY = 0x2

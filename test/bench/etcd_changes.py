@@ -7,7 +7,7 @@ fresh connection. In each round a fourth server's keys are put, and deleted two 
     put       from etcd's answer to the put until the first answer from the new server
     delete    from etcd's answer to the delete until the last answer from the old one; 0 where that came before
 
-test/interop/etcd_controller.py is the controller: haproxy -c, rename, -sf. Its own work is a millisecond or two.
+interop/programs/etcd_controller.py is the controller: haproxy -c, rename, -sf. Its own work is a millisecond or two.
 """
 import base64
 import http.client
@@ -20,10 +20,9 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
-import etcd  # noqa: E402
 import traefik  # noqa: E402
 import ways  # noqa: E402
-from harness import Scene  # noqa: E402
+from rig import Scene, etcd  # noqa: E402
 
 SECONDS_IN, SECONDS_OUT = 2.0, 2.0
 PAUSE = 0.0005

@@ -15,12 +15,11 @@ import sys
 import threading
 import time
 
-import ways
-from plain_worker import ANSWER_SECONDS
-
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
-from harness import check  # noqa: E402
-from test_network import Hosts  # noqa: E402
+import ways  # noqa: E402
+from plain_worker import ANSWER_SECONDS  # noqa: E402
+from rig import check  # noqa: E402
+from rig.hosts import Hosts  # noqa: E402
 
 NEAR, FAR = "10.77.0.1", "10.77.0.2"
 RATE = 40

@@ -19,8 +19,8 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
 from figures import cpu_ms, rounds, span  # noqa: E402
+from rig import Failure, Relay, Say, Scene, children_of, resident_kib, wait_until  # noqa: E402
 from tasks import Tasks  # noqa: E402
-from harness import Failure, Relay, Say, Scene, children_of, resident_kib, wait_until  # noqa: E402
 from ways import AS_USERS, Row  # noqa: E402
 
 CHANGES, DEATHS, DEATH_SECONDS = 10, 5, 20

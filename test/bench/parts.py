@@ -9,16 +9,14 @@ import signal
 import sys
 import time
 
-import etcd_changes
-import faults
-import many_servers
-import ways
-from figures import counts, cpu_ms, rounds, span, table, times
-
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
-import etcd  # noqa: E402
-from harness import SHOAL, Failure, Say, Scene, Skip, resident_kib  # noqa: E402
-from load import Load  # noqa: E402
+import etcd_changes  # noqa: E402
+import faults  # noqa: E402
+import many_servers  # noqa: E402
+import ways  # noqa: E402
+from figures import counts, cpu_ms, rounds, span, table, times  # noqa: E402
+from rig import SHOAL, Failure, Say, Scene, Skip, etcd, resident_kib  # noqa: E402
+from rig.clients import Load  # noqa: E402
 
 
 @contextlib.contextmanager

@@ -1,11 +1,11 @@
-"""Thousands of hand-made tasks as in interop/gossip_swarm.py, which say what they are before they are ready, too: a
+"""Thousands of hand-made tasks as in interop/rig/gossip/swarm.py, which say what they are before they are ready, too: a
 sidecar asks each member that comes, and a task that kept silent then would be heard half a second late."""
 import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
-from gossip_swarm import Swarm  # noqa: E402
-from gossip_wire import announce  # noqa: E402
+from rig.gossip.swarm import Swarm  # noqa: E402
+from rig.gossip.wire import announce  # noqa: E402
 
 
 class Tasks(Swarm):

@@ -1,4 +1,4 @@
-"""Traefik with its etcd provider, behind as much of harness.HAProxy's interface as the benchmark uses.
+"""Traefik with its etcd provider, behind as much of rig.HAProxy's interface as the benchmark uses.
 
 Its timeouts, retries and checks mirror those of packaging/haproxy.cfg and of shoal's server options. It is started only
 in a network without a way out, and with its version check and usage statistics off.
@@ -11,8 +11,7 @@ import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
-import etcd  # noqa: E402
-from harness import POOL, check, free_port, wait_until  # noqa: E402
+from rig import POOL, check, etcd, free_port, wait_until  # noqa: E402
 
 PROGRAM = os.environ.get("TRAEFIK_BIN") or "traefik"
 FIRST_NETWORK = os.readlink("/proc/self/ns/net")

@@ -3,7 +3,7 @@ KNOWN servers that it knows already:
 
     Shoal     tasks and a sidecar
     Serf      `serf agent` with the handler of serf's own load balancer recipe, which writes haproxy.cfg and reloads
-    Etcd      keys with a lease, and a controller that writes haproxy.cfg and reloads (interop/etcd_controller.py)
+    Etcd      keys with a lease, and a controller that writes haproxy.cfg and reloads (etcd_controller.py)
     Traefik   the same keys with a lease, read by Traefik, which takes HAProxy's place
     Bare      a client that says to HAProxy's socket what the sidecar would say, and nothing else: the floor
 
@@ -25,18 +25,16 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
-import etcd  # noqa: E402
 import traefik  # noqa: E402
 from appended import seen_at  # noqa: E402
-from etcd_backend import Store  # noqa: E402
+from programs.etcd_backend import Store  # noqa: E402
+from rig import (POOL, PROGRAMS, PYTHON, Failure, HAProxy, Relay, Say, accepts_tcp, check, children_of,  # noqa: E402
+                 etcd, free_port, merged, runtime, wait_until)
+from rig.gossip.rpc import Rpc  # noqa: E402
+from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy  # noqa: E402
 from tasks import Tasks  # noqa: E402
-from harness import (POOL, PYTHON, Failure, HAProxy, Relay, Say, accepts_tcp, check,  # noqa: E402
-                     children_of, free_port, merged, runtime, wait_until)
-from reloads import BY_MASTER, ReloadedHAProxy  # noqa: E402
-from rpc import Rpc  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-INTEROP = os.path.join(os.path.dirname(HERE), "interop")
 PLAIN_WORKER = [PYTHON, os.path.join(HERE, "plain_worker.py")]
 KNOWN = 100
 LEASE_SECONDS = 10
@@ -121,7 +119,7 @@ def serve(scene, name):
 def serve_http(scene, name):
     """A worker that ends in good order, for a replacement. (program, port)"""
     port = free_port()
-    program = scene.run(name, [PYTHON, os.path.join(INTEROP, "worker.py"), "--name", name, "--bind", "plain"],
+    program = scene.run(name, [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--bind", "plain"],
                         env={"PATH": os.environ["PATH"], "SHOAL_PORT": str(port)})
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}"), 10, f"{name} listens")
     return program, port

@@ -21,7 +21,7 @@ import sys
 import threading
 import time
 
-from harness import HAProxy, Scene, check, wait_until
+from rig import HAProxy, Scene, check, wait_until
 
 PLACE = 20001  # What the text says for the port of the stage's own backend.
 BACKENDS = """backend api

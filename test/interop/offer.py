@@ -19,10 +19,9 @@ import sys
 import time
 import tomllib
 
-import documents
-import offer_cluster
-from harness import KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, free_port, toml_text, wait_until
-from offer_cluster import fields
+from rig import (KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, documents, free_port, offer_cluster, toml_text,
+                 wait_until)
+from rig.offer_cluster import fields
 
 RELEASED = os.path.join(ROOT, "test", "vectors", "released")
 FIRST_RELEASE = "de8c104"  # It had no HTTP port, no etcd, no written haproxy.cfg and one backend for each task.
@@ -202,7 +201,7 @@ def end_of(words, folder):
 # --- answers of those that run
 
 
-class Stage:
+class Members:
     """A sidecar with two HAProxies, one of which never comes, and three tasks, one of which goes on; all encrypted."""
 
     def __init__(self, scene):
@@ -302,8 +301,8 @@ def main(log_document):
             "version": json.loads(run(["version", "-o", "json"])[1])["version"],
             "settings": settings(), "defaults": defaults(), "values": values(scene.dir), "commands": commands(),
             "ends": [{"words": words, "answer": end_of(words, scene.dir)} for words in ENDS],
-            "worker": given_to_worker(scene), "answers": answers(Stage(scene)),
-            "cluster": offer_cluster.Cluster(scene).steady_offer(),
+            "worker": given_to_worker(scene), "answers": answers(Members(scene)),
+            "cluster": offer_cluster.FullCluster(scene).steady_offer(),
             "metrics": offer_cluster.documented_metrics(os.path.join(os.path.dirname(log_document), "metrics.md")),
             "events": events, "log": log_fields(scene.dir),
         }

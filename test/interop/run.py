@@ -7,6 +7,7 @@ program under test; SHOAL_TEST_KEEP=1 keeps the files of failed tests.
 """
 import argparse
 import functools
+import glob
 import importlib
 import os
 import shutil
@@ -20,20 +21,19 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 RETRIES_MAX = 2  # More failures than this are no accident.
 sys.path[:0] = [HERE, os.path.dirname(HERE)]
 sys.dont_write_bytecode = False  # Otherwise each test's process compiles the harness again.
-import harness  # noqa: E402
-import schedule  # noqa: E402
-import tools  # noqa: E402
+import rig  # noqa: E402
 from count import Tally  # noqa: E402
-from suites import SUITES  # noqa: E402
-from verdict import Verdict, brief_reason, judge  # noqa: E402
+from rig.platforms import tools  # noqa: E402
+from runner import schedule  # noqa: E402
+from runner.suites import SUITES  # noqa: E402
+from runner.verdict import Verdict, brief_reason, judge  # noqa: E402
 
 
 def all_tests():
     """name -> function, in the order of the files and of the lines in them."""
     found = {}
-    for file in sorted(os.listdir(HERE)):
-        if file.startswith("test_") and file.endswith(".py"):
-            found.update(tests_of(file[:-3]))
+    for file in sorted(glob.glob("cases/*/test_*.py", root_dir=HERE)):
+        found.update(tests_of(file[:-3].replace("/", ".")))
     return found
 
 
@@ -51,7 +51,7 @@ def tests_of(module_name):
 def encrypted(function):
     @functools.wraps(function)
     def run(scene):
-        scene.key = harness.KEY_TEXT
+        scene.key = rig.KEY_TEXT
         function(scene)
     return run
 
@@ -117,8 +117,8 @@ class Run:
 
 def provide_released_programs():
     """Without the history, as in a tarball, there are none, and the tests that need them are skipped."""
-    if "SHOAL_TEST_RELEASED" not in os.environ and os.path.exists(os.path.join(harness.ROOT, ".git")):
-        built = subprocess.run([os.path.join(harness.ROOT, "test", "released")], stdout=subprocess.PIPE, text=True,
+    if "SHOAL_TEST_RELEASED" not in os.environ and os.path.exists(os.path.join(rig.ROOT, ".git")):
+        built = subprocess.run([os.path.join(rig.ROOT, "test", "released")], stdout=subprocess.PIPE, text=True,
                                check=True)
         os.environ["SHOAL_TEST_RELEASED"] = built.stdout.splitlines()[-1]
 
@@ -126,7 +126,7 @@ def provide_released_programs():
 def provide_tools(tests):
     """A set that cannot be had is left out, and the tests that need it are skipped."""
     for name in sorted({name for test in tests for name in tools.needed_by(sys.modules[test.__module__])}):
-        made = subprocess.run([os.path.join(harness.ROOT, "test", "tools"), name], stdout=subprocess.PIPE, text=True,
+        made = subprocess.run([os.path.join(rig.ROOT, "test", "tools"), name], stdout=subprocess.PIPE, text=True,
                               check=False)
         if made.returncode == 0:
             os.environ[tools.variable_of(name)] = made.stdout.strip()
@@ -149,8 +149,8 @@ def main(arguments):
     if options.list:
         print("".join(f"{name}\n" for name in tests), end="")
         return 0
-    if not os.access(harness.SHOAL, os.X_OK):
-        print(f"{harness.SHOAL} is not a program; build first, or set SHOAL_BIN", file=sys.stderr)
+    if not os.access(rig.SHOAL, os.X_OK):
+        print(f"{rig.SHOAL} is not a program; build first, or set SHOAL_BIN", file=sys.stderr)
         return 2
     for program in ("haproxy", "serf"):
         if not shutil.which(program, path=os.environ.get("PATH", "") + ":/usr/sbin:/usr/bin"):

@@ -17,7 +17,7 @@ import subprocess
 import sys
 import time
 
-from harness import children_of
+from rig import children_of
 
 PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 24, 0x4206, 0x4207
 PTRACE_O_TRACESYSGOOD = 1

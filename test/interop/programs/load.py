@@ -19,9 +19,7 @@ does not starve what it measures. Every third request is a POST. Kinds:
 """
 import argparse
 import json
-import os
 import socket
-import subprocess
 import sys
 import threading
 import time
@@ -166,33 +164,6 @@ class Websocket(Client):
             self.counts.good(worker, time.monotonic() - begun)
             self.stop.wait(self.options.pause_ms / 1000)
         return False
-
-
-class Load:
-    """load.py as a process of its own, so that its threads do not share this interpreter."""
-
-    def __init__(self, port, seconds, clients=12, pause_ms=4, kind="mixed", host="load", inside=(),
-                 posts=True, gets=True):
-        """Returns when the clients have started. `inside`: words before the command, for another network."""
-        self.kind = kind
-        self._process = subprocess.Popen(
-            [*inside, "/usr/bin/python3", os.path.abspath(__file__), str(port), "--seconds", str(seconds), "--clients",
-             str(clients), "--pause-ms", str(pause_ms), "--kind", kind, "--host", host, *([] if posts else ["--gets"]),
-             *([] if gets else ["--posts"])],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True)
-        self._process.stdout.readline()
-
-    def running(self):
-        return self._process.poll() is None
-
-    def result(self, stop_now=False):
-        """{"ok", "failed", "cut", "errors", "by_worker", "slowest_ms", "seconds"}; waits for the end unless told to
-        stop now."""
-        if stop_now:
-            self._process.stdin.close()
-        out = self._process.stdout.read()
-        self._process.wait(30)
-        return json.loads(out)
 
 
 def main():

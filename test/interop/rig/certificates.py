@@ -4,9 +4,10 @@
     server = root.issue("middle", AUTHORITY, P384).issue("server", FOR_HERE, RSA)      server.file, .chain, .key
 """
 import os
+import shutil
 import subprocess
 
-from harness import check
+from rig import check
 
 P256, P384, P521 = (("EC", "-pkeyopt", f"ec_paramgen_curve:P-{bits}") for bits in (256, 384, 521))
 RSA, ED25519 = ("RSA",), ("ED25519",)
@@ -55,3 +56,10 @@ class Certificate:
         openssl("pkey", "-in", self.key, "-traditional", "-out", f"{self.key}.old")
         os.replace(f"{self.key}.old", self.key)
         return self
+
+
+def put_in_place(pair, target):
+    """A certificate and its key over those that a program reads."""
+    for source, path in zip(pair, target):
+        shutil.copy(source, path + ".new")
+        os.replace(path + ".new", path)

@@ -12,7 +12,7 @@ import re
 import subprocess
 from functools import lru_cache
 
-from harness import ROOT, SHOAL
+from rig import ROOT, SHOAL
 
 NOT_RUN = re.compile(r"<!-- not run: (\S.*) -->")
 RUN, OUTPUT, SETTINGS, PROXY = "sh", ("text", "console"), "toml", "cfg"

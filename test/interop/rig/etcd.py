@@ -33,7 +33,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from harness import HERE, POOL, PYTHON, Failure, HAProxy, Log, check, descriptors_of, free_port, is_running, wait_until
+from rig import POOL, PROGRAMS, PYTHON, Failure, HAProxy, Log, check, descriptors_of, free_port, is_running, wait_until
 
 HEARTBEAT_MS, ELECTION_MS = 50, 500
 KEYS_AT_ONCE = 5000  # In one transaction of the harness; etcd's own limit is 128.
@@ -425,7 +425,7 @@ class Backend:
     def __init__(self, cluster, name, ttl=10, linger=2, start=True):
         self.cluster, self.name, self.port, self.program = cluster, name, free_port(), None
         self.key, self.address = PREFIX + name, f"127.0.0.1:{self.port}"
-        self._argv = [PYTHON, os.path.join(HERE, "etcd_backend.py"), "--etcd", ",".join(cluster.endpoints),
+        self._argv = [PYTHON, os.path.join(PROGRAMS, "etcd_backend.py"), "--etcd", ",".join(cluster.endpoints),
                       "--name", name, "--port", self.port, "--ttl", ttl, "--linger", linger]
         if start:
             self.start()
@@ -455,7 +455,7 @@ class ControlledHAProxy(HAProxy):
         os.rename(self.config, self._template)
         with open(self._template, "a", encoding="utf-8") as f:
             f.write("    # servers\n")
-        self._argv = [PYTHON, os.path.join(HERE, "etcd_controller.py"), "--etcd", ",".join(cluster.endpoints),
+        self._argv = [PYTHON, os.path.join(PROGRAMS, "etcd_controller.py"), "--etcd", ",".join(cluster.endpoints),
                       "--template", self._template, "--config", self.config,
                       *(["--take-over", self.socket] if careful else [])]
         self._empty_process = None

@@ -6,9 +6,8 @@ import re
 import subprocess
 import time
 
-import etcd
-from harness import KEY_TEXT, POOL, SHOAL, Log, free_port, merged, wait_until
-from test_config_file import Written
+from rig import KEY_TEXT, POOL, SHOAL, Log, etcd, free_port, merged, wait_until
+from rig.haproxy.written_file import Written
 
 ROUTES = ("/", "/metrics", "/livez", "/readyz", "/v1/health", "/v1/ready", "/v1/status", "/v1/members", "/v1/servers",
           "/v1/events", "/v1/events?from=1", "/v1/findings", "/v1/keys", "/v1/steer", "/v1/nothing")
@@ -52,7 +51,7 @@ def line_forms(lines):
     return {re.sub(r"\b\d+\b", "N", re.sub(r"(shoal-\S+)-\w+", r"\1-START", line.strip())): "line" for line in lines}
 
 
-class Cluster:
+class FullCluster:
     """A sidecar that writes every file it can, and two tasks in gossip and etcd, one of them with two services."""
 
     def __init__(self, scene, program=SHOAL):

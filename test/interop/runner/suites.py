@@ -24,7 +24,7 @@ WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".sp
 
 
 def subject(test):
-    return test.__module__.removeprefix("test_")
+    return test.__module__.rpartition(".")[2].removeprefix("test_")
 
 
 def uses_etcd(test):

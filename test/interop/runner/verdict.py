@@ -14,7 +14,7 @@ import sys
 import tempfile
 import traceback
 
-import harness
+import rig
 
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
 # Of a process that is not the test's child, such as a supervised sidecar, only the log tells.
@@ -50,7 +50,7 @@ class Requests:
             if "haproxy" not in map(os.path.basename, program.argv):
                 continue
             try:
-                frontends = harness.runtime(scene.path(f"{program.name}.sock"), "show stat -1 1 -1").splitlines()[1:]
+                frontends = rig.runtime(scene.path(f"{program.name}.sock"), "show stat -1 1 -1").splitlines()[1:]
             except OSError:
                 return True
             if not program.running() or any(row.split(",")[7] != "0" for row in frontends if row):
@@ -69,7 +69,7 @@ class SanitizerReports:
                 os.environ[name] += f":log_path={self._folder}/report"
 
     def take(self):
-        reports = [harness.Log(path).text() for path in glob.glob(f"{self._folder}/*")]
+        reports = [rig.Log(path).text() for path in glob.glob(f"{self._folder}/*")]
         shutil.rmtree(self._folder)
         return reports
 
@@ -106,18 +106,18 @@ def brief_reason(output):
 def attempt(function, scene):
     """The verdict by the test's own checks, and its reason."""
     def out_of_time(*_):
-        raise harness.Failure(f"not done after {function.shoal_test['seconds']} s")
+        raise rig.Failure(f"not done after {function.shoal_test['seconds']} s")
     signal.signal(signal.SIGTERM, out_of_time)
     requests = Requests()
     try:
         function(scene)
         scene.check_unharmed(function.shoal_test["agents_may_say"])
-    except harness.Skip as skip:
+    except rig.Skip as skip:
         return Verdict.SKIPPED, str(skip)
-    except harness.TimedOut as failure:
+    except rig.TimedOut as failure:
         agent_died = any(agent.has_died() for agent in scene.agents)
         return Verdict.FAILED if agent_died or requests.were_sent(scene) else Verdict.MAY_RETRY, describe(failure)
-    except harness.Failure as failure:
+    except rig.Failure as failure:
         return Verdict.FAILED, describe(failure)
     except Exception:  # A test that falls over has failed; say where.
         return Verdict.FAILED, traceback.format_exc()
@@ -126,8 +126,8 @@ def attempt(function, scene):
 
 def judge(function):
     """Runs the test, ends all that it started, and prints why it did not pass."""
-    harness.own_host()
-    scene, reports = harness.Scene(), SanitizerReports()
+    rig.own_host()
+    scene, reports = rig.Scene(), SanitizerReports()
     verdict, reason = attempt(function, scene)
     crashes = crashes_in(scene)
     logs = scene.logs() if crashes or verdict in (Verdict.FAILED, Verdict.MAY_RETRY) else ""

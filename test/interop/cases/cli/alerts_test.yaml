@@ -1,5 +1,5 @@
 # For `promtool test rules`, which test_look.py runs.
-rule_files: [../../packaging/prometheus/alerts.yaml]
+rule_files: [../../../../packaging/prometheus/alerts.yaml]
 tests:
   - name: a release that goes well, with tasks on standby
     interval: 1m

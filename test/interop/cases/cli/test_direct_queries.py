@@ -3,10 +3,10 @@ import concurrent.futures
 import contextlib
 import json
 
-from gossip_peer import Peer
-from gossip_wire import SERF_QUERY, SERF_RESPONSE, USER, field, pack
-from harness import check, free_port, test, wait_until
-from test_look import with_warning
+from rig import check, free_port, test, wait_until
+from rig.cli.commands import with_warning
+from rig.gossip.peer import Peer
+from rig.gossip.wire import SERF_QUERY, SERF_RESPONSE, USER, field, pack
 
 
 @test(seconds=60)

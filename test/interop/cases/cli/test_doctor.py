@@ -1,38 +1,10 @@
 """`shoal doctor`: nothing in a healthy cluster, and of each fault that is planted what was seen and the fix."""
-import json
 import re
 import subprocess
 
-from harness import POOL, PYTHON, SHOAL, check, free_port, merged, test, toml_text, wait_until
-from test_network import Hosts, haproxy_on, sidecar_on, task_on
-
-CLEAN = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
-
-
-def doctor(*words, env=None, inside=()):
-    """The findings. Its exit code says whether there is an error or a warning among them."""
-    done = subprocess.run([*inside, SHOAL, "doctor", "-o", "json", *words], capture_output=True, text=True, timeout=30,
-                          check=False, env=env or CLEAN)
-    found = json.loads(done.stdout)["findings"]
-    check(all(f["severity"] in ("error", "warning", "info") for f in found), f"no severity: {found}")
-    check(done.returncode == any(f["severity"] != "info" for f in found), f"exit code {done.returncode} with {found}")
-    check(all(f["about"] and f["seen"] for f in found), f"an empty finding: {found}")
-    return found
-
-
-def of(shoal):
-    return doctor("--control-socket", shoal.settings["control"]["socket"], inside=shoal.inside)
-
-
-def wait_for(shoal, pattern, timeout=20):
-    """Some finding has these words, and tells what follows or what to do. Gives it back, and all others."""
-    def look():
-        found = of(shoal)
-        fitting = [f for f in found if re.search(pattern, f"{f['about']} {f['seen']} {f['fix']}")]
-        return fitting and (fitting, [f for f in found if f is not fitting[0]])
-    fitting, others = wait_until(look, timeout, f"a finding like /{pattern}/; there are {of(shoal)}", every=0.2)
-    check(all(f["matters"] or f["fix"] for f in fitting), f"{pattern}: no consequence and no fix")
-    return fitting[0], others
+from rig import POOL, PYTHON, SHOAL, check, free_port, merged, test, toml_text, wait_until
+from rig.cli.doctor import CLEAN, doctor, of, wait_for
+from rig.hosts import Hosts, haproxy_on, sidecar_on, task_on
 
 
 @test(seconds=60)
@@ -65,7 +37,7 @@ def test_faults_of_settings_and_of_what_is_not_there_are_found_before_a_start(sc
             (sidecar, {}, "nothing is listening on HAProxy's socket"),  # 4
             (merged(task, {"gossip": {"join": [dead]}}), {}, f"cannot connect to the seed {dead}"),  # 5
             (merged(task, {"gossip": {"join": ["no-such-host.invalid"]}}), {}, "cannot be resolved"),  # 6
-            (merged(task, {"task": {"stop_timeout": "5m"}}), {"ECS_CONTAINER_METADATA_URI_V4": "http://169.254.170.2"},
+            (merged(task, {"task": {"stop_timeout": "5m"}}), {"ECS_CONTAINER_METADATA_URI_V4": f"http://{dead}"},
              "exceeds Fargate's limit of 120 s"),  # 7
             (task, {"SHOAL_TASK_WIEGHT": "7"}, "SHOAL_TASK_WEIGHT")):  # 8: a mistyped variable
         found = with_file(settings, **env)

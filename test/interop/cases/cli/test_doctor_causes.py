@@ -4,11 +4,10 @@ import re
 import signal
 import time
 
-from harness import KEY_TEXT, PYTHON, Say, check, free_port, test, wait_until
-from test_doctor import of, wait_for
-from test_health import own_run_directory
-from test_several_shoals import at_the_default_place, said
-from test_snapshot import alive_in, snapshot_of
+from rig import KEY_TEXT, PYTHON, Say, check, free_port, own_run_directory, test, wait_until
+from rig.cli.commands import at_the_default_place, said
+from rig.cli.doctor import of, wait_for
+from rig.gossip.snapshot import alive_in, snapshot_of
 
 
 @test(seconds=60)

@@ -4,34 +4,10 @@ import json
 import os
 import signal
 import subprocess
-import time
 
-from harness import (POOL, PYTHON, SHOAL, HAProxy, Skip, check, children_of, free_port, freeze, hold_true, own_network,
-                     own_tmpfs, test, toml_text, wait_until)
-from test_supervised import in_flight
-
-
-class Answer:
-    def __init__(self, done, seconds):
-        self.code, self.said, self.why, self.seconds = done.returncode, done.stdout, done.stderr, seconds
-
-    def __repr__(self):
-        return f"{self.code} {self.said!r} {self.why!r} after {self.seconds * 1000:.0f} ms"
-
-
-def run_health(argv, env=None):
-    begun = time.monotonic()
-    done = subprocess.run(argv, capture_output=True, timeout=20, check=False, text=True,
-                          env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", **(env or {})})
-    return Answer(done, time.monotonic() - begun)
-
-
-def health(shoal, *words):
-    return run_health([SHOAL, "health", *words, "--control-socket", shoal.settings["control"]["socket"]])
-
-
-def is_green(shoal, *words):
-    return health(shoal, *words).code == 0
+from rig import (POOL, PYTHON, SHOAL, HAProxy, Skip, check, children_of, free_port, freeze, hold_true, in_flight,
+                 own_run_directory, test, toml_text, wait_until)
+from rig.cli.health import health, is_green, run_health
 
 
 def wait_green(shoal, *words, timeout=15):
@@ -238,12 +214,6 @@ def test_health_of_a_container_that_runs_haproxy_is_red_until_haproxy_has_answer
 def comm_of(pid):
     with open(f"/proc/{pid}/comm", encoding="ascii") as f:
         return f.read().strip()
-
-
-def own_run_directory():
-    """/run and the abstract names for this test alone."""
-    own_network()
-    own_tmpfs("/run")
 
 
 def bare(*inside, env=None):

@@ -3,56 +3,19 @@ import base64
 import json
 import os
 import signal
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import etcd
-from harness import KEY_TEXT, POOL, SHOAL, check, children_of, is_running, test, wait_until
-from test_eject import Traffic
-from test_etcd_shares import BASE, RULE, check_share, proxy as etcd_proxy, tagged_task, wait_listed, wait_serving
-from test_mixed_cluster import until_all_answer
-from test_network import Hosts, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
-from test_releases import Release
+from rig import KEY_TEXT, POOL, SHOAL, check, children_of, etcd, is_running, test, wait_until
+from rig.cli.pipeline import SEED, Pipeline
+from rig.clients import Traffic
+from rig.gossip.partition import until_all_answer
+from rig.hosts import Hosts, haproxy_on, member_on, shoal_on, sidecar_on, task_on
+from rig.shares.by_etcd import BASE, RULE, check_share, proxy as etcd_proxy, tagged_task, wait_listed, wait_serving
+from rig.shares.releases import Release
 
-SEED = "10.77.0.1"
 NEW_KEY = base64.b64encode(bytes(range(1, 33))).decode()
 RUNS = int(os.environ.get("SHOAL_TEST_JOIN_RUNS", "12"))
-
-
-class Pipeline:
-    """Host 2; without `hosts`, the test's own."""
-
-    def __init__(self, hosts=None):
-        self.hosts, self.key = hosts, KEY_TEXT
-
-    def env(self, more=None):
-        kept = {k: v for k, v in os.environ.items() if k in ("PATH", "ASAN_OPTIONS", "UBSAN_OPTIONS")}
-        return {**kept, **({"SHOAL_GOSSIP_KEY": self.key} if self.key else {}), **(more or {})}
-
-    def run(self, *words, code=0, join=SEED, env=None):
-        """stdout and stderr; a command that succeeds has no warning about the way it went."""
-        argv = [*(self.hosts.on(2) if self.hosts else []), SHOAL, *words, *(["--join", join] if join else [])]
-        done = subprocess.run(argv, capture_output=True, text=True, timeout=40, check=False, env=self.env(env))
-        check(done.returncode == code, f"{words} ended with {done.returncode}, not {code}: {done.stderr}{done.stdout}")
-        return done.stdout + done.stderr
-
-    def members(self, **options):
-        return {m["name"]: m["status"] for m in json.loads(self.run("members", "-o", "json", **options))["members"]}
-
-    def behind_nat(self):
-        """Its own address is unknown outside, its ports are changed, and only answers come in."""
-        run(*self.hosts.on(2, "ip", "addr", "add", "192.168.5.2/32", "dev", "eth0"))
-        run(*self.hosts.on(2, "ip", "route", "replace", "10.77.0.0/24", "dev", "eth0", "src", "192.168.5.2"))
-        self.only_answers_come_in()
-        run(*self.hosts.on(2, "nft", "add table ip nat; "
-                                     "add chain ip nat out { type nat hook postrouting priority 100; }; "
-                                     "add rule ip nat out meta l4proto { tcp, udp } snat to 10.77.0.2:20000-29999"))
-
-    def only_answers_come_in(self):
-        run(*self.hosts.on(2, "nft", "add table inet wall; "
-                                     "add chain inet wall in { type filter hook input priority 0; }; "
-                                     "add rule inet wall in iifname eth0 ct state new drop"))
 
 
 def cluster(scene, hosts, tasks=("web-1", "web-2")):

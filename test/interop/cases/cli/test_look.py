@@ -7,46 +7,12 @@ import signal
 import socket
 import subprocess
 import time
-import urllib.error
 import urllib.parse
-import urllib.request
 
-import etcd
-from harness import HERE, POOL, SHOAL, Say, check, free_port, hold_true, merged, private_kib, test, wait_until
-from load import Load
-
-
-def http(port, path, host=None, timeout=5):
-    """Status, headers and body."""
-    request = urllib.request.Request(f"http://127.0.0.1:{port}{path}", headers={"Host": host} if host else {})
-    try:
-        with urllib.request.urlopen(request, timeout=timeout) as answer:
-            return answer.status, dict(answer.headers), answer.read().decode()
-    except urllib.error.HTTPError as error:
-        return error.code, dict(error.headers), error.read().decode()
-
-
-def with_http(port):
-    return {"http": {"bind": str(port)}}
-
-
-def sample(text, name, **labels):
-    """The value of one series of the exposition."""
-    for line in text.splitlines():
-        found = re.fullmatch(rf"{name}(?:\{{(.*)\}})? (\S+)", line)
-        if found and all(f'{key}="{value}"' in (found.group(1) or "") for key, value in labels.items()):
-            return float(found.group(2))
-    raise AssertionError(f"no {name} {labels}")
-
-
-def asking(shoal, *words):
-    return [SHOAL, *words, "--control-socket", shoal.settings["control"]["socket"]]
-
-
-def with_warning(shoal, *words):
-    """The command's exit code, and what it says on stderr."""
-    done = subprocess.run(asking(shoal, *words), capture_output=True, text=True, timeout=20, check=False)
-    return done.returncode, done.stderr
+from rig import POOL, ROOT, SHOAL, Say, check, etcd, free_port, hold_true, merged, private_kib, test, wait_until
+from rig.cli.commands import asking, with_warning
+from rig.cli.http_port import http, sample, with_http
+from rig.clients import Load
 
 
 @test(seconds=90)
@@ -262,7 +228,7 @@ def test_metrics_tell_what_has_happened(scene):
     check(sample(of_task, "shoal_task_proxies_in_rotation") == 1, "the task's HAProxies")
 
 
-PROMETHEUS = os.path.join(os.path.dirname(HERE), "..", "packaging", "prometheus")
+PROMETHEUS = os.path.join(ROOT, "packaging", "prometheus")
 
 
 def metrics_in(text):
@@ -273,7 +239,8 @@ def metrics_in(text):
 
 @test(seconds=60)
 def test_the_alerts_about_shares_fire_with_a_cause_and_not_without(_scene):
-    found = subprocess.run(["promtool", "test", "rules", os.path.join(HERE, "alerts_test.yaml")], capture_output=True,
+    found = subprocess.run(["promtool", "test", "rules", os.path.join(os.path.dirname(__file__), "alerts_test.yaml")],
+                           capture_output=True,
                            text=True, timeout=40, check=False)
     check(found.returncode == 0, f"promtool test rules: {found.stdout}{found.stderr}")
 

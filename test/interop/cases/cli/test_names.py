@@ -1,5 +1,5 @@
 """A command acts on the task that has exactly the given name, or on none."""
-from harness import POOL, Failure, check, free_port, test, wait_until
+from rig import POOL, Failure, check, free_port, test, wait_until
 
 
 def refusal(shoal, *words):

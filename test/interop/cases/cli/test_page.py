@@ -1,10 +1,11 @@
 """The status page in a real browser: it tells what is so while it changes, and can be read by everybody."""
 import os
 
-from browser import Browser
-from harness import POOL, check, free_port, test, wait_until
-from test_eject import Cluster, Traffic
-from test_share_status import Release
+from rig import POOL, check, free_port, test, wait_until
+from rig.cli.browser import Browser
+from rig.clients import Traffic
+from rig.shares.releases import BadCanary
+from rig.workers import FailingBackend
 
 PICTURES = os.environ.get("SHOAL_TEST_PICTURES")  # A folder for what the page looks like.
 
@@ -58,7 +59,7 @@ def states(browser):
 @test(seconds=120)
 def test_the_page_shows_each_servers_errors_with_a_plot(scene):
     port = free_port()
-    cluster = Cluster(scene, more={"http": {"bind": str(port)}})
+    cluster = FailingBackend(scene, more={"http": {"bind": str(port)}})
     cluster.set(100, "t2")
     with cluster.traffic():
         browser = browser_at(scene, port)
@@ -76,7 +77,7 @@ def test_the_page_shows_each_servers_errors_with_a_plot(scene):
 @test(seconds=120)
 def test_the_page_shows_each_sides_share_and_errors(scene):
     odd = "<img/src=x>"
-    release = Release(scene, f"version={odd} 0%", version=odd)
+    release = BadCanary(scene, f"version={odd} 0%", version=odd)
     browser = browser_at(scene, release.port)
     sides = ROWS.replace("#servers", "#shares tbody")
     wait_until(lambda: browser.look(sides) == [[f"version={odd}", "0 %", "0 %", "", "0", "", "1 of 1"],

@@ -7,12 +7,12 @@ import re
 import socket
 import subprocess
 
-from gossip_peer import Peer
-from harness import HERE, POOL, PYTHON, SHOAL, check, free_port, freeze, test, wait_until
-from test_doctor import of as findings
-from test_etcd_sidecar import Place, Stage
-from test_look import http, sample, with_http
-from test_members import members
+from rig import POOL, PROGRAMS, PYTHON, SHOAL, check, free_port, freeze, test, wait_until
+from rig.cli.doctor import of as findings
+from rig.cli.http_port import http, sample, with_http
+from rig.cli.settings_file import members
+from rig.etcd_members import EtcdSidecar, Place
+from rig.gossip.peer import Peer
 
 UNSAFE = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
 ODD = "grüß-日本-\u202e\x9b2J\u2066\u2028"
@@ -96,7 +96,7 @@ def test_a_task_that_is_taken_out_by_hand_is_draining_then_out_and_never_a_fault
 
 @test(seconds=90)
 def test_a_key_in_etcd_that_says_draining_is_out_by_hand_for_as_long_as_it_says_so(scene):
-    stage, place = Stage(scene), Place()
+    stage, place = EtcdSidecar(scene), Place()
     stage.put("web", place)
     stage.serves(place)
     stage.put("web", json.dumps({"address": place.address, "state": "draining"}))
@@ -174,7 +174,7 @@ def on_terminal(shoal, *words):
 def test_no_control_character_from_outside_reaches_a_terminal_or_the_text_log(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy, more={"log": {"format": "text"}})
-    says = r"printf 'a\342\200\256\302\233\033\377z\n'; exec " + f"{PYTHON} {HERE}/worker.py --name odd"
+    says = r"printf 'a\342\200\256\302\233\033\377z\n'; exec " + f"{PYTHON} {PROGRAMS}/worker.py --name odd"
     task = scene.task(proxy, "odd", more={"node": {"name": ODD}, "log": {"format": "text"},
                                           "worker": {"log": "wrap", "command": ["sh", "-c", says]}})
     peer = Peer(ODD + "\x1b[2J\r", free_port(), tags={ODD: ODD + "\x1b[2J\x7f", "bytes": b"\xff\x9b"})

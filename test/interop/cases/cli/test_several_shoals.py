@@ -1,26 +1,10 @@
 """What any member can answer is asked of any, where several shoals run on one host."""
 import json
-import os
 import re
 import signal
-import subprocess
 
-from harness import SHOAL, check, test, toml_text, wait_until
-from test_health import own_run_directory
-
-
-def at_the_default_place(shoal):
-    del shoal.settings["control"]
-    with open(shoal.config, "w", encoding="utf-8") as f:
-        f.write(toml_text(shoal.settings))
-    return shoal.start()
-
-
-def said(*words):
-    """(exit code, stdout, stderr) of a command that is told no socket."""
-    env = {"PATH": os.environ["PATH"]}
-    done = subprocess.run([SHOAL, *words], capture_output=True, text=True, timeout=20, check=False, env=env)
-    return done.returncode, done.stdout, done.stderr
+from rig import SHOAL, check, own_run_directory, test, wait_until
+from rig.cli.commands import at_the_default_place, said
 
 
 @test(seconds=60)

@@ -7,8 +7,7 @@ import signal
 import socket
 import subprocess
 
-from harness import POOL, SHOAL, HAProxy, check, freeze, test, wait_until
-from test_supervised import in_flight
+from rig import POOL, SHOAL, HAProxy, check, freeze, in_flight, test, wait_until
 
 
 def status(shoal):

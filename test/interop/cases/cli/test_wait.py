@@ -2,37 +2,11 @@
 import concurrent.futures
 import json
 import signal
-import subprocess
 
-import etcd
-from harness import POOL, SHOAL, check, freeze, http_get, know_each_other, merged, test, wait_until
-from load import Load
-
-
-def begin(member, *words):
-    """This build's command, whichever program the member is."""
-    member.wait_for_control_socket()
-    return subprocess.Popen([SHOAL, *words, "--control-socket", member.settings["control"]["socket"]],
-                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-
-
-def end(command, code=0, says=()):
-    """Its stdout. `says`: what it has to print, on either stream."""
-    try:
-        out, errors = command.communicate(timeout=50)
-    finally:
-        command.kill()
-    check(command.returncode == code and all(words in out + errors for words in says),
-          f"{command.args[1:-2]} ended with {command.returncode}; wanted {code} and {says}: {out}{errors}")
-    return out
-
-
-def run(member, line, code=0, says=()):
-    return end(begin(member, *line.split()), code, says)
-
-
-def versioned(scene, join, name, version, more=None, **options):
-    return scene.task(join, name, more=merged({"node.tags": {"version": version}}, more), **options)
+from rig import POOL, check, etcd, freeze, http_get, know_each_other, test, wait_until
+from rig.cli.commands import begin, end, run
+from rig.clients import Load
+from rig.shares.by_gossip import check_rotation, versioned, wait_weight
 
 
 def two_proxies(scene):
@@ -41,22 +15,9 @@ def two_proxies(scene):
     return haproxies, first, scene.sidecar(haproxies[1], "b", more={"gossip": {"join": [first.gossip]}})
 
 
-def check_rotation(haproxies, nodes, wanted):
-    """At once: the command has returned."""
-    for haproxy in haproxies:
-        found = [node for node in nodes if haproxy.in_rotation(node)]
-        check(found == wanted, f"{haproxy.name} has {found} in rotation, not {wanted}: {haproxy.servers()}")
-
-
 def requests_now(haproxy, node):
     rows = [row.split(",") for row in haproxy.tell(f"show stat {POOL} 4 -1").splitlines()]
     return sum(int(row[4]) for row in rows if len(row) > 4 and row[1].startswith(f"shoal-{node}-"))
-
-
-def wait_weight(haproxies, node, weight):
-    for haproxy in haproxies:
-        wait_until(lambda h=haproxy: getattr(h.server_of(node), "weight", None) == weight, 15,
-                   f"{node} has the weight {weight} in {haproxy.name}")
 
 
 @test(seconds=60)

@@ -1,36 +1,10 @@
 """Credentials that change while shoal runs: no key is lost, and a sidecar follows without a break."""
-import json
 import signal
-import time
 
-import etcd
-from harness import check, test, wait_until
-from test_etcd_task import row_of, task_of
-from test_etcd_tls import put_in_place
-
-TTL_SECONDS = 4
-AWAY = "etcd is not followed"
-WARNING = r'"level":"warn","event":"[^"/]*etcd'
-
-
-def written(cluster):
-    """{key: (revision of its creation, lease)}: a key that was lost and put again has others."""
-    answer = json.loads(cluster.ctl("get", "--prefix", etcd.PREFIX, "-w", "json"))
-    return {kv["key"]: (kv["create_revision"], kv.get("lease")) for kv in answer.get("kvs", [])}
-
-
-class Keys:
-    """Those that stand in etcd now, which have to stay."""
-
-    def __init__(self, cluster):
-        self._cluster, self._first = cluster, written(cluster)
-        check(self._first, "no key stands in etcd")
-
-    def outlive(self, what):
-        """What is left of any lease from before now."""
-        time.sleep(TTL_SECONDS + 0.5)
-        found = written(self._cluster)
-        check(found == self._first, f"after {what} etcd has {found}, not {self._first}")
+from rig import check, etcd, test, wait_until
+from rig.certificates import put_in_place
+from rig.etcd_leases import AWAY, TTL_SECONDS, WARNING, Keys
+from rig.etcd_members import row_of, task_of
 
 
 @test(seconds=90)

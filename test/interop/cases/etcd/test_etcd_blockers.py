@@ -2,9 +2,8 @@
 import re
 import shutil
 
-import etcd
-from blockers import ask, check_lives, wait_over, wait_shown, warnings_of, with_http
-from harness import Failure, check, merged, test, wait_until
+from rig import Failure, check, etcd, merged, test, wait_until
+from rig.cli.blockers import ask, check_lives, wait_over, wait_shown, warnings_of, with_http
 
 READ, REGISTERED = "etcd read; its keys are followed", "registered in etcd"
 

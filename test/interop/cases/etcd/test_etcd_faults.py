@@ -4,16 +4,15 @@ import os
 import socket
 import threading
 
-import etcd
-from harness import check, hold_true, own_network, test, wait_until
-from load import Load
+from rig import check, etcd, hold_true, own_network, test, wait_until
+from rig.clients import Load
 
 # Of ten thousand servers; more often they would cost a core.
 RARE_CHECKS = "check inter 60s fall 3 rise 1 pool-max-conn -1 pool-purge-delay 5s"
 GENTLE = {"clients": 4, "pause_ms": 20, "kind": "keep"}
 
 
-class Stage:
+class EtcdUnderLoad:
     """Backends that know nothing of shoal, a HAProxy with a sidecar that knows them from etcd alone, and a load.
     HAProxy neither repeats nor redispatches requests."""
 
@@ -50,7 +49,7 @@ class Stage:
 
 @test(seconds=90)
 def test_etcds_leader_is_killed(scene):
-    stage = Stage(scene, nodes=3)
+    stage = EtcdUnderLoad(scene, nodes=3)
     for _ in range(2):
         leader = stage.cluster.leader()
         leader.kill()
@@ -63,7 +62,7 @@ def test_etcds_leader_is_killed(scene):
 @test(seconds=90)
 def test_the_history_is_compacted_while_the_watchers_node_is_away(scene):
     """It knows one node only, so that nobody else tells it what happens meanwhile: a backend comes, one goes."""
-    stage = Stage(scene, nodes=3, endpoints=lambda cluster: cluster.endpoints[:1])
+    stage = EtcdUnderLoad(scene, nodes=3, endpoints=lambda cluster: cluster.endpoints[:1])
     cluster = stage.cluster
     cluster.nodes[0].kill()
     leaving = stage.backends.pop()
@@ -83,7 +82,7 @@ def test_the_history_is_compacted_while_the_watchers_node_is_away(scene):
 
 @test(seconds=120)
 def test_the_watchers_node_is_frozen(scene):
-    stage = Stage(scene, nodes=3)
+    stage = EtcdUnderLoad(scene, nodes=3)
     frozen = stage.talks_to()
     frozen.freeze()
     stage.one_more(timeout=45)
@@ -96,7 +95,7 @@ def test_the_watchers_node_is_frozen(scene):
 @test(seconds=120)
 def test_etcd_loses_its_quorum(scene):
     """For longer than the leases last."""
-    stage = Stage(scene, nodes=3)
+    stage = EtcdUnderLoad(scene, nodes=3)
     frozen = stage.cluster.lose_quorum()
     stage.hold(13, "without a quorum")
     for node in frozen:
@@ -108,7 +107,7 @@ def test_etcd_loses_its_quorum(scene):
 
 @test(seconds=120)
 def test_etcd_is_away_as_a_whole(scene):
-    stage = Stage(scene, nodes=1, ttl=4)
+    stage = EtcdUnderLoad(scene, nodes=1, ttl=4)
     stage.cluster.nodes[0].kill()
     stage.hold(8, "without etcd")
     stage.proxy.kill()  # And comes back into that.
@@ -124,7 +123,7 @@ def test_etcd_is_away_as_a_whole(scene):
 def test_etcd_is_restored_from_a_snapshot(scene):
     """The store's revision goes back, and with it the watchers' place in it. Each time one backend is not in the
     snapshot, and registers itself anew."""
-    stage = Stage(scene, nodes=3)
+    stage = EtcdUnderLoad(scene, nodes=3)
     snapshot = stage.cluster.snapshot()
     stage.one_more()
     for number in range(5):
@@ -140,7 +139,7 @@ def test_etcd_is_restored_from_a_snapshot(scene):
 def test_a_lease_expires(scene):
     """Of one that is dead, that one alone leaves. Of all at once, while they all serve, no more do than the floor
     allows, until they have registered anew."""
-    stage = Stage(scene, backends=4, ttl=3)
+    stage = EtcdUnderLoad(scene, backends=4, ttl=3)
     dead = stage.backends.pop()
     dead.kill()
     etcd.wait_served(stage.haproxy, *stage.backends)
@@ -187,7 +186,7 @@ GARBAGE = ["", "web", "127.0.0.9", "127.0.0.9:", "127.0.0.9:0", "127.0.0.9:65536
 def test_garbage_stands_in_etcd(scene):
     """In a network of its own, with nothing but a loopback: whatever is made of garbage reaches nobody."""
     own_network()
-    stage = Stage(scene)
+    stage = EtcdUnderLoad(scene)
     before = {backend.port for backend in stage.backends}
     for number, value in enumerate(GARBAGE):
         stage.cluster.put(f"{etcd.PREFIX}garbage-{number}", value)

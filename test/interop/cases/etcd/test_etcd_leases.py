@@ -5,15 +5,14 @@ import json
 import os
 import socket
 
-import etcd
-from harness import POOL, check, hold_true, merged, test, wait_until
-from test_address_reuse import Stage
-from test_network import Hosts
+from rig import POOL, check, etcd, hold_true, merged, test, wait_until
+from rig.address_reuse import ReusedAddress
+from rig.hosts import Hosts
 
 URL = "http://10.77.0.1:2379"
 
 
-class EtcdStage(Stage):
+class ReusedAddressInEtcd(ReusedAddress):
     def __init__(self, scene, hosts, ttl):
         argv = ["etcd", "--data-dir", scene.path("etcd.data"), "--listen-client-urls", URL,
                 "--advertise-client-urls", URL]
@@ -33,7 +32,7 @@ class EtcdStage(Stage):
 @test(seconds=120)
 def test_etcd_lease_of_a_dead_task_does_not_bring_its_server_back_for_another_clusters_task(scene):
     with Hosts(3) as hosts:
-        stage = EtcdStage(scene, hosts, "120s")
+        stage = ReusedAddressInEtcd(scene, hosts, "120s")
         old = stage.serving_task(2, "old")
         stage.serving_task(3, "stays")
         stage.vanish(old)
@@ -47,7 +46,7 @@ def test_etcd_lease_of_a_dead_task_does_not_bring_its_server_back_for_another_cl
 @test(seconds=150)
 def test_etcd_lease_brings_a_server_back_when_it_is_renewed_or_cannot_be_asked(scene):
     with Hosts(2) as hosts:
-        stage = EtcdStage(scene, hosts, "24s")
+        stage = ReusedAddressInEtcd(scene, hosts, "24s")
         stage.serving_task(2, "old")
         for is_etcd_away in (False, True):
             hosts.drop(2, "")

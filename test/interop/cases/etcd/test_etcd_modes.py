@@ -8,10 +8,9 @@ import signal
 import socket
 import threading
 
-import etcd
-from harness import check, hold_true, merged, test, wait_until
-from load import Load
-from test_config_file import Written
+from rig import check, etcd, hold_true, merged, test, wait_until
+from rig.clients import Load
+from rig.haproxy.written_file import Written
 
 SLOW_SECONDS = 1.5  # From the file to the reload: longer than a task waits by itself.
 

@@ -3,10 +3,9 @@ import os
 import pathlib
 import subprocess
 
-import etcd
-from harness import Say, check, free_port, hold_true, own_network, own_tmpfs, test, wait_until
-from test_etcd_task import task_of, wait_there
-from test_seeds import Names
+from rig import Say, check, etcd, free_port, hold_true, own_network, own_tmpfs, test, wait_until
+from rig.etcd_members import task_of, wait_there
+from rig.names import Names
 
 FIRST, SECOND, THIRD = "127.0.0.51", "127.0.0.52", "127.0.0.53"
 SILENT = {"drops": ["A", "AAAA", "SRV"]}

@@ -5,13 +5,10 @@ import re
 import shlex
 import subprocess
 
-import documents
-import etcd
-from harness import HERE, PYTHON, ROOT, SHOAL, Failure, check, children_of, free_port, http_get, own_network
-from harness import own_tmpfs, servers_in, test, wait_until
-from load import Load
-from test_etcd_task import wait_there
-from test_etcd_walk import wait_all_serve
+from rig import (PROGRAMS, PYTHON, ROOT, SHOAL, Failure, check, children_of, documents, etcd, free_port, http_get,
+                 own_network, own_tmpfs, servers_in, test, wait_until)
+from rig.clients import Load
+from rig.etcd_members import wait_all_serve, wait_there
 
 
 def typed(command):
@@ -102,7 +99,7 @@ def exchange_as_the_manual_says(scene, row, keeps_servers=True):
     etcd.Backend(cluster, "old")
     wait_until(cluster.get, 15, "the backend's key")
     pathlib.Path(scene.path("theirs")).write_text(CONTROLLERS_FILE.format(port=port), encoding="ascii")
-    controller = scene.run("controller", [PYTHON, os.path.join(HERE, "etcd_controller.py"), "--etcd",
+    controller = scene.run("controller", [PYTHON, os.path.join(PROGRAMS, "etcd_controller.py"), "--etcd",
                                           cluster.endpoints[0], "--template", scene.path("theirs"), "--config", CONFIG])
 
     def served_by(name):
@@ -143,7 +140,8 @@ def exchange_as_the_manual_says(scene, row, keeps_servers=True):
         subprocess.run(RELOAD, shell=True, check=True, timeout=20)
     wait_until(lambda: [s.name[:6] for s in servers_in(SOCKET, "web") or [] if s.in_rotation] == ["shoal-"], 20,
                "HAProxy has the sidecar's server alone", every=0.1)
-    start("task", rows[-1][0][0], PYTHON, os.path.join(HERE, "worker.py"), "--name", "new", "--log", scene.path("new"))
+    start("task", rows[-1][0][0], PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", "new", "--log",
+          scene.path("new"))
     wait_until(lambda: served_by("new"), 20, "the task is served", every=0.1)
     result = load.result(stop_now=True)  # A reload as the controller does it can reset a connection.
     check(result["ok"] and "status 503" not in str(result["errors"]), f"it had no server: {result['errors']}")

@@ -1,32 +1,10 @@
 """etcd behind its own `grpc-proxy` and `gateway`, with several sidecars and tasks."""
 import json
 import signal
-import socket
 
-import etcd
-from harness import check, free_port, test, wait_until
-from test_etcd_auth import AWAY, TTL_SECONDS, WARNING, Keys
-from test_etcd_task import task_of
-
-
-class Front:
-    """`etcd grpc-proxy` or `etcd gateway` before a cluster; it stands for the cluster in a shoal's settings."""
-
-    def __init__(self, cluster, kind, *options):
-        self._cluster, self._port = cluster, free_port()
-        argv = ["etcd", kind, "start", "--listen-addr", f"127.0.0.1:{self._port}",
-                "--endpoints", ",".join(node.address for node in cluster.nodes), *options]
-        if kind == "grpc-proxy":  # It connects to itself there, and 3.5 exits if it cannot.
-            argv += ["--advertise-client-url", f"127.0.0.1:{self._port}"]
-
-        def accepts():
-            with socket.socket() as probe:
-                return probe.connect_ex(("127.0.0.1", self._port)) == 0
-        cluster.scene.run(kind, argv)
-        wait_until(accepts, 15, f"etcd {kind} listens")
-
-    def settings(self, gossip=False, **more):
-        return self._cluster.settings(gossip, endpoints=[f"http://127.0.0.1:{self._port}"], **more)
+from rig import check, etcd, free_port, test, wait_until
+from rig.etcd_leases import AWAY, TTL_SECONDS, WARNING, Front, Keys
+from rig.etcd_members import task_of
 
 
 def followed_keys(sidecars):

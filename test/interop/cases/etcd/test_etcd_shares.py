@@ -1,5 +1,4 @@
 """Shares with etcd as the source: tags in values, rules as keys, and commands that wait for all sidecars."""
-import collections
 import json
 import os
 import pathlib
@@ -7,14 +6,10 @@ import signal
 import subprocess
 import threading
 
-import etcd
-from harness import HERE, POOL, PYTHON, check, http_get, know_each_other, merged, test, wait_until
-from load import Load
-from test_etcd_proxy import Front
-
-BASE = f"_shoal:{etcd.PREFIX}:"
-RULE = f"{BASE}rule/{POOL}"
-QUIET = {"log": {"level": "info"}}
+from rig import POOL, PROGRAMS, PYTHON, check, etcd, know_each_other, merged, test, wait_until
+from rig.clients import Load
+from rig.etcd_leases import Front
+from rig.shares.by_etcd import BASE, RULE, answers, check_share, proxy, tagged_task, wait_listed, wait_serving
 
 
 def run(shoal, *words):
@@ -28,42 +23,6 @@ def check_fails(shoal, words, *said):
     code, text = run(shoal, *words)
     check(code != 0 and all(part in text for part in said), f"shoal {' '.join(words)} ended with {code}:\n{text}")
     return text
-
-
-def tagged_task(scene, settings, version, join=(), name=None):
-    more = merged(settings, {"node": {"tags": {"version": version}}, "etcd": {"value": "json"}})
-    return scene.task(join, name or version, more=merged(more, QUIET))
-
-
-def proxy(scene, settings, name):
-    sidecar = scene.sidecar(haproxy := scene.haproxy(name=f"haproxy-{name}", bare=True), name=name,
-                            more=merged(settings, QUIET))
-    sidecar.haproxy = haproxy
-    return sidecar
-
-
-def wait_listed(cluster, *names, base=BASE):
-    wanted = {f"{base}sidecar/{name}" for name in names}
-    wait_until(lambda: set(cluster.get(f"{base}sidecar/")) == wanted, 15, f"etcd lists {names}", every=0.1)
-
-
-def wait_serving(count, *sidecars):
-    for sidecar in sidecars:
-        wait_until(lambda s=sidecar: len(etcd.served_ports(s.haproxy)) == count, 20, f"{count} servers take requests",
-                   every=0.05)
-
-
-def answers(sidecar, requests):
-    return collections.Counter(http_get(sidecar.haproxy.http_port)[1].get("x-worker") for _ in range(requests))
-
-
-def check_share(percent, *sidecars):
-    """As clients see it."""
-    for sidecar in sidecars:
-        found = answers(sidecar, 100)
-        slack = 2 if 0 < percent < 100 else 0
-        check(abs(found["v2"] - percent) <= slack and found["v1"] + found["v2"] == 100,
-              f"{sidecar.name} was to give v2 {percent} %: {found}")
 
 
 def wait_stamped(cluster, text):
@@ -143,7 +102,7 @@ def test_a_release_with_etcd_alone_is_rolled_back_or_completed(scene):
     old.command("share", POOL, "version=v2", "0%")
     mode = pathlib.Path(scene.path("v2.mode"))
     mode.write_text("100", encoding="ascii")
-    worker = {"worker": {"command": [PYTHON, os.path.join(HERE, "failing_worker.py"), "v2", str(mode)]}}
+    worker = {"worker": {"command": [PYTHON, os.path.join(PROGRAMS, "failing_worker.py"), "v2", str(mode)]}}
     tagged_task(scene, merged(cluster.settings(), worker), "v2")
     old.command("wait", "--serving", "1", "--tag", "version=v2", "--timeout", "15s")
 

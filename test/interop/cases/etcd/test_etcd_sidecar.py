@@ -1,96 +1,16 @@
 """What a sidecar makes of etcd's keys: backends that come, change, move and go, values that name none, etcd away at any
 moment, and gossip beside it."""
-import http.server
 import json
 import re
 import signal
-import threading
 
-import etcd
-from harness import Failure, Log, Relay, check, free_port, hold_true, http_get, serf, test, wait_until
-
-PLACE = "127.0.0.1"
-
-
-class Place:
-    """Somebody who answers HTTP at a port of his own, and registers nowhere."""
-
-    def __init__(self):
-        self.port = free_port()
-        name = str(self.port).encode()
-
-        class Answer(http.server.BaseHTTPRequestHandler):
-            protocol_version = "HTTP/1.1"
-
-            def do_GET(self):  # pylint: disable=invalid-name
-                self.send_response(200)
-                self.send_header("Content-Length", str(len(name)))
-                self.end_headers()
-                self.wfile.write(name)
-
-            def log_message(self, *_):
-                pass
-
-        self._server = http.server.ThreadingHTTPServer((PLACE, self.port), Answer)
-        self._server.daemon_threads = True
-        threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()
-
-    @property
-    def address(self):
-        return f"{PLACE}:{self.port}"
-
-    def close(self):
-        self._server.shutdown()
-        self._server.server_close()
-
-
-class Stage:
-    """One etcd, one HAProxy, one sidecar."""
-
-    def __init__(self, scene, more=None, gossip=False, relay=False, **haproxy):
-        self.scene, self.cluster = scene, etcd.Cluster(scene)
-        self.haproxy = scene.haproxy(bare=True, **haproxy)
-        self.relay = Relay(scene, self.haproxy) if relay else None
-        settings = {**self.cluster.settings(gossip), **(more or {})}
-        self.proxy = scene.sidecar(self.haproxy, socket_path=self.relay.path if relay else None, more=settings)
-
-    def put(self, key, value, lease=None):
-        self.cluster.put(etcd.PREFIX + key, getattr(value, "address", value), lease)
-
-    def delete(self, key):
-        self.cluster.delete(etcd.PREFIX + key)
-
-    def serves(self, *places, timeout=10):
-        etcd.wait_served(self.haproxy, *places, timeout=timeout)
-
-    def holds(self, seconds, *places):
-        ports = {place.port for place in places}
-        hold_true(lambda: etcd.served_ports(self.haproxy) == ports, seconds, f"{sorted(ports)} serve")
-
-    def fill(self, count):
-        """So many keys, each with a place that answers."""
-        places = [Place() for _ in range(count)]
-        self.cluster.put_many((f"{etcd.PREFIX}web-{i + 1}", place.address) for i, place in enumerate(places))
-        self.serves(*places)
-        return places
-
-    def says(self, event, since=0, timeout=10):
-        return json.loads(self.proxy.log.wait_for(f'"event":"{event}', timeout, since))
-
-    def status(self):
-        return json.loads(self.proxy.command("status", "-o", "json"))["sidecar"]
-
-    def servers(self):
-        return {s.name: s for s in self.haproxy.servers()}
-
-    def changes(self):
-        """What HAProxy was told; questions are none."""
-        return [line for line in self.relay.commands() if re.match(rb"add |del |set |enable |disable ", line)]
+from rig import Failure, Log, check, etcd, free_port, hold_true, http_get, serf, test, wait_until
+from rig.etcd_members import PLACE, EtcdSidecar, Place
 
 
 @test(seconds=120)
 def test_etcd_backends_come_change_move_and_go(scene):
-    stage = Stage(scene)
+    stage = EtcdSidecar(scene)
     first, second, third = Place(), Place(), Place()
     stage.put("web-1", first)
     stage.serves(first)
@@ -122,7 +42,7 @@ def test_etcd_backends_come_change_move_and_go(scene):
 
 @test(seconds=120)
 def test_a_value_that_names_no_backend_is_told_and_touches_nothing(scene):
-    stage = Stage(scene)
+    stage = EtcdSidecar(scene)
     good = Place()
     stage.put("good", good)
     stage.serves(good)
@@ -154,7 +74,7 @@ def test_a_value_that_names_no_backend_is_told_and_touches_nothing(scene):
 
 @test(seconds=120)
 def test_a_burst_of_keys_is_few_batches_for_haproxy(scene):
-    stage = Stage(scene, relay=True)
+    stage = EtcdSidecar(scene, relay=True)
     stage.fill(1)
     before = len(stage.relay.when("^show servers state"))
     adds = len(stage.relay.when("^add server"))
@@ -170,7 +90,7 @@ def test_a_burst_of_keys_is_few_batches_for_haproxy(scene):
 
 @test(seconds=150)
 def test_nothing_changes_while_etcd_is_away_and_only_what_differs_after(scene):
-    stage = Stage(scene, relay=True)
+    stage = EtcdSidecar(scene, relay=True)
     places = stage.fill(4)
     node = stage.cluster.nodes[0]
     check(stage.status()["etcd"]["followed"], "it follows, and says otherwise")
@@ -195,7 +115,7 @@ def test_nothing_changes_while_etcd_is_away_and_only_what_differs_after(scene):
 
 @test(seconds=180)
 def test_an_emptied_prefix_leaves_the_floor_and_an_older_snapshot_takes_nobody_who_answers(scene):
-    stage = Stage(scene)
+    stage = EtcdSidecar(scene)
     places = stage.fill(2)
     snapshot = stage.cluster.snapshot()
     more = [Place(), Place()]
@@ -217,7 +137,7 @@ def test_an_emptied_prefix_leaves_the_floor_and_an_older_snapshot_takes_nobody_w
 @test(seconds=90)
 def test_a_key_that_an_outage_took_is_waited_for_through_the_next_outage(scene):
     """Its owner cannot put it again while etcd is away."""
-    stage = Stage(scene)
+    stage = EtcdSidecar(scene)
     places = stage.fill(2)
     snapshot = stage.cluster.snapshot()
     late = Place()
@@ -231,7 +151,7 @@ def test_a_key_that_an_outage_took_is_waited_for_through_the_next_outage(scene):
 
 @test(seconds=150)
 def test_a_sidecar_that_starts_while_etcd_is_away_serves_what_was(scene):
-    stage = Stage(scene, more={"haproxy": {"state_file": scene.path("pool.json")}})
+    stage = EtcdSidecar(scene, more={"haproxy": {"state_file": scene.path("pool.json")}})
     places = stage.fill(3)
     stage.put("web-1", moved := Place())  # Its server has another name than a new sidecar would give it.
     places[0] = moved
@@ -268,7 +188,7 @@ def test_a_sidecar_that_starts_while_etcd_is_away_serves_what_was(scene):
 
 @test(seconds=120)
 def test_of_a_task_that_gossip_and_etcd_tell_one_server_stands_whoever_is_lost(scene):
-    stage = Stage(scene, gossip=True)
+    stage = EtcdSidecar(scene, gossip=True)
     task = scene.task(stage.proxy, "both")
     stage.haproxy.wait_in_rotation("both")
     name, server = next(iter(stage.servers().items()))
@@ -302,7 +222,7 @@ def test_of_a_task_that_gossip_and_etcd_tell_one_server_stands_whoever_is_lost(s
 @test(seconds=60)
 def test_a_sidecar_without_gossip_answers_its_operators(scene):
     rpc = free_port()
-    stage = Stage(scene, more={"rpc": {"bind": f"{PLACE}:{rpc}"}})
+    stage = EtcdSidecar(scene, more={"rpc": {"bind": f"{PLACE}:{rpc}"}})
     stage.fill(1)
     check(list(stage.proxy.members()) == ["proxy"], f"it knows {stage.proxy.members()}")
     status, text = serf("members", f"-rpc-addr={PLACE}:{rpc}")

@@ -8,34 +8,11 @@ import subprocess
 import threading
 import time
 
-import etcd
-from harness import Failure, Say, check, descriptors_of, hold_true, http_get, is_running, own_network, test, wait_until
-from load import Load
-from websocket import GOING_AWAY, TEXT, close_frame, frame, new_key
-
-TTL_SECONDS = 2  # The least that etcd grants with elections as fast as here.
-
-
-def task_of(scene, cluster, name, wait=True, worker=(), gossip=False, join=(), task=None, **settings):
-    more = cluster.settings(gossip, **{"ttl": f"{TTL_SECONDS}s", **settings})
-    if task:
-        more["task"] = task
-    made = scene.task(join, name, worker=worker, more=more)
-    made.key = etcd.PREFIX + name
-    if wait:
-        wait_there(cluster, made)
-    return made
-
-
-def value_of(cluster, task):
-    return cluster.get(task.key).get(task.key)
-
-
-def wait_there(cluster, task, timeout=15):
-    value = wait_until(lambda: value_of(cluster, task), timeout, f"{task.key} stands in etcd", every=0.05)
-    if value[0] != "{":
-        task.service = int(value.rsplit(":", 1)[1])
-    return value
+from programs.websocket import GOING_AWAY, TEXT, close_frame, frame, new_key
+from rig import (Failure, Say, check, descriptors_of, etcd, hold_true, http_get, is_running, own_network, test,
+                 wait_until)
+from rig.clients import Load
+from rig.etcd_members import TTL_SECONDS, row_of, task_of, value_of, wait_there
 
 
 def wait_gone(cluster, task, timeout=15):
@@ -59,10 +36,6 @@ def health_of(task, *words):
         return True, task.command("health", *words).strip()
     except Failure as failure:
         return False, str(failure)
-
-
-def row_of(task):
-    return json.loads(task.command("status", "-o", "json"))["task"]["etcd"]
 
 
 def seconds_of(action):

@@ -6,9 +6,8 @@ import os
 import shutil
 import subprocess
 
-import etcd
-from certificates import AUTHORITY, ED25519, FOR_CLIENTS, FOR_HERE, P384, P521, RSA, Certificate
-from harness import SHOAL, accepts_tcp, check, free_port, http_get, test, wait_until
+from rig import SHOAL, accepts_tcp, check, etcd, free_port, http_get, test, wait_until
+from rig.certificates import AUTHORITY, ED25519, FOR_CLIENTS, FOR_HERE, P384, P521, RSA, Certificate, put_in_place
 
 UP, DOWN = "etcd answers", "no connection to etcd"
 PREFACE = r"PRI \* HTTP/2.0"  # A client's first words after the handshake.
@@ -63,13 +62,6 @@ def openssl_server(scene, pair, *options):
                                    f"127.0.0.1:{port}", "-alpn", "h2", "-cert", pair[0], "-key", pair[1], *options])
     wait_until(lambda: accepts_tcp(f"127.0.0.1:{port}"), 10, "OpenSSL listens")
     return server, port, keyboard
-
-
-def put_in_place(pair, target):
-    """A certificate and its key over those that a program reads."""
-    for source, path in zip(pair, target):
-        shutil.copy(source, path + ".new")
-        os.replace(path + ".new", path)
 
 
 @test(seconds=90)

@@ -1,8 +1,8 @@
 """etcd between tasks and HAProxies, from the first key to the last; and each part exchanged for one that knows nothing
 of shoal, as people come to it."""
-import etcd
-from harness import check, hold_true, test, wait_until
-from load import Load
+from rig import check, etcd, hold_true, test, wait_until
+from rig.clients import Load
+from rig.etcd_members import wait_all_serve
 
 GENTLE = {"clients": 6, "pause_ms": 10}
 
@@ -14,11 +14,6 @@ def proxies_of(scene, cluster, count, gossip=False, bare=True):
     for i, haproxy in enumerate(haproxies):
         scene.sidecar(haproxy, name=f"proxy{i + 1}", more=cluster.settings(gossip))
     return haproxies
-
-
-def wait_all_serve(haproxies, *who, timeout=20):
-    for haproxy in haproxies:
-        etcd.wait_served(haproxy, *who, timeout=timeout)
 
 
 def task_of(scene, cluster, name, **more):

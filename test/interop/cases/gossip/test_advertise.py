@@ -4,10 +4,10 @@ import json
 import os
 import subprocess
 
-from harness import HERE, PYTHON, SHOAL, HAProxy, check, hold_true, test
-from test_ecs import ECS, definition, environment, metadata_file, runs_shoal
-from test_network import Hosts, answers, haproxy_on, inside, member_on, run, sidecar_on, task_on
-from test_seeds import name_servers
+from rig import PROGRAMS, PYTHON, SHOAL, HAProxy, check, hold_true, test
+from rig.hosts import Hosts, answers, haproxy_on, inside, member_on, run, sidecar_on, task_on, told
+from rig.names import name_servers
+from rig.platforms.ecs import ECS, definition, environment, metadata_file, runs_shoal
 
 PROXY = "10.77.0.1"
 GATEWAY = "10.77.0.254"  # Nobody is there; a route to it is what counts.
@@ -68,12 +68,6 @@ class Vpc(Hosts):
         return number
 
 
-def told(shoal):
-    """What the node says that it tells the others."""
-    line = shoal.log.wait_for('"event":"gossip address"', 5)
-    return json.loads(line)["advertise"].rsplit(":", 1)[0]
-
-
 @test(seconds=60)
 def test_a_fargate_task_announces_the_interface_that_is_in_the_vpc(scene):
     with Vpc() as vpc:
@@ -101,7 +95,7 @@ def test_a_seed_with_addresses_of_both_families_leaves_the_address_in_the_family
             json.dump({"seeds.shoal.test": {"A": [PROXY], "AAAA": ["2001:db8:77::1"]}}, f)
         for server in name_servers():
             vpc.ip(where, "addr", "add", server, "dev", "lo")
-        names = scene.run("dns", vpc.on(where, PYTHON, os.path.join(HERE, "dns_server.py"), zone, *name_servers()))
+        names = scene.run("dns", vpc.on(where, PYTHON, os.path.join(PROGRAMS, "dns_server.py"), zone, *name_servers()))
         for server in name_servers():
             names.log.wait_for(f"serving on {server}", 5)
         task = task_on(scene, vpc, where, "task", join="seeds.shoal.test")
@@ -196,7 +190,7 @@ def started(scene, vpc, number, file, name, **env):
 def test_the_task_definitions_run_as_they_stand_in_the_networks_they_are_for(scene):
     """HAProxy on Fargate, a worker on Fargate, two on an EC2 instance's network and one behind its docker0."""
     with open(scene.path("server"), "w", encoding="ascii") as f:
-        f.write(f"#!/bin/sh\nexec {PYTHON} {HERE}/worker.py --name $TEST_NAME --log {scene.path('workers')}\n")
+        f.write(f"#!/bin/sh\nexec {PYTHON} {PROGRAMS}/worker.py --name $TEST_NAME --log {scene.path('workers')}\n")
     os.chmod(scene.path("server"), 0o755)
     with Vpc() as vpc:
         haproxy = HAProxy(scene)

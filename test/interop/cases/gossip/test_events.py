@@ -4,10 +4,10 @@ import json
 import os
 import re
 
-from both import event
-from gossip_peer import Peer, view_of
-from gossip_wire import SERF_EVENT, USER, compound
-from harness import Failure, Say, check, free_port, hold_true, test, wait_until
+from rig import Failure, Say, check, free_port, hold_true, test, wait_until
+from rig.gossip.both import event
+from rig.gossip.peer import Peer, view_of
+from rig.gossip.wire import SERF_EVENT, USER, compound
 
 
 class Handler:

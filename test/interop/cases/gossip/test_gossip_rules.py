@@ -4,11 +4,11 @@ import random
 import socket
 import time
 
-from both import event, on_every_member
-from gossip_wire import (ACK, ALIVE, ALIVE_STATE, COMPOUND, DEAD, DEAD_STATE, HAS_CRC, LEFT_STATE, PING, SERF_EVENT,
-                         SERF_LEAVE, SUSPECT, SUSPECT_STATE, USER, VERSIONS, compound, compressed, encrypted, message,
-                         new_msgpack_in, pack, with_crc)
-from harness import check, hold_true, wait_until
+from rig import check, hold_true, wait_until
+from rig.gossip.both import event, on_every_member
+from rig.gossip.wire import (ACK, ALIVE, ALIVE_STATE, COMPOUND, DEAD, DEAD_STATE, HAS_CRC, LEFT_STATE, PING, SERF_EVENT,
+                             SERF_LEAVE, SUSPECT, SUSPECT_STATE, USER, VERSIONS, compound, compressed, encrypted,
+                             message, new_msgpack_in, pack, with_crc)
 
 
 def acked(peer, number, since, timeout=3):

@@ -7,10 +7,10 @@ import socket
 import threading
 import time
 
-from gossip_peer import Peer
-from gossip_wire import (ALIVE, COMPOUND, DEAD, PING, PUSH_PULL, SUSPECT, USER, VERSIONS, announce, compound, field,
-                         fields, message, pack, with_crc)
-from harness import ROOT, Relay, check, free_port, http_get, test, unexpected_lines, wait_until
+from rig import ROOT, Relay, check, free_port, http_get, test, unexpected_lines, wait_until
+from rig.gossip.peer import Peer
+from rig.gossip.wire import (ALIVE, COMPOUND, DEAD, PING, PUSH_PULL, SUSPECT, USER, VERSIONS, announce, compound, field,
+                             fields, message, pack, with_crc)
 
 HOSTILE = ["web/x", "web;show env", "web\nshutdown frontend www", "web show env", "web\rdisable server web/shoal-good",
            "web\\", "web\0set server", "web<<", "../web", "web'", 'web"', "web\t", "#1", "@1 show info", "web%s%n",

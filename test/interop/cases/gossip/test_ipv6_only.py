@@ -3,12 +3,11 @@ import json
 import os
 import subprocess
 
-from harness import HERE, POOL, PYTHON, HAProxy, check, merged, own_tmpfs, test
-from test_advertise import told
-from test_network import Hosts, run, shoal_on
-from test_seeds import name_servers
+from rig import POOL, PROGRAMS, PYTHON, HAProxy, check, merged, own_tmpfs, test
+from rig.hosts import Hosts, run, shoal_on, told
+from rig.names import name_servers
 
-WORKER = [PYTHON, os.path.join(HERE, "worker.py")]
+WORKER = [PYTHON, os.path.join(PROGRAMS, "worker.py")]
 
 
 def server_on(address, port):
@@ -23,7 +22,7 @@ def resolve_by_ipv6(scene, hosts):
     with open(conf, "w", encoding="ascii") as f:
         f.write("nameserver fd77::1\n")
     run("mount", "--bind", conf, "/etc/resolv.conf")
-    names = scene.run("dns", hosts.on(1, PYTHON, os.path.join(HERE, "dns_server.py"), zone, *name_servers()))
+    names = scene.run("dns", hosts.on(1, PYTHON, os.path.join(PROGRAMS, "dns_server.py"), zone, *name_servers()))
     names.log.wait_for("serving on", 5)
 
 

@@ -2,9 +2,9 @@
 import base64
 import signal
 
-from blockers import ask, check_lives, get, wait_over, wait_shown, with_http
-from harness import KEY_TEXT, check, hold_true, merged, test, wait_until
-from test_seeds import network_with_names
+from rig import KEY_TEXT, check, hold_true, merged, test, wait_until
+from rig.cli.blockers import ask, check_lives, get, wait_over, wait_shown, with_http
+from rig.names import network_with_names
 
 WRONG_KEY = base64.b64encode(bytes(32)).decode()
 

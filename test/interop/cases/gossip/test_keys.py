@@ -7,8 +7,8 @@ import shutil
 import signal
 import stat
 
-from gossip_peer import view_of
-from harness import KEY, KEY_TEXT, Failure, Say, check, hold_true, test, wait_until
+from rig import KEY, KEY_TEXT, Failure, Say, check, hold_true, test, wait_until
+from rig.gossip.peer import view_of
 
 OTHER = bytes(range(32, 64))
 OTHER_TEXT = base64.b64encode(OTHER).decode()

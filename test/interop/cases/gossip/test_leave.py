@@ -1,5 +1,5 @@
 """What a task says of its leave is what the others have seen."""
-from harness import Say, check, free_port, test
+from rig import Say, check, free_port, test
 
 ENDS = {"worker": {"command": ["sh", "-c", "exit 3"]}}
 LEFT, NOBODY = '"event":"left the cluster"', '"event":"there was no cluster to leave"'

@@ -4,11 +4,11 @@ import socket
 import threading
 import time
 
-from go_prototype import GoSidecar, wait_served_by_go
-from gossip_peer import Peer
-from gossip_wire import announce, field
-from harness import HAProxy, PYTHON, check, free_port, hold_true, http_get, merged, test, wait_until
-from load import Load
+from rig import PYTHON, HAProxy, check, free_port, hold_true, http_get, merged, test, wait_until
+from rig.clients import Load
+from rig.gossip.go_prototype import GoSidecar, wait_served_by_go
+from rig.gossip.peer import Peer
+from rig.gossip.wire import announce, field
 
 # Dies of SIGTERM at once, as most do. Answers /N after N seconds.
 ABRUPT = """

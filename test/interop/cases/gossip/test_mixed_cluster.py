@@ -3,24 +3,14 @@ them is seen alike by all. Whoever lives is asked for all that it knows, by a pu
 import base64
 import json
 import os
-import re
-import subprocess
 
-from gossip_peer import events_of, forgotten_of, view_of
-from harness import (HERE, KEY, KEY_TEXT, POOL, PYTHON, Failure, SerfAgent, Shoal, check, hold_true, merged,
-                     own_network, test, wait_until)
-
-
-def side_of(number):
-    """Words before a command that put it on one of two sides, for `cut`: the sides are groups, because a stream from
-    one address of a loopback to another does not tell where it came from."""
-    return ["setpriv", "--regid", str(_GROUPS[number % 2]), "--clear-groups", "--pdeathsig", "KILL"]
+from rig import (KEY, KEY_TEXT, POOL, PROGRAMS, PYTHON, Failure, SerfAgent, Shoal, check, hold_true, merged,
+                 own_network, test, wait_until)
+from rig.gossip.partition import cut, heal, nft, side_of, until_all_answer
+from rig.gossip.peer import events_of, forgotten_of, view_of
 
 
-_GROUPS = (60001, 60002)
-
-
-class Cluster:
+class MixedCluster:
     """agent-0..n at 127.0.1.1.. and shoal-0..n at 127.0.2.1..; of the shoals, every second is a task with a worker,
     the others are sidecars whose HAProxy has not come."""
 
@@ -57,7 +47,7 @@ class Cluster:
                                **({"key": self.key} if self.key else {})},
                     "log": {"level": "debug", "format": "json"}}
         if task:
-            command = [PYTHON, os.path.join(HERE, "worker.py"), "--name", name]
+            command = [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name]
             settings = merged(settings, {"task": {"backend": POOL, "listen": f"{host}:0", "drain_timeout": "5s"},
                                          "worker": {"command": command}})
         else:
@@ -152,43 +142,15 @@ class Cluster:
                 check(not bad, f"errors in the log of {name}: " + "\n".join(bad[:5]))
 
 
-def nft(*rules):
-    subprocess.run(["nft", "; ".join(rules)], check=True)
-
-
 def lose_a_fifth():
     nft("add table inet loss", "add chain inet loss in { type filter hook input priority 0; }",
         "add rule inet loss in meta l4proto udp numgen random mod 100 < 20 drop")
 
 
-def cut():
-    """Between members of even and of odd numbers."""
-    even, odd = ("{ " + ", ".join(f"127.0.{kind}.{n + 1}" for kind in (1, 2) for n in range(parity, 20, 2)) + " }"
-                 for parity in (0, 1))
-    nft("add table inet cut", "add chain inet cut out { type filter hook output priority 0; }",
-        f"add rule inet cut out meta skgid {_GROUPS[0]} ip daddr {odd} drop",
-        f"add rule inet cut out meta skgid {_GROUPS[1]} ip daddr {even} drop")
-
-
-def heal():
-    nft("delete table inet cut")
-
-
-def until_all_answer(command):
-    """As an operator has to: a question that by chance is gossiped past somebody (one in some hundred, with this many
-    members) is asked again before the next step."""
-    for attempt in (1, 2, 3):
-        try:
-            return command()
-        except Failure as failure:
-            if attempt == 3 or not re.search("[0-9]+/[0-9]+ nodes reported success|did not answer", str(failure)):
-                raise
-
-
 @test(seconds=400)
 def test_ten_agents_and_ten_shoals_see_alike_who_joins_fails_leaves_and_is_forced_out(scene):
     own_network()
-    cluster = Cluster(scene, agents=10, shoals=10)
+    cluster = MixedCluster(scene, agents=10, shoals=10)
     cluster.wait_agreed("all twenty know all twenty")
 
     agents, shoals = cluster.agents(), cluster.shoals()
@@ -248,7 +210,7 @@ def test_ten_agents_and_ten_shoals_see_alike_who_joins_fails_leaves_and_is_force
 @test(seconds=300)
 def test_a_cluster_with_a_fifth_of_all_datagrams_lost_loses_nobody_and_heals_when_it_was_cut_in_two(scene):
     own_network()
-    cluster = Cluster(scene, agents=10, shoals=10, key=KEY_TEXT)
+    cluster = MixedCluster(scene, agents=10, shoals=10, key=KEY_TEXT)
     cluster.wait_agreed("all twenty know all twenty")
     lose_a_fifth()
     hold_true(lambda: not any("failed" in d for d in cluster.differences()), 12, "nobody failed to anybody", every=0.5)
@@ -277,7 +239,7 @@ def test_a_cluster_with_a_fifth_of_all_datagrams_lost_loses_nobody_and_heals_whe
 @test(seconds=300, agents_may_say="decrypt")
 def test_the_keys_of_twenty_members_are_changed_from_either_side_and_nobody_is_lost(scene):
     own_network()
-    cluster = Cluster(scene, agents=10, shoals=10, key=KEY_TEXT)
+    cluster = MixedCluster(scene, agents=10, shoals=10, key=KEY_TEXT)
     cluster.wait_agreed("all twenty know all twenty")
     agent, shoal = cluster.agents()[1], cluster.shoals()[2]
 

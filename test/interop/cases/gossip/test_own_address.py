@@ -3,8 +3,9 @@ address while it runs."""
 import json
 import os
 
-from harness import HERE, POOL, PYTHON, Failure, Say, check, hold_true, own_tmpfs, test, wait_until
-from test_network import Hosts, agent_on, answers, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
+from rig import POOL, PROGRAMS, PYTHON, Say, check, hold_true, own_tmpfs, serves_at, test, wait_until
+from rig.cli.health import complaint_of
+from rig.hosts import Hosts, agent_on, answers, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
 
 
 def told(shoal, since=0):
@@ -16,23 +17,9 @@ def addresses(haproxy, *tasks):
     return {haproxy.server_of(name).address for name in tasks}
 
 
-def serves_at(haproxy, *wanted):
-    """The servers in rotation are at these addresses and nowhere else."""
-    return {s.address for s in haproxy.servers() or [] if s.in_rotation} == set(wanted)
-
-
 def member_at(shoal, place):
     """Name and status of whoever is said to be there."""
     return next(((name, m["status"]) for name, m in shoal.members().items() if m["addr"] == place), (None, None))
-
-
-def health(shoal, *words):
-    """None when it is well, else what it says."""
-    try:
-        shoal.command("health", *words)
-    except Failure as failure:
-        return str(failure)
-    return None
 
 
 @test(seconds=90)
@@ -89,7 +76,7 @@ def test_a_task_that_listens_on_one_address_tells_that_one(scene):
         shoal_on(scene, hosts, 1, "task", {
             "role": "task", "node": {"name": "task"}, "gossip": {"profile": "local", "join": "localhost"},
             "task": {"backend": POOL, "listen": "10.88.0.1:0"},
-            "worker": {"command": [PYTHON, os.path.join(HERE, "worker.py"), "--name", "task"]}}).start()
+            "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", "task"]}}).start()
         haproxy.wait_in_rotation("task")
         check(addresses(haproxy, "task") == {"10.88.0.1"}, f"the server is {haproxy.server_of('task')}")
 
@@ -123,17 +110,18 @@ def test_a_task_whose_host_gets_another_address_is_served_there(scene):
         check(answers(hosts, 1, 2) == {"task"}, "nobody answered there")
         wait_until(lambda: member_at(agent, "10.77.0.22:7947")[1] == "alive", 10, "the agent to know")
         agent.wait_status("task", "left", 5)  # The old name: not failed, so nobody waits for it.
-        wait_until(lambda: health(task, "--ready") is None, 5, "health --ready")
+        wait_until(lambda: complaint_of(task, "--ready") is None, 5, "health --ready")
         # Without any it says so, and what it was; and takes the next one, however late.
         run(*hosts.on(2, "ip", "-4", "addr", "flush", "dev", "eth0"))
         for words in ((), ("--ready",)):
-            wait_until(lambda w=words: "10.77.0.22" in (health(task, *w) or ""), 5, f"health {words} names the address")
+            wait_until(lambda w=words: "10.77.0.22" in (complaint_of(task, *w) or ""), 5,
+                       f"health {words} names the address")
         second = member_at(agent, "10.77.0.22:7947")[0]
         agent.wait_status(second, "failed", 25)
         run(*hosts.on(2, "ip", "addr", "add", "10.77.0.23/24", "dev", "eth0"))
         wait_until(lambda: serves_at(haproxy, "10.77.0.23"), 20, "the task in rotation at its third address")
         wait_until(lambda: member_at(agent, "10.77.0.23:7947")[1] == "alive", 10, "the agent to know the third")
-        wait_until(lambda: health(task) is None, 5, "health")
+        wait_until(lambda: complaint_of(task) is None, 5, "health")
         check(task.stop(timeout=25) == 0, "the task did not stop with 0")
 
 
@@ -151,7 +139,7 @@ def test_a_sidecar_whose_host_gets_another_address_keeps_its_tasks(scene):
         haproxy.wait_in_rotation("task", "late")
         check(not haproxy.program.log.find("shoal-task.*maintenance", mark), "the task was taken out")
         for shoal in (proxy, task):
-            wait_until(lambda s=shoal: health(s, "--ready") is None, 10, f"health --ready of {shoal.name}")
+            wait_until(lambda s=shoal: complaint_of(s, "--ready") is None, 10, f"health --ready of {shoal.name}")
 
 
 @test(seconds=60)
@@ -160,14 +148,15 @@ def test_a_sidecar_that_may_tell_one_address_alone_says_that_its_host_has_lost_i
     with Hosts(1) as hosts:
         haproxy = haproxy_on(scene, hosts, 1)
         proxy = sidecar_on(scene, hosts, 1, haproxy, bind="10.77.0.1:7946")
-        wait_until(lambda: health(proxy, "--ready") is None, 10, "health --ready")
+        wait_until(lambda: complaint_of(proxy, "--ready") is None, 10, "health --ready")
         change_address(hosts, 1, "10.77.0.1", "10.77.0.11")
-        wait_until(lambda: "10.77.0.1," in (health(proxy, "--ready") or ""), 5, "health --ready names the address")
-        check(health(proxy) is None, "a platform would end its HAProxy")
+        wait_until(lambda: "10.77.0.1," in (complaint_of(proxy, "--ready") or ""), 5,
+                   "health --ready names the address")
+        check(complaint_of(proxy) is None, "a platform would end its HAProxy")
         said = json.loads(proxy.log.wait_for('"level":"error".*no longer has its gossip address', 5))
         check("gossip.bind" in said["hint"], f"no cure: {said}")
         change_address(hosts, 1, "10.77.0.11", "10.77.0.1")
-        wait_until(lambda: health(proxy, "--ready") is None, 5, "health --ready, with the address back")
+        wait_until(lambda: complaint_of(proxy, "--ready") is None, 5, "health --ready, with the address back")
 
 
 @test(seconds=60)

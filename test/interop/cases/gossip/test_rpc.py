@@ -13,14 +13,13 @@ import socket
 import threading
 import time
 
-import both
-from both import event
-from gossip_wire import ALIVE, DEAD, SERF_EVENT, SERF_LEAVE, USER, pack
-from harness import KEY_TEXT, Failure, accepts_tcp, check, free_port, hold_true, resident_kib, serf, test
-from harness import wait_until
-from rpc import Closed, Rpc, Silence
-from rpc import pack as rpc_pack
-from test_supervised import SlowRequest, in_flight
+from rig import (KEY_TEXT, Failure, accepts_tcp, check, free_port, hold_true, in_flight, resident_kib, serf, test,
+                 wait_until)
+from rig.clients import SlowRequest
+from rig.gossip import both
+from rig.gossip.both import event
+from rig.gossip.rpc import Closed, Rpc, Silence, pack as rpc_pack
+from rig.gossip.wire import ALIVE, DEAD, SERF_EVENT, SERF_LEAVE, USER, pack
 
 KINDS = ("agent", "sidecar", "task")
 WORD = "open sesame"

@@ -1,7 +1,7 @@
 """A second IPv4 address in the subnet of the first. Linux prefers the first as the source, even towards the second."""
-from harness import check, hold_true, test, wait_until
-from test_network import Hosts, haproxy_on, run, sidecar_on, task_on
-from test_own_address import health, serves_at
+from rig import check, hold_true, serves_at, test, wait_until
+from rig.cli.health import complaint_of
+from rig.hosts import Hosts, haproxy_on, run, sidecar_on, task_on
 
 
 @test(seconds=60)
@@ -17,4 +17,4 @@ def test_a_secondary_address_is_advertised_until_the_host_loses_it(scene):
         check(serves_at(haproxy, "10.77.0.50"), f"the servers are {haproxy.servers()}")
         run(*hosts.on(1, "ip", "addr", "del", "10.77.0.50/24", "dev", "eth0"))
         for task in (by_network, by_address):
-            wait_until(lambda t=task: "no longer has" in (health(t) or ""), 10, f"{task.name} to report the loss")
+            wait_until(lambda t=task: "no longer has" in (complaint_of(t) or ""), 10, f"{task.name} to report the loss")

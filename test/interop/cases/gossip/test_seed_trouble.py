@@ -1,8 +1,8 @@
 """A seed that cannot be joined: the true reason, and the next one when it changes."""
 import json
 
-from harness import check, test
-from test_network import Hosts, member_on
+from rig import check, test
+from rig.hosts import Hosts, member_on
 
 SEED, NOBODY = "10.77.0.1:7946", "10.77.0.99:7946"
 

@@ -3,8 +3,8 @@ import re
 import signal
 import time
 
-from gossip_wire import fields
-from harness import Say, check, test, wait_until
+from rig import Say, check, test, wait_until
+from rig.gossip.wire import fields
 
 
 def real_errors(agent, killed=()):

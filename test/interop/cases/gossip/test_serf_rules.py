@@ -2,10 +2,10 @@
 and where they differ the test says so."""
 import socket
 
-from both import event, on_every_member
-from gossip_wire import (ACK_WANTED, ALIVE_STATE, LEFT_STATE, NO_BROADCAST, SERF_EVENT, SERF_JOIN, SERF_LEAVE,
-                         SERF_QUERY, SERF_RELAY, SERF_RESPONSE, USER, pack, unpack)
-from harness import check, hold_true, wait_until
+from rig import check, hold_true, wait_until
+from rig.gossip.both import event, on_every_member
+from rig.gossip.wire import (ACK_WANTED, ALIVE_STATE, LEFT_STATE, NO_BROADCAST, SERF_EVENT, SERF_JOIN, SERF_LEAVE,
+                             SERF_QUERY, SERF_RELAY, SERF_RESPONSE, USER, pack, unpack)
 
 
 def leave_intent(ltime, node, prune=False):

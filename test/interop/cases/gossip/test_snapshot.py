@@ -4,36 +4,11 @@ import os
 import re
 import shutil
 
-from harness import Say, check, free_port, hold_true, test, wait_until
+from rig import Say, check, free_port, hold_true, test, wait_until
+from rig.gossip.snapshot import alive_in, lines_of, snapshot_of
 
 LINE = re.compile(r"(alive: \S.* (\d+\.){3}\d+:\d+|not-alive: \S.*|clock: \d+|event-clock: \d+|query-clock: \d+|leave)")
 ATTEMPT = "[Aa]ttempting re-join|[Rr]e-?joined"
-
-
-def snapshot_of(member):
-    return os.path.join(member.settings["gossip"]["snapshot_dir"], "sidecar.snapshot")
-
-
-def lines_of(path):
-    try:
-        with open(path, encoding="utf-8") as f:
-            return f.read().splitlines()
-    except FileNotFoundError:
-        return []
-
-
-def alive_in(path):
-    """Names that the file ends with, by its own rules."""
-    names = set()
-    for line in lines_of(path):
-        kind, _, rest = line.partition(": ")
-        if kind == "alive":
-            names.add(rest.rsplit(" ", 1)[0])
-        elif kind == "not-alive":
-            names.discard(rest)
-        elif line == "leave":
-            names.clear()
-    return names
 
 
 @test(seconds=60, also_encrypted=True)

@@ -9,10 +9,10 @@ import socket
 import subprocess
 import typing
 
-from blockers import ask, check_lives, wait_over, wait_shown, warnings_of, with_http
-from harness import check, merged, own_tmpfs, test, wait_until
-from reloads import wait_for_master
-from test_config_file import MARKER, Reloading
+from rig import check, merged, own_tmpfs, test, wait_until
+from rig.cli.blockers import ask, check_lives, wait_over, wait_shown, warnings_of, with_http
+from rig.haproxy.reloads import wait_for_master
+from rig.haproxy.written_file import MARKER, Reloading
 
 
 class Proxy(Reloading):

@@ -2,8 +2,8 @@
 import re
 import time
 
-from harness import POOL, Relay, check, hold_true, runtime, test, unexpected_lines, wait_until
-from load import Load
+from rig import POOL, Relay, check, hold_true, runtime, test, unexpected_lines, wait_until
+from rig.clients import Load
 
 
 def checked_haproxy(scene):

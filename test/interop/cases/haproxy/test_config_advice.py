@@ -6,10 +6,10 @@ import re
 import signal
 import threading
 
-from harness import POOL, HAProxy, Skip, check, free_port, http_get, test, wait_until
-from reloads import BY_MASTER, ReloadedHAProxy, wait_for_master
-from test_doctor import of, wait_for
-from test_hand_over import HTTP_BACKENDS, answers_across_a_reload, use_earlier_form, with_servers
+from rig import POOL, HAProxy, Skip, check, free_port, http_get, test, wait_until
+from rig.cli.doctor import of, wait_for
+from rig.haproxy.hand_over import HTTP_BACKENDS, answers_across_a_reload, use_earlier_form, with_servers
+from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy, wait_for_master
 
 
 def edit(haproxy, old, new):

@@ -8,59 +8,17 @@ import socket
 import subprocess
 import time
 
-import etcd
-from harness import (POOL, HAProxy, Server, accepts_tcp, check, hold_true, http_get, merged, own_tmpfs, runtime, test,
-                     wait_until)
-from load import Load
-from reloads import wait_for_master
+from rig import (POOL, HAProxy, Server, accepts_tcp, check, etcd, hold_true, http_get, merged, own_tmpfs, runtime, test,
+                 wait_until)
+from rig.clients import Load
+from rig.haproxy.reloads import wait_for_master
+from rig.haproxy.written_file import MARKER, REFUSED, Reloading, Written
 
 CHANGES = int(os.environ.get("SHOAL_TEST_CHANGES", "10"))  # 50 in the long profile.
-MARKER = "    # shoal: servers\n"
 WRITTEN = '"event":"HAProxy.s configuration file is written"'
-REFUSED = '"event":"HAProxy refuses the configuration file'
 LOADED = '"event":"HAProxy has loaded its configuration file"'
 NOT_RELOADED = '"event":"HAProxy is not reloaded'
 OUT_OF_REACH = '"event":"cannot reload this HAProxy'
-
-
-class Written:
-    """A HAProxy whose file a sidecar writes. The template is what the harness has configured, with a marker in each
-    backend."""
-
-    def __init__(self, scene, **options):
-        self.scene, self.haproxy = scene, HAProxy(scene, **options)
-        self.file, self.template = self.haproxy.config, scene.path("haproxy.template")
-        with open(self.file, encoding="utf-8") as f:
-            self.original = re.sub(r"(?m)^(backend .+\n)", rf"\1{MARKER}", f.read())
-        self.write_template(self.original)
-
-    def write_template(self, text):
-        """As editors do: another file takes its place."""
-        with open(self.template + "~", "w", encoding="utf-8") as f:
-            f.write(text)
-        os.rename(self.template + "~", self.template)
-
-    def settings(self, mode="runtime", **more):
-        return {"haproxy": {"mode": mode, "template": self.template, "config_file": self.file, **more}}
-
-    def text(self):
-        try:
-            with open(self.file, encoding="utf-8") as f:
-                return f.read()
-        except FileNotFoundError:
-            return ""
-
-    def nodes(self, pool=POOL):
-        """The nodes whose servers the file has in this pool."""
-        below = self.text().partition(f"\nbackend {pool} ")[2].partition("\nbackend ")[0]
-        return set(re.findall(r"(?m)^ *server shoal-(\S+)-\w+ \S+ id \d+ weight \d+ ", below))
-
-    def wait_nodes(self, *nodes, timeout=20):
-        wait_until(lambda: self.nodes() == set(nodes), timeout, f"{nodes} in the file, which has {self.nodes()}")
-
-    def check_valid(self):
-        done = subprocess.run(["haproxy", "-c", "-f", self.file], capture_output=True, text=True, check=False)
-        check(done.returncode == 0, f"HAProxy refuses the file: {done.stdout}{done.stderr}")
 
 
 @test(seconds=90)
@@ -153,24 +111,6 @@ def test_a_directory_that_cannot_be_written_costs_one_line_and_heals(scene):
     written.wait_nodes("one", timeout=40)
     count = proxy.log.count('"event":"HAProxy.s configuration file cannot be written')
     check(count == 1, f"one fault was said {count} times")
-
-
-class Reloading(Written):
-    """HAProxy as master and worker; the sidecar reloads it by the master's socket."""
-
-    def __init__(self, scene, program="haproxy", **options):
-        super().__init__(scene, **options)
-        self.master, self.program = scene.path("master.sock"), program
-
-    def start(self):
-        self.haproxy.program = self.scene.run("haproxy", [self.program, "-W", "-db", "-f", self.file, "-S",
-                                                          self.master])
-        wait_until(lambda: self.haproxy.servers() is not None, 15, "HAProxy's runtime socket")
-        return self.haproxy
-
-    def sidecar(self, **more):
-        return self.scene.sidecar(self.haproxy, socket_path=f"master@{self.master}", more=merged(
-            self.settings("reload"), more))
 
 
 class ByCommand(Written):

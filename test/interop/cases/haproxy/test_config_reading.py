@@ -9,59 +9,16 @@ import signal
 import subprocess
 import time
 
-from harness import (POOL, SHOAL, HAProxy, Relay, Skip, check, children_of, free_port, hold_true, need_namespaces,
-                     runtime, servers_in, test, toml_text, wait_until)
-from test_config_file import MARKER, REFUSED
-from test_doctor import CLEAN, doctor, of, wait_for
+from rig import (POOL, SHOAL, Relay, check, children_of, free_port, hold_true, need_namespaces, runtime, servers_in,
+                 test, toml_text, wait_until)
+from rig.cli.doctor import CLEAN, doctor, of, wait_for
+from rig.haproxy.split_config import FAULT, Setup, need_root, started, status_of
+from rig.haproxy.written_file import MARKER, REFUSED
 
 NOT_CHECKED = "configuration is not checked"
-FAULT = "default-server ssl verify none"  # Every request to an added server fails: an error.
 ERROR_LINE = '"event":"HAProxy.s configuration can lose requests"'
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 CONTAINER = ["unshare", "--pid", "--mount", "--fork", "--kill-child", "--mount-proc"]
-
-
-class Setup(HAProxy):
-    """The packaged configuration in two files of a directory, and a HAProxy that is started in any way."""
-
-    def __init__(self, scene, name="haproxy", fault=FAULT, **options):
-        super().__init__(scene, name=name, **options)
-        self.folder = pathlib.Path(scene.path(f"{name}.d"))
-        self.folder.mkdir()
-        head, start, rest = pathlib.Path(self.config).read_text().partition(f"\nbackend {POOL}")
-        os.unlink(self.config)
-        self.first, self.second = self.folder / "B-main.cfg", self.folder / "a-backend.cfg"  # Capitals come first.
-        self.first.write_text(head.replace("mode 600 level", "mode 666 level") + "\n")
-        self.healthy = start.lstrip() + rest
-        self.second.write_text(f"{self.healthy}    {fault}\n")
-        self.fault_at = f"a-backend.cfg:{len(self.healthy.splitlines()) + 1}"
-        for ignored in (".hidden.cfg", "old.cfg.bak", "two.cfg.cfg", "notes.txt"):
-            (self.folder / ignored).write_text("backend ignored\n    nonsense\n")
-
-    def add_global(self, *lines):
-        text = self.first.read_text()
-        self.first.write_text(text.replace("global\n", "global\n" + "".join(f"    {x}\n" for x in lines), 1))
-
-    def jail(self):
-        need_root(self.scene)
-        os.mkdir(self.scene.path("jail"))
-        self.add_global(f"chroot {self.scene.path('jail')}", "user daemon", "group daemon")
-        address = f"127.0.0.1:{free_port()}"  # HAProxy could not reach its own socket from in there.
-        self.healthy = re.sub(r"unix@\S+", address, self.healthy)
-        for path in (self.first, self.second):
-            path.write_text(re.sub(r"unix@\S+( mode 600)?", address, path.read_text()))
-
-    def run(self, *words, inside=(), env=None, folder=None):
-        argv = [*inside, shutil.which("haproxy"), *(words or ("-db", "-f", self.folder))]
-        self.program = self.scene.run(self.name, argv, env=env, folder=folder)
-        wait_until(self.info, 15, "HAProxy's runtime socket")
-        return self
-
-
-def need_root(scene):
-    if os.geteuid() != 0:
-        raise Skip("only root can be other users")
-    os.chmod(scene.dir, 0o777)
 
 
 def as_nobody(scene, sidecar):
@@ -70,17 +27,6 @@ def as_nobody(scene, sidecar):
     sidecar.binary, sidecar.inside = shutil.copy(SHOAL, scene.path("shoal")), NOBODY
     sidecar.start().inside = ()
     return sidecar
-
-
-def started(sidecar):
-    sidecar.wait_for_control_socket()
-    wait_until(lambda: status_of(sidecar)["proxies"][:1] and status_of(sidecar)["proxies"][0]["connected"], 15,
-               "the sidecar's connection")
-    return sidecar
-
-
-def status_of(sidecar):
-    return json.loads(sidecar.command("status", "-o", "json"))["sidecar"]
 
 
 def about_files(findings):

@@ -1,13 +1,12 @@
 """Who has a cookie, or waits in a pool's queue, when servers come."""
 import re
-import socket
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import POOL, Relay, check, http_get, test, wait_until
+from rig import POOL, Relay, check, http_get, test, wait_until
+from rig.clients import COOKIES, ask
 
-COOKIES = "    cookie WHO insert indirect nocache dynamic\n    dynamic-cookie-key rotation\n"
 USERS = 40
 
 
@@ -26,19 +25,6 @@ class SlowRelay(Relay):
         except OSError:
             pass
         self._shut(far)
-
-
-def ask(port, cookie=""):
-    """(who answered, the cookie that was set)"""
-    with socket.create_connection(("127.0.0.1", port), timeout=15) as s:
-        s.sendall(f"GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nCookie: {cookie}\r\n\r\n".encode())
-        answer = b""
-        while part := s.recv(65536):
-            answer += part
-    head = answer.decode().partition("\r\n\r\n")[0].split("\r\n")
-    check(" 200 " in head[0], f"no answer: {head}")
-    named = dict(line.split(": ", 1) for line in head[1:])  # HAProxy writes their names in lower case.
-    return named["x-worker"], named.get("set-cookie", "").partition(";")[0]
 
 
 @test(seconds=60)

@@ -1,5 +1,5 @@
 """`haproxy.dry_run`: says what it would send, and sends only questions."""
-from harness import Relay, check, hold_true, test
+from rig import Relay, check, hold_true, test
 
 
 @test(seconds=60)

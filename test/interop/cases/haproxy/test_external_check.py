@@ -1,5 +1,5 @@
 """A pool whose checks end HAProxy, beside others."""
-from harness import HAProxy, check, hold_true, test, wait_until
+from rig import HAProxy, check, hold_true, test, wait_until
 
 EXTERNAL = "backend checked\n    balance roundrobin\n    option external-check\n    external-check command /bin/true\n"
 # HAProxy dies at the add or when the check begins, as its threads will have it.

@@ -5,7 +5,7 @@ import re
 import socket
 import subprocess
 
-from harness import POOL, HAProxy, Say, Shoal, Skip, check, free_port, http_get, is_running, test, wait_until
+from rig import POOL, HAProxy, Say, Shoal, Skip, check, free_port, http_get, is_running, test, wait_until
 
 
 def edited(haproxy, pattern, text):

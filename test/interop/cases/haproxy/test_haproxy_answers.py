@@ -4,7 +4,7 @@ import glob
 import os
 
 from haproxy_answers import play, version
-from harness import ROOT, Skip, check, test
+from rig import ROOT, Skip, check, test
 
 RECORDINGS = os.path.join(ROOT, "test", "vectors", "haproxy")
 WIDTH = 200  # The rows of `show stat` are longer: they are shown from their first difference on.

@@ -7,8 +7,8 @@ import subprocess
 import threading
 
 from haproxy_answers import version
-from harness import POOL, ROOT, HAProxy, Skip, check, http_get, runtime, test, wait_until
-from reloads import ReloadedHAProxy
+from rig import POOL, ROOT, HAProxy, Skip, check, http_get, runtime, test, wait_until
+from rig.haproxy.reloads import ReloadedHAProxy
 
 TABLE_HEAD = "| asked of HAProxy |"
 
@@ -26,7 +26,7 @@ def table():
     return answers
 
 
-class Stage:
+class QuestionedHAProxy:
     def __init__(self, scene):
         self.scene = scene
         self.haproxy = HAProxy(scene).start()
@@ -114,12 +114,12 @@ class KeptConnections:
 
 
 QUESTIONS = {
-    "`del server` with an idle connection": Stage.delete_with_an_idle_connection,
-    "connections used again without `pool-max-conn`": Stage.reuse_without_a_pool_option,
+    "`del server` with an idle connection": QuestionedHAProxy.delete_with_an_idle_connection,
+    "connections used again without `pool-max-conn`": QuestionedHAProxy.reuse_without_a_pool_option,
     "`cookie` for a server added at run time": lambda stage: stage.taken("cookie c"),
     "`init-state` for a server added at run time": lambda stage: stage.taken("check init-state down"),
-    "a session with the worker over the master's socket": Stage.session_with_the_worker,
-    "`haproxy -c` says that a file is valid": Stage.says_that_a_file_is_valid,
+    "a session with the worker over the master's socket": QuestionedHAProxy.session_with_the_worker,
+    "`haproxy -c` says that a file is valid": QuestionedHAProxy.says_that_a_file_is_valid,
 }
 
 
@@ -129,7 +129,7 @@ def test_the_manuals_table_of_versions_is_what_this_haproxy_does(scene):
     odd = set(written) ^ set(QUESTIONS)
     check(not odd, f"questions without a row, or the other way round: {odd}")
     minor = re.match(r"\d+\.\d+", version()).group()
-    stage = Stage(scene)
+    stage = QuestionedHAProxy(scene)
     found = {question: ask(stage) for question, ask in QUESTIONS.items()}
     check(runtime(stage.haproxy.socket, "show info"), "HAProxy has ended")
     if not any(minor in answers for answers in written.values()):

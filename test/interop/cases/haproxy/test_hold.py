@@ -5,7 +5,7 @@ import select
 import socket
 import time
 
-from harness import HAProxy, check, free_port, test, wait_until
+from rig import HAProxy, check, free_port, test, wait_until
 
 BACKENDS, CLIENTS = 60, 100
 

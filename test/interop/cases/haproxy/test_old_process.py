@@ -4,8 +4,8 @@ import signal
 import threading
 import time
 
-from harness import Say, check, children_of, http_get, is_running, runtime, test, wait_until
-from reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
+from rig import Say, check, children_of, http_get, is_running, runtime, test, wait_until
+from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
 
 SLOW_SECONDS = 5
 OLD_PROCESS = r'"event":"an old HAProxy process goes on'

@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 
-from harness import Failure, check, test, wait_until
+from rig import Failure, check, test, wait_until
 
 OFF = "\nbackend off\n    disabled\n"
 RING = "\nbackend ring\n    balance source\n"

@@ -2,9 +2,9 @@
 import os
 import time
 
-from harness import Relay, check, hold_true, test, wait_until
-from load import Load
-from reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
+from rig import Relay, check, hold_true, test, wait_until
+from rig.clients import Load
+from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
 
 QUICK_RELOADS, QUICK_PAUSES = 20, (0.4, 0)  # Seconds from one to the next; 0: at once when there is a new process.
 RELOADS = int(os.environ.get("SHOAL_TEST_RELOADS", "1"))  # 5 in the long profile.

@@ -6,11 +6,10 @@ import socketserver
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import etcd
-from harness import POOL, check, free_port, hold_true, http_get, merged, test, wait_until
-from reloads import ReloadedHAProxy, wait_for_master
-from test_config_file import Reloading
-from test_cookies import COOKIES, ask
+from rig import POOL, check, etcd, free_port, hold_true, http_get, merged, test, wait_until
+from rig.clients import COOKIES, ask
+from rig.haproxy.reloads import ReloadedHAProxy, wait_for_master
+from rig.haproxy.written_file import Reloading
 
 WAY = "SIGUSR2 to the master"
 SELDOM = {"haproxy": {"reconcile_interval": "60s"}}  # So a change by hand is not seen before the reload.

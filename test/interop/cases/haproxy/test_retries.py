@@ -8,8 +8,8 @@ import socketserver
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import POOL, HAProxy, check, test, wait_until
-from test_doctor import of, wait_for
+from rig import POOL, HAProxy, check, test, wait_until
+from rig.cli.doctor import of, wait_for
 
 IDEMPOTENT = ("GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE")
 OTHERS = ("POST", "PATCH", "LOCK", "CHARGE", "GETX")

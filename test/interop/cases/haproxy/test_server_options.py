@@ -3,7 +3,7 @@ import pathlib
 import shutil
 import subprocess
 
-from harness import HAProxy, check, free_port, http_get, test, wait_until
+from rig import HAProxy, check, free_port, http_get, test, wait_until
 
 CONFIG = """global
     stats socket {socket} mode 600 level admin

@@ -2,8 +2,8 @@
 import re
 import time
 
-from harness import Relay, check, hold_true, runtime, test, wait_until
-from load import Load
+from rig import Relay, check, hold_true, runtime, test, wait_until
+from rig.clients import Load
 
 REPLACED = 4
 

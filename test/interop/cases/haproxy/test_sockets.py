@@ -2,7 +2,7 @@
 import json
 import time
 
-from harness import HAProxy, Say, check, free_port, test
+from rig import HAProxy, Say, check, free_port, test
 
 WAITING = r'"event":"waiting for the socket"'
 

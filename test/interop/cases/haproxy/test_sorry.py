@@ -5,9 +5,9 @@ import re
 import threading
 import time
 
-from harness import POOL, check, hold_true, http_get, test, wait_until
-from load import Load
-from reloads import BY_MASTER, ReloadedHAProxy
+from rig import POOL, check, hold_true, http_get, test, wait_until
+from rig.clients import Load
+from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy
 
 
 class SorryServer(http.server.ThreadingHTTPServer):

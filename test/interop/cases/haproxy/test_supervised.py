@@ -1,83 +1,23 @@
 """`shoal sidecar -- haproxy …`: one parent for HAProxy and the sidecar, and neither ever takes the other along."""
 import contextlib
-import csv
 import os
 import random
 import re
 import signal
 import subprocess
-import threading
 import time
 
-from harness import (POOL, SHOAL, HAProxy, check, children_of, free_port, http_get, is_running, merged, need_namespaces,
-                     runtime)
-from harness import Skip, private_kib, state_of, test, threads_of, wait_until
-from load import Load
+from rig import (POOL, SHOAL, HAProxy, Skip, check, children_of, free_port, http_get, in_flight, is_running,
+                 need_namespaces, private_kib, state_of, test, threads_of, wait_until)
+from rig.clients import Load, SlowRequest
+from rig.haproxy.supervised import MASTER_WORKER, Supervised, command_name
 
 KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
-MASTER_WORKER = ("-W", "-db")
-
-
-def command_name(pid):
-    try:
-        with open(f"/proc/{pid}/comm", encoding="ascii", errors="replace") as f:
-            return f.read().strip()
-    except OSError:
-        return ""
 
 
 def tree_of(pid):
     """All that runs below a process, zombies too, and itself."""
     return [pid] + [p for child in children_of(pid) for p in tree_of(child)]
-
-
-class Supervised:
-    """A shoal that supervises HAProxy. What the HAProxy of the harness asks works; its process is the parent's
-    child."""
-
-    def __init__(self, scene, words=MASTER_WORKER, more=None, start=True, haproxy=None, name="parent"):
-        self.haproxy = haproxy or HAProxy(scene)
-        self.scene = scene
-        # No node name: each start of the sidecar is another member, as in real life.
-        self.shoal = scene.sidecar(self.haproxy, name=name, start=False, more=merged({
-            "node": {"name": None},
-            "haproxy": {"command": ["haproxy", *words, "-f", self.haproxy.config]}}, more))
-        if start:
-            self.shoal.start()
-            self.wait_up()
-
-    def wait_up(self, timeout=15):
-        wait_until(lambda: self.haproxy.servers() is not None and self.sidecar, timeout, "HAProxy and the sidecar")
-        return self
-
-    def child(self, name):
-        return next((pid for pid in children_of(self.shoal.pid) if command_name(pid) == name and is_running(pid)), None)
-
-    @property
-    def leader(self):
-        """The HAProxy that was started: the master, or without -W HAProxy itself."""
-        return self.child("haproxy")
-
-    @property
-    def sidecar(self):
-        return self.child("shoal")
-
-    def answering(self):
-        """The process behind the runtime socket; None while none answers."""
-        try:
-            found = re.search(r"(?m)^Pid: (\d+)", runtime(self.haproxy.socket, "show info"))
-        except OSError:
-            return None
-        return int(found.group(1)) if found else None
-
-    def count(self, pattern):
-        return self.shoal.log.count(pattern)
-
-    def load(self, seconds):
-        """A load whose requests have begun to flow."""
-        load = Load(self.haproxy.http_port, seconds)
-        self.haproxy.wait_requests(110)
-        return load
 
 
 def no_process_left(scene, pids):
@@ -86,27 +26,6 @@ def no_process_left(scene, pids):
     left = [pid for pid in children_of(os.getpid()) if is_running(pid) and command_name(pid) in ("haproxy", "shoal")]
     running = [p.pid for p in scene.programs if p.running()]
     check(not set(left) - set(running), f"processes left behind: {left}")
-
-
-class SlowRequest(threading.Thread):
-    """One request that takes so long; `result` is its status, or why there is none."""
-
-    def __init__(self, port, seconds):
-        super().__init__(daemon=True)
-        self.port, self.seconds, self.result = port, seconds, None
-        self.start()
-
-    def run(self):
-        try:
-            self.result = http_get(self.port, f"/slow?ms={int(self.seconds * 1000)}", timeout=self.seconds + 10)[0]
-        except OSError as error:
-            self.result = str(error) or type(error).__name__
-
-
-def in_flight(haproxy):
-    """Requests that the pool's servers have, as HAProxy counts them."""
-    rows = csv.DictReader(runtime(haproxy.socket, f"show stat {POOL} 4 -1").lstrip("# ").splitlines())
-    return sum(int(row["scur"]) for row in rows if row["svname"] != "BACKEND")
 
 
 @test(seconds=60)

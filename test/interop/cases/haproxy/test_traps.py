@@ -5,8 +5,8 @@ import os
 import signal
 import time
 
-from harness import Relay, check, is_running, test, wait_until
-from load import Load
+from rig import Relay, check, is_running, test, wait_until
+from rig.clients import Load
 
 MAINTENANCE_SECONDS = 10
 

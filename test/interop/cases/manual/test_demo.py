@@ -2,7 +2,7 @@
 import os
 import re
 
-from harness import PYTHON, ROOT, check, test
+from rig import PYTHON, ROOT, check, test
 
 
 @test(seconds=150)

@@ -3,15 +3,16 @@ import glob
 import os
 import re
 
-import documents
-from harness import HERE, ROOT, SHOAL, Failure, Log, check, need_namespaces, test
+from rig import ROOT, SHOAL, Failure, Log, check, documents, need_namespaces, test
+
+CASES = os.path.join(ROOT, "test", "interop", "cases")
 
 
 def interop_tests(name):
-    path = os.path.join(HERE, f"test_{name}.py")
-    if not os.path.exists(path):
+    paths = glob.glob(os.path.join(CASES, "*", f"test_{name}.py"))
+    if not paths:
         return set()
-    with open(path, encoding="utf-8") as f:
+    with open(paths[0], encoding="utf-8") as f:
         return set(re.findall(r"^def test_(\w+)\(", f.read(), re.M))
 
 
@@ -35,7 +36,7 @@ def test_the_tests_that_the_compatibility_table_names_exist(scene):
     rows = [int(n) for n in re.findall(r"^\| (\d+) \|", text, re.M)]
     check(rows == list(range(1, 47)), f"the table's rows are {rows}")
     said = {name for file, name in named if "/" not in file}
-    every = {name for path in glob.glob(os.path.join(HERE, "test_*_rules.py"))
+    every = {name for path in glob.glob(os.path.join(CASES, "*", "test_*_rules.py"))
              for name in interop_tests(os.path.basename(path)[5:-3])}
     check(every - said <= {"a_leave_intent_about_itself_is_refuted"}, f"rules that no row names: {every - said}")
 

@@ -1,14 +1,13 @@
-"""Real programs on hosts of their own, under load, with three faults at a time. chaos_ledger.py has the rules."""
+"""Real programs on hosts of their own, under load, with three faults at a time. chaos/ledger.py has the rules."""
 import os
 import random
 
-from chaos_cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, Cluster, make_bridge
-from chaos_etcd import Store, StoreFaults
-from chaos_faults import Faults
-from chaos_ledger import (CUT, FAILED, LOST_KEY, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Fault, Judge, KeyChange,
-                          Ledger, Life, Request)
-from harness import HERE, PYTHON, SHOAL, Failure, Skip, check, need_namespaces, test, wait_until
-from test_silent_host import can_abort_connections
+from rig import PROGRAMS, PYTHON, SHOAL, Failure, Skip, can_abort_connections, check, need_namespaces, test, wait_until
+from rig.chaos.cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, ChaosCluster, make_bridge
+from rig.chaos.etcd import Store, StoreFaults
+from rig.chaos.faults import Faults
+from rig.chaos.ledger import (CUT, FAILED, LOST_KEY, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Fault, Judge, KeyChange,
+                              Ledger, Life, Request)
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
 SEED = os.environ.get("SHOAL_TEST_SEED", "1")
@@ -23,9 +22,10 @@ def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
     ledger = Ledger(uses_etcd, can_abort_connections())
     make_bridge()
     store = Store(scene, ledger, OWN_ADDRESS) if uses_etcd else None
-    cluster = Cluster(scene, ledger, binary, sidecar_settings, store)
-    clients = scene.run("clients", [PYTHON, "-S", os.path.join(HERE, "chaos_client.py"), scene.path("clients.ledger"),
-                                    SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES)])
+    cluster = ChaosCluster(scene, ledger, binary, sidecar_settings, store)
+    clients = scene.run("clients",
+                        [PYTHON, "-S", os.path.join(PROGRAMS, "chaos_client.py"), scene.path("clients.ledger"),
+                         SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES)])
     try:
         schedule, failure = Faults(cluster, ledger, SEED), None
         for length, faults in rounds:

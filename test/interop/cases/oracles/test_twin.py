@@ -1,4 +1,4 @@
-"""The twin test (twin.py) on the rows of twin_table.py: a sample, or with SHOAL_TEST_TWIN=all every row in every way.
+"""The twin test on the rows of rig/twin/table.py: a sample, or with SHOAL_TEST_TWIN=all every row in every way.
 
 SHOAL_TEST_SEED chooses the random events, and SHOAL_TEST_TWIN_EVENTS how many follow a row's own.
 """
@@ -6,13 +6,11 @@ import dataclasses
 import os
 import re
 
-import twin
-import twin_keywords
-import twin_table
-from harness import check, test
-from twin_events import random_script
-from twin_pair import Pair
-from twin_table import DEFAULT_SERVER, EXAMPLES, FILE, INHERIT, OPTIONS, RELOAD, SLOTS
+from rig import check, test
+from rig.twin import compare as twin, keywords as twin_keywords, table as twin_table
+from rig.twin.events import random_script
+from rig.twin.pair import Pair
+from rig.twin.table import DEFAULT_SERVER, EXAMPLES, FILE, INHERIT, OPTIONS, RELOAD, SLOTS
 
 RUNS_ALL = os.environ.get("SHOAL_TEST_TWIN") == "all"
 SEED = int(os.environ.get("SHOAL_TEST_SEED", "1"))
@@ -117,4 +115,4 @@ def test_twin_table_has_every_keyword_of_the_installed_haproxy(scene):
                *backends - twin_table.keywords_of(twin_table.BACKEND_ROWS, twin_table.IRRELEVANT_BACKEND)]
     scene.say(f"{len(servers)} keywords of servers, {len(backends)} of backends; not in the table: {missing}")
     is_moving = os.environ.get("SHOAL_TEST_PARTNER", "").endswith("/sid")  # Its updates must not break CI.
-    check(not missing or is_moving and not RUNS_ALL, f"twin_table.py lacks {sorted(missing)}")
+    check(not missing or is_moving and not RUNS_ALL, f"twin/table.py lacks {sorted(missing)}")

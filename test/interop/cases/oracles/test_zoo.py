@@ -1,5 +1,5 @@
 """What is in rotation answers requests; what does not is told why within ten seconds. Servers as people start them
-(zoo_servers.py) behind HAProxy as operators configure it (zoo_proxies.py). SHOAL_TEST_ZOO=all runs every pair."""
+(zoo/servers.py) behind HAProxy as operators configure it (zoo/proxies.py). SHOAL_TEST_ZOO=all runs every pair."""
 import os
 import re
 import shutil
@@ -9,11 +9,11 @@ import threading
 import time
 from collections import Counter
 
-from harness import HERE, ROOT, SHOAL, check, free_port, own_network, test, wait_until
-from load import Load
-from reloads import ReloadedHAProxy
-from zoo_proxies import PROXIES
-from zoo_servers import SERVERS
+from rig import PROGRAMS, ROOT, SHOAL, check, free_port, own_network, test, wait_until
+from rig.clients import Load
+from rig.haproxy.reloads import ReloadedHAProxy
+from rig.zoo.proxies import PROXIES
+from rig.zoo.servers import SERVERS
 
 TOLD_WITHIN = 10
 HOST = "10.9.0.1"  # As on a network, loopback is not where HAProxy finds the tasks.
@@ -67,7 +67,7 @@ class Questions(threading.Thread):
 
 def start_task(scene, sidecar, server, name):
     port, own, folder = free_port(), free_port(), scene.path(f"{name}.files")
-    shutil.copytree(os.path.join(HERE, "zoo"), folder)
+    shutil.copytree(os.path.join(PROGRAMS, "zoo"), folder)
     places = {"@PORT@": str(port), "@OWN@": str(own), "@DIR@": folder}
 
     def placed(text):

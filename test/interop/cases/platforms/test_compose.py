@@ -1,7 +1,7 @@
 """packaging/compose.yaml under docker-compose and podman."""
-from engine import Engine, HalfARequest, check_no_failure, wait_requests, wait_serving
-from harness import accepts_tcp, check, test, wait_until
-from load import Load
+from rig import accepts_tcp, check, test, wait_until
+from rig.clients import Load
+from rig.platforms.engine import Engine, HalfARequest, check_no_failure, wait_requests, wait_serving
 
 TOOLS = ["compose"]
 HAPROXY = "shoal-haproxy-1"

@@ -3,10 +3,10 @@ import os
 import pathlib
 import re
 
-from engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_requests, wait_serving
-from harness import HERE, ROOT, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
-from load import Load
-from test_pid1 import compiled_worker
+from rig import PROGRAMS, ROOT, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
+from rig.clients import Load
+from rig.platforms.container import compiled_worker
+from rig.platforms.engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_requests, wait_serving
 
 TOOLS = ["compose"]
 
@@ -24,7 +24,7 @@ def with_slow_server(scene):
     path.write_text(f"""services:
   app:
     command: [python3, /slow_server.py, "8000", "1500"]
-    volumes: ["{HERE}/slow_server.py:/slow_server.py:ro"]
+    volumes: ["{PROGRAMS}/slow_server.py:/slow_server.py:ro"]
 """, encoding="utf-8")
     return "-f", str(path)
 

@@ -1,38 +1,13 @@
 """packaging/ecs: task definitions that keep the rules of AWS's documents, and whose settings shoal takes. AWS is not
 asked; test_terraform.py has the tests that need its tools."""
-import copy
 import json
 import os
 import re
 import subprocess
 
-from ecs_rules import problems
-from harness import POOL, ROOT, SHOAL, Log, check, children_of, free_port, test, wait_until
-
-ECS = os.path.join(ROOT, "packaging", "ecs")
-FILES = sorted(name for name in os.listdir(ECS) if name.endswith(".json"))
-KEY = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="
-VALUES = {
-    "region": "eu-central-1", "execution_role_arn": "arn:aws:iam::123456789012:role/execution",
-    "gossip_key_arn": "arn:aws:secretsmanager:eu-central-1:123456789012:secret:key-a1b2c3",
-    "changed_key_arn": "arn:aws:secretsmanager:eu-central-1:123456789012:secret:new-a1b2c3", "log_group": "/ecs/shoal",
-    "seed": "haproxy.shoal.internal", "pool": POOL, "haproxy_image": "shoal-haproxy", "shoal_image": "shoal",
-    "worker_image": "worker", "worker_program": "/app/server"}
-
-
-def text_of(name):
-    with open(os.path.join(ECS, name), encoding="utf-8") as f:
-        return f.read()
-
-
-def definition(name, **values):
-    """The file with its values filled in, as envsubst and Terraform's templatefile do it."""
-    return json.loads(re.sub(r"\$\{(\w+)\}", lambda found: {**VALUES, **values}[found.group(1)], text_of(name)))
-
-
-def runs_shoal(container):
-    """As a task or a sidecar."""
-    return any("shoal" in word for word in container.get("entryPoint", [])) and container["command"][0] != "install"
+from rig import ROOT, SHOAL, Log, check, children_of, free_port, test, wait_until
+from rig.platforms.ecs import C, ECS, FILES, KEY, changed, definition, document, environment, metadata_file, runs_shoal
+from rig.platforms.ecs_rules import problems
 
 
 def program_of(container):
@@ -43,11 +18,6 @@ def arguments(container):
     """What shoal itself gets, whatever stands in front of it."""
     words = container["entryPoint"] + container.get("command", [])
     return words[words.index(program_of(container)) + 1:]
-
-
-def environment(container, **more):
-    env = {"PATH": os.environ["PATH"], **{v["name"]: v["value"] for v in container.get("environment", [])}}
-    return {**env, **{secret["name"]: KEY for secret in container.get("secrets", [])}, **more}
 
 
 def config(what, container):
@@ -130,21 +100,6 @@ def test_the_task_definitions_are_what_ecs_takes_and_their_settings_what_shoal_t
         check(stop >= hard_stop + 10, f"{name}: stopTimeout {stop} s, hard-stop-after {hard_stop:g} s")
 
 
-def changed(task, path, value):
-    """A copy in which the entry at `path` (words and numbers, joined by /) is another, or None: gone."""
-    out = copy.deepcopy(task)
-    *way, last = [int(word) if word.isdigit() else word for word in path.split("/")]
-    entry = out
-    for word in way:
-        entry = entry[word]
-    if value is None:
-        del entry[last]
-    else:
-        entry[last] = value
-    return out
-
-
-C = "containerDefinitions/0/"
 BROKEN = [  # (file, where, what stands there instead, what has to be said)
     ("worker-task.json", C + "image", None, "missing"),
     ("worker-task-volume.json", "containerDefinitions/1/essential", True, "may not end"),
@@ -195,23 +150,6 @@ def test_a_task_definition_with_a_mistake_is_found_to_have_it(scene):
 
 # ---- what the definitions run
 
-METADATA = {"Cluster": "shoal", "TaskARN": "arn:aws:ecs:eu-central-1:123456789012:task/shoal/0a1b", "PortMappings": [
-    {"ContainerPort": 7950, "HostPort": 7950, "BindIp": "0.0.0.0", "Protocol": "udp"},
-    {"ContainerPort": 8080, "HostPort": 9, "BindIp": "0.0.0.0", "Protocol": "udp"},
-    {"ContainerPort": 80, "HostPort": 32770, "BindIp": "0.0.0.0", "Protocol": "tcp"},
-    {"ContainerPort": 8080, "HostPort": 32769, "BindIp": "0.0.0.0", "Protocol": "tcp"}],
-    "Networks": [{"NetworkMode": "bridge", "IPv4Addresses": ["172.17.0.2"]}],
-    "MetadataFileStatus": "READY", "AvailabilityZone": "eu-central-1a", "HostPrivateIPv4Address": "10.77.0.5",
-    "HostPublicIPv4Address": "203.0.113.7"}
-
-
-def metadata_file(scene, **more):
-    """As the ECS agent writes it, docs.aws.amazon.com/AmazonECS/latest/developerguide/metadata-file-format.html."""
-    path = scene.path("ecs-container-metadata.json")
-    with open(path, "w", encoding="ascii") as f:
-        json.dump({**METADATA, **more}, f, indent="\t")
-    return path
-
 
 @test(seconds=30)
 def test_a_bridge_task_learns_its_address_and_port_from_the_agents_file_or_says_what_is_missing(scene):
@@ -236,11 +174,6 @@ def test_a_bridge_task_learns_its_address_and_port_from_the_agents_file_or_says_
     wait_until(lambda: any(is_sleeping(pid) for pid in children_of(waiting.pid)), 10, "the script to wait")
     metadata_file(scene)
     check(waiting.wait(10) == 0 and "SHOAL_TASK_ADVERTISE_PORT=32769" in waiting.log.text(), waiting.log.text())
-
-
-def document():
-    with open(os.path.join(ROOT, "docs", "ecs.md"), encoding="utf-8") as f:
-        return f.read()
 
 
 def is_sleeping(pid):

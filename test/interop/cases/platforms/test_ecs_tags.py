@@ -4,8 +4,7 @@ import json
 import signal
 import threading
 
-import etcd
-from harness import POOL, check, free_port, merged, test, toml_text, wait_until
+from rig import POOL, check, etcd, free_port, merged, test, toml_text, wait_until
 
 ON = {"node": {"ecs_tags": True}}
 WARNING = "starting without tags from ECS"

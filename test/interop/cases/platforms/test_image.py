@@ -9,8 +9,8 @@ import shlex
 import shutil
 import subprocess
 
-from harness import PYTHON, ROOT, SHOAL, check, test
-from release_program import releases
+from rig import PYTHON, ROOT, SHOAL, check, test
+from rig.platforms.release_program import releases
 
 PACKAGING = os.path.join(ROOT, "packaging")
 

@@ -4,7 +4,7 @@ import json
 import os
 import subprocess
 
-from harness import SHOAL, check, own_tmpfs, test
+from rig import SHOAL, check, own_tmpfs, test
 
 
 def run(*words):

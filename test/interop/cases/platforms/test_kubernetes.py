@@ -2,9 +2,8 @@
 import pathlib
 import subprocess
 
-import etcd
-import tools
-from harness import ROOT, check, test, wait_until
+from rig import ROOT, check, etcd, test, wait_until
+from rig.platforms import tools
 
 TOOLS = ["kubernetes"]
 MANIFESTS = pathlib.Path(ROOT, "packaging", "kubernetes")

@@ -2,9 +2,9 @@
 import pathlib
 import re
 
-from harness import KEY_TEXT, POOL, check, test, wait_until
-from load import Load
-from nomad import ADDRESS, JOBS, PROGRAMS, Nomad
+from rig import KEY_TEXT, POOL, check, test, wait_until
+from rig.clients import Load
+from rig.platforms.nomad import ADDRESS, INSTALLED, JOBS, Nomad
 
 TOOLS = ["nomad"]
 POST_MS = 8000  # Longer than Nomad's default kill_timeout.
@@ -13,7 +13,7 @@ POST_MS = 8000  # Longer than Nomad's default kill_timeout.
 def job_file(scene, name, version):
     """The shipped job, with a server that loses its requests when it is signalled."""
     text = (JOBS / name).read_text(encoding="utf-8")
-    for old, new in (('"-m", "http.server", ("[^"]+")', rf'"{PROGRAMS}/slow_server.py", \1, "{POST_MS}", "{version}"'),
+    for old, new in (('"-m", "http.server", ("[^"]+")', rf'"{INSTALLED}/slow_server.py", \1, "{POST_MS}", "{version}"'),
                      ("env {", f'env {{\nSHOAL_TASK_BACKEND = "{POOL}"')):
         text, found = re.subn(old, new, text)
         check(found == 1, f"{name} has no {old}")

@@ -6,8 +6,7 @@ import re
 import shutil
 import subprocess
 
-from harness import PYTHON, ROOT, SHOAL, check, test, toml_text, wait_until
-from test_health import own_run_directory
+from rig import PYTHON, ROOT, SHOAL, check, own_run_directory, test, toml_text, wait_until
 
 PACKAGING = os.path.join(ROOT, "packaging")
 GENERATED = ("man/shoal.1", "man/shoal.toml.5", "completion/shoal.bash", "completion/shoal.zsh",

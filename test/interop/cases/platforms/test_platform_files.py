@@ -4,11 +4,10 @@ import pathlib
 import re
 import subprocess
 
-import nomad
-import tools
 import yaml
-from documents import settings
-from harness import KEY_TEXT, ROOT, SHOAL, check, test
+from rig import KEY_TEXT, ROOT, SHOAL, check, test
+from rig.documents import settings
+from rig.platforms import nomad, tools
 
 TOOLS = ["compose", "nomad"]
 PACKAGING = pathlib.Path(ROOT, "packaging")

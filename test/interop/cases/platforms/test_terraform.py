@@ -4,9 +4,9 @@ import os
 import re
 import subprocess
 
-from harness import HERE, check, test
-from terraform import Tofu, program
-from test_ecs import C, ECS, FILES, VALUES, changed, definition, document, environment, text_of
+from rig import PROGRAMS, check, test
+from rig.platforms.ecs import C, ECS, FILES, VALUES, changed, definition, document, environment, text_of
+from rig.platforms.terraform import Tofu, program
 
 TOOLS = ["terraform"]
 MISTAKES = [  # In worker-task.json: (where, what stands there instead, what has to be said)
@@ -28,7 +28,8 @@ MISTAKES = [  # In worker-task.json: (where, what stands there instead, what has
 def test_the_task_definitions_fit_botocores_model_of_the_ecs_api(scene):
     tasks = [definition(name) for name in FILES]
     tasks += [changed(definition("worker-task.json"), path, value) for path, value, _ in MISTAKES]
-    found = json.loads(subprocess.run([program("python"), os.path.join(HERE, "ecs_model.py")], input=json.dumps(tasks),
+    found = json.loads(subprocess.run([program("python"), os.path.join(PROGRAMS, "ecs_model.py")],
+                                      input=json.dumps(tasks),
                                       stdout=subprocess.PIPE, text=True, check=True, timeout=50).stdout)
     check(not any(found[:len(FILES)]), f"{dict(zip(FILES, found))}")
     for (path, value, said), problems in zip(MISTAKES, found[len(FILES):], strict=True):

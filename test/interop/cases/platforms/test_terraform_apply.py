@@ -6,9 +6,9 @@ import re
 import shutil
 import subprocess
 
-from harness import ROOT, Skip, check, test
-from terraform import REGION, Moto, Tofu
-from test_ecs import C, ECS, changed, definition
+from rig import ROOT, Skip, check, test
+from rig.platforms.ecs import C, ECS, changed, definition
+from rig.platforms.terraform import REGION, Moto, Tofu
 
 TOOLS = ["terraform"]
 RELEASED = "a81b911"

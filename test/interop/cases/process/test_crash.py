@@ -6,8 +6,8 @@ import shutil
 import signal
 import subprocess
 
-from harness import ROOT, SHOAL, Say, Skip, check, children_of, need_namespaces, test, wait_until
-from release_program import releases
+from rig import ROOT, SHOAL, Say, Skip, check, children_of, need_namespaces, test, wait_until
+from rig.platforms.release_program import releases
 
 PLANTED_IN = "shoal::reactor::spawn"
 # Machine code for the beginning of that function.

@@ -1,9 +1,9 @@
 """One thread, little memory."""
 import socket
 
-from gossip_wire import ALIVE, DEAD, VERSIONS, compound, message, pack
-from harness import check, children_of, free_port, private_kib, resident_kib, test, threads_of, wait_until
-from load import Load
+from rig import check, children_of, free_port, private_kib, resident_kib, test, threads_of, wait_until
+from rig.clients import Load
+from rig.gossip.wire import ALIVE, DEAD, VERSIONS, compound, message, pack
 
 
 @test(seconds=60, alone=True)

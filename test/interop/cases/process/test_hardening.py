@@ -4,9 +4,9 @@ import re
 import shutil
 import statistics
 
-from gossip_swarm import Swarm
-from harness import SHOAL, Say, check, resident_kib, test, wait_until
-from release_program import releases
+from rig import SHOAL, Say, check, resident_kib, test, wait_until
+from rig.gossip.swarm import Swarm
+from rig.platforms.release_program import releases
 
 FLAGS = {"amd64": "-fcf-protection=full", "arm64": "-mbranch-protection=standard"}
 LANDING_PAD = {"amd64": "endbr64", "arm64": "paciasp"}

@@ -6,8 +6,7 @@ import socket
 import stat
 import time
 
-from harness import Say, check, children_of, free_port, http_get, is_running, test, wait_until
-from harness import SHOAL
+from rig import SHOAL, Say, check, children_of, free_port, http_get, is_running, test, wait_until
 
 
 def run_to_end(scene, name, argv, timeout=10, env=None):

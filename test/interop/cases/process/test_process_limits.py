@@ -3,7 +3,7 @@ import os
 import shutil
 import subprocess
 
-from harness import SHOAL, check, http_get, test, wait_until
+from rig import SHOAL, check, http_get, test, wait_until
 
 MIB = 1 << 20
 

@@ -1,17 +1,8 @@
 """SIGHUP reads the settings file anew: what can change does, what cannot is named, and a mistake changes nothing."""
 import json
-import signal
 
-from harness import POOL, check, free_port, hold_true, merged, test, toml_text, wait_until
-
-
-def rewrite(shoal, more, text=None):
-    """Other settings in its file, and SIGHUP. Gives where its log was before."""
-    mark = shoal.log.mark()
-    with open(shoal.config, "w", encoding="utf-8") as f:
-        f.write(toml_text(merged(shoal.settings, more)) if text is None else text)
-    shoal.signal(signal.SIGHUP)
-    return mark
+from rig import POOL, check, free_port, hold_true, test, toml_text, wait_until
+from rig.cli.settings_file import rewrite
 
 
 @test(seconds=90)

@@ -1,7 +1,7 @@
 """Settings, keys and variables as Windows, docker and secret stores save them: everybody meets, and HAProxy serves."""
 import os
 
-from harness import POOL, Log, Say, check, http_get, test, wait_until
+from rig import POOL, Log, Say, check, http_get, test, wait_until
 
 KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
 

@@ -7,7 +7,7 @@ import struct
 import threading
 import time
 
-from harness import HAProxy, check, free_port, hold_true, test, wait_until
+from rig import HAProxy, check, free_port, hold_true, test, wait_until
 
 
 class Manager:

@@ -4,16 +4,14 @@ import os
 import pathlib
 import signal
 import socket
-import subprocess
 
-from harness import POOL, SHOAL, check, test
-from test_reread import rewrite
-from test_supervised import Supervised
+from rig import POOL, SHOAL, check, test
+from rig.cli.settings_file import check_reload_refused, config_check, rewrite
+from rig.haproxy.supervised import Supervised
 
 ALLOW = {"gossip": {"allow": ["127.0.0.0/8"]}}
 RULES = {**ALLOW, "haproxy": {"backends": [POOL]}, f"haproxy.pool.{POOL}": {"members": ["tag team=web"]}}
 DEEP = "a = " + ("{ a" + ".a" * 4000 + " = [\n") * 40 + "1" + "] }" * 40
-KEPT = '"level":"error","event":"SIGHUP: the settings stay as they are"'
 # For bash: "$@" is shoal with its words, $0 the file.
 PIPES = ('exec "$@" -c <(sleep .2; head -c 9 "$0"; sleep .2; tail -c +10 "$0")',
          'exec "$@" -c /dev/stdin < <(sleep .2; cat "$0")',
@@ -29,22 +27,10 @@ def start_through(pipe, shoal):
     return shoal
 
 
-def check_reload_refused(shoal, reason):
-    mark = shoal.log.mark()
-    shoal.signal(signal.SIGHUP)
-    shoal.log.wait_for(f"{KEPT}.*{reason}", 20, mark)
-
-
 def check_stranger_refused(scene, sidecar, name="stranger"):
     task = scene.task(sidecar, name)
     task.log.wait_for('"event":"refused".*members', 20)
     task.kill()
-
-
-def config_check(*words, **options):
-    """With a limit on processor time, which a busy machine does not use up."""
-    return subprocess.run(["prlimit", "--cpu=30", SHOAL, "config", "check", *words], capture_output=True, text=True,
-                          check=False, **{"env": {}, **options})
 
 
 @test(seconds=90)

@@ -3,9 +3,9 @@ import os
 import re
 import subprocess
 
-from blockers import ask
-from harness import POOL, SHOAL, HAProxy, Shoal, Skip, check, free_port, test, wait_until
-from test_supervised import Supervised
+from rig import POOL, SHOAL, HAProxy, Shoal, Skip, check, free_port, test, wait_until
+from rig.cli.blockers import ask
+from rig.haproxy.supervised import Supervised
 
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 

@@ -3,9 +3,9 @@ import pathlib
 import socket
 import time
 
-from gossip_peer import Peer
-from gossip_wire import announce
-from harness import Relay, Say, check, free_port, hold_true, test
+from rig import Relay, Say, check, free_port, hold_true, test
+from rig.gossip.peer import Peer
+from rig.gossip.wire import announce
 
 
 class Service:

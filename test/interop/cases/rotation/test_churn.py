@@ -2,8 +2,8 @@
 import os
 import time
 
-from harness import check, test, wait_until
-from load import Load
+from rig import check, test, wait_until
+from rig.clients import Load
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHURN_SECONDS", "8"))  # 60 in the long profile.
 # task.drain_timeout. Three fifths of it are for the drain: more than the longest request needs, and what a websocket

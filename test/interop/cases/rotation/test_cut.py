@@ -3,9 +3,9 @@ kept, and whole again at once afterwards."""
 import os
 import time
 
-from harness import POOL, check, test, wait_until
-from load import Load
-from test_network import Hosts, haproxy_on, shoal_on, task_on
+from rig import POOL, check, test
+from rig.clients import Load
+from rig.hosts import Hosts, haproxy_on, shoal_on, task_on
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CUT_SECONDS", "15"))  # 60 in the long profile.
 GOSSIP = ("meta l4proto udp", "tcp dport 7946-7999", "tcp sport 7946-7999")

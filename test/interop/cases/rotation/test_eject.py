@@ -1,92 +1,17 @@
 """Servers that fail requests: what shoal says of them, and haproxy.eject."""
 import concurrent.futures
 import json
-import os
-import random
 import re
 import signal
 import subprocess
-import threading
 import time
 import urllib.request
 
-import etcd
-from harness import HERE, POOL, PYTHON, check, free_port, hold_true, http_get, merged, test, toml_text, wait_until
-from reloads import ReloadedHAProxy
-from test_look import sample
-
-NAMES = ("t1", "t2", "t3", "t4")
-EJECT = {"haproxy": {"eject": True}}
-
-
-class Traffic:
-    """So many requests a second, whatever becomes of the earlier ones. Keeps (time sent, status, worker)."""
-
-    def __init__(self, port, rate=40, paths=("/",), seconds=60):
-        self.answers, self._stop = [], threading.Event()
-        threading.Thread(target=self._run, args=(port, rate, paths, seconds), daemon=True).start()
-
-    def _run(self, port, rate, paths, seconds):
-        chance, due = random.Random(1), time.monotonic()
-        for _ in range(rate * seconds):
-            due = max(due + 1 / rate, time.monotonic())  # No burst after a pause of the machine.
-            if self._stop.wait(max(0, due - time.monotonic())):
-                return
-            threading.Thread(target=self._get, args=(port, chance.choice(paths)), daemon=True).start()
-
-    def _get(self, port, path):
-        sent = time.monotonic()
-        try:
-            status, headers, _ = http_get(port, path, timeout=20)
-        except (OSError, ValueError, IndexError):
-            status, headers = 0, {}
-        self.answers.append((sent, status, headers.get("x-worker")))
-
-    def wait(self, count):
-        """Until so many more have ended; those."""
-        before = len(self.answers)
-        wait_until(lambda: len(self.answers) >= before + count, 30, f"{count} answers")
-        return self.answers[before:]
-
-    def failed(self, since=0.0):
-        return [a for a in self.answers if a[0] >= since and a[1] != 200]
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self._stop.set()
-
-
-class Cluster:
-    def __init__(self, scene, haproxy=None, more=EJECT, names=NAMES, pool=POOL, task=None):
-        self.scene, self.pool = scene, pool
-        self.haproxy = haproxy or scene.haproxy()
-        self.sidecar = scene.sidecar(self.haproxy, more=more)
-        worker = [PYTHON, os.path.join(HERE, "failing_worker.py")]
-        self.tasks = {name: scene.task(self.sidecar, name, more=merged(
-            {"task": {"backend": pool}, "worker": {"command": [*worker, name, scene.path(f"{name}.mode")]}}, task))
-            for name in names}
-        wait_until(lambda: self.serving() == len(names), 30, "all in rotation")
-
-    def set(self, mode, *names):
-        for name in names:
-            with open(self.scene.path("mode"), "w", encoding="ascii") as f:
-                f.write(str(mode))
-            os.replace(f.name, self.scene.path(f"{name}.mode"))
-
-    def serving(self):
-        return sum(s.in_rotation for s in self.haproxy.servers(self.pool) or [])
-
-    def wait_serving(self, count, timeout=15):
-        wait_until(lambda: self.serving() == count, timeout, f"{count} in rotation", every=0.05)
-
-    def traffic(self, **options):
-        return Traffic(self.haproxy.tcp_ports.get(self.pool, self.haproxy.http_port), **options)
-
-    def rows(self, asked=None):
-        listed = json.loads((asked or self.sidecar).command("servers", "-o", "json"))
-        return {row["node"]: row for row in listed["servers"]}
+from rig import POOL, check, etcd, free_port, hold_true, http_get, merged, test, toml_text, wait_until
+from rig.cli.http_port import sample
+from rig.clients import Traffic
+from rig.haproxy.reloads import ReloadedHAProxy
+from rig.workers import EJECT, NAMES, FailingBackend
 
 
 def check_ejects(cluster, mode=100):
@@ -102,7 +27,7 @@ def check_ejects(cluster, mode=100):
 
 @test()
 def test_eject_lets_few_errors_through_and_brings_the_server_back(scene):
-    cluster = Cluster(scene)
+    cluster = FailingBackend(scene)
     with cluster.traffic() as traffic, concurrent.futures.ThreadPoolExecutor(8) as pool:
         traffic.wait(80)
         slow = [pool.submit(http_get, cluster.haproxy.http_port, "/slow", 20) for _ in range(8)]
@@ -122,7 +47,7 @@ def test_eject_lets_few_errors_through_and_brings_the_server_back(scene):
 
 @test()
 def test_eject_finds_a_server_that_fails_a_third_and_one_that_hangs(scene):
-    cluster = Cluster(scene)
+    cluster = FailingBackend(scene)
     with cluster.traffic() as traffic:
         traffic.wait(40)
         took = []
@@ -137,7 +62,7 @@ def test_eject_finds_a_server_that_fails_a_third_and_one_that_hangs(scene):
 
 @test()
 def test_eject_takes_nobody_out_when_all_fail_alike_or_one_url_is_broken(scene):
-    cluster = Cluster(scene)
+    cluster = FailingBackend(scene)
     with cluster.traffic(rate=80, paths=("/", "/", "/broken")) as traffic:
         traffic.wait(240)
         cluster.set(100, *NAMES)
@@ -149,7 +74,7 @@ def test_eject_takes_nobody_out_when_all_fail_alike_or_one_url_is_broken(scene):
 
 @test()
 def test_eject_keeps_to_the_floor_when_others_leave(scene):
-    cluster = Cluster(scene, names=NAMES[:3])
+    cluster = FailingBackend(scene, names=NAMES[:3])
     with cluster.traffic() as traffic:
         traffic.wait(40)
         cluster.set(100, "t2")
@@ -165,7 +90,7 @@ def test_eject_keeps_to_the_floor_when_others_leave(scene):
 @test()
 def test_eject_outlives_a_reload_but_not_the_sidecar(scene):
     haproxy = ReloadedHAProxy(scene, "-sf with -x").start()
-    cluster = Cluster(scene, haproxy)
+    cluster = FailingBackend(scene, haproxy)
     check_ejects(cluster)
     haproxy.reload()
     cluster.wait_serving(3)
@@ -183,12 +108,12 @@ def test_eject_outlives_a_reload_but_not_the_sidecar(scene):
 
 @test()
 def test_eject_works_in_slots(scene):
-    check_ejects(Cluster(scene, scene.haproxy(balance="static-rr", slots=6)))
+    check_ejects(FailingBackend(scene, scene.haproxy(balance="static-rr", slots=6)))
 
 
 @test()
 def test_eject_works_in_a_tcp_backend(scene):
-    check_ejects(Cluster(scene, scene.haproxy(tcp_pools=("db",)), pool="db"), "reset")
+    check_ejects(FailingBackend(scene, scene.haproxy(tcp_pools=("db",)), pool="db"), "reset")
 
 
 @test()
@@ -196,7 +121,7 @@ def test_eject_sees_errors_that_were_retried_and_is_set_by_backend_while_running
     haproxy = scene.haproxy(pools=("other",), extra_backends=f"\nbackend {POOL} from shoal-http\n    retry-on 500\n"
                             f"\nfrontend retried\n    bind 127.0.0.1:{(port := free_port())}\n"
                             f"    default_backend {POOL}\n")
-    cluster = Cluster(scene, haproxy, more={"haproxy": {"backend": None, "default_backend": POOL}})
+    cluster = FailingBackend(scene, haproxy, more={"haproxy": {"backend": None, "default_backend": POOL}})
 
     def set_eject(value):
         with open(cluster.sidecar.config, "w", encoding="utf-8") as f:
@@ -219,7 +144,7 @@ def test_eject_works_for_each_haproxy_with_tasks_from_etcd(scene):
     by_etcd = etcd.Cluster(scene).settings()
     first, second = scene.haproxy(), scene.haproxy(name="second")
     sockets = {"haproxy": {"eject": True, "socket": [first.socket, second.socket]}}
-    cluster = Cluster(scene, first, more=merged(sockets, by_etcd), task=by_etcd)
+    cluster = FailingBackend(scene, first, more=merged(sockets, by_etcd), task=by_etcd)
     check_ejects(cluster)
     check(sum(s.in_rotation for s in second.servers()) == 4, "the HAProxy without traffic has ejected one")
     shown = cluster.sidecar.command("servers")
@@ -242,7 +167,7 @@ def findings(shoal):
 @test()
 def test_eject_off_still_reports_a_server_that_fails_and_one_that_hangs(scene):
     port = free_port()
-    cluster = Cluster(scene, more={"http": {"bind": f"127.0.0.1:{port}"}})
+    cluster = FailingBackend(scene, more={"http": {"bind": f"127.0.0.1:{port}"}})
 
     def metric(name):
         return sample(metrics_at(port), name, backend=POOL)
@@ -274,7 +199,7 @@ def test_eject_off_still_reports_a_server_that_fails_and_one_that_hangs(scene):
 @test()
 def test_eject_is_said_in_servers_explain_doctor_and_metrics(scene):
     port = free_port()
-    cluster = Cluster(scene, more=merged(EJECT, {"http": {"bind": f"127.0.0.1:{port}"}}))
+    cluster = FailingBackend(scene, more=merged(EJECT, {"http": {"bind": f"127.0.0.1:{port}"}}))
     check_ejects(cluster)
     metrics = metrics_at(port)
     shown = cluster.tasks["t1"].command("servers") + cluster.sidecar.command("explain", "t2")
@@ -289,7 +214,7 @@ def test_eject_is_said_in_servers_explain_doctor_and_metrics(scene):
 def test_an_ejected_server_from_etcd_returns_only_when_its_lease_is_renewed(scene):
     """Its task may have died, and another service have its address."""
     store = etcd.Cluster(scene)
-    cluster = Cluster(scene, more=merged(EJECT, store.settings()), task=store.settings(ttl="60s"))
+    cluster = FailingBackend(scene, more=merged(EJECT, store.settings()), task=store.settings(ttl="60s"))
     with Traffic(cluster.haproxy.http_port, rate=20):
         cluster.set(100, "t2")
         cluster.sidecar.log.wait_for('"event":"server ejected"', 20)

@@ -4,9 +4,9 @@ import datetime
 import json
 import time
 
-from harness import POOL, check, hold_true, test, wait_until
-from load import Load
-from test_network import Hosts, haproxy_on, shoal_on, task_on
+from rig import POOL, check, hold_true, test, wait_until
+from rig.clients import Load
+from rig.hosts import Hosts, haproxy_on, shoal_on, task_on
 
 GOSSIP_ALONE = "meta l4proto { tcp, udp } th dport 7946-7999"
 

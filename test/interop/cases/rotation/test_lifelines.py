@@ -5,10 +5,10 @@ import signal
 import subprocess
 import time
 
-from gossip_swarm import Swarm
-from harness import GRACE_SECONDS, Skip, check, free_port, freeze, hold_true, private_kib, test, wait_until
-from load import Load
-from test_look import http, sample, with_http
+from rig import GRACE_SECONDS, Skip, check, free_port, freeze, hold_true, private_kib, test, wait_until
+from rig.cli.http_port import http, sample, with_http
+from rig.clients import Load
+from rig.gossip.swarm import Swarm
 
 LAN = {"gossip": {"profile": "lan"}}  # Gossip needs seconds there.
 

@@ -2,16 +2,12 @@
 change. Loopback has enough addresses for that: 127.0.0.2 is as much this machine as 127.0.0.1."""
 import json
 
-import etcd
-from harness import POOL, Say, check, free_port, hold_true, serf, test, wait_until
-from load import Load
-from test_etcd_sidecar import Place, Stage
+from rig import POOL, Say, check, etcd, free_port, hold_true, serf, test, wait_until
+from rig.cli.settings_file import members
+from rig.clients import Load
+from rig.etcd_members import EtcdSidecar, Place
 
 REFUSED = "may not join the backend `web`"
-
-
-def members(*rules):
-    return {f"haproxy.backend.{POOL}": {"members": list(rules)}, "haproxy": {"backend": None, "default_backend": POOL}}
 
 
 def at(address, **more):
@@ -111,7 +107,7 @@ def test_a_sidecar_with_new_rules_takes_out_whom_they_leave_out(scene):
 
 @test(seconds=120)
 def test_keys_of_etcd_are_judged_by_their_address(scene):
-    stage = Stage(scene, more=members("127.0.0.1", "tag team=web"), gossip=True)
+    stage = EtcdSidecar(scene, more=members("127.0.0.1", "tag team=web"), gossip=True)
     inside, outside = Place(), Place()
     stage.put("inside", inside)
     stage.serves(inside)

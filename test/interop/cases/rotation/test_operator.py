@@ -1,7 +1,7 @@
 """What an operator sets by hand on HAProxy's own socket stays until the operator undoes it."""
 import time
 
-from harness import GRACE_SECONDS, Relay, check, test, wait_until
+from rig import GRACE_SECONDS, Relay, check, test, wait_until
 
 RECONCILES = 10
 

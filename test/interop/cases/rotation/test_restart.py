@@ -3,12 +3,11 @@ import signal
 import threading
 import time
 
-from gossip_peer import Peer
-from gossip_wire import LEFT_STATE
-from harness import (POOL, Failure, HAProxy, Log, RotationWatch, Say, accepts_tcp, check, free_port, hold_true,
-                     http_get, test, wait_until)
-from load import Load
-from test_rotation import row_of
+from rig import (POOL, Failure, HAProxy, Log, RotationWatch, Say, accepts_tcp, check, free_port, hold_true, http_get,
+                 row_of, test, wait_until)
+from rig.clients import Load
+from rig.gossip.peer import Peer
+from rig.gossip.wire import LEFT_STATE
 
 
 def milliseconds_until_back(haproxy, names):

@@ -3,17 +3,8 @@ import signal
 import threading
 import time
 
-from harness import GRACE_SECONDS, POOL, check, http_get, is_running, runtime, test, wait_until
-from load import Load
-
-
-def row_of(table, node):
-    """The words of a node's row in a `show servers state` that a worker has written down."""
-    for line in table.splitlines():
-        words = line.split()
-        if len(words) >= 19 and words[3].startswith(f"shoal-{node}-"):
-            return words
-    return None
+from rig import GRACE_SECONDS, POOL, check, http_get, is_running, row_of, runtime, test, wait_until
+from rig.clients import Load
 
 
 def in_flight(haproxy, node):

@@ -4,15 +4,15 @@ import random
 import statistics
 import time
 
-from harness import Failure, Relay, check, test, wait_until
-from load import Load
+from rig import Failure, Relay, check, test, wait_until
+from rig.clients import Load
 
 ALL_ROUNDS = int(os.environ.get("SHOAL_TEST_KILL_ROUNDS", "20"))  # 200 in the long profile.
 ROUNDS = ALL_ROUNDS // 2  # Of each of the two tests.
 LIVING = 3
 
 
-class Stage:
+class KilledSidecar:
     """Three tasks that come and go, one that an operator has taken out by hand, and a sidecar that dies."""
 
     def __init__(self, scene, seed):
@@ -92,7 +92,7 @@ class Stage:
 
 @test(seconds=90 + 25 * ROUNDS)
 def test_the_table_is_true_again_after_the_sidecar_was_killed_at_any_time(scene):
-    stage = Stage(scene, int(os.environ.get("SHOAL_TEST_SEED", "1")))
+    stage = KilledSidecar(scene, int(os.environ.get("SHOAL_TEST_SEED", "1")))
     for number in range(ROUNDS):
         what = stage.random.choice(["come", "go", "both"])
         stage.upset(what)
@@ -107,7 +107,7 @@ def test_the_table_is_true_again_after_the_sidecar_was_killed_at_any_time(scene)
 
 @test(seconds=90 + 25 * ROUNDS)
 def test_an_add_or_a_drain_that_was_half_done_when_the_sidecar_was_killed_is_continued(scene):
-    stage = Stage(scene, int(os.environ.get("SHOAL_TEST_SEED", "1")))
+    stage = KilledSidecar(scene, int(os.environ.get("SHOAL_TEST_SEED", "1")))
     for number in range(ROUNDS):
         dead = []
 

@@ -10,15 +10,14 @@ import os
 import queue
 import signal
 import socket
-import subprocess
 import threading
 import time
 
-import etcd
-from harness import HERE, POOL, PYTHON, Worker, check, freeze, hold_true, merged, test, wait_until
-from reloads import ReloadedHAProxy
-from test_network import Hosts, inside, run, shoal_on
-from websocket import TEXT, frame, new_key, read_frame
+from programs.websocket import TEXT, frame, new_key, read_frame
+from rig import (POOL, PROGRAMS, PYTHON, Worker, can_abort_connections, check, etcd, freeze, hold_true, merged, test,
+                 wait_until)
+from rig.haproxy.reloads import ReloadedHAProxy
+from rig.hosts import Hosts, inside, run, shoal_on
 
 REASON = "its host does not answer"
 WITHOUT_NET_ADMIN = ["setpriv", "--bounding-set", "-net_admin", "--inh-caps", "-net_admin"]
@@ -26,16 +25,7 @@ PORT = 8000
 ANSWERED_WITHIN = 7.5  # The goal is 5 s, on a machine that has time. HAProxy's keep-alive alone needs 8 to 10 s.
 
 
-def can_abort_connections():
-    """Whether the kernel resets a connection on request, as it does for a sidecar that this process starts."""
-    with socket.create_server(("127.0.0.1", 0)) as listener, socket.create_connection(listener.getsockname()):
-        port = listener.getsockname()[1]
-        closed = subprocess.run(["ss", "-K", "-n", "dst", "127.0.0.1", "dport", "=", str(port)], capture_output=True,
-                                text=True, timeout=10, check=False)
-    return f":{port}" in closed.stdout
-
-
-class Cluster:
+class RemoteBackend:
     """One task on each of the hosts 2, 3 and so on, named after it: t2, t3."""
 
     def __init__(self, scene, hosts, privileged=True, by_etcd=False, net="10.77.0.", way="-sf with -x", **options):
@@ -60,7 +50,8 @@ class Cluster:
                 "role": "task", "node": {"name": name},
                 "gossip": {"bind": at(host, 7946), "join": [] if store else [at(1, 7946)]},
                 "task": {"backend": POOL, "listen": at(host, PORT)},
-                "worker": {"command": [PYTHON, os.path.join(HERE, "worker.py"), "--name", name, "--log", log]}}).start()
+                "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log",
+                                       log]}}).start()
             self.tasks[host].worker = Worker(log)
             if store:
                 store.put(etcd.PREFIX + name, at(host, PORT))
@@ -190,7 +181,7 @@ def silence_under_load(scene, cluster, cut, heal):
 @test(seconds=120)
 def test_requests_for_a_host_whose_link_is_down_are_answered_by_others(scene):
     with Hosts(4) as hosts:
-        cluster = Cluster(scene, hosts)
+        cluster = RemoteBackend(scene, hosts)
         silence_under_load(scene, cluster, lambda host: cluster.link(host, "down"),
                            lambda host: cluster.link(host, "up"))
 
@@ -198,14 +189,14 @@ def test_requests_for_a_host_whose_link_is_down_are_answered_by_others(scene):
 @test(seconds=120)
 def test_a_sidecar_without_capabilities_frees_them_where_haproxy_retries_and_fails_none_elsewhere(scene):
     with Hosts(4) as hosts:
-        cluster = Cluster(scene, hosts, privileged=False, slots=4)
+        cluster = RemoteBackend(scene, hosts, privileged=False, slots=4)
         silence_under_load(scene, cluster, lambda host: hosts.drop(host, ""), hosts.heal)
 
 
 @test(seconds=120)
 def test_a_silent_host_that_only_etcd_knows_is_out_while_its_key_stays(scene):
     with Hosts(4) as hosts:
-        cluster = Cluster(scene, hosts, by_etcd=True, net="fd77::")
+        cluster = RemoteBackend(scene, hosts, by_etcd=True, net="fd77::")
         silence_under_load(scene, cluster, lambda host: hosts.drop(host, ""), hosts.heal)
 
 
@@ -222,19 +213,19 @@ def silence_after_a_reload(scene, cluster):
 @test(seconds=90)
 def test_requests_in_an_old_process_are_freed_too(scene):
     with Hosts(3) as hosts:
-        silence_after_a_reload(scene, Cluster(scene, hosts))
+        silence_after_a_reload(scene, RemoteBackend(scene, hosts))
 
 
 @test(seconds=90)
 def test_requests_in_an_old_process_are_freed_without_capabilities(scene):
     with Hosts(3) as hosts:
-        silence_after_a_reload(scene, Cluster(scene, hosts, privileged=False, way="SIGUSR2 to the master"))
+        silence_after_a_reload(scene, RemoteBackend(scene, hosts, privileged=False, way="SIGUSR2 to the master"))
 
 
 @test(seconds=60)
 def test_a_silent_host_is_found_before_gossip_misses_it_without_any_traffic(scene):
     with Hosts(3) as hosts:
-        cluster = Cluster(scene, hosts)
+        cluster = RemoteBackend(scene, hosts)
         hosts.drop(2, "")
         began = time.monotonic()
         cluster.proxy.log.wait_for(rf'"event":"server out of rotation".*"node":"t2".*"reason":"{REASON}"', 20)
@@ -263,7 +254,7 @@ def echoes(connection):
 @test(seconds=120)
 def test_lost_packets_and_pauses_of_a_second_take_nobody_out_and_cut_no_slow_request(scene):
     with Hosts(4) as hosts:
-        cluster = Cluster(scene, hosts)
+        cluster = RemoteBackend(scene, hosts)
         slow = Clients(cluster.haproxy.http_port)
         occupy_all(cluster, slow, "/slow?ms=20000", "POST")
         websockets = [open_websocket(cluster.haproxy.http_port) for _ in cluster.tasks]
@@ -291,7 +282,7 @@ def test_lost_packets_and_pauses_of_a_second_take_nobody_out_and_cut_no_slow_req
 @test(seconds=90)
 def test_a_host_that_takes_no_new_connection_and_no_gossip_keeps_its_slow_requests(scene):
     with Hosts(3) as hosts:
-        cluster = Cluster(scene, hosts)
+        cluster = RemoteBackend(scene, hosts)
         slow = Clients(cluster.haproxy.http_port)
         occupy_all(cluster, slow, "/slow?ms=9000", "POST")
         hosts.drop(2, "meta l4proto udp", "tcp dport 7946", "tcp sport 7946", "tcp flags syn")
@@ -302,7 +293,7 @@ def test_a_host_that_takes_no_new_connection_and_no_gossip_keeps_its_slow_reques
 @test(seconds=90)
 def test_the_floor_holds_and_requests_wait_when_all_hosts_fall_silent_at_once(scene):
     with Hosts(5) as hosts:
-        cluster = Cluster(scene, hosts)
+        cluster = RemoteBackend(scene, hosts)
         slow = Clients(cluster.haproxy.http_port)
         occupy_all(cluster, slow, "/slow?ms=3000", "POST")
         hosts.drop(1, "")

@@ -1,8 +1,8 @@
 """A thousand tasks announce themselves at the same moment, and half of them go at the same moment."""
 import time
 
-from gossip_swarm import Swarm
-from harness import GRACE_SECONDS, Relay, Say, check, test, unexpected_lines, wait_until
+from rig import GRACE_SECONDS, Relay, Say, check, test, unexpected_lines, wait_until
+from rig.gossip.swarm import Swarm
 
 TASKS, LEAVING = 1000, 500
 

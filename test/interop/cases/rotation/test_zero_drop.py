@@ -1,8 +1,8 @@
 """No request fails because tasks come and go."""
 import time
 
-from harness import check, test, wait_until
-from load import Load
+from rig import check, test, wait_until
+from rig.clients import Load
 
 
 @test(seconds=120)

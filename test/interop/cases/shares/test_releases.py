@@ -1,84 +1,12 @@
 """`shoal share` and `shoal rollout` as an operator uses them, with two sidecars and their HAProxies."""
-import collections
-import json
-import os
 import signal
-import subprocess
 import threading
 
-from harness import HERE, POOL, PYTHON, SHOAL, check, http_get, know_each_other, merged, test, wait_until
-from test_eject import Traffic
+from rig import POOL, check, test, wait_until
+from rig.clients import Traffic
+from rig.shares.releases import Release
 
 QUICK = ("--hold", "1s", "--min-requests", "20")
-
-
-class Release:
-    """Two tasks of v1. `bare`: HAProxy repeats no request."""
-
-    def __init__(self, scene, second=None):
-        self.scene = scene
-        self.proxies = [scene.haproxy(name=name, bare=True) for name in ("haproxy-a", "haproxy-b")]
-        self.sidecar = scene.sidecar(self.proxies[0], name="proxy-a")
-        more = merged({"gossip": {"join": [self.sidecar.gossip]}}, second)
-        self.second = scene.sidecar(self.proxies[1], name="proxy-b", more=more)
-        self.tasks = {}
-        self.start("v1-a")
-        self.start("v1-b")
-        for proxy in self.proxies:
-            proxy.wait_in_rotation("v1-a", "v1-b", timeout=30)
-        know_each_other(self.sidecar, self.second, *self.tasks.values())
-
-    def start(self, name, mode=0):
-        """Its version is the first part of its name."""
-        self.fail(name, mode)
-        worker = [PYTHON, os.path.join(HERE, "failing_worker.py"), name, self.scene.path(f"{name}.mode")]
-        more = {"node": {"tags": {"version": name.split("-")[0]}}, "worker": {"command": worker}}
-        self.tasks[name] = self.scene.task(self.sidecar, name, more=more)
-
-    def stage(self, name, mode=0):
-        """One more version, on standby."""
-        tag = "version=" + name.split("-")[0]
-        self.sidecar.command("share", POOL, tag, "0%")
-        self.start(name, mode)
-        wait_until(lambda: self.sides()[tag]["healthy"] == 1, 30, f"{name} is healthy", every=0.1)
-
-    def fail(self, name, mode):
-        with open(self.scene.path("mode"), "w", encoding="ascii") as f:
-            f.write(str(mode))
-        os.replace(f.name, self.scene.path(f"{name}.mode"))
-
-    def argv(self, *words, at=None):
-        return [SHOAL, *words, "--control-socket", (at or self.sidecar).settings["control"]["socket"]]
-
-    def run(self, *words):
-        return subprocess.run(self.argv(*words), capture_output=True, text=True, timeout=50, check=False)
-
-    def look(self):
-        return json.loads(self.sidecar.command("share", POOL, "-o", "json"))
-
-    def sides(self):
-        return {side["tag"]: side for side in self.look()["backends"][0]["sides"]}
-
-    def rollout(self, version, *words):
-        """(exit code, its events, stderr)"""
-        done = self.run("rollout", POOL, f"version={version}", *words, "-o", "json")
-        return done.returncode, [json.loads(line) for line in done.stdout.splitlines()], done.stderr
-
-    def begin(self, version, *words, at=None, before=()):
-        """A rollout that has set its first step."""
-        program = subprocess.Popen([*before, *self.argv("rollout", POOL, f"version={version}", *words, at=at)],
-                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        line = program.stdout.readline()
-        check("step 1 of" in line, line or program.stderr.read())
-        return program
-
-    def traffic(self, proxy):
-        return Traffic(self.proxies[proxy].http_port, rate=40)
-
-    def check_served_by(self, *versions):
-        for proxy in self.proxies:
-            seen = collections.Counter(http_get(proxy.http_port)[1]["x-worker"][:2] for _ in range(40))
-            check(set(seen) == set(versions), f"{proxy.name} is served by {seen}")
 
 
 def check_ends(program, code, *words):

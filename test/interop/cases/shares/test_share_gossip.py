@@ -1,31 +1,12 @@
 """Rules for shares between members: a command reaches every sidecar, and the newest rule outlives partitions, restarts
 and the replacement of all sidecars."""
 import concurrent.futures
-import http.client
-import json
 import signal
-import socket
-import subprocess
 
-from harness import (KEY_TEXT, POOL, Log, RotationWatch, check, hold_true, know_each_other, merged, own_network, test,
-                     toml_text, wait_until)
-from load import Load
-from test_mixed_cluster import cut, heal, side_of
-
-STANDBY = "version=v2 0%"
-SWITCHED = "version=v2 100%"
-
-
-def post(member, **request):
-    """(status, answer) of the request that `shoal share` makes."""
-    member.wait_for_control_socket()
-    connection = http.client.HTTPConnection("localhost")
-    with socket.socket(socket.AF_UNIX) as connection.sock:
-        connection.sock.settimeout(20)
-        connection.sock.connect(member.settings["control"]["socket"])
-        connection.request("POST", "/v1/share", json.dumps({"backend": POOL, **request}))
-        response = connection.getresponse()
-        return response.status, json.loads(response.read())
+from rig import POOL, RotationWatch, check, hold_true, know_each_other, merged, own_network, test, toml_text, wait_until
+from rig.gossip.partition import cut, heal, side_of
+from rig.shares.by_gossip import (STANDBY, SWITCHED, check_fails, check_never_in_rotation, post, replace_all_sidecars,
+                                  restart_with_state_file, share, tagged_task, wait_for_only, wait_heard)
 
 
 def ask(member, **request):
@@ -35,37 +16,6 @@ def ask(member, **request):
     names = [sidecar["name"] for sidecar in answer["sidecars"]]
     check(names == sorted(set(names)), f"not sorted, or not once each: {names}")
     return {**answer, "sidecars": dict(zip(names, answer["sidecars"]))}
-
-
-def share(member, *words):
-    """The ended `shoal share`."""
-    member.wait_for_control_socket()
-    argv = [*member.inside, member.binary, "share", *words, "--control-socket", member.settings["control"]["socket"]]
-    return subprocess.run(argv, capture_output=True, timeout=40, check=False, text=True)
-
-
-def check_fails(done, *phrases):
-    check(done.returncode == 1 and all(phrase in done.stderr for phrase in phrases), f"not {phrases}: {done}")
-
-
-def tagged_task(scene, join, name, version, more=None, **options):
-    return scene.task(join, name, more=merged({"node.tags": {"version": version}}, more), **options)
-
-
-def wait_for_only(haproxy, serving, standby):
-    def is_so():
-        server = haproxy.server_of(standby)
-        return haproxy.in_rotation(serving) and server is not None and server.weight == 0
-    wait_until(is_so, 30, f"{serving} serves in {haproxy.name}, and {standby} stands by")
-
-
-def wait_heard(member, rule):
-    member.log.wait_for(f'share rule received.*"rule":"{rule}"', 30)
-
-
-def check_never_in_rotation(watch, node):
-    history = watch.stop()
-    check(not any(name.startswith(f"shoal-{node}-") for _, names in history for name in names), f"{history}")
 
 
 @test(seconds=60)
@@ -121,58 +71,9 @@ def test_a_command_at_a_task_reaches_two_sidecars_and_bad_ones_change_nothing(sc
     old.command("share", POOL, *STANDBY.split())
 
 
-def replace_all_sidecars(scene, start_serving_task):
-    scene.key = KEY_TEXT
-    haproxy = scene.haproxy()
-    first = scene.sidecar(haproxy, "first")
-    old = tagged_task(scene, first, "old", "v1")
-    haproxy.wait_in_rotation("old")
-    first.command("share", POOL, *STANDBY.split())
-    wait_heard(old, STANDBY)
-    load, watch = Load(haproxy.http_port, 50, clients=2, pause_ms=10), RotationWatch(haproxy)
-    first.signal(signal.SIGQUIT)
-    first.wait(10)
-    old.wait_status("first", "left", 20)
-    # It can hear the rule from a task alone, and then it is the only one that knows it.
-    new = tagged_task(scene, old, "new", "v2")
-    wait_heard(new, STANDBY)
-    old.kill()
-    start_serving_task(tagged_task(scene, new, "serving", "v1", start=False))
-    new.wait_status("serving", "alive", 20)
-    load.result(stop_now=True)
-
-    fresh = scene.haproxy(name="fresh")
-    loads = [Load(each.http_port, 50, clients=2, pause_ms=10) for each in (haproxy, fresh)]
-    watches = [watch, RotationWatch(fresh)]
-    for name, each in (("second", fresh), ("third", haproxy)):
-        sidecar = scene.sidecar(each, name, more={"gossip": {"join": [new.gossip]}})
-        wait_for_only(each, "serving", "new")
-        each.wait_requests(100)
-        sidecar.kill()
-    for load, watch in zip(loads, watches):
-        served = load.result(stop_now=True)["by_worker"]
-        check(served.get("serving") and "new" not in served, f"requests: {served}")
-        check_never_in_rotation(watch, "new")
-
-
 @test(seconds=60)
 def test_a_rule_survives_the_replacement_of_all_sidecars_and_standby_never_gets_a_request(scene):
     replace_all_sidecars(scene, lambda task: task.start())
-
-
-def restart_with_state_file(scene, haproxy):
-    """After a switch, HAProxy starts again. Returns its next sidecar, which has another port and no seed."""
-    kept = {"haproxy": {"state_file": scene.path("pool.json")}}
-    proxy = scene.sidecar(haproxy, more=kept)
-    tagged_task(scene, proxy, "old", "v1")
-    tagged_task(scene, proxy, "new", "v2")
-    haproxy.wait_in_rotation("old", "new")
-    proxy.command("share", POOL, *SWITCHED.split())
-    wait_until(lambda: SWITCHED in Log(scene.path("pool.json")).text(), 15, "the rule in the file")
-    proxy.kill()
-    haproxy.kill()
-    haproxy.start()
-    return scene.sidecar(haproxy, name="lonely", more=kept, start=False)
 
 
 @test(seconds=60)

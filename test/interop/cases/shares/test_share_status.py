@@ -1,53 +1,17 @@
 """What people see of shares: metrics, status, doctor and explain, and the settings that give rules."""
 import json
-import os
 import re
 import signal
 import subprocess
 from http.client import HTTPConnection
 
-from harness import HERE, POOL, PYTHON, accepts_tcp, check, free_port, merged, test, toml_text, wait_until
-from test_eject import Traffic
-from test_look import asking, http, sample, with_http
-from test_settings_input import check_reload_refused, config_check
-from test_share_gossip import post
-
-
-class Release:
-    """A sidecar with a rule in its settings, a task `old`, and a task `new` that fails every request."""
-
-    def __init__(self, scene, rule, version="v2"):
-        self.port, self.task_port = free_port(), free_port()
-        self.haproxy = scene.haproxy(balance="roundrobin")
-        self.sidecar = scene.sidecar(self.haproxy, more={
-            **with_http(self.port), "haproxy": {"shares": [f"{POOL} {rule}"]}})
-        with open(scene.path("new.mode"), "w", encoding="ascii") as f:
-            f.write("100")
-        self.old = scene.task(self.sidecar, "old", more={"node": {"tags": {"version": "v1"}}})
-        self.new = scene.task(self.sidecar, "new", more={
-            **with_http(self.task_port), "node": {"tags": {"version": version}},
-            "worker": {"command": [PYTHON, os.path.join(HERE, "failing_worker.py"), "new", scene.path("new.mode")]}})
-        wait_until(lambda: accepts_tcp(f"127.0.0.1:{self.port}"), 20, "the sidecar's HTTP listener")
-
-    def set_rules(self, *rules):
-        self.sidecar.settings["haproxy"]["shares"] = list(rules)
-        self.write_settings()
-        self.sidecar.signal(signal.SIGHUP)
-
-    def write_settings(self, more=None):
-        with open(self.sidecar.config, "w", encoding="utf-8") as f:
-            f.write(toml_text(merged(self.sidecar.settings, more)))
-
-    def rules(self):
-        """In force, by backend, and whether each is from the settings."""
-        rules = json.loads(self.sidecar.command("status", "-o", "json"))["sidecar"]["rules"]
-        return {rule["backend"]: (rule["rule"], rule["is_from_settings"]) for rule in rules}
-
-    def metrics(self):
-        return http(self.port, "/metrics")[2]
-
-    def states(self):
-        return {s["node"]: s["state"] for s in json.loads(http(self.port, "/v1/servers")[2])["servers"]}
+from rig import POOL, check, test, wait_until
+from rig.cli.commands import asking
+from rig.cli.http_port import http, sample
+from rig.cli.settings_file import check_reload_refused, config_check
+from rig.clients import Traffic
+from rig.shares.by_gossip import post
+from rig.shares.releases import BadCanary
 
 
 def ask(shoal, *words):
@@ -84,7 +48,7 @@ def check_standby_is_healthy(release, rule):
 
 @test(seconds=60)
 def test_standby_is_no_fault_and_each_side_is_measured(scene):
-    release = Release(scene, "version=v2 0%")
+    release = BadCanary(scene, "version=v2 0%")
     check_standby_is_healthy(release, "version=v2 0%")
     release.set_rules(f"{POOL} version=v2 0% move-clients")
     check_standby_is_healthy(release, "version=v2 0% move-clients")
@@ -127,7 +91,7 @@ def post_by_http(port, body):
 
 @test(seconds=60)
 def test_bad_settings_and_requests_leave_the_rule_as_it_is(scene):
-    release = Release(scene, "version=v2 0%")
+    release = BadCanary(scene, "version=v2 0%")
     sidecar, standby = release.sidecar, {POOL: ("version=v2 0%", True)}
     wait_until(lambda: release.states() == {"old": "serving", "new": "standby"}, 30, "standby", every=0.2)
     for settings, words in (({"haproxy": {"shares": [f"{POOL} version=v2 120%"]}}, "0% to 100%"),

@@ -5,9 +5,8 @@ import signal
 import subprocess
 import time
 
-import etcd
-from harness import POOL, SHOAL, check, merged, test
-from test_share_gossip import tagged_task
+from rig import POOL, SHOAL, check, etcd, merged, test
+from rig.shares.by_gossip import tagged_task
 
 ROUNDS = int(os.environ.get("SHOAL_TEST_STOP_ROUNDS", "4"))
 

@@ -10,13 +10,12 @@ import sys
 import threading
 import time
 
-from gossip_swarm import Swarm
-from gossip_wire import pack
-from harness import HERE, POOL, PYTHON, check, hold_true, merged, test, wait_until
-from load import Load
-from reloads import ReloadedHAProxy
-from test_config_file import Written
-from test_cookies import COOKIES, ask
+from rig import POOL, PROGRAMS, PYTHON, check, hold_true, merged, test, wait_until
+from rig.clients import COOKIES, Load, ask
+from rig.gossip.swarm import Swarm
+from rig.gossip.wire import pack
+from rig.haproxy.reloads import ReloadedHAProxy
+from rig.haproxy.written_file import Written
 
 SWITCHES = int(os.environ.get("SHOAL_TEST_SWITCHES", "6"))  # 50 for docs/benchmarks.md.
 
@@ -178,7 +177,7 @@ def test_a_standby_is_healthy_gets_no_request_and_steps_in_when_the_others_fail_
 def test_a_share_holds_while_a_server_is_ejected(scene):
     haproxy = scene.haproxy()
     sidecar = scene.sidecar(haproxy, more={"haproxy": {"eject": True, "shares": [f"{POOL} version=v2 25%"]}})
-    worker = [PYTHON, os.path.join(HERE, "failing_worker.py")]
+    worker = [PYTHON, os.path.join(PROGRAMS, "failing_worker.py")]
     for name in ("v1-a1", "v1-a2", "v1-a3", "v2-a1"):
         start(scene, sidecar, name, more={"worker": {"command": [*worker, name, scene.path(f"{name}.mode")]}})
     wait_serving(haproxy, 4)

@@ -3,10 +3,8 @@ import json
 import os
 import time
 
-import documents
 import offer
-import offer_cluster
-from harness import ROOT, check, test
+from rig import ROOT, check, documents, offer_cluster, test
 
 # Their default says now what held then, too: a stop ended 2 s before task.stop_timeout, whatever this one said.
 SAID_OTHERWISE = {"task.drain_timeout"}
@@ -82,7 +80,7 @@ def test_a_worker_gets_all_that_the_release_gave_it(scene, commit):
 @offer.for_each_release
 @test(seconds=120)
 def test_each_released_answer_and_log_line_has_its_fields(scene, commit):
-    then, stage = offer.released(commit), offer.Stage(scene)
+    then, stage = offer.released(commit), offer.Members(scene)
     for asked in then["answers"]:
         now = stage.ask_until(asked["of"], asked["words"], asked["answer"])
         wrong = differences(asked["answer"], now)
@@ -109,7 +107,7 @@ def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(sc
     then = offer.released(commit)
     wrong = differences(then["metrics"], offer_cluster.documented_metrics(os.path.join(ROOT, "docs", "metrics.md")))
     check(not wrong, f"docs/metrics.md: {wrong}")
-    cluster = offer_cluster.Cluster(scene)
+    cluster = offer_cluster.FullCluster(scene)
     until = time.monotonic() + 40  # Files and some fields come late.
     while wrong := differences(then["cluster"], cluster.offer()):
         check(time.monotonic() < until, "\n".join(wrong))

@@ -2,13 +2,14 @@
 import signal
 import time
 
-from harness import KEY_TEXT, POOL, RotationWatch, check, know_each_other, test, wait_until
-from test_join import SEED, Pipeline
-from test_network import Hosts, agent_on, shoal_on
-from test_share_gossip import (STANDBY, check_fails, check_never_in_rotation, replace_all_sidecars,
-                               restart_with_state_file, share, tagged_task, wait_for_only, wait_heard)
-from test_upgrade import program_of, start
-from test_wait import check_rotation, run, versioned, wait_weight
+from rig import KEY_TEXT, POOL, RotationWatch, check, know_each_other, test, wait_until
+from rig.cli.commands import run
+from rig.cli.pipeline import SEED, Pipeline
+from rig.hosts import Hosts, agent_on, shoal_on
+from rig.released import program_of, start
+from rig.shares.by_gossip import (STANDBY, check_fails, check_never_in_rotation, check_rotation, replace_all_sidecars,
+                                  restart_with_state_file, share, tagged_task, versioned, wait_for_only, wait_heard,
+                                  wait_weight)
 
 
 @test(seconds=60)

@@ -7,30 +7,16 @@ import json
 import os
 import signal
 
-import etcd
-import harness
 import offer
-import offer_cluster
-from harness import (KEY_TEXT, POOL, SHOAL, Failure, HAProxy, Log, RotationWatch, Say, check, free_port, hold_true,
-                     test, wait_until)
-from load import Load
-from test_config_reading import Setup, started
-from test_doctor import doctor
-from test_health import is_green
+from rig import (KEY_TEXT, POOL, SHOAL, Failure, HAProxy, Log, RotationWatch, Say, check, etcd, free_port, hold_true,
+                 offer_cluster, test, wait_until)
+from rig.cli.doctor import doctor
+from rig.cli.health import is_green
+from rig.clients import Load
+from rig.haproxy.split_config import Setup, started
+from rig.released import program_of, start
 
 TASKS = 4
-
-
-def program_of(commit):
-    folder = os.environ.get("SHOAL_TEST_RELEASED")
-    if not folder:
-        raise harness.Skip("SHOAL_TEST_RELEASED does not name the released programs")
-    return os.path.abspath(os.path.join(folder, commit, "shoal"))
-
-
-def start(shoal, program):
-    shoal.binary = program
-    return shoal.start()
 
 
 def released_sidecar(scene, commit, haproxy, **haproxy_settings):
@@ -226,7 +212,7 @@ def test_a_task_with_several_backends_beside_released_sidecars_and_tasks(scene, 
 @test(seconds=150)
 def test_the_written_haproxy_file_and_the_keyring_survive_an_upgrade_and_the_way_back(scene, commit):
     released = program_of(commit)
-    cluster = offer_cluster.Cluster(scene, released)
+    cluster = offer_cluster.FullCluster(scene, released)
     sidecar, haproxy = cluster.sidecar, cluster.haproxy
     # The file is written even if another member's answer is lost.
     offer.run(["keys", "install", offer.NEW_KEY, "--control-socket", sidecar.settings["control"]["socket"]])

@@ -7,10 +7,9 @@ import signal
 import subprocess
 import time
 
-import etcd
-from harness import (HERE, POOL, PYTHON, SHOAL, Failure, Worker, check, free_port, hold_true, http_get, merged,
-                     own_network, test, wait_until)
-from load import Load
+from rig import (POOL, PROGRAMS, PYTHON, SHOAL, Failure, Worker, check, etcd, free_port, hold_true, http_get, merged,
+                 own_network, test, wait_until)
+from rig.clients import Load
 
 # Without HAProxy's own check, only shoal can take a server out.
 NO_CHECK = {"haproxy": {"server_options": "no-check"}}
@@ -18,8 +17,9 @@ NO_CHECK = {"haproxy": {"server_options": "no-check"}}
 
 def server(scene, name, port, *words):
     log = scene.path(f"{name}.worker")
-    program = scene.run(name, [PYTHON, os.path.join(HERE, "worker.py"), "--name", name, "--log", log, "--bind", "reuse",
-                               *words], env={"SHOAL_PORT": str(port)})
+    program = scene.run(name,
+                        [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log", log, "--bind", "reuse",
+                         *words], env={"SHOAL_PORT": str(port)})
     program.worker = Worker(log)
     return program
 

@@ -2,7 +2,7 @@
 import os
 import signal
 
-from harness import PYTHON, check, children_of, free_port, is_running, test, wait_until
+from rig import PYTHON, check, children_of, free_port, is_running, test, wait_until
 
 # As daemons do it: the process that was started ends at once, and the server is in a session of its own.
 DAEMON = """

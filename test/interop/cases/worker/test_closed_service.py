@@ -1,8 +1,8 @@
 """A task with a second service at which the worker never accepts."""
 import signal
 
-from harness import POOL, check, test, wait_until
-from test_services import POOLS, task_of
+from rig import POOL, check, test, wait_until
+from rig.workers import POOLS, task_of
 
 RENEWAL_DRAIN_TIMEOUT = 5
 

@@ -4,8 +4,8 @@ import os
 import signal
 import time
 
-from harness import check, children_of, descriptors_of, own_network, test, wait_until
-from test_pid1 import compiled_worker
+from rig import check, children_of, descriptors_of, own_network, test, wait_until
+from rig.platforms.container import compiled_worker
 
 CYCLES = int(os.environ.get("SHOAL_TEST_CYCLES", "50"))  # 1000 in the long profile.
 AT_ONCE = 16

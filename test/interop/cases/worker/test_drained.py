@@ -10,9 +10,8 @@ import sys
 import threading
 import time
 
-import etcd
-from harness import HERE, POOL, PYTHON, HAProxy, check, free_port, is_running, merged, test, wait_until
-from reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
+from rig import POOL, PROGRAMS, PYTHON, HAProxy, check, etcd, free_port, is_running, merged, test, wait_until
+from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
 
 H2 = {"haproxy": {"server_options": "proto h2 check inter 2s pool-max-conn -1 pool-purge-delay 1s"}}
 HEALTH = {"health": "http:/status", "health_interval": "100ms", "health_fall": 1}
@@ -20,7 +19,7 @@ CUT = "drain cut short"
 
 
 def abrupt_task(scene, join, name, *words, more=None):
-    command = [PYTHON, os.path.join(HERE, "abrupt_worker.py"), name, scene.path(f"{name}.worker"), *words]
+    command = [PYTHON, os.path.join(PROGRAMS, "abrupt_worker.py"), name, scene.path(f"{name}.worker"), *words]
     return scene.task(join, name, more=merged({"task": {"drain_timeout": None}, **(more or {})},
                                               {"worker": {"command": command}}))
 

@@ -5,8 +5,8 @@ import shutil
 import signal
 import subprocess
 
-from harness import ROOT, SHOAL, Log, check, free_port, test, wait_until
-from load import Load
+from rig import ROOT, SHOAL, Log, check, free_port, test, wait_until
+from rig.clients import Load
 
 EXAMPLES = os.path.join(ROOT, "packaging", "examples")
 

@@ -2,7 +2,7 @@
 import os
 import signal
 
-from harness import POOL, PYTHON, check, children_of, hold_true, http_get, test, wait_until
+from rig import POOL, PYTHON, check, children_of, hold_true, http_get, test, wait_until
 
 # Listens at once, and accepts while the file argv[1] exists. The other words say how it listens.
 LATE = """

@@ -5,7 +5,7 @@ import signal
 import threading
 import time
 
-from harness import HERE, PYTHON, SHOAL, check, free_port, merged, test, wait_until
+from rig import PROGRAMS, PYTHON, SHOAL, check, free_port, merged, test, wait_until
 
 MIB = int(os.environ.get("SHOAL_TEST_LOG_MIB", "64"))  # 1024 in the long profile.
 LINE = 128
@@ -45,7 +45,7 @@ class Reader:
 def talking_task(scene, name, out, err, words, more=None):
     """A task whose stdout and stderr are two FIFOs, with chatty.py as its worker."""
     task = scene.task([f"127.0.0.1:{free_port()}"], name, start=False, more=merged({
-        "worker": {"command": [PYTHON, os.path.join(HERE, "chatty.py"), "--done", scene.path(f"{name}.done"),
+        "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "chatty.py"), "--done", scene.path(f"{name}.done"),
                                *map(str, words)]},
         "task": {"drain_timeout": "6s"}}, more))
     task.program = scene.run(name, ["/bin/sh", "-c", f"exec {SHOAL} -c {task.config} >{out.path} 2>{err.path}"],

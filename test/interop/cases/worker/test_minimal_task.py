@@ -4,7 +4,7 @@ import re
 import subprocess
 import sys
 
-from harness import POOL, ROOT, SHOAL, Say, check, free_port, http_get, test
+from rig import POOL, ROOT, SHOAL, Say, check, free_port, http_get, test
 
 # As most servers are: it takes a port, and binds it with SO_REUSEADDR. It waits for the file `go`.
 SERVER = f"""#!{sys.executable}

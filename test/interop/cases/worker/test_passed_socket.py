@@ -4,9 +4,9 @@ import os
 import signal
 import subprocess
 
-from harness import HERE, PYTHON, Failure, check, free_port, hold_true, http_get, own_network, test, wait_until
+from rig import PROGRAMS, PYTHON, Failure, check, free_port, hold_true, http_get, own_network, test, wait_until
 
-WORKER = os.path.join(HERE, "worker.py")
+WORKER = os.path.join(PROGRAMS, "worker.py")
 NO_LOOK = ("setpriv", "--bounding-set=-sys_ptrace", "--inh-caps=-sys_ptrace", "--")
 APP = """def app(environ, start_response):
     start_response("200 OK", [("Content-Length", "3"), ("Content-Type", "text/plain")])

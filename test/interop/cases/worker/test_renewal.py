@@ -5,8 +5,8 @@ import shutil
 import signal
 import time
 
-from harness import HERE, PYTHON, Say, check, hold_true, http_get, is_running, test, wait_until
-from load import Load
+from rig import PROGRAMS, PYTHON, check, hold_true, http_get, is_running, test, wait_until
+from rig.clients import Load
 
 
 def generations(task):
@@ -91,8 +91,8 @@ def test_the_program_on_disk_is_what_a_renewal_starts(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     program = scene.path("server")
-    shutil.copy(os.path.join(HERE, "worker.py"), scene.path("worker.py"))
-    shutil.copy(os.path.join(HERE, "websocket.py"), scene.path("websocket.py"))
+    shutil.copy(os.path.join(PROGRAMS, "worker.py"), scene.path("worker.py"))
+    shutil.copy(os.path.join(PROGRAMS, "websocket.py"), scene.path("websocket.py"))
 
     def install(version):
         text = f"#!/bin/sh\nexec {PYTHON} {scene.path('worker.py')} --name {version} --log {scene.path('up.worker')}\n"
@@ -132,7 +132,7 @@ def test_a_new_generation_that_does_not_get_ready_changes_nothing(scene):
     # The first accepts; the others, which find the file, never do: the old one takes each connection of the probe.
     flag = scene.path("flag")
     script = (f"if [ -e {flag} ]; then exec sleep 60; fi; touch {flag}; "
-              f"exec {PYTHON} {os.path.join(HERE, 'worker.py')} --name hold --log {scene.path('hold.worker')}")
+              f"exec {PYTHON} {os.path.join(PROGRAMS, 'worker.py')} --name hold --log {scene.path('hold.worker')}")
     task = scene.task(proxy, "hold", more={"worker": {"command": ["/bin/sh", "-c", script], "ready_timeout": "2s"}})
     haproxy.wait_in_rotation("hold")
     serving = first_of(task)

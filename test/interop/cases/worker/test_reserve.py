@@ -4,7 +4,7 @@ import signal
 import socket
 import subprocess
 
-from harness import SHOAL, check, free_port, http_get, test, toml_text, wait_until
+from rig import SHOAL, check, free_port, http_get, test, toml_text, wait_until
 
 
 def can_bind(port, reuse=False):

@@ -4,19 +4,11 @@ import os
 import re
 import signal
 
-import etcd
-from grpc_load import GrpcLoad
-from harness import (HERE, POOL, PYTHON, Failure, Say, check, free_port, hold_true, http_get, is_running, test,
-                     wait_until)
-from load import Load
-
-SERVICES = [{"name": "http", "backend": [POOL, "mobile"]}, {"name": "admin", "backend": "admin"}]
-POOLS = (POOL, "mobile", "admin")
-
-
-def task_of(scene, proxy, name, services=None, worker=("--further", 1), more=None, **options):
-    settings = {"task": {"backend": None, "listen": None, "service": services or SERVICES}, **(more or {})}
-    return scene.task(proxy, name, worker=worker, more=settings, **options)
+from programs.grpc_load import GrpcLoad
+from rig import (POOL, PROGRAMS, PYTHON, Failure, Say, check, etcd, free_port, hold_true, http_get, is_running, test,
+                 wait_until)
+from rig.clients import Load
+from rig.workers import POOLS, SERVICES, task_of
 
 
 def in_all(haproxy, name, timeout=15):
@@ -55,7 +47,7 @@ def test_an_http_and_a_grpc_service_are_replaced_under_load(scene):
 
     def start(name):
         task = task_of(scene, proxy, name, [{"name": "http", "backend": POOL}, {"name": "grpc", "backend": "grpc"}],
-                       more={"worker": {"command": [PYTHON, os.path.join(HERE, "grpc_worker.py"), name],
+                       more={"worker": {"command": [PYTHON, os.path.join(PROGRAMS, "grpc_worker.py"), name],
                                         "socket": "reserve"}})
         haproxy.wait_in_rotation(name)
         haproxy.wait_in_rotation(name, pool="grpc")

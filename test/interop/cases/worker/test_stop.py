@@ -6,9 +6,9 @@ import socket
 import threading
 import time
 
-from harness import POOL, check, free_port, http_get, test, wait_until
-from load import Load
-from websocket import CLOSE, TEXT, frame, new_key, read_frame
+from programs.websocket import CLOSE, TEXT, frame, new_key, read_frame
+from rig import POOL, check, free_port, http_get, test, wait_until
+from rig.clients import Load
 
 
 def connections_of(haproxy, node, pool=POOL):

@@ -1,7 +1,7 @@
 """Platforms that stop with another signal than SIGTERM: an image's STOPSIGNAL is inherited from its base."""
 import signal
 
-from harness import POOL, check, free_port, test
+from rig import POOL, check, free_port, test
 
 
 @test(seconds=60)

@@ -5,11 +5,10 @@ import signal
 import socket
 import time
 
-import etcd
-from go_prototype import GoSidecar, wait_served_by_go
-from harness import accepts_tcp, check, free_port, is_running, test, wait_until
-from test_seeds import network_with_names
-from test_worker_health import QUICK, write_status
+from rig import accepts_tcp, check, etcd, free_port, is_running, test, wait_until
+from rig.gossip.go_prototype import GoSidecar, wait_served_by_go
+from rig.names import network_with_names
+from rig.workers import QUICK, write_status
 
 RESTART_UNHEALTHY = {**QUICK, "health": "http:/status", "health_action": "restart"}
 

@@ -3,9 +3,9 @@ import concurrent.futures
 import json
 import os
 import signal
-import subprocess
 
-from harness import HERE, PYTHON, SHOAL, check, children_of, freeze, hold_true, http_get, test, wait_until
+from rig import PROGRAMS, PYTHON, check, children_of, freeze, hold_true, http_get, test, wait_until
+from rig.cli.health import health_of
 
 LONGER_THAN_THE_GRACE = 3.5
 # A master and three children that accept on descriptor 3.
@@ -22,14 +22,9 @@ signal.pause()
 
 def wrapped(scene, name, *words, script='"$@"; exit $?'):
     """worker.py as the child of a shell."""
-    return ["/bin/sh", "-c", "trap : TERM; " + script, "sh", PYTHON, os.path.join(HERE, "worker.py"), "--name", name,
+    return ["/bin/sh", "-c", "trap : TERM; " + script, "sh", PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name",
+            name,
             "--log", scene.path(f"{name}.worker"), *words]
-
-
-def health_of(task):
-    done = subprocess.run([SHOAL, "health", "--control-socket", task.settings["control"]["socket"]],
-                          capture_output=True, text=True, check=False)
-    return done.returncode, done.stdout + done.stderr
 
 
 @test(seconds=60)

@@ -6,7 +6,7 @@ import struct
 import subprocess
 import termios
 
-from harness import PYTHON, SHOAL, Log, check, children_of, free_port, is_running, test, wait_until
+from rig import PYTHON, SHOAL, Log, check, children_of, free_port, is_running, test, wait_until
 
 # Serves, and talks with whoever sits at the terminal: first as a prompt does, then without echo.
 TALKER = """

@@ -4,11 +4,11 @@ import os
 import signal
 import subprocess
 
-from harness import POOL, PYTHON, SHOAL, check, children_of, free_port, hold_true, is_running, test, wait_until
-from release_program import is_static
-from test_pid1 import Container, compiled_worker
-from test_stopped_worker import health_of
-from test_worker_health import write_status
+from rig import POOL, PYTHON, SHOAL, check, children_of, free_port, hold_true, is_running, test, wait_until
+from rig.cli.health import health_of
+from rig.platforms.container import Container, compiled_worker
+from rig.platforms.release_program import is_static
+from rig.workers import write_status
 
 QUICK = {"health_interval": "100ms", "health_timeout": "5s", "health_fall": 2, "health_rise": 1}
 # An admin port that answers the right Host header with the status in a file, beside a worker that accepts.

@@ -2,7 +2,7 @@
 import os
 import shutil
 
-from harness import check, free_port, http_get, test
+from rig import check, free_port, http_get, test
 
 # Of a systemd that has activated shoal itself. LISTEN_PIDFDID names shoal: a worker that compared it with itself
 # would leave its socket alone.

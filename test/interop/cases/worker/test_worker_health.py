@@ -7,22 +7,12 @@ import signal
 import socket
 import time
 
-from harness import Say, check, free_port, hold_true, http_get, is_running, test, wait_until
-from load import Load
+from rig import Say, check, free_port, hold_true, http_get, is_running, test, wait_until
+from rig.clients import Load
+from rig.workers import QUICK, write_status
 
 UNHEALTHY = r'"event":"the worker is unhealthy"'
 HEALTHY = r'"event":"the worker is healthy again"'
-# Quick looks, so that a test is short; what they mean together is the same as with the defaults.
-QUICK = {"health_interval": "200ms", "health_timeout": "1s"}
-
-
-def write_status(scene, status, name="status"):
-    """What /status of a worker answers from now on; whole at any moment."""
-    path = scene.path(name)
-    with open(path + ".new", "w", encoding="ascii") as f:
-        f.write(str(status))
-    os.replace(path + ".new", path)
-    return path
 
 
 @test(seconds=30)

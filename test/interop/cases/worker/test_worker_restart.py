@@ -3,8 +3,8 @@ import os
 import signal
 import time
 
-from harness import HERE, PYTHON, check, children_of, free_port, hold_true, is_running, test, wait_until
-from load import Load
+from rig import PROGRAMS, PYTHON, check, children_of, free_port, hold_true, is_running, test, wait_until
+from rig.clients import Load
 
 
 def starts(task):
@@ -121,7 +121,7 @@ def test_a_stop_is_honoured_in_each_state_of_a_restart(scene):
     for name, words, expected in (("starting", ["--accept-after", "30"], 0),
                                   ("deaf", ["--accept-after", "30", "--ignore-term"], 128 + signal.SIGKILL)):
         flag = scene.path(f"{name}.flag")
-        quick = [PYTHON, os.path.join(HERE, "worker.py"), "--name", name, "--log", scene.path(f"{name}.worker")]
+        quick = [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log", scene.path(f"{name}.worker")]
         script = f'if [ -e {flag} ]; then exec "$@" {" ".join(words)}; fi; touch {flag}; exec "$@"'
         task = scene.task(proxy, name, more={"worker": {"command": ["/bin/sh", "-c", script, "sh", *quick],
                                                         "restart": "always"}, "task": {"drain_timeout": "5s"}})

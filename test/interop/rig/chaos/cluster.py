@@ -9,8 +9,8 @@ import os
 import signal
 import subprocess
 
-from harness import HERE, KEY_TEXT, PYTHON, HAProxy, Shoal, check, children_of, merged, own_network, wait_until
-from reloads import wait_for_master
+from rig import KEY_TEXT, PROGRAMS, PYTHON, HAProxy, Shoal, check, children_of, merged, own_network, wait_until
+from rig.haproxy.reloads import wait_for_master
 
 BACKENDS = ("web", "api")
 RULE = os.environ.get("SHOAL_TEST_CHAOS_RULE")  # For both backends; every third task has version=v2.
@@ -97,7 +97,7 @@ class Task:
         self.shoal = Shoal(scene, name, merged({
             "role": "task", "node": {"name": name}, "gossip": {"join": PROXY_ADDRESSES, "key": KEY_TEXT},
             "task": {"backend": backend, "listen": "0.0.0.0:8000"},
-            "worker": {"command": [PYTHON, "-S", os.path.join(HERE, "chaos_worker.py"), name,
+            "worker": {"command": [PYTHON, "-S", os.path.join(PROGRAMS, "chaos_worker.py"), name,
                                    scene.path("workers.ledger"), str(seconds_to_start)]},
             "log": {"format": "json"}}, settings), inside=self.host.inside)
         self.shoal.binary = binary
@@ -121,8 +121,8 @@ def make_bridge():
     ip("link add br0 type bridge", "link set br0 address 02:00:00:00:00:fe up", f"address add {OWN_ADDRESS}/24 dev br0")
 
 
-class Cluster:
-    """After `make_bridge`. `store`: of chaos_etcd.py, instead of gossip."""
+class ChaosCluster:
+    """After `make_bridge`. `store`: of chaos/etcd.py, instead of gossip."""
 
     def __init__(self, scene, ledger, binary, sidecar_settings, store):
         self._scene, self._ledger, self._binary, self._store = scene, ledger, binary, store

@@ -9,10 +9,9 @@ import signal
 import threading
 import time
 
-import etcd
-from chaos_faults import until
-from chaos_ledger import LEASE
-from harness import Failure, check, merged
+from rig import Failure, check, etcd, merged
+from rig.chaos.faults import until
+from rig.chaos.ledger import LEASE
 
 TOKEN_SECONDS = 5
 PATIENCE = 0.3  # With a login, which hangs while there is no leader.
@@ -101,7 +100,7 @@ class Watch:
 
 
 class StoreFaults:
-    """Generators, as in chaos_faults.py. Each waits until etcd shows its effect, so none can come to nothing."""
+    """Generators, as in chaos/faults.py. Each waits until etcd shows its effect, so none can come to nothing."""
 
     def __init__(self, store, ledger, rng):
         self._store, self._ledger, self._rng = store, ledger, rng

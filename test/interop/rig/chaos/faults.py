@@ -7,8 +7,8 @@ import random
 import signal
 import time
 
-from chaos_cluster import BACKENDS, Task
-from harness import check
+from rig import check
+from rig.chaos.cluster import BACKENDS, Task
 
 AT_A_TIME = 3
 TASKS_AT_A_TIME = 2  # Of one backend: half of it stays sound.

@@ -1,6 +1,6 @@
 """The chaos test's ledger and its judge. The entries are of clients, workers, faults and a watch of etcd, not shoal.
 
-    chaos_ledger.py FOLDER      judges again what a failed test has left with SHOAL_TEST_KEEP=1
+    chaos/ledger.py FOLDER      judges again what a failed test has left with SHOAL_TEST_KEEP=1
 
 Times are of the machine's monotonic clock, and printed as shoal logs them. Each exemption stands beside its rule.
 """

@@ -3,13 +3,13 @@ import json
 import re
 import subprocess
 
-import test_look
-from harness import check, free_port, wait_until
-from test_doctor import of
+from rig import check, free_port, wait_until
+from rig.cli.doctor import of
+from rig.cli.http_port import http, with_http as http_on
 
 
 def with_http():
-    return test_look.with_http(free_port())
+    return http_on(free_port())
 
 
 def ask(shoal, *words):
@@ -20,7 +20,7 @@ def ask(shoal, *words):
 
 
 def get(shoal, path):
-    status, _, body = test_look.http(shoal.settings["http"]["bind"], path)
+    status, _, body = http(shoal.settings["http"]["bind"], path)
     return status, body
 
 

@@ -6,7 +6,7 @@ import select
 import subprocess
 import time
 
-from harness import Failure, _die_with_parent
+from rig import Failure, die_with_parent
 
 
 class Browser:
@@ -17,7 +17,7 @@ class Browser:
         self._in, from_browser = os.pipe()
 
         def with_pipe():  # It reads from descriptor 3 and writes to 4.
-            _die_with_parent()
+            die_with_parent()
             os.dup2(to_browser, 13)
             os.dup2(from_browser, 14)
             os.dup2(13, 3)

@@ -7,9 +7,9 @@ import glob
 import threading
 import traceback
 
-from gossip_peer import Peer
-from gossip_wire import SERF_EVENT, USER, pack
-from harness import KEY, KEY_TEXT, Failure, check, free_port, test, wait_until
+from rig import KEY, KEY_TEXT, Failure, check, free_port, test, wait_until
+from rig.gossip.peer import Peer
+from rig.gossip.wire import SERF_EVENT, USER, pack
 
 
 class Subject:

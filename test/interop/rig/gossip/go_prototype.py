@@ -3,9 +3,9 @@
 It adds a server under the task's bare node name, with no check, calls every announce accepted, knows no `depart`, puts
 the server into `drain` when the task has left, and never deletes one.
 """
-from gossip_peer import Peer
-from gossip_wire import DEAD, SERF_LEAVE, SERF_QUERY, SERF_RESPONSE, USER, field, fields, pack
-from harness import free_port, wait_until
+from rig import free_port, wait_until
+from rig.gossip.peer import Peer
+from rig.gossip.wire import DEAD, SERF_LEAVE, SERF_QUERY, SERF_RESPONSE, USER, field, fields, pack
 
 
 class GoSidecar(Peer):

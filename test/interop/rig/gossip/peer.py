@@ -2,7 +2,7 @@
 one sends.
 
 It joins by a push/pull over TCP, answers pings, asks queries, and keeps every message that it hears. With a key all of
-it is encrypted. The bytes are in gossip_wire.py.
+it is encrypted. The bytes are in gossip/wire.py.
 """
 import contextlib
 import random
@@ -11,10 +11,10 @@ import struct
 import threading
 import time
 
-from gossip_wire import (ACK, ALIVE, ALIVE_STATE, COMPRESS, DEAD, ENCRYPT, ERROR, NO_BROADCAST, PING, PUSH_PULL,
-                         SERF_PUSH_PULL, SERF_QUERY, SERF_RESPONSE, SUSPECT, SUSPECT_STATE, USER, VERSIONS,
-                         compressed, decrypted, encrypted, encrypted_stream, field, fields, lzw_decode, message, opened,
-                         pack, unpack)
+from rig.gossip.wire import (ACK, ALIVE, ALIVE_STATE, COMPRESS, DEAD, ENCRYPT, ERROR, NO_BROADCAST, PING, PUSH_PULL,
+                             SERF_PUSH_PULL, SERF_QUERY, SERF_RESPONSE, SUSPECT, SUSPECT_STATE, USER, VERSIONS,
+                             compressed, decrypted, encrypted, encrypted_stream, field, fields, lzw_decode, message,
+                             opened, pack, unpack)
 
 
 class Heard:

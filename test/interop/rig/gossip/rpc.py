@@ -6,9 +6,8 @@ import socket
 import struct
 import time
 
-from gossip_wire import pack as old_pack
-from gossip_wire import unpack
-from harness import Failure, check
+from rig import Failure, check
+from rig.gossip.wire import pack as old_pack, unpack
 
 WITH_BODY = {"join", "members", "members-filtered", "install-key", "use-key", "remove-key", "list-keys", "stats",
              "get-coordinate"}

@@ -12,11 +12,11 @@ import struct
 import threading
 import time
 
-from gossip_peer import stream_to
-from gossip_wire import (ACK, ALIVE, ALIVE_STATE, DEAD, NO_BROADCAST, PING, PUSH_PULL, SERF_LEAVE, SERF_PUSH_PULL,
-                         SERF_QUERY, SERF_RESPONSE, SUSPECT, USER, VERSIONS, announce, compound, field, fields, message,
-                         opened, pack, unpack)
-from harness import check, free_port, wait_until
+from rig import check, free_port, wait_until
+from rig.gossip.peer import stream_to
+from rig.gossip.wire import (ACK, ALIVE, ALIVE_STATE, DEAD, NO_BROADCAST, PING, PUSH_PULL, SERF_LEAVE, SERF_PUSH_PULL,
+                             SERF_QUERY, SERF_RESPONSE, SUSPECT, USER, VERSIONS, announce, compound, field, fields,
+                             message, opened, pack, unpack)
 
 _IP_PKTINFO = 8
 _PATIENCE = (0.5, 1, 2, 5)  # Until the same word is said again.

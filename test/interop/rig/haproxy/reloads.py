@@ -3,7 +3,7 @@ import os
 import signal
 import socket
 
-from harness import HAProxy, check, descriptors_of, is_running, wait_until
+from rig import HAProxy, check, descriptors_of, is_running, wait_until
 
 BY_HAND = ("-sf", "-sf with -x")
 BY_MASTER = ("SIGUSR2 to the master", "reload on the master CLI")

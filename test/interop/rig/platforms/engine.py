@@ -10,9 +10,9 @@ import shutil
 import socket
 import subprocess
 
-import tools
-from harness import PYTHON, ROOT, Failure, Skip, check, own_tmpfs, runtime, servers_in, wait_until
-from release_program import releases
+from rig import PYTHON, ROOT, Failure, Skip, check, own_tmpfs, runtime, servers_in, wait_until
+from rig.platforms import tools
+from rig.platforms.release_program import releases
 
 PACKAGING = os.path.join(ROOT, "packaging")
 # The public images that the shipped files name -> what test/base-images makes in their place, and how it starts.

@@ -4,12 +4,12 @@ import pathlib
 import shutil
 import subprocess
 
-import tools
-from harness import HERE, ROOT, SHOAL, accepts_tcp, check, own_tmpfs, wait_until
+from rig import PROGRAMS, ROOT, SHOAL, accepts_tcp, check, own_tmpfs, wait_until
+from rig.platforms import tools
 
 JOBS = pathlib.Path(ROOT, "packaging", "nomad")
 ADDRESS = "10.99.0.2"  # Of the harness's own_host().
-PROGRAMS = "/run/programs"
+INSTALLED = "/run/programs"
 # It asks no cloud's metadata service, no Consul and no Vault.
 SETTINGS = """disable_update_check = true
 consul {
@@ -35,17 +35,17 @@ def command(*words):
 
 
 class Nomad:
-    """For `with`. Its tasks find `shoal` on their PATH, and slow_server.py in PROGRAMS."""
+    """For `with`. Its tasks find `shoal` on their PATH, and slow_server.py in INSTALLED."""
 
     def __init__(self, scene):
         own_tmpfs("/run")
-        pathlib.Path(PROGRAMS).mkdir()
-        shutil.copy(SHOAL, f"{PROGRAMS}/shoal")
-        shutil.copy(f"{HERE}/slow_server.py", PROGRAMS)
+        pathlib.Path(INSTALLED).mkdir()
+        shutil.copy(SHOAL, f"{INSTALLED}/shoal")
+        shutil.copy(f"{PROGRAMS}/slow_server.py", INSTALLED)
         pathlib.Path(scene.path("agent.hcl")).write_text(SETTINGS, encoding="utf-8")
         self.agent = scene.run("nomad", [f"{tools.folder_of('nomad')}/bin/nomad", "agent", "-dev", "-log-level=info",
                                          "-config", scene.path("agent.hcl")],
-                               env={"PATH": f"{PROGRAMS}:/usr/sbin:/usr/bin", "TMPDIR": "/run"})
+                               env={"PATH": f"{INSTALLED}:/usr/sbin:/usr/bin", "TMPDIR": "/run"})
         wait_until(lambda: accepts_tcp("127.0.0.1:4646") and "ready" in command("node", "status").stdout, 60,
                    "Nomad's node is ready", every=0.5)
 

@@ -6,7 +6,7 @@ import os
 import platform
 import subprocess
 
-from harness import SHOAL, Skip, check
+from rig import SHOAL, Skip, check
 
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 NATIVE = "arm64" if platform.machine() == "aarch64" else "amd64"

@@ -6,9 +6,9 @@ import shutil
 import subprocess
 import urllib.request
 
-import tools
-from harness import accepts_tcp, check, free_port, wait_until
-from test_ecs import ECS, VALUES
+from rig import accepts_tcp, check, free_port, wait_until
+from rig.platforms import tools
+from rig.platforms.ecs import ECS, VALUES
 
 REGION = VALUES["region"]
 

@@ -1,7 +1,7 @@
 """The programs of test/tools, for the tests of the deployment files."""
 import os
 
-from harness import Skip
+from rig import Skip
 
 
 def folder_of(name):

@@ -8,12 +8,12 @@ import collections
 import contextlib
 import re
 
-import twin_observations as observe
-from harness import check
-from twin_events import FIRST_TASKS, Events
-from twin_keywords import VERSION
-from twin_pair import DRAINING, OUT, SERVING, eventually
-from twin_table import RELOAD, REPORTED, SAME
+from rig import check
+from rig.twin import observations as observe
+from rig.twin.events import FIRST_TASKS, Events
+from rig.twin.keywords import VERSION
+from rig.twin.pair import DRAINING, OUT, SERVING, eventually
+from rig.twin.table import RELOAD, REPORTED, SAME
 
 SHARE_TOLERANCE = 4  # Requests of 36. Round robin is off by one or two after a change of weights.
 

@@ -5,9 +5,9 @@ A script is text: `drain a, reload, ready a`. It begins with the tasks of FIRST_
 import random
 import signal
 
-from harness import TimedOut, check, wait_until
-from twin_pair import DRAINING, OUT, SERVING, TASKS, eventually, state_of
-from twin_table import RELOAD
+from rig import TimedOut, check, wait_until
+from rig.twin.pair import DRAINING, OUT, SERVING, TASKS, eventually, state_of
+from rig.twin.table import RELOAD
 
 FIRST_TASKS = "abc"
 # Event -> the state in which it leaves the worker's server, and the event that undoes it.

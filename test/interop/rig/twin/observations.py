@@ -10,8 +10,8 @@ import json
 import select
 import threading
 
-from harness import wait_until
-from twin_pair import OUT, eventually
+from rig import wait_until
+from rig.twin.pair import OUT, eventually
 
 CLIENTS, ROUNDS = 5, 6  # More clients than workers, so that some worker gets two new connections.
 KEYS = 72               # That one of four workers gets none of them by chance: once in a thousand million.

@@ -8,10 +8,10 @@ import signal
 import socket
 import subprocess
 
-from harness import POOL, SHOAL, Failure, TimedOut, check, free_port, merged, runtime, wait_until
-from reloads import ReloadedHAProxy
-from twin_table import DEFAULT_SERVER, FILE, INHERIT, OPTIONS, RELOAD, SLOTS, WRITTEN
-from twin_workers import Farm
+from rig import POOL, SHOAL, Failure, TimedOut, check, free_port, merged, runtime, wait_until
+from rig.haproxy.reloads import ReloadedHAProxy
+from rig.twin.table import DEFAULT_SERVER, FILE, INHERIT, OPTIONS, RELOAD, SLOTS, WRITTEN
+from rig.twin.workers import Farm
 
 TASKS = "abcd"
 NEIGHBOUR = "s"  # A worker without a task: it has a `server` line on both sides, where the example writes one.

@@ -7,11 +7,11 @@ irrelevant  It does not depend on how a server got into the backend. The twin te
 A few rows have a `known_limit`: one difference that no finding names, and docs/haproxy.md does.
 
 A row that is same or reported is an example that the twin test runs. In its text `; ` separates lines, and names in
-braces are filled in by twin_pair.py.
+braces are filled in by twin/pair.py.
 """
 import dataclasses
 
-from twin_keywords import VERSION
+from rig.twin.keywords import VERSION
 
 SAME, REPORTED, EITHER = "same", "reported", "same or reported"
 

@@ -16,7 +16,7 @@ import subprocess
 import threading
 import time
 
-from harness import free_port
+from rig import free_port
 
 HOSTNAME = "twin.test"
 PATH = re.compile(rb"/(get|close|hold|drop|busy|health)/([\w.-]+)/([\w.-]+),")  # HAProxy's HPACK has no Huffman coding.

@@ -1,0 +1,34 @@
+"""The findings of `shoal doctor`."""
+import json
+import re
+import subprocess
+
+from rig import SHOAL, check, wait_until
+
+CLEAN = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
+
+
+def doctor(*words, env=None, inside=()):
+    """The findings. Its exit code says whether there is an error or a warning among them."""
+    done = subprocess.run([*inside, SHOAL, "doctor", "-o", "json", *words], capture_output=True, text=True, timeout=30,
+                          check=False, env=env or CLEAN)
+    found = json.loads(done.stdout)["findings"]
+    check(all(f["severity"] in ("error", "warning", "info") for f in found), f"no severity: {found}")
+    check(done.returncode == any(f["severity"] != "info" for f in found), f"exit code {done.returncode} with {found}")
+    check(all(f["about"] and f["seen"] for f in found), f"an empty finding: {found}")
+    return found
+
+
+def of(shoal):
+    return doctor("--control-socket", shoal.settings["control"]["socket"], inside=shoal.inside)
+
+
+def wait_for(shoal, pattern, timeout=20):
+    """Some finding has these words, and tells what follows or what to do. Gives it back, and all others."""
+    def look():
+        found = of(shoal)
+        fitting = [f for f in found if re.search(pattern, f"{f['about']} {f['seen']} {f['fix']}")]
+        return fitting and (fitting, [f for f in found if f is not fitting[0]])
+    fitting, others = wait_until(look, timeout, f"a finding like /{pattern}/; there are {of(shoal)}", every=0.2)
+    check(all(f["matters"] or f["fix"] for f in fitting), f"{pattern}: no consequence and no fix")
+    return fitting[0], others

@@ -1,0 +1,43 @@
+"""The answers of `shoal health`."""
+import subprocess
+import time
+
+from rig import SHOAL, Failure
+
+
+class Answer:
+    def __init__(self, done, seconds):
+        self.code, self.said, self.why, self.seconds = done.returncode, done.stdout, done.stderr, seconds
+
+    def __repr__(self):
+        return f"{self.code} {self.said!r} {self.why!r} after {self.seconds * 1000:.0f} ms"
+
+
+def run_health(argv, env=None):
+    begun = time.monotonic()
+    done = subprocess.run(argv, capture_output=True, timeout=20, check=False, text=True,
+                          env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", **(env or {})})
+    return Answer(done, time.monotonic() - begun)
+
+
+def health(shoal, *words):
+    return run_health([SHOAL, "health", *words, "--control-socket", shoal.settings["control"]["socket"]])
+
+
+def is_green(shoal, *words):
+    return health(shoal, *words).code == 0
+
+
+def complaint_of(shoal, *words):
+    """None when it is well, else what it says."""
+    try:
+        shoal.command("health", *words)
+    except Failure as failure:
+        return str(failure)
+    return None
+
+
+def health_of(task):
+    done = subprocess.run([SHOAL, "health", "--control-socket", task.settings["control"]["socket"]],
+                          capture_output=True, text=True, check=False)
+    return done.returncode, done.stdout + done.stderr

@@ -1,0 +1,50 @@
+"""What a test is, and how it checks and waits."""
+import time
+
+
+class Failure(Exception):
+    """What the test saw was not what it must see."""
+
+
+class TimedOut(Failure):
+    """What the test waited for did not happen in time."""
+
+
+class Skip(Exception):
+    """The test cannot run here. It counts as skipped, never as passed."""
+
+
+def check(condition, message):
+    if not condition:
+        raise Failure(message)
+
+
+def wait_until(question, timeout, what, every=0.01):
+    """Asks until the answer is true (and gives it back) or the time is up (and fails, naming `what`)."""
+    end = time.monotonic() + timeout
+    while True:
+        answer = question()
+        if answer:
+            return answer
+        if time.monotonic() >= end:
+            raise TimedOut(f"waited {timeout:g} s in vain for: {what}")
+        time.sleep(every)
+
+
+def hold_true(question, seconds, what, every=0.02):
+    """Fails as soon as the answer is false within so many seconds."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        check(question(), f"did not stay true for {seconds:g} s: {what}")
+        time.sleep(every)
+
+
+def test(seconds=60, alone=False, agents_may_say=None, also_encrypted=False):
+    """Marks a test: its time limit; whether it must run with nothing beside it (only if it measures);
+    what, as a regular expression, it makes stock agents call an error; whether it runs once more with encrypted gossip,
+    under its name and `_encrypted`."""
+    def mark(function):
+        function.shoal_test = {"seconds": seconds, "alone": alone, "agents_may_say": agents_may_say,
+                               "also_encrypted": also_encrypted}
+        return function
+    return mark

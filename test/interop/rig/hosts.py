@@ -1,0 +1,132 @@
+"""Several hosts: network namespaces on one bridge, and the programs on them."""
+import json
+import os
+import subprocess
+
+from rig import (POOL, PROGRAMS, PYTHON, HAProxy, Say, SerfAgent, Shoal, Worker, check, merged, need_namespaces,
+                 wait_until)
+
+
+class Hosts:
+    """h1 is 10.77.0.1 and fd77::1 and so on, without a default route."""
+
+    def __init__(self, count):
+        need_namespaces("--net")
+        self._tag = f"shoal{os.getpid()}"
+        self.names = [f"{self._tag}h{i}" for i in range(1, count + 1)]
+        self._switch = f"{self._tag}sw"
+        run("ip", "netns", "add", self._switch)
+        run(*inside(self._switch), "ip", "link", "add", "br0", "type", "bridge")
+        run(*inside(self._switch), "ip", "link", "set", "br0", "up")
+        for i, name in enumerate(self.names, 1):
+            run("ip", "netns", "add", name)
+            run("ip", "link", "add", "eth0", "netns", name, "type", "veth", "peer", "name", f"p{i}", "netns",
+                self._switch)
+            run(*inside(self._switch), "ip", "link", "set", f"p{i}", "master", "br0", "up")
+            run(*inside(name), "ip", "addr", "add", f"10.77.0.{i}/24", "dev", "eth0")
+            run(*inside(name), "ip", "addr", "add", f"fd77::{i}/64", "dev", "eth0", "nodad")
+            run(*inside(name), "ip", "link", "set", "eth0", "up")
+            run(*inside(name), "ip", "link", "set", "lo", "up")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for name in [*self.names, self._switch]:
+            subprocess.run(["ip", "netns", "del", name], check=False)
+
+    def on(self, host, *words):
+        return [*inside(self.names[host - 1]), *words]
+
+    def second_interface(self, host):
+        """eth1, 10.88.0.N, on the same wire."""
+        run("ip", "link", "add", "eth1", "netns", self.names[host - 1], "type", "veth", "peer", "name", f"q{host}",
+            "netns", self._switch)
+        run(*inside(self._switch), "ip", "link", "set", f"q{host}", "master", "br0", "up")
+        run(*self.on(host, "ip", "addr", "add", f"10.88.0.{host}/24", "dev", "eth1"))
+        run(*self.on(host, "ip", "link", "set", "eth1", "up"))
+
+    def drop(self, host, *whats):
+        """Drops what comes in and goes out; `whats` are nft matches, an empty one is everything."""
+        run(*self.on(host, "nft", "add table inet cut; "
+                                  "add chain inet cut in { type filter hook input priority 0; }; "
+                                  "add chain inet cut out { type filter hook output priority 0; }; "
+                     + "".join(f"add rule inet cut in iifname eth0 {what} drop; "
+                               f"add rule inet cut out oifname eth0 {what} drop; " for what in whats)))
+
+    def heal(self, host):
+        run(*self.on(host, "nft", "delete", "table", "inet", "cut"))
+
+
+def inside(namespace):
+    """Not `ip -n` or `ip netns exec`: those also want `/` to be a mount, which it is not in a chroot."""
+    return ["nsenter", f"--net=/run/netns/{namespace}"]
+
+
+def run(*words):
+    subprocess.run(words, check=True)
+
+
+def shoal_on(scene, hosts, host, name, settings):
+    own = {"log": {"level": "debug", "format": "json"}, "gossip": scene.gossip()}
+    return Shoal(scene, name, merged(own, settings), inside=hosts.on(host))
+
+
+def agent_on(scene, hosts, host, name, address=None, join=(), **options):
+    return SerfAgent(scene, name, address=address or f"10.77.0.{host}", port=7946, inside=hosts.on(host), join=join,
+                     **options)
+
+
+def member_on(scene, hosts, host, name, **gossip):
+    """A shoal that is nothing but a member, on its default port unless `bind` says another."""
+    return shoal_on(scene, hosts, host, name, {
+        "role": "sidecar", "node": {"name": name}, "gossip": {"profile": "lan", **gossip},
+        "haproxy": {"socket": scene.path("no-haproxy.sock"), "backend": POOL}}).start()
+
+
+def haproxy_on(scene, hosts, host, address="0.0.0.0"):
+    haproxy = HAProxy(scene)
+    with open(haproxy.config, encoding="ascii") as f:
+        text = f.read().replace(f"127.0.0.1:{haproxy.http_port}", f"{address}:8080")
+    with open(haproxy.config, "w", encoding="ascii") as f:
+        f.write(text)
+    haproxy.program = scene.run("haproxy", hosts.on(host, "haproxy", "-db", "-f", haproxy.config))
+    wait_until(lambda: haproxy.servers() is not None, 10, "HAProxy's runtime socket")
+    return haproxy
+
+
+def sidecar_on(scene, hosts, host, haproxy, **gossip):
+    """Can be joined: a stock agent tries that once, and ends."""
+    proxy = shoal_on(scene, hosts, host, "proxy", {
+        "role": "sidecar", "node": {"name": "proxy"}, "gossip": {"profile": "local", **gossip},
+        "haproxy": {"socket": haproxy.socket, "backend": POOL, "grace": "10s"}}).start()
+    proxy.log.wait_for(Say.SIDECAR_STARTED, 20)
+    return proxy
+
+
+def task_on(scene, hosts, host, name, join="10.77.0.1", **gossip):
+    log = scene.path(f"{name}.worker")
+    task = shoal_on(scene, hosts, host, name, {
+        "role": "task", "node": {"name": name}, "gossip": {"profile": "local", "join": join, **gossip},
+        "task": {"backend": POOL, "listen": "[::]:0" if "fd77" in join else "0.0.0.0:0"},
+        "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log", log]}})
+    task.worker = Worker(log)
+    return task.start()
+
+
+def answers(hosts, host, count):
+    """Who answered `count` requests from that host."""
+    names = set()
+    for _ in range(count):
+        out = subprocess.run(hosts.on(host, PYTHON, "-c",
+                                      "import urllib.request as u; print(u.urlopen('http://10.77.0.1:8080/', "
+                                      "timeout=5).headers['x-worker'])"), capture_output=True, text=True, check=False)
+        check(out.returncode == 0, out.stderr)
+        names.add(out.stdout.strip())
+    return names
+
+
+def told(shoal):
+    """What the node says that it tells the others."""
+    line = shoal.log.wait_for('"event":"gossip address"', 5)
+    return json.loads(line)["advertise"].rsplit(":", 1)[0]

@@ -1,0 +1,37 @@
+"""A name server in the test's own network."""
+import json
+import os
+
+from rig import PROGRAMS, PYTHON, own_network
+
+
+def name_servers():
+    with open("/etc/resolv.conf", encoding="utf-8") as f:
+        found = [line.split()[1].split("%")[0] for line in f if line.startswith("nameserver")]
+    return found or ["127.0.0.1"]
+
+
+class Names:
+    """The name server of a namespace, at the addresses where /etc/resolv.conf says that one is."""
+
+    def __init__(self, scene):
+        self._path = scene.path("zone.json")
+        self.set({})
+        servers = name_servers()
+        self.program = scene.run("dns", [PYTHON, os.path.join(PROGRAMS, "dns_server.py"), self._path, *servers])
+        for server in servers:
+            self.program.log.wait_for(f"serving on {server}", 5)
+
+    def set(self, zone):
+        with open(self._path + ".new", "w", encoding="ascii") as f:
+            json.dump(zone, f)
+        os.rename(self._path + ".new", self._path)
+
+    def asked(self, pattern, timeout=10):
+        return self.program.log.wait_for(pattern, timeout)
+
+
+def network_with_names(scene):
+    lo = [f"{a}/{128 if ':' in a else 32}" for a in name_servers() if not a.startswith("127.") and a != "::1"]
+    own_network(lo)
+    return Names(scene)

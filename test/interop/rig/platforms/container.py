@@ -1,0 +1,89 @@
+"""shoal as PID 1 of a pid namespace."""
+import os
+import shutil
+import signal
+import subprocess
+
+from rig import PROGRAMS, SHOAL, check, children_of, free_port, need_namespaces, state_of, toml_text, wait_until
+from rig.platforms.release_program import is_static
+
+
+def compiled_worker(scene):
+    path = scene.path("worker")
+    if not os.path.exists(path):
+        subprocess.run(["gcc", "-O1", "-static", "-o", path, os.path.join(PROGRAMS, "pid1_worker.c")], check=True)
+    return path
+
+
+class Container:
+    """A task as PID 1: `outer` is what a container engine would be, `pid` is shoal's number out here."""
+
+    _ENTER = 'mount --make-rprivate / && mount -t proc proc "$0/proc" && exec chroot "$0" "$@"'
+
+    def __init__(self, scene, name, worker=(), command=None, join=(), task=None, more=None, arguments=None):
+        """`arguments`: what shoal is started with instead of a file of settings."""
+        need_namespaces("--pid", "--fork")
+        self.scene, self.name, self.root = scene, name, ""
+        if is_static(SHOAL):
+            self.root = scene.path(f"{name}.root")
+            os.makedirs(os.path.join(self.root, "proc"))
+            shutil.copy(SHOAL, os.path.join(self.root, "shoal"))
+            shutil.copy(compiled_worker(scene), os.path.join(self.root, "worker"))
+        program, its_worker = ("/shoal", "/worker") if self.root else (SHOAL, compiled_worker(scene))
+        self.settings = {
+            "role": "task", "node": {"name": name},
+            "gossip": {"bind": f"127.0.0.1:{free_port()}", "profile": "local",
+                       "join": list(join) or [f"127.0.0.1:{free_port()}"]},
+            "task": {"backend": "web", "listen": "127.0.0.1:0", "drain_timeout": "4s", **(task or {})},
+            "worker": {"command": command or [its_worker, *worker], **(more or {})},
+            "control": {"socket": "off"}, "log": {"level": "debug", "format": "json"}}
+        file = f"{self.root}/shoal.toml" if self.root else scene.path(f"{name}.toml")
+        with open(file, "w", encoding="utf-8") as f:
+            f.write(toml_text(self.settings))
+        words = arguments or ["-c", "/shoal.toml" if self.root else file]
+        inside = ["sh", "-c", self._ENTER, self.root] if self.root else []
+        mounts = ["--mount"] if self.root else ["--mount-proc"]
+        self.outer = scene.run(name, ["unshare", "--fork", "--pid", *mounts, "--kill-child=SIGKILL", *inside, program,
+                                      *words], env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
+        self.log, self.namespace, self._held = self.outer.log, None, None
+
+    @property
+    def pid(self):
+        return wait_until(lambda: children_of(self.outer.pid), 10, f"{self.name} to be there")[0]
+
+    def started(self):
+        """Waits for its worker, whose number out here it gives, and remembers the namespace."""
+        self.log.wait_for('"event":"worker started"', 10)
+        # Held open: the number of one that is gone is given to the next, which may be another test's.
+        self._held = open(f"/proc/{self.pid}/ns/pid", "rb", buffering=0)  # noqa: SIM115
+        self.namespace = os.readlink(f"/proc/self/fd/{self._held.fileno()}")
+        check("\t1\n" in self.status_line(self.pid, "NSpid"), f"{self.name} is not PID 1")
+        return children_of(self.pid)[0]
+
+    @staticmethod
+    def status_line(pid, key):
+        with open(f"/proc/{pid}/status", encoding="ascii", errors="replace") as f:
+            return next(line for line in f if line.startswith(f"{key}:"))
+
+    def processes(self, zombies=False):
+        """Everybody in the namespace, seen from out here; or only those that nobody has waited for."""
+        found = []
+        for word in os.listdir("/proc"):
+            try:
+                if word.isdigit() and os.readlink(f"/proc/{word}/ns/pid") == self.namespace:
+                    found.append(int(word))
+            except OSError:
+                pass  # Gone meanwhile; or a zombie, which has no namespace to be read.
+        if zombies:
+            return [pid for pid in children_of(self.pid) if state_of(pid) == "Z"]
+        return found
+
+    def signal(self, number):
+        os.kill(self.pid, number)
+
+    def wait(self, timeout):
+        return self.outer.wait(timeout)
+
+    def stop(self, timeout=10):
+        self.signal(signal.SIGTERM)
+        return self.wait(timeout)

@@ -1,0 +1,73 @@
+"""The task definitions of packaging/ecs, and what ECS gives a container."""
+import copy
+import json
+import os
+import re
+
+from rig import POOL, ROOT
+
+ECS = os.path.join(ROOT, "packaging", "ecs")
+FILES = sorted(name for name in os.listdir(ECS) if name.endswith(".json"))
+KEY = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="
+VALUES = {
+    "region": "eu-central-1", "execution_role_arn": "arn:aws:iam::123456789012:role/execution",
+    "gossip_key_arn": "arn:aws:secretsmanager:eu-central-1:123456789012:secret:key-a1b2c3",
+    "changed_key_arn": "arn:aws:secretsmanager:eu-central-1:123456789012:secret:new-a1b2c3", "log_group": "/ecs/shoal",
+    "seed": "haproxy.shoal.internal", "pool": POOL, "haproxy_image": "shoal-haproxy", "shoal_image": "shoal",
+    "worker_image": "worker", "worker_program": "/app/server"}
+C = "containerDefinitions/0/"
+METADATA = {"Cluster": "shoal", "TaskARN": "arn:aws:ecs:eu-central-1:123456789012:task/shoal/0a1b", "PortMappings": [
+    {"ContainerPort": 7950, "HostPort": 7950, "BindIp": "0.0.0.0", "Protocol": "udp"},
+    {"ContainerPort": 8080, "HostPort": 9, "BindIp": "0.0.0.0", "Protocol": "udp"},
+    {"ContainerPort": 80, "HostPort": 32770, "BindIp": "0.0.0.0", "Protocol": "tcp"},
+    {"ContainerPort": 8080, "HostPort": 32769, "BindIp": "0.0.0.0", "Protocol": "tcp"}],
+    "Networks": [{"NetworkMode": "bridge", "IPv4Addresses": ["172.17.0.2"]}],
+    "MetadataFileStatus": "READY", "AvailabilityZone": "eu-central-1a", "HostPrivateIPv4Address": "10.77.0.5",
+    "HostPublicIPv4Address": "203.0.113.7"}
+
+
+def text_of(name):
+    with open(os.path.join(ECS, name), encoding="utf-8") as f:
+        return f.read()
+
+
+def definition(name, **values):
+    """The file with its values filled in, as envsubst and Terraform's templatefile do it."""
+    return json.loads(re.sub(r"\$\{(\w+)\}", lambda found: {**VALUES, **values}[found.group(1)], text_of(name)))
+
+
+def runs_shoal(container):
+    """As a task or a sidecar."""
+    return any("shoal" in word for word in container.get("entryPoint", [])) and container["command"][0] != "install"
+
+
+def environment(container, **more):
+    env = {"PATH": os.environ["PATH"], **{v["name"]: v["value"] for v in container.get("environment", [])}}
+    return {**env, **{secret["name"]: KEY for secret in container.get("secrets", [])}, **more}
+
+
+def changed(task, path, value):
+    """A copy in which the entry at `path` (words and numbers, joined by /) is another, or None: gone."""
+    out = copy.deepcopy(task)
+    *way, last = [int(word) if word.isdigit() else word for word in path.split("/")]
+    entry = out
+    for word in way:
+        entry = entry[word]
+    if value is None:
+        del entry[last]
+    else:
+        entry[last] = value
+    return out
+
+
+def metadata_file(scene, **more):
+    """As the ECS agent writes it, docs.aws.amazon.com/AmazonECS/latest/developerguide/metadata-file-format.html."""
+    path = scene.path("ecs-container-metadata.json")
+    with open(path, "w", encoding="ascii") as f:
+        json.dump({**METADATA, **more}, f, indent="\t")
+    return path
+
+
+def document():
+    with open(os.path.join(ROOT, "docs", "ecs.md"), encoding="utf-8") as f:
+        return f.read()

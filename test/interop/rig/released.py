@@ -1,0 +1,16 @@
+"""The released programs, which test/released builds."""
+import os
+
+from rig import Skip
+
+
+def program_of(commit):
+    folder = os.environ.get("SHOAL_TEST_RELEASED")
+    if not folder:
+        raise Skip("SHOAL_TEST_RELEASED does not name the released programs")
+    return os.path.abspath(os.path.join(folder, commit, "shoal"))
+
+
+def start(shoal, program):
+    shoal.binary = program
+    return shoal.start()
