@@ -10,7 +10,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "test", "interop"))
 from rig import GRACE_SECONDS, POOL, PROGRAMS, PYTHON, SHOAL, Failure, Scene, http_get, wait_until  # noqa: E402
-from rig.clients import Load  # noqa: E402
+from rig.clients import UNLIMITED, Load  # noqa: E402
 
 BEGUN = time.monotonic()
 
@@ -72,7 +72,7 @@ def play_bad_release(scene, haproxy, sidecar):
     load = Load(haproxy.http_port, seconds=60, clients=2, posts=False)
     show_command(sidecar, "rollout", POOL, "version=v2", "--steps", "5,25,100", "--hold", "8s", "--timeout", "40s",
                  expected=1)
-    result = load.result(stop_now=True)
+    result = load.result()
     print(f"    it exited 1; {result['failed']} of {result['ok'] + result['failed']} requests failed meanwhile")
     tell("300 requests after the rollback; answers came from:")
     if set(show_answers(haproxy.http_port, 300)) != {"one", "four"}:
@@ -98,7 +98,7 @@ def play(scene):
         raise Failure("the answers are not balanced")
 
     tell("Starting continuous load (GET, which HAProxy may retry; keep-alive and new connections).")
-    load = Load(haproxy.http_port, seconds=120, posts=False)
+    load = Load(haproxy.http_port, seconds=120, posts=False, rate=UNLIMITED)
     time.sleep(2)  # So that a reader sees three workers at work.
     tell("`two` is stopped: SIGTERM to its shoal.")
     begun = time.monotonic()
@@ -126,7 +126,7 @@ def play(scene):
     for name in ("two", "three"):
         haproxy.wait_deleted(name, 45)
     show_table(haproxy)
-    result = load.result(stop_now=True)
+    result = load.result()
     sent = result["ok"] + result["failed"]
     tell(f"{sent} requests were sent meanwhile, {result['failed']} failed. Answers came from:")
     print("    " + ", ".join(f"{who}: {count}" for who, count in sorted(result["by_worker"].items())))

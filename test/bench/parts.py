@@ -16,7 +16,7 @@ import many_servers  # noqa: E402
 import ways  # noqa: E402
 from figures import counts, cpu_ms, rounds, span, table, times  # noqa: E402
 from rig import SHOAL, Failure, Say, Scene, Skip, etcd, resident_kib  # noqa: E402
-from rig.clients import Load  # noqa: E402
+from rig.clients import UNLIMITED, Load  # noqa: E402
 
 
 @contextlib.contextmanager
@@ -139,13 +139,13 @@ def replaced(way, swaps):
     """Failed requests, the slowest, and how long one replacement takes, in words."""
     servers = [way.begin(f"first{i}") for i in range(3)]
     ways.wait_serving(way.haproxy, 3)
-    load = Load(way.haproxy.http_port, seconds=120, clients=12)
+    load = Load(way.haproxy.http_port, seconds=120, clients=12, rate=UNLIMITED)
     since = time.monotonic()
     for number in range(swaps):
         servers.append(way.begin(f"next{number}"))
         way.end(servers.pop(0))
     took = (time.monotonic() - since) / swaps
-    result = load.result(stop_now=True)
+    result = load.result()
     return [f"{result['failed']:,} of {result['ok'] + result['failed']:,}", f"{result['slowest_ms']} ms", span(took)]
 
 

@@ -153,7 +153,7 @@ def main(arguments):
         print(f"{rig.SHOAL} is not a program; build first, or set SHOAL_BIN", file=sys.stderr)
         return 2
     for program in ("haproxy", "serf"):
-        if not shutil.which(program, path=os.environ.get("PATH", "") + ":/usr/sbin:/usr/bin"):
+        if not shutil.which(program):
             print(f"{program} is missing: apt-get install {program}", file=sys.stderr)
             return 2
     for words in (["haproxy", "-v"], ["serf", "version"], ["etcd", "--version"]):

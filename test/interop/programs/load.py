@@ -1,13 +1,14 @@
 #!/usr/bin/python3
 """A bounded HTTP load; every answer that is not a whole 200 is counted.
 
-    load.py PORT --seconds N [--kind KIND] [--host NAME] [--clients N] [--pause-ms N]
+    load.py PORT --seconds N [--kind KIND] [--host NAME] [--clients N] [--pause-ms N] [--rate N]
 
 Prints an empty line when its clients have started, and one JSON object at the end.
 
-Ends early, with its figures, when its stdin is closed; a request that is under way is always waited for. A client never
-repeats a request: what failed is counted as failed. Each client pauses between requests, so that the load generator
-does not starve what it measures. Every third request is a POST. Kinds:
+Ends when its stdin is closed and more requests were answered, or have failed, than the number that came there;
+--seconds is only the limit. A request that is under way is always waited for. A client never repeats a request: what
+failed is counted as failed. Each client pauses between requests, and all together send at most --rate a second, so that
+the load generator does not starve what it measures. Every third request is a POST. Kinds:
 
     mixed      half of the clients as `keep`, half as `close`
     keep       a connection is kept as long as the other side keeps it
@@ -53,10 +54,10 @@ class Counts:
 
 
 class Client(threading.Thread):
-    def __init__(self, options, kind, counts, stop):
+    def __init__(self, options, turn, kind, counts, stop):
         super().__init__(daemon=True)
         self.options, self.kind, self.counts, self.stop, self.socket = options, kind, counts, stop, None
-        self.on_connection = 0
+        self.turn, self.on_connection = turn, 0
 
     def run(self):
         number = 0
@@ -75,8 +76,16 @@ class Client(threading.Thread):
                     self.counts.good(worker, time.monotonic() - begun)
                 else:
                     self.counts.bad(f"{method} {self.kind}", f"status {status}", time.monotonic() - begun)
-            self.stop.wait(self.options.pause_ms / 1000)
+            self.pause()
         self.drop()
+
+    def pause(self):
+        """Until this client's next turn. The turns of all are spread evenly, so that the load has no gaps."""
+        pause = self.options.pause_ms / 1000
+        period = self.options.clients / self.options.rate if self.options.rate else 0
+        if period > pause:
+            pause += (self.turn / self.options.rate - time.monotonic() - pause) % period
+        self.stop.wait(pause)
 
     def drop(self):
         if self.socket:
@@ -162,7 +171,7 @@ class Websocket(Client):
             if kind != TEXT or payload != said:
                 raise OSError(f"{said} came back as {kind} {payload}")
             self.counts.good(worker, time.monotonic() - begun)
-            self.stop.wait(self.options.pause_ms / 1000)
+            self.pause()
         return False
 
 
@@ -172,6 +181,7 @@ def main():
     parser.add_argument("--seconds", type=float, default=10)
     parser.add_argument("--clients", type=int, default=12)
     parser.add_argument("--pause-ms", type=float, default=4)
+    parser.add_argument("--rate", type=float, default=0, help="0: no limit")
     parser.add_argument("--kind", default="mixed")
     parser.add_argument("--host", default="load")
     parser.add_argument("--gets", action="store_true", help="no POST, for servers that refuse it")
@@ -179,14 +189,16 @@ def main():
     options = parser.parse_args()
     counts, stop, begun = Counts(), threading.Event(), time.monotonic()
     kinds = ["keep", "close"] if options.kind == "mixed" else [options.kind]
-    clients = [(Websocket if options.kind == "websocket" else Client)(options, kinds[i % len(kinds)], counts, stop)
+    clients = [(Websocket if options.kind == "websocket" else Client)(options, i, kinds[i % len(kinds)], counts, stop)
                for i in range(options.clients)]
     for client in clients:
         client.start()
     print(flush=True)
 
     def watch_stdin():
-        sys.stdin.read()
+        count = float(sys.stdin.read() or 0)
+        while max(counts.ok, counts.failed) <= count:
+            time.sleep(0.01)
         stop.set()
     threading.Thread(target=watch_stdin, daemon=True).start()
     stop.wait(options.seconds)

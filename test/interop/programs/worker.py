@@ -10,6 +10,7 @@ happened to it.
 Answers every request with its name and process id. `/slow?ms=N` answers after N milliseconds, `/exit?status=N` exits
 with that status after the answer, `/status` has the status that stands in --status-file (200 without one),
 `/stream?ms=N&parts=M` sends that many chunks with so long a pause between them; a websocket gets its own frames back.
+`/held?by=FILE` writes its name into that file, and answers when the file is gone.
 On SIGTERM it asks HAProxy first (--ask-on-term) whether it is still in its table, stops accepting, tells its websockets
 that it goes away, finishes what is in flight, and exits 0.
 
@@ -150,6 +151,8 @@ class Server:
         if path == "/stream":
             self.stream(connection, int(value["ms"]) / 1000, int(value["parts"]))
             return rest, not self.terminated
+        if path == "/held":
+            self.hold(value["by"])
         slow = int(value.get("ms", 0)) if path == "/slow" else self.options.slow
         if slow:
             time.sleep(slow / 1000)
@@ -164,6 +167,12 @@ class Server:
             self.book.write("end", requests=self.requests, after_term=self.after_term, why="asked")
             os._exit(int(value.get("status", 0)))
         return rest, keep
+
+    def hold(self, path):
+        with open(path, "r+", encoding="utf-8") as f:
+            f.write(self.options.name)
+        while os.path.exists(path):
+            time.sleep(0.01)
 
     @staticmethod
     def stream(connection, pause, parts):

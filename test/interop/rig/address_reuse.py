@@ -1,9 +1,8 @@
 """A proxy with two backends, and a host whose address changes hands."""
 import json
-import os
 import subprocess
 
-from rig import POOL, PROGRAMS, PYTHON, HAProxy, Worker, check, merged, wait_until
+from rig import POOL, PYTHON, WORKER, HAProxy, Worker, check, merged, wait_until
 from rig.hosts import shoal_on
 
 OTHER = "other"
@@ -44,7 +43,7 @@ class ReusedAddress:
         task = shoal_on(self.scene, self.hosts, host, name, merged({
             "role": "task", "node": {"name": name}, "gossip": {"profile": "local", "join": "10.77.0.1"},
             "task": {"backend": backend, "listen": "0.0.0.0:9000"},
-            "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log", log]}},
+            "worker": {"command": [PYTHON, WORKER, "--name", name, "--log", log]}},
             more))
         task.worker = Worker(log)
         return task.start()

@@ -1,43 +1,45 @@
 """HTTP clients: loads, and single requests."""
+import itertools
 import json
 import os
+import pathlib
 import random
 import socket
 import subprocess
+import sys
 import threading
 import time
 
-from rig import PROGRAMS, check, http_get, wait_until
+from rig import PROGRAMS, PYTHON, check, http_get, wait_until
 
 COOKIES = "    cookie WHO insert indirect nocache dynamic\n    dynamic-cookie-key rotation\n"
+# Requests a second: of a load that runs beside a test, and of one that has to hit gaps of a millisecond.
+STEADY, DENSE, UNLIMITED = 200, 1000, 0
+IS_FULL_SPEED = bool(os.environ.get("SHOAL_TEST_FULL_SPEED"))
 
 
 class Load:
     """load.py as a process of its own, so that its threads do not share this interpreter."""
 
     def __init__(self, port, seconds, clients=12, pause_ms=4, kind="mixed", host="load", inside=(),
-                 posts=True, gets=True):
-        """Returns when the clients have started. `inside`: words before the command, for another network."""
+                 posts=True, gets=True, rate=STEADY):
+        """Returns when the clients have started. They go on until `result`, for `seconds` at most. `inside`: words
+        before the command, for another network."""
         self.kind = kind
         self._process = subprocess.Popen(
-            [*inside, "/usr/bin/python3", os.path.join(PROGRAMS, "load.py"), str(port), "--seconds", str(seconds),
-             "--clients",
-             str(clients), "--pause-ms", str(pause_ms), "--kind", kind, "--host", host, *([] if posts else ["--gets"]),
-             *([] if gets else ["--posts"])],
+            [*inside, PYTHON, os.path.join(PROGRAMS, "load.py"), str(port), f"--seconds={seconds}", f"--kind={kind}",
+             f"--clients={clients}", f"--pause-ms={pause_ms}", f"--rate={UNLIMITED if IS_FULL_SPEED else rate}",
+             f"--host={host}", *([] if posts else ["--gets"]), *([] if gets else ["--posts"])],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True)
         self._process.stdout.readline()
 
     def running(self):
         return self._process.poll() is None
 
-    def result(self, stop_now=False):
-        """{"ok", "failed", "cut", "errors", "by_worker", "slowest_ms", "seconds"}; waits for the end unless told to
-        stop now."""
-        if stop_now:
-            self._process.stdin.close()
-        out = self._process.stdout.read()
-        self._process.wait(30)
-        return json.loads(out)
+    def result(self, more_than=0):
+        """Ends the load once more than so many requests were answered, or as many have failed.
+        {"ok", "failed", "cut", "errors", "by_worker", "slowest_ms", "seconds"}."""
+        return json.loads(self._process.communicate(str(more_than))[0])
 
 
 class Traffic:
@@ -79,19 +81,28 @@ class Traffic:
         self._stop.set()
 
 
-class SlowRequest(threading.Thread):
-    """One request that takes so long; `result` is its status, or why there is none."""
+class HeldRequest:
+    """A request that has reached a worker.py, named `worker`, and stays in flight until `release`."""
+    _numbers = itertools.count()
 
-    def __init__(self, port, seconds):
-        super().__init__(daemon=True)
-        self.port, self.seconds, self.result = port, seconds, None
-        self.start()
+    def __init__(self, scene, port, method="GET"):
+        self._file = pathlib.Path(scene.path(f"held-{next(self._numbers)}"))
+        self._file.touch()
+        sys.audit("shoal.request")  # runner/verdict.py
+        self._socket = socket.create_connection(("127.0.0.1", port), 30)
+        self._socket.sendall(f"{method} /held?by={self._file} HTTP/1.1\r\nHost: test\r\nContent-Length: 0\r\n"
+                             "Connection: close\r\n\r\n".encode())
+        self.worker = wait_until(self._file.read_text, 30, "the request to reach a worker")
 
-    def run(self):
+    def release(self):
+        """The status of its answer, or why there is none."""
+        self._file.unlink()
         try:
-            self.result = http_get(self.port, f"/slow?ms={int(self.seconds * 1000)}", timeout=self.seconds + 10)[0]
+            with self._socket, self._socket.makefile("rb") as answer:
+                words = answer.read().split()
         except OSError as error:
-            self.result = str(error) or type(error).__name__
+            return str(error) or type(error).__name__
+        return int(words[1]) if words else "closed without an answer"
 
 
 def ask(port, cookie=""):

@@ -3,8 +3,7 @@ import json
 import os
 import subprocess
 
-from rig import (POOL, PROGRAMS, PYTHON, HAProxy, Say, SerfAgent, Shoal, Worker, check, merged, need_namespaces,
-                 wait_until)
+from rig import POOL, PYTHON, WORKER, HAProxy, Say, SerfAgent, Shoal, Worker, check, merged, need_namespaces, wait_until
 
 
 class Hosts:
@@ -109,7 +108,7 @@ def task_on(scene, hosts, host, name, join="10.77.0.1", **gossip):
     task = shoal_on(scene, hosts, host, name, {
         "role": "task", "node": {"name": name}, "gossip": {"profile": "local", "join": join, **gossip},
         "task": {"backend": POOL, "listen": "[::]:0" if "fd77" in join else "0.0.0.0:0"},
-        "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log", log]}})
+        "worker": {"command": [PYTHON, WORKER, "--name", name, "--log", log]}})
     task.worker = Worker(log)
     return task.start()
 

@@ -7,6 +7,7 @@ misrouted.
 import enum
 import glob
 import os
+import random
 import re
 import shutil
 import signal
@@ -126,6 +127,7 @@ def attempt(function, scene):
 
 def judge(function):
     """Runs the test, ends all that it started, and prints why it did not pass."""
+    random.seed(f"{rig.SEED} {function.__name__}")
     rig.own_host()
     scene, reports = rig.Scene(), SanitizerReports()
     verdict, reason = attempt(function, scene)

@@ -5,7 +5,7 @@ import os
 import signal
 import subprocess
 
-from rig import (POOL, PYTHON, SHOAL, HAProxy, Skip, check, children_of, free_port, freeze, hold_true, in_flight,
+from rig import (POOL, PYTHON, SHOAL, HAProxy, as_user, check, children_of, free_port, freeze, hold_true, in_flight,
                  own_run_directory, test, toml_text, wait_until)
 from rig.cli.health import health, is_green, run_health
 
@@ -251,7 +251,7 @@ def test_health_finds_its_shoal_by_itself_and_names_all_when_there_are_several(s
     three = at_the_default_place("three", ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child=SIGKILL"])
     three.worker.wait_for("start", 15)
     inner = children_of(three.pid)[0]
-    inside = ["nsenter", "-t", str(inner), "--pid", "--mount", "--root"]
+    inside = ["nsenter", f"--target={inner}", "--pid", "--mount", "--root"]
     wait_until(lambda: bare(*inside).code == 0, 15, "inside, its own shoal is found")
     check(bare().code == 1, "outside there are two")
     three.kill()
@@ -259,16 +259,13 @@ def test_health_finds_its_shoal_by_itself_and_names_all_when_there_are_several(s
 
 @test(seconds=60)
 def test_another_user_is_not_answered(scene):
-    if os.geteuid() != 0:
-        raise Skip("it needs root")
-    nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
-    os.chmod(scene.dir, 0o755)
+    nobody, program = as_user(), scene.public_copy(SHOAL)
     name = f"@shoal-test/{free_port()}"
     by_file = scene.task([], "file", more={"health": {"min_proxies": 0}})
     by_name = scene.task([], "name", more={"health": {"min_proxies": 0}, "control": {"socket": name}})
     for task in (by_file, by_name):
         wait_green(task)
-        stranger = run_health([*nobody, SHOAL, "health", "--control-socket", task.settings["control"]["socket"]])
+        stranger = run_health([*nobody, program, "health", "--control-socket", task.settings["control"]["socket"]])
         check(stranger.code == 1 and stranger.why, stranger)
     raw = ("import socket,sys\ns=socket.socket(socket.AF_UNIX)\ns.connect('\\0'+sys.argv[1])\n"
            "s.sendall(b'GET /v1/status HTTP/1.1\\r\\nHost: x\\r\\n\\r\\n')\nprint(s.recv(100))")

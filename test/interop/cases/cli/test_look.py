@@ -21,7 +21,7 @@ def test_servers_events_and_explain_tell_a_tasks_whole_way(scene):
     proxy = scene.sidecar(haproxy)
     a, b = scene.task(proxy, "a"), scene.task(proxy, "b")
     haproxy.wait_in_rotation("a", "b")
-    load = Load(haproxy.http_port, seconds=3, clients=2).result()
+    load = Load(haproxy.http_port, seconds=30, clients=2).result(more_than=500)
     rows = {row["node"]: row for row in json.loads(proxy.command("servers", "-o", "json"))["servers"]}
     check(set(rows) == {"a", "b"}, f"servers: {rows}")
     for row in rows.values():

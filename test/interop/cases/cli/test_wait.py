@@ -1,11 +1,10 @@
 """What a deploy script uses: `shoal wait`, tags in `servers`, drains of several tasks, and `shoal weight`."""
-import concurrent.futures
 import json
 import signal
 
-from rig import POOL, check, etcd, freeze, http_get, know_each_other, test, wait_until
+from rig import POOL, check, etcd, freeze, hold_true, test, wait_until
 from rig.cli.commands import begin, end, run
-from rig.clients import Load
+from rig.clients import HeldRequest, Load
 from rig.shares.by_gossip import check_rotation, versioned, wait_weight
 
 
@@ -15,16 +14,11 @@ def two_proxies(scene):
     return haproxies, first, scene.sidecar(haproxies[1], "b", more={"gossip": {"join": [first.gossip]}})
 
 
-def requests_now(haproxy, node):
-    rows = [row.split(",") for row in haproxy.tell(f"show stat {POOL} 4 -1").splitlines()]
-    return sum(int(row[4]) for row in rows if len(row) > 4 and row[1].startswith(f"shoal-{node}-"))
-
-
 @test(seconds=60)
 def test_wait_returns_when_every_haproxy_agrees_and_says_what_is_missing(scene):
     haproxies, first, second = two_proxies(scene)
     old = versioned(scene, first, "old", "v1")
-    know_each_other(first, second, old)
+    scene.settle(first, second, old)
     run(old, "wait --serving 1 --timeout 30s")
     run(old, f"wait --backend {POOL}x --gone", 1, ["no sidecar has the backend", f"did you mean {POOL}"])
     waiting = begin(old, *f"wait --backend {POOL} --tag version=v2 --serving 2 --timeout 40s -o json".split())
@@ -73,7 +67,7 @@ def test_several_tasks_are_drained_waited_for_and_stopped_and_a_weight_outlives_
     haproxies, first, second = two_proxies(scene)
     tasks = [versioned(scene, first, name, version) for name, version in (("w1", "v1"), ("w2", "v1"), ("w3", "v2"))]
     nodes = [task.name for task in tasks]
-    know_each_other(first, second, *tasks)
+    scene.settle(first, second, *tasks)
     run(first, "wait --serving 3 --timeout 30s")
 
     run(first, "drain w1 w22 w3", 1, ['"w22"', "nothing was changed"])
@@ -85,13 +79,12 @@ def test_several_tasks_are_drained_waited_for_and_stopped_and_a_weight_outlives_
     for haproxy in haproxies:
         haproxy.wait_out_of_rotation("w2")
         haproxy.wait_out_of_rotation("w3")
-    with concurrent.futures.ThreadPoolExecutor(1) as threads:
-        slow = threads.submit(http_get, haproxies[1].http_port, "/slow?ms=4000", 30)
-        wait_until(lambda: requests_now(haproxies[1], "w1") == 1, 10, "the request is at w1")
-        run(first, "drain w1 w2 --wait --timeout 500ms", 1, ["w1 at b: ", "with 1 request", "is the last server"])
-        run(tasks[2], "drain w1 --wait --timeout 30s")
-        check(requests_now(haproxies[1], "w1") == 0, "it returned before the request")
-        check(slow.result()[0] == 200, "the request was cut")
+    held = HeldRequest(scene, haproxies[1].http_port)
+    run(first, "drain w1 w2 --wait --timeout 500ms", 1, ["w1 at b: ", "with 1 request", "is the last server"])
+    waiting = begin(tasks[2], "drain", "w1", "--wait", "--timeout", "30s")
+    hold_true(lambda: waiting.poll() is None, 2, "it waits for the request")
+    check(held.release() == 200, "the request was cut")
+    end(waiting)
     answer = json.loads(run(second, f"ready w3 {haproxies[0].server_of('w2').name} w1 w1 --wait -o json"))
     check_rotation(haproxies, nodes, nodes)
     check(answer["reached"] and answer["tasks"] == [{"name": name, "error": ""} for name in nodes], f"{answer}")
@@ -102,7 +95,7 @@ def test_several_tasks_are_drained_waited_for_and_stopped_and_a_weight_outlives_
     check(run(tasks[0], "weight w3 37") == "", "it prints something")
     wait_weight(haproxies, "w3", 37)
     third = scene.haproxy(name="haproxy-c")
-    know_each_other(scene.sidecar(third, "c", more={"gossip": {"join": [first.gossip]}}), first, tasks[0])
+    scene.settle(scene.sidecar(third, "c", more={"gossip": {"join": [first.gossip]}}), first, tasks[0])
     wait_weight([third], "w3", 37)
 
     run(tasks[0], f"maint --tag version=v1 --backend {POOL} --wait --timeout 30s", says=["w1: maint", "w2: maint"])
@@ -111,7 +104,7 @@ def test_several_tasks_are_drained_waited_for_and_stopped_and_a_weight_outlives_
     # Not "left": as in serf, a member shows as failed until its intent to leave has arrived.
     check([first.status_of(name) == "alive" for name in nodes] == [False, False, True], f"{first.members()}")
     check([task.wait(20) for task in tasks[:2]] == [0, 0], "they have not stopped well")
-    result = load.result(stop_now=True)
+    result = load.result()
     check(result["ok"] > 0 and result["failed"] == 0, f"{result}")
 
 

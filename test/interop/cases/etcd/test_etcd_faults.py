@@ -42,7 +42,7 @@ class EtcdUnderLoad:
         return wait_until(lambda: etcd.connected_node(self.cluster, self.proxy.pid), 15, "the sidecar has a node")
 
     def check_no_failure(self, what):
-        result = self.load.result(stop_now=True)
+        result = self.load.result(more_than=100)
         self.scene.say(f"{what}: {result['failed']} of {result['ok'] + result['failed']} requests failed")
         check(result["failed"] == 0 and result["ok"] > 100, f"{what}: {result}")
 
@@ -77,7 +77,7 @@ def test_the_history_is_compacted_while_the_watchers_node_is_away(scene):
     cluster.nodes[0].start()
     etcd.wait_served(stage.haproxy, *stage.backends, timeout=30)
     stage.one_more()
-    stage.load.result(stop_now=True)  # A backend went while nobody could tell: its requests are another matter.
+    stage.load.result()  # A backend went while nobody could tell: its requests are another matter.
 
 
 @test(seconds=120)
@@ -145,7 +145,7 @@ def test_a_lease_expires(scene):
     etcd.wait_served(stage.haproxy, *stage.backends)
     wait_until(lambda: dead.key not in stage.cluster.get(), 20, "its lease has expired")
     wait_until(lambda: all(s.port != dead.port for s in stage.haproxy.servers()), 40, "its server is deleted")
-    stage.load.result(stop_now=True)
+    stage.load.result()
     stage.load = Load(stage.haproxy.http_port, seconds=60, **GENTLE)
     for lease in stage.cluster.leases():
         stage.cluster.revoke(lease)

@@ -2,7 +2,6 @@
 request. A sidecar of each mode follows the same etcd."""
 import contextlib
 import json
-import os
 import re
 import signal
 import socket
@@ -10,6 +9,7 @@ import threading
 
 from rig import check, etcd, hold_true, merged, test, wait_until
 from rig.clients import Load
+from rig.haproxy.reloads import signal_reload
 from rig.haproxy.written_file import Written
 
 SLOW_SECONDS = 1.5  # From the file to the reload: longer than a task waits by itself.
@@ -36,7 +36,7 @@ class Proxy(Written):
             if self.text() == self.loaded or ended.wait(SLOW_SECONDS if self.mode == "render" else 0):
                 continue
             self.loaded, before = self.text(), self.haproxy.info().get("Pid")
-            os.kill(self.haproxy.pid, signal.SIGUSR2)
+            signal_reload(self.haproxy.pid)
             for _ in range(20):
                 if ended.wait(0.1) or self.haproxy.info().get("Pid") not in (None, before):
                     break
@@ -100,7 +100,7 @@ def stop_most_under_load(proxies, tasks):
     for proxy in proxies:
         check(etcd.served_ports(proxy.haproxy) <= {tasks[0].service}, f"{proxy.mode} has ended tasks in rotation")
     for proxy, load in zip(proxies, loads):
-        result = load.result(stop_now=True)
+        result = load.result(more_than=3)
         check(result["failed"] == 0 and result["ok"] > 3, f"{proxy.mode}: {result}")
     wait_only(proxies, tasks[:1])
 

@@ -5,8 +5,8 @@ import re
 import shlex
 import subprocess
 
-from rig import (PROGRAMS, PYTHON, ROOT, SHOAL, Failure, check, children_of, documents, etcd, free_port, http_get,
-                 own_network, own_tmpfs, servers_in, test, wait_until)
+from rig import (PROGRAMS, PYTHON, ROOT, SHOAL, WORKER, Failure, check, children_of, documents, etcd, free_port,
+                 http_get, own_network, own_tmpfs, servers_in, test, wait_until)
 from rig.clients import Load
 from rig.etcd_members import wait_all_serve, wait_there
 
@@ -140,10 +140,10 @@ def exchange_as_the_manual_says(scene, row, keeps_servers=True):
         subprocess.run(RELOAD, shell=True, check=True, timeout=20)
     wait_until(lambda: [s.name[:6] for s in servers_in(SOCKET, "web") or [] if s.in_rotation] == ["shoal-"], 20,
                "HAProxy has the sidecar's server alone", every=0.1)
-    start("task", rows[-1][0][0], PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", "new", "--log",
+    start("task", rows[-1][0][0], PYTHON, WORKER, "--name", "new", "--log",
           scene.path("new"))
     wait_until(lambda: served_by("new"), 20, "the task is served", every=0.1)
-    result = load.result(stop_now=True)  # A reload as the controller does it can reset a connection.
+    result = load.result()  # A reload as the controller does it can reset a connection.
     check(result["ok"] and "status 503" not in str(result["errors"]), f"it had no server: {result['errors']}")
 
 

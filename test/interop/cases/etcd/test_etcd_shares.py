@@ -6,7 +6,7 @@ import signal
 import subprocess
 import threading
 
-from rig import POOL, PROGRAMS, PYTHON, check, etcd, know_each_other, merged, test, wait_until
+from rig import POOL, PROGRAMS, PYTHON, check, etcd, merged, test, wait_until
 from rig.clients import Load
 from rig.etcd_leases import Front
 from rig.shares.by_etcd import BASE, RULE, answers, check_share, proxy, tagged_task, wait_listed, wait_serving
@@ -115,7 +115,7 @@ def test_a_release_with_etcd_alone_is_rolled_back_or_completed(scene):
         code, said = run(old, *rollout)
         check(code == 0, said)
     finally:
-        load.result(stop_now=True)
+        load.result()
     check_share(100, sidecar)
     old.command("drain", "v1", "--wait", "--timeout", "15s")
 
@@ -207,7 +207,7 @@ def test_rules_pass_between_gossip_and_etcd_behind_a_namespace(scene):
     tasks = [tagged_task(scene, front.settings(gossip=True, prefix="/backend/"), v, both) for v in ("v1", "v2")]
     wait_serving(2, *sidecars)
     wait_listed(cluster, "both", "by-etcd", base="/services_shoal:/backend/:")
-    know_each_other(both, by_gossip, *tasks)
+    scene.settle(both, by_gossip, *tasks)
 
     said = json.loads(tasks[0].command("share", POOL, "version=v2", "20%", "-o", "json"))
     check([each["name"] for each in said["sidecars"]] == ["both", "by-etcd", "by-gossip"], f"{said}")

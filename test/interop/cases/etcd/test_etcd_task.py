@@ -11,7 +11,7 @@ import time
 from programs.websocket import GOING_AWAY, TEXT, close_frame, frame, new_key
 from rig import (Failure, Say, check, descriptors_of, etcd, hold_true, http_get, is_running, own_network, test,
                  wait_until)
-from rig.clients import Load
+from rig.clients import HeldRequest, Load
 from rig.etcd_members import TTL_SECONDS, row_of, task_of, value_of, wait_there
 
 
@@ -81,24 +81,13 @@ def test_a_stop_ends_soon_although_connections_are_kept_and_not_before_a_long_re
     # Connections to both, which HAProxy keeps.
     for _ in range(4):
         http_get(haproxy.http_port)
-    answers = []
-    long_one = threading.Thread(target=lambda: answers.append(http_get(busy.service, "/slow?ms=8000", timeout=20)))
-    asked_at = time.time()
-    long_one.start()
-    time.sleep(0.5)
-    took = []
-    ends = [threading.Thread(target=lambda t=task: took.append((t.name, seconds_of(t.stop)))) for task in (idle, busy)]
-    for end in ends:
-        end.start()
-    for end in ends:
-        end.join()
-    long_one.join()
-    took = dict(took)
-    scene.say(f"stops took {took['idle']:.1f} s with kept connections, {took['busy']:.1f} s with a request of 8 s")
-    check(answers and answers[0][0] == 200, f"the long request: {answers}")
+    held = HeldRequest(scene, busy.service)
+    busy.signal(signal.SIGTERM)
+    idle.signal(signal.SIGTERM)
     # An answer within one tick of the kernel's clock may count as a request for six seconds (task/in_flight.cc).
-    check(took["idle"] < took["busy"], f"kept connections delayed the stop: {took}")
-    check(busy.worker.first("sigterm")["t"] >= asked_at + 8, "stopped in the middle of a request")
+    hold_true(lambda: not busy.worker.first("sigterm"), 7, "no stop in the middle of a request")
+    check(idle.wait(20) == 0 and not busy.worker.first("sigterm"), "kept connections delayed the stop")
+    check(held.release() == 200 and busy.wait(20) == 0, "the long request or its task has failed")
 
 
 def upload(port, pause):
@@ -327,7 +316,7 @@ def test_scaling_loses_no_request_with_a_controller_that_reloads_nor_with_a_side
         for haproxy in served:
             etcd.wait_served(haproxy, stays.service)
     for name, load in zip(("a controller that reloads", "a sidecar"), loads):
-        result = load.result(stop_now=True)
+        result = load.result(more_than=500)
         scene.say(f"{name}: {result['failed']} of {result['ok'] + result['failed']} requests failed while 4 tasks came "
                   f"and went; a stop took {min(stops):.1f} to {max(stops):.1f} s")
         check(result["failed"] == 0, f"{name}: {result['failed']} of {result['ok']} failed: {result['errors']}")
@@ -351,7 +340,7 @@ def test_a_renewal_loses_no_request_with_a_controller_that_reloads_nor_with_a_si
         for haproxy in served:
             etcd.wait_served(haproxy, *ports)
     for name, load in zip(("a controller that reloads", "a sidecar"), loads):
-        result = load.result(stop_now=True)
+        result = load.result(more_than=500)
         scene.say(f"{name}: {result['failed']} of {result['ok'] + result['failed']} requests failed in 2 renewals")
         check(result["failed"] == 0, f"{name}: {result['failed']} of {result['ok']} failed: {result['errors']}")
         check(result["ok"] > 500, f"only {result['ok']} requests: the load was no load")
@@ -374,7 +363,7 @@ def test_with_gossip_beside_it_a_stop_waits_for_the_sidecar_and_for_who_reads_et
     check(goes.log.find("sidecar confirms the drain"), "no sidecar was asked")
     time.sleep(1)
     for load in loads:
-        result = load.result(stop_now=True)
+        result = load.result(more_than=100)
         check(result["failed"] == 0, f"{result['failed']} of {result['ok']} failed: {result['errors']}")
         check(result["ok"] > 100, f"only {result['ok']} requests: the load was no load")
     # etcd away: the gossip side goes on, and a stop does not wait for ever.

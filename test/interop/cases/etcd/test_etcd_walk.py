@@ -26,7 +26,7 @@ def task_of(scene, cluster, name, **more):
 
 
 def check_no_failure(scene, loads, what):
-    results = [load.result(stop_now=True) for load in loads]
+    results = [load.result(more_than=100) for load in loads]
     failed, fine = sum(r["failed"] for r in results), sum(r["ok"] for r in results)
     scene.say(f"{what}: {failed} of {failed + fine} requests failed")
     check(failed == 0, f"{what}: {failed} of {failed + fine} requests failed: {[r['errors'] for r in results]}")

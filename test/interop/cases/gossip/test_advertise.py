@@ -4,7 +4,7 @@ import json
 import os
 import subprocess
 
-from rig import PROGRAMS, PYTHON, SHOAL, HAProxy, check, hold_true, test
+from rig import AS_ROOT, PROGRAMS, PYTHON, SHOAL, HAProxy, check, hold_true, test
 from rig.hosts import Hosts, answers, haproxy_on, inside, member_on, run, sidecar_on, task_on, told
 from rig.names import name_servers
 from rig.platforms.ecs import ECS, definition, environment, metadata_file, runs_shoal
@@ -146,7 +146,7 @@ def container_behind_nat(vpc):
     vpc.ip(inner, "addr", "add", "172.17.0.2/16", "dev", "eth0")
     vpc.ip(inner, "link", "set", "eth0", "up")
     vpc.ip(inner, "route", "add", "default", "via", "172.17.0.1")
-    run(*vpc.on(host, "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward"))
+    run(*vpc.on(host, *AS_ROOT, "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward"))
     published = [f"meta l4proto {{ tcp, udp }} th dport {GOSSIP_PORT} dnat to 172.17.0.2:{GOSSIP_PORT}",
                  f"tcp dport {HOST_PORT} dnat to 172.17.0.2:{WORKER_PORT}"]
     run(*vpc.on(host, "nft", "add table ip nat; "

@@ -7,7 +7,7 @@ import socket
 import threading
 import time
 
-from rig import ROOT, Relay, check, free_port, http_get, test, unexpected_lines, wait_until
+from rig import ROOT, SEED, Relay, check, free_port, http_get, test, unexpected_lines, wait_until
 from rig.gossip.peer import Peer
 from rig.gossip.wire import (ALIVE, COMPOUND, DEAD, PING, PUSH_PULL, SUSPECT, USER, VERSIONS, announce, compound, field,
                              fields, message, pack, with_crc)
@@ -18,7 +18,6 @@ HOSTILE = ["web/x", "web;show env", "web\nshutdown frontend www", "web show env"
            "web\u2028x", "\xff\xfe", "", " ", "\n", "a" * 65, "a" * 900, "web\x7f", "web$(id)", "web`id`", "web|x",
            "web&x"]
 NAMES = [text for text in HOSTILE if text] + ["shoal-good", "good/../x", "prompt", "x" * 300]
-SEED = int(os.environ.get("SHOAL_TEST_SEED", random.SystemRandom().randrange(1 << 32)))
 
 
 def sender():

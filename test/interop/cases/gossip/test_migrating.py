@@ -120,7 +120,7 @@ def test_what_a_go_sidecar_left_in_haproxy_is_said_and_taken_over_where_that_is_
     check(tasks[0].stop() == 0, "the status of a task that was served by both")
     wait_until(lambda: not any(row_of(haproxy, t.name) for t in tasks), 25, "deleted", every=0.1)
     check(haproxy.in_rotation("node-b") and second.running(), "the other task serves on")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=500)
     check(result["ok"] > 500 and result["failed"] == 0, result)
 
 

@@ -2,10 +2,9 @@
 them is seen alike by all. Whoever lives is asked for all that it knows, by a push/pull that tells it nothing."""
 import base64
 import json
-import os
 
-from rig import (KEY, KEY_TEXT, POOL, PROGRAMS, PYTHON, Failure, SerfAgent, Shoal, check, hold_true, merged,
-                 own_network, test, wait_until)
+from rig import (KEY, KEY_TEXT, POOL, PYTHON, WORKER, Failure, SerfAgent, Shoal, check, hold_true, merged, own_network,
+                 test, wait_until)
 from rig.gossip.partition import cut, heal, nft, side_of, until_all_answer
 from rig.gossip.peer import events_of, forgotten_of, view_of
 
@@ -47,7 +46,7 @@ class MixedCluster:
                                **({"key": self.key} if self.key else {})},
                     "log": {"level": "debug", "format": "json"}}
         if task:
-            command = [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name]
+            command = [PYTHON, WORKER, "--name", name]
             settings = merged(settings, {"task": {"backend": POOL, "listen": f"{host}:0", "drain_timeout": "5s"},
                                          "worker": {"command": command}})
         else:

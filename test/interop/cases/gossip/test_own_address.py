@@ -1,9 +1,8 @@
 """The address that a node tells the others: on a machine where everything runs together, and on one that gets another
 address while it runs."""
 import json
-import os
 
-from rig import POOL, PROGRAMS, PYTHON, Say, check, hold_true, own_tmpfs, serves_at, test, wait_until
+from rig import POOL, PYTHON, WORKER, Say, check, hold_true, own_tmpfs, serves_at, test, wait_until
 from rig.cli.health import complaint_of
 from rig.hosts import Hosts, agent_on, answers, haproxy_on, member_on, run, shoal_on, sidecar_on, task_on
 
@@ -76,7 +75,7 @@ def test_a_task_that_listens_on_one_address_tells_that_one(scene):
         shoal_on(scene, hosts, 1, "task", {
             "role": "task", "node": {"name": "task"}, "gossip": {"profile": "local", "join": "localhost"},
             "task": {"backend": POOL, "listen": "10.88.0.1:0"},
-            "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", "task"]}}).start()
+            "worker": {"command": [PYTHON, WORKER, "--name", "task"]}}).start()
         haproxy.wait_in_rotation("task")
         check(addresses(haproxy, "task") == {"10.88.0.1"}, f"the server is {haproxy.server_of('task')}")
 

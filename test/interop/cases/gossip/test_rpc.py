@@ -13,9 +13,8 @@ import socket
 import threading
 import time
 
-from rig import (KEY_TEXT, Failure, accepts_tcp, check, free_port, hold_true, in_flight, resident_kib, serf, test,
-                 wait_until)
-from rig.clients import SlowRequest
+from rig import KEY_TEXT, Failure, accepts_tcp, check, free_port, hold_true, resident_kib, serf, test, wait_until
+from rig.clients import HeldRequest
 from rig.gossip import both
 from rig.gossip.both import event
 from rig.gossip.rpc import Closed, Rpc, Silence, pack as rpc_pack
@@ -545,12 +544,11 @@ def test_a_second_serf_leave_hurries_nobody_and_each_is_answered(scene):
     proxy = scene.sidecar(haproxy, more=rpc[0])
     task = scene.task(proxy, "task", worker=["--slow", "100"], more=rpc[1])
     haproxy.wait_in_rotation("task")
-    slow = SlowRequest(haproxy.http_port, 4)  # The task drains as long.
-    wait_until(lambda: in_flight(haproxy) >= 1, 5, "the request in flight")
+    held = HeldRequest(scene, haproxy.http_port)
     asked = leave_thrice(task, '"event":"stop requested')
+    check(held.release() == 200, "the request was cut")
     all_answered(asked)
-    slow.join()
-    check(slow.result == 200 and task.wait(20) == 0, f"the request was cut: {slow.result}")
+    check(task.wait(20) == 0, "not 0")
     # A sidecar serves until HAProxy has gone.
     asked = leave_thrice(proxy, '"event":"serving until HAProxy is gone')
     haproxy.kill()

@@ -4,14 +4,13 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import socket
 import subprocess
 import typing
 
 from rig import check, merged, own_tmpfs, test, wait_until
 from rig.cli.blockers import ask, check_lives, wait_over, wait_shown, warnings_of, with_http
-from rig.haproxy.reloads import wait_for_master
+from rig.haproxy.reloads import signal_reload, wait_for_master
 from rig.haproxy.written_file import MARKER, Reloading
 
 
@@ -156,7 +155,7 @@ def write_elsewhere(proxy):
 def load_the_written_file(proxy):
     os.symlink(proxy.file, proxy.loaded + "~")
     os.rename(proxy.loaded + "~", proxy.loaded)
-    proxy.haproxy.program.signal(signal.SIGUSR2)
+    signal_reload(proxy.haproxy.pid)
 
 
 @test(seconds=180)
@@ -168,6 +167,6 @@ def test_a_file_that_haproxy_does_not_load_is_shown_everywhere(scene):
              "reload", "exited with status 1: cat"),
         case("taken", take_a_port, lambda p: p.held.close(), "reload", "same process still answers|cannot bind"),
         case("other-file", write_elsewhere, load_the_written_file, "not_loaded", "has not loaded the servers"),
-        case("no-reload", lambda p: None, lambda p: p.haproxy.program.signal(signal.SIGUSR2), "not_loaded",
+        case("no-reload", lambda p: None, lambda p: signal_reload(p.haproxy.pid), "not_loaded",
              "has not loaded the servers", mode="render"),
     ])

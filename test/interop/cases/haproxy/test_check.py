@@ -39,7 +39,7 @@ def test_slowstart_ramps_and_the_weight_stays_shoals(scene):
     task.log.wait_for('"event":"accepted"', 10)
     ramped, weight = weights_of(haproxy, "slow")
     check(ramped < 50 and weight == 100, f"at the beginning of its ramp it has {ramped} of {weight}")
-    load = Load(haproxy.http_port, seconds=3, clients=4)
+    load = Load(haproxy.http_port, seconds=30, clients=4)
     wait_until(lambda: weights_of(haproxy, "slow") == (100, 100), 10, "the end of the ramp")
     result = load.result()
     check(result["failed"] == 0 and result["ok"] > 0, f"{result}")
@@ -73,7 +73,7 @@ def test_a_worker_that_accepts_late_gets_no_request_before_its_check_has_passed(
     told = time.monotonic() - begun
     wait_until(lambda: late.worker.log.text() and runtime(haproxy.socket, "show stat").count("late"), 2, "its row")
     haproxy.wait_requests(300)
-    result = load.result(stop_now=True)
+    result = load.result()
     check(result["failed"] == 0 and result["by_worker"].get("late", 0) > 10, f"{result}")
     check(result["slowest_ms"] < 900, f"one waited {result['slowest_ms']} ms: it went to a worker that did not accept")
     check(not unexpected_lines(relay), f"{unexpected_lines(relay)}")
@@ -92,7 +92,7 @@ def test_a_server_whose_check_never_passes_never_gets_a_request_and_its_task_is_
                      more={"worker": {"socket": "reserve"}})
     bad.log.wait_for("health check of .* has not passed yet", 15)
     hold_true(lambda: not haproxy.in_rotation("bad"), 3, "not in rotation")
-    result = load.result(stop_now=True)
+    result = load.result()
     check(result["failed"] == 0 and set(result["by_worker"]) == {"good"}, f"{result}")
     check(result["slowest_ms"] < 900, f"a request waited {result['slowest_ms']} ms")
 

@@ -6,7 +6,7 @@ import re
 import signal
 import threading
 
-from rig import POOL, HAProxy, Skip, check, free_port, http_get, test, wait_until
+from rig import POOL, HAProxy, check, free_port, http_get, test, wait_until
 from rig.cli.doctor import of, wait_for
 from rig.haproxy.hand_over import HTTP_BACKENDS, answers_across_a_reload, use_earlier_form, with_servers
 from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy, wait_for_master
@@ -93,13 +93,11 @@ def test_doctor_finds_the_copied_hand_over_that_leads_to_another_service(scene):
 
 @test(seconds=60)
 def test_doctor_finds_a_hand_over_that_user_and_chroot_keep_from_its_socket(scene):
-    if os.geteuid() != 0:
-        raise Skip("chroot needs root")
     jail = pathlib.Path(scene.path("jail"))
     jail.mkdir(mode=0o755)
     os.chmod(scene.dir, 0o755)
     socket = scene.path("haproxy-next.sock")
-    haproxy = ReloadedHAProxy(scene, BY_MASTER[1]).add_global("user haproxy").start()
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[1]).as_root().add_global("user haproxy").start()
     finding = finding_of(scene, haproxy, "may not connect", "warning")
     check(hand_over(haproxy) == [503], "the request got through")
     edit(haproxy, f"bind unix@{socket}", f"bind unix@{socket} {quoted(finding, 'user')[0]}")

@@ -11,7 +11,7 @@ import time
 from rig import (POOL, HAProxy, Server, accepts_tcp, check, etcd, hold_true, http_get, merged, own_tmpfs, runtime, test,
                  wait_until)
 from rig.clients import Load
-from rig.haproxy.reloads import wait_for_master
+from rig.haproxy.reloads import signal_reload, wait_for_master
 from rig.haproxy.written_file import MARKER, REFUSED, Reloading, Written
 
 CHANGES = int(os.environ.get("SHOAL_TEST_CHANGES", "10"))  # 50 in the long profile.
@@ -178,7 +178,7 @@ def change_under_load(scene, written, changes):
         check(leaving.stop(timeout=60) == 0, f"{leaving.name} did not stop with 0")
         check(not haproxy.in_rotation(leaving.name), "it has ended, and HAProxy has it in rotation")
         check(leaving.worker.first("end")["after_term"] == 0, f"{leaving.name} got requests after its SIGTERM")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=20 * changes)
     reloads = proxy.log.count('"event":"HAProxy has loaded its configuration file"')
     scene.say(f"HAProxy {haproxy.version()}: {changes} changes, {reloads} reloads, {result['failed']} of "
               f"{result['ok'] + result['failed']} requests failed, slowest {result['slowest_ms']} ms")
@@ -233,7 +233,7 @@ def test_a_file_that_somebody_else_loads_is_written_and_what_haproxy_shows_is_to
     hold_true(lambda: haproxy.servers() == [], 3, "a HAProxy that nobody reloads")
     check(not one.log.find('"event":"accepted"'), "accepted, and HAProxy does not know the server")
     check(one.log.find("has not loaded the server from its configuration file yet"), "the task is not told why")
-    os.kill(haproxy.pid, signal.SIGUSR2)
+    signal_reload(haproxy.pid)
     one.log.wait_for('"event":"accepted"', 20)
     check_is_loaded(haproxy, "one")
 
@@ -275,7 +275,7 @@ def test_changes_faster_than_reloads_end_on_the_last_and_each_task_is_drained_fi
         time.sleep(0.3)
     for task in tasks[:6]:
         check(task.wait(60) == 0, f"{task.name} did not stop with 0")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=14)
     check(result["failed"] == 0, f"{result['failed']} requests failed: {result['errors']}")
     check(result["ok"] >= 14, f"no load: {result}")
     written.wait_nodes("t6")

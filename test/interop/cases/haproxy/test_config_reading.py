@@ -9,23 +9,21 @@ import signal
 import subprocess
 import time
 
-from rig import (POOL, SHOAL, Relay, check, children_of, free_port, hold_true, need_namespaces, runtime, servers_in,
-                 test, toml_text, wait_until)
+from rig import (AS_ROOT, POOL, SEED, SHOAL, Relay, as_user, check, children_of, free_port, hold_true, keeping,
+                 need_capabilities, need_namespaces, runtime, servers_in, test, toml_text, wait_until)
 from rig.cli.doctor import CLEAN, doctor, of, wait_for
-from rig.haproxy.split_config import FAULT, Setup, need_root, started, status_of
+from rig.haproxy.reloads import signal_reload
+from rig.haproxy.split_config import FAULT, Setup, started, status_of
 from rig.haproxy.written_file import MARKER, REFUSED
 
 NOT_CHECKED = "configuration is not checked"
 ERROR_LINE = '"event":"HAProxy.s configuration can lose requests"'
-NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 CONTAINER = ["unshare", "--pid", "--mount", "--fork", "--kill-child", "--mount-proc"]
 
 
-def as_nobody(scene, sidecar):
-    """With a copy of the program, whose own folder may be closed to others."""
-    need_root(scene)
-    sidecar.binary, sidecar.inside = shutil.copy(SHOAL, scene.path("shoal")), NOBODY
-    sidecar.start().inside = ()
+def as_nobody(sidecar):
+    """Its commands are root's, as with sudo."""
+    sidecar.run_as().start().inside = AS_ROOT
     return sidecar
 
 
@@ -93,13 +91,13 @@ def test_each_reload_is_read_through_the_masters_socket_and_an_edit_is_not_taken
     haproxy.second.write_text(f"{haproxy.healthy}    {FAULT}\n")
     wait_for(sidecar, "still runs the previous version")
     check(not status_of(sidecar)["findings"] and not sidecar.log.find(ERROR_LINE), "an error that does not run yet")
-    haproxy.program.signal(signal.SIGUSR2)
+    signal_reload(haproxy.pid)
     check_fault_is_reported(haproxy, sidecar)
 
     haproxy.second.write_text(haproxy.healthy)
     finding, _ = wait_for(sidecar, "default-server")
     check("reload" in finding["fix"] and status_of(sidecar)["findings"], f"it still runs, but: {finding}")
-    haproxy.program.signal(signal.SIGUSR2)
+    signal_reload(haproxy.pid)
     wait_until(lambda: not of(sidecar) and not status_of(sidecar)["findings"], 15, "no finding", every=0.2)
     check(sidecar.log.count(ERROR_LINE) == 1, "the error is not logged once")
 
@@ -136,7 +134,7 @@ def test_a_sidecar_that_is_not_root_reads_them_with_the_environment_from_the_soc
     haproxy = Setup(scene, fault='default-server "${SERVER_WORDS[*]}"')
     haproxy.jail()
     haproxy.run("-W", "-db", "-f", haproxy.folder, env={"SERVER_WORDS": "ssl verify none", "TOKEN": "hush-hush"})
-    sidecar = as_nobody(scene, scene.sidecar(haproxy, start=False))
+    sidecar = as_nobody(scene.sidecar(haproxy, start=False))
     check_fault_is_reported(haproxy, sidecar)
     check("hush-hush" not in sidecar.log.text() + json.dumps([of(sidecar), status_of(sidecar)]), "a secret is shown")
 
@@ -147,13 +145,13 @@ def test_doctor_reads_what_only_root_may_with_the_sidecars_settings(scene):
     haproxy.folder.chmod(0o700)
     haproxy.run()
     more = {"haproxy": {"server_options": "ssl verify none"}}
-    sidecar = started(as_nobody(scene, scene.sidecar(haproxy, more=more, start=False)))
+    sidecar = started(as_nobody(scene.sidecar(haproxy, more=more, start=False)))
     sidecar.log.wait_for(NOT_CHECKED + ".*Permission denied", 15)
     found = about_files(of(sidecar))
     errors = [f for f in found if f["severity"] == "error"]
     check(len(errors) == 1 and "send-proxy-v2" in errors[0]["seen"], f"root finds {found}")
     check("`ssl" not in errors[0]["seen"] and NOT_CHECKED not in json.dumps(found), f"root finds {found}")
-    words = [*NOBODY, sidecar.binary, "doctor", "--control-socket", sidecar.settings["control"]["socket"]]
+    words = [*as_user(), sidecar.binary, "doctor", "--control-socket", sidecar.settings["control"]["socket"]]
     said = subprocess.run(words, capture_output=True, text=True, timeout=30, check=False, env=CLEAN).stdout
     check(NOT_CHECKED in said and "haproxy.config_paths" in said, f"the sidecar's user is told: {said}")
 
@@ -162,7 +160,8 @@ def in_container(scene, haproxy):
     """HAProxy has its own process numbers, and its own files under the directory's path. Returns where those are."""
     need_namespaces("--pid", "--mount", "--fork")
     own = shutil.copytree(haproxy.folder, scene.path("volume"))
-    haproxy.run(inside=[*CONTAINER, "sh", "-c", f'mount --bind {own} {haproxy.folder} && exec "$@"', "sh"])
+    haproxy.run(inside=[*CONTAINER, *AS_ROOT, "sh", "-c", f'mount --bind {own} {haproxy.folder} && exec "$@"', "sh",
+                        *keeping()])
     return own
 
 
@@ -224,7 +223,7 @@ def test_a_process_that_only_has_haproxys_number_is_not_taken_for_it(scene):
     haproxy.run(inside=CONTAINER)
     other.run(inside=CONTAINER)
     sidecar = scene.sidecar(socket_path=f"ipv4@127.0.0.1:{port}", start=False)
-    sidecar.inside = ["nsenter", "--pid", "--mount", "--target", str(children_of(other.pid)[0])]
+    sidecar.inside = ["nsenter", "--pid", "--mount", f"--target={children_of(other.pid)[0]}"]
     sidecar.start().inside = ()
     sidecar.log.wait_for(ERROR_LINE + ".*haproxy.d/a-backend.cfg", 15)
     wait_for(sidecar, "its own copy is not checked")
@@ -301,7 +300,7 @@ def tricky_lines(rng, depth=0):
 @test(seconds=120)
 def test_the_reader_sees_the_backends_that_haproxy_sees_in_tricky_files(scene):
     """shoal takes the files of haproxy.config_paths only if they have exactly the backends that HAProxy has."""
-    seed = int(os.environ.get("SHOAL_TEST_SEED", random.randrange(1 << 30)))
+    seed = SEED
     scene.say(f"seed {seed}")
     rng, seen = random.Random(seed), 0
     for number in range(12):
@@ -369,14 +368,14 @@ def test_a_file_that_haproxy_names_by_another_path_is_checked_with_the_others(sc
 @test()
 def test_a_sidecar_that_may_not_enter_haproxys_working_directory_writes_the_file(scene):
     haproxy, closed = Setup(scene, fault=""), scene.path("closed")
-    need_root(scene)
+    need_capabilities("chown")
     os.mkdir(closed, 0o700)
     for path in (haproxy.folder, haproxy.second):
         os.chown(path, 65534, 65534)
     haproxy.run(env={"PWD": closed}, folder=closed)
     more = written(scene, haproxy)[1]
     os.chown(more["haproxy"]["template"], 65534, 65534)
-    wait_written(haproxy, as_nobody(scene, scene.sidecar(haproxy, more=more, start=False)))
+    wait_written(haproxy, as_nobody(scene.sidecar(haproxy, more=more, start=False)))
 
 
 @test()

@@ -3,9 +3,8 @@ mended, without a restart of anybody."""
 import os
 import re
 import socket
-import subprocess
 
-from rig import POOL, HAProxy, Say, Shoal, Skip, check, free_port, http_get, is_running, test, wait_until
+from rig import POOL, HAProxy, Say, Shoal, check, free_port, http_get, is_running, test, wait_until
 
 
 def edited(haproxy, pattern, text):
@@ -22,18 +21,11 @@ def edited(haproxy, pattern, text):
 def test_a_socket_that_the_user_may_not_open_is_named_with_its_cure(scene):
     haproxy = scene.haproxy()
     os.chmod(haproxy.socket, 0o600)
-    os.chmod(scene.dir, 0o755)
-    own = scene.path("nobodys")
-    os.mkdir(own)
-    os.chown(own, 65534, 65534)
-    nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
-    if subprocess.run([*nobody, "true"], capture_output=True, check=False).returncode != 0:
-        raise Skip("changing the user is not permitted")
     proxy = Shoal(scene, "proxy", {
         "role": "sidecar", "node": {"name": "proxy"},
-        "gossip": {"bind": f"127.0.0.1:{free_port()}", "profile": "local", "snapshot_dir": own},
-        "haproxy": {"socket": [haproxy.socket], "backend": POOL}, "control": {"socket": f"{own}/control"},
-        "log": {"level": "debug", "format": "json"}}, inside=nobody)
+        "gossip": {"bind": f"127.0.0.1:{free_port()}", "profile": "local"},
+        "haproxy": {"socket": [haproxy.socket], "backend": POOL},
+        "log": {"level": "debug", "format": "json"}}).run_as()
     proxy.gossip = proxy.settings["gossip"]["bind"]
     task = scene.task(proxy.start(), "task")
     for program in (proxy, task):

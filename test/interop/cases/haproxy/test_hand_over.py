@@ -56,5 +56,5 @@ def test_quick_reloads_lose_no_request_of_any_backend_and_mix_none_up(scene):
         haproxy.wait_requests(20, pool=name)
         haproxy.wait_in_rotation(f"{name}-task", pool=name)
     for name, load in loads.items():
-        result = load.result(stop_now=True)
+        result = load.result()
         check(not result["failed"] and list(result["by_worker"]) == [f"{name}-task"], f"{name}: {result}")

@@ -1,45 +1,21 @@
 """HAProxy's old process after a reload: its requests count, and shoal does not keep it alive."""
 import http.client
 import signal
-import threading
 import time
 
-from rig import Say, check, children_of, http_get, is_running, runtime, test, wait_until
+from rig import Say, check, children_of, hold_true, is_running, test, wait_until
+from rig.clients import HeldRequest
 from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
 
-SLOW_SECONDS = 5
 OLD_PROCESS = r'"event":"an old HAProxy process goes on'
 OLD_DONE = r'"event":"old HAProxy process done"'
-
-
-class Slow(threading.Thread):
-    """One long request."""
-
-    def __init__(self, port, seconds):
-        super().__init__(daemon=True)
-        self.port, self.seconds, self.worker, self.error, self.ended = port, seconds, None, None, None
-        self.due = time.time() + seconds  # The worker cannot answer earlier; `ended` is late if this thread is.
-        self.start()
-
-    def run(self):
-        try:
-            status, headers, _ = http_get(self.port, f"/slow?ms={int(self.seconds * 1000)}", self.seconds + 10)
-            self.worker, self.error = headers.get("x-worker"), None if status == 200 else f"status {status}"
-        except (OSError, ValueError) as error:
-            self.error = str(error) or type(error).__name__
-        self.ended = time.time()
-
-
-def requests_in_flight(haproxy):
-    rows = [line.split(",") for line in runtime(haproxy.socket, "show stat web 4 -1").splitlines()[1:] if line]
-    return sum(int(row[4]) for row in rows)
 
 
 def depart_after_a_reload(scene, haproxy, proxy, reloads=1):
     stay, go = scene.task(proxy, "stay"), scene.task(proxy, "go")
     haproxy.wait_in_rotation("stay", "go")
-    slow = [Slow(haproxy.http_port, SLOW_SECONDS) for _ in range(4)]  # Round robin: both have some.
-    wait_until(lambda: requests_in_flight(haproxy) == len(slow), 3, "the requests in flight")
+    held = [HeldRequest(scene, haproxy.http_port) for _ in range(4)]
+    check({one.worker for one in held} == {"stay", "go"}, "not both tasks have a request")
     old = haproxy.reload()
     proxy.log.wait_for(OLD_PROCESS, 3)
     haproxy.wait_in_rotation("stay", "go")
@@ -47,15 +23,11 @@ def depart_after_a_reload(scene, haproxy, proxy, reloads=1):
         haproxy.reload()
         haproxy.wait_in_rotation("stay", "go")
     go.signal(signal.SIGTERM)
+    haproxy.wait_out_of_rotation("go")
+    hold_true(lambda: not go.worker.first("sigterm"), 3, "the worker runs on while the old process has requests")
+    statuses = [one.release() for one in held]
+    check(set(statuses) == {200}, f"a request failed: {statuses}")
     check(go.wait(30) == 0, "the task did not end well")
-    for one in slow:
-        one.join(20)
-    check(all(one.error is None for one in slow), f"a request failed: {[one.error for one in slow]}")
-    due = [one.due for one in slow if one.worker == "go"]
-    check(due, "no request went to the departing task")
-    told = go.worker.wait_for("sigterm")["t"]
-    scene.say(f"the worker was told to end {told - max(due):.3f} s after its last request in the old process")
-    check(told > max(due), f"drained was told {max(due) - told:.3f} s before the last request had ended")
     check(go.worker.wait_for("end")["after_term"] == 0, "requests came after the worker's SIGTERM")
     begun = time.monotonic()
     wait_until(lambda: not is_running(old), 5, f"the old process {old} to end")
@@ -134,14 +106,11 @@ def test_a_soft_stop_for_good_ends_when_the_last_request_has(scene):
     proxy = scene.sidecar(haproxy)
     scene.task(proxy, "t")
     haproxy.wait_in_rotation("t")
-    slow = Slow(haproxy.http_port, 2)
-    wait_until(haproxy.sessions, 5, "the request in flight")
+    held = HeldRequest(scene, haproxy.http_port)
     haproxy.program.signal(signal.SIGUSR1)
     proxy.log.wait_for(OLD_PROCESS, 3)
-    slow.join(10)
-    check(slow.error is None, f"the request failed: {slow.error}")
+    check(held.release() == 200, "the request failed")
     wait_until(lambda: not haproxy.program.running(), 3, "HAProxy to end")
-    scene.say(f"HAProxy ended {time.time() - slow.ended:.3f} s after its last request")
     proxy.log.wait_for(Say.HAPROXY_AWAY, 3)
     haproxy.start()
     haproxy.wait_in_rotation("t")

@@ -79,7 +79,7 @@ def test_a_ca_file_that_haproxy_has_not_loaded_is_named_and_the_cure_works(scene
     # What the message says to do. The jail holds nothing, as Debian's does.
     haproxy.kill()
     os.mkdir(scene.path("jail"))
-    haproxy.add_global(f"chroot {scene.path('jail')}")
+    haproxy.as_root().add_global(f"chroot {scene.path('jail')}")
     with open(haproxy.config, "a", encoding="utf-8") as f:
         f.write(f"\nbackend files\n    server ca 127.0.0.1:1 disabled ssl verify required ca-file {ca}\n")
     haproxy.start()

@@ -3,7 +3,7 @@ import os
 import time
 
 from rig import Relay, check, hold_true, test, wait_until
-from rig.clients import Load
+from rig.clients import DENSE, Load
 from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
 
 QUICK_RELOADS, QUICK_PAUSES = 20, (0.4, 0)  # Seconds from one to the next; 0: at once when there is a new process.
@@ -17,7 +17,7 @@ def loss_through_reloads(scene, way, hold):
     proxy = scene.sidecar(haproxy, name=f"{haproxy.name}-proxy", more={"haproxy": {"reconcile_interval": "30s"}})
     tasks = [scene.task(proxy, f"{haproxy.name}{i}", worker=["--slow", "3"]) for i in range(TASKS)]
     haproxy.wait_in_rotation(*(t.name for t in tasks))
-    load, longest = Load(haproxy.http_port, seconds=120, clients=16), 0
+    load, longest = Load(haproxy.http_port, seconds=120, clients=16, rate=DENSE), 0
     for number in range(RELOADS):
         hold_true(lambda: all(haproxy.in_rotation(t.name) for t in tasks), 1.0, "the pool under load")
         tasks.append(scene.task(proxy, f"{haproxy.name}-new{number}", worker=["--slow", "3"]))
@@ -32,7 +32,7 @@ def loss_through_reloads(scene, way, hold):
         check(oldest.worker.first("end")["after_term"] == 0, f"{oldest.name} got requests after its SIGTERM")
         haproxy.wait_gone(old, 60)
     hold_true(lambda: all(haproxy.in_rotation(t.name) for t in tasks), 0.5, "the pool under load")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=500)
     for program in (proxy, *tasks, haproxy.program):
         program.kill()
     return result, longest
@@ -113,7 +113,7 @@ def check_quick_reloads(scene, way):
     tasks = [scene.task(proxy, f"task{i}").name for i in range(2)]
     for pause in QUICK_PAUSES:
         haproxy.wait_in_rotation(*tasks)
-        load = Load(haproxy.http_port, seconds=60, clients=40)
+        load = Load(haproxy.http_port, seconds=60, clients=40, rate=DENSE)
         haproxy.wait_requests(250)
         begun = time.monotonic()
         for number in range(QUICK_RELOADS):
@@ -121,7 +121,7 @@ def check_quick_reloads(scene, way):
             haproxy.reload()
         took = time.monotonic() - begun
         haproxy.wait_in_rotation(*tasks)
-        result = load.result(stop_now=True)
+        result = load.result(more_than=500)
         scene.say(f"{way}, {QUICK_RELOADS} reloads in {took:.1f} s: {result['failed']} of "
                   f"{result['ok'] + result['failed']} failed, slowest {result['slowest_ms']} ms")
         check(result["ok"] > 500 and not result["failed"], f"{way}, {pause} s apart: {result}")

@@ -1,14 +1,13 @@
 """A reload keeps all of a server's state, as a state file does for `server` lines."""
 import collections
 import http.server
-import signal
 import socketserver
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from rig import POOL, check, etcd, free_port, hold_true, http_get, merged, test, wait_until
 from rig.clients import COOKIES, ask
-from rig.haproxy.reloads import ReloadedHAProxy, wait_for_master
+from rig.haproxy.reloads import ReloadedHAProxy, signal_reload
 from rig.haproxy.written_file import Reloading
 
 WAY = "SIGUSR2 to the master"
@@ -23,8 +22,7 @@ def start(scene, lines="", global_lines=(), **options):
 def reload_written(written):
     haproxy = written.haproxy
     old = haproxy.info()["Pid"]
-    wait_for_master(haproxy.pid)
-    haproxy.program.signal(signal.SIGUSR2)
+    signal_reload(haproxy.pid)
     wait_until(lambda: haproxy.info().get("Pid", old) != old, 20, "another process")
 
 

@@ -43,7 +43,7 @@ def test_tasks_come_and_go_in_the_slots_of_a_pool_with_a_static_balance(scene):
         check(gone.stop(30) == 0, f"{gone.name} did not stop with 0")
         check(not haproxy.slot_at(port) or not haproxy.slot_at(port).in_rotation, f"{gone.name} is still in rotation")
         living.append(fresh)
-    result = load.result(stop_now=True)
+    result = load.result(more_than=500)
     check(result["failed"] == 0 and result["ok"] > 500, f"{result}")
     check(haproxy.pid == pid and len(haproxy.servers()) == 4, f"the slots are not what they were: {haproxy.servers()}")
     wait_until(lambda: len(free_slots(haproxy)) == 1, 10, f"one slot free; HAProxy has {haproxy.servers()}")
@@ -95,7 +95,7 @@ def test_a_killed_sidecar_finds_its_slots_again_by_their_addresses(scene):
     check(slot_of(haproxy, fresh).name not in before.values(), "a slot was given twice")
     haproxy.tell(f"set server web/{before['held']} state ready")
     wait_served(haproxy, held)
-    result = load.result(stop_now=True)
+    result = load.result()
     check(result["failed"] <= 4, f"{result}")  # What the killed worker had in hand: one of each client.
 
 

@@ -6,7 +6,7 @@ import threading
 import time
 
 from rig import POOL, check, hold_true, http_get, test, wait_until
-from rig.clients import Load
+from rig.clients import DENSE, Load
 from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy
 
 
@@ -59,12 +59,12 @@ def test_a_sorry_page_is_shown_by_an_empty_pool_and_never_by_a_reload(scene):
     proxy = scene.sidecar(haproxy)
     tasks = [scene.task(proxy, name) for name in ("one", "two")]
     haproxy.wait_in_rotation("one", "two")
-    load = Load(haproxy.http_port, seconds=60, clients=8)
+    load = Load(haproxy.http_port, seconds=60, clients=8, rate=DENSE)
     for _ in range(2):
         haproxy.reload()
         haproxy.wait_in_rotation("one", "two")
         hold_true(lambda: all(haproxy.in_rotation(t.name) for t in tasks), 0.5, "the pool under load")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=100)
     check(result["ok"] > 100 and not result["failed"], f"requests failed at a reload: {result}")
     check(page.pages == 0, f"{page.pages} sorry pages although two tasks served all the time")
     wait_until(lambda: int(haproxy.info().get("Uptime_sec", 0)) > 5, 15, "a HAProxy that has run for 5 s")

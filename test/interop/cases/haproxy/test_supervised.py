@@ -7,9 +7,9 @@ import signal
 import subprocess
 import time
 
-from rig import (POOL, SHOAL, HAProxy, Skip, check, children_of, free_port, http_get, in_flight, is_running,
+from rig import (POOL, SEED, SHOAL, HAProxy, check, children_of, free_port, hold_true, http_get, is_running, keeping,
                  need_namespaces, private_kib, state_of, test, threads_of, wait_until)
-from rig.clients import Load, SlowRequest
+from rig.clients import HeldRequest, Load
 from rig.haproxy.supervised import MASTER_WORKER, Supervised, command_name
 
 KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
@@ -99,7 +99,7 @@ def test_a_sidecar_that_is_killed_never_takes_haproxy_along(scene):
             time.sleep(random.uniform(0, 1))  # At no particular moment of its life.
     scene.task(s.shoal, "late")
     s.haproxy.wait_in_rotation("late", *names, timeout=20)
-    result = load.result(stop_now=True)
+    result = load.result(more_than=1000)
     check(result["failed"] == 0 and result["ok"] > 1000,
           f"{result['failed']} of {result['ok']} failed: {result['errors']}")
     check((s.leader, s.answering()) == (leader, worker), "HAProxy is not the same process")
@@ -135,7 +135,7 @@ def test_a_haproxy_that_is_killed_is_started_again_and_refilled(scene):
 
 @test(seconds=120)
 def test_whatever_is_killed_at_whatever_moment_there_is_one_of_each_again_and_the_table_is_true(scene):
-    seed = random.randrange(1 << 32)
+    seed = SEED
     scene.say(f"seed {seed}")
     chance, s = random.Random(seed), Supervised(scene)
     names = ["t0", "t1"]
@@ -187,13 +187,13 @@ def test_sighup_and_sigusr2_reload_haproxy_under_load(scene):
         wait_until(lambda was=old: s.answering() not in (None, was), 20, "a new worker")
         s.haproxy.wait_in_rotation(*names, timeout=10)
         took = time.monotonic() - begun
-        during = load.result(stop_now=True)
+        during = load.result(more_than=100)
         check((s.leader, s.sidecar) == (leader, sidecar), "the master or the sidecar was restarted")
         # The new worker starts with an empty pool: its configuration holds requests back until it is full.
         check(during["failed"] == 0 and during["ok"] > 100, f"during the reload: {during}")
         # Those on kept connections that reach the old worker are served there and then, not held.
         check(during["slowest_ms"] < 2000, f"a request waited: {during}")
-        after = Load(s.haproxy.http_port, seconds=2).result()
+        after = Load(s.haproxy.http_port, seconds=30).result(more_than=200)
         check(after["failed"] == 0 and after["ok"] > 100, f"after the reload: {after}")
         scene.say(f"signal {int(number)}: new worker and pool whole after {took * 1000:.0f} ms; 0 of {during['ok']} "
                   f"requests failed, the slowest took {during['slowest_ms']} ms")
@@ -237,19 +237,16 @@ def test_sigterm_lets_a_request_of_three_seconds_end_and_leaves_nothing_behind(s
         s = Supervised(scene, words=words, name=f"parent{int(number)}")
         scene.task(s.shoal, f"one{int(number)}")
         s.haproxy.wait_in_rotation(f"one{int(number)}")
-        slow = SlowRequest(s.haproxy.http_port, 3)
-        wait_until(lambda: in_flight(s.haproxy) >= 1, 5, "the request in flight")
+        held = HeldRequest(scene, s.haproxy.http_port)
         load = s.load(30)
         everybody = tree_of(s.shoal.pid)
         sidecar, begun = s.sidecar, time.monotonic()
         s.shoal.signal(number)
-        time.sleep(1)  # In the middle of it.
-        check(is_running(sidecar), "the sidecar left while HAProxy still had a request")
+        hold_true(lambda pid=sidecar: is_running(pid), 3, "the sidecar stays while HAProxy has a request")
+        check(held.release() == 200, "the request in flight failed")
         check(s.shoal.wait(28) == 0, "not 0")
         took = time.monotonic() - begun
-        slow.join(5)
-        check(slow.result == 200, f"the request in flight: {slow.result}")
-        result = load.result(stop_now=True)
+        result = load.result()
         # New connections are refused from then on (one that had just come in is reset), and a kept one is closed behind
         # an answer: nothing else may happen.
         fine = ("refused", "before the answer's head", "reset by peer")
@@ -284,8 +281,7 @@ def test_the_stop_has_one_budget_and_a_second_signal_ends_it(scene):
     s = Supervised(scene, more={"task": {"drain_timeout": "6s"}}, name="budget")
     scene.task(s.shoal, "one")
     s.haproxy.wait_in_rotation("one")
-    slow = SlowRequest(s.haproxy.http_port, 25)
-    wait_until(lambda: in_flight(s.haproxy) >= 1, 5, "the request in flight")
+    held = HeldRequest(scene, s.haproxy.http_port)
     everybody, begun = tree_of(s.shoal.pid), time.monotonic()
     check(s.shoal.stop(8) == 0, "not 0")
     took = time.monotonic() - begun
@@ -295,8 +291,7 @@ def test_the_stop_has_one_budget_and_a_second_signal_ends_it(scene):
     s = Supervised(scene, name="second")
     scene.task(s.shoal, "two")
     s.haproxy.wait_in_rotation("two")
-    SlowRequest(s.haproxy.http_port, 25)
-    wait_until(lambda: in_flight(s.haproxy) >= 1, 5, "the request in flight")
+    held = HeldRequest(scene, s.haproxy.http_port)
     everybody = tree_of(s.shoal.pid)
     s.shoal.signal(signal.SIGTERM)
     s.shoal.log.wait_for("stop of HAProxy requested", 3)
@@ -306,7 +301,7 @@ def test_the_stop_has_one_budget_and_a_second_signal_ends_it(scene):
     scene.say(f"a second SIGTERM: gone after {took * 1000:.0f} ms")
     check(took < 3.3, "too long")
     no_process_left(scene, everybody)
-    del slow
+    check(held.release() != 200, "the request has outlived HAProxy")
 
 
 @test(seconds=60)
@@ -376,7 +371,7 @@ def test_a_haproxy_left_by_a_killed_parent_serves_on_and_is_adopted(scene):
         scene.task(s.shoal, f"{name}-late")
         s.haproxy.wait_in_rotation(name, f"{name}-late", timeout=20)
         s.haproxy.wait_requests(220)
-        result = load.result(stop_now=True)
+        result = load.result(more_than=200)
         check(result["failed"] == 0 and result["ok"] > 200, f"while the parent was away: {result}")
         if words == MASTER_WORKER:
             s.shoal.signal(signal.SIGHUP)
@@ -385,11 +380,10 @@ def test_a_haproxy_left_by_a_killed_parent_serves_on_and_is_adopted(scene):
             wait_until(lambda was=answering: not is_running(was), 30, "the old worker's end")
             check(is_running(leader), "the master did not survive")
             s.haproxy.wait_in_rotation(name, timeout=10)
-        slow = SlowRequest(s.haproxy.http_port, 2)
-        wait_until(lambda: in_flight(s.haproxy) >= 1, 5, "the request in flight")
-        check(s.shoal.stop(20) == 0, "not 0")
-        slow.join(5)
-        check(slow.result == 200, f"the request in flight: {slow.result}")
+        held = HeldRequest(scene, s.haproxy.http_port)
+        s.shoal.signal(signal.SIGTERM)
+        hold_true(s.shoal.running, 1, "it waits for the request")
+        check(held.release() == 200 and s.shoal.wait(20) == 0, "the request in flight or the stop has failed")
         check(not is_running(leader), "the adopted HAProxy was left behind")
         no_process_left(scene, [leader, answering])
 
@@ -397,10 +391,8 @@ def test_a_haproxy_left_by_a_killed_parent_serves_on_and_is_adopted(scene):
 @test(seconds=60)
 def test_a_haproxy_that_drops_root_is_reloaded_and_adopted_without_cap_sys_ptrace(scene):
     """As root in a container: /proc does not say which program a process of another user runs."""
-    if os.getuid() != 0:
-        raise Skip("only root can become another user")
     s = Supervised(scene, haproxy=HAProxy(scene).add_global("user nobody"), start=False)
-    s.shoal.inside = ["setpriv", "--bounding-set=-sys_ptrace", "--inh-caps=-sys_ptrace"]
+    s.shoal.inside = keeping("setuid", "setgid", "kill")
     s.shoal.start()
     leader, old = s.wait_up().leader, s.answering()
     s.shoal.signal(signal.SIGHUP)
@@ -507,7 +499,7 @@ def test_as_process_1_it_reaps_everything_and_leaves_nothing(scene):
     s.haproxy.wait_in_rotation("one", timeout=20)
     wait_until(lambda: not zombies(), 3, "no zombie left")
     # A stranger: its parent ends first, and then itself.
-    subprocess.run(["nsenter", "-t", str(first), "-p", "sh", "-c", "(sleep 0.3 &) ; exit 0"], check=True, timeout=5)
+    subprocess.run(["nsenter", f"--target={first}", "-p", "sh", "-c", "(sleep 0.3 &) ; exit 0"], check=True, timeout=5)
     time.sleep(0.6)  # Until it has ended.
     wait_until(lambda: not zombies(), 3, "no zombie left")
     everybody = tree_of(first)

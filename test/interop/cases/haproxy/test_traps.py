@@ -6,7 +6,7 @@ import signal
 import time
 
 from rig import Relay, check, is_running, test, wait_until
-from rig.clients import Load
+from rig.clients import DENSE, Load
 
 MAINTENANCE_SECONDS = 10
 
@@ -40,11 +40,11 @@ def test_haproxy_survives_a_task_that_is_killed_under_load(scene):
     stay = scene.task(proxy, "stay", worker=["--slow", "5"])
     victim = scene.task(proxy, "victim", worker=["--slow", "5"])
     haproxy.wait_in_rotation("stay", "victim")
-    load = Load(haproxy.http_port, seconds=90, clients=24)
+    load = Load(haproxy.http_port, seconds=90, clients=24, rate=DENSE)
     wait_until(lambda: victim.worker.first("start") and load.running(), 2, "the load")
     victim.kill()
     watch_deletion(scene, haproxy, relay, "victim", "killed task")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=500)
     check(result["ok"] > 500 and stay.running(), f"the other task did not go on: {result}")
     check(haproxy.in_rotation("stay"), "the other task left rotation")
 
@@ -58,7 +58,7 @@ def test_haproxy_survives_a_worker_that_is_killed_under_load(scene):
     stay = scene.task(proxy, "stay", worker=["--slow", "5"])
     victim = scene.task(proxy, "victim", worker=["--slow", "5"])
     haproxy.wait_in_rotation("stay", "victim")
-    load = Load(haproxy.http_port, seconds=90, clients=24)
+    load = Load(haproxy.http_port, seconds=90, clients=24, rate=DENSE)
     worker = victim.worker.pid
     begun = time.monotonic()
     os.kill(worker, signal.SIGKILL)
@@ -68,6 +68,6 @@ def test_haproxy_survives_a_worker_that_is_killed_under_load(scene):
     check(victim.wait(30) == 128 + signal.SIGKILL, "the task's status is not its worker's")
     scene.say(f"out of rotation {out * 1000:.0f} ms after the worker's death")
     watch_deletion(scene, haproxy, relay, "victim", "killed worker")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=500)
     check(result["ok"] > 500 and stay.running() and haproxy.in_rotation("stay"),
           f"the other task did not go on: {result}")

@@ -3,7 +3,7 @@ import glob
 import os
 import re
 
-from rig import ROOT, SHOAL, Failure, Log, check, documents, need_namespaces, test
+from rig import AS_ROOT, ROOT, SHOAL, Failure, Log, check, documents, keeping, need_namespaces, test
 
 CASES = os.path.join(ROOT, "test", "interop", "cases")
 
@@ -167,7 +167,7 @@ mkdir /run/haproxy
 cp -a /etc /run/etc
 mount --bind /run/etc /etc
 printf '127.0.0.1 localhost\\n10.0.0.10 haproxy.internal\\n' >/etc/hosts
-exec bash -e ../document.sh </dev/null
+exec "$@" bash -e ../document.sh </dev/null
 """
 # What a document's paths lead to, besides files that its commands make.
 REPOSITORY = ("README.md", "docs", "packaging", "proto", "shoal.toml.example")
@@ -212,8 +212,9 @@ def run_document(scene, text):
     env = {"PATH": f"{scene.path('bin')}:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": scene.path("work"),
            "LANG": "C.UTF-8", "PYTHONDONTWRITEBYTECODE": "1"}
     # What `set -x` says goes to a file of its own.
-    program = scene.run("document", ["bash", "-c", f"exec 9>{trace}; BASH_XTRACEFD=9 exec \"$@\"", "bash", *machine,
-                                     "bash", scene.path("machine.sh")], env=env)
+    program = scene.run("document",
+                        [*AS_ROOT, "bash", "-c", f"exec 9>{trace}; BASH_XTRACEFD=9 exec \"$@\"", "bash", *machine,
+                                     "bash", scene.path("machine.sh"), *keeping()], env=env)
     try:
         status = program.wait(60)
     except Failure:

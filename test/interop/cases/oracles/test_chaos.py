@@ -2,7 +2,7 @@
 import os
 import random
 
-from rig import PROGRAMS, PYTHON, SHOAL, Failure, Skip, can_abort_connections, check, need_namespaces, test, wait_until
+from rig import PROGRAMS, PYTHON, SEED, SHOAL, Failure, Skip, check, need_namespaces, test, wait_until
 from rig.chaos.cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, ChaosCluster, make_bridge
 from rig.chaos.etcd import Store, StoreFaults
 from rig.chaos.faults import Faults
@@ -10,7 +10,6 @@ from rig.chaos.ledger import (CUT, FAILED, LOST_KEY, NOT_EJECTED, SILENT_HOST, W
                               Ledger, Life, Request)
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
-SEED = os.environ.get("SHOAL_TEST_SEED", "1")
 TO_SETTLE = 300  # The longest that the start, the last faults and the last requests take.
 OF_ETCD = {"leader killed", "leader frozen", "leader moved", "member stops", "user added", "compaction", "token expiry"}
 
@@ -19,7 +18,7 @@ def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
     """`rounds`: (seconds, faults), each after the last fault of the one before."""
     seconds = sum(length for length, _ in rounds)
     need_namespaces("--net")
-    ledger = Ledger(uses_etcd, can_abort_connections())
+    ledger = Ledger(uses_etcd, aborts_requests=False)  # That takes CAP_NET_ADMIN.
     make_bridge()
     store = Store(scene, ledger, OWN_ADDRESS) if uses_etcd else None
     cluster = ChaosCluster(scene, ledger, binary, sidecar_settings, store)

@@ -6,14 +6,13 @@ import dataclasses
 import os
 import re
 
-from rig import check, test
+from rig import SEED, check, test
 from rig.twin import compare as twin, keywords as twin_keywords, table as twin_table
 from rig.twin.events import random_script
 from rig.twin.pair import Pair
 from rig.twin.table import DEFAULT_SERVER, EXAMPLES, FILE, INHERIT, OPTIONS, RELOAD, SLOTS
 
 RUNS_ALL = os.environ.get("SHOAL_TEST_TWIN") == "all"
-SEED = int(os.environ.get("SHOAL_TEST_SEED", "1"))
 EVENTS = int(os.environ.get("SHOAL_TEST_TWIN_EVENTS", "3"))
 PATIENCE = float(os.environ.get("SHOAL_TEST_TWIN_PATIENCE", "30"))  # Seconds. Only a failing case uses them up.
 

@@ -9,13 +9,14 @@ import threading
 import time
 from collections import Counter
 
-from rig import PROGRAMS, ROOT, SHOAL, check, free_port, own_network, test, wait_until
+from rig import PROGRAMS, ROOT, as_user, check, free_port, own_network, test, wait_until
 from rig.clients import Load
 from rig.haproxy.reloads import ReloadedHAProxy
 from rig.zoo.proxies import PROXIES
 from rig.zoo.servers import SERVERS
 
 TOLD_WITHIN = 10
+WWW_DATA = 33  # The user of the tasks.
 HOST = "10.9.0.1"  # As on a network, loopback is not where HAProxy finds the tasks.
 
 
@@ -80,20 +81,23 @@ def start_task(scene, sidecar, server, name):
                 f.seek(0)
                 f.truncate()
                 f.write(text)
+    os.chown(folder, WWW_DATA, WWW_DATA)
     if server.prepare:
-        subprocess.run(["/bin/sh", "-c", placed(server.prepare)], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([*as_user(WWW_DATA), "/bin/sh", "-c", placed(server.prepare)], cwd=folder, check=True,
+                       stdout=subprocess.DEVNULL)
     worker = {**server.worker, "command": [placed(word) for word in server.worker["command"]]}
     task = scene.task(sidecar, name, start=False,
                       more={"worker": worker, "task": {"listen": f"0.0.0.0:{port}"},
                             "gossip": {"bind": f"{HOST}:{free_port()}"}},
                       env={"HOME": folder, "PYTHONDONTWRITEBYTECODE": "1", "npm_config_update_notifier": "false"})
     task.folder, task.service_port, task.refused = folder, port, server.refused and placed(server.refused)
-    return task.start()
+    return task.run_as(WWW_DATA).start()
 
 
 def why_not_ready(task, reason=""):
     """What `shoal health --ready` says, if it is red and gives this reason."""
-    done = subprocess.run([SHOAL, "health", "--ready", "--control-socket", task.settings["control"]["socket"]],
+    done = subprocess.run([*task.inside, task.binary, "health", "--ready", "--control-socket",
+                           task.settings["control"]["socket"]],
                           capture_output=True, text=True, timeout=20, check=False)
     said = done.stdout + done.stderr
     return said.strip() if done.returncode != 0 and re.search(reason, said) else None
@@ -126,8 +130,8 @@ def pair(server, proxy):
     def run(scene):
         # Whatever ports other programs of this machine have.
         own_network([f"{HOST}/32"])
-        os.chmod(scene.dir, 0o711)  # Servers that give up root look into their own folder.
-        haproxy = ConfiguredHAProxy(scene, proxy).start()
+        os.chmod(scene.dir, 0o777)
+        haproxy = ConfiguredHAProxy(scene, proxy).as_root().start()
         sidecar = scene.sidecar(haproxy, more={"haproxy": proxy.settings, "gossip": {"bind": f"{HOST}:{free_port()}"}})
         first = start_task(scene, sidecar, server, "first")
         if first.refused or proxy.refused:
@@ -143,7 +147,7 @@ def pair(server, proxy):
         haproxy.reload()
         haproxy.wait_serves(second)
         haproxy.wait_requests(10)
-        result = load.result(stop_now=True)
+        result = load.result(more_than=50)
         check(result["failed"] == 0 and result["ok"] > 50,
               f"{result['failed']} of {result['ok'] + result['failed']} failed: {result['errors']}")
         check(second.running(), "the second task has ended")

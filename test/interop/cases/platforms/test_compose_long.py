@@ -63,7 +63,7 @@ def test_compose_an_unchanged_image_with_shoal_attached_scales_without_a_failed_
                 wait_requests(admin, 24)
                 check_no_failure(scene, load, "a restart of shoal alone")
                 load = Load(8080, seconds=200, clients=8, pause_ms=10, gets=False)
-        load.result(stop_now=True)  # The server was restarted without a drain: only its return counts.
+        load.result()  # The server was restarted without a drain: only its return counts.
 
 
 @test(seconds=600)

@@ -9,7 +9,7 @@ import shlex
 import shutil
 import subprocess
 
-from rig import PYTHON, ROOT, SHOAL, check, test
+from rig import AS_ROOT, PYTHON, ROOT, SHOAL, check, test
 from rig.platforms.release_program import releases
 
 PACKAGING = os.path.join(ROOT, "packaging")
@@ -158,7 +158,8 @@ def test_image_holds_the_notices_and_licences_of_all_that_is_linked_into_its_pro
     for architecture, program in static_programs().items():
         layout = scene.path(architecture)
         check(build_image("--program", f"{architecture}={program}", "--output", layout).returncode == 0, "no image")
-        subprocess.run(["umoci", "unpack", "--image", f"{layout}:latest", scene.path(f"{architecture}.bundle")],
+        subprocess.run([*AS_ROOT, "umoci", "unpack", "--image", f"{layout}:latest",
+                        scene.path(f"{architecture}.bundle")],
                        check=True, capture_output=True)
         with open(scene.path(f"{architecture}.bundle/rootfs/usr/share/doc/shoal/LICENSE.third-party"),
                   encoding="utf-8") as f:
@@ -181,7 +182,8 @@ def unpacked(scene, name):
     if not os.path.exists(layout):
         check(build_image("--program", f"amd64={releases()[0].path}", "--output", layout).returncode == 0, "no image")
     bundle = scene.path(f"{name}.bundle")
-    subprocess.run(["umoci", "unpack", "--image", f"{layout}:latest", bundle], check=True, capture_output=True)
+    subprocess.run([*AS_ROOT, "umoci", "unpack", "--image", f"{layout}:latest", bundle], check=True,
+                   capture_output=True)
     return os.path.join(bundle, "rootfs")
 
 

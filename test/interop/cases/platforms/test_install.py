@@ -4,7 +4,7 @@ import json
 import os
 import subprocess
 
-from rig import SHOAL, check, own_tmpfs, test
+from rig import SETPRIV, SHOAL, check, own_tmpfs, test
 
 
 def run(*words):
@@ -34,7 +34,7 @@ def test_install_says_why_it_cannot_write_and_leaves_nothing_behind(scene):
         folder = scene.path(name)
         os.mkdir(folder)
         own_tmpfs(folder, "-o", options)
-        done = run("setpriv", "--bounding-set=-dac_override", SHOAL, "install", folder)
+        done = run(SETPRIV, "--bounding-set=-all", scene.public_copy(SHOAL), "install", folder)
         left = os.listdir(folder)
         subprocess.run(["umount", folder], check=True)
         check(done.returncode == 73 and text in done.stderr and folder in done.stderr and not left, f"{done}, {left}")

@@ -39,7 +39,7 @@ def rolling_update(scene, name):
         load = Load(haproxy.http_port, seconds=400, clients=12, pause_ms=10, gets=False)
         haproxy.wait_requests(12)
         check(not before & deploy("v2"), "an old task is still in rotation")
-        result = load.result(stop_now=True)
+        result = load.result()
         check(result["failed"] == 0 and len(result["by_worker"]) >= 5, f"{result}")
         scene.say(f"{name}: {result['ok']} POSTs of {POST_MS / 1000:g} s through a rolling update, none failed")
         nomad.run("job", "stop", "app")

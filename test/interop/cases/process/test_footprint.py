@@ -2,7 +2,7 @@
 import socket
 
 from rig import check, children_of, free_port, private_kib, resident_kib, test, threads_of, wait_until
-from rig.clients import Load
+from rig.clients import DENSE, Load
 from rig.gossip.wire import ALIVE, DEAD, VERSIONS, compound, message, pack
 
 
@@ -14,9 +14,9 @@ def test_one_thread_in_both_roles_under_load_and_less_memory_than_a_serf_agent(s
     haproxy.wait_in_rotation(*(t.name for t in tasks))
     agent = scene.agent("watcher", join=[proxy.gossip])
     agent.wait_status("proxy", "alive", 10)
-    load = Load(haproxy.http_port, seconds=6)
+    load = Load(haproxy.http_port, seconds=50, rate=DENSE)
     most = {shoal.name: 0 for shoal in (proxy, *tasks)}
-    while load.running():
+    while load.running() and haproxy.sessions() < 2000:
         for shoal in (proxy, *tasks):
             most[shoal.name] = max(most[shoal.name], threads_of(shoal.pid))
         if sum(1 for t in tasks if t.running()) == 3 and load.running():

@@ -1,6 +1,5 @@
 """Under a limit of memory, open files or processes shoal works, or names the limit and what to change."""
 import os
-import shutil
 import subprocess
 
 from rig import SHOAL, check, http_get, test, wait_until
@@ -70,10 +69,8 @@ def test_a_low_soft_limit_of_open_files_is_raised_for_shoal_and_kept_for_the_wor
 @test(seconds=60)
 def test_too_few_processes_are_named_and_the_command_is_not_blamed(scene):
     task = scene.task([], "task", start=False, more={"worker": {"command": ["sleep", "60"]}})
-    task.inside = ["prlimit", "--nproc=1"]
     if os.getuid() == 0:  # The limit does not hold for root.
-        os.chmod(scene.dir, 0o777)
-        task.binary = shutil.copy(SHOAL, scene.dir)
-        task.inside = ["setpriv", "--reuid=nobody", *task.inside]
+        task.run_as()
+    task.inside = [*task.inside, "prlimit", "--nproc=1"]
     check(task.start().wait(10) != 0 and task.log.find("ulimit -u"), "the limit is not named")
     check(not task.log.find("worker.command"), "the command is blamed")

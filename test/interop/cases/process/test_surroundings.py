@@ -3,18 +3,13 @@ import os
 import re
 import subprocess
 
-from rig import POOL, SHOAL, HAProxy, Shoal, Skip, check, free_port, test, wait_until
+from rig import POOL, SHOAL, HAProxy, Shoal, check, free_port, test, wait_until
 from rig.cli.blockers import ask
 from rig.haproxy.supervised import Supervised
-
-NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 
 
 @test(seconds=60)
 def test_a_folder_of_haproxy_that_the_user_may_not_enter_is_named_and_can_be_mended(scene):
-    if subprocess.run([*NOBODY, "true"], capture_output=True, check=False).returncode != 0:
-        raise Skip("changing the user is not permitted")
-    os.chown(scene.dir, 65534, 65534)
     folder = scene.path("run")
     os.mkdir(folder, 0o700)
     haproxy = HAProxy(scene, name="run/haproxy", hold=False)
@@ -23,7 +18,7 @@ def test_a_folder_of_haproxy_that_the_user_may_not_enter_is_named_and_can_be_men
     proxy = Shoal(scene, "proxy", {
         "role": "sidecar", "gossip": {"bind": f"127.0.0.1:{free_port()}"}, "log": {"format": "json"},
         "haproxy": {"socket": [haproxy.socket], "backend": POOL, "command": ["haproxy", "-W", "-db", "-f", config]},
-    }, inside=NOBODY)
+    }).run_as()
     says = rf"{haproxy.socket}: Permission denied.*user 65534 may not enter {folder} \(owner 0:0, mode 700\): change"
     check(re.search(says, ask(proxy, "doctor")[1]), f"where no shoal runs: {ask(proxy, 'doctor')}")
     proxy.start().log.wait_for(f"HAProxy's socket cannot be opened.*{says}", 10)

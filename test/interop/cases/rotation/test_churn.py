@@ -82,7 +82,7 @@ def test_no_client_of_any_kind_notices_that_tasks_come_and_go(scene):
             churn.swap(pool)
     churn.collect()
     lasted = time.monotonic() - begun
-    results = {load.kind: load.result(stop_now=True) for load in loads}
+    results = {load.kind: load.result(more_than=5 if load.kind == "slow" else 50) for load in loads}
     for kind, r in results.items():
         scene.say(f"{kind}: {r['ok']} answered by {len(r['by_worker'])} tasks, {r['failed']} failed"
                   + (f", {r['cut']} cut at the end of their task's budget" if kind == "websocket" else ""))

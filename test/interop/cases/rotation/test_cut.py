@@ -52,7 +52,7 @@ def cut_off(scene, hosts, what):
 def test_no_request_fails_while_the_sidecar_is_cut_off_from_gossip_alone(scene):
     with Hosts(3) as hosts:
         _, load = cut_off(scene, hosts, GOSSIP)
-        result = load.result(stop_now=True)
+        result = load.result(more_than=20 * SECONDS)
         scene.say(f"{result['ok']} requests, {result['failed']} failed")
         check(result["failed"] == 0 and result["ok"] > 20 * SECONDS,
               f"{result['failed']} of {result['ok']} failed: {result['errors']}")
@@ -62,7 +62,7 @@ def test_no_request_fails_while_the_sidecar_is_cut_off_from_gossip_alone(scene):
 def test_the_pool_is_kept_while_the_proxys_host_is_cut_off_and_serves_at_once_afterwards(scene):
     with Hosts(3) as hosts:
         haproxy, load = cut_off(scene, hosts, EVERYTHING)
-        load.result(stop_now=True)  # Nobody was reachable; what failed then failed.
-        again = Load(8080, seconds=2, clients=6, inside=hosts.on(1)).result()
+        load.result()  # Nobody was reachable; what failed then failed.
+        again = Load(8080, seconds=30, clients=6, inside=hosts.on(1)).result(more_than=400)
         check(again["failed"] == 0 and again["ok"] > 50, f"after the heal: {again}")
         check(len(haproxy.servers()) == TASKS, f"after the heal HAProxy has {haproxy.servers()}")

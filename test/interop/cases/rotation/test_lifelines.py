@@ -39,12 +39,12 @@ def wait_out_before_gossip(scene, haproxy, proxy, task):
 @test(seconds=60, also_encrypted=True)
 def test_a_task_that_is_killed_is_out_before_gossip_misses_it(scene):
     haproxy, proxy, port, (one, two) = cluster(scene, 2)
-    load = Load(haproxy.http_port, seconds=3)
+    load = Load(haproxy.http_port, seconds=50)
     one.kill()
     wait_out_before_gossip(scene, haproxy, proxy, one)
     check(haproxy.in_rotation(two.name), "the other one is out, too")
     wait_until(lambda: held(port) == 1, 5, "one connection less")
-    check(load.result()["ok"] > 100, "the load was no load")
+    check(load.result(more_than=300)["ok"] > 100, "the load was no load")
     haproxy.wait_deleted(one.name, 25 + GRACE_SECONDS)
 
 

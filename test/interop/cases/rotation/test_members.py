@@ -82,7 +82,7 @@ def test_a_tag_that_changes_takes_a_task_out_without_a_failed_request_and_brings
         haproxy.wait_in_rotation("two")
         wait_until(lambda: told(two)[0] == "accepted", 10, "the task knows")
     check(load.running(), "the changes took longer than the load")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=300)
     check(result["failed"] == 0 and result["ok"] > 300, f"{result['failed']} of {result['ok']}: {result['errors']}")
     set_team(other, "web")
     haproxy.wait_in_rotation("one", "two", "other")

@@ -129,7 +129,7 @@ def test_no_server_leaves_rotation_when_the_sidecar_is_killed_and_started_again(
             check({s.name for s in haproxy.servers() if s.in_rotation} == before,
                   f"rotation changed: {haproxy.servers()}")
             time.sleep(0.05)
-    result, history = load.result(stop_now=True), watch.stop()
+    result, history = load.result(more_than=1000), watch.stop()
     check(all(names_then == before for _, names_then in history), f"rotation changed: {history}")
     check(result["failed"] == 0 and result["ok"] > 1000,
           f"{result['failed']} of {result['ok']} failed: {result['errors']}")
@@ -152,7 +152,7 @@ def test_a_task_that_departs_while_the_sidecar_is_away_is_still_drained(scene):
     check(row is None or int(row[6]) & 1, f"at the worker's SIGTERM HAProxy still had: {row}")
     check(go.worker.first("end")["after_term"] == 0, "requests came to the worker after its SIGTERM")
     haproxy.wait_deleted("go", 40)
-    result = load.result(stop_now=True)
+    result = load.result(more_than=100)
     check(result["failed"] == 0 and result["ok"] > 100,
           f"{result['failed']} of {result['ok']} failed: {result['errors']}")
     check(haproxy.in_rotation("stay") and stay.running(), "the other task suffered")

@@ -1,19 +1,9 @@
 """Tasks come into rotation, leave it in the right order, and their servers leave HAProxy's table."""
 import signal
-import threading
 import time
 
-from rig import GRACE_SECONDS, POOL, check, http_get, is_running, row_of, runtime, test, wait_until
-from rig.clients import Load
-
-
-def in_flight(haproxy, node):
-    server = haproxy.server_of(node)
-    for line in runtime(haproxy.socket, "show stat").splitlines():
-        words = line.split(",")
-        if len(words) > 5 and server and words[1] == server.name:
-            return int(words[4])  # scur
-    return 0
+from rig import GRACE_SECONDS, POOL, check, hold_true, http_get, is_running, row_of, test, wait_until
+from rig.clients import HeldRequest, Load
 
 
 @test(seconds=60)
@@ -66,7 +56,7 @@ def test_a_stopped_task_is_out_of_rotation_before_its_worker_gets_the_signal(sce
     check(go.worker.first("end")["after_term"] == 0, "requests came to the worker after its SIGTERM")
     check(took < 10, f"the stop of an idle task took {took:.1f} s")
     haproxy.wait_deleted("go", GRACE_SECONDS + 20)
-    result = load.result(stop_now=True)
+    result = load.result(more_than=100)
     check(result["failed"] == 0 and result["ok"] > 100, f"{result['failed']} requests failed: {result['errors']}")
     check(haproxy.in_rotation("stay") and stay.running(), "the other task suffered")
     scene.say(f"stop of a task with traffic took {took:.2f} s; {result['ok']} requests, {result['failed']} failed")
@@ -78,17 +68,13 @@ def test_a_request_in_flight_ends_well_when_its_task_is_stopped(scene):
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "slow", worker=["--ask-on-term", haproxy.socket, POOL])
     haproxy.wait_in_rotation("slow")
-    answer = []
-    asking = threading.Thread(target=lambda: answer.append(http_get(haproxy.http_port, "/slow?ms=3000", timeout=20)))
-    asking.start()
-    wait_until(lambda: in_flight(haproxy, "slow"), 5, "the request to be in flight")
+    held = HeldRequest(scene, haproxy.http_port)
     begun = time.monotonic()
     task.signal(signal.SIGTERM)
     haproxy.wait_out_of_rotation("slow", timeout=3)
     out_after = time.monotonic() - begun
-    check(not task.worker.first("sigterm"), "the worker was told to stop while a request was in flight")
-    asking.join(20)
-    check(answer and answer[0][0] == 200, f"the request in flight ended with {answer}")
+    hold_true(lambda: not task.worker.first("sigterm"), 1, "the worker runs on while a request is in flight")
+    check(held.release() == 200, "the request in flight failed")
     check(task.wait(20) == 0, "not 0")
     scene.say(f"out of rotation {out_after * 1000:.0f} ms after SIGTERM")
 

@@ -4,7 +4,7 @@ import random
 import statistics
 import time
 
-from rig import Failure, Relay, check, test, wait_until
+from rig import SEED, Failure, Relay, check, test, wait_until
 from rig.clients import Load
 
 ALL_ROUNDS = int(os.environ.get("SHOAL_TEST_KILL_ROUNDS", "20"))  # 200 in the long profile.
@@ -77,7 +77,7 @@ class KilledSidecar:
     def finish(self, wait_deleted):
         """A server whose task ended while no sidecar lived is kept a minute, out of rotation, before it is deleted."""
         self.collect(0)
-        result = self.load.result(stop_now=True)
+        result = self.load.result(more_than=50 * ROUNDS)
         if wait_deleted:
             wait_until(lambda: len(self.haproxy.servers() or []) == len(self.living) + 1, 90,
                        "the deletion of every server that no task has", every=0.1)
@@ -92,7 +92,7 @@ class KilledSidecar:
 
 @test(seconds=90 + 25 * ROUNDS)
 def test_the_table_is_true_again_after_the_sidecar_was_killed_at_any_time(scene):
-    stage = KilledSidecar(scene, int(os.environ.get("SHOAL_TEST_SEED", "1")))
+    stage = KilledSidecar(scene, SEED)
     for number in range(ROUNDS):
         what = stage.random.choice(["come", "go", "both"])
         stage.upset(what)
@@ -107,7 +107,7 @@ def test_the_table_is_true_again_after_the_sidecar_was_killed_at_any_time(scene)
 
 @test(seconds=90 + 25 * ROUNDS)
 def test_an_add_or_a_drain_that_was_half_done_when_the_sidecar_was_killed_is_continued(scene):
-    stage = KilledSidecar(scene, int(os.environ.get("SHOAL_TEST_SEED", "1")))
+    stage = KilledSidecar(scene, SEED)
     for number in range(ROUNDS):
         dead = []
 

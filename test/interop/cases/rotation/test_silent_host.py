@@ -14,13 +14,12 @@ import threading
 import time
 
 from programs.websocket import TEXT, frame, new_key, read_frame
-from rig import (POOL, PROGRAMS, PYTHON, Worker, can_abort_connections, check, etcd, freeze, hold_true, merged, test,
-                 wait_until)
+from rig import (POOL, PYTHON, WORKER, Worker, can_abort_connections, check, etcd, freeze, hold_true, keeping, merged,
+                 test, wait_until)
 from rig.haproxy.reloads import ReloadedHAProxy
 from rig.hosts import Hosts, inside, run, shoal_on
 
 REASON = "its host does not answer"
-WITHOUT_NET_ADMIN = ["setpriv", "--bounding-set", "-net_admin", "--inh-caps", "-net_admin"]
 PORT = 8000
 ANSWERED_WITHIN = 7.5  # The goal is 5 s, on a machine that has time. HAProxy's keep-alive alone needs 8 to 10 s.
 
@@ -28,7 +27,7 @@ ANSWERED_WITHIN = 7.5  # The goal is 5 s, on a machine that has time. HAProxy's 
 class RemoteBackend:
     """One task on each of the hosts 2, 3 and so on, named after it: t2, t3."""
 
-    def __init__(self, scene, hosts, privileged=True, by_etcd=False, net="10.77.0.", way="-sf with -x", **options):
+    def __init__(self, scene, hosts, privileged=False, by_etcd=False, net="10.77.0.", way="-sf with -x", **options):
         self.scene, self.hosts = scene, hosts
         with open(f"/run/netns/{hosts.names[0]}", "rb") as f:
             check(ctypes.CDLL(None).setns(f.fileno(), 0) == 0, "cannot enter host 1")
@@ -40,7 +39,7 @@ class RemoteBackend:
                                 "method": "slots" if options.get("slots") else "auto"}}
         store = etcd.Cluster(scene) if by_etcd else None
         self.proxy = shoal_on(scene, hosts, 1, "proxy", merged(settings, store.settings() if store else {}))
-        self.proxy.inside = [] if privileged else WITHOUT_NET_ADMIN
+        self.proxy.inside = keeping("net_admin") if privileged else []
         self.proxy.start()
         self.addresses = {host: f"{net}{host}" for host in range(2, len(hosts.names) + 1)}
         self.tasks = {}
@@ -50,7 +49,7 @@ class RemoteBackend:
                 "role": "task", "node": {"name": name},
                 "gossip": {"bind": at(host, 7946), "join": [] if store else [at(1, 7946)]},
                 "task": {"backend": POOL, "listen": at(host, PORT)},
-                "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log",
+                "worker": {"command": [PYTHON, WORKER, "--name", name, "--log",
                                        log]}}).start()
             self.tasks[host].worker = Worker(log)
             if store:
@@ -181,7 +180,7 @@ def silence_under_load(scene, cluster, cut, heal):
 @test(seconds=120)
 def test_requests_for_a_host_whose_link_is_down_are_answered_by_others(scene):
     with Hosts(4) as hosts:
-        cluster = RemoteBackend(scene, hosts)
+        cluster = RemoteBackend(scene, hosts, privileged=True)
         silence_under_load(scene, cluster, lambda host: cluster.link(host, "down"),
                            lambda host: cluster.link(host, "up"))
 
@@ -189,7 +188,7 @@ def test_requests_for_a_host_whose_link_is_down_are_answered_by_others(scene):
 @test(seconds=120)
 def test_a_sidecar_without_capabilities_frees_them_where_haproxy_retries_and_fails_none_elsewhere(scene):
     with Hosts(4) as hosts:
-        cluster = RemoteBackend(scene, hosts, privileged=False, slots=4)
+        cluster = RemoteBackend(scene, hosts, slots=4)
         silence_under_load(scene, cluster, lambda host: hosts.drop(host, ""), hosts.heal)
 
 
@@ -213,13 +212,13 @@ def silence_after_a_reload(scene, cluster):
 @test(seconds=90)
 def test_requests_in_an_old_process_are_freed_too(scene):
     with Hosts(3) as hosts:
-        silence_after_a_reload(scene, RemoteBackend(scene, hosts))
+        silence_after_a_reload(scene, RemoteBackend(scene, hosts, privileged=True))
 
 
 @test(seconds=90)
 def test_requests_in_an_old_process_are_freed_without_capabilities(scene):
     with Hosts(3) as hosts:
-        silence_after_a_reload(scene, RemoteBackend(scene, hosts, privileged=False, way="SIGUSR2 to the master"))
+        silence_after_a_reload(scene, RemoteBackend(scene, hosts, way="SIGUSR2 to the master"))
 
 
 @test(seconds=60)
@@ -254,7 +253,7 @@ def echoes(connection):
 @test(seconds=120)
 def test_lost_packets_and_pauses_of_a_second_take_nobody_out_and_cut_no_slow_request(scene):
     with Hosts(4) as hosts:
-        cluster = RemoteBackend(scene, hosts)
+        cluster = RemoteBackend(scene, hosts, privileged=True)
         slow = Clients(cluster.haproxy.http_port)
         occupy_all(cluster, slow, "/slow?ms=20000", "POST")
         websockets = [open_websocket(cluster.haproxy.http_port) for _ in cluster.tasks]
@@ -282,7 +281,7 @@ def test_lost_packets_and_pauses_of_a_second_take_nobody_out_and_cut_no_slow_req
 @test(seconds=90)
 def test_a_host_that_takes_no_new_connection_and_no_gossip_keeps_its_slow_requests(scene):
     with Hosts(3) as hosts:
-        cluster = RemoteBackend(scene, hosts)
+        cluster = RemoteBackend(scene, hosts, privileged=True)
         slow = Clients(cluster.haproxy.http_port)
         occupy_all(cluster, slow, "/slow?ms=9000", "POST")
         hosts.drop(2, "meta l4proto udp", "tcp dport 7946", "tcp sport 7946", "tcp flags syn")

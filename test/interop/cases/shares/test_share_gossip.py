@@ -3,7 +3,7 @@ and the replacement of all sidecars."""
 import concurrent.futures
 import signal
 
-from rig import POOL, RotationWatch, check, hold_true, know_each_other, merged, own_network, test, toml_text, wait_until
+from rig import POOL, RotationWatch, check, hold_true, merged, own_network, test, toml_text, wait_until
 from rig.gossip.partition import cut, heal, side_of
 from rig.shares.by_gossip import (STANDBY, SWITCHED, check_fails, check_never_in_rotation, post, replace_all_sidecars,
                                   restart_with_state_file, share, tagged_task, wait_for_only, wait_heard)
@@ -27,7 +27,7 @@ def test_a_command_at_a_task_reaches_two_sidecars_and_bad_ones_change_nothing(sc
     new = tagged_task(scene, first, "new", "v2")
     for haproxy in haproxies:
         haproxy.wait_in_rotation("old", "new")
-    know_each_other(first, second, old, new)
+    scene.settle(first, second, old, new)
     check(ask(old)["version"] == 0 and "rules=" not in old.members()["a"]["tags"], "a rule before any command")
     tags_before = first.members()["new"]["tags"]
 
@@ -103,7 +103,7 @@ def test_after_a_partition_the_newest_rule_wins(scene):
             member.start()
     for haproxy in haproxies:
         haproxy.wait_in_rotation("old", "new", timeout=30)
-    know_each_other(*sidecars, *tasks)
+    scene.settle(*sidecars, *tasks)
     cut()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         earlier = pool.submit(share, tasks[0], POOL, *SWITCHED.split(), "--timeout", "1ms")

@@ -61,7 +61,7 @@ def states(shoal):
 
 
 def check_no_failure(load):
-    result = load.result(stop_now=True)
+    result = load.result()
     check(result["ok"] > 0 and result["failed"] == 0, f"requests failed: {result}")
     return result
 
@@ -185,7 +185,7 @@ def test_a_share_holds_while_a_server_is_ejected(scene):
     with open(scene.path("v1-a1.mode"), "w", encoding="ascii") as f:
         f.write("100")
     haproxy.wait_out_of_rotation("v1-a1")
-    load.result(stop_now=True)
+    load.result()
     expect(haproxy, "v2", 25, 1, 400)
 
 

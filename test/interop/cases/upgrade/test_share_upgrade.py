@@ -2,7 +2,7 @@
 import signal
 import time
 
-from rig import KEY_TEXT, POOL, RotationWatch, check, know_each_other, test, wait_until
+from rig import KEY_TEXT, POOL, RotationWatch, check, test, wait_until
 from rig.cli.commands import run
 from rig.cli.pipeline import SEED, Pipeline
 from rig.hosts import Hosts, agent_on, shoal_on
@@ -69,7 +69,7 @@ def test_members_of_the_last_release_are_drained_and_waited_for_and_refuse_a_wei
     new = scene.sidecar(haproxies[0], "new")
     old = start(scene.sidecar(haproxies[1], "old", more={"gossip": {"join": [new.gossip]}}, start=False), released)
     tasks = [start(versioned(scene, new, "w1", "v1", start=False), released), versioned(scene, new, "w2", "v2")]
-    know_each_other(new, old, *tasks)
+    scene.settle(new, old, *tasks)
     run(new, "wait --tag version=v* --serving 2 --timeout 30s")
     check_rotation(haproxies, ["w1", "w2"], ["w1", "w2"])
     check("w2" not in run(old, "servers --tag version=v1", says=["w1", "version=v1"]), "it does not filter")

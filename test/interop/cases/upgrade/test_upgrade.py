@@ -74,7 +74,7 @@ def upgrade_sidecar(scene, haproxy, sidecar, tasks):
 
 def check_load(scene, load, tasks):
     check(load.running(), "the upgrade took longer than the load")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=1000)
     scene.say(f"{len(tasks)} tasks and the sidecar upgraded under {result['ok']} requests, {result['failed']} failed, "
               f"slowest {result['slowest_ms']} ms")
     check(result["failed"] == 0, f"{result['failed']} of {result['ok'] + result['failed']} failed: {result['errors']}")

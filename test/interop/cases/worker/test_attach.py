@@ -1,15 +1,13 @@
 """`shoal task --attach`: a server that something else starts and stops."""
-import concurrent.futures
 import json
-import os
 import pathlib
 import signal
 import subprocess
 import time
 
-from rig import (POOL, PROGRAMS, PYTHON, SHOAL, Failure, Worker, check, etcd, free_port, hold_true, http_get, merged,
+from rig import (POOL, PYTHON, SHOAL, WORKER, Failure, Worker, check, etcd, free_port, hold_true, http_get, merged,
                  own_network, test, wait_until)
-from rig.clients import Load
+from rig.clients import HeldRequest, Load
 
 # Without HAProxy's own check, only shoal can take a server out.
 NO_CHECK = {"haproxy": {"server_options": "no-check"}}
@@ -18,7 +16,7 @@ NO_CHECK = {"haproxy": {"server_options": "no-check"}}
 def server(scene, name, port, *words):
     log = scene.path(f"{name}.worker")
     program = scene.run(name,
-                        [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log", log, "--bind", "reuse",
+                        [PYTHON, WORKER, "--name", name, "--log", log, "--bind", "reuse",
                          *words], env={"SHOAL_PORT": str(port)})
     program.worker = Worker(log)
     return program
@@ -83,14 +81,14 @@ def test_an_attached_server_is_drained_and_never_signalled(scene):
     haproxy.wait_in_rotation("beside")
     for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2, signal.SIGWINCH):
         task.signal(number)
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        slow = pool.submit(http_get, haproxy.http_port, "/slow?ms=4000", 15)
-        wait_until(haproxy.sessions, 10, "the request is under way")
-        check(task.stop(25) == 0, "its exit code")
-        signals = program.worker.lines("signal") + program.worker.lines("sigterm")
-        check(program.running() and not signals, f"the server got {signals}")
-        program.kill()  # As a platform may, once shoal has ended.
-        check(slow.result()[0] == 200, "the request in flight failed")
+    held = HeldRequest(scene, haproxy.http_port)
+    task.signal(signal.SIGTERM)
+    haproxy.wait_out_of_rotation("beside")
+    hold_true(task.running, 3, "it waits for the request: a platform may kill the server once shoal has ended")
+    check(held.release() == 200, "the request in flight failed")
+    check(task.wait(25) == 0, "its exit code")
+    signals = program.worker.lines("signal") + program.worker.lines("sigterm")
+    check(program.running() and not signals, f"the server got {signals}")
     check(not haproxy.in_rotation("beside"), "it is still in rotation")
 
 
@@ -146,20 +144,19 @@ def restart_shoal_alone(scene, haproxy, join, more=None):
     task = attached(scene, join, "start-0", port, more)
     wait_until(lambda: serving_at(haproxy, port), 20, "in rotation")
     load = Load(haproxy.http_port, 110, clients=4, pause_ms=40)
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        for start, number in enumerate((signal.SIGKILL, signal.SIGTERM, signal.SIGKILL), 1):
-            slow = pool.submit(http_get, haproxy.http_port, "/slow?ms=2000", 20) if number == signal.SIGKILL else None
-            haproxy.wait_requests(20)
-            task.signal(number)
-            task.wait(25)
-            if start == 3 and join:
-                wait_until(lambda: join.status_of("start-2") == "failed", 60, "gossip gives it up", every=0.2)
-            same_port = {"gossip": {"bind": task.gossip}} if join else {}
-            task = attached(scene, join, f"start-{start}", port, merged(same_port, more))
-            wait_until(lambda: refusal(task, "health", "--ready") is None, 20, "ready again", every=0.1)
-            check(slow is None or slow.result()[0] == 200, "a request in flight failed")
+    for start, number in enumerate((signal.SIGKILL, signal.SIGTERM, signal.SIGKILL), 1):
+        held = HeldRequest(scene, haproxy.http_port) if number == signal.SIGKILL else None
+        haproxy.wait_requests(20)
+        task.signal(number)
+        task.wait(25)
+        if start == 3 and join:
+            wait_until(lambda: join.status_of("start-2") == "failed", 60, "gossip gives it up", every=0.2)
+        same_port = {"gossip": {"bind": task.gossip}} if join else {}
+        task = attached(scene, join, f"start-{start}", port, merged(same_port, more))
+        wait_until(lambda: refusal(task, "health", "--ready") is None, 20, "ready again", every=0.1)
+        check(held is None or held.release() == 200, "a request in flight failed")
     haproxy.wait_requests(20)
-    result = load.result(stop_now=True)
+    result = load.result()
     check(result["failed"] == 0, f"{result}")
     scene.say(f"{result['ok']} requests, the slowest in {result['slowest_ms']} ms")
 

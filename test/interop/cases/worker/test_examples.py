@@ -41,7 +41,7 @@ def run_example(scene, name, build=None, way=None):
                "both to have had sessions")
     go.program.signal(signal.SIGTERM)
     check(go.program.wait(25) == 0, f"{go.name} did not end with 0")
-    result = load.result(stop_now=True)
+    result = load.result()
     check(result["failed"] == 0, f"{result['failed']} of {result['ok'] + result['failed']} failed: {result['errors']}")
     shares = result["by_worker"]
     check(len(shares) == 2 and "?" not in shares and min(shares.values()) > 20, f"shares {shares}")

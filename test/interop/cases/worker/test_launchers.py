@@ -5,9 +5,8 @@ import os
 import shutil
 import signal
 
-from rig import PROGRAMS, PYTHON, check, free_port, http_get, is_running, test, wait_until
+from rig import PYTHON, WORKER, check, free_port, http_get, is_running, test, wait_until
 
-WORKER = os.path.join(PROGRAMS, "worker.py")
 SUPERVISORD = """[supervisord]
 nodaemon = true
 user = root

@@ -4,10 +4,9 @@ import os
 import signal
 import subprocess
 
-from rig import PROGRAMS, PYTHON, Failure, check, free_port, hold_true, http_get, own_network, test, wait_until
+from rig import PYTHON, WORKER, Failure, check, free_port, hold_true, http_get, keeping, own_network, test, wait_until
 
-WORKER = os.path.join(PROGRAMS, "worker.py")
-NO_LOOK = ("setpriv", "--bounding-set=-sys_ptrace", "--inh-caps=-sys_ptrace", "--")
+MAY_CHANGE_USER = ("setuid", "setgid", "kill")
 APP = """def app(environ, start_response):
     start_response("200 OK", [("Content-Length", "3"), ("Content-Type", "text/plain")])
     return [b"ok\\n"]
@@ -65,7 +64,7 @@ def test_the_port_of_a_worker_that_has_changed_its_user_is_named_without_the_rig
     command = ["setpriv", f"--reuid={user}", "--clear-groups", "--",
                PYTHON, "-m", "http.server", "-b", "127.0.0.1", str(port)]
     task = scene.task([f"127.0.0.1:{free_port()}"], "other", start=False, more={"worker": {"command": command}})
-    task.inside = NO_LOOK
+    task.inside = keeping(*MAY_CHANGE_USER)
     task.start()
     task.log.wait_for(rf'"level":"warn","event":"the worker is not ready yet.*"listens_on":"127\.0\.0\.1:{port}"', 10)
 
@@ -112,7 +111,7 @@ def test_a_worker_that_cannot_be_tried_is_believed(scene):
     # Another user's, without the right to look at its descriptors: in a renewal nobody can say who accepts.
     command = ["setpriv", f"--reuid={12345 + os.getpid()}", "--clear-groups", "--", PYTHON, WORKER, "--notify"]
     other = scene.task([f"127.0.0.1:{free_port()}"], "other", start=False, more={"worker": {"command": command}})
-    other.inside = NO_LOOK
+    other.inside = keeping(*MAY_CHANGE_USER)
     other.start()
     for task in (*tasks, other):
         task.log.wait_for('"worker ready"', 10)

@@ -5,8 +5,8 @@ import shutil
 import signal
 import time
 
-from rig import PROGRAMS, PYTHON, check, hold_true, http_get, is_running, test, wait_until
-from rig.clients import Load
+from rig import PROGRAMS, PYTHON, WORKER, check, hold_true, http_get, is_running, test, wait_until
+from rig.clients import DENSE, Load
 
 
 def generations(task):
@@ -41,13 +41,13 @@ def test_twenty_hot_upgrades_under_load_lose_no_request(scene):
     proxy = scene.sidecar(haproxy)
     tasks = [scene.task(proxy, f"t{i}") for i in range(2)]
     haproxy.wait_in_rotation(*(t.name for t in tasks))
-    load = Load(haproxy.http_port, seconds=60, clients=10, pause_ms=1)
+    load = Load(haproxy.http_port, seconds=60, clients=10, pause_ms=1, rate=DENSE)
     begun = time.monotonic()
     for number in range(20):
         renew(tasks[number % 2])
         haproxy.wait_in_rotation(tasks[number % 2].name, timeout=3)
     took = time.monotonic() - begun
-    result = load.result(stop_now=True)
+    result = load.result(more_than=2000)
     scene.say(f"20 renewals in {took:.1f} s under {result['ok']} requests, {result['failed']} failed, slowest "
               f"{result['slowest_ms']} ms")
     check(result["failed"] == 0, f"{result['failed']} of {result['ok'] + result['failed']} failed: {result['errors']}")
@@ -67,7 +67,7 @@ def test_a_task_that_is_alone_in_its_pool_is_renewed_in_rotation(scene):
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "alone", worker=["--slow", "3"])
     haproxy.wait_in_rotation("alone")
-    load = Load(haproxy.http_port, seconds=40, clients=6, kind="close", pause_ms=5)
+    load = Load(haproxy.http_port, seconds=40, clients=6, kind="close", pause_ms=5, rate=DENSE)
     before = generations(task)
     task.signal(signal.SIGHUP)
     while is_running(before[0]):
@@ -76,7 +76,7 @@ def test_a_task_that_is_alone_in_its_pool_is_renewed_in_rotation(scene):
     check(len(generations(task)) == 2, "no new generation")
     for _ in range(3):
         renew(task)
-    result = load.result(stop_now=True)
+    result = load.result(more_than=500)
     scene.say(f"4 renewals under {result['ok']} requests on fresh connections, {result['failed']} failed")
     # What HAProxy sends on a connection that the old generation is about to close is lost: see docs/workers.md.
     # That is one request of each client in a renewal at most, and none that HAProxy may repeat.
@@ -91,7 +91,7 @@ def test_the_program_on_disk_is_what_a_renewal_starts(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     program = scene.path("server")
-    shutil.copy(os.path.join(PROGRAMS, "worker.py"), scene.path("worker.py"))
+    shutil.copy(WORKER, scene.path("worker.py"))
     shutil.copy(os.path.join(PROGRAMS, "websocket.py"), scene.path("websocket.py"))
 
     def install(version):

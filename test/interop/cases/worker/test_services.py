@@ -60,7 +60,7 @@ def test_an_http_and_a_grpc_service_are_replaced_under_load(scene):
         haproxy.wait_requests(110, pool="grpc")
         old = tasks.pop(0)
         check(old.stop() == 0 and old.log.find('"event":"drained"'), "not drained")
-    results = {"HTTP": web.result(stop_now=True), "gRPC": calls.result()}
+    results = {"HTTP": web.result(more_than=300), "gRPC": calls.result()}
     for kind, result in results.items():
         scene.say(f"3 replacements under {result['ok']} {kind} requests, {result['failed']} failed")
         check(result["failed"] == 0 and result["ok"] > 300, f"{kind}: {result['failed']} failed: {result['errors']}")
@@ -167,7 +167,7 @@ def test_a_renewal_takes_all_services_over(scene):
         began, told = task.worker.lines("start")[1]["t"], task.worker.first("sigterm")["t"]
         check(told - began >= 1, "the old generation was told to stop before the new one accepted at each service")
     for pool, load in zip(POOLS, loads):
-        result = load.result(stop_now=True)
+        result = load.result(more_than=100)
         scene.say(f"{pool}: {result['ok']} requests, {result['failed']} failed")
         check(result["failed"] == 0 and result["ok"] > 100, f"{pool}: {result['errors']}")
 

@@ -3,12 +3,11 @@ import json
 import os
 import signal
 import socket
-import threading
 import time
 
 from programs.websocket import CLOSE, TEXT, frame, new_key, read_frame
-from rig import POOL, check, free_port, http_get, test, wait_until
-from rig.clients import Load
+from rig import POOL, check, free_port, test, wait_until
+from rig.clients import HeldRequest, Load
 
 
 def connections_of(haproxy, node, pool=POOL):
@@ -46,9 +45,7 @@ def test_a_long_request_completes_and_a_websocket_is_cut_at_the_end_of_the_drain
     talk = scene.task(proxy, "talk", more={"task": {"backend": "ws", "drain_timeout": "8s"}})
     haproxy.wait_in_rotation("slow")
     haproxy.wait_in_rotation("talk", pool="ws")
-    answer = []
-    asking = threading.Thread(target=lambda: answer.append(http_get(haproxy.http_port, "/slow?ms=5000", timeout=20)))
-    asking.start()
+    held = HeldRequest(scene, haproxy.http_port)
     sockets = [open_websocket(haproxy.http_port, "ws") for _ in range(2)]
     wait_until(lambda: connections_of(haproxy, "slow") == 1 and connections_of(haproxy, "talk", "ws") == 2, 5,
                "the request and the websockets to be in flight")
@@ -71,13 +68,12 @@ def test_a_long_request_completes_and_a_websocket_is_cut_at_the_end_of_the_drain
     order = ["drain cut short; requests may still be in flight", "worker told to stop", "worker exited"]
     check(sorted(order, key=lambda e: times[e]) == order, f"{times}")
     check(4700 < times[order[0]] <= times["left the cluster"] < 8000, f"{times}")
-    asking.join(20)
-    check(answer and answer[0][0] == 200, f"the request in flight ended with {answer}")
+    check(held.release() == 200, "the request in flight failed")
     check(slow.wait(20) == 0, "not 0")
     times, _ = phases(slow)
     check("drain cut short; requests may still be in flight" not in times, f"{times}")
     check(4000 < times["drained"] <= times["worker told to stop"] <= times["worker exited"], f"{times}")
-    scene.say(f"a request of 5 s: drained after {times['drained']} ms, worker exited after {times['worker exited']} "
+    scene.say(f"a long request: drained after {times['drained']} ms, worker exited after {times['worker exited']} "
               f"ms; a websocket cut after {cut_after:.1f} s of a budget of 8 s")
 
 
@@ -107,7 +103,6 @@ def test_sigterm_in_every_state_ends_inside_the_budget(scene):
             tasks[name].log.wait_for(f'"event":"{event}', 15)
         else:
             tasks[name].wait_for_control_socket()  # By then it takes signals.
-    held = threading.Thread(target=lambda: http_get(haproxy.http_port, "/slow?ms=2500", timeout=20))
     frozen.signal(signal.SIGSTOP)
     begun = {}
     for name, task in tasks.items():
@@ -115,12 +110,12 @@ def test_sigterm_in_every_state_ends_inside_the_budget(scene):
             task.signal(signal.SIGTERM)
             begun[name] = time.monotonic()
     haproxy.wait_out_of_rotation("ready")
-    held.start()
-    wait_until(lambda: connections_of(haproxy, "draining") == 1, 5, "a request that keeps the drain going")
+    held = HeldRequest(scene, haproxy.http_port)  # It keeps the drain going.
     tasks["draining"].signal(signal.SIGTERM)
     haproxy.wait_out_of_rotation("draining")
     tasks["draining"].signal(signal.SIGTERM)
     begun["draining"] = time.monotonic()
+    held.release()
     took = {}
     while len(took) < len(tasks):
         for name, task in tasks.items():
@@ -132,7 +127,6 @@ def test_sigterm_in_every_state_ends_inside_the_budget(scene):
         check(task.wait(1) == 0, f"{name} did not end with 0")
         check(took[name] < most, f"{name}: {took[name]:.1f} s of {most:.0f} s")
         check(not any(os.path.exists(f"/proc/{line['pid']}") for line in task.worker.lines()), f"{name} left a worker")
-    held.join(20)
     scene.say("; ".join(f"{name} {seconds:.2f} s" for name, seconds in took.items()) + f", of a budget of {most:.0f} s")
 
 
@@ -156,7 +150,7 @@ def test_a_task_that_stops_while_its_only_sidecar_is_replaced_loses_no_request(s
     haproxy.wait_out_of_rotation("go", timeout=12)
     check(go.wait(20) == 0, "not 0")
     took = time.monotonic() - begun
-    result = load.result(stop_now=True)
+    result = load.result(more_than=200)
     check(go.worker.first("end")["after_term"] == 0, "the worker got requests after its SIGTERM")
     check(result["failed"] == 0, f"{result['failed']} of {result['ok'] + result['failed']} failed: {result['errors']}")
     check(result["ok"] > 200 and set(result["by_worker"]) == {"stay", "go"}, f"no load: {result}")

@@ -4,7 +4,7 @@ import json
 import os
 import signal
 
-from rig import PROGRAMS, PYTHON, check, children_of, freeze, hold_true, http_get, test, wait_until
+from rig import PYTHON, WORKER, check, children_of, freeze, hold_true, http_get, test, wait_until
 from rig.cli.health import health_of
 
 LONGER_THAN_THE_GRACE = 3.5
@@ -22,7 +22,7 @@ signal.pause()
 
 def wrapped(scene, name, *words, script='"$@"; exit $?'):
     """worker.py as the child of a shell."""
-    return ["/bin/sh", "-c", "trap : TERM; " + script, "sh", PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name",
+    return ["/bin/sh", "-c", "trap : TERM; " + script, "sh", PYTHON, WORKER, "--name",
             name,
             "--log", scene.path(f"{name}.worker"), *words]
 

@@ -8,7 +8,7 @@ import socket
 import time
 
 from rig import Say, check, free_port, hold_true, http_get, is_running, test, wait_until
-from rig.clients import Load
+from rig.clients import HeldRequest, Load
 from rig.workers import QUICK, write_status
 
 UNHEALTHY = r'"event":"the worker is unhealthy"'
@@ -98,12 +98,12 @@ def test_tcp_is_ready_and_healthy_while_the_worker_listens_at_its_own_port(scene
     check(sum(looks) < len(looks) / 2, "a look's connection is kept open: a worker with one thread waits for it")
     check(http_get(haproxy.http_port)[0] == 200, "no answer")
     # Its listener alone is closed: SIGTERM to the worker alone, which waits for a request that is under way.
-    with socket.create_connection(("127.0.0.1", task.worker.first("start")["port"])) as s:
-        s.sendall(b"GET /slow?ms=4000 HTTP/1.1\r\nHost: x\r\n\r\n")
-        hold_true(lambda: not task.log.find(UNHEALTHY), 1, "the worker healthy")
-        os.kill(task.worker.pid, signal.SIGTERM)
-        task.log.wait_for(UNHEALTHY + r'.*connection refused', 5)
-        haproxy.wait_out_of_rotation("own", timeout=3)
+    held = HeldRequest(scene, port)
+    hold_true(lambda: not task.log.find(UNHEALTHY), 1, "the worker healthy")
+    os.kill(task.worker.pid, signal.SIGTERM)
+    task.log.wait_for(UNHEALTHY + r'.*connection refused', 5)
+    haproxy.wait_out_of_rotation("own", timeout=3)
+    held.release()
 
 
 @test(seconds=40)
@@ -128,7 +128,7 @@ def test_an_unhealthy_worker_leaves_rotation_lives_on_and_returns(scene):
         write_status(scene, 200)
         haproxy.wait_in_rotation("sick", timeout=10)
         check(sick.log.find(HEALTHY + rf'.*"successes":{successes}', mark), f"fall {fall}: not damped")
-    result = load.result(stop_now=True)
+    result = load.result(more_than=100)
     check(result["failed"] == 0 and result["ok"] > 100, f"{result['failed']} of {result['ok']}: {result['errors']}")
     check(sick.worker.pid == worker and is_running(worker), "the worker was restarted")
     check(sick.stop() == 0 and well.stop() == 0, "not 0")
@@ -170,8 +170,8 @@ def test_a_busy_worker_with_a_queue_that_is_never_empty_is_healthy(scene):
     task = scene.task(proxy, "busy", worker=["--one-at-a-time", "--slow", "20"],
                       more={"worker": {"health": "queue", "health_interval": "1s", "health_fall": 2}})
     haproxy.wait_in_rotation("busy")
-    load = Load(haproxy.http_port, seconds=4, clients=8, kind="close")
-    result = load.result()
+    load = Load(haproxy.http_port, seconds=30, clients=8, kind="close")
+    result = load.result(more_than=200)
     check(result["failed"] == 0 and result["ok"] > 50, f"{result['failed']} of {result['ok']}: {result['errors']}")
     check(not task.log.find(UNHEALTHY), "withdrawn although it served")
 
@@ -221,7 +221,7 @@ def test_a_saturated_task_asks_for_less_and_the_pool_gets_faster(scene):
     first = rates(1)
     wait_until(lambda: haproxy.server_of("lame").weight <= 25, 20, "a lower weight of the slow one")
     last = rates(2)
-    result = load.result(stop_now=True)
+    result = load.result()
     low = haproxy.server_of("lame").weight
     share = [r["lame"] / sum(r.values()) for r in (first, last)]
     scene.say(f"{sum(first.values()):.0f} requests a second with equal weights, {sum(last.values()):.0f} with {low} "
@@ -253,6 +253,6 @@ def test_an_unhealthy_worker_is_started_anew_where_that_is_wanted(scene):
     check(not is_running(worker), "the unhealthy worker lives on")
     check(sick.worker.first("end")["why"] == "sigterm", "it was not asked to stop")
     haproxy.wait_in_rotation("sick", timeout=5)
-    result = load.result(stop_now=True)
+    result = load.result(more_than=100)
     check(result["failed"] == 0 and result["ok"] > 100, f"{result['failed']} of {result['ok']}: {result['errors']}")
     check(well.running() and sick.stop() == 0, "not 0")

@@ -3,8 +3,8 @@ import os
 import signal
 import time
 
-from rig import PROGRAMS, PYTHON, check, children_of, free_port, hold_true, is_running, test, wait_until
-from rig.clients import Load
+from rig import PYTHON, WORKER, check, children_of, free_port, hold_true, is_running, test, wait_until
+from rig.clients import DENSE, Load
 
 
 def starts(task):
@@ -59,7 +59,7 @@ def test_a_crash_inside_backlog_wait_fails_no_new_request(scene):
         check(haproxy.in_rotation("patient"), "out of rotation")
         task.log.wait_for(r'"worker ready"', 10)
     time.sleep(0.5)
-    result = load.result(stop_now=True)
+    result = load.result(more_than=50)
     scene.say(f"three exits with 0 under {result['ok']} requests, {result['failed']} failed, slowest "
               f"{result['slowest_ms']} ms")
     check(result["failed"] == 0 and result["ok"] > 50,
@@ -75,13 +75,13 @@ def test_no_request_fails_when_workers_are_killed(scene):
     proxy = scene.sidecar(haproxy)
     tasks = [scene.task(proxy, f"t{i}", more={"worker": {"restart": "on-failure"}}) for i in range(3)]
     haproxy.wait_in_rotation(*(task.name for task in tasks))
-    load = Load(haproxy.http_port, seconds=80, clients=16, posts=False)
+    load = Load(haproxy.http_port, seconds=80, clients=16, posts=False, rate=DENSE)
     for task in tasks * 3:
         had = len(starts(task))
         kill_worker(task)
         wait_until(lambda one=task, count=had: len(starts(one)) > count, 20, f"another worker of {task.name}")
         haproxy.wait_in_rotation(task.name)
-    result = load.result(stop_now=True)
+    result = load.result(more_than=1000)
     scene.say(f"{len(tasks) * 3} workers killed under {result['ok']} requests, {result['failed']} failed, slowest "
               f"{result['slowest_ms']} ms")
     check(result["failed"] == 0 and result["ok"] > 1000, f"{result['failed']} of {result['ok']}: {result['errors']}")
@@ -121,7 +121,7 @@ def test_a_stop_is_honoured_in_each_state_of_a_restart(scene):
     for name, words, expected in (("starting", ["--accept-after", "30"], 0),
                                   ("deaf", ["--accept-after", "30", "--ignore-term"], 128 + signal.SIGKILL)):
         flag = scene.path(f"{name}.flag")
-        quick = [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log", scene.path(f"{name}.worker")]
+        quick = [PYTHON, WORKER, "--name", name, "--log", scene.path(f"{name}.worker")]
         script = f'if [ -e {flag} ]; then exec "$@" {" ".join(words)}; fi; touch {flag}; exec "$@"'
         task = scene.task(proxy, name, more={"worker": {"command": ["/bin/sh", "-c", script, "sh", *quick],
                                                         "restart": "always"}, "task": {"drain_timeout": "5s"}})

@@ -10,7 +10,7 @@ import signal
 import subprocess
 
 from rig import KEY_TEXT, PROGRAMS, PYTHON, HAProxy, Shoal, check, children_of, merged, own_network, wait_until
-from rig.haproxy.reloads import wait_for_master
+from rig.haproxy.reloads import signal_reload
 
 BACKENDS = ("web", "api")
 RULE = os.environ.get("SHOAL_TEST_CHAOS_RULE")  # For both backends; every third task has version=v2.
@@ -87,8 +87,7 @@ class Proxy:
                 if server.in_rotation or (RULE and server.operational == 2 and server.admin == 0)]
 
     def reload(self):
-        wait_for_master(self.haproxy.pid)
-        self.haproxy.program.signal(signal.SIGUSR2)
+        signal_reload(self.haproxy.pid)
 
 
 class Task:

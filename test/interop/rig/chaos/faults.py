@@ -24,7 +24,8 @@ def until(condition, seconds, what):
 
 class Faults:
     def __init__(self, cluster, ledger, seed):
-        self._cluster, self._ledger, self._rng = cluster, ledger, random.Random(seed)
+        self._cluster, self._ledger, self._dealer = cluster, ledger, random.Random(seed)
+        self._rng = None  # Of the fault that takes its step: what it draws does not depend on the timing of others.
         self._busy = []  # The tasks and sidecars that a fault has to itself.
 
     # --- steps
@@ -212,21 +213,25 @@ class Faults:
 
     # --- the schedule
 
-    def _begin(self, fault):
+    def _begin(self, fault, seed):
         """None while what the fault needs is not free."""
-        backend, other_backend = self._rng.sample(BACKENDS, 2)
+        rng = random.Random(seed)
+        backend, other_backend = rng.sample(BACKENDS, 2)
         free = {"task": self._free_tasks(backend), "other": self._free_tasks(other_backend),
                 "proxy": self._free_proxies()}
         needs = fault.__code__.co_varnames[1:fault.__code__.co_argcount]
         if not all(free[need] for need in needs):
             return None
-        parts = {need: self._rng.choice(free[need]) for need in needs}
+        parts = {need: rng.choice(free[need]) for need in needs}
 
         def run():
             with contextlib.ExitStack() as claims:
                 for part in parts.values():
                     claims.enter_context(self._claim(part))
-                yield from fault(self, **parts)
+                self._rng = rng
+                for wait in fault(self, **parts):
+                    yield wait
+                    self._rng = rng
         return run()
 
     def run(self, seconds, faults=ALL, beside=()):
@@ -235,11 +240,11 @@ class Faults:
         end, deck = time.monotonic() + seconds, []
         running = dict.fromkeys(beside, 0)  # Of each running fault: when it goes on.
         while running or time.monotonic() < end:
-            deck = deck or self._rng.sample(faults, len(faults))
+            deck = deck or [(fault, self._dealer.random()) for fault in self._dealer.sample(faults, len(faults))]
             if len(running.keys() - beside) < AT_A_TIME and time.monotonic() < end:
-                for fault in deck:
-                    if begun := self._begin(fault):
-                        deck.remove(fault)
+                for card in deck:
+                    if begun := self._begin(*card):
+                        deck.remove(card)
                         running[begun] = 0
                         break
             for fault, due in list(running.items()):

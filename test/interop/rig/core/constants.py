@@ -4,9 +4,14 @@ import os
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", "..", ".."))
 PROGRAMS = os.path.join(ROOT, "test", "interop", "programs")
+WORKER = os.path.join(PROGRAMS, "worker.py")
 SHOAL = os.path.abspath(os.environ.get("SHOAL_BIN", os.path.join(ROOT, "build", "src", "app", "shoal")))
 PYTHON = "/usr/bin/python3"
 POOL = "web"
 KEY = bytes(range(32))  # Of gossip, where a test encrypts.
 KEY_TEXT = base64.b64encode(KEY).decode()
 GRACE_SECONDS = 10  # The smallest that HAProxy 2.6 allows: an earlier delete can crash it.
+SEED = int(os.environ.get("SHOAL_TEST_SEED", "1"))  # Of all that a test leaves to chance.
+
+# An ordinary user's PATH lacks haproxy and nft.
+os.environ["PATH"] = os.pathsep.join(dict.fromkeys([*os.get_exec_path(), "/usr/sbin", "/sbin"]))

@@ -10,6 +10,7 @@ import time
 from rig.core.checks import Failure, check, wait_until
 from rig.core.constants import POOL, ROOT
 from rig.core.ports import free_port
+from rig.core.privileges import keeping
 
 _ADMIN_HOLDS = 0x1B | 0x20 | 0x40  # Not 4: `disabled` in the configuration, and enabled since.
 
@@ -81,7 +82,8 @@ class HAProxy:
         self.http_port, self.tcp_ports = free_port(), {pool: free_port() for pool in tcp_pools}
         self.socket = scene.path(f"{name}.sock")
         self.config = scene.path(f"{name}.cfg")
-        self.program = None
+        self.program, self.inside = None, ()
+        scene.haproxies.append(self)
         self.configure(pools, bare, hold, balance, extra_backends)
 
     def configure(self, pools=(POOL,), bare=False, hold=True, balance=None, extra_backends=""):
@@ -128,11 +130,16 @@ class HAProxy:
             f.write(text.replace("global\n", "global\n" + "".join(f"    {line}\n" for line in lines), 1))
         return self
 
+    def as_root(self):
+        """For `user` and `chroot` in its configuration."""
+        self.inside = keeping("chown", "dac_override", "fowner", "kill", "setgid", "setuid", "sys_chroot")
+        return self
+
     def start(self, wait=True):
         check(self.program is None or not self.program.running(), "HAProxy runs already")
         if os.path.exists(self.socket):
             os.unlink(self.socket)
-        self.program = self.scene.run(self.name, ["haproxy", "-db", "-f", self.config])
+        self.program = self.scene.run(self.name, [*self.inside, "haproxy", "-db", "-f", self.config])
         if not wait:
             return self
         wait_until(lambda: self.servers() is not None or not self.program.running(), 10, "HAProxy's runtime socket")
@@ -189,12 +196,18 @@ class HAProxy:
         rows = [s for s in self.servers(pool) or [] if s.port == port and re.fullmatch(r"shoal-\d+", s.name)]
         return max(rows, key=lambda s: s.in_rotation, default=None)
 
-    def wait_in_rotation(self, *nodes, timeout=15, pool=POOL):
+    def wait_in_rotation(self, *nodes, timeout=15, pool=POOL, settle=True):
+        """A task that is in rotation for the first time has also heard of it, unless `settle` is off."""
         try:
             wait_until(lambda: all(self.in_rotation(n, pool) for n in nodes), timeout,
                        f"{', '.join(nodes)} in rotation")
         except Failure as failure:
             raise type(failure)(f"{failure}; HAProxy has {self.servers(pool)}") from None
+        for task in self.scene.shoals:
+            if task.name in nodes and task.control_socket and not task.has_settled:
+                task.has_settled = True
+                if settle:
+                    self.scene.settle(task)
 
     def wait_out_of_rotation(self, node, timeout=15, pool=POOL):
         wait_until(lambda: not self.in_rotation(node, pool), timeout, f"{node} out of rotation")

@@ -1,10 +1,85 @@
-"""x"""
+"""Programs run without capabilities, as shoal is shipped, also when root runs the tests.
+
+Tests start shoal in many ways: directly, by a shell, in a namespace. So `drop_for_all_children` changes
+subprocess.Popen itself, and a test that forgets about capabilities has none. A command keeps some only if it sets up
+the host (HOST_TOOLS), or begins with `keeping(...)` or AS_ROOT.
+"""
+import functools
+import os
+import pathlib
 import socket
+import stat
 import subprocess
+
+from rig.core.checks import Skip
+from rig.core.constants import ROOT, SHOAL
+
+SETPRIV = "/usr/bin/setpriv"
+AS_ROOT = [SETPRIV, "--"]  # For a platform, such as a container engine, which confines shoal itself.
+NOBODY = 65534
+HOST_TOOLS = ("ip", "mount", "nft", "ss", "umount")
+NAMESPACE_TOOLS = ("nsenter", "unshare")  # They need capabilities, and what they start does not.
+BITS = {"chown": 0, "dac_override": 1, "fowner": 3, "kill": 5, "setgid": 6, "setuid": 7, "net_admin": 12,
+        "sys_chroot": 18, "sys_ptrace": 19}
+
+
+def capabilities_of(pid="self"):
+    """The permitted set, as a mask."""
+    with open(f"/proc/{pid}/status", encoding="ascii", errors="replace") as f:
+        return next(int(line.split()[1], 16) for line in f if line.startswith("CapPrm:"))
+
+
+def need_capabilities(*names):
+    if missing := [f"CAP_{name.upper()}" for name in names if not capabilities_of() >> BITS[name] & 1]:
+        raise Skip(f"needs {', '.join(missing)}")
+
+
+@functools.cache
+def needed_for_the_checkout():
+    """None, unless it lies in another user's closed folder, as with `sudo test/run` in a home directory."""
+    folders = [folder.stat() for path in (f"{ROOT}/test", SHOAL) for folder in pathlib.Path(path).parents
+               if folder.exists()]
+    is_open = all(folder.st_uid == os.geteuid() or folder.st_mode & stat.S_IXOTH for folder in folders)
+    return () if is_open else ("dac_override",)
+
+
+def keeping(*names):
+    """Words before a command that has only these capabilities. Skips the test if it lacks one itself."""
+    need_capabilities(*names)
+    if not capabilities_of():
+        return []
+    kept = "".join(f",+{name}" for name in (*names, *needed_for_the_checkout()))
+    return [SETPRIV, "--inh-caps=-all", f"--bounding-set=-all{kept}"]
+
+
+def as_user(uid=NOBODY):
+    """Words before a command of another user. Skips the test unless it may start that, and reach its files."""
+    need_capabilities("setuid", "setgid", "chown", "dac_override", "kill")
+    return [*keeping(), f"--reuid={uid}", f"--regid={uid}", "--clear-groups", "--pdeathsig=keep"]
+
+
+def without_capabilities(argv):
+    """The command, with setpriv in front of the program that it finally runs."""
+    for at, word in enumerate(map(os.fsdecode, argv)):
+        if word == SETPRIV or word in HOST_TOOLS:
+            break
+        if word not in NAMESPACE_TOOLS and not word.startswith("-"):
+            return [*argv[:at], *keeping(), *argv[at:]]
+    return argv
+
+
+class UnprivilegedPopen(subprocess.Popen):
+    def __init__(self, args, shell=False, **options):
+        super().__init__(without_capabilities(["/bin/sh", "-c", args] if shell else args), **options)
+        self.args = args
+
+
+def drop_for_all_children():
+    subprocess.Popen = UnprivilegedPopen
 
 
 def can_abort_connections():
-    """Whether the kernel resets a connection on request, as it does for a sidecar that this process starts."""
+    """Whether the kernel resets a connection on request, as it does for a sidecar with CAP_NET_ADMIN."""
     with socket.create_server(("127.0.0.1", 0)) as listener, socket.create_connection(listener.getsockname()):
         port = listener.getsockname()[1]
         closed = subprocess.run(["ss", "-K", "-n", "dst", "127.0.0.1", "dport", "=", str(port)], capture_output=True,

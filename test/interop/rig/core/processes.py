@@ -47,6 +47,16 @@ def is_running(pid):
     return state_of(pid) not in "ZX"
 
 
+def handles(pid, number):
+    """Whether the process has a handler for that signal, and does not block it."""
+    try:
+        with open(f"/proc/{pid}/status", encoding="ascii", errors="replace") as f:
+            masks = {line[:6]: int(line.split()[1], 16) for line in f if line.startswith(("SigCgt", "SigBlk"))}
+    except OSError:
+        return False
+    return bool(masks["SigCgt"] & ~masks["SigBlk"] & 1 << (number - 1))
+
+
 def freeze(pid):
     """SIGSTOP, and stopped when this returns. Until one thread has taken the signal, the others go on answering."""
     os.kill(pid, signal.SIGSTOP)

@@ -15,12 +15,14 @@ import signal
 import tempfile
 import time
 
-from rig.core.constants import GRACE_SECONDS, POOL, PROGRAMS, PYTHON
+from rig.core.constants import GRACE_SECONDS, POOL, PYTHON, WORKER
 from rig.core.haproxy import HAProxy
 from rig.core.ports import free_port
+from rig.core.privileges import drop_for_all_children
 from rig.core.processes import Log, Program, become_subreaper, children_of, is_running
 from rig.core.serf import SerfAgent
 from rig.core.settings import merged
+from rig.core.settle import settle
 from rig.core.shoal import Shoal, Worker
 
 
@@ -31,8 +33,9 @@ class Scene:
 
     def __init__(self):
         become_subreaper()
+        drop_for_all_children()
         self.dir = tempfile.mkdtemp(prefix="shoal-test-")
-        self.programs, self.agents = [], []
+        self.programs, self.agents, self.shoals, self.haproxies = [], [], [], []
         self.planted_crashes = set()  # Names of the programs that the test crashes on purpose.
 
     @property
@@ -88,7 +91,7 @@ class Scene:
             "node": {"name": name},
             "gossip": self.gossip(bind=f"127.0.0.1:{free_port()}", join=seeds, profile="local"),
             "task": {"backend": POOL, "listen": "127.0.0.1:0", "drain_timeout": "20s"},
-            "worker": {"command": [PYTHON, os.path.join(PROGRAMS, "worker.py"), "--name", name, "--log", log,
+            "worker": {"command": [PYTHON, WORKER, "--name", name, "--log", log,
                                    *map(str, worker)],
                        "ready": "auto"},
             "log": {"level": "debug", "format": "json"},
@@ -100,6 +103,17 @@ class Scene:
 
     def agent(self, name, **options):
         return SerfAgent(self, name, **options)
+
+    def settle(self, *members, timeout=40):
+        """Until these shoals, or all that run, agree with each other and with HAProxy."""
+        settle(members or self.shoals, self.haproxies, timeout)
+
+    def public_copy(self, path):
+        """A copy that every user can run: the checkout may be closed to others."""
+        os.chmod(self.dir, 0o777)
+        os.makedirs(self.path("public"), exist_ok=True)
+        copy = self.path(f"public/{os.path.basename(path)}")
+        return copy if os.path.exists(copy) else shutil.copy(path, copy)
 
     def logs(self):
         """The tails of all logs, for a failed test."""

@@ -1,13 +1,16 @@
 """A running shoal, and its worker's log."""
 import json
 import os
+import pathlib
 import re
+import signal
 import socket
 import subprocess
 
 from rig.core.checks import Failure, check, wait_until
-from rig.core.constants import SHOAL
-from rig.core.processes import Log
+from rig.core.constants import SHOAL, WORKER
+from rig.core.privileges import NOBODY, as_user
+from rig.core.processes import Log, children_of, handles
 from rig.core.settings import merged, toml_text
 
 
@@ -49,22 +52,68 @@ class Shoal:
         self.rpc = int(bind.rsplit(":", 1)[1]) if bind else None
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(toml_text(self.settings))
+        self.has_settled = False  # Since its last start.
+        scene.shoals.append(self)
 
-    def start(self):
-        check(self.program is None or not self.program.running(), f"{self.name} runs already")
+    def run_as(self, uid=NOBODY):
+        """It, and its commands, as another user."""
+        self.inside = [*self.inside, *as_user(uid)]
+        self.binary = self.scene.public_copy(self.binary)
+        pathlib.Path(self.log.path).touch()
+        os.chown(self.log.path, uid, uid)  # Some workers open /dev/stderr.
+        return self
+
+    def start(self, wait=True):
+        """Returns when it listens and its worker.py handles signals, or when it has ended."""
+        check(not self.running(), f"{self.name} runs already")
         env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
         env.update(self.env or {})
         argv = [*self.inside, self.binary, "-c", self.config]
-        self.program = self.scene.run(self.name, argv, env=env, folder=self.folder)
+        command = self.settings.get("worker", {}).get("command", [])
+        worker_log = Log(command[command.index("--log") + 1]) if WORKER in command[:3] and "--log" in command else None
+        mark = worker_log and worker_log.mark()
+        self.program, self.has_settled = self.scene.run(self.name, argv, env=env, folder=self.folder), False
+        if wait:
+            wait_until(lambda: not self.running() or self._is_up(), 30, f"the start of {self.name}")
+        if wait and worker_log:
+            wait_until(lambda: not self.running() or worker_log.mark() > mark, 30, f"the worker of {self.name}")
         return self
+
+    def _is_up(self):
+        if not self.control_socket:
+            return any(handles(pid, signal.SIGTERM) for pid in (self.pid, *children_of(self.pid)))
+        with socket.socket(socket.AF_UNIX) as s:
+            s.settimeout(1)
+            return s.connect_ex(self.control_socket) == 0
 
     def wait_for_control_socket(self, timeout=20):
         """Until it listens. Its file is there a moment earlier, or is left from the last start."""
-        def listens():
-            with socket.socket(socket.AF_UNIX) as s:
-                s.settimeout(1)
-                return s.connect_ex(self.settings["control"]["socket"]) == 0
-        wait_until(listens, timeout, f"the control socket of {self.name}")
+        wait_until(self._is_up, timeout, f"the control socket of {self.name}")
+
+    @property
+    def control_socket(self):
+        """None if it is off, or if shoal chooses it."""
+        name = self.settings.get("control", {}).get("socket", "off")
+        return None if name == "off" else re.sub("^@", "\0", name)
+
+    @property
+    def node(self):
+        return self.settings.get("node", {}).get("name") or self.get("/v1/status")["node"]
+
+    @property
+    def gossips(self):
+        return self.settings.get("gossip", {}).get("enabled", True)
+
+    def get(self, path):
+        """The JSON that its control socket answers; OSError if there is none."""
+        with socket.socket(socket.AF_UNIX) as s, s.makefile("rb") as answer:
+            s.settimeout(10)
+            s.connect(self.control_socket)
+            s.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
+            head, _, body = answer.read().partition(b"\r\n\r\n")
+        if head.split()[1:2] != [b"200"]:
+            raise OSError(f"{path} is answered by {head[:40]}")
+        return json.loads(body)
 
     def command(self, *words, timeout=20):
         """One of shoal's own commands, asked of this one; what it prints, or a Failure with its words."""
@@ -100,7 +149,7 @@ class Shoal:
         return self.program.pid
 
     def running(self):
-        return self.program.running()
+        return self.program is not None and self.program.running()
 
     def kill(self):
         self.program.kill()
@@ -113,13 +162,6 @@ class Shoal:
 
     def stop(self, timeout=40):
         return self.program.stop(timeout)
-
-
-def know_each_other(*members):
-    """A command asks the sidecars that its member has heard of, which may be fewer than those that run."""
-    for member in members:
-        for other in members:
-            member.wait_status(other.name, "alive", 20)
 
 
 class Worker:

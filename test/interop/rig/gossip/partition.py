@@ -2,7 +2,7 @@
 import re
 import subprocess
 
-from rig import Failure
+from rig import Failure, keeping
 
 _GROUPS = (60001, 60002)
 
@@ -10,7 +10,7 @@ _GROUPS = (60001, 60002)
 def side_of(number):
     """Words before a command that put it on one of two sides, for `cut`: the sides are groups, because a stream from
     one address of a loopback to another does not tell where it came from."""
-    return ["setpriv", "--regid", str(_GROUPS[number % 2]), "--clear-groups", "--pdeathsig", "KILL"]
+    return [*keeping(), "--regid", str(_GROUPS[number % 2]), "--clear-groups", "--pdeathsig", "KILL"]
 
 
 def nft(*rules):

@@ -3,7 +3,7 @@ import os
 import signal
 import socket
 
-from rig import HAProxy, check, descriptors_of, is_running, wait_until
+from rig import HAProxy, check, descriptors_of, handles, is_running, wait_until
 
 BY_HAND = ("-sf", "-sf with -x")
 BY_MASTER = ("SIGUSR2 to the master", "reload on the master CLI")
@@ -12,11 +12,13 @@ ACCEPTS_CONNECTIONS = 0x10000  # A flag in /proc/net/unix.
 
 def wait_for_master(master):
     """Until it handles signals, which it does not until a moment after its newest worker answers."""
-    def handles_it():
-        with open(f"/proc/{master}/status", encoding="ascii") as f:
-            masks = {line[:6]: int(line.split()[1], 16) for line in f if line.startswith(("SigCgt", "SigBlk"))}
-        return masks["SigCgt"] & ~masks["SigBlk"] & 1 << (signal.SIGUSR2 - 1)
-    wait_until(handles_it, 20, "a master that handles SIGUSR2")
+    wait_until(lambda: handles(master, signal.SIGUSR2), 20, "a master that handles SIGUSR2")
+
+
+def signal_reload(master):
+    """SIGUSR2, at a moment when it is not lost."""
+    wait_for_master(master)
+    os.kill(master, signal.SIGUSR2)
 
 
 class ReloadedHAProxy(HAProxy):
@@ -30,7 +32,8 @@ class ReloadedHAProxy(HAProxy):
     def start(self):
         if self.way in BY_HAND:
             return super().start()
-        self.program = self.scene.run(self.name, ["haproxy", "-W", "-db", "-f", self.config, "-S", self.master_socket])
+        self.program = self.scene.run(self.name, [*self.inside, "haproxy", "-W", "-db", "-f", self.config, "-S",
+                                                  self.master_socket])
         wait_until(lambda: self.servers() is not None or not self.program.running(), 10, "HAProxy's runtime socket")
         check(self.program.running(), "HAProxy did not start:\n" + self.program.log.tail())
         return self
@@ -51,10 +54,10 @@ class ReloadedHAProxy(HAProxy):
             self.processes += 1
             take_over = ["-x", self.socket] if "-x" in self.way else []
             self.program = self.scene.run(f"{self.name}-{self.processes}",
-                                          ["haproxy", "-db", "-f", self.config, *take_over, "-sf", str(old)])
+                                          [*self.inside, "haproxy", "-db", "-f", self.config, *take_over, "-sf",
+                                           str(old)])
         elif "USR2" in self.way:
-            wait_for_master(self.program.pid)
-            os.kill(self.program.pid, signal.SIGUSR2)
+            signal_reload(self.pid)
         else:
             wait_for_master(self.program.pid)  # Before that it starts anew, and drops the connections that wait.
             self._ask_the_master("reload")

@@ -5,7 +5,7 @@ import pathlib
 import re
 import shutil
 
-from rig import POOL, HAProxy, Skip, free_port, wait_until
+from rig import POOL, HAProxy, free_port, wait_until
 
 FAULT = "default-server ssl verify none"  # Every request to an added server fails: an error.
 
@@ -32,7 +32,8 @@ class Setup(HAProxy):
         self.first.write_text(text.replace("global\n", "global\n" + "".join(f"    {x}\n" for x in lines), 1))
 
     def jail(self):
-        need_root(self.scene)
+        self.as_root()
+        os.chmod(self.scene.dir, 0o777)
         os.mkdir(self.scene.path("jail"))
         self.add_global(f"chroot {self.scene.path('jail')}", "user daemon", "group daemon")
         address = f"127.0.0.1:{free_port()}"  # HAProxy could not reach its own socket from in there.
@@ -41,16 +42,10 @@ class Setup(HAProxy):
             path.write_text(re.sub(r"unix@\S+( mode 600)?", address, path.read_text()))
 
     def run(self, *words, inside=(), env=None, folder=None):
-        argv = [*inside, shutil.which("haproxy"), *(words or ("-db", "-f", self.folder))]
+        argv = [*inside, *self.inside, shutil.which("haproxy"), *(words or ("-db", "-f", self.folder))]
         self.program = self.scene.run(self.name, argv, env=env, folder=folder)
         wait_until(self.info, 15, "HAProxy's runtime socket")
         return self
-
-
-def need_root(scene):
-    if os.geteuid() != 0:
-        raise Skip("only root can be other users")
-    os.chmod(scene.dir, 0o777)
 
 
 def started(sidecar):

@@ -4,7 +4,8 @@ import shutil
 import signal
 import subprocess
 
-from rig import PROGRAMS, SHOAL, check, children_of, free_port, need_namespaces, state_of, toml_text, wait_until
+from rig import (AS_ROOT, NOBODY, PROGRAMS, SHOAL, check, children_of, free_port, keeping, need_namespaces, state_of,
+                 toml_text, wait_until)
 from rig.platforms.release_program import is_static
 
 
@@ -17,8 +18,6 @@ def compiled_worker(scene):
 
 class Container:
     """A task as PID 1: `outer` is what a container engine would be, `pid` is shoal's number out here."""
-
-    _ENTER = 'mount --make-rprivate / && mount -t proc proc "$0/proc" && exec chroot "$0" "$@"'
 
     def __init__(self, scene, name, worker=(), command=None, join=(), task=None, more=None, arguments=None):
         """`arguments`: what shoal is started with instead of a file of settings."""
@@ -41,10 +40,9 @@ class Container:
         with open(file, "w", encoding="utf-8") as f:
             f.write(toml_text(self.settings))
         words = arguments or ["-c", "/shoal.toml" if self.root else file]
-        inside = ["sh", "-c", self._ENTER, self.root] if self.root else []
-        mounts = ["--mount"] if self.root else ["--mount-proc"]
-        self.outer = scene.run(name, ["unshare", "--fork", "--pid", *mounts, "--kill-child=SIGKILL", *inside, program,
-                                      *words], env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
+        inside = [f"--root={self.root}", f"--setuid={NOBODY}", f"--setgid={NOBODY}"] if self.root else keeping()
+        self.outer = scene.run(name, [*AS_ROOT, "unshare", "--fork", "--pid", "--mount-proc", "--kill-child=SIGKILL",
+                                      *inside, program, *words], env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
         self.log, self.namespace, self._held = self.outer.log, None, None
 
     @property

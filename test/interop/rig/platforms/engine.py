@@ -10,7 +10,7 @@ import shutil
 import socket
 import subprocess
 
-from rig import PYTHON, ROOT, Failure, Skip, check, own_tmpfs, runtime, servers_in, wait_until
+from rig import AS_ROOT, PYTHON, ROOT, Failure, Skip, check, own_tmpfs, runtime, servers_in, wait_until
 from rig.platforms import tools
 from rig.platforms.release_program import releases
 
@@ -63,14 +63,15 @@ class Engine:
                     "CONTAINERS_STORAGE_CONF": f"{self.folder}/storage.conf", "DOCKER_HOST": "unix:///run/podman.sock",
                     "DOCKER_BUILDKIT": "0", "BUILDAH_FORMAT": "docker", "DISABLE_HC_SYSTEMD": "true"}
         # Of the runner, which has the machine's network.
-        self._online = ["nsenter", f"--net=/proc/{os.getppid()}/ns/net"]
+        self._online = [*AS_ROOT, "nsenter", f"--net=/proc/{os.getppid()}/ns/net"]
         images = subprocess.run([*self._online, os.path.join(ROOT, "test", "base-images"), *bases], check=True,
                                 stdout=subprocess.PIPE, text=True).stdout.strip()
         for image, (name, changes) in STAND_INS.items():
             if name in bases:
                 changes = [*changes, "ENV=PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]
                 self.podman("import", *(f"--change={change}" for change in changes), f"{images}/{name}.tar", image)
-        scene.run("podman", ["podman", "system", "service", "--time=0", self.env["DOCKER_HOST"]], env=self.env)
+        scene.run("podman", [*AS_ROOT, "podman", "system", "service", "--time=0", self.env["DOCKER_HOST"]],
+                  env=self.env)
         wait_until(lambda: os.path.exists("/run/podman.sock"), 30, "podman's socket")
 
     def __enter__(self):
@@ -83,7 +84,8 @@ class Engine:
         subprocess.run(["umount", "--lazy", self.folder / "storage/overlay"], check=False, capture_output=True)
 
     def run(self, *words, timeout=180, may_fail=False):
-        done = subprocess.run(words, env=self.env, cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        done = subprocess.run([*AS_ROOT, *words], env=self.env, cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True,
+                              text=True,
                               errors="replace", timeout=timeout, check=False)
         if done.returncode != 0 and not may_fail:
             raise Failure(f"{' '.join(words)} ended with {done.returncode}: {(done.stdout + done.stderr)[-3000:]}")
@@ -173,7 +175,7 @@ def wait_requests(admin, count):
 
 
 def check_no_failure(scene, load, what):
-    result = load.result(stop_now=True)
+    result = load.result(more_than=20)
     check(result["failed"] == 0 and result["ok"] > 20, f"{result}")
     scene.say(f"{what}: {result['ok']} requests, none failed")
     return result

@@ -4,7 +4,7 @@ import pathlib
 import shutil
 import subprocess
 
-from rig import PROGRAMS, ROOT, SHOAL, accepts_tcp, check, own_tmpfs, wait_until
+from rig import AS_ROOT, PROGRAMS, ROOT, SHOAL, accepts_tcp, check, own_tmpfs, wait_until
 from rig.platforms import tools
 
 JOBS = pathlib.Path(ROOT, "packaging", "nomad")
@@ -43,7 +43,8 @@ class Nomad:
         shutil.copy(SHOAL, f"{INSTALLED}/shoal")
         shutil.copy(f"{PROGRAMS}/slow_server.py", INSTALLED)
         pathlib.Path(scene.path("agent.hcl")).write_text(SETTINGS, encoding="utf-8")
-        self.agent = scene.run("nomad", [f"{tools.folder_of('nomad')}/bin/nomad", "agent", "-dev", "-log-level=info",
+        self.agent = scene.run("nomad",
+                               [*AS_ROOT, f"{tools.folder_of('nomad')}/bin/nomad", "agent", "-dev", "-log-level=info",
                                          "-config", scene.path("agent.hcl")],
                                env={"PATH": f"{INSTALLED}:/usr/sbin:/usr/bin", "TMPDIR": "/run"})
         wait_until(lambda: accepts_tcp("127.0.0.1:4646") and "ready" in command("node", "status").stdout, 60,

@@ -73,7 +73,7 @@ def replace_all_sidecars(scene, start_serving_task):
     old.kill()
     start_serving_task(tagged_task(scene, new, "serving", "v1", start=False))
     new.wait_status("serving", "alive", 20)
-    load.result(stop_now=True)
+    load.result()
 
     fresh = scene.haproxy(name="fresh")
     loads = [Load(each.http_port, 50, clients=2, pause_ms=10) for each in (haproxy, fresh)]
@@ -84,7 +84,7 @@ def replace_all_sidecars(scene, start_serving_task):
         each.wait_requests(100)
         sidecar.kill()
     for load, watch in zip(loads, watches):
-        served = load.result(stop_now=True)["by_worker"]
+        served = load.result()["by_worker"]
         check(served.get("serving") and "new" not in served, f"requests: {served}")
         check_never_in_rotation(watch, "new")
 

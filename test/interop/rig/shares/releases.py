@@ -5,8 +5,7 @@ import os
 import signal
 import subprocess
 
-from rig import (POOL, PROGRAMS, PYTHON, SHOAL, accepts_tcp, check, free_port, http_get, know_each_other, merged,
-                 toml_text, wait_until)
+from rig import POOL, PROGRAMS, PYTHON, SHOAL, accepts_tcp, check, free_port, http_get, merged, toml_text, wait_until
 from rig.cli.http_port import http, with_http
 from rig.clients import Traffic
 
@@ -25,7 +24,7 @@ class Release:
         self.start("v1-b")
         for proxy in self.proxies:
             proxy.wait_in_rotation("v1-a", "v1-b", timeout=30)
-        know_each_other(self.sidecar, self.second, *self.tasks.values())
+        scene.settle(self.sidecar, self.second, *self.tasks.values())
 
     def start(self, name, mode=0):
         """Its version is the first part of its name."""

@@ -68,11 +68,11 @@ SERVERS = [
     reserve("uwsgi", [*UWSGI, "--http-socket", ":{port}"]),
     reserve("java", "java Server {port}", prepare="ecj -17 -proc:none Server.java"),
     reserve("redis", "redis-server --port {port} --protected-mode no", speaks=["redis"]),
-    reserve("postgres", "setpriv --reuid=postgres --regid=postgres --clear-groups /usr/lib/postgresql/15/bin/postgres "
+    reserve("postgres", "/usr/lib/postgresql/15/bin/postgres "
             "-D @DIR@/data -p {port} -h 0.0.0.0 -c unix_socket_directories=", speaks=["pgsql"], stop_signal="SIGINT",
             signal_scope="leader",
-            prepare="install -d -o postgres data && setpriv --reuid=postgres --regid=postgres --clear-groups "
-            "/usr/lib/postgresql/15/bin/initdb -N -A trust -D data && echo host all all all trust >>data/pg_hba.conf"),
+            prepare="/usr/lib/postgresql/15/bin/initdb -U postgres -N -A trust -D data && "
+            "echo host all all all trust >>data/pg_hba.conf"),
     # Those that cannot serve so.
     Server("gunicorn_no_exec_passed", shell("gunicorn -b 127.0.0.1:@OWN@ app:app; echo ended"), refused=ELSEWHERE),
     Server("gunicorn_tini_passed", "tini -- gunicorn -b 127.0.0.1:@OWN@ app:app", refused=ELSEWHERE),

@@ -1,0 +1,33 @@
+"""News reaches HAProxy, the sidecars and the tasks at different moments. `settle` waits until all have it."""
+from rig.core.checks import TimedOut, wait_until
+
+
+def task_disagreements(task, sidecars, haproxies):
+    status = task.get("/v1/status")["task"]
+    if not any(haproxy.in_rotation(task.node, status["pool"]) for haproxy in haproxies):
+        return
+    if not any(row.get("proxies_in_rotation") for row in status["sidecars"]):
+        yield f"{task.name} has not heard that it is in rotation"
+    answered = {row["name"] for row in status["sidecars"] if row.get("answered_ms") is not None}
+    yield from (f"{task.name} has no answer from {each.name}" for each in sidecars if each.node not in answered)
+
+
+def disagreements(members, haproxies):
+    members = [member for member in members if member.gossips and member.running()]
+    sidecars = [member for member in members if member.settings["role"] == "sidecar"]
+    for member in members:
+        try:
+            alive = {row["name"] for row in member.get("/v1/members")["members"] if row["status"] == "alive"}
+            yield from (f"{member.name} does not see {other.name} alive" for other in members
+                        if other.node not in alive)
+            if member not in sidecars:
+                yield from task_disagreements(member, sidecars, haproxies)
+        except OSError as error:
+            yield f"{member.name} does not answer: {error}"
+
+
+def settle(members, haproxies, timeout):
+    try:
+        wait_until(lambda: not any(disagreements(members, haproxies)), timeout, "all to agree")
+    except TimedOut as failure:
+        raise TimedOut(f"{failure}: {'; '.join(disagreements(members, haproxies))}") from None
