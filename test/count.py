@@ -6,6 +6,9 @@
 
 A summary names each test that was retried, was skipped or has failed. Its last line is `N passed, N failed`, with
 `, N skipped` if any was. With CI=true a skip is a failure, unless EXPECTED_SKIPS names the test.
+
+A test that passes in several parts counts once in the sum. For that each summary adds its names to the file
+PASSED_TESTS, which parts.sh sets.
 """
 import json
 import os
@@ -26,10 +29,12 @@ class Tally:
     def __init__(self):
         self.passed = self.failed = self.skipped = 0
         self.remarks = []
+        self._passes = []  # (name, number of its cases)
 
     def add(self, name, is_good, count=1):
         if is_good:
             self.passed += count
+            self._passes.append((name, count))
         else:
             self.failed += count
             self.remarks.append(f"failed: {name}")
@@ -46,6 +51,9 @@ class Tally:
 
     def report(self):
         """Prints the summary, and gives the exit status."""
+        if path := os.environ.get("PASSED_TESTS"):
+            with open(path, "a", encoding="utf-8") as f:
+                f.write(json.dumps(self._passes) + "\n")
         skipped = f", {self.skipped} skipped" if self.skipped else ""
         print(*self.remarks, f"{self.passed} passed, {self.failed} failed{skipped}", sep="\n", flush=True)
         return 1 if self.failed or not self.passed else 0
@@ -76,6 +84,12 @@ def of_meson(path):
     return tally
 
 
+def repeated_passes():
+    with open(os.environ.get("PASSED_TESTS", os.devnull), encoding="utf-8") as f:
+        passes = sorted(entry for line in f for entry in json.loads(line))
+    return sum(count for _, count in passes) - sum(dict(passes).values())
+
+
 def of_logs(paths):
     tally = Tally()
     for path in paths:
@@ -91,6 +105,9 @@ def of_logs(paths):
         tally.skipped += skipped
         while lines and lines[-1].startswith(REMARKS):
             tally.remarks.append(f"{lines.pop()} [{os.path.basename(path)}]")
+    if repeats := repeated_passes():
+        tally.passed -= repeats
+        tally.remarks.insert(0, f"not counted: {repeats} more passes of the same tests, on other builds or versions")
     return tally
 
 

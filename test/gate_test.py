@@ -33,7 +33,7 @@ TIMED_OUT = "waited 0 s in vain for: nothing; at test_planted.py:16, test_plante
 
 def summary(command, **variables):
     """(exit status, the lines of the output)."""
-    env = {name: value for name, value in os.environ.items() if name not in ("CI", "SHOAL_TEST_ONLY")}
+    env = {name: value for name, value in os.environ.items() if name not in ("CI", "SHOAL_TEST_ONLY", "PASSED_TESTS")}
     done = subprocess.run(command, env={**env, **variables}, capture_output=True, text=True, timeout=60, check=False)
     return done.returncode, done.stdout.splitlines()
 
@@ -84,10 +84,51 @@ class Runner(unittest.TestCase):
                          (1, ["failed: planted: unexpected skip: why", "1 passed, 1 failed"]))
 
 
+class Plan(unittest.TestCase):
+    def test_the_linter_finds_each_way_to_lose_a_test(self):
+        define = "@test()\ndef test_{}(scene): pass\n".format
+        planted = {
+            "new/test_a.py": (define("stray"), "stray belongs to no part"),
+            "cli/test_b.py": ("def test_unmarked(scene): pass", "unmarked is not found"),
+            "cli/misnamed.py": (define("unseen"), "unseen is not found"),
+            "cli/test_c.py": (define("twice") * 2, "two tests are named twice"),
+            "cli/test_d.py": (define("ten_thousand_keys"), "two tests are named ten_thousand_keys"),
+            "cli/test_e.py": (define("maybe") + "if 'SHOAL_TEST_X' not in os.environ: del test_maybe", "maybe depends"),
+            "cli/test_f.py": ("from cases.cli import test_b", "test_f.py imports a test"),
+        }
+        with tempfile.TemporaryDirectory() as folder:
+            shutil.copytree(HERE, Path(folder, "test"), ignore=shutil.ignore_patterns("unit", "sim", "fuzz"))
+            for name in ("packaging", "docs", "README.md"):
+                Path(folder, name).symlink_to(HERE.parent / name)
+            Path(folder, ".ci").mkdir()
+            Path(folder, ".ci/run").write_text((HERE.parent / ".ci/run").read_text().replace("--suite platforms", ""))
+            for name, (text, _) in planted.items():
+                path = Path(folder, "test/interop/cases", name)
+                path.parent.mkdir(exist_ok=True)
+                path.write_text(f"import os\nfrom rig import test\n{text}\n")
+            done = subprocess.run([sys.executable, f"{folder}/test/tidy/interop.py"], capture_output=True, text=True,
+                                  check=False)
+        for _, said in [*planted.values(), (None, "its home in runner/suites.py is platforms")]:
+            self.assertIn(said, done.stderr)
+
+    def test_each_test_is_in_exactly_one_shard(self):
+        self.assertEqual([run_planted("pass", "--list", f"--shard={number}/2") for number in (1, 2)],
+                         [(0, ["good"]), (0, ["planted"])])
+
+    def test_a_long_part_is_chosen_by_its_name_or_its_group(self):
+        self.assertEqual(summary([HERE / "long", "--list", "soak", "zoo-2"]), (0, ["soak-1", "soak-2", "zoo-2"]))
+        self.assertEqual(summary([HERE / "long", "--list", "zoo-99"]), (2, []))
+
+
 class Summary(unittest.TestCase):
     def test_retries_and_skips_reach_the_last_summary(self):
         self.assertEqual(run_parts(r"part a printf 'retried: x\n2 passed, 0 failed, 1 skipped\n'; part b true"),
                          (0, ["retried: x [a]", "3 passed, 0 failed, 1 skipped"]))
+
+    def test_a_test_that_passes_in_two_parts_counts_once(self):
+        script = "import count, sys; t = count.Tally(); [t.add(name, True, 2) for name in sys.argv[1:]]; t.report()"
+        passes = f"env -C {HERE} {sys.executable} -c '{script}'"
+        self.assertEqual(run_parts(f"part a {passes} x y; part b {passes} y z")[1][-1], "6 passed, 0 failed")
 
     def test_a_part_that_fails_is_a_failure_whatever_it_prints(self):
         self.assertEqual(run_parts("part a true; part b sh -c 'echo 5 passed, 0 failed; exit 3'"),

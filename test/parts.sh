@@ -4,6 +4,8 @@
 . "$root/test/packages.sh"
 export PYTHONDONTWRITEBYTECODE=1
 logs=$(mktemp -d)
+export PASSED_TESTS=${PASSED_TESTS:-$logs/.passed}  # For count.py. A list within a list shares it.
+touch "$PASSED_TESTS"
 trap 'rm -rf "$logs"' EXIT
 
 # Runs a command and keeps its output. It counts as its last line says, `N passed, N failed`; without such a line, as

@@ -6,6 +6,10 @@ on:
     branches: ["**"]
   pull_request:
   workflow_call:
+    inputs:
+      command:
+        description: What to run instead of .ci/run
+        type: string
 
 permissions:
   contents: read
@@ -43,4 +47,4 @@ jobs:
       - name: Run the checks
         run: |
           git config --global --add safe.directory '*'
-          bash .ci/run
+          bash ${{ inputs.command || '.ci/run' }}

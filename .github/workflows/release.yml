@@ -14,8 +14,12 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  long:
+    needs: ci  # Which fills the caches.
+    uses: ./.github/workflows/long.yml
+
   build:
-    needs: ci
+    needs: [ci, long]
     runs-on: ubuntu-24.04
     # The program is made of Debian 12's libraries, and of Debian 13's Mbed TLS, which packaging/release/build fetches.
     container: debian:bookworm

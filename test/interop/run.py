@@ -6,11 +6,9 @@ is `N passed, N failed`, with `, N skipped` if any was. With CI=true an unexpect
 program under test; SHOAL_TEST_KEEP=1 keeps the files of failed tests.
 """
 import argparse
-import functools
-import glob
-import importlib
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -20,46 +18,21 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 RETRIES_MAX = 2  # More failures than this are no accident.
 sys.path[:0] = [HERE, os.path.dirname(HERE)]
-sys.dont_write_bytecode = False  # Otherwise each test's process compiles the harness again.
+sys.dont_write_bytecode = False  # Otherwise each test's process compiles the rig again.
 import rig  # noqa: E402
 from count import Tally  # noqa: E402
 from rig.platforms import tools  # noqa: E402
 from runner import schedule  # noqa: E402
+from runner.discovery import all_tests, tests_of  # noqa: E402
 from runner.suites import SUITES  # noqa: E402
 from runner.verdict import Verdict, brief_reason, judge  # noqa: E402
 
 
-def all_tests():
-    """name -> function, in the order of the files and of the lines in them."""
-    found = {}
-    for file in sorted(glob.glob("cases/*/test_*.py", root_dir=HERE)):
-        found.update(tests_of(file[:-3].replace("/", ".")))
-    return found
-
-
-def tests_of(module_name):
-    found, module = {}, importlib.import_module(module_name)
-    own = [f for f in vars(module).values() if hasattr(f, "shoal_test") and f.__module__ == module_name]
-    for function in sorted(own, key=lambda f: f.__code__.co_firstlineno):
-        name = function.__name__.removeprefix("test_")
-        found[name] = function
-        if function.shoal_test["also_encrypted"]:
-            found[f"{name}_encrypted"] = encrypted(function)
-    return found
-
-
-def encrypted(function):
-    @functools.wraps(function)
-    def run(scene):
-        scene.key = rig.KEY_TEXT
-        function(scene)
-    return run
-
-
 def run_process(words, limit):
-    """(exit status, output, processor seconds)."""
+    """(exit status, output, processor seconds). Linux may share the processors by session. In the runner's, all tests
+    together would get as much as each single program that they start."""
     with tempfile.TemporaryFile("w+", errors="replace") as output:
-        process = subprocess.Popen(words, stdout=output, stderr=subprocess.STDOUT)
+        process = subprocess.Popen(words, stdout=output, stderr=subprocess.STDOUT, start_new_session=True)
         # At SIGTERM it says what it was waiting for, and ends what it started. At SIGKILL its children die with it.
         timers = [threading.Timer(limit, process.terminate), threading.Timer(limit + 15, process.kill)]
         begun = time.monotonic()
@@ -110,8 +83,10 @@ class Run:
         for name, (status, text) in self._results.items():
             if status == Verdict.SKIPPED:
                 tally.skip(name, text.strip().rpartition("\n")[2])
+            elif status == Verdict.PASSED:
+                tally.add(name, True)
             else:
-                tally.add(f"{name}: {brief_reason(text)}", status == Verdict.PASSED)
+                tally.add(f"{name}: {brief_reason(text)}", False)
         return tally
 
 
@@ -132,20 +107,32 @@ def provide_tools(tests):
             os.environ[tools.variable_of(name)] = made.stdout.strip()
 
 
+def shard(text):
+    number, count = map(int, text.split("/"))
+    if not 1 <= number <= count:
+        raise ValueError(text)
+    return slice(number - 1, None, count)
+
+
 def main(arguments):
     if arguments[:1] == ["--one"]:
+        rig.die_with_parent(signal.SIGTERM)
         return judge(tests_of(arguments[1])[arguments[2]])
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # At once, and so do the tests.
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--list", action="store_true", help="print the names, and run nothing")
-    parser.add_argument("--suite", choices=SUITES, default="all", help="a selection of suites.py")
+    parser.add_argument("--suite", choices=SUITES, action="append",
+                        help="a selection of runner/suites.py; several add up (default: all)")
+    parser.add_argument("--shard", type=shard, default="1/1", metavar="K/N", help="only the Kth of every N tests")
     parser.add_argument("-j", type=int, default=schedule.JOBS_MAX, metavar="N", help="at most so many at a time")
     parser.add_argument("--repeat", type=int, default=1, metavar="N",
                         help="run each test N times and retry none, to find one that fails now and then")
     parser.add_argument("words", nargs="*", default=os.environ.get("SHOAL_TEST_ONLY", "").split(),
                         help="only tests whose name holds one of these (default: SHOAL_TEST_ONLY)")
     options = parser.parse_args(arguments)
-    tests = {name: test for name, test in all_tests().items()
-             if SUITES[options.suite](test) and (not options.words or any(word in name for word in options.words))}
+    tests = dict([(name, test) for name, test in all_tests().items()
+                  if any(SUITES[suite](test) for suite in options.suite or ["all"])
+                  and any(word in name for word in options.words or [""])][options.shard])
     if options.list:
         print("".join(f"{name}\n" for name in tests), end="")
         return 0
@@ -160,7 +147,7 @@ def main(arguments):
         if shutil.which(words[0]):
             out = subprocess.run(words, capture_output=True, text=True, check=False).stdout
             print(f"with {words[0]}: {(out.splitlines() or ['?'])[0]}", flush=True)
-    if options.suite != "all" and any(map(SUITES["upgrade"], tests.values())):
+    if any(map(SUITES["upgrade"], tests.values())):
         provide_released_programs()
     provide_tools(tests.values())
     if options.repeat > 1:

@@ -6,8 +6,8 @@ from rig.core.haproxy import (HAProxy, RotationWatch, Server, in_flight, row_of,
                               serves_at)
 from rig.core.namespaces import need_namespaces, own_host, own_network, own_run_directory, own_tmpfs  # noqa: F401
 from rig.core.ports import accepts_tcp, free_port, http_get  # noqa: F401
-from rig.core.privileges import (AS_ROOT, NOBODY, SETPRIV, as_user, can_abort_connections, keeping,  # noqa: F401
-                                 need_capabilities)
+from rig.core.privileges import (AS_ROOT, NOBODY, SETPRIV, as_user, can_abort_connections,  # noqa: F401
+                                 capabilities_of, keeping, need_capabilities)
 from rig.core.processes import (Log, children_of, descriptors_of, die_with_parent, freeze, handles,  # noqa: F401
                                 is_running, private_kib, resident_kib, state_of, threads_of)
 from rig.core.relay import Relay, unexpected_lines  # noqa: F401

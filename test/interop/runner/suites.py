@@ -1,24 +1,42 @@
-"""Which interop tests run where. A subject is the name of a file of tests without `test_` and `.py`."""
+"""Which interop tests run where. A subject is the name of a file of tests without `test_` and `.py`.
 
-# Left to `test/run --all`, because they need large packages or other builds of shoal. Any other file is a main one.
-EXTRA = """background chaos demo documents ecs examples image launchers look packaging page passed_socket
-    services share_upgrade upgrade worker_environment zoo""".split()
-# The deployment files on real platform tools, which need root and test/tools. In no other suite: CI runs the first
-# list, test/long both.
-PLATFORMS = "compose platform_files terraform".split()
-LONG_PLATFORMS = "compose_long kubernetes nomad terraform_apply".split()
-# HAProxy's version has a say.
-OF_HAPROXY = """accept address_reuse blockers check churn config_advice config_file config_reading cookies documents
-    dry_run external_check hand_over haproxy_answers haproxy_versions hold migrating old_process operator refusals
-    reload reload_state renewal restart rotation server_options services sidecar_killed look reports retries slots sorry
-    status stop storm silent_host supervised traps twin worker_restart zero_drop eject drained shares wait
-    releases""".split()
-# serf's version has a say.
-OF_SERF = "events gossip_rules hostile join keys mixed_cluster network rpc serf_agent serf_rules snapshot".split()
-# Bytes of other programs come in: worth the sanitizers however long they take.
-FOREIGN_INPUT = "events gossip_rules hostile network serf_agent snapshot".split()
+Each test has one home: the suite that runs it on the build and the versions that suit it. In CI only ZERO_FAILURE and
+SANITIZED_AGAIN run a second time. test/long has all other repeats.
+"""
+
+# A test's home is the one that its `@test` names, else that of its subject, else that of its folder.
+FOLDERS = {"main": "cli etcd gossip haproxy process rotation shares worker", "extra": "manual upgrade"}
+SUBJECTS = {
+    # test/run: the release, with Debian 12's HAProxy, serf and etcd, which are the oldest.
+    "main": "ecs_tags install released",
+    # The same, but they need large packages or the released programs, or take long.
+    "extra": """background chaos cut ecs examples floor launchers look mixed_cluster packaging page passed_socket
+        services sidecar_killed worker_environment zoo""",
+    # With sid's programs: newer ones have more for these to look at, and no quirk of the oldest is their point.
+    "newest": """address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults etcd_modes etcd_proxy
+        etcd_shares etcd_tls hold operator refusals releases reload_state reports retries server_options shares slots
+        sorry storm twin""",
+    # With ASan, UBSan and Debian 13's programs: bytes of other programs come in.
+    "sanitized": "events gossip_rules hostile serf_rules snapshot",
+    # With the static programs for both architectures.
+    "release": "crash hardening image pid1",
+    # With the platforms' own tools, which need root and test/tools.
+    "platforms": "compose platform_files terraform",
+    "long-platforms": "compose_long kubernetes nomad terraform_apply",
+}
+# What `test/run --all` runs, with whatever is installed.
+ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
+CI_HOMES = (*ORDINARY_HOMES, "platforms")
+LONG_HOMES = ("long-platforms", "long-twin", "long-zoo")
+
+# No request fails while tasks come and go, or HAProxy reloads: on the oldest versions, and again on the newest.
+ZERO_FAILURE = "churn etcd_walk hand_over old_process reload zero_drop".split()
+# Between them they pass through most of src/app, which unit tests do not reach.
+SANITIZED_AGAIN = "attach etcd_sidecar reread rotation share_stops status".split()
+# Worth the sanitizers however long they take.
+FOREIGN_INPUT = [*SUBJECTS["sanitized"].split(), "network", "serf_agent"]
 # About other programs than shoal, or about the release build.
-NOT_SANITIZED = "crash examples hardening process_limits released share_upgrade upgrade zoo".split()
+NOT_SANITIZED = "crash examples hardening image process_limits released share_upgrade upgrade zoo".split()
 # A variable makes them longer; test/long sets it.
 WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".split()
 
@@ -27,44 +45,34 @@ def subject(test):
     return test.__module__.rpartition(".")[2].removeprefix("test_")
 
 
-def uses_etcd(test):
-    """By the name of the test or of its file. Outside OF_HAPROXY, a test that starts etcd has to say so there."""
-    return "etcd" in subject(test) or "etcd" in test.__name__
+def home(test):
+    """None if no part would run it."""
+    def find(table, name):
+        return next((suite for suite, names in table.items() if name in names.split()), None)
+    return test.shoal_test["home"] or find(SUBJECTS, subject(test)) or find(FOLDERS, test.__module__.split(".")[1])
 
 
-def is_sanitized(test):
+def is_ordinary(test):
+    return home(test) in ORDINARY_HOMES
+
+
+def can_be_sanitized(test):
     """That program is slow and large: not the tests that measure, nor the long ones."""
     marks = test.shoal_test
-    return (not marks["alone"] and subject(test) not in NOT_SANITIZED and
-            not test.__name__.startswith("test_image_") and
+    return (is_ordinary(test) and not marks["alone"] and subject(test) not in NOT_SANITIZED and
             (marks["seconds"] <= 60 or subject(test) in FOREIGN_INPUT))
 
 
-PROGRAM_SUITES = {
-    "all": lambda test: True,
-    "main": lambda test: subject(test) not in EXTRA,
-    "extra": lambda test: subject(test) in EXTRA,
-    # For the newest HAProxy and etcd.
-    "haproxy": lambda test: subject(test) in OF_HAPROXY or uses_etcd(test) or "chaos_with" in test.__name__,
-    "etcd": uses_etcd,
-    "upgrade": lambda test: subject(test) in ("share_upgrade", "upgrade"),
-    "release": lambda test: subject(test) in ("crash", "hardening", "image", "pid1"),
+def needs_released_programs(test):
+    return subject(test) in ("share_upgrade", "upgrade") or test.shoal_test["needs_released"]
+
+
+SUITES = {name: lambda test, name=name: home(test) == name for name in (*CI_HOMES, *LONG_HOMES)} | {
+    "all": is_ordinary,
+    "zero-failure": lambda test: subject(test) in ZERO_FAILURE,
+    "sanitized-again": lambda test: subject(test) in SANITIZED_AGAIN and can_be_sanitized(test),
+    "all-sanitized": can_be_sanitized,
+    "etcd": lambda test: is_ordinary(test) and "etcd" in subject(test) + test.__name__,
+    "upgrade": needs_released_programs,
     "soak": lambda test: subject(test) in WITH_LONG_PROFILE,
-    "sanitized": is_sanitized,
-    # Together with `sanitized`, all that matters on another Debian's serf.
-    "unsanitized": lambda test: subject(test) in OF_SERF and not is_sanitized(test),
-}
-
-
-def is_of_platforms(test):
-    return subject(test) in PLATFORMS + LONG_PLATFORMS
-
-
-def without_platforms(suite):
-    return lambda test: not is_of_platforms(test) and suite(test)
-
-
-SUITES = {name: without_platforms(suite) for name, suite in PROGRAM_SUITES.items()} | {
-    "platforms": lambda test: subject(test) in PLATFORMS,
-    "all-platforms": is_of_platforms,
 }

@@ -2,12 +2,13 @@
 import os
 import random
 
-from rig import PROGRAMS, PYTHON, SEED, SHOAL, Failure, Skip, check, need_namespaces, test, wait_until
+from rig import PROGRAMS, PYTHON, SEED, SHOAL, Failure, check, need_namespaces, test, wait_until
 from rig.chaos.cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, ChaosCluster, make_bridge
 from rig.chaos.etcd import Store, StoreFaults
 from rig.chaos.faults import Faults
 from rig.chaos.ledger import (CUT, FAILED, LOST_KEY, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Fault, Judge, KeyChange,
                               Ledger, Life, Request)
+from rig.released import program_of
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
 TO_SETTLE = 300  # The longest that the start, the last faults and the last requests take.
@@ -65,16 +66,14 @@ def test_chaos_with_gossip_breaks_no_promise(scene):
     check_promises(scene, SECONDS, uses_etcd=False)
 
 
-@test(seconds=SECONDS / 2 + TO_SETTLE)
+@test(seconds=SECONDS / 2 + TO_SETTLE, home="newest")  # Its etcd checks the token of each keep-alive.
 def test_chaos_with_etcd_breaks_no_promise(scene):
     check_promises(scene, SECONDS / 2, uses_etcd=True)
 
 
-@test(seconds=100 + TO_SETTLE)
+@test(seconds=100 + TO_SETTLE, needs_released=True)
 def test_chaos_finds_the_faults_of_a81b911(scene):
-    if not os.environ.get("SHOAL_TEST_RELEASED"):
-        raise Skip("SHOAL_TEST_RELEASED is not set")
-    released = os.path.join(os.environ["SHOAL_TEST_RELEASED"], "a81b911", "shoal")
+    released = program_of("a81b911")
     # Those that it is known to fail at. The first two come while the backends are whole and both sidecars run: later
     # the judge may excuse what they do.
     faults = (Faults.stranger_takes_address, Faults.reuse_address_while_sidecar_is_away, Faults.renew,

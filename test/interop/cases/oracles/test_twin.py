@@ -1,12 +1,14 @@
-"""The twin test on the rows of rig/twin/table.py: a sample, or with SHOAL_TEST_TWIN=all every row in every way.
+"""The twin test on the rows of rig/twin/table.py: a sample in CI, and every row in every way in test/long.
 
-SHOAL_TEST_SEED chooses the random events, and SHOAL_TEST_TWIN_EVENTS how many follow a row's own.
+With SHOAL_TEST_TWIN=all random events also follow a row's own: SHOAL_TEST_SEED chooses them, and
+SHOAL_TEST_TWIN_EVENTS how many.
 """
 import dataclasses
 import os
 import re
 
 from rig import SEED, check, test
+from rig.released import program_of
 from rig.twin import compare as twin, keywords as twin_keywords, table as twin_table
 from rig.twin.events import random_script
 from rig.twin.pair import Pair
@@ -44,9 +46,9 @@ SAMPLE = [*RELEASED_FAULTS, ("ssl", INHERIT), ("state_file_for_slots", SLOTS), (
           *(("shipped", way) for way in (OPTIONS, SLOTS, FILE, RELOAD))]
 
 
-def add(name, function):
+def add(name, function, **marks):
     function.__name__ = f"test_twin_{name}"
-    globals()[function.__name__] = test(seconds=240)(function)
+    globals()[function.__name__] = test(seconds=240, **marks)(function)
 
 
 def case(example, way):
@@ -66,7 +68,7 @@ def expect_fault(faults, pattern):
 
 def released_case(example, way, pattern):
     def run(scene):
-        pair = Pair(scene, example, way, os.path.join(os.environ["SHOAL_TEST_RELEASED"], "a81b911", "shoal"))
+        pair = Pair(scene, example, way, program_of("a81b911"))
         expect_fault(twin.run(pair, example.script, 5), pattern)
     return run
 
@@ -74,11 +76,11 @@ def released_case(example, way, pattern):
 def add_cases():
     for example in EXAMPLES.values():
         for way in example.ways(twin_keywords.VERSION):
-            if RUNS_ALL or (example.name, way) in SAMPLE:
-                add(f"{example.name}_by_{way}", case(example, way))
-            pattern = RELEASED_FAULTS.get((example.name, way))
-            if pattern and os.environ.get("SHOAL_TEST_RELEASED"):
-                add(f"finds_the_released_fault_with_{example.name}_by_{way}", released_case(example, way, pattern))
+            is_sampled = (example.name, way) in SAMPLE
+            add(f"{example.name}_by_{way}", case(example, way), home=None if is_sampled else "long-twin")
+            if pattern := RELEASED_FAULTS.get((example.name, way)):
+                add(f"finds_the_released_fault_with_{example.name}_by_{way}", released_case(example, way, pattern),
+                    needs_released=True)
 
 
 add_cases()

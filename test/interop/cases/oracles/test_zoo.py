@@ -154,11 +154,8 @@ def pair(server, proxy):
     return run
 
 
-def pairs():
-    """All that speak with each other, or so many that every server and every configuration is met."""
-    fit = [(server, proxy) for server in SERVERS for proxy in PROXIES if set(server.speaks) & set(proxy.takes)]
-    if os.environ.get("SHOAL_TEST_ZOO") == "all":
-        return [(s, p) for s, p in fit if not (s.refused and p.refused)]
+def sample_of(fit):
+    """So many pairs that every server and every configuration is met."""
     chosen, met = [], Counter()
     for mine in [*SERVERS, *PROXIES]:  # Each with the one that it fits, and that has been met least.
         if met[mine] == 0:
@@ -171,8 +168,10 @@ def pairs():
 
 
 def add_tests(place):
-    for server, proxy in pairs():
-        function = test(seconds=150)(pair(server, proxy))
+    fit = [(server, proxy) for server in SERVERS for proxy in PROXIES if set(server.speaks) & set(proxy.takes)]
+    sample = sample_of(fit)
+    for server, proxy in [*sample, *((s, p) for s, p in fit if not (s.refused and p.refused))]:
+        function = test(seconds=150, home=None if (server, proxy) in sample else "long-zoo")(pair(server, proxy))
         function.__name__ = f"test_zoo_{server.name}_behind_{proxy.name}"
         place[function.__name__] = function
 

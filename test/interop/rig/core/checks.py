@@ -39,12 +39,13 @@ def hold_true(question, seconds, what, every=0.02):
         time.sleep(every)
 
 
-def test(seconds=60, alone=False, agents_may_say=None, also_encrypted=False):
+def test(seconds=60, alone=False, agents_may_say=None, also_encrypted=False, home=None, needs_released=False):
     """Marks a test: its time limit; whether it must run with nothing beside it (only if it measures);
     what, as a regular expression, it makes stock agents call an error; whether it runs once more with encrypted gossip,
-    under its name and `_encrypted`."""
+    under its name and `_encrypted`; its suite, if not that of its file (runner/suites.py); whether it starts a released
+    program."""
     def mark(function):
         function.shoal_test = {"seconds": seconds, "alone": alone, "agents_may_say": agents_may_say,
-                               "also_encrypted": also_encrypted}
+                               "also_encrypted": also_encrypted, "home": home, "needs_released": needs_released}
         return function
     return mark

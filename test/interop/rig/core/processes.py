@@ -19,8 +19,8 @@ def become_subreaper():
     libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
 
-def die_with_parent():
-    libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
+def die_with_parent(number=signal.SIGKILL):
+    libc.prctl(_PR_SET_PDEATHSIG, number, 0, 0, 0)
 
 
 def children_of(pid):

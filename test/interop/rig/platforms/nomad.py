@@ -45,7 +45,7 @@ class Nomad:
         pathlib.Path(scene.path("agent.hcl")).write_text(SETTINGS, encoding="utf-8")
         self.agent = scene.run("nomad",
                                [*AS_ROOT, f"{tools.folder_of('nomad')}/bin/nomad", "agent", "-dev", "-log-level=info",
-                                         "-config", scene.path("agent.hcl")],
+                                "-config", scene.path("agent.hcl")],
                                env={"PATH": f"{INSTALLED}:/usr/sbin:/usr/bin", "TMPDIR": "/run"})
         wait_until(lambda: accepts_tcp("127.0.0.1:4646") and "ready" in command("node", "status").stdout, 60,
                    "Nomad's node is ready", every=0.5)

@@ -1,5 +1,10 @@
-# shellcheck shell=bash disable=SC2154  # $root, $base and $gcc are the caller's.
-# Sourced by .ci/run: the builds that its parts need. `need NAME...` makes each once in a run.
+# shellcheck shell=bash disable=SC2154,SC2034  # $root is the caller's, who also uses the variables.
+# Sourced by .ci/run and test/long: the builds that their parts need. `need NAME...` makes each once in a run.
+base=$(realpath -m "${BUILD_DIR:-$root/build-ci}")
+gcc=${BUILD_DIR:+$base/gcc}
+gcc=${gcc:-$root/build}
+amd64=$(shoal_in "$gcc") arm64=$(shoal_in "$base/arm64")
+sanitizers=print_stacktrace=1:halt_on_error=1
 tarball=$base/tarball/shoal
 debian13=$TEST_CACHE/debian/trixie
 cross=packaging/aarch64-linux-gnu.cross
@@ -16,6 +21,14 @@ role_units=(announce etcd haproxy share sidecar task)
 arm64_units=("${gossip_units[@]}" base reactor share)
 debian13_units=("${gossip_units[@]}" "${role_units[@]}" config reactor tls)
 
+prepare_builds() {
+  rm -rf "$base/done"
+  mkdir -p "$base/done" "$TEST_CACHE/debian"
+  # shellcheck disable=SC2086
+  need_packages $BUILD_PACKAGES $TEST_PACKAGES $EXTRA_PACKAGES $TIDY_PACKAGES $CI_PACKAGES $ARM64_PACKAGES \
+    $ENGINE_PACKAGES
+}
+
 # Whoever comes while a build is under way waits for it. Its output is in $base/done/NAME.log.
 need() {
   local name
@@ -27,6 +40,20 @@ need() {
     ) 9>"$base/done/$name.lock" || return 1
   done
 }
+
+interop_with() {  # interop_with DEBIAN PROGRAM ARGUMENT...: with the HAProxy, the serf and the etcd of that Debian.
+  local with=()
+  [ "$1" = bookworm ] || { with=("$root/test/with" "$1") && need partners; } || return 1
+  SHOAL_BIN=$2 "${with[@]}" /usr/bin/python3 "$root/test/interop/run.py" "${@:3}"
+}
+
+sanitized_interop_of() {  # sanitized_interop_of ARGUMENT...
+  need clang && ASAN_OPTIONS=$sanitizers:detect_leaks=1 UBSAN_OPTIONS=$sanitizers \
+    interop_with trixie "$(shoal_in "$base/clang")" "$@"
+}
+
+# The tests of TLS 1.3 would also pass with a program that says that it lacks it.
+has_tls13() { "$1" version | grep '^tls: 1.2 and 1.3' || { echo "$1 has no TLS 1.3" && false; }; }
 
 unit_targets() {  # unit_targets FOLDER...
   local name

@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+"""Every interop test is run by some part of CI or of test/long, and no test imports another. Prints each breach."""
+import collections
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path[0] = str(ROOT / "test" / "interop")
+from runner import suites  # noqa: E402
+from runner.discovery import INTEROP, all_tests, modules, tests_of  # noqa: E402
+
+SOURCES = {path.relative_to(INTEROP): path.read_text(encoding="utf-8") for path in sorted(INTEROP.rglob("*.py"))}
+
+
+def unfound_tests():
+    found = {module: tests_of(module) for module in modules()}
+    for path, text in SOURCES.items():
+        own = {name.partition("_since_")[0] for name in found.get(".".join(path.with_suffix("").parts), ())}
+        for name, count in collections.Counter(re.findall(r"(?m)^def test_(\w+)", text)).items():
+            if name not in own:
+                yield f"{path}: {name} is not found; it needs @test, and a file cases/SUBJECT/test_*.py"
+            if count > 1:
+                yield f"{path}: two tests are named {name}"
+    names = collections.Counter(name for tests in found.values() for name in tests)
+    yield from (f"two tests are named {name}" for name, count in names.items() if count > 1)
+
+
+def suites_run_by(*scripts):
+    text = "".join((ROOT / script).read_text(encoding="utf-8") for script in scripts)
+    return set(re.findall(r"suite[ =]([\w-]+)", re.sub(r"(?m)(^|\s)#.*", "", text)))
+
+
+def homeless_tests():
+    homes = (suites_run_by("test/run", ".ci/run") & set(suites.CI_HOMES) |
+             suites_run_by("test/long") & set(suites.LONG_HOMES))
+    for name, test in all_tests().items():
+        if suites.home(test) not in homes:
+            yield f"{name} belongs to no part: its home in runner/suites.py is {suites.home(test)}"
+
+
+def conditional_tests():
+    """One that exists only with a variable is missing unseen where that is not set."""
+    variables = dict.fromkeys(re.findall(r"SHOAL_TEST_(?!ONLY)\w+", "".join(SOURCES.values())), "1")
+    command = [sys.executable, INTEROP / "run.py", "--list", *(f"--suite={name}" for name in suites.SUITES)]
+    plain, varied = (set(subprocess.check_output(command, env={"PATH": os.environ["PATH"], **more}, text=True).split())
+                     for more in ({}, variables))
+    yield from (f"{name} depends on a variable; define it always, and raise Skip" for name in sorted(plain ^ varied))
+
+
+def unknown_subjects():
+    files = collections.Counter(module.rpartition(".test_")[2] for module in modules())
+    named = [*" ".join(suites.SUBJECTS.values()).split(), *suites.ZERO_FAILURE, *suites.SANITIZED_AGAIN,
+             *suites.FOREIGN_INPUT, *suites.NOT_SANITIZED, *suites.WITH_LONG_PROFILE]
+    yield from (f"the subject {name} has {files[name]} files" for name in sorted({*named, *files}) if files[name] != 1)
+
+
+def imported_tests():
+    for path, text in SOURCES.items():
+        if re.search(r"(?m)^\s*(from|import) (cases\b|test_|\.)", text):
+            yield f"{path} imports a test; what tests share belongs in rig/"
+
+
+if __name__ == "__main__":
+    checks = (unfound_tests, homeless_tests, conditional_tests, unknown_subjects, imported_tests)
+    sys.exit("\n".join(breach for check in checks for breach in check()) or None)
