@@ -98,7 +98,7 @@ class Plan(unittest.TestCase):
         }
         with tempfile.TemporaryDirectory() as folder:
             shutil.copytree(HERE, Path(folder, "test"), ignore=shutil.ignore_patterns("unit", "sim", "fuzz"))
-            for name in ("packaging", "docs", "README.md"):
+            for name in set(os.listdir(HERE.parent)) - {"test", ".ci"}:
                 Path(folder, name).symlink_to(HERE.parent / name)
             Path(folder, ".ci").mkdir()
             Path(folder, ".ci/run").write_text((HERE.parent / ".ci/run").read_text().replace("--suite platforms", ""))

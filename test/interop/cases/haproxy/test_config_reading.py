@@ -43,11 +43,13 @@ def check_fault_is_reported(haproxy, sidecar):
     check([(f["about"], f["severity"]) for f in found] == [(line["file"], "error")], f"doctor has {found}")
 
 
-def way_to_start(name, prepare):
+def way_to_start(name, prepare, *capabilities):
     def run(scene):
         haproxy = Setup(scene)
         prepare(haproxy)
-        check_fault_is_reported(haproxy, scene.sidecar(haproxy))
+        sidecar = scene.sidecar(haproxy, start=False)
+        sidecar.inside = keeping(*capabilities)
+        check_fault_is_reported(haproxy, sidecar.start())
     run.__name__ = f"test_the_files_are_found_{name}"
     globals()[run.__name__] = test()(run)
 
@@ -62,7 +64,9 @@ way_to_start("behind_two_dashes", lambda h: h.run("-db", "--", h.first, h.second
 way_to_start("by_relative_paths", lambda h: relative(h, "-db"))
 way_to_start("outside_a_chroot", lambda h: (h.jail(), h.run()))
 way_to_start("outside_a_chroot_by_relative_paths", lambda h: (h.jail(), relative(h, "-db")))
-way_to_start("outside_a_chroot_with_a_master", lambda h: (h.jail(), h.run("-W", "-db", "-f", h.folder.name)))
+# Without PWD, only the working directory of root's master says where they are.
+way_to_start("outside_a_chroot_with_a_master", lambda h: (h.jail(), h.run("-W", "-db", "-f", h.folder.name)),
+             "sys_ptrace")
 
 
 @test()

@@ -59,7 +59,8 @@ SERVERS = [
     reserve("nginx_h2", ["nginx", "-c", "@DIR@/nginx-h2.conf", "-g", "daemon off;"], speaks=["https", "https_h2"],
             prepare=CERTIFICATE, stop_signal="SIGQUIT", signal_scope="leader"),
     reserve("apache2", "apache2 -f @DIR@/apache2.conf -DFOREGROUND", stop_signal="SIGWINCH", signal_scope="leader"),
-    reserve("apache2ctl", "apache2ctl -f @DIR@/apache2.conf -DFOREGROUND", stop_signal="SIGWINCH"),
+    reserve("apache2ctl", "env APACHE_ENVVARS=none APACHE_RUN_DIR=@DIR@ APACHE_LOCK_DIR=@DIR@ "
+            "apache2ctl -f @DIR@/apache2.conf -DFOREGROUND", stop_signal="SIGWINCH"),
     reserve("lighttpd", "lighttpd -D -f lighttpd.conf", stop_signal="SIGINT"),
     reserve("php_fpm_nginx_supervisord", "supervisord -n -c supervisord.conf", signal_scope="leader",
             ready="http:/"),  # nginx accepts before php-fpm does.
