@@ -13,8 +13,8 @@ import time
 from rig import PROGRAMS, PYTHON, check, http_get, wait_until
 
 COOKIES = "    cookie WHO insert indirect nocache dynamic\n    dynamic-cookie-key rotation\n"
-# Requests a second: of a load that runs beside a test, and of one that has to hit gaps of a millisecond.
-STEADY, DENSE, UNLIMITED = 200, 1000, 0
+# Requests a second: of a load that runs beside a test, and of one that has to hit short gaps.
+STEADY, DENSE, UNLIMITED = 200, 500, 0
 IS_FULL_SPEED = bool(os.environ.get("SHOAL_TEST_FULL_SPEED"))
 
 

@@ -2,13 +2,17 @@
 import json
 import os
 
-from rig import PROGRAMS, PYTHON, own_network
+from rig import PROGRAMS, PYTHON, keeping, own_network
 
 
 def name_servers():
     with open("/etc/resolv.conf", encoding="utf-8") as f:
         found = [line.split()[1].split("%")[0] for line in f if line.startswith("nameserver")]
     return found or ["127.0.0.1"]
+
+
+def dns_server():
+    return [*keeping("net_bind_service"), PYTHON, os.path.join(PROGRAMS, "dns_server.py")]
 
 
 class Names:
@@ -18,7 +22,7 @@ class Names:
         self._path = scene.path("zone.json")
         self.set({})
         servers = name_servers()
-        self.program = scene.run("dns", [PYTHON, os.path.join(PROGRAMS, "dns_server.py"), self._path, *servers])
+        self.program = scene.run("dns", [*dns_server(), self._path, *servers])
         for server in servers:
             self.program.log.wait_for(f"serving on {server}", 5)
 

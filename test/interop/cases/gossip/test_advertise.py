@@ -6,7 +6,7 @@ import subprocess
 
 from rig import AS_ROOT, PROGRAMS, PYTHON, SHOAL, HAProxy, check, hold_true, test
 from rig.hosts import Hosts, answers, haproxy_on, inside, member_on, run, sidecar_on, task_on, told
-from rig.names import name_servers
+from rig.names import dns_server, name_servers
 from rig.platforms.ecs import ECS, definition, environment, metadata_file, runs_shoal
 
 PROXY = "10.77.0.1"
@@ -95,7 +95,7 @@ def test_a_seed_with_addresses_of_both_families_leaves_the_address_in_the_family
             json.dump({"seeds.shoal.test": {"A": [PROXY], "AAAA": ["2001:db8:77::1"]}}, f)
         for server in name_servers():
             vpc.ip(where, "addr", "add", server, "dev", "lo")
-        names = scene.run("dns", vpc.on(where, PYTHON, os.path.join(PROGRAMS, "dns_server.py"), zone, *name_servers()))
+        names = scene.run("dns", vpc.on(where, *dns_server(), zone, *name_servers()))
         for server in name_servers():
             names.log.wait_for(f"serving on {server}", 5)
         task = task_on(scene, vpc, where, "task", join="seeds.shoal.test")

@@ -5,7 +5,7 @@ import subprocess
 
 from rig import POOL, PROGRAMS, PYTHON, HAProxy, check, merged, own_tmpfs, test
 from rig.hosts import Hosts, run, shoal_on, told
-from rig.names import name_servers
+from rig.names import dns_server, name_servers
 
 WORKER = [PYTHON, os.path.join(PROGRAMS, "worker.py")]
 
@@ -22,7 +22,7 @@ def resolve_by_ipv6(scene, hosts):
     with open(conf, "w", encoding="ascii") as f:
         f.write("nameserver fd77::1\n")
     run("mount", "--bind", conf, "/etc/resolv.conf")
-    names = scene.run("dns", hosts.on(1, PYTHON, os.path.join(PROGRAMS, "dns_server.py"), zone, *name_servers()))
+    names = scene.run("dns", hosts.on(1, *dns_server(), zone, *name_servers()))
     names.log.wait_for("serving on", 5)
 
 

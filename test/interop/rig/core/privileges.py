@@ -19,8 +19,8 @@ AS_ROOT = [SETPRIV, "--"]  # For a platform, such as a container engine, which c
 NOBODY = 65534
 HOST_TOOLS = ("ip", "mount", "nft", "ss", "umount")
 NAMESPACE_TOOLS = ("nsenter", "unshare")  # They need capabilities, and what they start does not.
-BITS = {"chown": 0, "dac_override": 1, "fowner": 3, "kill": 5, "setgid": 6, "setuid": 7, "net_admin": 12,
-        "sys_chroot": 18, "sys_ptrace": 19}
+BITS = {"chown": 0, "dac_override": 1, "fowner": 3, "kill": 5, "setgid": 6, "setuid": 7, "net_bind_service": 10,
+        "net_admin": 12, "sys_chroot": 18, "sys_ptrace": 19}
 
 
 def capabilities_of(pid="self"):

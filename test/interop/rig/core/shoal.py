@@ -3,14 +3,13 @@ import json
 import os
 import pathlib
 import re
-import signal
 import socket
 import subprocess
 
 from rig.core.checks import Failure, check, wait_until
 from rig.core.constants import SHOAL, WORKER
 from rig.core.privileges import NOBODY, as_user
-from rig.core.processes import Log, children_of, handles
+from rig.core.processes import Log
 from rig.core.settings import merged, toml_text
 
 
@@ -53,6 +52,7 @@ class Shoal:
         with open(self.config, "w", encoding="utf-8") as f:
             f.write(toml_text(self.settings))
         self.has_settled = False  # Since its last start.
+        self._log_start = 0
         scene.shoals.append(self)
 
     def run_as(self, uid=NOBODY):
@@ -71,7 +71,7 @@ class Shoal:
         argv = [*self.inside, self.binary, "-c", self.config]
         command = self.settings.get("worker", {}).get("command", [])
         worker_log = Log(command[command.index("--log") + 1]) if WORKER in command[:3] and "--log" in command else None
-        mark = worker_log and worker_log.mark()
+        self._log_start, mark = self.log.mark(), worker_log and worker_log.mark()
         self.program, self.has_settled = self.scene.run(self.name, argv, env=env, folder=self.folder), False
         if wait:
             wait_until(lambda: not self.running() or self._is_up(), 30, f"the start of {self.name}")
@@ -81,7 +81,7 @@ class Shoal:
 
     def _is_up(self):
         if not self.control_socket:
-            return any(handles(pid, signal.SIGTERM) for pid in (self.pid, *children_of(self.pid)))
+            return self.log.find("(task|sidecar) started", self._log_start)
         with socket.socket(socket.AF_UNIX) as s:
             s.settimeout(1)
             return s.connect_ex(self.control_socket) == 0
