@@ -12,6 +12,7 @@ namespace {
 constexpr Duration kAddressPoll = 10ms;
 constexpr Duration kReadBeforeWrite = 100ms;   // So that the next file has what an operator has just set by hand.
 constexpr Duration kGoneAfter = 1s;            // Longer than the socket is missing during a reload.
+constexpr Duration kMasterGoneAfter = 10s;     // 2.6's master does not listen while it reads the configuration.
 constexpr std::size_t kDetailQueriesMax = 64;  // Each time that the table is read.
 constexpr std::string_view kCrashedTwice =
     "HAProxy crashed twice when servers were added to this backend, so it is paused; if it has `option "
@@ -512,7 +513,8 @@ StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {
 Visibility HaproxyInstance::visibility() const {
   if (session_.is_up()) return has_read_ ? Visibility::kRead : Visibility::kConnected;
   const Instant since = session_.nobody_since();
-  return since != kNever && shared_.now - since >= kGoneAfter ? Visibility::kGone : Visibility::kSilent;
+  const Duration gone_after = options_.is_master[number_] ? kMasterGoneAfter : kGoneAfter;
+  return since != kNever && shared_.now - since >= gone_after ? Visibility::kGone : Visibility::kSilent;
 }
 
 const Server* HaproxyInstance::find(const TaskRecord& task) const {

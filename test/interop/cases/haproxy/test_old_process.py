@@ -1,11 +1,12 @@
 """HAProxy's old process after a reload: its requests count, and shoal does not keep it alive."""
 import http.client
+import pathlib
 import signal
 import time
 
 from rig import Say, check, children_of, hold_true, is_running, test, wait_until
 from rig.clients import HeldRequest
-from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
+from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy, signal_reload
 
 OLD_PROCESS = r'"event":"an old HAProxy process goes on'
 OLD_DONE = r'"event":"old HAProxy process done"'
@@ -114,3 +115,23 @@ def test_a_soft_stop_for_good_ends_when_the_last_request_has(scene):
     proxy.log.wait_for(Say.HAPROXY_AWAY, 3)
     haproxy.start()
     haproxy.wait_in_rotation("t")
+
+
+@test(seconds=60)
+def test_a_master_that_is_slow_to_read_its_files_is_not_taken_for_gone(scene):
+    """2.6's master refuses connections meanwhile, and its worker goes on sending requests."""
+    pause, script = pathlib.Path(scene.path("pause")), pathlib.Path(scene.path("pause.lua"))
+    script.write_text(f'os.execute("while [ -e {pause} ]; do echo paused >{pause}d; sleep 0.05; done")\n')
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[0]).add_global("insecure-fork-wanted", f"lua-load {script}").start()
+    proxy = scene.sidecar(haproxy, socket_path=f"master@{haproxy.master_socket}")
+    scene.task(proxy, "stay")
+    go = scene.task(proxy, "go")
+    haproxy.wait_in_rotation("stay", "go")
+    pause.touch()
+    signal_reload(haproxy.pid)
+    wait_until(pause.with_name("paused").exists, 20, "the master to read its files")
+    go.signal(signal.SIGTERM)
+    hold_true(lambda: not (go.worker.first("sigterm") and haproxy.in_rotation("go")), 4,
+              "the worker runs on while it is in rotation")
+    pause.unlink()
+    check(go.wait(30) == 0, "the task did not end well")
