@@ -1,21 +1,12 @@
-# A target for each decoder of bytes that somebody else chose, and one for a whole node. With clang and one of the
-# `watched_code` (test/fuzz/run has the first, .ci/run the second, which is without the comparisons and takes a third less
-# time): libFuzzer, a few seconds each. Else: the seeds, and what fuzzing once found, once each, as a plain regression
-# test with any compiler.
+# A target for each decoder of bytes that somebody else chose, and one for a whole node. As tests, they replay
+# the seeds and what fuzzing once found. Only test/fuzz/run searches: its build links them with libFuzzer.
 python = find_program('python3')
 fuzz_seeds = meson.current_build_dir() / 'seeds'
 run_command(python, files('make_seeds.py'), meson.project_source_root(), fuzz_seeds, check: true)
 
 fuzz_args = ['-I' + meson.current_source_dir(), '-I' + meson.project_source_root() / 'test',
   '-I' + meson.project_source_root() / 'test' / 'unit' / 'wire']
-watched_code = ['-fsanitize=fuzzer-no-link', '-fsanitize-coverage=inline-8bit-counters,pc-table']
-has_libfuzzer = false
-foreach argument : watched_code
-  has_libfuzzer = has_libfuzzer or (cpp.get_id() == 'clang' and get_option('cpp_args').contains(argument))
-endforeach
-
-# Of each target in an ordinary run: a minute in all.
-fuzz_seconds = '3'
+has_libfuzzer = get_option('cpp_args').contains('-fsanitize=fuzzer-no-link')
 
 # Target: what it is linked with, and its dictionary.
 fuzz_targets = {
@@ -59,28 +50,16 @@ if not has_libfuzzer
 endif
 foreach target, what : fuzz_targets
   source = files(target + '_fuzz.cc')
-  inputs = [fuzz_seeds / target]
-  if fs.is_dir('findings' / target)
-    inputs += meson.current_source_dir() / 'findings' / target
-  endif
   if has_libfuzzer
-    fuzzer = executable('fuzz-' + target, source, implicit_include_directories: false, cpp_args: fuzz_args,
+    fuzzers += executable('fuzz-' + target, source, implicit_include_directories: false, cpp_args: fuzz_args,
       link_args: '-fsanitize=fuzzer', dependencies: what[0])
-    fuzzers += fuzzer
     dictionary = what[1] == '' ? '' : fuzz_seeds / what[1] + '.dict'
     configure_file(input: 'dictionary.in', output: target + '.dictionary', configuration: {'dictionary': dictionary})
-    # New inputs go to a directory of their own, beside the seeds.
-    found = meson.current_build_dir() / 'found' / target
-    run_command('mkdir', '-p', found, check: true)
-    options = ['-max_total_time=' + fuzz_seconds, '-timeout=10', '-rss_limit_mb=2048', '-print_final_stats=1',
-      '-error_exitcode=1',  # Its own, 77, would count as skipped.
-      '-artifact_prefix=' + meson.current_build_dir() / target + '-']
-    if dictionary != ''
-      options += '-dict=' + dictionary
-    endif
-    test('fuzz-' + target, fuzzer, args: options + [found] + inputs, timeout: 120, suite: 'fuzz',
-      env: ['UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1'])
   else
+    inputs = [fuzz_seeds / target]
+    if fs.is_dir('findings' / target)
+      inputs += meson.current_source_dir() / 'findings' / target
+    endif
     replay = executable('replay-' + target, source, link_with: replay_main, implicit_include_directories: false,
       cpp_args: fuzz_args, dependencies: what[0])
     test('replay-' + target, replay, args: inputs, timeout: 60, suite: 'fuzz')

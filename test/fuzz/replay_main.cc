@@ -1,7 +1,10 @@
 // Feeds files, or all files of a directory, to a fuzz target once each: the seeds as a plain regression test, or one
 // input that a fuzzer has found.
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <memory>
+#include <set>
 #include <vector>
 
 #include "target.h"
@@ -20,7 +23,10 @@ int replay(const std::filesystem::path& path) {
     bytes.insert(bytes.end(), block, block + n);
   }
   std::fclose(file);
-  return LLVMFuzzerTestOneInput(bytes.data(), bytes.size());
+  // Of the exact size, so that ASan sees a read beyond the end.
+  const auto input = std::make_unique<std::uint8_t[]>(bytes.size());
+  std::copy(bytes.begin(), bytes.end(), input.get());
+  return LLVMFuzzerTestOneInput(input.get(), bytes.size());
 }
 
 }  // namespace
@@ -34,8 +40,10 @@ int main(int argc, char** argv) {
       ++inputs;
       continue;
     }
-    for (const auto& entry : std::filesystem::directory_iterator(argv[i], error)) {
-      if (replay(entry.path()) != 0) return 1;
+    std::set<std::filesystem::path> sorted;
+    for (const auto& entry : std::filesystem::directory_iterator(argv[i], error)) sorted.insert(entry.path());
+    for (const std::filesystem::path& path : sorted) {
+      if (replay(path) != 0) return 1;
       ++inputs;
     }
   }
