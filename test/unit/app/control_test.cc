@@ -52,7 +52,7 @@ struct Fixture final : ControlHandler, reactor::ClientStreamHandler {
     REQUIRE(stream.connect(socket_name()).ok());
     REQUIRE(stream.write(as_bytes(text)));
     reactor::Timer limit(loop, [this] { loop.stop(); });
-    limit.at(loop.now() + 3s);
+    limit.at(loop.now() + 20s);
     loop.run();
     return answer.substr(0, answer.find('\r')) + " " +
            answer.substr(std::min(answer.find("\r\n\r\n"), answer.size() - 4) + 4);
@@ -185,7 +185,7 @@ TEST_CASE("a command finds the named socket, asks, and prints the answer") {
     f.loop.post([&] { f.loop.post([&] { f.loop.post([&] { f.loop.stop(); }); }); });
   };
   reactor::Timer limit(f.loop, [&] { f.loop.stop(); });
-  limit.at(f.loop.now() + 3s);
+  limit.at(f.loop.now() + 20s);
   f.loop.run();
   limit.at(f.loop.now() + 200ms);  // The rest of the answer, where the kernel did not take it at once.
   f.loop.run();

@@ -38,7 +38,7 @@ TEST_CASE("children that ignore SIGTERM, and what they leave behind, are gone wh
   const std::string script = "trap '' TERM; (trap '' TERM; sleep 60 & wait) & sleep 60 & wait";
   const Result<pid_t> pid = spawn({.argv = {"sh", "-c", script}, .env = {"PATH=/usr/bin:/bin"}});
   REQUIRE(pid.ok());
-  CHECK(end_all_children(2s));
+  CHECK(end_all_children(kTestTimeout));
   CHECK(children_of(::getpid()).empty());
 }
 

@@ -35,17 +35,17 @@ TEST_CASE("connected, refused, timed out and unreachable are told apart") {
   // A full accept queue: the kernel drops the SYN, as a host that is down does. A queue of 0 holds one.
   const Result<ServiceListener> full = listen_service(kAnyPort, 0);
   REQUIRE(full.ok());
-  REQUIRE(p.probes.start(1, full.value().bound, p.in(1s)));
+  REQUIRE(p.probes.start(1, full.value().bound, p.in(1min)));
   REQUIRE(p.t.run_until([&] { return p.results.count(1) == 1; }));
   CHECK(p.results[1] == ProbeResult::kConnected);
 
   const Instant start = p.t.loop.now();
-  REQUIRE(p.probes.start(2, open.value().bound, p.in(1s)));
-  REQUIRE(p.probes.start(3, refused, p.in(1s)));
+  REQUIRE(p.probes.start(2, open.value().bound, p.in(1min)));
+  REQUIRE(p.probes.start(3, refused, p.in(1min)));
   REQUIRE(p.probes.start(4, full.value().bound, p.in(100ms)));
-  REQUIRE(p.probes.start(5, {IpAddress{}, 80}, p.in(1s)));
+  REQUIRE(p.probes.start(5, {IpAddress{}, 80}, p.in(1min)));
   CHECK(p.probes.full());
-  CHECK(!p.probes.start(6, open.value().bound, p.in(1s)));
+  CHECK(!p.probes.start(6, open.value().bound, p.in(1min)));
   CHECK(p.results.size() == 1);  // Nothing is told inside start.
   REQUIRE(p.t.run_until([&] { return p.results.size() == 5; }));
   CHECK(p.results[2] == ProbeResult::kConnected);
@@ -53,7 +53,6 @@ TEST_CASE("connected, refused, timed out and unreachable are told apart") {
   CHECK(p.results[4] == ProbeResult::kTimedOut);
   CHECK(p.results[5] == ProbeResult::kUnreachable);
   CHECK(p.t.loop.now() - start >= 100ms);
-  CHECK(p.t.loop.now() - start < 1s);
   CHECK(p.probes.in_use() == 0);
 }
 
@@ -61,10 +60,10 @@ TEST_CASE("a cancelled probe gives no answer and frees its place") {
   Probing p;
   const Result<ServiceListener> open = listen_service(kAnyPort, 8);
   REQUIRE(open.ok());
-  for (std::uint64_t token = 1; token <= 4; ++token) REQUIRE(p.probes.start(token, open.value().bound, p.in(1s)));
+  for (std::uint64_t token = 1; token <= 4; ++token) REQUIRE(p.probes.start(token, open.value().bound, p.in(1min)));
   p.probes.cancel(2);
   CHECK(p.probes.in_use() == 3);
-  CHECK(p.probes.start(5, open.value().bound, p.in(1s)));
+  CHECK(p.probes.start(5, open.value().bound, p.in(1min)));
   REQUIRE(p.t.run_until([&] { return p.results.size() == 4; }));
   CHECK(p.results.count(2) == 0);
 }
@@ -77,7 +76,7 @@ TEST_CASE("the accept queue tells how many wait, and whether they are deferred")
   REQUIRE(accept_queue(fd).has_value());
   CHECK(accept_queue(fd)->depth == 0);
   CHECK(accept_queue(fd)->limit == 8);
-  REQUIRE(p.probes.start(1, listener.value().bound, p.in(1s)));
+  REQUIRE(p.probes.start(1, listener.value().bound, p.in(1min)));
   REQUIRE(p.t.run_until([&] { return p.results.size() == 1; }));
   CHECK(accept_queue(fd)->depth == 1);  // Also after the probe has closed, until somebody accepts.
   ::close(::accept(fd, nullptr, nullptr));

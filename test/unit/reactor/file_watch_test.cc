@@ -21,7 +21,7 @@ struct Fixture {
     touched = 0;
   }
   [[nodiscard]] bool is_told() {
-    return t.run_until([this] { return touched > 0; }, 1s);
+    return t.run_until([this] { return touched > 0; });
   }
 
   TestDirectory directory;

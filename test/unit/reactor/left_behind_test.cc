@@ -30,7 +30,7 @@ std::vector<LeftBehind> after(const std::string& script, bool any, std::vector<s
   REQUIRE(started.ok());
   leader = started.value();
   REQUIRE(t.run_until([&] { return ended; }));
-  REQUIRE(end_all_children(Duration(5s)));
+  REQUIRE(end_all_children(kTestTimeout));
   return out;
 }
 
@@ -44,13 +44,11 @@ TEST_CASE("left behind: a server in the group of a shell that has ended is found
 
 TEST_CASE(
     "left behind: one that has left the group is found by the listener that it was started with, or where any counts") {
+  // Until it sleeps: in the middle of an exec, /proc shows no environment.
+  const std::string stranger = "setsid sleep 30 & until grep -q '(sleep) S' /proc/$!/stat; do :; done; exit 0";
   // LISTEN_PID as spawn() gives it where a listener is passed.
-  const std::string daemon =
-      "LISTEN_PID=$$ setsid sleep 30 & until [ \"$(ps -o sid= -p $! | tr -d ' ')\" = $! ]; do :; "
-      "done; exit 0";
+  const std::string daemon = "LISTEN_PID=$$ " + stranger;
   CHECK(after(daemon, false).size() == 1);
-  const std::string stranger =
-      "setsid sleep 30 & until [ \"$(ps -o sid= -p $! | tr -d ' ')\" = $! ]; do :; done; exit 0";
   CHECK(after(stranger, false).empty());
   CHECK(after(stranger, true).size() == 1);
 }

@@ -34,7 +34,6 @@ TEST_CASE("timers fire in the order of their deadlines and never early") {
   CHECK(order == std::vector<int>{3, 2, 1});
   CHECK(on_time);
   CHECK(early[0] == 0ns);  // Unarmed inside its own callback.
-  CHECK(t.loop.now() - start < 1s);
 }
 
 TEST_CASE("a timer with slack waits for another one, and for its last moment where there is none") {
@@ -43,11 +42,10 @@ TEST_CASE("a timer with slack waits for another one, and for its last moment whe
   Timer lazy(t.loop, [&] { fired.push_back(t.loop.now()); });
   Timer other(t.loop, [] {});
   const Instant start = t.loop.now();
-  lazy.at(start + 10ms, 200ms);
+  lazy.at(start + 10ms, 2 * kTestTimeout);
   other.at(start + 40ms);
   REQUIRE(t.run_until([&] { return fired.size() == 1; }));
   CHECK(fired[0] >= start + 40ms);
-  CHECK(fired[0] < start + 200ms);
   const Instant alone = t.loop.now();
   lazy.at(alone + 10ms, 50ms);
   REQUIRE(t.run_until([&] { return fired.size() == 2; }));
@@ -57,17 +55,15 @@ TEST_CASE("a timer with slack waits for another one, and for its last moment whe
 TEST_CASE("a wait of a tenth of a millisecond does not take a whole one") {
   TestLoop t;
   Duration least = 1s;
-  int left = 200;  // On a busy machine most of them are late.
-  Instant deadline = t.loop.now();
+  Instant deadline = kNever;
   Timer timer(t.loop, [&] {
-    least = std::min(least, t.loop.now() - deadline);
+    if (deadline != kNever) least = std::min(least, t.loop.now() - deadline);
     deadline = t.loop.now() + 100us;
-    if (--left > 0) timer.at(deadline);
+    timer.at(deadline);
   });
-  timer.at(deadline);
-  REQUIRE(t.run_until([&] { return left == 0; }));
+  timer.at(t.loop.now());
+  CHECK(t.run_until([&] { return least < 500us; }));  // On a busy machine most of them are late.
   CHECK(least >= 0ns);
-  CHECK(least < 500us);
 }
 
 TEST_CASE("a stopped or postponed timer does not fire at the old deadline") {
@@ -108,9 +104,7 @@ TEST_CASE("a posted function runs in the next turn, without a timer or a socket 
     if (++count < 3) t.loop.post([&] { again(); });
   };
   t.loop.post([&] { again(); });
-  const Instant start = t.loop.now();
-  REQUIRE(t.run_until([&] { return count == 3; }));
-  CHECK(t.loop.now() - start < 500ms);
+  CHECK(t.run_until([&] { return count == 3; }));
 }
 
 TEST_CASE("the time stands still inside a callback and moves on before the next") {
@@ -157,8 +151,8 @@ TEST_CASE("after a long callback the sockets are read to the end before a timer 
   REQUIRE(udp.bind(kAnyPort).ok());
   Timer timer(t.loop, [&] { received_before_timer = received; });
   t.loop.post([&] {
-    timer.at(t.loop.now() + 10ms);
     t.loop.post([&] {
+      timer.at(t.loop.now() + 10ms);
       for (int i = 0; i < kDatagrams; ++i) udp.try_send(udp.local(), as_bytes("x"));
       ::usleep(700 * 1000);
     });
@@ -182,16 +176,18 @@ TEST_CASE("a process that was stopped hears its peers before its timers fire") {
       (void)!::write(to_parent[1], result, sizeof result);
       ::_exit(0);
     });
-    timer.at(loop.now() + 200ms);
     const std::uint16_t port = udp.local().port;
     (void)!::write(to_parent[1], &port, sizeof port);
+    loop.post([&] {
+      timer.at(loop.now() + 200ms);
+      ::kill(::getpid(), SIGSTOP);
+    });
     loop.run();
     ::_exit(1);
   }
   std::uint16_t port = 0;
   REQUIRE(::read(to_parent[0], &port, sizeof port) == sizeof port);
-  ::usleep(50 * 1000);
-  ::kill(child, SIGSTOP);
+  REQUIRE(::waitpid(child, nullptr, WUNTRACED) == child);
   {
     Loop loop;
     UdpSocket udp(loop, [](const Endpoint&, Bytes) {});

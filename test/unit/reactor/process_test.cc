@@ -95,7 +95,7 @@ TEST_CASE("several sockets become descriptors 3, 4 and 5 in their order, whateve
     CHECK(link_of(pid.value(), 3 + static_cast<int>(i)) == link_of(::getpid(), options.pass_fds[i]));
   }
   std::set<int> fds = fds_of(pid.value());
-  for (int looks = 0; looks < 1000 && *fds.rbegin() != 5; ++looks, fds = fds_of(pid.value())) ::usleep(1000);
+  for (int looks = 0; looks < 20'000 && *fds.rbegin() != 5; ++looks, fds = fds_of(pid.value())) ::usleep(1000);
   CHECK(*fds.rbegin() == 5);
   CHECK(signal_group(pid.value(), SIGTERM).ok());
   CHECK(c.end_of(pid.value()).signal == SIGTERM);
@@ -114,7 +114,7 @@ void check_listener_in_child(Children& c, int fd) {
   CHECK(link_of(child, 3) == socket);
   // The kernel closes one after the other, and says that it has begun.
   std::set<int> fds = fds_of(child);
-  for (int looks = 0; looks < 1000 && *fds.rbegin() != 3; ++looks, fds = fds_of(child)) ::usleep(1000);
+  for (int looks = 0; looks < 20'000 && *fds.rbegin() != 3; ++looks, fds = fds_of(child)) ::usleep(1000);
   CHECK(fds.count(3) == 1);
   CHECK(*fds.rbegin() == 3);
   // Blocking, and no close-on-exec: the flags are octal, O_NONBLOCK is 04000 and O_CLOEXEC 02000000.

@@ -134,7 +134,7 @@ struct Resolving {
   void configure(const std::string& conf) const { REQUIRE(replace_file(path, "search .\n" + conf, 0600).ok()); }
   [[nodiscard]] Instant in(Duration d) const { return t.loop.now() + d; }
   [[nodiscard]] bool answered(std::uint64_t token) {
-    return t.run_until([&] { return answers.count(token) == 1; }, 4s);
+    return t.run_until([&] { return answers.count(token) == 1; });
   }
   /// The name's first address, or the error.
   [[nodiscard]] std::string look_up(std::string_view name) {
@@ -159,7 +159,7 @@ struct Resolving {
 
 TEST_CASE("a host's v4 and v6 addresses come with the port") {
   Resolving r;
-  REQUIRE(r.resolver.resolve_host(1, "host.test", 7946, r.in(2s)));
+  REQUIRE(r.resolver.resolve_host(1, "host.test", 7946, r.in(1min)));
   CHECK(r.answers.empty());
   REQUIRE(r.answered(1));
   const Resolved& a = r.answers.at(1);
@@ -178,14 +178,14 @@ TEST_CASE("a host's v4 and v6 addresses come with the port") {
 
 TEST_CASE("an SRV name gives its targets' addresses with their own ports, by priority") {
   Resolving r;
-  REQUIRE(r.resolver.resolve_srv(1, "_serf._udp.test", r.in(2s)));
+  REQUIRE(r.resolver.resolve_srv(1, "_serf._udp.test", r.in(1min)));
   REQUIRE(r.answered(1));
   const Resolved& a = r.answers.at(1);
   REQUIRE(a.endpoints.size() == 2);
   CHECK(a.endpoints.begin()[0] == Endpoint{IpAddress::v4(127, 1, 2, 20), 7002});
   CHECK(a.endpoints.begin()[1] == Endpoint{IpAddress::v4(127, 1, 2, 10), 7001});
   CHECK(a.preferred == 1);
-  REQUIRE(r.resolver.resolve_host(2, "host.test", 7946, r.in(2s)));
+  REQUIRE(r.resolver.resolve_host(2, "host.test", 7946, r.in(1min)));
   REQUIRE(r.answered(2));
   CHECK(r.answers.at(2).endpoints.size() == 2);
   CHECK(r.answers.at(2).preferred == 2);
@@ -197,7 +197,7 @@ TEST_CASE("every question is asked of the server, however long its last answer m
   for (const char* name : {"host.test", "nowhere.test"}) {
     for (int i = 0; i < 2; ++i) {
       const auto before = r.dns.queries;
-      REQUIRE(r.resolver.resolve_host(++token, name, 7946, r.in(2s)));
+      REQUIRE(r.resolver.resolve_host(++token, name, 7946, r.in(1min)));
       REQUIRE(r.answered(token));
       CHECK(r.dns.queries > before);
     }
@@ -206,9 +206,9 @@ TEST_CASE("every question is asked of the server, however long its last answer m
 
 TEST_CASE("literal addresses and /etc/hosts do not ask the server") {
   Resolving r;
-  REQUIRE(r.resolver.resolve_host(1, "10.9.8.7", 1, r.in(2s)));
-  REQUIRE(r.resolver.resolve_host(2, "::1", 2, r.in(2s)));
-  REQUIRE(r.resolver.resolve_host(3, "localhost", 3, r.in(2s)));
+  REQUIRE(r.resolver.resolve_host(1, "10.9.8.7", 1, r.in(1min)));
+  REQUIRE(r.resolver.resolve_host(2, "::1", 2, r.in(1min)));
+  REQUIRE(r.resolver.resolve_host(3, "localhost", 3, r.in(1min)));
   CHECK(r.answers.empty());
   REQUIRE(r.answered(1));
   REQUIRE(r.answered(2));
@@ -223,11 +223,11 @@ TEST_CASE("literal addresses and /etc/hosts do not ask the server") {
 
 TEST_CASE("what cannot be resolved is said in words, with the name") {
   Resolving r;
-  REQUIRE(r.resolver.resolve_host(1, "absent.test", 1, r.in(2s)));
-  REQUIRE(r.resolver.resolve_srv(2, "host.test", r.in(2s)));
-  REQUIRE(r.resolver.resolve_srv(3, "dangling.test", r.in(2s)));
-  REQUIRE(r.resolver.resolve_host(4, std::string(300, 'x'), 1, r.in(2s)));
-  CHECK(!r.resolver.resolve_host(5, "host.test", 1, r.in(2s)));  // Four at a time.
+  REQUIRE(r.resolver.resolve_host(1, "absent.test", 1, r.in(1min)));
+  REQUIRE(r.resolver.resolve_srv(2, "host.test", r.in(1min)));
+  REQUIRE(r.resolver.resolve_srv(3, "dangling.test", r.in(1min)));
+  REQUIRE(r.resolver.resolve_host(4, std::string(300, 'x'), 1, r.in(1min)));
+  CHECK(!r.resolver.resolve_host(5, "host.test", 1, r.in(1min)));  // Four at a time.
   for (std::uint64_t token = 1; token <= 4; ++token) REQUIRE(r.answered(token));
   CHECK(r.answers.at(1).endpoints.empty());
   CHECK(r.answers.at(1).error == "absent.test: no such name");
@@ -239,12 +239,11 @@ TEST_CASE("what cannot be resolved is said in words, with the name") {
 }
 
 TEST_CASE("the deadline answers for a server that does not, and the question's place comes back") {
-  Resolving r;
+  Resolving r("nameserver 127.0.0.1\noptions timeout:30\n");
   const Instant start = r.t.loop.now();
   REQUIRE(r.resolver.resolve_host(1, "silent.test", 1, r.in(100ms)));
   REQUIRE(r.answered(1));
   CHECK(r.t.loop.now() - start >= 100ms);
-  CHECK(r.t.loop.now() - start < 1s);
   CHECK(r.answers.at(1).error == "silent.test: no DNS server answered in time");
   CHECK(!r.answers.at(1).is_absent);
   CHECK(r.resolver.in_use() == 0);

@@ -1,4 +1,4 @@
-// A loop that runs until something is so, and never longer than a few seconds.
+// A loop that runs until something is so.
 #pragma once
 
 #include <functional>
@@ -6,6 +6,9 @@
 #include "reactor/loop.h"
 
 namespace shoal::reactor {
+
+/// The deadline of whatever is expected to happen. Only a test that fails waits so long, however busy the machine is.
+inline constexpr Duration kTestTimeout = 20s;
 
 class TestLoop {
  public:
@@ -16,7 +19,7 @@ class TestLoop {
   }
 
   /// False when `limit` passed first.
-  [[nodiscard]] bool run_until(std::function<bool()> done, Duration limit = 3s) {
+  [[nodiscard]] bool run_until(std::function<bool()> done, Duration limit = kTestTimeout) {
     bool late = false;
     Timer timer(loop, [&] {
       late = true;

@@ -37,7 +37,7 @@ TEST_CASE("ten thousand datagrams are echoed without an allocation") {
   });
   REQUIRE(client.bind(kV4).ok());
   client.try_send(server.local(), payload);
-  REQUIRE(t.run_until([&] { return after != 0; }, 10s));
+  REQUIRE(t.run_until([&] { return after != 0; }, 1min));
   CHECK(after - before == 0);
   CHECK(client.counters().send_dropped == 0);
   CHECK(server.counters().received == kWarmUp + kCount);
@@ -133,6 +133,7 @@ TEST_CASE("a handler may close its socket") {
   });
   REQUIRE(udp.bind(kV4).ok());
   for (int i = 0; i < 3; ++i) udp.try_send(udp.local(), as_bytes("x"));
+  REQUIRE(t.run_until([&] { return received > 0; }));
   t.run_for(50ms);
   CHECK(received == 1);
 }

@@ -151,6 +151,7 @@ TEST_CASE("at most eight are served at once, and the ninth when one has gone") {
     clients.push_back(std::make_unique<Client>(t.loop));
     REQUIRE(clients.back()->stream.connect(abstract_name("b")).ok());
   }
+  REQUIRE(t.run_until([&] { return server.accepted >= 8; }));
   t.run_for(50ms);
   CHECK(server.accepted == 8);
   CHECK(server.listener.in_use() == 8);

@@ -3,9 +3,8 @@
 
 #include <doctest/doctest.h>
 
-#include <chrono>
-
 #include "serf/node.h"
+#include "support/cpu_time.h"
 #include "support/lone_node.h"
 #include "wire/msgpack.h"
 
@@ -62,9 +61,9 @@ TEST_CASE("filters that cost much are looked at in bounded time, and plain ones 
   // Each costs RE2 milliseconds, and matches.
   const Memory costly = filters(std::vector<Memory>(40, tag_blob("zone", "\\pL|\\PN|")));
   REQUIRE(costly.size() < 1300);
-  const auto begin = std::chrono::steady_clock::now();
+  const double begin = shoal::test::cpu_seconds();
   for (std::uint32_t i = 0; i < 500; ++i) me.hear(user(query({.ltime = 1, .id = i, .filters = costly})));
-  CHECK(std::chrono::steady_clock::now() - begin < std::chrono::seconds(5));  // 12 s, were all compiled.
+  CHECK(shoal::test::cpu_seconds() - begin < 5);  // 12 s, were all compiled.
   CHECK(me.node.counters().filters_refused >= 490);
   me.forget();
   me.hear(user(query({.ltime = 1, .id = 1000, .filters = filters({tag_blob("role", "^task$")})})));

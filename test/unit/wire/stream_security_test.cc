@@ -1,12 +1,12 @@
 // Streams under encryption and a label.
 #include <doctest/doctest.h>
 
-#include <chrono>
 #include <string>
 #include <vector>
 
 #include "golden.h"
 #include "security.h"
+#include "support/cpu_time.h"
 #include "support/hex.h"
 #include "wire/stream.h"
 
@@ -84,13 +84,13 @@ TEST_CASE("a push/pull that trickles in byte by byte, encrypted and compressed, 
       CHECK(bytes[labelled ? 5 : 0] == 0x0a);
       Memory scratch(message.size());
       StreamReader reader(scratch, reader_security, side);
-      const auto begin = std::chrono::steady_clock::now();
+      const double begin = shoal::test::cpu_seconds();
       for (std::size_t size = 0; size < bytes.size(); ++size) {
         const StreamStatus status = reader.advance_in_place(MutableBytes(bytes).first(size));
         if (status != StreamStatus::kIncomplete) FAIL("too early at ", size);
       }
       REQUIRE(reader.advance_in_place(bytes) == StreamStatus::kComplete);
-      CHECK(std::chrono::steady_clock::now() - begin < std::chrono::seconds(5));
+      CHECK(shoal::test::cpu_seconds() - begin < 5);
       CHECK(reader.advance_in_place(bytes) == StreamStatus::kComplete);
       CHECK(reader.header().nodes == 1'000);
       CHECK(as_text(reader.user_state()) == "state");

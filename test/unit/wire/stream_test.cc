@@ -2,11 +2,11 @@
 
 #include <doctest/doctest.h>
 
-#include <chrono>
 #include <string>
 #include <vector>
 
 #include "golden.h"
+#include "support/cpu_time.h"
 #include "support/hex.h"
 #include "wire/compress.h"
 
@@ -76,12 +76,12 @@ TEST_CASE("a state of 1,000 nodes that trickles in byte by byte is read, in time
     CHECK((bytes[0] == 9) == compress);
     Memory scratch(message.size());
     StreamReader reader(scratch);
-    const auto begin = std::chrono::steady_clock::now();
+    const double begin = shoal::test::cpu_seconds();
     for (std::size_t size = 0; size < bytes.size(); ++size) {
       if (reader.advance(Bytes(bytes).first(size)) != StreamStatus::kIncomplete) FAIL("too early at ", size);
     }
     REQUIRE(reader.advance(bytes) == StreamStatus::kComplete);
-    CHECK(std::chrono::steady_clock::now() - begin < std::chrono::seconds(5));
+    CHECK(shoal::test::cpu_seconds() - begin < 5);
     CHECK(reader.advance(bytes) == StreamStatus::kComplete);  // Asking again changes nothing.
     CHECK(reader.type() == MessageType::kPushPull);
     CHECK(reader.header().join);
