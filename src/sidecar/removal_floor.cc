@@ -70,7 +70,8 @@ Wanted RemovalFloor::apply(Instant now, std::uint32_t row, const Wanted& goal, R
     return left_alone;
   }
   if (!server.floor.is_asked()) {
-    const bool is_enabled = last.present ? last.is_enabled() : server.was_enabled();
+    // After a reload `last` is the old process's state, even if the new one has just enabled the server.
+    const bool is_enabled = server.observed().is_enabled() || (last.present ? last.is_enabled() : server.was_enabled());
     server.floor.stage_ = is_enabled ? Stage::kProbing : Stage::kReleased;
     forget_probe(server);
     report.file_changed();
