@@ -385,6 +385,14 @@ void HaproxyHost::end_request(std::uint64_t id) {
   end_if_idle(*request.at);
 }
 
+bool HaproxyHost::has_request_at_its_address(const HaproxyProcess& process, const ModelServer& server) const {
+  return std::any_of(requests_.begin(), requests_.end(), [&](const auto& entry) {
+    const Request& request = entry.second;
+    return request.at->process.get() == &process && request.server == server.serial &&
+           request.address == server.address;
+  });
+}
+
 void HaproxyHost::end_requests(std::string_view address, std::uint16_t port) {
   std::vector<std::uint64_t> ended;
   for (const auto& [id, request] : requests_) {

@@ -80,6 +80,8 @@ class HaproxyHost {
   void run_requests();  // From now on.
   /// Nobody answers there any more: the requests end.
   void end_requests(std::string_view address, std::uint16_t port);
+  /// Whether one of the server's requests in flight went to the address that it has now.
+  [[nodiscard]] bool has_request_at_its_address(const HaproxyProcess& process, const ModelServer& server) const;
   std::function<void(HaproxyProcess&, const ModelPool&, const ModelServer&)> on_request;
   std::function<void(HaproxyProcess&)> on_process_end;  // It is no longer the present one in a moment.
   std::uint64_t requests = 0;

@@ -202,6 +202,18 @@ std::string HaproxyProcess::text(std::string_view words, bool one_line_feed_on_2
   return out;
 }
 
+/// A real connection keeps its level. Here the level changes at any time, to get refusals in every state, but never
+/// between the two commands that bring a server into rotation: no HAProxy denies the first and takes the second.
+bool HaproxyProcess::denies(const Words& words) {
+  const std::size_t slash = words[2].find('/');
+  ModelPool* pool = slash == std::string_view::npos ? nullptr : find_pool(words[2].substr(0, slash));
+  ModelServer* server = pool == nullptr ? nullptr : pool->find_named(words[2].substr(slash + 1));
+  if (server == nullptr) return permission_denied;
+  const bool enables = (words[0] == "enable" && words[1] == "server") || words[4] == "ready";
+  if (server->admin != 0 ? enables : words[4] == "maint") server->was_denied = permission_denied;
+  return permission_denied || (server->was_denied && server->admin != 0 && words[3] == "weight" && words[4] != "0");
+}
+
 std::string HaproxyProcess::execute(Instant now, Hand hand, std::string_view line) {
   for (ModelPool& pool : pools_) {
     for (ModelServer& server : pool.servers) {
@@ -214,7 +226,7 @@ std::string HaproxyProcess::execute(Instant now, Hand hand, std::string_view lin
   }
   if (words[0] == "show") return show(now, words);
   if (words[0] == "experimental-mode" && words[1] == "on") return "";
-  if (permission_denied && hand == Hand::kShoal) return "Permission denied\n";
+  if (hand == Hand::kShoal && denies(words)) return "Permission denied\n";
   if (words[1].substr(0, 14) == "dynamic-cookie" && words[2] == "backend") return set_cookies(words);
   if (words[0] == "set" && words[1] == "maxconn" && words[2] == "server") return set_maxconn(words);
   if (words[0] == "add" && words[1] == "server" && words.size >= 4) return add(now, hand, words);
@@ -252,6 +264,7 @@ std::string HaproxyProcess::execute(Instant now, Hand hand, std::string_view lin
 void HaproxyProcess::set_admin(Instant now, ModelServer& server, std::uint32_t admin) {
   const bool was_out = server.in_maintenance();
   server.admin = admin;
+  server.was_denied = false;
   if (!server.in_maintenance()) {
     if (was_out) server.maintenance_before = server.maintenance_since, server.maintenance_left = now;
     server.maintenance_since = kNever;

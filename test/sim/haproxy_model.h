@@ -52,6 +52,7 @@ struct ModelServer {
   std::uint32_t uncounted = 0;  // Given to it by a thread that has not counted them yet.
   std::uint32_t idle = 0;       // Connections kept for reuse.
   bool has_idle_pool = false;
+  bool was_denied = false;  // A command that enables it or takes it out; its state has not been set since.
 
   Instant maintenance_since = kNever;
   Instant maintenance_before{}, maintenance_left{};  // The one before.
@@ -134,6 +135,7 @@ class HaproxyProcess {
 
  private:
   struct Words;
+  bool denies(const Words& words);
   std::string show(Instant now, const Words& words);
   [[nodiscard]] std::string show_info() const;
   [[nodiscard]] std::string show_state(std::string_view only_pool) const;

@@ -32,10 +32,10 @@ foreach name, main : {'sim': 'sim_main.cc', 'sim-results': 'results_main.cc'}
   executable(name, files(main), implicit_include_directories: false, cpp_args: doctest_args, dependencies: sim_dep)
 endforeach
 
-# The sidecar's core against a HAProxy on virtual time; needs neither swim nor serf.
+# The sidecar's core against a HAProxy on virtual time; needs neither swim nor serf. The release's -Os makes it slow.
 sidecar_sim_lib = static_library('sidecar-simulator', files('haproxy_host.cc', 'haproxy_model.cc', 'haproxy_versions.cc', 'sidecar_checkers.cc',
   'sidecar_digests.cc', 'sidecar_identity_checker.cc', 'sidecar_plants.cc', 'sidecar_reload_checker.cc', 'sidecar_swarm.cc', 'sidecar_tasks.cc', 'sidecar_world.cc', '../support/allocation_counter.cc'),
-  implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_dep)
+  implicit_include_directories: false, cpp_args: doctest_args + (is_static ? ['-O2'] : []), dependencies: sidecar_dep)
 sidecar_sim_dep = declare_dependency(link_with: sidecar_sim_lib, dependencies: sidecar_dep)
 sidecar_sim_tests = executable('sim-sidecar-tests', files('announce_allocation_test.cc', 'haproxy_model_test.cc', 'sidecar_swarm_test.cc'), link_with: doctest_main,
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_sim_dep)

@@ -131,6 +131,7 @@ void LineChecker::on_line(World& world, std::size_t host, haproxy::Stream, std::
   const bool is_hopeless = pool != nullptr && !pool->can_take_servers();  // Tried again now and then.
   if (!is_quiet_ || is_hopeless) return;
   // Who is gone or unready may have been held until now.
+  if (line.takes_out()) drain_until_[host] = world.now() + 2s;
   const std::size_t which = world.start_of(host, line.pool(), line.server());
   if (which == Node::kNoStart || !world.is_wanted(which)) return;
   // So may the slot that an operator has marked for an earlier task at this place; the present one has its own.
@@ -150,7 +151,9 @@ void LineChecker::on_second(World& world) {
   const std::size_t nodes = world.options().nodes_max;
   const std::size_t limit = is_quiet_ ? quiet_limit_ : 3000 + nodes * 40;
   for (auto& [host, lines] : in_this_second_) {
-    if (lines > limit) world.fail(std::to_string(lines) + " lines in a second to " + host_text(host));
+    constexpr std::size_t kDrainLines = 24;  // The step, and polls of two lines that back off from 5 ms to 250 ms.
+    const std::size_t allowed = limit + (world.now() < drain_until_[host] ? kDrainLines : 0);
+    if (lines > allowed) world.fail(std::to_string(lines) + " lines in a second to " + host_text(host));
     lines = 0;
   }
 }
@@ -176,6 +179,19 @@ bool is_at_a_known_start(World& world, const ModelServer& server) {
     const Start& known = world.starts()[which];
     const Endpoint told_place{world.told(known.node).addr, known.place.port};
     if (world.was_told_of(which) && (stands_at(server, told_place) || stands_at(server, known.place))) return true;
+  }
+  return false;
+}
+
+/// As far as the sidecar knows, another task of the start's backend is ready at its endpoint.
+bool is_told_of_successor(World& world, std::size_t which) {
+  const Start& start = world.starts()[which];
+  for (std::size_t node = 0; node < world.nodes().size(); ++node) {
+    const Told& told = world.told(node);
+    if (told.start == Node::kNoStart || told.start == which || !is_there(told.status)) continue;
+    if (told.state != TaskState::kReady) continue;
+    const Start& other = world.starts()[told.start];
+    if (other.pool == start.pool && Endpoint{told.addr, other.place.port} == start.place) return true;
   }
   return false;
 }
@@ -241,16 +257,20 @@ void RotationChecker::on_process_end(World& world, std::size_t host, HaproxyProc
   std::erase_if(left_behind_, [host](const auto& entry) { return entry.first.first == host; });
 }
 
+const ModelServer* RotationChecker::in_last_table(std::size_t host, std::string_view pool, std::string_view name) {
+  for (ModelPool& last : last_table_[host]) {
+    if (last.name == pool) return last.find(name);
+  }
+  return nullptr;
+}
+
 /// The sidecar has not noticed yet that its process has ended, where the server stood at another place.
 bool RotationChecker::was_elsewhere(World& world, std::size_t host, std::string_view pool, std::string_view name,
                                     const Start& start) {
   HaproxyProcess* live = world.host(host).live();
   if (live != nullptr && world.is_connected_to(host, *live)) return false;
-  for (ModelPool& last : last_table_[host]) {
-    const ModelServer* server = last.name == pool ? last.find(name) : nullptr;
-    if (server != nullptr) return !stands_at(*server, start.place) || pool != start.pool;
-  }
-  return false;
+  const ModelServer* server = in_last_table(host, pool, name);
+  return server != nullptr && (!stands_at(*server, start.place) || pool != start.pool);
 }
 
 /// This sidecar has heard a task name the server's endpoint, even if that task has moved on since.
@@ -261,11 +281,8 @@ bool RotationChecker::was_named_by_a_task(const World& world, const ModelServer&
 
 /// A reload resets HAProxy's count, but the sidecar remembers what the last process showed.
 bool RotationChecker::has_failed_its_check(std::size_t host, std::string_view pool, const ModelServer& server) {
-  return server.check_failures > 0 ||
-         std::any_of(last_table_[host].begin(), last_table_[host].end(), [&](ModelPool& last) {
-           const ModelServer* before = last.name == pool ? last.find(server.name) : nullptr;
-           return before != nullptr && before->check_failures > 0;
-         });
+  const ModelServer* before = in_last_table(host, pool, server.name);
+  return server.check_failures > 0 || (before != nullptr && before->check_failures > 0);
 }
 
 void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view text) {
@@ -308,8 +325,10 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   const auto was_told_of = [&](std::size_t other) { return world.was_told_of(other); };
   if (is_slot_of_another(world, host, line.pool(), line.server(), which, was_told_of)) return;
   if (is_left) return;
-  if (shown != nullptr && (is_at_a_known_start(world, *shown) || was_named_by_a_task(world, *shown))) return;
-  if (shown == nullptr && world.is_claimed_by_others(which)) return;  // The same, in a process that has just ended.
+  // The line may be meant for a process that has just ended.
+  const ModelServer* meant = shown != nullptr ? shown : in_last_table(host, line.pool(), line.server());
+  if (meant != nullptr && (is_at_a_known_start(world, *meant) || was_named_by_a_task(world, *meant))) return;
+  if (shown == nullptr && world.is_claimed_by_others(which)) return;
   // Its endpoint was silent or refused, and so its task's word is needed.
   if (shown != nullptr && has_failed_its_check(host, line.pool(), *shown)) return;
   const Instant from = world.sidecar_started() + bounds_.hold;
@@ -436,6 +455,8 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   if (is_held) return;
   marks_.erase(mark);
   if (hand != Hand::kShoal || could_go || may_go(world, world.start_of(who))) return;
+  // The task has died, and the next one at its address took the slot over with the mark. That one has stopped too.
+  if (!world.starts()[world.start_of(who)].task_lives && may_go(world, world.start_of(before->who()))) return;
   // A slot's mark holds for its address, and the task has moved away from that.
   if (before->is_slot && !stands_at(*before, world.starts()[world.start_of(who)].place)) return;
   const auto is_its_own_slot = [&](const ModelServer& other) {
@@ -540,6 +561,8 @@ void TruthChecker::on_drained(World& world, std::size_t which, const announce::S
     world.host(host).each_process([&](HaproxyProcess& process) {
       const ModelServer* server = server_of(process, start);
       if (server == nullptr || server->in_flight() == 0 || is_operators_doing(world, *server)) return;
+      // A state file had enabled the slot at the template's address (docs/haproxy.md), and its requests went there.
+      if (server->is_slot && !world.host(host).has_request_at_its_address(process, *server)) return;
       // The task does not rely on such an answer: it waits until its connections are closed.
       if (process.stopping && !world.is_connected_to(host, process) && task_is_unsure) return;
       world.fail("drained, but " + std::to_string(server->in_flight()) + " requests are in flight at " +
@@ -555,6 +578,11 @@ void TruthChecker::on_request(World& world, std::size_t host, HaproxyProcess&, c
   if (!stands_at(server, world.starts()[which].place)) return;
   // A state file can enable a slot again, and only a sidecar that is connected can undo that.
   if (!world.sidecar_runs() || !world.core().proxy_up(host)) return;
+  // A slot serves an address: it may be filled for the next task there, or be the last one's, which a socket below
+  // level admin cannot take out.
+  if (server.is_slot && is_told_of_successor(world, which)) return;
+  const auto is_undrained = [&](std::size_t other) { return other < which && !world.starts()[other].drained; };
+  if (server.was_denied && is_slot_of_another(world, host, pool.name, server.name, which, is_undrained)) return;
   world.fail("a request goes to a server that was told drained, at " + host_text(host) + ": " + pool.name + "/" +
              server.name);
 }
@@ -622,7 +650,7 @@ bool SidecarCheckers::is_marked_start(World& world, std::size_t host, const Star
 }
 
 std::string SidecarCheckers::wrong_server(World& world, std::size_t host, const ModelPool& pool,
-                                          const ModelServer& server, bool leftovers) const {
+                                          const ModelServer& server, Leftovers allowed) const {
   const std::string name = pool.name + "/" + server.name + " at " + host_text(host);
   const std::size_t which = world.start_of(server.who());
   const bool in_rotation = server.admin == 0 && server.weight > 0;
@@ -636,6 +664,9 @@ std::string SidecarCheckers::wrong_server(World& world, std::size_t host, const 
     // for IdentityChecker to say.
     const Endpoint place{IpAddress::parse(server.address).value_or(IpAddress{}), server.port};
     const bool answers = world.answers(place);
+    // Once out, one that accepts connections waits in maintenance until its task is forgotten (docs/operations.md).
+    if (allowed == Leftovers::kAccepting && answers && server.in_maintenance()) return "";
+    const bool leftovers = allowed != Leftovers::kAny;
     const bool refuses = !answers && !world.is_silent(place);
     if (start != nullptr && !refuses && (!leftovers || (answers && may_be_held(world, pool, place)))) return "";
     if (in_rotation) return name + " is in rotation, its task is gone";
@@ -650,14 +681,14 @@ std::string SidecarCheckers::wrong_server(World& world, std::size_t host, const 
   return "";
 }
 
-std::string SidecarCheckers::wrong(World& world, bool leftovers) const {
+std::string SidecarCheckers::wrong(World& world, Leftovers allowed) const {
   for (std::size_t host = 0; host < world.hosts(); ++host) {
     HaproxyProcess* live = world.host(host).live();
     if (live == nullptr) return host_text(host) + " does not run";
     for (const ModelPool& pool : live->pools()) {
       for (const ModelServer& server : pool.servers) {
         if (!world.is_ours(server.name) || server.is_spare()) continue;
-        const std::string found = wrong_server(world, host, pool, server, leftovers);
+        const std::string found = wrong_server(world, host, pool, server, allowed);
         if (!found.empty()) return found;
       }
     }
@@ -694,12 +725,14 @@ std::string SidecarCheckers::wrong(World& world, bool leftovers) const {
 }
 
 void SidecarCheckers::expect_convergence(World& world) {
-  if (!world.run_until_every(500ms, bounds_.converge_rotation, [&] { return wrong(world, false).empty(); })) {
-    return world.fail("no convergence: " + wrong(world, false));
-  }
-  if (!world.run_until_every(1s, bounds_.converge_all, [&] { return wrong(world, true).empty(); })) {
-    return world.fail("not cleaned up: " + wrong(world, true));
-  }
+  const auto expect = [&](Leftovers allowed, Duration every, Duration within, const char* failure) {
+    if (world.run_until_every(every, within, [&] { return wrong(world, allowed).empty(); })) return;
+    world.fail(failure + wrong(world, allowed));
+  };
+  expect(Leftovers::kAny, 500ms, bounds_.converge_rotation, "no convergence: ");
+  const Instant forgotten = world.now() + bounds_.forget + 1min;  // And probed once more.
+  expect(Leftovers::kAccepting, 1s, bounds_.converge_all, "not cleaned up: ");
+  expect(Leftovers::kNone, 1s, forgotten - world.now(), "not forgotten: ");
   reload_.expect_restored(world);
 }
 

@@ -37,6 +37,7 @@ struct SidecarBounds {
   Duration quarantine = 10s;
   Duration converge_rotation = 100s;
   Duration converge_all{};
+  Duration forget = 10min;  // gossip.reap_after
   explicit SidecarBounds(const WorldOptions& options);
 };
 
@@ -53,6 +54,7 @@ class LineChecker final : public WorldObserver {
   std::map<std::size_t, std::set<std::string, std::less<>>> moved_;
   bool is_quiet_ = false;
   std::size_t quiet_limit_ = 0;
+  std::map<std::size_t, Instant> drain_until_;  // By host: a server that has just left is polled often.
 };
 
 /// A new server has a weight for a moment, before it waits without one for the others (haproxy::CommandKind).
@@ -77,6 +79,7 @@ class RotationChecker final : public WorldObserver {
   void on_process_end(World& world, std::size_t host, HaproxyProcess& process) override;
 
  private:
+  [[nodiscard]] const ModelServer* in_last_table(std::size_t host, std::string_view pool, std::string_view name);
   [[nodiscard]] bool was_elsewhere(World& world, std::size_t host, std::string_view pool, std::string_view name,
                                    const Start& start);
   [[nodiscard]] bool is_served_by_another_slot(World& world, std::size_t host, std::string_view pool,
@@ -191,15 +194,16 @@ class SidecarCheckers {
   void expect_convergence(World& world);
   /// Nothing more changes, and little is said.
   void expect_quiet(World& world, Duration span);
-  /// The first difference between HAProxy's tables and what the tasks say; empty = none. `leftovers`: servers that are
-  /// to be deleted count as one.
-  [[nodiscard]] std::string wrong(World& world, bool leftovers) const;
+  /// Which servers of tasks that are gone may still be in maintenance.
+  enum class Leftovers : std::uint8_t { kAny, kAccepting, kNone };
+  /// The first difference between HAProxy's tables and what the tasks say; empty = none.
+  [[nodiscard]] std::string wrong(World& world, Leftovers allowed) const;
 
  private:
   [[nodiscard]] bool is_marked_start(World& world, std::size_t host, const Start& start) const;
   [[nodiscard]] static bool may_be_held(World& world, const ModelPool& pool, const Endpoint& place);
   [[nodiscard]] std::string wrong_server(World& world, std::size_t host, const ModelPool& pool,
-                                         const ModelServer& server, bool leftovers) const;
+                                         const ModelServer& server, Leftovers allowed) const;
   SidecarBounds bounds_;
   LineChecker lines_;
   OperatorChecker operator_;

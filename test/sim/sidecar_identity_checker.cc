@@ -1,6 +1,7 @@
 #include "sim/sidecar_identity_checker.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace shoal::test {
 namespace {
@@ -18,6 +19,8 @@ bool has_task_at(const World& world, const ModelPool& pool, const Endpoint& plac
 void IdentityChecker::on_told(World& world, std::size_t node) {
   const std::size_t start = world.told(node).start;
   if (heard_[node].start != start) heard_[node] = {start, world.now()};
+  const bool is_asked = world.told(node).is_asked;
+  if (std::exchange(heard_[node].is_asked, is_asked) && !is_asked) heard_[node].responded = world.now();
 }
 
 /// Only in the simulator can a task begin where another still listens. If the one that the sidecar heard of later dies,
@@ -28,7 +31,12 @@ bool IdentityChecker::has_heard_of_a_member_at(const World& world, const ModelSe
   for (std::size_t which = counts_as_alive ? own + 1 : 0; which < world.starts().size(); ++which) {
     const Start& start = world.starts()[which];
     const Told& told = world.told(start.node);
-    if (counts_as_alive && heard_[start.node].since < heard_[world.starts()[own].node].since) continue;
+    if (counts_as_alive) {
+      const auto& owner = heard_[world.starts()[own].node];
+      if (heard_[start.node].since < owner.since) continue;
+      // "If the old task responds, it keeps its server until the other is ready" (docs/concepts.md).
+      if (heard_[start.node].since < owner.responded && told.state != announce::TaskState::kReady) continue;
+    }
     const bool is_known = told.start == which && is_there(told.status) && !told.needs_word && !told.is_mixed;
     if (is_known && start.task_lives && start.place == place && told.addr == place.addr) return true;
   }

@@ -28,6 +28,8 @@ class IdentityChecker final : public WorldObserver {
   struct Heard {
     std::size_t start = Node::kNoStart;
     Instant since{};
+    bool is_asked = false;
+    Instant responded{};  // When it last confirmed its endpoint.
   };
   [[nodiscard]] bool has_heard_of_a_member_at(const World& world, const ModelServer& server, const Endpoint& place);
   [[nodiscard]] bool can_act(World& world, std::size_t host);

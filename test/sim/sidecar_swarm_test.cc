@@ -43,6 +43,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       56827,               // A refill restored the slot of a drained task whose node had started again meanwhile.
       11268, 18741,        // The floor held a failed task's slot where an unready task listened.
       116, 127,            // The same for a server, where that task had announced first.
+      38492,               // A slot that a refill had just enabled left without a probe when its lifeline ended.
       // Faults of the simulator.
       2589, 2692,          // The death of a task that had begun where another listened was expected to be seen.
       3088,                // A server that an operator held was counted for the floor.
@@ -64,6 +65,14 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       7760, 25924, 29602,  // The task that had displaced a server had moved on when that was taken out.
       42290,               // A failed check that the sidecar had seen before a reload was not counted.
       14839, 35437,        // Of two tasks at one place, a restarted sidecar had heard of the earlier one last.
+      76354, 90366,        // The socket's level rose between the enabling of a server and its weight.
+      15617, 76319,        // The slot of the last or the next task at a place was taken for the drained one's.
+      28064,               // A request to the template's address was counted for the slot's next address.
+      99927,               // A mark was expected to outlast the task that had taken its slot over.
+      81362,               // A displaced server of a process that had ended was judged by its task's new address.
+      57113,               // A task that had responded was expected to give way to an unready one.
+      31325,               // The polls of a server that the floor had released were counted as idle talk.
+      50102, 71940, 82980, // A server that accepts connections was expected to go before its task was forgotten.
   };
   // clang-format on
   for (const std::uint64_t seed : kSeeds) {
