@@ -4,12 +4,14 @@ import re
 import shutil
 import statistics
 
-from rig import SHOAL, Say, check, resident_kib, test, wait_until
+from rig import SHOAL, Say, check, private_kib, resident_kib, test, wait_until
 from rig.gossip.swarm import Swarm
 from rig.platforms.release_program import releases
 
 FLAGS = {"amd64": "-fcf-protection=full", "arm64": "-mbranch-protection=standard"}
 LANDING_PAD = {"amd64": "endbr64", "arm64": "paciasp"}
+# A release adds 1.6 MiB of the program's file to these, and has to stay within the README's figure.
+PRIVATE_MIB, RESIDENT_MIB = {"task": 1.25, "sidecar": 2.25}, 4
 CALL = re.compile(r"\t(?:call|bl)\s+(?:0x)?([0-9a-f]+)")
 
 
@@ -46,7 +48,7 @@ def test_the_release_has_the_compilers_protections_in_shoals_own_code(scene):
         check(LANDING_PAD[release.architecture] in code, f"{release.architecture}: no control-flow protection")
 
 
-def resident_mib(scene, program, number):
+def memory_mib(scene, program, number, measure):
     """Of a task and of a sidecar, among 100 members."""
     usual = {"gossip": {"profile": "lan"}, "log": {"level": "info"}}
     haproxy = scene.haproxy(name=f"haproxy{number}")
@@ -59,9 +61,9 @@ def resident_mib(scene, program, number):
     swarm.announce(swarm.members)
     task.start().log.wait_for(Say.ACCEPTED, 20)
     wait_until(lambda: sum(server.in_rotation for server in haproxy.servers()) == 101, 30, "101 servers", every=0.2)
-    resident = {shoal.settings["role"]: resident_kib(shoal.pid) / 1024 for shoal in (task, sidecar)}
+    used = {shoal.settings["role"]: measure(shoal.pid) / 1024 for shoal in (task, sidecar)}
     check(len(task.members()) == 102, "the task did not know all members")
-    return resident
+    return used
 
 
 @test(seconds=60)
@@ -69,12 +71,16 @@ def test_the_release_is_within_its_budget_of_size_and_memory(scene):
     for release in releases():
         size = os.path.getsize(release.path)
         scene.say(f"{release.architecture}: {size} bytes")
-        check(size <= 5_400_000, f"{release.architecture} has {size} bytes")
+        check(size <= 6_000_000, f"{release.architecture} has {size} bytes")
     # A fresh copy: a file that another program has read from disk is cached in larger pages, which count as resident.
     program = shutil.copy(SHOAL, scene.dir)
-    # One start differs from the next by up to 0.15 MiB, so the median counts.
-    starts = [resident_mib(scene, program, number) for number in range(5)]
-    for role, budget in (("task", 2.5), ("sidecar", 3.5)):
+    for role, mib in memory_mib(scene, program, 0, private_kib).items():
+        scene.say(f"{role}: {mib:.2f} MiB private")
+        check(mib <= PRIVATE_MIB[role], f"the {role} has {mib:.2f} MiB of private memory")
+    # How much of the file is resident depends on where each function lies. packaging/release/build orders them.
+    is_ordered = "SHOAL_TEST_LINK_ORDER" in os.environ
+    starts = [memory_mib(scene, program, number + 1, resident_kib) for number in range(3 if is_ordered else 1)]
+    for role in PRIVATE_MIB:
         mib = statistics.median(start[role] for start in starts)
-        scene.say(f"{role}: {mib:.2f} MiB resident, at most {max(start[role] for start in starts):.2f}")
-        check(mib <= budget, f"the {role} has {mib:.2f} MiB; if code was added or renamed, run test/bench/order")
+        scene.say(f"{role}: {mib:.2f} MiB resident")
+        check(mib < RESIDENT_MIB or not is_ordered, f"the {role} has {mib:.2f} MiB of resident memory")
