@@ -7,8 +7,6 @@ if not cpp.has_header('doctest/doctest.h')
   subproject('doctest')
   doctest_args += '-I' + meson.project_source_root() / 'subprojects/doctest-2.5.0'
 endif
-# What has been reached of src/ leads the fuzzer; of the tests nobody asks it.
-doctest_args += cpp.get_supported_arguments('-fno-sanitize-coverage=inline-8bit-counters,pc-table')
 subdir('unit')
 subdir('sim')
 subdir('fuzz')
