@@ -72,12 +72,11 @@ build_platform_tools() {
   "$root/test/base-images" debian python
 }
 
-# The second compiler as well: libFuzzer is clang's. Not `fuzzer-no-link`: that tells the fuzzer of each comparison,
-# too, and costs a third of the time. The first report ends the process, so there is no code to go on after it.
+# The second compiler as well. The first report ends the process, so there is no code to go on after it.
 build_clang() {
   CC="ccache clang-14" CXX="ccache clang++-14" need_build "$base/clang" -Dtests=true -Dwerror=true \
     -Db_sanitize=address,undefined -Db_lundef=false -Ddebug=false -Doptimization=1 \
-    -Dcpp_args="-fsanitize-coverage=inline-8bit-counters,pc-table -gline-tables-only -fno-sanitize-recover=all"
+    -Dcpp_args="-gline-tables-only -fno-sanitize-recover=all"
 }
 
 # A cross file names its compilers itself; Debian's ccache stands in for them by this folder.

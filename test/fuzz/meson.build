@@ -1,5 +1,5 @@
 # A target for each decoder of bytes that somebody else chose, and one for a whole node. As tests, they replay
-# the seeds and what fuzzing once found. Only test/fuzz/run searches: its build links them with libFuzzer.
+# the seeds, what fuzzing once found, and damaged copies of both. Only test/fuzz/run searches, with libFuzzer.
 python = find_program('python3')
 fuzz_seeds = meson.current_build_dir() / 'seeds'
 run_command(python, files('make_seeds.py'), meson.project_source_root(), fuzz_seeds, check: true)
