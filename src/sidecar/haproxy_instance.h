@@ -118,6 +118,9 @@ class HaproxyInstance final {
   [[nodiscard]] bool plan_server(Instant now, std::uint32_t row, Reporter& report);
   [[nodiscard]] PlannedStep choose_step(Instant now, std::uint32_t row, Reporter& report);
   [[nodiscard]] bool must_wait_after_crash(Instant now, Server& server, Reporter& report);
+  [[nodiscard]] bool would_crash_on_add(const Server& server) const;
+  [[nodiscard]] bool may_add(Instant now, Server& server, Reporter& report);
+  [[nodiscard]] bool uses_slots(const Server& server) const;
   [[nodiscard]] bool assign_slot(Instant now, std::uint32_t row, Reporter& report);
   void add_step(Instant now, const PlannedStep& planned);
   [[nodiscard]] StepCommands commands_for(const PlannedStep& planned) const;
