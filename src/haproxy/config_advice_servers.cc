@@ -75,7 +75,7 @@ constexpr AdviceText kCheckNotRun = {Severity::kWarning, "the backend %0 has `%1
                                      "add `check` to %2, and set `haproxy.verify = \"check\"`"};
 constexpr AdviceText kExternalCheck = {
     Severity::kError, "the backend %0 has `option external-check`, which a server added at run time cannot run",
-    "HAProxy crashes when it checks such a server",
+    "HAProxy crashes when it checks such a server; a sidecar that can read this file uses slots or refuses the tasks",
     "write `server-template %1 1-50 127.0.0.1:1 disabled check` into the backend and set `haproxy.method = \"slots\"`"};
 constexpr AdviceText kUnevenWeights = {Severity::kWarning,
                                        "in the backend %0 a task has `weight` %1 and a `server` line at most %2: %3 % "

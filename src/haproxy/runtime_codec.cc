@@ -386,6 +386,7 @@ std::string_view to_text(Outcome outcome) {
     case Outcome::kPermissionDenied: return "permission_denied";
     case Outcome::kNoSlot: return "no_slot";
     case Outcome::kLeftOut: return "left_out";
+    case Outcome::kWouldCrash: return "would_crash";
     case Outcome::kRefused: return "refused";
   }
   SHOAL_UNREACHABLE();

@@ -161,6 +161,7 @@ enum class Outcome : std::uint8_t {
   kPermissionDenied,  // The socket's level is below admin.
   kNoSlot,            // Never an answer: the sidecar's own, when no slot is free.
   kLeftOut,           // Likewise: HAProxy has died of this pool's servers.
+  kWouldCrash,        // Likewise: HAProxy would die of this server.
   kRefused,           // Anything else; the text says what.
 };
 

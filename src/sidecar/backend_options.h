@@ -18,6 +18,7 @@ struct BackendConfig {
   bool has_application_check = false;   // Its check does more than connect: `option httpchk` and the like.
   bool lacks_cookie_key = false;        // It has a `cookie`, which gives added servers no value.
   bool has_stick_rule = false;
+  bool has_external_check = false;  // HAProxy crashes if a server with `check` is added.
 };
 /// By backend, for those of which there is something to say.
 using BackendConfigs = std::map<std::string, BackendConfig, std::less<>>;
@@ -32,6 +33,9 @@ class BackendOptions {
   void begin_batch();
   /// REQUIRES: no command is under way.
   void on_settings_changed() { merged_.clear(); }
+  /// The configuration of the present process is still being read: what is known may be that of the previous one.
+  void set_awaited(bool is_awaited) { is_awaited_ = is_awaited; }
+  [[nodiscard]] bool is_awaited() const { return is_awaited_; }
 
   /// Valid until one of the two above.
   [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const;
@@ -43,6 +47,7 @@ class BackendOptions {
   const BackendConfig none_;
   BackendConfigs configs_;
   std::optional<BackendConfigs> next_configs_;
+  bool is_awaited_ = false;
   // Made when they are first needed: a file may have thousands of backends that never get a task.
   mutable std::map<std::string, haproxy::ServerOptions, std::less<>> merged_;
 };

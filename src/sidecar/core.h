@@ -53,6 +53,11 @@ class Core final {
   void set_backend_configs(std::size_t proxy, BackendConfigs configs) {
     proxies_[proxy].backend_options().set_configs(std::move(configs));
   }
+  /// While that file is being read, no server is added that could crash HAProxy. The caller bounds the time.
+  void set_config_awaited(std::size_t proxy, bool is_awaited) {
+    proxies_[proxy].backend_options().set_awaited(is_awaited);
+    proxies_[proxy].plan_all();
+  }
 
   /// `change(ShareRules&)` says whether it has changed anything, for `backend`; an empty one: for all.
   template <typename Change>

@@ -170,6 +170,8 @@ void explain_refusal(const Server& server, bool has_slots, std::string_view sock
                      server.retry.refusal_text().data());
     case haproxy::Outcome::kLeftOut:
       return because(standing, Reason::kRetry, "%.*s", text_size, server.retry.refusal_text().data());
+    case haproxy::Outcome::kWouldCrash:
+      return because(standing, Reason::kFix, "%.*s", text_size, server.retry.refusal_text().data());
     case haproxy::Outcome::kDone:
     case haproxy::Outcome::kAlreadyThere:
     case haproxy::Outcome::kNoSuchServer:

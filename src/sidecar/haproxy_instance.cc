@@ -17,6 +17,9 @@ constexpr std::size_t kDetailQueriesMax = 64;  // Each time that the table is re
 constexpr std::string_view kCrashedTwice =
     "HAProxy crashed twice when servers were added to this backend, so it is paused; if it has `option "
     "external-check`, remove `check` from haproxy.backend.NAME.server_options";
+constexpr std::string_view kExternalCheck =
+    "the backend has `option external-check`, so adding a server with `check` would crash HAProxy; remove that "
+    "option, or give the backend slots (`server-template`, haproxy.method)";
 constexpr std::string_view kCommandTooLong = "the command for HAProxy is too long; shorten haproxy.server_options";
 
 haproxy::SessionOptions session_options(const Options& options, std::size_t number) {
@@ -393,7 +396,8 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
     return true;
   }
   if (brings_in(planned.step) && must_wait_after_crash(now, server, report)) return true;
-  const bool needs_slot = planned.step == Step::kAdd && slots_.uses_slots(server.backend_number, session_.traits());
+  const bool needs_slot = planned.step == Step::kAdd && uses_slots(server);
+  if (planned.step == Step::kAdd && !needs_slot && !may_add(now, server, report)) return true;
   if (needs_slot && !assign_slot(now, row, report)) return true;
   planned.weight = slots_.allowed_weight(server, planned.weight);
   if (planned.step == Step::kAdd) positions_.choose_id(row);
@@ -442,8 +446,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
     const NextStep next = next_step(goal, endpoint, server.observed(), now);
     schedule_.plan_all_at(next.not_before);
     planned = {row, goal.weight, next.step};
-    if (!server.is_in_haproxy() && backends_.adds_in_drain(goal, server.backend.view()) &&
-        !slots_.uses_slots(server.backend_number, session_.traits())) {
+    if (!server.is_in_haproxy() && backends_.adds_in_drain(goal, server.backend.view()) && !uses_slots(server)) {
       planned = {row, 0, Step::kAdd, haproxy::AdminState::kDrain};
     }
   }
@@ -464,6 +467,29 @@ bool HaproxyInstance::must_wait_after_crash(Instant now, Server& server, Reporte
   if (table_[batch_.steps().front().row].backend_number == server.backend_number) return false;
   schedule_.plan_all();
   return true;
+}
+
+bool HaproxyInstance::would_crash_on_add(const Server& server) const {
+  const std::string_view backend = server.backend.view();
+  return backends_.options().config(backend).has_external_check && backends_.server_options(backend).has_check();
+}
+
+/// Whether `add server` is safe. Refuses the server if it is known not to be.
+bool HaproxyInstance::may_add(Instant now, Server& server, Reporter& report) {
+  if (backends_.options().is_awaited()) return !backends_.server_options(server.backend.view()).has_check();
+  if (!would_crash_on_add(server)) {
+    if (server.retry.refusal() == haproxy::Outcome::kWouldCrash) server.retry.clear_refusal();
+    return true;
+  }
+  replies_.refuse(now, server, haproxy::Outcome::kWouldCrash, kExternalCheck, report);
+  server.retry.retry_at_once();  // Nothing was sent, and new settings are to apply without a wait.
+  return false;
+}
+
+bool HaproxyInstance::uses_slots(const Server& server) const {
+  if (slots_.uses_slots(server.backend_number, session_.traits())) return true;
+  return options_.method == Method::kAuto && slots_.slots().pool(server.backend_number).slots > 0 &&
+         would_crash_on_add(server);
 }
 
 bool HaproxyInstance::assign_slot(Instant now, std::uint32_t row, Reporter& report) {

@@ -45,6 +45,7 @@ void StepReplies::on_reply(Instant now, const haproxy::SessionEvent& event, Repo
     case Outcome::kPermissionDenied:
     case Outcome::kNoSlot:
     case Outcome::kLeftOut:
+    case Outcome::kWouldCrash:
     case Outcome::kRefused: break;
   }
   on_refusal(now, server, event, report);

@@ -10,10 +10,12 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kMaxConnectionHold = 500ms;
+constexpr Duration kMaxConfigWait = 3s;      // From when the core drives a process.
 constexpr Duration kCheckAfterRead = 100ms;  // The servers come first.
 constexpr Duration kCheckInterval = 500ms;   // And a second more for each kBytesPerSecond of configuration.
 constexpr std::size_t kBytesPerSecond = 200'000;
 constexpr Duration kFirstRetry = 2s;
+constexpr Duration kFirstRetryWhileAwaited = 50ms;
 constexpr Duration kMaxRetry = 5min;
 
 }  // namespace
@@ -23,15 +25,19 @@ struct ConfigMonitor::Instance {
       : query(owner.loop_, owner.settings_.sockets[proxy],
               [&owner, proxy](const std::optional<RunningHaproxy>& running) { owner.on_report(proxy, running); }),
         hold_timer(owner.loop_, [&owner, proxy] { owner.release(proxy); }),
-        retry_timer(owner.loop_, [this] { query.start(); }) {}
+        retry_timer(owner.loop_, [this] { query.start(); }),
+        wait_timer(owner.loop_, [this] { has_waited_in_vain = true; }) {}
 
   ReportQuery query;
   reactor::Timer hold_timer;
   reactor::Timer retry_timer;
+  reactor::Timer wait_timer;
   bool is_holding = false;
+  bool is_late = false;  // The core drives a process whose configuration has not been read.
+  bool is_awaited = false;
+  bool has_waited_in_vain = false;  // A socket that takes no second connection must not delay every reload.
   std::uint32_t failures = 0;
 
-  haproxy::Info driven;   // The process that the core was last seen to drive.
   haproxy::Info process;  // Whose configuration this is.
   LocatedConfig config;
   std::optional<admin::SidecarSetup> checked_with;  // Nothing: `findings` are out of date.
@@ -87,7 +93,8 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
   // A file that the settings name may come later.
   const bool is_missing = !instance.config.problem.empty() && !settings_.config_paths.empty();
   if (process == nullptr || is_missing || is_of_another_process(proxy)) {
-    instance.retry_timer.at(loop_.now() + rng_.jittered(wait_after(instance.failures++, kFirstRetry, kMaxRetry)));
+    const Duration first = instance.is_awaited && instance.is_late ? kFirstRetryWhileAwaited : kFirstRetry;
+    instance.retry_timer.at(loop_.now() + rng_.jittered(wait_after(instance.failures++, first, kMaxRetry)));
   } else {
     instance.failures = 0;
     instance.retry_timer.stop();
@@ -101,13 +108,26 @@ bool ConfigMonitor::is_of_another_process(std::size_t proxy) const {
          !is_same_process(core_->session(proxy).info(), instances_[proxy]->process);
 }
 
-void ConfigMonitor::poll() {
-  for (std::size_t i = 0; i < instances_.size(); ++i) {
-    Instance& instance = *instances_[i];
-    if (!core_->proxy_up(i) || is_same_process(core_->session(i).info(), instance.driven)) continue;
-    instance.driven = core_->session(i).info();
-    if (is_of_another_process(i)) instance.query.start();
+void ConfigMonitor::follow_process(std::size_t proxy) {
+  Instance& instance = *instances_[proxy];
+  const bool is_up = core_->proxy_up(proxy);
+  const bool is_read = is_up && !is_of_another_process(proxy);
+  const bool is_late = is_up && !is_read;
+  if (std::exchange(instance.is_late, is_late) != is_late) {
+    instance.wait_timer.at(is_late ? loop_.now() + kMaxConfigWait : kNever);
+    if (is_late) {
+      instance.failures = 0;
+      instance.retry_timer.stop();
+      instance.query.start();
+    }
   }
+  if (is_read) instance.has_waited_in_vain = false;
+  const bool is_awaited = !is_read && !instance.has_waited_in_vain;
+  if (std::exchange(instance.is_awaited, is_awaited) != is_awaited) handler_.on_config_awaited(proxy, is_awaited);
+}
+
+void ConfigMonitor::poll() {
+  for (std::size_t i = 0; i < instances_.size(); ++i) follow_process(i);
   if (std::exchange(seen_changes_, core_->file_changes()) != seen_changes_)
     check_soon(kCheckInterval + check_interval_);
 }

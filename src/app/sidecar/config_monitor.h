@@ -20,6 +20,8 @@ class ConfigMonitorHandler {
  public:
   /// HAProxy number `proxy` has been asked for its files; `config.is_found()` says whether they could be read.
   virtual void on_config_read(std::size_t proxy, const LocatedConfig& config) = 0;
+  /// Whether the configuration of the process that the core drives, or will drive next, is still to come.
+  virtual void on_config_awaited(std::size_t proxy, bool is_awaited) = 0;
   /// The connection that ConfigMonitor::on_connected has held back is to be used now.
   virtual void on_connection_released(std::size_t proxy) = 0;
 
@@ -56,6 +58,7 @@ class ConfigMonitor {
   struct Instance;
   void on_report(std::size_t proxy, const std::optional<RunningHaproxy>& running);
   [[nodiscard]] bool is_of_another_process(std::size_t proxy) const;
+  void follow_process(std::size_t proxy);
   void check_soon(Duration delay);
   void check();
   void log_news(const Instance& instance, const std::vector<admin::Finding>& findings);

@@ -287,6 +287,9 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     auto configs = backend_configs_in(located, config_.haproxy.inherit_default_server);
     tell_core([&](auto& core, Instant, auto&) { core.set_backend_configs(proxy, std::move(configs)); });
   }
+  void on_config_awaited(std::size_t proxy, bool is_awaited) override {
+    tell_core([&](auto& core, Instant, auto&) { core.set_config_awaited(proxy, is_awaited); });
+  }
   void on_connection_released(std::size_t proxy) override {
     tell_core([&](auto& core, Instant now, auto& out) { core.on_connected(now, proxy, haproxy::Stream::kMain, out); });
   }

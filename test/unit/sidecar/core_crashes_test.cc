@@ -26,6 +26,34 @@ int times(const Harness& h, EventKind kind) {
 
 }  // namespace
 
+TEST_CASE("No server is added before the configuration is known, nor to a backend with an external check") {
+  Harness h;
+  h.core->set_config_awaited(0, true);
+  h.member("web-1", 1);
+  h.announce("web-1", Harness::word(1, 1, 8080, "shoal"));
+  h.member("api-1", 2);
+  h.announce("api-1", Harness::word(1, 1, 8080, "other"));
+  h.run(1s);
+  CHECK(h.sent("add server") == 0);
+
+  BackendConfig external;
+  external.has_external_check = true;
+  h.core->set_backend_configs(0, {{"other", external}});
+  h.core->set_config_awaited(0, false);
+  h.run(20ms);
+  CHECK(h.standing("web-1").in_rotation);
+  h.run(1min);
+  CHECK(h.sent("add server other/") == 0);
+  CHECK(h.standing("api-1").reason == announce::Reason::kFix);
+  CHECK(h.standing("api-1").reason_text.view().ends_with("haproxy.method)"));
+  CHECK(times(h, EventKind::kServerRefused) == 1);
+
+  h.core->set_backend_configs(0, {});
+  h.haproxy().restart();
+  h.run(1s);
+  CHECK(h.standing("api-1").in_rotation);
+}
+
 TEST_CASE("A pool whose checks HAProxy does not survive serves without them, and the others keep theirs") {
   Harness h;
   fill(h);
