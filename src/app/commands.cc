@@ -28,7 +28,6 @@
 #include "app/common/settings_input.h"
 #include "app/etcd/etcd_files.h"
 #include "app/etcd/etcd_tls.h"
-#include "app/gossip/ecs_tags.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/gossip/own_address.h"
@@ -227,7 +226,6 @@ int run(config::Loaded loaded, const std::function<config::Loaded()>& load, cons
   const bool is_parent = !loaded.config.haproxy.command.empty() && !is_supervised;
   const bool is_task = *loaded.config.role == config::Role::kTask;
   if (is_parent && !is_task) return run_parent(loaded.config, arguments, input);
-  add_ecs_tags(loaded.config);
   SettingsFile settings(std::move(loaded), load);
   return is_task ? run_task(settings) : run_sidecar(settings);
 }

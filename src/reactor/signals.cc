@@ -16,13 +16,6 @@ void ignore_signals(std::initializer_list<int> signals) {
   for (const int signal : signals) ::signal(signal, SIG_IGN);
 }
 
-void block_signals(std::initializer_list<int> signals) {
-  sigset_t set;
-  sigemptyset(&set);
-  for (const int signal : signals) sigaddset(&set, signal);
-  SHOAL_ASSERT(::sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
-}
-
 bool is_signal_ignored(int signal) {
   struct sigaction action {};
   return ::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;

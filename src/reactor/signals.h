@@ -16,9 +16,6 @@ void ignore_sigpipe();
 /// For the way out: what comes after the last decision must not end the process with a status of its own.
 void ignore_signals(std::initializer_list<int> signals);
 
-/// They stay pending until a `Signals` takes them.
-void block_signals(std::initializer_list<int> signals);
-
 /// As `nohup` leaves SIGHUP.
 [[nodiscard]] bool is_signal_ignored(int signal);
 

@@ -53,6 +53,15 @@ std::string check_limits(const Rule& rule) {
 
 }  // namespace
 
+bool is_pending(std::string_view name, std::string_view pending) {
+  while (!pending.empty()) {
+    const std::string_view first = pending.substr(0, pending.find(','));
+    if (first == name) return true;
+    pending.remove_prefix(std::min(pending.size(), first.size() + 1));
+  }
+  return false;
+}
+
 std::uint16_t Rule::wanted(Side side) const {
   const auto rest = static_cast<std::uint16_t>(kWhole - std::min<std::uint32_t>(kWhole, sum_of_parts(*this)));
   if (side == kOthers) return count_wholes(*this) == 0 ? rest : 0;

@@ -35,7 +35,14 @@ struct Share {
 /// The tasks of one share, by its place in the rule; or those that no share names.
 using Side = std::uint8_t;
 inline constexpr Side kOthers = kSharesMax;
-inline constexpr std::size_t kSidesMax = kSharesMax + 1;
+/// Tasks that still wait for a tag which decides their side. They have no share.
+inline constexpr Side kUndecided = kOthers + 1;
+inline constexpr std::size_t kSidesMax = kUndecided + 1;
+
+/// Names the tags that a node still waits for: "zone,version".
+inline constexpr std::string_view kPendingTag = "ecs_pending";
+/// `pending`: the value of that tag.
+[[nodiscard]] bool is_pending(std::string_view name, std::string_view pending);
 
 struct Rule {
   InlineVector<Share, kSharesMax> shares;  // The oldest first. Empty: no rule.
@@ -51,6 +58,13 @@ struct Rule {
     for (std::size_t i = 0; i < shares.size(); ++i) {
       if (shares[i].value != std::string_view(value_of(shares[i].tag.view()))) continue;
       if (side == kOthers || shares[i].amount < shares[side].amount) side = static_cast<Side>(i);
+    }
+    for (const Share& share : shares) {
+      const bool would_count = side == kOthers || share.amount < shares[side].amount;
+      if (would_count && is_pending(share.tag.view(), value_of(kPendingTag)) &&
+          std::string_view(value_of(share.tag.view())).empty()) {
+        return kUndecided;
+      }
     }
     return side;
   }

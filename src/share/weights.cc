@@ -64,6 +64,7 @@ void WeightPlan::divide(const Rule& rule, bool may_use_standby) {
   std::uint64_t all = 0;
   for (Side side = 0; side < kSidesMax; ++side) all += claims[side] = has_servers(side) ? rule.wanted(side) : 0;
   if (all == 0 && may_use_standby && has_servers(kOthers)) all = claims[kOthers] = 1;
+  if (all == 0 && may_use_standby && has_servers(kUndecided)) all = claims[kUndecided] = 1;
   if (all == 0 && may_use_standby) {
     for (Side side = 0; side < kSidesMax; ++side) {
       all += claims[side] = sides_[side].remote.own_sum + sides_[side].local.own_sum;

@@ -2,7 +2,7 @@
 // and equal tasks get equal weights.
 //
 //   1. Each side gets its share. What a side without servers leaves goes to those that have a share; if there are
-//      none, to the others; if there are none either, to the sides at 0%.
+//      none, to the others; then to the undecided; and last to the sides at 0%.
 //   2. With zones, the local servers of a side get min(1, 1.4 * zones * their part of the side's weight) of it. So if
 //      all zones' proxies have the same traffic, no task gets more than 1.4 times its even part. A single local server
 //      gets at most half. Remote servers keep a weight of 1, so that HAProxy can retry there by itself.

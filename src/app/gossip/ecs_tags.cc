@@ -1,100 +1,145 @@
 #include "app/gossip/ecs_tags.h"
 
 #include <algorithm>
-#include <csignal>
-#include <string>
-#include <string_view>
 #include <utility>
-#include <vector>
 
-#include "admin/ecs_metadata.h"
-#include "app/common/process.h"
 #include "app/gossip/gossip_driver.h"
-#include "reactor/client_stream.h"
-#include "reactor/loop.h"
-#include "reactor/signals.h"
+#include "base/backoff.h"
 #include "reactor/system.h"
+#include "share/rule.h"
 
 namespace shoal::app {
 namespace {
 
-constexpr Duration kEcsDeadline = 5s;
-
-/// One request, on a loop of its own.
-class EcsExchange final : reactor::ClientStreamHandler {
- public:
-  explicit EcsExchange(admin::EcsRequest request) : request_(std::move(request)) {}
-
-  Result<admin::EcsTask> run() {
-    if (const Result<void> begun = stream_.connect(request_.server); !begun.ok()) return begun.error();
-    deadline_.at(loop_.now() + kEcsDeadline);
-    loop_.run();
-    return result_;
-  }
-
- private:
-  void on_opened() override { SHOAL_ASSERT(stream_.write(as_bytes(request_.text))); }
-  void on_bytes(Bytes bytes) override {
-    answer_ += as_text(bytes);
-    result_ = admin::read_ecs_task(answer_);
-    if (result_.ok() || answer_.size() > admin::kEcsAnswerMax) finish();
-  }
-  void on_closed(const Error& why) override {
-    if (answer_.empty()) result_ = why;
-    finish();
-  }
-  void finish() {
-    stream_.close();
-    loop_.stop();
-  }
-
-  admin::EcsRequest request_;
-  std::string answer_;
-  Result<admin::EcsTask> result_ = Error{0, "no answer within 5 s"};
-  reactor::Loop loop_;
-  reactor::ClientStream stream_{loop_, *this};
-  reactor::Timer deadline_{loop_, [this] { finish(); }};
-};
-
-Result<admin::EcsTask> ask_ecs() {
-  const std::string url(reactor::environment_variable("ECS_CONTAINER_METADATA_URI_V4").value_or(""));
-  if (url.empty()) return Error{0, "ECS_CONTAINER_METADATA_URI_V4 is not set, so this is not an ECS task"};
-  const Result<admin::EcsRequest> request = admin::ecs_task_request(url);
-  // Process 1 would lose a SIGTERM that comes during the wait, and any other process would die of a SIGHUP.
-  reactor::block_signals({SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH});
-  Result<admin::EcsTask> task = request.ok() ? EcsExchange(request.value()).run() : request.error();
-  if (task.ok()) return task;
-  return Error{0, "ECS_CONTAINER_METADATA_URI_V4 is \"" + url + "\": " + task.error().message};
-}
+constexpr Duration kEcsDeadline = 5s;  // Of each request, and of the start.
+constexpr const char* kEcsSilent = "no answer within 5 s";
+constexpr Duration kEcsFirstRetry = 100ms;
+constexpr Duration kEcsMaxRetry = 10s;
+constexpr std::uint32_t kEcsTriesBeforeStart = 4;
+constexpr const char* kEcsFix = "set zone and version in node.tags, or node.ecs_tags = false";
 
 }  // namespace
 
-void add_ecs_tags(config::Config& config) {
-  std::vector<config::Tag>& tags = config.node.tags;
-  const auto lacks = [&tags](std::string_view name) {
-    return std::none_of(tags.begin(), tags.end(), [name](const config::Tag& tag) { return tag.name == name; });
-  };
-  if (!config.node.ecs_tags || !(lacks("zone") || lacks("version"))) return;
-  const Result<admin::EcsTask> task = ask_ecs();
-  ProcessLog process_log(config.log);
-  const auto warn = [&process_log](const std::string& reason) {
-    process_log.log().warn(
-        "starting without tags from ECS",
-        {{"reason", reason}, {"fix", "set zone and version in node.tags, or node.ecs_tags = false"}});
-  };
-  if (!task.ok()) return warn(task.error().message);
-  const auto add = [&](const char* name, const std::string& value, const std::string& field) {
-    if (!lacks(name)) return;
-    if (value.empty()) return warn("the task's metadata has no " + field);
-    tags.push_back({name, value});
-    if (const Result<void> fits = check_tags(tags); !fits.ok()) {
-      tags.pop_back();
-      return warn(std::string("no room for ") + name + ": " + fits.error().message);
-    }
-    process_log.log().info("tag from ECS", {{"tag", name}, {"value", value}});
-  };
-  add("zone", task.value().zone, "AvailabilityZone");
-  add("version", task.value().revision, "Revision");
+EcsTags::EcsTags(reactor::Loop& loop, Log& log, std::vector<config::Tag>& tags, std::function<void()> changed)
+    : loop_(loop),
+      log_(log),
+      tags_(tags),
+      changed_(std::move(changed)),
+      rng_(reactor::entropy_u64()),
+      url_(reactor::environment_variable("ECS_CONTAINER_METADATA_URI_V4").value_or("")),
+      stream_(loop, *this, {.write_buffer_bytes = 4096}),
+      answer_timer_(loop,
+                    [this] {
+                      on_result(Error{0, kEcsSilent});
+                    }),
+      retry_timer_(loop, [this] { ask(); }),
+      start_timer_(loop, [this] { end_start(); }) {}
+
+void EcsTags::start(std::function<void()> ready) {
+  ready_ = std::move(ready);
+  if (missing().empty()) return end_start();
+  if (url_.empty()) {
+    problem_ = "ECS_CONTAINER_METADATA_URI_V4 is not set, so this is not an ECS task";
+    return end_start();
+  }
+  mark_pending();
+  const Result<admin::EcsRequest> request = admin::ecs_task_request(url_);
+  set_problem(request.ok() ? Error{0, kEcsSilent} : request.error());
+  if (!request.ok()) return end_start();
+  request_ = request.value();
+  is_retrying_ = true;
+  start_timer_.at(loop_.now() + kEcsDeadline);
+  ask();
+}
+
+void EcsTags::end_start() {
+  start_timer_.stop();
+  if (!missing().empty()) {
+    log_.warn("starting without tags from ECS", {{"reason", problem_}, {"fix", kEcsFix}, {"retrying", is_retrying_}});
+  }
+  std::exchange(ready_, nullptr)();
+}
+
+void EcsTags::ask() {
+  answer_timer_.at(loop_.now() + kEcsDeadline);
+  if (const Result<void> begun = stream_.connect(request_.server); !begun.ok()) on_result(begun.error());
+}
+
+void EcsTags::on_opened() { SHOAL_ASSERT(stream_.write(as_bytes(request_.text))); }
+
+void EcsTags::on_bytes(Bytes bytes) {
+  answer_ += as_text(bytes);
+  const Result<admin::EcsTask> task = admin::read_ecs_task(answer_);
+  if (task.ok() || answer_.size() > admin::kEcsAnswerMax) on_result(task);
+}
+
+void EcsTags::on_closed(const Error& why) { on_result(answer_.empty() ? why : admin::read_ecs_task(answer_)); }
+
+void EcsTags::on_result(const Result<admin::EcsTask>& task) {
+  stream_.close();
+  answer_timer_.stop();
+  std::string().swap(answer_);
+  const std::string was_missing = missing();
+  std::erase_if(tags_, [](const config::Tag& tag) { return tag.name == share::kPendingTag; });
+  if (task.ok()) {
+    take("zone", task.value().zone, "AvailabilityZone");
+    take("version", task.value().revision, "Revision");
+  } else {
+    set_problem(task.error());
+  }
+  // Every task has a revision, but not every one a zone.
+  is_retrying_ = !missing().empty() && (!task.ok() || task.value().revision.empty());
+  if (is_retrying_) {
+    mark_pending();
+    retry_timer_.at(loop_.now() + rng_.jittered(wait_after(failures_++, kEcsFirstRetry, kEcsMaxRetry)));
+  }
+  if (ready_) {
+    if (!is_retrying_ || failures_ >= kEcsTriesBeforeStart) end_start();
+  } else if (!is_retrying_ || missing() != was_missing) {
+    changed_();
+  }
+}
+
+bool EcsTags::lacks(std::string_view name) const {
+  return std::none_of(tags_.begin(), tags_.end(), [name](const config::Tag& tag) { return tag.name == name; });
+}
+
+std::string EcsTags::missing() const {
+  if (lacks("zone")) return lacks("version") ? "zone,version" : "zone";
+  return lacks("version") ? "version" : "";
+}
+
+bool EcsTags::add(const std::string& name, const std::string& value) {
+  if (!lacks(name)) return false;
+  tags_.push_back({name, value});
+  const Result<void> fits = check_tags(tags_);
+  if (fits.ok()) return true;
+  tags_.pop_back();
+  problem_ = "no room for " + name + ": " + fits.error().message;
+  return false;
+}
+
+void EcsTags::take(const std::string& name, const std::string& value, const std::string& field) {
+  if (value.empty() && lacks(name)) {
+    problem_ = "the task's metadata has no " + field;
+  } else if (add(name, value)) {
+    log_.info("tag from ECS", {{"tag", name}, {"value", value}});
+  }
+}
+
+void EcsTags::set_problem(const Error& error) {
+  problem_ = "ECS_CONTAINER_METADATA_URI_V4 is \"" + url_ + "\": " + error.message;
+}
+
+void EcsTags::mark_pending() { add(std::string(share::kPendingTag), missing()); }
+
+void EcsTags::find_trouble(std::vector<admin::Finding>& out) const {
+  if (missing().empty() || problem_.empty()) return;
+  out.push_back({"node.ecs_tags", "tags from ECS are missing (" + missing() + "): " + problem_,
+                 lacks(share::kPendingTag)
+                     ? "share rules and haproxy.prefer treat this node as one without these tags"
+                     : "a task is on standby under a share rule that names them, and haproxy.prefer cannot use them",
+                 std::string(is_retrying_ ? "shoal keeps retrying; if this lasts, " : "") + kEcsFix});
 }
 
 }  // namespace shoal::app

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstring>
 
+#include "app/gossip/ecs_tags.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/gossip/seed_hint.h"
 #include "config/settings.h"
@@ -200,6 +201,14 @@ Result<void> GossipDriver::bind() {
 }
 
 void GossipDriver::find_address(std::function<void()> ready) {
+  if (!config_.node.ecs_tags || is_observer_) return look_for_address(std::move(ready));
+  ecs_tags_ = std::make_unique<EcsTags>(loop_, log_, operator_tags_, [this] {
+    if (started()) handler_.on_tags_changed();
+  });
+  ecs_tags_->start([this, ready = std::move(ready)] { look_for_address(ready); });
+}
+
+void GossipDriver::look_for_address(std::function<void()> ready) {
   if (address_.find(bound_, std::move(ready))) return;
   if (!is_on()) return resolve_etcd();
   serf::Seeds::Effects effects;

@@ -38,6 +38,8 @@
 
 namespace shoal::app {
 
+class EcsTags;
+
 /// What gossip has to tell. Called at the end of a turn; may give the driver any command.
 class GossipHandler {
  public:
@@ -52,6 +54,8 @@ class GossipHandler {
   virtual void on_left() = 0;
   /// This node goes on under another name or at another address: everything that was announced has to be said again.
   virtual void on_renamed() = 0;
+  /// Tags from ECS have come after the start: GossipDriver::operator_tags has to be published again.
+  virtual void on_tags_changed() {}
 
  protected:
   ~GossipHandler() = default;
@@ -120,6 +124,7 @@ class GossipDriver final : private reactor::StreamHandler {
   [[nodiscard]] Result<void> bind();
   /// Finds the address to tell the others (at most a second), then calls `ready`. From `start` on it is followed: when
   /// this host has it no longer, the others are told another one, and the handler hears of it by on_renamed.
+  /// With node.ecs_tags it first waits for those, for at most 5 s.
   void find_address(std::function<void()> ready);
   /// Before `start`: this node will only read the members and ask them; see swim::Options::is_observer.
   void observe() { is_observer_ = true; }
@@ -259,6 +264,7 @@ class GossipDriver final : private reactor::StreamHandler {
   void on_resolved(const reactor::Resolved& answer);
   void join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred = SIZE_MAX);
   void update_contact();
+  void look_for_address(std::function<void()> ready);
   void check_address();
 
   // gossip_alone.cc
@@ -276,6 +282,7 @@ class GossipDriver final : private reactor::StreamHandler {
   GossipHandler& handler_;
   GossipListener* listener_ = nullptr;
   std::vector<config::Tag> operator_tags_;
+  std::unique_ptr<EcsTags> ecs_tags_;  // None unless node.ecs_tags is set.
   Endpoint bound_;
   GossipAddress address_;
   JoinGate gate_;

@@ -2,6 +2,7 @@
 // operator's commands that end in news.
 #include <string>
 
+#include "app/gossip/ecs_tags.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/gossip/seed_hint.h"
@@ -387,6 +388,7 @@ void GossipDriver::find_trouble(std::vector<admin::Finding>& out) const {
   if (!unreachable().empty())
     out.push_back({"gossip.advertise", unreachable(), "other members cannot reach this node", "", admin::kError});
   troubles_.tell(loop_.now(), out);
+  if (ecs_tags_ != nullptr) ecs_tags_->find_trouble(out);
 }
 
 void GossipDriver::log_refused() {

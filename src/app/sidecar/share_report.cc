@@ -133,6 +133,10 @@ class ShareReport {
                            (is_anybody_serving ? ", so that share goes to the healthy tasks" : ""));
     }
     if (out_.notes.empty() && out_.waits_for.empty()) note_weights();
+    if (tasks_[share::kUndecided] > 0) {
+      out_.notes.push_back("tasks whose tags from ECS are missing (" + std::to_string(tasks_[share::kUndecided]) +
+                           (serving_[share::kUndecided] > 0 ? ") get the requests" : ") are on standby"));
+    }
     const auto serves = [](const admin::ShareSide& side) { return side.possible > 0; };
     if (std::count_if(out_.sides.begin(), out_.sides.end(), serves) > 1) note_algorithm();
     if (foreign_ > 0) {

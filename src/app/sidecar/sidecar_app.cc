@@ -398,6 +398,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   void on_ask_failed(std::uint64_t) override {}  // The sidecar's own deadline asks again.
   void on_left() override { stop(Stop::Event::kLeft); }
   void on_renamed() override {}  // Tasks ask whoever says that it is a sidecar.
+  void on_tags_changed() override {
+    own_tags_.publish();
+    shares_.on_settings_changed();
+  }
 
   [[nodiscard]] bool is_allowed(const IpAddress& addr) const {
     if (config_.gossip.allow.empty()) return true;

@@ -107,4 +107,17 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
   }
 }
 
+void find_pending_tags(const sidecar::Core& core, const sidecar::TagSource& tags, std::vector<admin::Finding>& out) {
+  for (std::uint32_t i = 0, found = 0; i < core.registry().size() && found < kServersMost; ++i) {
+    const sidecar::TaskRecord& task = core.registry()[i];
+    if (!task.has_server() || !task.is_present() || task.shadowed || task.is_further()) continue;
+    const std::string pending(tags.find(task, share::kPendingTag).value_or(""));
+    if (pending.empty()) continue;
+    ++found;
+    out.push_back({std::string(task.node.view()), "its tags from ECS are missing (" + pending + ")",
+                   "it is on standby under a share rule that names them",
+                   "see its log, or run `shoal doctor` in its container, for the cause"});
+  }
+}
+
 }  // namespace shoal::app

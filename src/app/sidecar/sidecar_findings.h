@@ -16,5 +16,7 @@ void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& hapr
 /// What is no blocker. `unix_ms`: of `now`.
 void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, Instant now, std::int64_t unix_ms,
                      std::vector<admin::Finding>& out);
+/// The tasks that still wait for their tags from ECS.
+void find_pending_tags(const sidecar::Core& core, const sidecar::TagSource& tags, std::vector<admin::Finding>& out);
 
 }  // namespace shoal::app

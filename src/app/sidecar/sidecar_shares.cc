@@ -21,6 +21,9 @@ void SidecarShares::on_settings_changed() {
   for (const config::Tag& tag : config_.node.tags) {
     if (tag.name == config_.haproxy.prefer) zone = tag.value;
   }
+  for (const config::Tag& tag : tags_.of_sidecar()) {  // With those from ECS.
+    if (zone.empty() && tag.name == config_.haproxy.prefer) zone = tag.value;
+  }
   // Without a value, because ECS has given none, no task is preferred.
   const std::string_view preferred = zone.empty() ? std::string_view() : config_.haproxy.prefer;
   tell_core_({}, [&](sidecar::ShareRules& rules) { return rules.set_zone(preferred, zone); });

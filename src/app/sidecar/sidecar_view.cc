@@ -226,6 +226,7 @@ void SidecarView::find_trouble(Instant now, Instant, std::vector<admin::Finding>
   for (const admin::Blocker& blocker : blockers()) out.push_back(finding_of(blocker));
   find_in_sidecar(*core_, config_.haproxy, now, reactor::wall_clock_ms(), out);
   for (const admin::BackendShares& backend : shares(now, {})) add_share_findings(backend, out);
+  find_pending_tags(*core_, tags_, out);
   configs_.add_findings(out);
 }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -26,6 +27,8 @@ class TaskTags final : public sidecar::TagSource {
                                                      std::string_view name) const override;
   /// Without shoal's own.
   [[nodiscard]] Tags of(const sidecar::TaskRecord& task) const;
+  /// The sidecar's, with which haproxy.prefer compares them.
+  [[nodiscard]] std::span<const config::Tag> of_sidecar() const { return gossip_.operator_tags(); }
 
  private:
   [[nodiscard]] const serf::Member* member_of(const sidecar::TaskRecord& task) const;

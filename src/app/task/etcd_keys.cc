@@ -34,11 +34,11 @@ Result<void> EtcdKeys::open(ShareDesk& desk) {
   return {};
 }
 
-void EtcdKeys::start() {
+void EtcdKeys::start(std::span<const config::Tag> tags) {
   if (!is_on()) return;
   link_->start();
-  set_tags(config_.node.tags);
-  if (is_json() || config_.gossip.enabled || config_.node.tags.empty()) return;
+  set_tags(tags);
+  if (is_json() || config_.gossip.enabled || tags.empty()) return;
   log_.warn("no sidecar sees this task's tags",
             {{"reason", "with etcd.value = \"address\" a key has no tags"}, {"fix", "set etcd.value = \"json\""}});
 }

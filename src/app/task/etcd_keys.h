@@ -24,7 +24,7 @@ class EtcdKeys {
   /// `desk` gets its way to the sidecars through etcd, and outlives this object's use.
   /// The error names the setting, the file and the fix.
   [[nodiscard]] Result<void> open(ShareDesk& desk);
-  void start();
+  void start(std::span<const config::Tag> tags);
   void close();
 
   // `service`: its place in config::Task::services. The rest as etcd::ServiceKey has it.

@@ -119,7 +119,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                                  {"service", config_.task.services[backend.service].name}});
     }
     gossip_.start(tags("starting"));
-    etcd_.start();
+    etcd_.start(gossip_.operator_tags());
     drive_supervisor([this](Instant now) { supervisor_.start(now, supervisor_out_); });
   }
 
@@ -201,11 +201,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   }
 
   RpcServer::Role rpc_role() {
-    return {.tags_changed =
-                [this] {
-                  if (!supervisor_.is_stopping()) gossip_.set_tags(tags(state_tag_));
-                  etcd_.set_tags(gossip_.operator_tags());
-                },
+    return {.tags_changed = [this] { on_tags_changed(); },
             .stop =
                 [this] {
                   request_stop();
@@ -525,6 +521,11 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     workers_->advertised_at(gossip_.advertise().addr);
     announcements_.repeat();
     etcd_.move_to(gossip_.advertise().addr);
+  }
+
+  void on_tags_changed() override {
+    if (!supervisor_.is_stopping()) gossip_.set_tags(tags(state_tag_));
+    etcd_.set_tags(gossip_.operator_tags());
   }
 
   void on_left() override { drain_.on_gossip_left(); }

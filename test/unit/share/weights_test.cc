@@ -66,6 +66,31 @@ TEST_CASE("A share holds within 0.15 points for any number of tasks, or is the l
   }
 }
 
+TEST_CASE("A task is undecided only while a tag that it waits for could change its side") {
+  const auto side = [](std::string_view text) {
+    Rule rule;
+    REQUIRE(parse_rule(text, rule) == "");
+    return rule.side_of([](std::string_view name) -> std::string_view {
+      if (name == kPendingTag) return "zone,version";
+      return name == "zone" ? "a" : "";
+    });
+  };
+  CHECK(side("version=2 0%") == kUndecided);
+  CHECK(side("version=2 100%") == kUndecided);
+  CHECK(side("zone=a 50% version=2 5%") == kUndecided);
+  CHECK(side("zone=a 5% version=2 50%") == 0);
+  CHECK(side("zone=b 5%") == kOthers);
+  CHECK(side("ver=2 5%") == kOthers);
+  CHECK(side("") == kOthers);
+}
+
+TEST_CASE("Undecided tasks step in after the others, and before those at 0%") {
+  CHECK(Backend().add(1, kUndecided).add(1, kOthers).solve("v=2 0%").percent(kOthers) == 100);
+  CHECK(Backend().add(1, kUndecided).add(1, kOthers).solve("v=2 100%").percent(kOthers) == 100);
+  CHECK(Backend().add(1, kUndecided).add(1, 0).solve("v=2 0%").percent(kUndecided) == 100);
+  CHECK(Backend().add(1, kUndecided).solve("v=2 0%", false).percent(kUndecided) == 0);
+}
+
 TEST_CASE("Tasks' own weights count within their side") {
   Backend backend;
   backend.add(1, 0, 0, 50).add(1, 0, 0, 150).add(1, kOthers, 0, 10).add(1, kOthers, 0, 20).solve("v=2 40%");

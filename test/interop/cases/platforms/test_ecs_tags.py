@@ -4,10 +4,13 @@ import json
 import signal
 import threading
 
-from rig import POOL, check, etcd, free_port, merged, test, toml_text, wait_until
+from rig import POOL, RotationWatch, check, etcd, free_port, merged, test, toml_text, wait_until
+from rig.cli import doctor
 
 ON = {"node": {"ecs_tags": True}}
 WARNING = "starting without tags from ECS"
+MISSING = "tags from ECS are missing"
+BUSY = b"HTTP/1.1 429 Too Many Requests\r\n\r\n"
 
 
 def answer(chunked=False, **fields):
@@ -22,15 +25,17 @@ def answer(chunked=False, **fields):
 
 
 class Metadata(http.server.ThreadingHTTPServer):
-    """Gives each container the bytes under its name, or never an answer if they are None."""
+    """Gives each container the bytes under its name, or never an answer if they are None; of a list, the next."""
 
     def __init__(self, **answers):
         self.asked = asked = []
+        self.answers = answers
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 asked.append(self.path)
                 said = answers[self.path.split("/")[2]]
+                said = said.pop(0) if isinstance(said, list) else said
                 try:
                     self.rfile.read() if said is None else self.wfile.write(said)
                 except ConnectionError:
@@ -82,7 +87,8 @@ def test_ecs_gives_both_roles_zone_and_version_unless_they_have_their_own_and_si
 @test(seconds=60)
 def test_a_task_that_gets_no_tags_from_ecs_says_why_and_serves(scene):
     ecs = Metadata(silent=None, moved=b"HTTP/1.1 302 Found\r\nLocation: /v4/other/task\r\n\r\n", cut=answer()[:-1],
-                   long=answer(Cluster="x" * 2**20), zoneless=answer(AvailabilityZone=None), full=answer())
+                   long=answer(Cluster="x" * 2**20), zoneless=answer(AvailabilityZone=None), full=answer(),
+                   stopped=None, httpd=None)
     cases = {"silent": "no answer within 5 s", "moved": "status 302", "cut": "is incomplete", "long": "than 1 MiB",
              "zoneless": "has no AvailabilityZone", "full": "no room for version", "unset": "is not set",
              "closed": "nothing is listening there", "named": "with an IP address"}
@@ -95,18 +101,21 @@ def test_a_task_that_gets_no_tags_from_ecs_says_why_and_serves(scene):
     tasks = {name: scene.task(proxy, name, more=padding if name == "full" else ON, env=envs.get(name, ecs.env(name)))
              for name in cases}
     # A stop during the wait is neither lost nor the end of the process by the signal.
-    stopped = scene.task(proxy, "stopped", more=ON, env=ecs.env("silent"))
-    httpd = scene.task(proxy, "httpd", more=merged(ON, {"task": {"drain_on": ["SIGWINCH"]}}), env=ecs.env("silent"))
-    wait_until(lambda: ecs.asked.count("/v4/silent/task") == 3, 10, "the requests")
+    stopped = scene.task(proxy, "stopped", more=ON, env=ecs.env("stopped"), start=False).start(wait=False)
+    httpd = scene.task(proxy, "httpd", more=merged(ON, {"task": {"drain_on": ["SIGWINCH"]}}), env=ecs.env("httpd"),
+                       start=False).start(wait=False)
+    wait_until(lambda: {"/v4/stopped/task", "/v4/httpd/task"} <= set(ecs.asked), 10, "the requests")
     httpd.signal(signal.SIGWINCH)
     check(stopped.stop(20) == 0, "SIGTERM during the wait did not end the task with 0")
     check(httpd.wait(20) == 0, "a signal of task.drain_on during the wait did not end the task with 0")
     haproxy.wait_in_rotation(*cases)
     for name, reason in cases.items():
         check(tasks[name].log.find(f"{WARNING}.*{reason}"), f"{name} does not say: {reason}")
+        doctor.wait_for(tasks[name], f"{MISSING}.*{reason}")
     some = {name: tags for name, tags in tags_of(proxy).items() if any(tags)}
     check(some == {"zoneless": (None, "7"), "full": ("eu-1a", None)}, f"{some}")
-    check(len(ecs.asked) == 8, f"{ecs.asked}")
+    times = [ecs.asked.count(f"/v4/{name}/task") for name in ("zoneless", "full", "other", "named")]
+    check(times == [1, 1, 0, 0], f"{ecs.asked}")
     # A sidecar without a zone does not prefer the tasks that have none either.
     check(proxy.log.find(WARNING) and weight(haproxy, "full") == weight(haproxy, "unset"), "a zone is preferred")
 
@@ -120,3 +129,72 @@ def test_tags_from_ecs_reach_the_sidecar_through_etcd(scene):
     proxy.wait_for_control_socket()
     servers = wait_until(lambda: json.loads(proxy.command("servers", "-o", "json"))["servers"], 20, "a server", 0.1)
     check(servers[0].get("tags") == {"zone": "eu-1a", "version": "7"}, f"{servers}")
+
+
+@test(seconds=60)
+def test_a_few_failures_of_ecs_are_retried_before_the_start(scene):
+    ecs = Metadata(a=[BUSY, b"", answer()], b=[b"HTTP/1.1 500 Error\r\n\r\n", b"HTTP/1.1 200 OK\r\n\r\n{}", answer()])
+    for name in ecs.answers:
+        tags = tags_of(scene.task((), name, more=ON, env=ecs.env(name)))
+        check(tags == {name: ("eu-1a", "7")}, f"{tags}")
+
+
+def check_rules_during_an_outage(scene, settings):
+    ecs = Metadata(early=BUSY, late=b"")
+    haproxy = scene.haproxy()
+    proxy = scene.sidecar(haproxy, more=settings)
+
+    def task(name, node):
+        more = merged(settings, {**node, "etcd": {"value": "json"}}) if settings else node
+        return scene.task(() if settings else proxy, name, more=more, env=ecs.env(name))
+
+    def wait_weights(**wanted):
+        """1: in rotation; 0: on standby."""
+        def weights():
+            rows = json.loads(proxy.command("servers", "-o", "json"))["servers"]
+            serving = {server.name for server in haproxy.servers() if server.in_rotation}
+            return {name: row["server"] in serving for name in wanted for row in rows
+                    if name in row["server"] and row["state"] in ("serving", "standby")}
+        wait_until(lambda: weights() == wanted, 30, f"{wanted}", 0.2)
+
+    stable, early = task("stable", {"node": {"tags": {"version": "6"}}}), task("early", ON)
+    wait_weights(stable=1, early=1)
+    proxy.command("share", POOL, "version=7", "0%")
+    wait_weights(stable=1, early=0)
+    watch = RotationWatch(haproxy)
+    late = task("late", ON)
+    wait_weights(stable=1, early=0, late=0)
+    for shoal in (proxy, late):
+        doctor.wait_for(shoal, MISSING)
+    ecs.answers["late"] = answer()
+    wait_until(lambda: "zone=eu-1a" in proxy.command("servers"), 30, "the tags", 0.2)
+    check(stable.stop() == 0, "the stop has failed")
+    wait_weights(early=1, late=0)  # A rule never empties a backend.
+    ecs.answers["early"] = answer(Revision="6")
+    wait_until(lambda: MISSING not in str([doctor.of(proxy), doctor.of(early)]), 30, "the end of the finding", 0.5)
+    check(not any("late" in name for _, names in watch.stop() for name in names), "version 7 was in rotation")
+    proxy.command("share", POOL, "version=7", "100%")
+    wait_weights(early=0, late=1)
+
+
+@test(seconds=120)
+def test_a_task_that_waits_for_its_tags_does_not_slip_past_a_rule(scene):
+    check_rules_during_an_outage(scene, {})
+
+
+@test(seconds=120)
+def test_a_task_that_waits_for_its_tags_does_not_slip_past_a_rule_in_etcd(scene):
+    check_rules_during_an_outage(scene, etcd.Cluster(scene).settings())
+
+
+@test(seconds=60)
+def test_a_sidecar_prefers_its_zone_once_ecs_has_told_it(scene):
+    ecs = Metadata(proxy=BUSY)
+    haproxy = scene.haproxy()
+    proxy = start_sidecar(scene, haproxy, ecs.env("proxy"))
+    for name, zone in (("near", "eu-1a"), ("near2", "eu-1a"), ("far", "eu-1b")):
+        scene.task(proxy, name, more={"node": {"tags": {"zone": zone}}})
+    haproxy.wait_in_rotation("near", "near2", "far")
+    ecs.answers["proxy"] = answer()
+    wait_until(lambda: weight(haproxy, "near") > weight(haproxy, "far"), 30, "the own zone to be preferred", 0.1)
+    check(tags_of(proxy)["proxy"] == ("eu-1a", "7"), f"{tags_of(proxy)}")
