@@ -76,7 +76,8 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
     row.severity = admin::kWarning;
   }
   if (row.state == "standby" && row.reason.empty()) {
-    row.reason = "its share of the requests is 0% (`shoal share`)";
+    row.reason = record.group.side == share::kUndecided ? "its tags from ECS are missing, so its share is not known"
+                                                        : "its share of the requests is 0% (`shoal share`)";
     const sidecar::BackendRule* const rule = core.shares().find(record.announcement->pool.view());
     if (rule != nullptr) row.reason += "; the rule is " + share::to_text(rule->rule);
   }
