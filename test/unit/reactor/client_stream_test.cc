@@ -13,8 +13,8 @@
 #include <cstring>
 #include <string>
 
-#include "support/skip.h"
 #include "test_loop.h"
+#include "without_capabilities.h"
 
 namespace shoal::reactor::client_stream_test {
 namespace {
@@ -178,24 +178,19 @@ TEST_CASE("why a connect failed is said in words, with the path") {
   REQUIRE(first.connect(busy.path).ok());
   REQUIRE(second.connect(busy.path).ok());
   CHECK(failure(busy.path).code == EAGAIN);  // A queue of one holds two; nobody accepts.
-  if (::geteuid() != 0) return skip_test("it needs root");
+  const WithoutCapabilities unprivileged;
+  const std::string user = std::to_string(::geteuid());
+  const std::string owner = " (owner " + user + ":" + std::to_string(::getegid());
   Server closed_door;
-  ::chmod(closed_door.path.c_str(), 0600);
-  ::chmod(closed_door.directory.c_str(), 0755);
-  REQUIRE(::seteuid(65534) == 0);
-  const Result<void> denied = stream.connect(closed_door.path);
-  REQUIRE(::seteuid(0) == 0);
-  REQUIRE(!denied.ok());
-  CHECK(denied.error().code == EACCES);
-  CHECK(denied.error().message.find("user 65534 may not write to the socket (owner 0:0, mode 600)") !=
+  ::chmod(closed_door.path.c_str(), 0400);
+  const Error denied = failure(closed_door.path);
+  CHECK(denied.code == EACCES);
+  CHECK(denied.message.find("user " + user + " may not write to the socket" + owner + ", mode 400)") !=
         std::string::npos);
+  ::chmod(closed_door.directory.c_str(), 0600);
+  const Error outside = failure(closed_door.path);
   ::chmod(closed_door.directory.c_str(), 0700);
-  REQUIRE(::seteuid(65534) == 0);
-  const Result<void> outside = stream.connect(closed_door.path);
-  REQUIRE(::seteuid(0) == 0);
-  REQUIRE(!outside.ok());
-  CHECK(outside.error().message.find("may not enter " + closed_door.directory + " (owner 0:0, mode 700)") !=
-        std::string::npos);
+  CHECK(outside.message.find("may not enter " + closed_door.directory + owner + ", mode 600)") != std::string::npos);
 }
 
 TEST_CASE("a handler may connect again inside on_closed") {

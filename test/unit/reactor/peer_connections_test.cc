@@ -1,7 +1,6 @@
 #include "reactor/peer_connections.h"
 
 #include <doctest/doctest.h>
-#include <linux/filter.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 
@@ -29,11 +28,12 @@ struct Connection {
     far = OwnedFd(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
     peer = {IpAddress::v4(127, 0, 0, 1), ntohs(address.sin_port)};
   }
-  /// False where a socket filter needs a capability that the test lacks.
+  /// By asking for a higher TTL than the near end sends, which unlike a socket filter needs no capability.
   bool set_deaf(bool is_deaf) const {
-    sock_filter verdict = BPF_STMT(BPF_RET | BPF_K, is_deaf ? 0U : ~0U);
-    const sock_fprog program{1, &verdict};
-    return ::setsockopt(far.get(), SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0;
+    const int sent = 64;
+    const int least = is_deaf ? 255 : 0;
+    return (!near.open() || ::setsockopt(near.get(), IPPROTO_IP, IP_TTL, &sent, sizeof sent) == 0) &&
+           ::setsockopt(far.get(), IPPROTO_IP, IP_MINTTL, &least, sizeof least) == 0;
   }
 
   OwnedFd near{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
@@ -50,7 +50,7 @@ TEST_CASE("the kernel tells what waits for a peer, and aborts only connections t
   CHECK(connections_to({IpAddress::v4(127, 0, 0, 2), c.peer.port}, 1min, false).all == 0);
   const PeerConnections idle = connections_to(c.peer, 0ms, false);
   CHECK((idle.all == 1 && idle.answering == 0 && idle.stuck == 0));
-  if (!c.set_deaf(true)) return;
+  REQUIRE(c.set_deaf(true));
   REQUIRE(::send(c.near.get(), "x", 1, 0) == 1);
   for (int i = 0; i < 100 && connections_to(c.peer, 100ms, false).stuck == 0; ++i) t.run_for(100ms);
   CHECK(connections_to(c.peer, 100ms, false).stuck == 1);
@@ -64,7 +64,7 @@ TEST_CASE("the kernel tells what waits for a peer, and aborts only connections t
 TEST_CASE("the kernel tells what waits for a keep-alive probe's answer, and when that has come") {
   TestLoop t;
   Connection c;
-  if (!c.set_deaf(true)) return;
+  REQUIRE(c.set_deaf(true));
   HangUps hang_ups(t.loop, 1, [](HangUps::Id, std::uint32_t) { FAIL("it has ended"); });
   REQUIRE(hang_ups.add(std::move(c.near), 7, true) != 0);
   Instant since = kNever;
