@@ -81,6 +81,7 @@ class HaproxyInstance final {
   [[nodiscard]] const ServerTable& table() const { return table_; }
   [[nodiscard]] const HealthChecks& checks() const { return checks_; }
   [[nodiscard]] const RequestCounter& requests() const { return requests_; }
+  [[nodiscard]] const OldProcesses& old_processes() const { return old_; }
   [[nodiscard]] const Ejector& ejector() const { return ejector_; }
   [[nodiscard]] const BackendCatalog& backends() const { return backends_; }
   [[nodiscard]] const ProxyCounts& counts() const { return counts_; }

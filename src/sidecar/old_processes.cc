@@ -11,7 +11,8 @@ namespace {
 constexpr Duration kOldPollInterval = 250ms;  // An unclaimed server's goal changes without an event.
 constexpr Duration kAbandonedCountsFor = 24h;
 
-void report_if_drained(const Server& server, Reporter& report) {
+void report_if_drained(const Server& server, Goal goal, Reporter& report) {
+  if (goal != Goal::kOut && goal != Goal::kAbsent) return;
   const bool has_requests = server.old.may_exist() || (server.observed().present && !server.observed().drained);
   if (!has_requests) report.log(EventKind::kServerDrained, server);
 }
@@ -45,20 +46,20 @@ void OldProcesses::on_count(const haproxy::SessionEvent& event, Reporter& report
   old.in_flight = static_cast<std::uint16_t>(std::min<std::uint64_t>(event.in_flight, UINT16_MAX));
   report.status_changed(server);
   if (event.in_flight > 0) return;
-  old = {};
+  old.state = State::kIdle;
   poll_soon();  // The session may have room for another server now.
-  report_if_drained(server, report);
+  report_if_drained(server, server.old.goal_, report);
 }
 
 void OldProcesses::on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
   unread_[event.slot] = false;
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     Server& server = table_[row];
-    const State before = std::exchange(server.old.processes_[event.slot], {}).state;
-    if (before == State::kNone) continue;
+    const OldRequests::InProcess before = std::exchange(server.old.processes_[event.slot], {});
+    if (!before.may_have_requests()) continue;
     if (!event.finished) server.old.in_abandoned_process_ = true;
     report.status_changed(server);
-    if (before == State::kPolled) report_if_drained(server, report);
+    if (before.state == State::kPolled) report_if_drained(server, server.old.goal_, report);
   }
   if (!event.finished) abandoned_until_ = now + kAbandonedCountsFor;
   report.log(event.finished ? EventKind::kOldProcessEnded : EventKind::kOldProcessGivenUp, event.text);
@@ -81,12 +82,14 @@ void OldProcesses::poll(Instant now, haproxy::RuntimeSession& session) {
   poll_at_ = now + kOldPollInterval;
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     Server& server = table_[row];
-    if (!server.used || !server.old.may_exist()) continue;
+    if (!server.used) continue;
     const Goal goal = goal_of(now, server, inputs_).goal;
-    if (goal != Goal::kOut && goal != Goal::kAbsent) continue;
+    const bool has_new_goal = std::exchange(server.old.goal_, goal) != goal;
+    const bool is_out = is_leaving(goal) || !server.last_known().in_rotation();
     for (std::size_t process = 0; process < haproxy::kOldMax; ++process) {
       OldRequests::InProcess& old = server.old.processes_[process];
-      if (old.state != State::kUnpolled) continue;
+      if (old.state == State::kIdle && (has_new_goal || !is_out)) old.state = State::kUnpolled;
+      if (old.state != State::kUnpolled || !is_out) continue;
       const bool is_slot = old.slot_number != OldRequests::kNoSlot;
       const auto name = is_slot ? slot_name(old.slot_number, inputs_.registry.server_prefix()) : server.name;
       if (session.watch_old(now, process, server.backend, name, old.id, row, old.backend_id))

@@ -1,5 +1,5 @@
 // HAProxy processes from before a reload (haproxy/retired_process.h): which servers may still have requests there.
-// Those that are leaving are polled, because they are drained only when no process has a request for them.
+// Those out of rotation are polled, because they are idle only when no process has a request for them.
 #pragma once
 
 #include <bitset>
@@ -29,7 +29,7 @@ class OldProcesses {
   /// A process was replaced before the sidecar had seen its servers, so it may have requests for any task.
   [[nodiscard]] bool has_unread() const { return unread_.any(); }
   void poll_soon() { poll_at_ = Instant{}; }
-  /// Has the session poll the servers that are leaving, in each old process that may have requests for them.
+  /// Has the session poll the servers that are out of rotation or leaving it, in each old process that has them.
   void poll(Instant now, haproxy::RuntimeSession& session);
   /// Whether an abandoned process has requests is never known, so its servers are not called drained. That ends when
   /// the task is gone, or after a day.

@@ -23,7 +23,7 @@ void TaskLink::abandon(Instant now, bool is_superseded) {
 }
 
 bool OldRequests::may_exist() const {
-  const auto has_server = [](const InProcess& process) { return process.state != State::kNone; };
+  const auto has_server = [](const InProcess& process) { return process.may_have_requests(); };
   return in_abandoned_process_ || std::any_of(processes_.begin(), processes_.end(), has_server);
 }
 

@@ -97,6 +97,8 @@ class FloorState {
 class OldRequests {
  public:
   [[nodiscard]] bool may_exist() const;
+  /// In a process that cannot be asked any more.
+  [[nodiscard]] bool is_abandoned() const { return in_abandoned_process_; }
   /// In all old processes that have been polled.
   [[nodiscard]] std::uint32_t in_flight() const;
   /// The server's address in the previous process.
@@ -105,9 +107,10 @@ class OldRequests {
  private:
   friend class OldProcesses;
   enum class State : std::uint8_t {
-    kNone,      // That process never had the server, or has no requests for it any more.
-    kUnpolled,  // Its task has not said that it leaves.
+    kNone,      // That process never had the server, or has ended.
+    kUnpolled,  // It is in rotation, or waits for its turn.
     kPolled,
+    kIdle,  // No request was left. A client's kept connection may bring another, so this holds only for `goal_`.
   };
   static constexpr std::uint32_t kNoSlot = 0xffffffff;
   struct InProcess {
@@ -116,9 +119,12 @@ class OldRequests {
     std::uint32_t slot_number = kNoSlot;
     std::uint16_t in_flight = 0;  // Saturates.
     State state = State::kNone;
+
+    [[nodiscard]] bool may_have_requests() const { return state == State::kUnpolled || state == State::kPolled; }
   };
   std::array<InProcess, haproxy::kOldMax> processes_;
   bool in_abandoned_process_ = false;  // One that is not polled any more.
+  Goal goal_ = Goal::kNone;            // The server's at the last poll.
   Endpoint address_;
 };
 

@@ -16,15 +16,27 @@ struct Shown {
   bool is_there = false;
   bool is_held = false;
   bool by_hand = false;
+  bool is_in_old_process = false;  // One from before a reload, which has not said that it has no request for it.
+  bool is_uncountable = false;     // Nor can it be asked.
+  bool has_old_requests = false;
   std::uint32_t in_rotation = 0;
   std::uint32_t standby = 0;
   std::uint64_t requests_now = 0;
   std::uint64_t requests = 0;
   TrafficReport report;
 
-  void add(Instant now, const sidecar::ServerView& server, const ServerCondition& condition) {
+  void add(const sidecar::Core& core, Instant now, const sidecar::ServerView& server, bool has_counts) {
+    is_in_old_process = is_in_old_process || server.row->old.may_exist();
+    is_uncountable = is_uncountable || server.row->old.is_abandoned();
+    has_old_requests = has_old_requests || server.old_in_flight > 0;
+    is_there = is_there || is_in_old_process;
+    if (!core.proxy_up(server.proxy)) {  // Of one that is away only the old processes are known.
+      requests_now += server.old_in_flight;
+      return;
+    }
+    const ServerCondition condition = condition_of(core, server, has_counts);
     report.add(now, *server.row);
-    is_there = is_there || server.is_ejected || server.observed.present || server.old_in_flight > 0;
+    is_there = is_there || server.is_ejected || server.observed.present;
     is_held = is_held || server.held;
     standby += server.is_standby && !server.observed.in_rotation() ? 1 : 0;
     by_hand = by_hand || condition.by_hand;
@@ -40,7 +52,7 @@ struct Shown {
     if (in_rotation > 0) return "serving";
     if (standby > 0 && otherwise == "waiting") return "standby";
     const bool wants_requests = otherwise == "waiting" || otherwise == "refused";
-    return requests_now > 0 && !wants_requests ? "draining" : otherwise;
+    return (requests_now > 0 || is_in_old_process) && !wants_requests ? "draining" : otherwise;
   }
 };
 
@@ -93,6 +105,22 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
     const bool is_probed = record.reachability.state() == sidecar::Reachability::State::kProbing;
     row.reason = is_probed ? "the sidecar is trying to connect to it" : "it is being put into rotation";
   }
+}
+
+/// What holds for every task: an old process whose table was never read may have requests for any.
+Shown shown_of_any_task(const sidecar::Core& core) {
+  Shown shown;
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    if (core.instance(i).old_processes().has_unread()) shown.is_in_old_process = shown.is_uncountable = true;
+  }
+  return shown;
+}
+
+void explain_old_process(const Shown& shown, ListedServer& row) {
+  if (row.state != "draining" || shown.requests_now > 0) return;
+  if (!row.reason.empty()) row.reason += "; ";
+  row.reason += shown.is_uncountable ? "an old HAProxy process cannot be asked for its requests"
+                                     : "an old HAProxy process has not counted its requests yet";
 }
 
 }  // namespace
@@ -157,19 +185,17 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
   std::uint32_t proxies = 0;
   for (std::size_t i = 0; i < core.proxies(); ++i) proxies += core.proxy_up(i) ? 1 : 0;
   const bool has_counts = has_request_counts(core, now);
-  std::vector<Shown> of_fact(core.registry().size());
+  std::vector<Shown> of_fact(core.registry().size(), shown_of_any_task(core));
   std::unordered_map<std::string, std::pair<ListedServer, Shown>> of_nobody;
   core.each_server(now, [&](const sidecar::ServerView& server) {
-    if (!core.proxy_up(server.proxy)) return;  // Of one that is away nothing is known now.
-    const ServerCondition condition = condition_of(core, server, has_counts);
-    if (server.fact != sidecar::Registry::kNone) return of_fact[server.fact].add(now, server, condition);
-    if (!server.observed.present) return;
+    if (server.fact != sidecar::Registry::kNone) return of_fact[server.fact].add(core, now, server, has_counts);
+    if (!(core.proxy_up(server.proxy) && server.observed.present) && !server.row->old.may_exist()) return;
     auto& [row, shown] = of_nobody[std::string(server.pool) + "/" + std::string(server.server)];
     row.pool = server.pool;
     row.server = server.server;
-    row.address = to_text(server.place).view();
+    row.address = to_text(server.observed.present ? server.place : server.row->old.address()).view();
     row.weight = server.observed.weight;
-    shown.add(now, server, condition);
+    shown.add(core, now, server, has_counts);
   });
   std::vector<ListedServer> out;
   const auto finish = [&](ListedServer& row, const Shown& shown) {
@@ -178,6 +204,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
       row.fails_requests = row.severity == nullptr;
       if (row.state != "refused") row.severity = shown.report.severity;
     }
+    explain_old_process(shown, row);
     row.proxies = proxies;
     row.proxies_in_rotation = shown.in_rotation;
     row.proxies_standby = shown.standby;
@@ -188,7 +215,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
   };
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];
-    const bool is_told_twice = record.by_key && record.shadowed;
+    const bool is_told_twice = record.by_key && record.shadowed && !of_fact[i].has_old_requests;
     if (!record.used || !record.announcement.exists() || is_told_twice) continue;
     if (!is_live_task(core, i) && !of_fact[i].is_there) continue;
     const announce::Standing standing = core.standing(record, record.announcement->generation);

@@ -43,6 +43,31 @@ TEST_CASE("A task that departs after a reload is drained only when the old proce
   CHECK(h.saw(EventKind::kOldProcessEnded));
 }
 
+TEST_CASE("An old process is asked for a server that an operator drains, and again when its task departs") {
+  Harness h;
+  h.serve("web-1", 1);
+  h.serve("web-2", 2);
+  for (auto& server : h.haproxy().backend("shoal").servers) server.sessions = 1;
+  h.haproxy().reload();
+  h.run(100ms);
+  SUBCASE("shoal drain") { h.wish("web-1", announce::Wish::kDrain); }
+  SUBCASE("shoal maint") { h.wish("web-1", announce::Wish::kMaint); }
+  SUBCASE("on HAProxy's socket") { h.haproxy().find("shoal", h.standing("web-1").server.view())->admin = 8; }
+  h.run(40s);
+  CHECK(h.standing("web-1").in_flight == 1);
+  server_of_old(h, "web-1").sessions = 0;
+  h.run(1s);
+  CHECK(h.standing("web-1").in_flight == 0);
+  server_of_old(h, "web-1").sessions = 1;  // From a connection that a client has kept.
+  h.depart("web-1", 1, 2);
+  CHECK(!h.standing("web-1").drained);
+  h.run(1s);
+  CHECK(h.standing("web-1").in_flight == 1);
+  server_of_old(h, "web-1").sessions = 0;
+  h.run(1s);
+  CHECK(h.standing("web-1").drained);
+}
+
 TEST_CASE("A reload in the middle of a drain does not end it") {
   Harness h;
   h.serve("a", 1);
