@@ -8,6 +8,9 @@ namespace {
 constexpr Duration kReloadPause = 200ms;  // The master may still be busy when its new worker answers.
 constexpr Duration kCrowdedTimeout = 10s;
 constexpr Duration kCrowdedPoll = 250ms;
+constexpr Duration kMasterPoll = 20ms;
+constexpr Duration kMasterStartMax = 3s;  // After its worker answers. Milliseconds on an idle machine.
+constexpr Duration kRepeatLostAfter = 2s;
 constexpr Duration kFollowsWithin = 60s;  // A new process this soon after a request is taken as its result.
 constexpr int kRepeatsMax = 2;            // The first may be lost in a load that began before the write.
 constexpr int kMissesMax = 5;             // For a HAProxy that has followed before; 1 for the others.
@@ -31,11 +34,15 @@ void Reloader::observe(Instant now, std::size_t index, Process process, bool is_
   Target* const target = target_of(index);
   if (process.pid == 0 || target == nullptr) return;
   const bool is_new = std::exchange(socket.last_process, process) != process;
+  if (is_new) socket.first_seen = now;
   if (socket.progress == Progress::kWasDown) {
     // Which file it has loaded is unknown, and its absence may be why the request has failed.
     socket.progress = Progress::kNotAwaited;
     target->repeats = 0;
-    const bool is_unconfirmed = target->phase == Phase::kLoading || target->is_backing_off();
+    // A command succeeds even if its signal goes to a master that is starting, with an older file.
+    const bool was_starting = is_new && now < target->requested_at + kConfirmTimeout && !any(*target, Progress::kReplaced);
+    const bool is_unconfirmed =
+        target->phase == Phase::kLoading || target->is_backing_off() || (target->phase == Phase::kIdle && was_starting);
     if (is_unconfirmed && !any(*target, Progress::kAwaited)) enter(*target, Phase::kQueued, now + kReloadPause);
   } else if (is_new) {
     if (target->requested_at != Instant{} && now < target->requested_at + kFollowsWithin)
@@ -102,6 +109,7 @@ void Reloader::on_command_exit(Instant now, const std::string& error) {
   // If it has failed, only new processes can show that it has worked all the same.
   if ((error.empty() || any(target, Progress::kReplaced)) && confirm(now, target)) return;
   if (!error.empty()) return fail(now, target, Phase::kFailed, error);
+  if (may_be_lost(target)) return enter(target, Phase::kMaybeLost, now + rng_.jittered(kRepeatLostAfter));
   enter(target, Phase::kLoading, now + kConfirmTimeout);
 }
 
@@ -115,6 +123,8 @@ void Reloader::on_deadline(Instant now) {
     if (now < target.deadline) continue;
     if (target.phase == Phase::kLoading) {
       time_out(now, target);
+    } else if (target.phase == Phase::kMaybeLost && !may_be_lost(target)) {
+      enter(target, Phase::kLoading, now + kConfirmTimeout);
     } else {
       request(now, target);
     }
@@ -136,7 +146,7 @@ std::string_view Reloader::failure(std::size_t socket) const {
 }
 
 void Reloader::enter(Target& target, Phase phase, Instant deadline) {
-  if (phase != Phase::kQueued) target.crowded_until = kNever;
+  if (phase != Phase::kQueued) target.held_since = kNever;
   target.phase = phase;
   target.deadline = deadline;
 }
@@ -146,14 +156,18 @@ void Reloader::request(Instant now, Target& target) {
     target.failure.clear();
     return enter(target, Phase::kIdle, kNever);
   }
-  target.crowded_until = std::min(target.crowded_until, now + kCrowdedTimeout);
+  target.held_since = std::min(target.held_since, now);
+  const Duration held = now - target.held_since;
   for (std::size_t i = target.first; i < target.end; ++i) {
-    if (sockets_[i].is_crowded && now < target.crowded_until) return enter(target, Phase::kQueued, now + kCrowdedPoll);
+    if (sockets_[i].is_crowded && held < kCrowdedTimeout) return enter(target, Phase::kQueued, now + kCrowdedPoll);
+    const bool is_loading = sockets_[i].master == Master::kLoading && sockets_[i].misses_left > 0;
+    if (is_loading && held < kConfirmTimeout) return enter(target, Phase::kQueued, now + kMasterPoll);
   }
   for (std::size_t i = target.first; i < target.end; ++i) {
     Socket& socket = sockets_[i];
     socket.progress = socket.process.pid == 0 ? Progress::kWasDown : Progress::kAwaited;
     if (socket.misses_left == 0) socket.progress = Progress::kNotAwaited;
+    socket.may_have_missed = socket.master == Master::kUnknown && now < socket.first_seen + kMasterStartMax;
   }
   target.is_outdated = false;
   target.requested_at = now;
@@ -220,6 +234,12 @@ Reloader::Target* Reloader::target_of(std::size_t socket) {
 bool Reloader::any(const Target& target, Progress progress) const {
   return std::any_of(sockets_.data() + target.first, sockets_.data() + target.end,
                      [progress](const Socket& socket) { return socket.progress == progress; });
+}
+
+bool Reloader::may_be_lost(const Target& target) const {
+  return std::any_of(sockets_.data() + target.first, sockets_.data() + target.end, [](const Socket& socket) {
+    return socket.may_have_missed && socket.progress == Progress::kAwaited && socket.process.pid != 0;
+  });
 }
 
 /// It is a second socket of a HAProxy that is reloaded by way of another. A master socket is preferred.

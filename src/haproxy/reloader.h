@@ -4,6 +4,9 @@
 // master socket, and the supervised one. Targets do not wait for each other. Each has one reload at a time, since a
 // signal that arrives during a reload is lost. A reload is confirmed when a new process answers, however late.
 //
+// A master ignores SIGUSR2 until a moment after its new worker answers, and a reload command usually sends just that.
+// So a request waits for the master. Where the master cannot be seen, one that follows a start closely is soon repeated.
+//
 // A failed reload is retried with a back-off that a change of servers does not shorten. It grows further while the file
 // stays the same, since HAProxy may refuse connections during each try. Nobody says which HAProxies the command
 // reloads: one that stays while others follow is waited for only a limited number of times.
@@ -37,6 +40,8 @@ class Reloader {
     std::uint64_t start_time_sec = 0;
     friend bool operator==(const Process&, const Process&) = default;
   };
+  /// Whether HAProxy's master would act on a reload signal now. kReady also if there is none.
+  enum class Master : std::uint8_t { kReady, kLoading, kUnknown };
   struct Effect {
     enum class Kind : std::uint8_t {
       kRunCommand,    // Answer with on_command_exit.
@@ -58,6 +63,8 @@ class Reloader {
   /// Who answers on the socket. `is_crowded`: it has as many old processes as can be asked for their requests. A
   /// reload then waits a little, so that a stopping task is not called drained too early.
   void observe(Instant now, std::size_t socket, Process process, bool is_crowded);
+  /// Needed only before an on_deadline that is due.
+  void observe_master(std::size_t socket, Master master) { sockets_[socket].master = master; }
   void on_file_written(Instant now);
   /// Finds a reload that was lost, e.g. in a restart of the sidecar, and repeats it, at most twice for one content of
   /// the file. `servers_match`: every HAProxy that answers has exactly the servers of the file.
@@ -77,12 +84,15 @@ class Reloader {
   [[nodiscard]] std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 
  private:
-  enum class Phase : std::uint8_t { kIdle, kQueued, kCommandRunning, kLoading, kTimedOut, kFailed };
+  enum class Phase : std::uint8_t { kIdle, kQueued, kCommandRunning, kMaybeLost, kLoading, kTimedOut, kFailed };
   /// Of one HAProxy, since its target's last request.
   enum class Progress : std::uint8_t { kNotAwaited, kWasDown, kAwaited, kReplaced };
   struct Socket {
     Process process{};
     Process last_process{};  // The last one that answered.
+    Instant first_seen{};    // Of last_process.
+    Master master = Master::kReady;
+    bool may_have_missed = false;  // Its master may still have been starting at the last request.
     Progress progress = Progress::kNotAwaited;
     int misses_left = 0;  // How often it may stay while others are reloaded. 0: out of reach.
     bool is_crowded = false;
@@ -94,7 +104,7 @@ class Reloader {
     Phase phase = Phase::kIdle;
     Instant deadline = kNever;
     Instant requested_at{};
-    Instant crowded_until = kNever;
+    Instant held_since = kNever;
     bool is_outdated = false;  // The file has changed since the request.
     int repeats = 0;           // How often `compare` has found it behind the present file.
     RetryState retry{};
@@ -111,6 +121,7 @@ class Reloader {
   void report_out_of_reach(std::size_t socket);
   [[nodiscard]] Target* target_of(std::size_t socket);
   [[nodiscard]] bool any(const Target& target, Progress progress) const;
+  [[nodiscard]] bool may_be_lost(const Target& target) const;
   [[nodiscard]] bool is_alias(std::size_t socket) const;
 
   Rng rng_;

@@ -7,6 +7,8 @@
 
 namespace shoal::app {
 
+bool is_reexecuted_master(pid_t pid) { return reactor::was_given_variable(pid, "HAPROXY_MWORKER_REEXEC=1"); }
+
 ReloadSignal::ReloadSignal(reactor::Loop& loop, std::function<void(pid_t)> send)
     : loop_(loop), send_(std::move(send)), timer_(loop, [this] { poll(); }) {}
 

@@ -10,6 +10,9 @@
 
 namespace shoal::app {
 
+/// It is a master that has executed itself again, perhaps as an upgraded program, which its workers do not run.
+[[nodiscard]] bool is_reexecuted_master(pid_t pid);
+
 class ReloadSignal {
  public:
   /// `send` sends the signal.

@@ -4,6 +4,7 @@
 #include <csignal>
 #include <string>
 
+#include "app/common/reload_signal.h"
 #include "reactor/client_stream.h"
 #include "reactor/process.h"
 #include "reactor/process_info.h"
@@ -75,7 +76,6 @@ HaproxyReload::HaproxyReload(reactor::Loop& loop, const config::Haproxy& setting
       core_(core),
       reloader_(reloader_options(settings), Rng(reactor::entropy_u64())),
       command_(loop),
-      signal_(loop, [this](pid_t master) { report(0, reactor::signal_process(master, SIGUSR2)); }),
       timer_(loop, [this] { poll(); }) {
   for (std::size_t i = 0; i < settings.sockets.size(); ++i) {
     masters_.push_back(settings.sockets[i].is_master ? std::make_unique<MasterConnection>(*this, i) : nullptr);
@@ -91,6 +91,9 @@ void HaproxyReload::poll() {
     for (std::size_t slot = 0; slot < haproxy::kOldMax; ++slot) is_crowded = is_crowded && session.has_old(slot);
     const haproxy::Reloader::Process process{session.info().pid, session.info().start_time_sec};
     reloader_.observe(loop_.now(), i, session.is_up() ? process : haproxy::Reloader::Process{}, is_crowded);
+  }
+  if (loop_.now() >= reloader_.next_deadline()) {
+    for (std::size_t i = 0; i < core_.proxies(); ++i) reloader_.observe_master(i, master_state(i));
   }
   reloader_.on_deadline(loop_.now());
   for (auto effects = reloader_.take_effects(); !effects.empty(); effects = reloader_.take_effects()) {
@@ -144,6 +147,20 @@ void HaproxyReload::on_command_exit(const ShortCommand::Answer& answer) {
   reloader_.on_command_exit(loop_.now(), error);
 }
 
+haproxy::Reloader::Master HaproxyReload::master_state(std::size_t socket) const {
+  using Master = haproxy::Reloader::Master;
+  // A master that answers on its own socket has finished starting.
+  if (!core_.proxy_up(socket) || settings_.sockets[socket].is_master) return Master::kReady;
+  const auto worker = static_cast<pid_t>(core_.session(socket).info().pid);
+  const std::string name = reactor::text_of(worker, "comm");
+  const bool is_supervised = socket == 0 && !settings_.command.empty();
+  // From another host or pid namespace, the number means nothing here.
+  if (!is_supervised && !name.starts_with("haproxy")) return Master::kUnknown;
+  const pid_t parent = reactor::parent_of(worker);
+  const bool is_master = reactor::same_program(parent, worker) || is_reexecuted_master(parent);
+  return is_master && reactor::would_miss_signal(parent, SIGUSR2) ? Master::kLoading : Master::kReady;
+}
+
 /// The master is the parent of the worker that answers on the first socket.
 void HaproxyReload::signal_master() {
   if (!core_.proxy_up(0)) return report(0, Error{0, "no HAProxy answers on its runtime socket"});
@@ -152,7 +169,7 @@ void HaproxyReload::signal_master() {
   if (master <= 1 || !reactor::same_program(master, worker)) {
     return report(0, Error{0, "HAProxy has no master process; write -W in haproxy.command"});
   }
-  signal_.request(master, haproxy::Reloader::kConfirmTimeout);
+  report(0, reactor::signal_process(master, SIGUSR2));
 }
 
 void HaproxyReload::report(std::size_t socket, const Result<void>& result) {

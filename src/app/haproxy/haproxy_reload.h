@@ -4,7 +4,6 @@
 #include <memory>
 #include <vector>
 
-#include "app/common/reload_signal.h"
 #include "app/haproxy/short_command.h"
 #include "base/log.h"
 #include "config/config.h"
@@ -34,6 +33,7 @@ class HaproxyReload {
   class MasterConnection;
   void carry_out(const haproxy::Reloader::Effect& effect);
   void on_command_exit(const ShortCommand::Answer& answer);
+  [[nodiscard]] haproxy::Reloader::Master master_state(std::size_t socket) const;
   void signal_master();
   void report(std::size_t socket, const Result<void>& result);
 
@@ -43,7 +43,6 @@ class HaproxyReload {
   const sidecar::Core& core_;
   haproxy::Reloader reloader_;
   ShortCommand command_;
-  ReloadSignal signal_;
   std::vector<std::unique_ptr<MasterConnection>> masters_;  // By socket; null for the others.
   reactor::Timer timer_;
 };

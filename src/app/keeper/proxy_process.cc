@@ -24,6 +24,14 @@ bool has_worker(pid_t pid) {
   return std::any_of(children.begin(), children.end(), [&](pid_t child) { return reactor::same_program(child, pid); });
 }
 
+/// Also while it loads, and has no worker yet.
+bool is_master(pid_t pid) {
+  if (has_worker(pid) || is_reexecuted_master(pid)) return true;
+  const std::string words = reactor::text_of(pid, "cmdline");
+  const bool is_haproxy = words.substr(0, words.find('\0')).ends_with("haproxy");  // A script has its interpreter there.
+  return is_haproxy && words.find(std::string(1, '\0') + "-W") != std::string::npos;
+}
+
 }  // namespace
 
 ProxyProcess::ProxyProcess(reactor::Loop& loop, const std::string& socket, Ended ended)
@@ -80,7 +88,7 @@ void ProxyProcess::signal(int number) {
 }
 
 bool ProxyProcess::reload() {
-  if (!has_worker(pid())) return false;
+  if (!is_master(pid())) return false;
   reload_signal_.request(pid(), kLoadTimeout);
   return true;
 }

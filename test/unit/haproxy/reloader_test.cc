@@ -64,6 +64,51 @@ TEST_CASE("A HAProxy with several sockets is reloaded once, by its master's") {
   CHECK(b.write() == "ask 1");
 }
 
+TEST_CASE("A command or a signal waits for a master that is loading, but not for ever") {
+  for (const bool has_command : {false, true}) {
+    for (const bool is_stuck : {false, true}) {
+      Bench b({{false}, has_command, true});
+      b.reloader.observe_master(0, Reloader::Master::kLoading);
+      CHECK(b.write().empty());
+      CHECK(b.step().empty());
+      if (is_stuck) {
+        b.reloader.on_deadline(b.now + Reloader::kConfirmTimeout);
+      } else {
+        b.reloader.observe_master(0, Reloader::Master::kReady);
+        b.reloader.on_deadline(b.now + 100ms);
+      }
+      CHECK(b.effects() == (has_command ? "command 0" : "signal 0"));
+    }
+  }
+}
+
+TEST_CASE("A command is soon repeated only while an unseen master may be starting") {
+  Bench b({{false}, true});
+  b.reloader.observe_master(0, Reloader::Master::kUnknown);
+  CHECK(b.write() == "command 0");
+  for (int i = 0; i < 2; ++i) {
+    b.reloader.on_command_exit(b.now, "");
+    CHECK(b.step() == "command 0");
+    CHECK(b.waited < 3s);
+  }
+  b.reloader.on_command_exit(b.now, "");
+  CHECK(b.step() == "failed 0");
+  b.replace(0);
+  CHECK(b.write() == "loaded 0, command 0");
+  b.reloader.on_command_exit(b.now, "");
+  b.replace(0);
+  CHECK(b.step() == "idle");
+}
+
+TEST_CASE("A command that ran while HAProxy was starting is repeated when HAProxy answers") {
+  Bench b({{false}, true});
+  b.take_away(0);
+  CHECK(b.write() == "command 0");
+  b.reloader.on_command_exit(b.now, "");
+  b.replace(0);
+  CHECK(b.step().ends_with("command 0"));
+}
+
 TEST_CASE("Writes during a reload make one more, after it") {
   Bench b({{true}});
   CHECK(b.write() == "ask 0");
