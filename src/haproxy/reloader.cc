@@ -40,7 +40,8 @@ void Reloader::observe(Instant now, std::size_t index, Process process, bool is_
     socket.progress = Progress::kNotAwaited;
     target->repeats = 0;
     // A command succeeds even if its signal goes to a master that is starting, with an older file.
-    const bool was_starting = is_new && now < target->requested_at + kConfirmTimeout && !any(*target, Progress::kReplaced);
+    const bool was_starting =
+        is_new && now < target->requested_at + kConfirmTimeout && !any(*target, Progress::kReplaced);
     const bool is_unconfirmed =
         target->phase == Phase::kLoading || target->is_backing_off() || (target->phase == Phase::kIdle && was_starting);
     if (is_unconfirmed && !any(*target, Progress::kAwaited)) enter(*target, Phase::kQueued, now + kReloadPause);
@@ -143,6 +144,14 @@ std::string_view Reloader::failure(std::size_t socket) const {
     if (is_its && sockets_[socket].progress != Progress::kReplaced && !is_alias(socket)) return target.failure;
   }
   return {};
+}
+
+bool Reloader::will_reload_first(Instant now) const {
+  if (sockets_.empty() || sockets_.front().misses_left == 0) return false;
+  const Target& target = targets_.front();
+  // A reload that takes longer may have failed, and the next one would wait for its timeout.
+  const bool is_prompt = target.phase != Phase::kIdle && now < target.requested_at + kRepeatLostAfter;
+  return target.phase == Phase::kQueued || (is_prompt && target.is_outdated);
 }
 
 void Reloader::enter(Target& target, Phase phase, Instant deadline) {

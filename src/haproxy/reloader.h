@@ -5,7 +5,8 @@
 // signal that arrives during a reload is lost. A reload is confirmed when a new process answers, however late.
 //
 // A master ignores SIGUSR2 until a moment after its new worker answers, and a reload command usually sends just that.
-// So a request waits for the master. Where the master cannot be seen, one that follows a start closely is soon repeated.
+// So a request waits for the master. Where the master cannot be seen, one that follows a start closely is soon
+// repeated.
 //
 // A failed reload is retried with a back-off that a change of servers does not shorten. It grows further while the file
 // stays the same, since HAProxy may refuse connections during each try. Nobody says which HAProxies the command
@@ -79,6 +80,8 @@ class Reloader {
   [[nodiscard]] Instant next_deadline() const;
   /// Why the last reload of that HAProxy has failed; empty once one has worked.
   [[nodiscard]] std::string_view failure(std::size_t socket) const;
+  /// Another reload of the first socket's HAProxy is about to be requested.
+  [[nodiscard]] bool will_reload_first(Instant now) const;
   /// How many reloads have been confirmed.
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }

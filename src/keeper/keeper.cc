@@ -215,6 +215,7 @@ void Keeper::on_stop_signal(Instant now, bool fast, KeeperOutbox& out) {
   if (finished_) return;
   if (stop_began_ == kNever) {
     stop_began_ = now;
+    deadline(Timer::kRender) = kNever;
     const StopPlan plan = stop_plan(options_.drain_timeout, options_.stop_timeout);
     deadline(Timer::kSoft) = now + plan.soft;
     deadline(Timer::kKillProxy) = now + plan.kill_proxy;
@@ -241,9 +242,22 @@ void Keeper::on_stop_signal(Instant now, bool fast, KeeperOutbox& out) {
 
 void Keeper::on_reload_signal(Instant now, KeeperOutbox& out) {
   tick(now, out);
-  if (stop_began_ != kNever) return;
-  happen(now, ProxyEvent::kReload, out);
+  if (stop_began_ != kNever || finished_) return;
+  if (options_.has_template) {
+    is_render_owed_ = true;
+    deadline(Timer::kRender) = earlier(deadline(Timer::kRender), now + kRenderTimeout);
+  } else {
+    happen(now, ProxyEvent::kReload, out);
+  }
   happen(now, SidecarEvent::kReload, out);
+}
+
+void Keeper::on_rendered(Instant now, bool should_reload, KeeperOutbox& out) {
+  tick(now, out);
+  is_render_owed_ = false;
+  deadline(Timer::kRender) = kNever;
+  // Also when none is owed: two requests in a row may get two replies, and the second is for the newer template.
+  if (options_.has_template && should_reload) happen(now, ProxyEvent::kReload, out);
 }
 
 void Keeper::on_deadline(Instant now, KeeperOutbox& out) {
@@ -260,6 +274,10 @@ void Keeper::on_deadline(Instant now, KeeperOutbox& out) {
   if (due(Timer::kKillProxy)) happen(now, ProxyEvent::kKillDue, out);
   if (due(Timer::kRetrySidecar)) happen(now, SidecarEvent::kRetryDue, out);
   if (due(Timer::kKillSidecar)) happen(now, SidecarEvent::kKillDue, out);
+  if (due(Timer::kRender)) {
+    note(Note::Kind::kRenderOverdue, kRenderTimeout, 0, out);
+    happen(now, ProxyEvent::kReload, out);
+  }
   if (!due(Timer::kBudget)) return;
   note(Note::Kind::kAbandoned, since_stop(now), 0, out);
   finish(0, out);
@@ -435,7 +453,10 @@ void Keeper::start_sidecar(Instant now, KeeperOutbox& out) {
   out.add(StartSidecar{});
 }
 
-void Keeper::note_sidecar_started(Instant now, KeeperOutbox& /*out*/) { sidecar_began_ = now; }
+void Keeper::note_sidecar_started(Instant now, KeeperOutbox& out) {
+  sidecar_began_ = now;
+  if (is_render_owed_) pass_reload_on(now, out);
+}
 
 void Keeper::sidecar_not_started(Instant now, KeeperOutbox& out) {
   note(Note::Kind::kSidecarNotStarted, Duration{}, status_, out);

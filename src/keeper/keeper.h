@@ -25,6 +25,9 @@
 // The very first start of HAProxy is the operator's trial: what fails there (cannot be executed, a configuration error,
 // goes into the background) ends us with its status, before the sidecar has joined anything. Later ones are retried.
 //
+// With a template, a reload goes to the sidecar first, which renders and checks the file and then replies. Without a
+// reply in time HAProxy reloads the file as it is. The request stands until some sidecar has replied.
+//
 // One budget for the whole stop, the smaller of drain_timeout and stop_timeout - 2 s; with the defaults, 28 s:
 //
 //   0 s       SIGUSR1 to HAProxy; again after 1, 3, 7 and 15 s. The sidecar serves on: tasks that stop meanwhile
@@ -86,6 +89,7 @@ struct Note {
     kProxyRetry,          // elapsed: the wait
     kForeignGone,         // one of our own is started in its place
     kReloadNotOurs,       // a HAProxy that somebody else started
+    kRenderOverdue,       // the sidecar has not replied to a reload. elapsed: the wait
     kSidecarExited,       // as kProxyExited
     kSidecarNotStarted,
     kSidecarRetry,
@@ -151,7 +155,9 @@ class Keeper final {
   struct Options {
     Duration drain_timeout = 30s;
     Duration stop_timeout = 30s;  // What the platform gives between SIGTERM and its SIGKILL.
+    bool has_template = false;
   };
+  static constexpr Duration kRenderTimeout = 10s;
   /// How often a HAProxy that is starting is asked, and for how long before its silence is said and the sidecar
   /// started.
   static constexpr Duration kStartingLook = 100ms;
@@ -196,12 +202,16 @@ class Keeper final {
   void on_stop_signal(Instant now, bool fast, KeeperOutbox& out);
   /// SIGHUP, SIGUSR2.
   void on_reload_signal(Instant now, KeeperOutbox& out);
+  /// The sidecar's reply to a SIGHUP.
+  void on_rendered(Instant now, bool should_reload, KeeperOutbox& out);
   void on_deadline(Instant now, KeeperOutbox& out);
 
   /// What the look under way finds may be taken hold of: on_looked(kOurs) will adopt it.
   [[nodiscard]] bool would_adopt() const {
     return !stale_ && (proxy_ == ProxyState::kLooking || proxy_ == ProxyState::kForeign);
   }
+  /// A reload is waiting for the sidecar.
+  [[nodiscard]] bool awaits_render() const { return deadlines_[static_cast<std::size_t>(Timer::kRender)] != kNever; }
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] ProxyState proxy() const { return proxy_; }
   [[nodiscard]] SidecarState sidecar() const { return sidecar_; }
@@ -246,6 +256,7 @@ class Keeper final {
     kKillProxy,
     kRetrySidecar,
     kKillSidecar,
+    kRender,
     kBudget,
     kCount
   };
@@ -331,6 +342,7 @@ class Keeper final {
   bool came_up_ = false;        // A HAProxy has been good once: nothing ends us any more but a stop.
   bool in_background_ = false;  // The one that was started last has ended with 0.
   bool reload_later_ = false;
+  bool is_render_owed_ = false;
   bool finished_ = false;
   // The input that is being handled, for the cells that need more than its kind.
   std::int32_t status_ = 0;

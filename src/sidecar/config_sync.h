@@ -80,6 +80,10 @@ class ConfigSync {
   [[nodiscard]] std::vector<Event> take_events() { return std::exchange(events_, {}); }
   [[nodiscard]] const Faults& faults() const { return faults_; }
   [[nodiscard]] bool is_writing() const { return writing_ != Source::kNone; }
+  /// A new template is about to be tried, or being tried.
+  [[nodiscard]] bool is_template_due(Instant now) const {
+    return candidate_ && now >= candidate_retry_.not_before() && now >= disk_retry_.not_before();
+  }
   /// There is a file, and no write is about to change it.
   [[nodiscard]] bool is_settled() const { return file_hash_ != 0 && !is_writing() && changed_since_ == kNever; }
   [[nodiscard]] const haproxy::RenderedConfig& rendered() const { return rendered_; }

@@ -1,11 +1,15 @@
 #include "app/haproxy/config_writer.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "app/common/render_reply.h"
 #include "app/haproxy/pool_file.h"
 #include "config/server_options.h"
 #include "haproxy/backend_settings.h"
+#include "reactor/process.h"
 #include "reactor/system.h"
 #include "sidecar/last_pool.h"
 #include "sidecar/registry.h"
@@ -62,11 +66,27 @@ void ConfigWriter::poll() {
 }
 
 void ConfigWriter::reread() {
-  if (core_ == nullptr) return;
-  template_mark_.reset();
-  sync_->reset_backoff(loop_.now());
+  if (haproxy_.config_file.empty()) return reply_to_parent(kReplyReload);
+  reread_ = Reread::kRequested;
+  if (core_ != nullptr) timer_.at(loop_.now());
+}
+
+void ConfigWriter::finish_reread() {
+  reread_ = Reread::kNone;
   if (reload_) reload_->reloader().reset_backoff(loop_.now());
-  timer_.at(poll_at_ = loop_.now());
+  const std::string& fault = sync_->faults().of_template;
+  if (reload_ && reload_->reloader().will_reload_first(loop_.now())) return reply_to_parent(kReplyNoReload);
+  if (!fault.empty() && !haproxy_.command.empty()) {
+    log_.warn("HAProxy is not reloaded: haproxy.template is rejected",
+              {{"reason", fault}, {"fix", "correct " + haproxy_.template_file + ", then send SIGHUP again"}});
+  }
+  reply_to_parent(fault.empty() ? kReplyReload : kReplyNoReload);
+}
+
+void ConfigWriter::reply_to_parent(int signal) const {
+  const pid_t parent = haproxy_.command.empty() ? 0 : ::getppid();
+  // If it fails, the parent's deadline covers that.
+  if (parent > 0) static_cast<void>(reactor::signal_process(parent, signal));
 }
 
 void ConfigWriter::on_config_read(const LocatedConfig& config) {
@@ -123,6 +143,11 @@ void ConfigWriter::on_timer() {
 }
 
 void ConfigWriter::read_changed_files() {
+  if (reread_ == Reread::kRequested) {
+    reread_ = Reread::kRendering;
+    template_mark_.reset();
+    sync_->reset_backoff(loop_.now());
+  }
   if (const auto mark = reactor::mark_of(haproxy_.config_file); std::exchange(file_mark_, mark) != mark) {
     sync_->on_file_read(loop_.now(), reactor::read_file(haproxy_.config_file, kFileSizeMax));
   }
@@ -178,6 +203,10 @@ void ConfigWriter::flush() {
   if (prepared_ && !sync_->is_writing() && sync_->next_deadline() > loop_.now()) {
     timer_.stop();
     return std::exchange(prepared_, nullptr)();
+  }
+  if (!sync_->is_writing()) {
+    if (reread_ == Reread::kRequested) poll_at_ = loop_.now();
+    if (reread_ == Reread::kRendering && !sync_->is_template_due(loop_.now())) finish_reread();
   }
   timer_.at(std::min(sync_->next_deadline(), poll_at_));
 }

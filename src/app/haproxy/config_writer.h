@@ -32,7 +32,8 @@ class ConfigWriter {
   void follow(const sidecar::Core& core);
   /// At the end of each turn of the loop: something may have changed.
   void poll();
-  /// SIGHUP: reads the template again, and retries at once whatever has failed.
+  /// SIGHUP: reads the template again, and retries at once whatever has failed. A supervised sidecar then tells its
+  /// parent whether to reload HAProxy.
   void reread();
   /// What a HAProxy loads, or that this is not known. The first write waits for it, for a second at most.
   void on_config_read(const LocatedConfig& config);
@@ -58,6 +59,8 @@ class ConfigWriter {
   }
 
  private:
+  enum class Reread : std::uint8_t { kNone, kRequested, kRendering };
+
   [[nodiscard]] bool keeps_foreign_file();
   void on_timer();
   void read_changed_files();
@@ -65,6 +68,8 @@ class ConfigWriter {
   void on_checked(const ShortCommand::Answer& answer);
   void compare();
   void flush();
+  void finish_reread();
+  void reply_to_parent(int signal) const;
   void handle(const sidecar::ConfigSync::Event& event);
   void advise() const;
   [[nodiscard]] std::vector<haproxy::FileServer> wanted_servers();
@@ -93,6 +98,7 @@ class ConfigWriter {
   Instant poll_at_{};
   Instant compare_at_{};
   Instant start_at_{};  // Nothing is written before.
+  Reread reread_ = Reread::kNone;
   bool advised_ = false;
 };
 

@@ -28,7 +28,8 @@ bool has_worker(pid_t pid) {
 bool is_master(pid_t pid) {
   if (has_worker(pid) || is_reexecuted_master(pid)) return true;
   const std::string words = reactor::text_of(pid, "cmdline");
-  const bool is_haproxy = words.substr(0, words.find('\0')).ends_with("haproxy");  // A script has its interpreter there.
+  const bool is_haproxy =
+      words.substr(0, words.find('\0')).ends_with("haproxy");  // A script has its interpreter there.
   return is_haproxy && words.find(std::string(1, '\0') + "-W") != std::string::npos;
 }
 

@@ -8,6 +8,7 @@
 
 #include "app/common/haproxy_look.h"
 #include "app/common/process.h"
+#include "app/common/render_reply.h"
 #include "app/common/service_manager.h"
 #include "app/haproxy/config_writer.h"
 #include "app/keeper/proxy_process.h"
@@ -24,13 +25,16 @@ namespace shoal::app {
 namespace {
 
 // HAProxy's own signals too: its images stop it with SIGUSR1, and tools reload it with SIGUSR2.
-constexpr std::initializer_list<int> kSupervisedSignals = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2};
+constexpr std::initializer_list<int> kSupervisedSignals = {SIGTERM, SIGINT,  SIGQUIT,      SIGHUP,
+                                                           SIGUSR1, SIGUSR2, kReplyReload, kReplyNoReload};
 constexpr pid_t kInit = 1;
 constexpr Duration kSweepMost = 500ms;
 constexpr reactor::Loop::Options kSmallLoop = {.watches_max = 16, .posts_max = 32, .hooks_max = 4};
 
 keeper::Keeper::Options keeper_options(const config::Config& config) {
-  return {.drain_timeout = config.task.drain_timeout, .stop_timeout = config.task.stop_timeout};
+  return {.drain_timeout = config.task.drain_timeout,
+          .stop_timeout = config.task.stop_timeout,
+          .has_template = !config.haproxy.config_file.empty()};
 }
 
 class SupervisedApp {
@@ -44,7 +48,7 @@ class SupervisedApp {
         loop_(kSmallLoop),
         service_manager_(loop_, log_),
         reaper_(loop_, [this](pid_t pid, const reactor::ExitStatus& status) { on_child_exit(pid, status); }),
-        signals_(loop_, kSupervisedSignals, [this](int signal, int) { on_signal(signal); }),
+        signals_(loop_, kSupervisedSignals, [this](int signal, int sender) { on_signal(signal, sender); }),
         look_(loop_, config.haproxy.sockets[0],
               [this](HaproxyLook::Answer answer, pid_t pid) { on_look(answer, pid); }),
         proxy_(loop_, config.haproxy.sockets[0].text,
@@ -77,10 +81,15 @@ class SupervisedApp {
   }
 
  private:
-  void on_signal(int signal) {
+  void on_signal(int signal, pid_t sender) {
+    if (signal == kReplyReload || signal == kReplyNoReload) {
+      if (sidecar_ == 0 || sender != sidecar_) return;
+      return drive([&](Instant now) { keeper_.on_rendered(now, signal == kReplyReload, out_); });
+    }
     if (signal == SIGHUP || signal == SIGUSR2) {
       log_.info("reload requested", {{"signal", signal}});
-      return service_manager_.reload([this] { drive([this](Instant now) { keeper_.on_reload_signal(now, out_); }); });
+      service_manager_.reload_begins();
+      return drive([this](Instant now) { keeper_.on_reload_signal(now, out_); });
     }
     drive([&](Instant now) { keeper_.on_stop_signal(now, signal == SIGQUIT, out_); });
   }
@@ -182,6 +191,7 @@ class SupervisedApp {
     if (std::exchange(carrying_out_, true)) return;
     while (!effects_.empty()) carry_out(effects_.pop());
     carrying_out_ = false;
+    if (!keeper_.awaits_render()) service_manager_.reload_ends();
   }
 
   void carry_out(const keeper::KeeperEffect& effect) {
@@ -248,6 +258,11 @@ class SupervisedApp {
       case Kind::kProxyRetry: return log_.info("HAProxy is started again", {{"in_ms", n.elapsed}});
       case Kind::kForeignGone: return log_.warn("the HAProxy that shoal did not start has gone; one is started");
       case Kind::kReloadNotOurs: return log_.warn("HAProxy is not reloaded: shoal did not start it", {{"pid", pid}});
+      case Kind::kRenderOverdue:
+        return log_.warn(
+            "haproxy.template is not rendered in time; reloading the file as it is",
+            {{"elapsed_ms", n.elapsed},
+             {"fix", "see why the sidecar is down or slow; HAProxy is reloaded again once it has rendered"}});
       case Kind::kSidecarExited: return ended("the sidecar ended", n);
       case Kind::kSidecarNotStarted: return;  // Said with its reason in start_sidecar.
       case Kind::kSidecarRetry: return log_.info("the sidecar is started again", {{"in_ms", n.elapsed}});

@@ -109,6 +109,18 @@ TEST_CASE("A command that ran while HAProxy was starting is repeated when HAProx
   CHECK(b.step().ends_with("command 0"));
 }
 
+TEST_CASE("Only a reload that has not been requested yet stands in for the operator's") {
+  Bench b({{false}, false, true});
+  CHECK(!b.reloader.will_reload_first(b.now));
+  b.reloader.on_file_written(b.now);
+  CHECK(b.reloader.will_reload_first(b.now));
+  CHECK(b.step() == "signal 0");
+  CHECK(!b.reloader.will_reload_first(b.now));
+  b.reloader.on_file_written(b.now);
+  CHECK(b.reloader.will_reload_first(b.now));
+  CHECK(!b.reloader.will_reload_first(b.now + 5s));
+}
+
 TEST_CASE("Writes during a reload make one more, after it") {
   Bench b({{true}});
   CHECK(b.write() == "ask 0");

@@ -69,6 +69,7 @@ struct Trace {
   Trace& sidecar_exited(int status) { return keeper.on_sidecar_exit(now, {status}, out), drain(); }
   Trace& stop(bool fast = false) { return keeper.on_stop_signal(now, fast, out), drain(); }
   Trace& reload() { return keeper.on_reload_signal(now, out), drain(); }
+  Trace& rendered(bool should_reload) { return keeper.on_rendered(now, should_reload, out), drain(); }
   /// To the next deadline, and over it.
   Trace& next() {
     REQUIRE(keeper.next_deadline() != kNever);
@@ -105,6 +106,26 @@ TEST_CASE("HAProxy is started when nobody answers, and the sidecar once HAProxy 
   CHECK(t.keeper.proxy() == Proxy::kServing);
   CHECK(t.keeper.sidecar() == Sidecar::kRunning);
   CHECK(t.keeper.next_deadline() == kNever);
+}
+
+TEST_CASE("with a template, the sidecar's reply decides on a reload") {
+  Trace t({.has_template = true});
+  CHECK(t.up().reload().take() == "sidecar 1");
+  CHECK(t.rendered(true).wait(60s).take() == "reload");
+  CHECK(t.reload().rendered(false).wait(60s).take() == "sidecar 1");
+  CHECK(t.reload().stop().rendered(true).take() == "sidecar 1, haproxy 10");
+  CHECK(!t.keeper.awaits_render());
+  CHECK(Trace().up().reload().rendered(true).take() == "reload, sidecar 1");
+}
+
+TEST_CASE("a reload waits for the sidecar for a limited time, and the next sidecar is asked again") {
+  Trace t({.has_template = true});
+  CHECK(t.up().reload().wait(9s).reload().take() == "sidecar 1, sidecar 1");
+  CHECK(t.wait(1s).take() == "reload");
+  CHECK(t.count(Note::Kind::kRenderOverdue) == 1);
+  CHECK(t.sidecar_exited(137).next().sidecar_started().take() == "sidecar, sidecar 1");
+  CHECK(t.rendered(true).take() == "reload");
+  CHECK(t.sidecar_exited(137).next().sidecar_started().take() == "sidecar");
 }
 
 TEST_CASE("a HAProxy that never answers on the socket is said, and counts as started after 10 s") {
