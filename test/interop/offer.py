@@ -19,12 +19,14 @@ import sys
 import time
 import tomllib
 
-from rig import (KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, documents, free_port, offer_cluster, toml_text,
-                 wait_until)
+from rig import (KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, documents, free_port, offer_cluster, offer_shares,
+                 toml_text, wait_until)
+from rig.core.privileges import drop_for_all_children
 from rig.offer_cluster import fields
 
 RELEASED = os.path.join(ROOT, "test", "vectors", "released")
 FIRST_RELEASE = "de8c104"  # It had no HTTP port, no etcd, no written haproxy.cfg and one backend for each task.
+BEFORE_SHARES = (FIRST_RELEASE, "a81b911")  # And before etcd's lease flags.
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "SHOAL_CONTROL_SOCKET": "off"}
 NEW_KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
 IN_USE = "PORT-IN-USE"  # In the words of a command: a port of this host that somebody listens at.
@@ -54,13 +56,17 @@ def bound_to(commit, function):
     return run_test
 
 
-def for_later_releases(function):
-    """Makes a test NAME_since_COMMIT of `function(scene, commit)` for each release but the first."""
-    for commit in sorted({name.removesuffix(".json") for name in os.listdir(RELEASED)} - {FIRST_RELEASE}):
+def for_later_releases(function, but=(FIRST_RELEASE,)):
+    """Makes a test NAME_since_COMMIT of `function(scene, commit)` for each release but those."""
+    for commit in sorted({name.removesuffix(".json") for name in os.listdir(RELEASED)} - set(but)):
         made = bound_to(commit, function)
         made.__name__ += f"_since_{commit}"
         made.shoal_test = {**function.shoal_test, "alone": False}
         setattr(sys.modules[function.__module__], made.__name__, made)
+
+
+def for_releases_with_shares(function):
+    for_later_releases(function, BEFORE_SHARES)
 
 
 def for_each_release(function):
@@ -102,6 +108,7 @@ def as_words(value):
 
 # Settings that are refused without others beside them.
 COMPANIONS = {
+    "haproxy.prefer": {"SHOAL_NODE_TAGS": "zone=a"},
     "gossip.enabled": {"SHOAL_ETCD_ENDPOINTS": "127.0.0.1"},
     "etcd.user": {"SHOAL_ETCD_PASSWORD_FILE": "password"}, "etcd.password_file": {"SHOAL_ETCD_USER": "user"},
     "etcd.cert_file": {"SHOAL_ETCD_KEY_FILE": "key"}, "etcd.key_file": {"SHOAL_ETCD_CERT_FILE": "certificate"},
@@ -116,10 +123,12 @@ def ways_to_say(setting, value):
     role = "sidecar" if setting["for"] == "sidecar" else "task"
     is_command = setting["value"].startswith("COMMAND")
     base = {"role": role, "key": setting["key"], "file": "", "variables": {}, "flags": []}
-    if role == "task" and setting["key"] != "worker.command":
+    if role == "task" and setting["key"] not in ("worker.command", "task.attach"):
         base["variables"] = {"SHOAL_WORKER_COMMAND": '["./server"]'}
     base["variables"].update(COMPANIONS.get(setting["key"], {}))
     yield {**base, "file": as_file(setting["key"], value)}
+    if setting["value"] == "JSON-ARRAY":
+        value = json.dumps(value)
     if setting["variable"]:
         text = json.dumps(value) if is_command else ",".join(as_words(value))
         yield {**base, "variables": {**base["variables"], setting["variable"]: text}}
@@ -292,12 +301,22 @@ def given_to_worker(scene):
     return found
 
 
+def in_own_scene(record):
+    scene = Scene()
+    try:
+        return record(scene)
+    finally:
+        scene.close(remove=True)
+
+
 def main(log_document):
     with open(log_document, encoding="utf-8") as f:
         events = sorted(documents.events_of(f.read()))
+    shares, lease_flags = in_own_scene(offer_shares.shares), in_own_scene(offer_shares.lease_flags)
     scene = Scene()
     try:
         found = {
+            "shares": shares, "lease flags": lease_flags,
             "version": json.loads(run(["version", "-o", "json"])[1])["version"],
             "settings": settings(), "defaults": defaults(), "values": values(scene.dir), "commands": commands(),
             "ends": [{"words": words, "answer": end_of(words, scene.dir)} for words in ENDS],
@@ -315,4 +334,5 @@ def main(log_document):
 
 
 if __name__ == "__main__":
+    drop_for_all_children()
     main(*sys.argv[1:])

@@ -10,7 +10,7 @@ from rig import KEY_TEXT, POOL, SHOAL, Log, etcd, free_port, merged, wait_until
 from rig.haproxy.written_file import Written
 
 ROUTES = ("/", "/metrics", "/livez", "/readyz", "/v1/health", "/v1/ready", "/v1/status", "/v1/members", "/v1/servers",
-          "/v1/events", "/v1/events?from=1", "/v1/findings", "/v1/keys", "/v1/steer", "/v1/nothing")
+          "/v1/events", "/v1/events?from=1", "/v1/findings", "/v1/keys", "/v1/steer", "/v1/nothing", "/joinedz")
 COMMANDS = (["servers"], ["explain", "plain"], ["explain", "nobody"], ["events"], ["doctor"])
 
 

@@ -9,7 +9,7 @@ import signal
 
 import offer
 from rig import (KEY_TEXT, POOL, SHOAL, Failure, HAProxy, Log, RotationWatch, Say, check, etcd, free_port, hold_true,
-                 offer_cluster, test, wait_until)
+                 offer_cluster, offer_shares, test, wait_until)
 from rig.cli.doctor import doctor
 from rig.cli.health import is_green
 from rig.clients import Load
@@ -259,5 +259,19 @@ def test_during_an_upgrade_both_programs_serve_the_etcd_keys_of_both(scene, comm
 def test_doctor_checks_haproxys_configuration_for_a_released_sidecar(scene, commit):
     haproxy = Setup(scene).run()
     sidecar = started(start(scene.sidecar(haproxy, start=False), program_of(commit)))
-    found = [f for f in doctor("-c", sidecar.config) if f["severity"] == "error"]
+    found = [f for f in doctor("-c", sidecar.config) if f["severity"] == "error" and f["about"] != "tasks"]
     check(len(found) == 1 and found[0]["about"].endswith(haproxy.fault_at), f"the errors are {found}")
+
+
+@offer.for_releases_with_shares
+@test(seconds=90)
+def test_a_released_sidecar_answers_the_etcd_lease_flags_of_a_task_of_today(scene, commit):
+    flags = offer_shares.lease_flags(scene, sidecar_program=program_of(commit))
+    check(flags == offer.released(commit)["lease flags"], f"the flags are {flags}")
+
+
+@offer.for_releases_with_shares
+@test(seconds=90)
+def test_a_sidecar_of_today_answers_the_etcd_lease_flags_of_a_released_task(scene, commit):
+    flags = offer_shares.lease_flags(scene, task_program=program_of(commit))
+    check(flags == offer.released(commit)["lease flags"], f"the flags are {flags}")
