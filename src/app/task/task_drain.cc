@@ -1,6 +1,7 @@
 #include "app/task/task_drain.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "reactor/worker_sockets.h"
@@ -108,7 +109,8 @@ void TaskDrain::update_block() {
   if (!is_blocking_) return block_.clear();
   for (const ServiceSocket& socket : services_.sockets()) {
     const Field port{"port", socket.bound().port};
-    if (block(socket)) {
+    const std::optional<BlockFailure> failure = block(socket);
+    if (!failure) {
       log_.info("a HAProxy cannot be told of the drain; new connections are dropped so that its check fails", {port});
       continue;
     }
@@ -118,24 +120,41 @@ void TaskDrain::update_block() {
                 {port});
       continue;
     }
-    log_.info(
-        "a HAProxy cannot be told of the drain, and new connections cannot be dropped; use worker.socket = pass, or "
-        "allow shoal to trace the worker (CAP_SYS_PTRACE)",
-        {port});
+    log_.info("a HAProxy cannot be told of the drain, and new connections cannot be dropped; requests may fail",
+              {port, {"reason", failure->reason}, {"fix", failure->fix}});
   }
 }
 
-bool TaskDrain::block(const ServiceSocket& socket) {
-  if (socket.is_passed()) return block_.add(socket.listener());
-  std::size_t found = 0;
-  std::size_t blocked = 0;
-  for (const reactor::ListeningSocket& listener :
-       reactor::WorkerSockets(workers_.processes_of(generation_)).listeners(0)) {
-    if (listener.at.port != socket.bound().port) continue;
-    ++found;
-    blocked += block_.add(listener.pid, listener.descriptor) ? 1 : 0;
+std::optional<TaskDrain::BlockFailure> TaskDrain::block(const ServiceSocket& socket) {
+  constexpr std::string_view kTraceFix =
+      "use worker.socket = pass, or allow shoal to trace the worker (Linux 5.6, CAP_SYS_PTRACE)";
+  std::optional<BlockFailure> failure;
+  const auto add = [&](int listener) {
+    const Result<void> added = block_.add(listener);
+    if (added.ok()) return;
+    const bool needs_privilege = added.error().code == EPERM;
+    failure = {added.error().message,
+               needs_privilege ? "give shoal CAP_NET_ADMIN" : "restart that HAProxy's sidecar before you stop tasks"};
+  };
+  if (socket.is_passed()) {
+    add(socket.listener());
+    return failure;
   }
-  return found > 0 && blocked == found;
+  bool is_found = false;
+  const reactor::WorkerSockets sockets(workers_.processes_of(generation_));
+  for (const reactor::ListeningSocket& listener : sockets.listeners(0)) {
+    if (listener.at.port != socket.bound().port) continue;
+    is_found = true;
+    Result<reactor::OwnedFd> copy = reactor::copy_descriptor(listener.pid, listener.descriptor);
+    if (copy.ok()) {
+      add(copy->get());
+    } else {
+      failure = {"cannot reach the worker's listener: " + copy.error().message, kTraceFix};
+    }
+  }
+  if (is_found) return failure;
+  if (!sockets.are_all_seen()) return BlockFailure{"cannot see the worker's sockets", kTraceFix};
+  return BlockFailure{"the worker does not listen on the port", "use worker.socket = pass"};
 }
 
 }  // namespace shoal::app

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "app/task/announcements.h"
@@ -33,10 +35,15 @@ class TaskDrain {
   [[nodiscard]] std::uint64_t requests_cut() const { return requests_cut_; }
 
  private:
+  struct BlockFailure {
+    std::string reason;
+    std::string_view fix;
+  };
+
   void check_ports();
   [[nodiscard]] task::Drain::Traffic count(const task::Drain::Criteria& criteria);
   void update_block();
-  [[nodiscard]] bool block(const ServiceSocket& socket);
+  [[nodiscard]] std::optional<BlockFailure> block(const ServiceSocket& socket);
 
   reactor::Loop& loop_;
   Log& log_;

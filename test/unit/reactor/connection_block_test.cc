@@ -1,19 +1,23 @@
 #include "reactor/connection_block.h"
 
 #include <doctest/doctest.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "reactor/listener.h"
 #include "reactor/socket_address.h"
+#include "support/skip.h"
+#include "without_capabilities.h"
 
 namespace shoal::reactor::connection_block_test {
 namespace {
 
 OwnedFd begin_connect(const Endpoint& to) {
-  OwnedFd fd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  const SocketAddress address = to_socket_address(to, AF_INET);
+  OwnedFd fd(::socket(family_of(to.addr), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  const SocketAddress address = to_socket_address(to, family_of(to.addr));
   static_cast<void>(::connect(fd.get(), address.get(), address.size));
   return fd;
 }
@@ -23,28 +27,90 @@ bool becomes(const OwnedFd& fd, short event, int within_ms) {
   return ::poll(&watched, 1, within_ms) == 1 && watched.revents == event;
 }
 
+bool connects(const Endpoint& to) { return becomes(begin_connect(to), POLLOUT, 5000); }
+
+bool is_silent(const Endpoint& to) {
+  const OwnedFd client = begin_connect(to);
+  pollfd watched{client.get(), POLLOUT, 0};
+  return ::poll(&watched, 1, 10) == 0;
+}
+
+void check_block(const OwnedFd& listener, const IpAddress& host) {
+  const Endpoint to{host, bound_endpoint(listener.get()).port};
+  const OwnedFd queued = begin_connect(to);
+  REQUIRE(becomes(listener, POLLIN, 5000));
+  const int seconds = 60;  // The next handshake ends only with its client's first byte.
+  REQUIRE(::setsockopt(listener.get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof seconds) == 0);
+  const OwnedFd half_open = begin_connect(to);
+  REQUIRE(becomes(half_open, POLLOUT, 5000));
+
+  ConnectionBlock block;
+  REQUIRE(block.add(listener.get()).ok());
+  CHECK(is_silent(to));
+  for (const OwnedFd* client : {&queued, &half_open}) {
+    REQUIRE(::write(client->get(), "x", 1) == 1);
+    REQUIRE(becomes(listener, POLLIN, 5000));
+    CHECK(becomes(OwnedFd(::accept(listener.get(), nullptr, nullptr)), POLLIN, 5000));
+  }
+  block.suspend(true);
+  CHECK(connects(to));
+  block.suspend(false);
+  CHECK(is_silent(to));
+  block.clear();
+  CHECK(connects(to));
+  REQUIRE(block.add(listener.get()).ok());
+  block.make_final();
+  block.clear();
+  CHECK(is_silent(to));
+}
+
 }  // namespace
 
 TEST_CASE("a blocked listener takes no new connection, and the ones that it has go on") {
+  std::optional<WithoutCapabilities> unprivileged;
+  SUBCASE("with the capabilities of the test") {}
+  SUBCASE("without any") { unprivileged.emplace(); }
   auto listener = listen_service({IpAddress::v4(127, 0, 0, 1), 0}, 16);
   REQUIRE(listener.ok());
-  const OwnedFd client = begin_connect(listener->bound);
-  REQUIRE(becomes(client, POLLOUT, 5000));
-  ConnectionBlock block;
-  REQUIRE(block.add(listener->fd.get()));
-  CHECK_FALSE(becomes(begin_connect(listener->bound), POLLOUT, 50));
-  const OwnedFd server(::accept(listener->fd.get(), nullptr, nullptr));
-  REQUIRE(::write(client.get(), "x", 1) == 1);
-  CHECK(becomes(server, POLLIN, 5000));
+  check_block(listener->fd, listener->bound.addr);
+  CHECK_FALSE(ConnectionBlock().add(-1).ok());
+  CHECK_FALSE(copy_descriptor(::getpid(), -1).ok());
+}
 
-  block.suspend(true);
-  CHECK(becomes(begin_connect(listener->bound), POLLOUT, 5000));
-  block.suspend(false);
-  CHECK_FALSE(becomes(begin_connect(listener->bound), POLLOUT, 50));
-  block.clear();
-  CHECK(becomes(begin_connect(listener->bound), POLLOUT, 5000));
-  CHECK_FALSE(block.add(-1));
-  CHECK_FALSE(block.add(::getpid(), -1));
+TEST_CASE("a listener on [::] is blocked for each IP version that it takes") {
+  const WithoutCapabilities unprivileged;
+  IpAddress host = IpAddress::parse("::1").value();
+  if (!bind_socket({host, 0}, {}).ok()) return skip_test("no IPv6");
+  BindOptions options{.reuse_address = true};
+  SUBCASE("IPv4") { host = IpAddress::v4(127, 0, 0, 1); }
+  SUBCASE("IPv6") {}
+  SUBCASE("IPv6 alone") { options.families = Families::kOwnOnly; }
+  auto listener = bind_socket({IpAddress::parse("::").value(), 0}, options);
+  REQUIRE(listener.ok());
+  REQUIRE(::listen(listener->get(), 16) == 0);
+  check_block(*listener, host);
+}
+
+TEST_CASE("listeners that share a port stay blocked while they close one by one") {
+  const WithoutCapabilities unprivileged;
+  Endpoint at{IpAddress::v4(127, 0, 0, 1), 0};
+  std::array<OwnedFd, 3> listeners;
+  for (OwnedFd& listener : listeners) {
+    listener.reset(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const int on = 1;
+    const SocketAddress address = to_socket_address(at, AF_INET);
+    REQUIRE(::setsockopt(listener.get(), SOL_SOCKET, SO_REUSEPORT, &on, sizeof on) == 0);
+    REQUIRE(::bind(listener.get(), address.get(), address.size) == 0);
+    REQUIRE(::listen(listener.get(), 16) == 0);
+    at = bound_endpoint(listener.get());
+  }
+  ConnectionBlock block;
+  for (const OwnedFd& listener : listeners) REQUIRE(block.add(listener.get()).ok());
+  block.make_final();
+  for (OwnedFd& listener : listeners) {
+    for (int i = 0; i < 8; ++i) CHECK(is_silent(at));
+    listener.reset();
+  }
 }
 
 }  // namespace shoal::reactor::connection_block_test
