@@ -11,6 +11,13 @@ namespace shoal::app {
 using task::Drain;
 using task::Evidence;
 
+namespace {
+
+constexpr std::string_view kTraceFix =
+    "use worker.socket = pass, or allow shoal to trace the worker (Linux 5.6, CAP_SYS_PTRACE)";
+
+}  // namespace
+
 TaskDrain::TaskDrain(reactor::Loop& loop, Log& log, Announcements& announcements, const EtcdKeys& etcd,
                      TaskServices& services, const Worker& workers)
     : loop_(loop),
@@ -120,14 +127,15 @@ void TaskDrain::update_block() {
                 {port});
       continue;
     }
-    log_.info("a HAProxy cannot be told of the drain, and new connections cannot be dropped; requests may fail",
+    log_.info(failure->fix == kTraceFix
+                  ? "a HAProxy cannot be told of the drain, and new connections cannot be dropped; use worker.socket = "
+                    "pass, or allow shoal to trace the worker (CAP_SYS_PTRACE)"
+                  : "a HAProxy cannot be told of the drain, and new connections cannot be dropped; requests may fail",
               {port, {"reason", failure->reason}, {"fix", failure->fix}});
   }
 }
 
 std::optional<TaskDrain::BlockFailure> TaskDrain::block(const ServiceSocket& socket) {
-  constexpr std::string_view kTraceFix =
-      "use worker.socket = pass, or allow shoal to trace the worker (Linux 5.6, CAP_SYS_PTRACE)";
   std::optional<BlockFailure> failure;
   const auto add = [&](int listener) {
     const Result<void> added = block_.add(listener);
