@@ -9,7 +9,7 @@ import shlex
 import shutil
 import subprocess
 
-from rig import AS_ROOT, PYTHON, ROOT, SHOAL, check, test
+from rig import AS_ROOT, PYTHON, ROOT, SHOAL, check, keeping, test
 from rig.platforms.release_program import releases
 
 PACKAGING = os.path.join(ROOT, "packaging")
@@ -19,9 +19,9 @@ def static_programs():
     return {release.architecture: release.path for release in releases()}
 
 
-def build_image(*words, **more):
-    return subprocess.run([PYTHON, os.path.join(PACKAGING, "image", "build"), *words], capture_output=True, text=True,
-                          check=False, timeout=30, **more)
+def build_image(*words, inside=(), **more):
+    return subprocess.run([*inside, PYTHON, os.path.join(PACKAGING, "image", "build"), *words], capture_output=True,
+                          text=True, check=False, timeout=30, **more)
 
 
 def from_json(path):
@@ -135,7 +135,7 @@ def test_image_holds_these_files_and_refuses_programs_that_could_not_run_in_it(s
     check(programs == ["usr/bin/shoal"], f"{programs}")
     # The Dockerfile has its files from the same place.
     laid = scene.path("laid")
-    done = build_image("--program", f"amd64={SHOAL}", "--root", laid)
+    done = build_image("--program", f"amd64={SHOAL}", "--root", laid, inside=keeping("chown", "fowner"))
     same = subprocess.run(["diff", "-r", "--no-dereference", root, laid], capture_output=True, text=True, check=False)
     check(done.returncode == 0 and same.returncode == 0, done.stderr + same.stdout)
 

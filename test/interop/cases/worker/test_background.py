@@ -49,12 +49,13 @@ def test_gunicorn_and_nginx_as_daemons_are_told_how_to_stay(scene):
         f.write("def app(environ, start):\n    start('200 OK', [])\n    return [b'']\n")
     with open(conf, "w", encoding="ascii") as f:
         f.write(f"pid {scene.path('nginx.pid')}; error_log {scene.path('nginx.err')};\nevents {{}}\n"
-                "http { access_log off; server { listen 127.0.0.1:PORT; } }\n")
+                "http { access_log off; client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .;\n"
+                "uwsgi_temp_path .; scgi_temp_path .; server { listen 127.0.0.1:PORT; } }\n")
     nginx = f'sed -i "s/PORT/$SHOAL_PORT/" {conf} && exec nginx -p {scene.dir} -c {conf}'
     for name, worker in (
             ("gunicorn", {"command": [PYTHON, "-m", "gunicorn", "--daemon", "--chdir", scene.dir, "app:app"]}),
             ("nginx", {"command": ["/bin/sh", "-c", nginx], "socket": "reserve"})):
-        task = scene.task(nobody(), name, more={"worker": worker})
+        task = scene.task(nobody(), name, more={"worker": worker}, start=False).run_as().start()
         check(task.wait(20) == 0, f"{name}: not 0")
         check(task.log.find(SAID), f"{name}: not said")
 

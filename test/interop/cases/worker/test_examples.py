@@ -5,7 +5,7 @@ import shutil
 import signal
 import subprocess
 
-from rig import ROOT, SHOAL, Log, check, free_port, test, wait_until
+from rig import ROOT, SHOAL, Log, as_user, check, free_port, test, wait_until
 from rig.clients import Load
 
 EXAMPLES = os.path.join(ROOT, "packaging", "examples")
@@ -21,7 +21,9 @@ class Example:
                "SHOAL_GOSSIP_PROFILE": "local", "SHOAL_TASK_LISTEN": "127.0.0.1:0", "SHOAL_CONTROL_SOCKET": control,
                "SHOAL_LOG_FORMAT": "json", "SHOAL_LOG_LEVEL": "debug"}
         self.name = name
-        self.program = scene.run(name, ["/bin/sh", "-c", f"cd {folder} && exec {SHOAL} task -c shoal.toml"], env=env)
+        user = as_user() if os.getuid() == 0 else []  # As root, nginx needs capabilities to become another.
+        command = [*user, scene.public_copy(SHOAL), "task", "-c", "shoal.toml"]
+        self.program = scene.run(name, command, env=env, folder=folder)
         self.log = Log(scene.path(f"{name}.log"))
 
 

@@ -92,9 +92,9 @@ class Shoal:
 
     @property
     def control_socket(self):
-        """None if it is off, or if shoal chooses it."""
+        """Its path. None if it is off, abstract and so perhaps in another network, or chosen by shoal."""
         name = self.settings.get("control", {}).get("socket", "off")
-        return None if name == "off" else re.sub("^@", "\0", name)
+        return name if name.startswith("/") else None
 
     @property
     def node(self):
