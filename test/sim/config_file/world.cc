@@ -21,7 +21,7 @@ using sidecar::ConfigSync;
 constexpr Instant kStart = Instant{} + 1000s;
 constexpr Instant kRepairAt = kStart + 300s;
 constexpr Instant kRestAt = kRepairAt + 600s;  // Five misses of a reload command, each with its timeout and back-off.
-constexpr Instant kEnd = kRestAt + 120s;
+constexpr Duration kRestFor = 120s;
 constexpr Duration kLongestRetry = 110s;  // A check that hangs, and the longest back-off.
 constexpr const char* kPrefix = "shoal-";
 
@@ -95,7 +95,7 @@ class World {
   }
 
   std::string run() {
-    while (finding_.empty() && now_ < kEnd) {
+    while (finding_.empty() && now_ < rest_at_ + kRestFor) {
       const Instant of_world = agenda_.empty() ? kNever : agenda_.begin()->first;
       const Instant of_sync = std::min(poll_at_, sync_->next_deadline());
       const Instant next = std::max(now_, std::min({of_world, of_sync, reloader_->next_deadline()}));
@@ -450,7 +450,11 @@ class World {
 
   void run_command() {
     require(!std::exchange(is_command_running_, true), "two reload commands run at once");
-    require(now_ < kRestAt, "reloads without end");
+    require(now_ < rest_at_, "reloads without end");
+    // After earlier failures of the same file, each of the five misses may have the longest back-off.
+    const Instant next_try = now_ + 10s + 2 * Reloader::kConfirmTimeout + Reloader::kSameFileMaxWait * 5 / 4;
+    const bool misses_one = std::ranges::any_of(haproxies_, [](const Haproxy& h) { return !h.is_reachable; });
+    if (misses_one && next_try > rest_at_ && ++late_misses_ < 5) rest_at_ = next_try;
     if (haproxies_.size() == 1) note_request(haproxies_[0]);
     for (std::size_t i = 0; i < haproxies_.size() && !is_command_failing_; ++i) {
       if (haproxies_[i].is_reachable && haproxies_[i].is_running) load(i);
@@ -465,7 +469,7 @@ class World {
 
   /// A request counts as a failure until a new process comes of it. One to a HAProxy that is away does not count.
   void note_request(Haproxy& h) {
-    require(now_ < kRestAt, "reloads without end");
+    require(now_ < rest_at_, "reloads without end");
     require(h.failures.allow(now_), "a reload is retried before its back-off is over");
     h.pid_at_request = h.process.pid;
     if (h.answers()) {
@@ -493,6 +497,8 @@ class World {
   }
 
   Rng rng_;
+  Instant rest_at_ = kRestAt;
+  int late_misses_ = 0;
   Plant plant_;
   bool is_traced_;
   std::string traced_;
