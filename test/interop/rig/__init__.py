@@ -8,8 +8,9 @@ from rig.core.namespaces import need_namespaces, own_host, own_network, own_run_
 from rig.core.ports import accepts_tcp, free_port, http_get  # noqa: F401
 from rig.core.privileges import (AS_ROOT, NOBODY, SETPRIV, as_user, can_abort_connections,  # noqa: F401
                                  capabilities_of, keeping, need_capabilities)
-from rig.core.processes import (Log, children_of, descriptors_of, die_with_parent, freeze, handles,  # noqa: F401
-                                is_running, private_kib, resident_kib, state_of, threads_of)
+from rig.core.processes import (Log, become_subreaper, children_of, descriptors_of, die_with_parent,  # noqa: F401
+                                freeze, handles, is_running, private_kib, resident_kib, state_of,
+                                threads_of)
 from rig.core.relay import Relay, unexpected_lines  # noqa: F401
 from rig.core.scene import Scene  # noqa: F401
 from rig.core.serf import SerfAgent, serf  # noqa: F401

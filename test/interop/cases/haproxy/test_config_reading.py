@@ -165,7 +165,7 @@ def in_container(scene, haproxy):
     need_namespaces("--pid", "--mount", "--fork")
     own = shutil.copytree(haproxy.folder, scene.path("volume"))
     haproxy.run(inside=[*CONTAINER, *AS_ROOT, "sh", "-c", f'mount --bind {own} {haproxy.folder} && exec "$@"', "sh",
-                        *keeping()])
+                        *([] if haproxy.inside else keeping())])
     return own
 
 
@@ -188,7 +188,9 @@ def test_the_files_of_a_haproxy_in_a_container_are_found_from_its_host(scene):
     in_container(scene, haproxy)
     haproxy.second.write_text(haproxy.healthy)
     os.utime(haproxy.second, (0, 0))
-    check_fault_is_reported(haproxy, scene.sidecar(haproxy))
+    sidecar = scene.sidecar(haproxy, start=False)
+    sidecar.inside = keeping("sys_ptrace")  # To look into the root of another user's process.
+    check_fault_is_reported(haproxy, sidecar.start())
 
 
 @test()
