@@ -124,7 +124,8 @@ STICK_BY_ADDRESS = {**STICK_ON, "backend": lines(
 BOUND = "drain a, reload, ready a, restart b"
 ACROSS_RELOADS = "reload, stop a, reload, start d"
 CONSISTENT = "hash-type consistent"
-KEYED = {"spread": "hash", "script": "restart a, stop a, start d, start a, reload, stop b, reload"}
+KEYED = {"spread": "hash", "script": "restart a, stop a, start d, start a, reload, stop b, reload",
+         "known_limit": ((OPTIONS, DEFAULT_SERVER, INHERIT, SLOTS), "during `reload`: clients that lost")}
 # Where HAProxy derives a position from all bits of an id, a written file needs `hash-key`.
 ON_RING = {**KEYED, "reported": (FILE,) if (3, 0) <= VERSION < (3, 2) else ()}
 SLOWSTART = {"server": "slowstart 3s maxconn 14", "parallel": 28, "script": "reload"}
