@@ -51,8 +51,17 @@ class Pauses:
         self._seconds_max = seconds_max
         self._steps_left, self._paused_until = {}, {}
 
+    def _follows_process_of(self, thread):
+        """One thread of a process at a time. An exec waits until we have reaped the traced ones, and PTRACE_SEIZE
+        waits for the exec: a deadlock."""
+        try:
+            threads = map(int, os.listdir(f"/proc/{thread}/task"))
+        except OSError:
+            return True
+        return any(each in self._steps_left or each in self._paused_until for each in threads)
+
     def choose(self, thread):
-        if thread in self._steps_left or thread in self._paused_until or reads_unix_socket(thread):
+        if self._follows_process_of(thread) or reads_unix_socket(thread):
             return
         if ptrace(PTRACE_SEIZE, thread, 0, PTRACE_O_TRACESYSGOOD) == 0:
             ptrace(PTRACE_INTERRUPT, thread, 0, 0)
@@ -73,8 +82,8 @@ class Pauses:
 
     def resume_due(self, now):
         for thread in [thread for thread, until in self._paused_until.items() if until <= now]:
-            del self._paused_until[thread]
-            ptrace(PTRACE_DETACH, thread, 0, 0)
+            if ptrace(PTRACE_DETACH, thread, 0, 0) == 0 or not os.path.exists(f"/proc/{thread}"):
+                del self._paused_until[thread]
 
 
 def run(command, pauses, rate):
