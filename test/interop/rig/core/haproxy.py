@@ -196,8 +196,8 @@ class HAProxy:
         rows = [s for s in self.servers(pool) or [] if s.port == port and re.fullmatch(r"shoal-\d+", s.name)]
         return max(rows, key=lambda s: s.in_rotation, default=None)
 
-    def wait_in_rotation(self, *nodes, timeout=15, pool=POOL, settle=True):
-        """A task that is in rotation for the first time has also heard of it, unless `settle` is off."""
+    def wait_in_rotation(self, *nodes, timeout=15, pool=POOL):
+        """A task that is in rotation for the first time has also heard of it."""
         try:
             wait_until(lambda: all(self.in_rotation(n, pool) for n in nodes), timeout,
                        f"{', '.join(nodes)} in rotation")
@@ -206,8 +206,7 @@ class HAProxy:
         for task in self.scene.shoals:
             if task.name in nodes and task.control_socket and not task.has_settled:
                 task.has_settled = True
-                if settle:
-                    self.scene.settle(task)
+                self.scene.settle(task)
 
     def wait_out_of_rotation(self, node, timeout=15, pool=POOL):
         wait_until(lambda: not self.in_rotation(node, pool), timeout, f"{node} out of rotation")
