@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 
 namespace shoal::sidecar {
 

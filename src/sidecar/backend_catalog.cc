@@ -6,7 +6,7 @@
 
 #include "base/hash.h"
 #include "haproxy/faults.h"
-#include "haproxy/refusals.h"
+#include "haproxy/runtime/refusals.h"
 
 namespace shoal::sidecar {
 namespace {

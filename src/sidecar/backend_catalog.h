@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "announce/messages.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/backend_options.h"
 #include "sidecar/options.h"
 #include "sidecar/pool_facts.h"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/containers.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/backend_catalog.h"
 #include "sidecar/options.h"
 #include "sidecar/server_table.h"

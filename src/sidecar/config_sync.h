@@ -17,7 +17,7 @@
 
 #include "base/result.h"
 #include "base/retry_state.h"
-#include "haproxy/config_template.h"
+#include "haproxy/config/config_template.h"
 
 namespace shoal::sidecar {
 

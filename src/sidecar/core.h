@@ -19,7 +19,7 @@
 
 #include "announce/messages.h"
 #include "base/rng.h"
-#include "haproxy/config_template.h"
+#include "haproxy/config/config_template.h"
 #include "sidecar/desired_state.h"
 #include "sidecar/haproxy_instance.h"
 #include "sidecar/key_facts.h"

@@ -3,7 +3,7 @@
 #include <cstdarg>
 #include <cstdio>
 
-#include "haproxy/refusals.h"
+#include "haproxy/runtime/refusals.h"
 #include "sidecar/server_goal.h"
 
 namespace shoal::sidecar {

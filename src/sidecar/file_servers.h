@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include "haproxy/config_template.h"
+#include "haproxy/config/config_template.h"
 #include "sidecar/connects.h"
 #include "sidecar/core.h"
 #include "sidecar/floor.h"

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "haproxy/config_template.h"
+#include "haproxy/config/config_template.h"
 #include "sidecar/core.h"
 
 namespace shoal::sidecar {

@@ -16,7 +16,7 @@
 
 #include "announce/messages.h"
 #include "base/containers.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 
 namespace shoal::sidecar {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "announce/messages.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/adoption.h"
 #include "sidecar/backend_catalog.h"
 #include "sidecar/batch.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/backend_catalog.h"
 #include "sidecar/crashes.h"
 #include "sidecar/options.h"

@@ -4,7 +4,7 @@
 #include <cstdio>
 
 #include "base/hash.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 
 namespace shoal::sidecar {
 namespace {

@@ -1,4 +1,4 @@
-// HAProxy processes from before a reload (haproxy/retired_process.h): which servers may still have requests there.
+// HAProxy processes from before a reload (haproxy/runtime/retired_process.h): which servers may still have requests there.
 // Those out of rotation are polled, because they are idle only when no process has a request for them.
 #pragma once
 
@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "base/time.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/backend_catalog.h"
 #include "sidecar/reporter.h"
 #include "sidecar/server_goal.h"

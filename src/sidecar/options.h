@@ -9,7 +9,7 @@
 #include "base/containers.h"
 #include "base/histogram.h"
 #include "base/time.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "haproxy/server_options.h"
 #include "sidecar/desired_state.h"
 #include "sidecar/foreign.h"

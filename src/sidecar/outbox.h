@@ -7,7 +7,7 @@
 #include "base/containers.h"
 #include "base/endpoint.h"
 #include "base/time.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/connects.h"
 
 namespace shoal::sidecar {

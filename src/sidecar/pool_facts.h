@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/containers.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 
 namespace shoal::sidecar {
 

@@ -22,7 +22,7 @@
 #include "base/index_set.h"
 #include "base/member_status.h"
 #include "base/time.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 #include "sidecar/last_pool.h"
 #include "sidecar/task_record.h"
 

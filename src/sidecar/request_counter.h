@@ -12,7 +12,7 @@
 
 #include "base/containers.h"
 #include "base/time.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/backend_catalog.h"
 #include "sidecar/server_table.h"
 #include "sidecar/slots.h"

@@ -20,7 +20,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/plan_schedule.h"
 #include "sidecar/reporter.h"
 #include "sidecar/server_goal.h"

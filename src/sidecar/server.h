@@ -9,7 +9,7 @@
 
 #include "base/containers.h"
 #include "base/time.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/floor.h"
 #include "sidecar/foreign.h"
 #include "sidecar/outliers.h"

@@ -8,7 +8,7 @@
 #include "base/containers.h"
 #include "base/rng.h"
 #include "base/time.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 #include "haproxy/server_id.h"
 #include "sidecar/reconciler.h"
 

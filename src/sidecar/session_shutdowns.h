@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "base/index_set.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/registry.h"
 #include "sidecar/server_table.h"
 

@@ -14,7 +14,7 @@
 #include "base/endpoint.h"
 #include "base/lazy_array.h"
 #include "base/time.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 
 namespace shoal::sidecar {
 

@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "base/time.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 #include "sidecar/server.h"
 
 namespace shoal::sidecar {

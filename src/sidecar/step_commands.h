@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "base/containers.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 #include "haproxy/versions.h"
 #include "sidecar/outbox.h"
 #include "sidecar/pool_facts.h"

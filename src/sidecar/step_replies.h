@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "sidecar/batch.h"
 #include "sidecar/reporter.h"
 #include "sidecar/ring_positions.h"

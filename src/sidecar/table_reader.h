@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 #include "sidecar/adoption.h"
 #include "sidecar/backend_catalog.h"
 #include "sidecar/drain_poller.h"

@@ -12,7 +12,7 @@
 #include "base/member_status.h"
 #include "base/rng.h"
 #include "base/time.h"
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 #include "share/weights.h"
 #include "sidecar/admission.h"
 #include "sidecar/connects.h"

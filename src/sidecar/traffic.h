@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/time.h"
-#include "haproxy/stat_counters.h"
+#include "haproxy/runtime/stat_counters.h"
 
 namespace shoal::sidecar {
 

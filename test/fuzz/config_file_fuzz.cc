@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "haproxy/config_template.h"
+#include "haproxy/config/config_template.h"
 #include "input.h"
 #include "target.h"
 

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "haproxy/config_advice.h"
-#include "haproxy/config_reader.h"
-#include "haproxy/config_source.h"
+#include "haproxy/advice/config_advice.h"
+#include "haproxy/config/config_reader.h"
+#include "haproxy/config/config_source.h"
 #include "haproxy/words.h"
 #include "input.h"
 #include "target.h"

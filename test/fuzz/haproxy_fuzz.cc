@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "haproxy/config_advice.h"
-#include "haproxy/runtime_codec.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/advice/config_advice.h"
+#include "haproxy/runtime/runtime_codec.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "input.h"
 #include "target.h"
 

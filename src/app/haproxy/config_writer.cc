@@ -8,7 +8,7 @@
 #include "app/common/render_reply.h"
 #include "app/haproxy/pool_file.h"
 #include "config/server_options.h"
-#include "haproxy/backend_settings.h"
+#include "haproxy/config/backend_settings.h"
 #include "reactor/process.h"
 #include "reactor/system.h"
 #include "sidecar/last_pool.h"

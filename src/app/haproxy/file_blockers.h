@@ -10,7 +10,7 @@
 
 #include "admin/blockers.h"
 #include "config/config.h"
-#include "haproxy/reloader.h"
+#include "haproxy/runtime/reloader.h"
 #include "sidecar/config_sync.h"
 #include "sidecar/core.h"
 #include "sidecar/load_check.h"

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "haproxy/config_source.h"
+#include "haproxy/config/config_source.h"
 #include "reactor/client_stream.h"
 #include "reactor/directory.h"
 

@@ -8,8 +8,8 @@
 #include "app/haproxy/short_command.h"
 #include "app/inspect/config_locator.h"
 #include "config/config.h"
-#include "haproxy/config_reader.h"
-#include "haproxy/config_template.h"
+#include "haproxy/config/config_reader.h"
+#include "haproxy/config/config_template.h"
 
 namespace shoal::app {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "app/haproxy/file_check.h"
-#include "haproxy/config_template.h"
+#include "haproxy/config/config_template.h"
 #include "reactor/directory.h"
 #include "reactor/file.h"
 

@@ -7,7 +7,7 @@
 #include "app/haproxy/short_command.h"
 #include "base/log.h"
 #include "config/config.h"
-#include "haproxy/reloader.h"
+#include "haproxy/runtime/reloader.h"
 #include "reactor/loop.h"
 #include "sidecar/core.h"
 

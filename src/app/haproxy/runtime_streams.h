@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "config/config.h"
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 #include "reactor/client_stream.h"
 #include "reactor/socket_lock.h"
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "config/server_options.h"
-#include "haproxy/backend_settings.h"
-#include "haproxy/config_advice.h"
-#include "haproxy/config_source.h"
+#include "haproxy/advice/config_advice.h"
+#include "haproxy/config/backend_settings.h"
+#include "haproxy/config/config_source.h"
 #include "haproxy/server_options.h"
 #include "haproxy/versions.h"
 

@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "haproxy/config_source.h"
+#include "haproxy/config/config_source.h"
 #include "haproxy/words.h"
 #include "reactor/directory.h"
 #include "reactor/process_info.h"

@@ -12,7 +12,7 @@
 #include "app/inspect/report_query.h"
 #include "base/result.h"
 #include "config/config.h"
-#include "haproxy/config_reader.h"
+#include "haproxy/config/config_reader.h"
 #include "reactor/file.h"
 
 namespace shoal::app {

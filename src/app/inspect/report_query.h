@@ -8,7 +8,7 @@
 #include <string>
 
 #include "config/config.h"
-#include "haproxy/config_source.h"
+#include "haproxy/config/config_source.h"
 #include "reactor/client_stream.h"
 #include "reactor/loop.h"
 

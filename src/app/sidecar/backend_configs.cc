@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "haproxy/backend_settings.h"
+#include "haproxy/config/backend_settings.h"
 
 namespace shoal::app {
 

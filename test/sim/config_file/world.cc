@@ -8,7 +8,7 @@
 #include <set>
 #include <vector>
 
-#include "haproxy/reloader.h"
+#include "haproxy/runtime/reloader.h"
 #include "sidecar/config_sync.h"
 
 namespace shoal::test::config_file {

@@ -1,4 +1,4 @@
-#include "haproxy/config_advice.h"
+#include "haproxy/advice/config_advice.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "haproxy/config_reader.h"
+#include "haproxy/config/config_reader.h"
 
 #include <doctest/doctest.h>
 

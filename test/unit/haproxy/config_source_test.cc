@@ -1,4 +1,4 @@
-#include "haproxy/config_source.h"
+#include "haproxy/config/config_source.h"
 
 #include <doctest/doctest.h>
 

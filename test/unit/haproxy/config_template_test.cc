@@ -1,4 +1,4 @@
-#include "haproxy/config_template.h"
+#include "haproxy/config/config_template.h"
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 
-#include "haproxy/config_reader.h"
+#include "haproxy/config/config_reader.h"
 #include "haproxy/server_id.h"
 
 namespace shoal::haproxy::config_template_test {

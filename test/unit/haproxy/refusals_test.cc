@@ -1,4 +1,4 @@
-#include "haproxy/refusals.h"
+#include "haproxy/runtime/refusals.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "haproxy/reloader.h"
+#include "haproxy/runtime/reloader.h"
 
 #include <doctest/doctest.h>
 

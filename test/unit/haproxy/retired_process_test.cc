@@ -1,4 +1,4 @@
-#include "haproxy/retired_process.h"
+#include "haproxy/runtime/retired_process.h"
 
 #include <doctest/doctest.h>
 

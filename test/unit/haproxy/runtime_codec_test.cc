@@ -1,4 +1,4 @@
-#include "haproxy/runtime_codec.h"
+#include "haproxy/runtime/runtime_codec.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "haproxy/runtime_session.h"
+#include "haproxy/runtime/runtime_session.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "haproxy/stat_counters.h"
+#include "haproxy/runtime/stat_counters.h"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,52 @@
+// Findings about haproxy.cfg: what it lacks for servers that come and go, and where a server that shoal adds behaves
+// differently from a `server` line. No I/O. Time and memory are linear in the size of the configuration.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "haproxy/config/config_reader.h"
+
+namespace shoal::haproxy {
+
+enum class Severity : std::uint8_t { kInfo, kWarning, kError };
+
+struct ConfigAdvice {
+  Severity severity = Severity::kWarning;
+  std::string location;  // FILE:LINE
+  std::string backend;   // Empty if it is about no single backend.
+  std::string seen;
+  std::string_view matters;
+  std::string fix;
+  bool can_crash_haproxy = false;  // In the releases that have Traits::fault.
+};
+
+/// A backend that has tasks, or that the settings name.
+struct BackendUse {
+  std::string name;
+  std::string server_options;  // In force for added servers, those inherited from `default-server` included.
+  bool uses_slots = false;
+  std::uint32_t tasks = 0;
+  std::uint16_t weight_min = 0;  // Of its tasks.
+  std::uint16_t weight_max = 0;
+  bool options_are_built_in = true;  // Nobody has set server_options, so they override nothing on purpose.
+  bool has_restarted_task = false;   // One has been added while the server of its last start had the same address.
+};
+
+struct SidecarUse {
+  std::string version;  // Of HAProxy; empty = not known.
+  std::string server_prefix = "shoal-";
+  bool check_first = false;  // verify = "check"
+  bool inherits_default_server = false;
+  bool writes_file = false;
+  bool reloads_for_changes = false;  // The mode is reload or render.
+  std::vector<std::string> adopt;
+  std::vector<BackendUse> backends;
+};
+
+/// A backend of `sidecar` that the configuration lacks is skipped.
+[[nodiscard]] std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar);
+
+}  // namespace shoal::haproxy

@@ -1,0 +1,251 @@
+// Findings about the hand-over: a `server` that leads from a stopping process to the same backend of the next one.
+// Its frontend either leads to one backend, or chooses by a header that the old process has set.
+#include <algorithm>
+
+#include "haproxy/advice/config_review.h"
+#include "haproxy/words.h"
+
+namespace shoal::haproxy {
+namespace {
+
+constexpr std::string_view kBackendHeader = "Shoal-Backend";
+constexpr const char* kLostAtReloads = "requests fail when one reload quickly follows another";
+constexpr const char* kMisroutedAtReloads = "when one reload quickly follows another, requests reach another service";
+constexpr const char* kOwnSocket =
+    "give each backend a socket and a frontend of its own, or use the one `frontend next` of packaging/haproxy.cfg";
+
+constexpr AdviceText kNoHandOverServer = {
+    Severity::kWarning, "the backend %0 has the rules of the hand-over, but no `use-server next` and `server next`",
+    kLostAtReloads, "copy these two lines from the backend in packaging/haproxy.cfg"};
+constexpr AdviceText kHandOverHasWeight = {Severity::kError, "`server %1` of the backend %0 has a `weight`",
+                                           "ordinary requests loop through the hand-over", "add `weight 0`"};
+constexpr AdviceText kNobodyListens = {Severity::kError,
+                                       "`server %1` of the backend %0 leads to %2, which no `bind` has", kLostAtReloads,
+                                       "write a frontend with `bind %2 accept-proxy` and `default_backend %0`"};
+constexpr AdviceText kOutsideChroot = {
+    Severity::kError, "`server %1` of the backend %0 cannot reach %2 from within the `chroot`", kLostAtReloads,
+    "write `bind unix@%3/next-%0.sock user haproxy mode 600 accept-proxy` in %4, and `unix@/next-%0.sock` here"};
+constexpr AdviceText kNotPermitted = {
+    Severity::kWarning, "`server %1` of the backend %0 may not connect to %2 as the `user` of `global`", kLostAtReloads,
+    "add `%3` to the `bind` at %4, and restart HAProxy: a reload keeps the socket as it is"};
+constexpr AdviceText kSharedSocket = {Severity::kError,
+                                      "`server %1` of the backend %0 leads to %2, which both %3 and %4 `bind`",
+                                      kMisroutedAtReloads, kOwnSocket};
+constexpr AdviceText kLeadsElsewhere = {
+    Severity::kError, "`server %1` of the backend %0 leads through %2 and the frontend %3 to the backend %4",
+    kMisroutedAtReloads, kOwnSocket};
+constexpr AdviceText kLeadsNowhere = {
+    Severity::kError, "`server %1` of the backend %0 leads to the frontend %2, which does not route back",
+    kLostAtReloads, "write `default_backend %0` there"};
+constexpr AdviceText kHeaderNotSet = {
+    Severity::kError, "`server %1` of the backend %0 leads to the frontend %2 without setting Shoal-Backend",
+    "when one reload quickly follows another, requests fail, or reach the backend that the client names",
+    "write `backend %0 from shoal-http` and `use-server %1 if { var(txn.shoal_next) -m found }` as in "
+    "packaging/haproxy.cfg; a TCP backend needs a socket of its own"};
+constexpr AdviceText kOpenToClients = {
+    Severity::kError, "the frontend %0 routes by the header Shoal-Backend and has the `bind` %1",
+    "a client that connects there can choose any backend", "keep one `bind` there, on a UNIX socket or 127.0.0.1"};
+constexpr AdviceText kHandOverMismatch = {Severity::kError,
+                                          "`server %1` of the backend %0 has `%2`, which its frontend %3 cannot answer",
+                                          kLostAtReloads, "add `%4`"};
+
+struct Listener {
+  const ConfigSection* frontend = nullptr;
+  const ConfigLine* bind = nullptr;
+  const ConfigSection* rival = nullptr;  // Another frontend on the same socket.
+};
+
+/// Where a frontend sends requests.
+struct FrontendRoutes {
+  bool reads_header = false;
+  bool is_computed = false;
+  bool expects_proxy = false;  // By a rule instead of `accept-proxy`.
+  std::set<std::string_view> backends;
+};
+
+/// One spelling for each socket: a path, `abns@NAME`, or HOST:PORT with no host for loopback and wildcards.
+std::string socket_key(std::string_view address, std::string_view root = {}) {
+  for (const std::string_view family : {"unix@", "uxst@", "ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@"}) {
+    if (address.starts_with(family)) address.remove_prefix(family.size());
+  }
+  const std::size_t colon = address.rfind(':');
+  if (!address.starts_with('/') && colon != std::string_view::npos) {
+    const bool is_local = is_one_of(address.substr(0, colon), "* 0.0.0.0 127.0.0.1 localhost :: [::] ::1 [::1]");
+    return std::string(address.substr(is_local ? colon : 0));
+  }
+  if (address.find('@') != std::string_view::npos) return std::string(address);
+  std::string path(root);
+  path.append(root.empty() ? "" : "/").append(address);
+  path.erase(std::unique(path.begin(), path.end(), [](char a, char b) { return a == '/' && b == '/'; }), path.end());
+  return path.starts_with("/var/run/") ? path.substr(4) : path;
+}
+
+/// On a UNIX socket or on loopback.
+bool is_private(const ConfigLine& bind) {
+  const std::string_view address = bind.word(1);
+  const auto has = [&](std::string_view text) { return address.find(text) != std::string_view::npos; };
+  return !has(":") || has("127.") || has("::1:") || has("[::1]") || has("localhost");
+}
+
+class HandOverReview {
+ public:
+  explicit HandOverReview(ConfigReview& review)
+      : review_(review),
+        unix_bind_(review.config.find_global("unix-bind")),
+        chroot_(review.config.find_global("chroot")),
+        user_(review.config.find_global("user")) {
+    if (user_ == nullptr) user_ = review.config.find_global("uid");
+    for (const ConfigSection& section : review.config.sections()) {
+      if (!section.is_frontend() || review.config.find(section, "disabled") != nullptr) continue;
+      for (const ConfigLine* bind : review.config.find_all(section, "bind")) add_listeners(section, *bind);
+    }
+  }
+
+  void check(ReviewedBackend& backend, const ServerLine& server) {
+    const ConfigSection& section = *backend.section;
+    const std::string_view name = server.line->word(1);
+    const std::string_view address = server.line->word(2);
+    const std::string key = socket_key(address, chroot_ == nullptr ? "" : chroot_->word(1));
+    is_certain_ = true;
+    if (server.weight > 0) report(kHandOverHasWeight, backend, server, {name});
+    auto found = listeners_.find(key);
+    const bool is_reachable = found != listeners_.end();
+    if (!is_reachable) found = listeners_.find(socket_key(address));
+    if (found == listeners_.end()) {
+      const bool is_local = key.starts_with('/') || key.starts_with(':') || key.starts_with("abns");
+      if (is_local && review_.config.unresolved().empty()) report(kNobodyListens, backend, server, {name, address});
+      return;
+    }
+    const Listener& listener = found->second;
+    const ConfigSection& frontend = *listener.frontend;
+    backend.hand_over_frontend = &frontend;
+    if (is_private(*listener.bind)) review_.hand_over_binds.insert(listener.bind);
+    is_certain_ = frontend.is_certain && listener.bind->is_certain;
+    if (!is_reachable) {
+      is_certain_ &= chroot_->is_certain;
+      report(kOutsideChroot, backend, server, {name, address, chroot_->word(1), frontend.name});
+    } else if (key.starts_with('/') && !user_may_connect(*listener.bind)) {
+      report(kNotPermitted, backend, server, {name, address, user_->text(), review_.config.location(*listener.bind)});
+    }
+    if (listener.rival != nullptr) {
+      is_certain_ &= listener.rival->is_certain;
+      return report(kSharedSocket, backend, server, {name, address, frontend.name, listener.rival->name});
+    }
+    const FrontendRoutes& routes = routes_of(frontend, *listener.bind);
+    check_protocol(backend, server, listener, routes);
+    if (routes.reads_header) {
+      if (!sets_header(backend, *server.chosen_by)) report(kHeaderNotSet, backend, server, {name, frontend.name});
+    } else if (routes.backends.empty() && !routes.is_computed) {
+      report(kLeadsNowhere, backend, server, {name, frontend.name});
+    } else if (!routes.is_computed && !routes.backends.contains(section.name)) {
+      report(kLeadsElsewhere, backend, server, {name, address, frontend.name, *routes.backends.begin()});
+    }
+  }
+
+ private:
+  void add_listeners(const ConfigSection& frontend, const ConfigLine& bind) {
+    const std::string_view prefix = unix_bind_ == nullptr ? "" : word_after(*unix_bind_, "prefix");
+    for (std::string_view rest = bind.word(1); !rest.empty();) {
+      const std::string_view address = rest.substr(0, rest.find(','));
+      rest.remove_prefix(std::min(rest.size(), address.size() + 1));
+      Listener& listener = listeners_.emplace(socket_key(address, prefix), Listener{&frontend, &bind}).first->second;
+      if (listener.frontend != &frontend) listener.rival = &frontend;
+    }
+  }
+
+  /// HAProxy creates the socket as root, before it changes its user.
+  [[nodiscard]] bool user_may_connect(const ConfigLine& bind) const {
+    if (user_ == nullptr || is_one_of(user_->word(1), "root 0")) return true;
+    const auto option = [&](std::string_view keyword) {
+      const std::string_view own = word_after(bind, keyword);
+      return own.empty() && unix_bind_ != nullptr ? word_after(*unix_bind_, keyword) : own;
+    };
+    if (!option("user").empty() || !option("uid").empty()) return true;
+    const std::uint32_t mode = leading_number(option("mode"));  // Its decimal digits are the octal ones.
+    const bool has_group = !option("group").empty() || !option("gid").empty();
+    return (mode % 10 & 2) != 0 || (has_group && (mode / 10 % 10 & 2) != 0);
+  }
+
+  const FrontendRoutes& routes_of(const ConfigSection& frontend, const ConfigLine& hand_over_bind) {
+    const auto [entry, is_new] = routes_.try_emplace(&frontend);
+    FrontendRoutes& routes = entry->second;
+    if (!is_new) return routes;
+    bool is_decided = false;
+    for (const ConfigLine* line : review_.lines_of(frontend)) {
+      routes.reads_header |= line->mentions("hdr(Shoal-Backend");
+      routes.expects_proxy |= line->mentions("expect-proxy");
+      if (line->word(0) != "use_backend" || is_decided) continue;
+      routes.is_computed |= line->word(1).find_first_of("%$") != std::string_view::npos;
+      routes.backends.insert(line->word(1));
+      is_decided = line->words.size() == 2;
+    }
+    const ConfigLine* const fallback = review_.config.find(frontend, "default_backend");
+    if (!is_decided && fallback != nullptr) routes.backends.insert(fallback->word(1));
+    if (!is_decided && fallback == nullptr && frontend.is_backend()) routes.backends.insert(frontend.name);
+    for (const ConfigLine* bind : review_.config.find_all(frontend, "bind")) {
+      if (!routes.reads_header || (bind == &hand_over_bind && is_private(*bind))) continue;
+      review_.report(kOpenToClients, frontend, *bind, {bind->word(1)});
+    }
+    return routes;
+  }
+
+  /// The rule has to test the variable: with another condition a request could pass with the client's header.
+  [[nodiscard]] bool sets_header(const ReviewedBackend& backend, const ConfigLine& use_server) const {
+    for (const ConfigLine* line : review_.config.find_all(*backend.section, "http-request set-header")) {
+      if (line->word(2) != kBackendHeader) continue;
+      return backend.is_http && (line->words.size() == 4 || use_server.mentions("shoal_next"));
+    }
+    return false;
+  }
+
+  /// Most of these come from `default-server`, which applies to this server too.
+  void check_protocol(const ReviewedBackend& backend, const ServerLine& server, const Listener& listener,
+                      const FrontendRoutes& routes) {
+    const auto mismatch = [&](std::string_view has, std::string_view fix) {
+      report(kHandOverMismatch, backend, server, {server.line->word(1), has, listener.frontend->name, fix});
+    };
+    const std::vector<std::string>& bind = listener.bind->words;
+    if (server.words.has("ssl") && std::find(bind.begin(), bind.end(), "ssl") == bind.end()) mismatch("ssl", "no-ssl");
+    if (server.words.has("check") && routes.reads_header &&
+        review_.config.find(*backend.section, "option httpchk") != nullptr) {
+      mismatch("check", "no-check");
+    }
+    if (server.line->mentions("send-proxy") && !listener.bind->mentions("accept-proxy") && !routes.expects_proxy) {
+      mismatch("send-proxy-v2", "accept-proxy` to the `bind");
+    }
+  }
+
+  void report(AdviceText text, const ReviewedBackend& backend, const ServerLine& server,
+              std::initializer_list<std::string_view> arguments) {
+    if (!is_certain_) text.severity = Severity::kWarning;
+    review_.report(text, *backend.section, *server.line, arguments);
+  }
+
+  ConfigReview& review_;
+  const ConfigLine* unix_bind_;
+  const ConfigLine* chroot_;
+  const ConfigLine* user_;
+  std::map<std::string, Listener> listeners_;
+  std::map<const ConfigSection*, FrontendRoutes> routes_;
+  bool is_certain_ = true;  // Of the frontend that the server under review leads to.
+};
+
+}  // namespace
+
+void review_hand_over(ConfigReview& review) {
+  HandOverReview hand_over(review);
+  for (ReviewedBackend& backend : review.backends) {
+    bool has_server = false;
+    for (const ServerLine& server : backend.servers) {
+      if (server.kind != ServerLine::Kind::kHandOver) continue;
+      has_server = true;
+      hand_over.check(backend, server);
+    }
+    if (has_server || !backend.is_empty_at_start) continue;
+    if (review.config.find(*backend.section, "http-request set-var(txn.shoal_next)") != nullptr) {
+      review.report(kNoHandOverServer, *backend.section, backend.section->header);
+    }
+  }
+}
+
+}  // namespace shoal::haproxy

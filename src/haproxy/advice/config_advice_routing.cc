@@ -1,0 +1,72 @@
+// Which frontends lead to which backend, and the finding that none does.
+#include "haproxy/advice/config_review.h"
+
+namespace shoal::haproxy {
+namespace {
+
+constexpr AdviceText kNotRouted = {
+    Severity::kWarning, "the backend %0 has tasks, but no `use_backend` or `default_backend` leads to it",
+    "its tasks get no requests", "write `use_backend %0 if CONDITION` or `default_backend %0` into a frontend"};
+
+/// It has a `bind` beside those for the hand-over.
+bool serves_clients(const ConfigReview& review, const ConfigSection& frontend) {
+  const auto binds = review.config.find_all(frontend, "bind");
+  for (const ConfigLine* bind : binds) {
+    if (!review.hand_over_binds.contains(bind)) return true;
+  }
+  return binds.empty() && frontend.kind == SectionKind::kFrontend;  // Its `bind` may depend on a condition.
+}
+
+/// Whether the line lets HAProxy use backends in ways that the file does not show.
+bool may_use_any_backend(const ConfigLine& line) {
+  if (line.word(0).starts_with("lua-load")) return !line.word(1).ends_with("hold.lua");
+  return line.starts_with("filter spoe") || line.mentions("backend@");
+}
+
+/// Adds the frontend to the backends that it names. Of a computed name, `prefixes` gets the text before the first `%`.
+void add_routes(ConfigReview& review, const ConfigSection& frontend, std::set<std::string_view>& prefixes) {
+  std::vector<const ConfigLine*> routes = review.config.find_all(frontend, "use_backend");
+  const ConfigLine* const fallback = review.config.find(frontend, "default_backend");
+  if (fallback != nullptr) routes.push_back(fallback);
+  const auto add = [&](std::string_view name) {
+    if (ReviewedBackend* const backend = review.backend(name)) backend->frontends.push_back(&frontend);
+  };
+  if (frontend.is_backend()) add(frontend.name);
+  bool is_dynamic = false;
+  for (const ConfigLine* route : routes) {
+    const std::string_view name = route->word(1);
+    const std::size_t computed = name.find_first_of("%$");
+    if (computed == std::string_view::npos) {
+      add(name);
+    } else {
+      prefixes.insert(name.substr(0, computed));
+      is_dynamic = true;
+    }
+  }
+  if (is_dynamic) review.dynamic_frontends.push_back(&frontend);
+}
+
+}  // namespace
+
+void review_routing(ConfigReview& review) {
+  std::set<std::string_view> prefixes;
+  if (!review.config.unresolved().empty()) prefixes.insert("");
+  for (const ConfigSection& section : review.config.sections()) {
+    for (const ConfigLine& line : section.lines) {
+      if (may_use_any_backend(line)) prefixes.insert("");
+    }
+    if (section.is_frontend() && serves_clients(review, section) &&
+        review.config.find(section, "disabled") == nullptr) {
+      add_routes(review, section, prefixes);
+    }
+  }
+  for (const ReviewedBackend& backend : review.backends) {
+    if (backend.use == nullptr || backend.use->tasks == 0 || !backend.frontends.empty()) continue;
+    const std::string_view name = backend.section->name;
+    bool may_be_computed = false;
+    for (std::size_t size = 0; size <= name.size(); ++size) may_be_computed |= prefixes.contains(name.substr(0, size));
+    if (!may_be_computed) review.report(kNotRouted, *backend.section, backend.section->header);
+  }
+}
+
+}  // namespace shoal::haproxy

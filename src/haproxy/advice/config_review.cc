@@ -1,0 +1,156 @@
+#include "haproxy/advice/config_review.h"
+
+#include <algorithm>
+
+#include "haproxy/words.h"
+
+namespace shoal::haproxy {
+namespace {
+
+/// `*` stands for any characters.
+bool fits_pattern(std::string_view name, std::string_view pattern) {
+  const std::size_t first = pattern.find('*');
+  if (first == std::string_view::npos) return name == pattern;
+  if (!name.starts_with(pattern.substr(0, first))) return false;
+  name.remove_prefix(first);
+  pattern.remove_prefix(first + 1);
+  for (std::size_t star = 0; (star = pattern.find('*')) != std::string_view::npos; pattern.remove_prefix(star + 1)) {
+    const std::size_t found = name.find(pattern.substr(0, star));
+    if (found == std::string_view::npos) return false;
+    name.remove_prefix(found + star);
+  }
+  return name.ends_with(pattern);
+}
+
+/// "5" or "3-7"
+std::uint32_t template_size(std::string_view range) {
+  const std::size_t dash = range.find('-');
+  if (dash == std::string_view::npos) return leading_number(range);
+  return leading_number(range.substr(dash + 1)) - leading_number(range) + 1;
+}
+
+std::string fill_in(std::string_view text, std::string_view name, std::initializer_list<std::string_view> arguments) {
+  constexpr std::size_t kArgumentMax = 1100;  // Server options fit.
+  std::string out;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto index = static_cast<std::size_t>(i + 1 < text.size() ? text[i + 1] - '0' : -1);
+    if (text[i] != '%' || index > arguments.size()) {
+      out += text[i];
+      continue;
+    }
+    out += (index == 0 ? name : arguments.begin()[index - 1]).substr(0, kArgumentMax);
+    ++i;
+  }
+  return out;
+}
+
+}  // namespace
+
+std::string_view word_after(const ConfigLine& line, std::string_view keyword) {
+  for (std::size_t i = line.words.size(); i-- > 0;) {
+    if (line.words[i] == keyword) return line.word(i + 1);
+  }
+  return {};
+}
+
+void add_to_list(std::string& list, std::string_view item) { list.append(list.empty() ? "" : ", ").append(item); }
+
+bool ServerLine::shares_load() const {
+  return is_foreign() && weight > 0 && !words.has("backup") && !words.has("disabled");
+}
+
+void ConfigReview::read_backends() {
+  for (const ConfigSection& section : config.sections()) {
+    if (!section.is_backend()) continue;
+    index_.emplace(section.name, backends.size());
+    ReviewedBackend& backend = backends.emplace_back();
+    backend.section = &section;
+    backend.is_http = value(section, "mode") == "http";
+    read_servers(backend);
+  }
+  for (const BackendUse& use : sidecar.backends) {
+    const auto found = index_.find(use.name);
+    if (found == index_.end()) continue;
+    ReviewedBackend& backend = backends[found->second];
+    backend.use = &use;
+    backend.is_empty_at_start = !sidecar.writes_file;
+    for (const ServerLine& server : backend.servers) backend.is_empty_at_start &= !server.shares_load();
+  }
+}
+
+void ConfigReview::read_servers(ReviewedBackend& backend) const {
+  const std::vector<const ConfigLine*> lines = lines_of(*backend.section);
+  std::map<std::string_view, const ConfigLine*> hand_overs;
+  std::set<std::string_view> conditions = {"stopping", "var(txn.shoal_next)"};  // And the ACLs that test them.
+  for (const ConfigLine* line : lines) {
+    if (line->word(0) == "acl" && conditions.contains(line->word(2))) conditions.insert(line->word(1));
+    if (line->word(0) != "use-server") continue;
+    for (const std::string& word : line->words) {
+      if (conditions.contains(word)) hand_overs.emplace(line->word(1), line);
+    }
+  }
+  for (const ConfigLine* line : lines) {
+    const std::span<const std::string> words = line->words;
+    if (words[0] == "default-server") backend.default_server.append_defaults(words.subspan(1));
+    const bool is_template = words[0] == "server-template";
+    const std::size_t first_option = is_template ? 4 : 3;
+    if ((!is_template && words[0] != "server") || words.size() < first_option) continue;
+    ServerLine& server = backend.servers.emplace_back();
+    server.line = line;
+    server.kind = kind_of(words[1]);
+    server.words = backend.default_server;
+    server.words.append(words.subspan(first_option));
+    if (is_template) server.count = template_size(words[2]);
+    if (const ServerWord* const weight = server.words.find("weight")) server.weight = leading_number(weight->value);
+    const auto rule = hand_overs.find(words[1]);
+    // Without the PROXY protocol it is a server of the operator's for the time of a stop.
+    if (rule != hand_overs.end() && (line->mentions("send-proxy") || words[1] == "next")) {
+      server.kind = ServerLine::Kind::kHandOver;
+      server.chosen_by = rule->second;
+    }
+  }
+}
+
+ReviewedBackend* ConfigReview::backend(std::string_view name) {
+  const auto found = index_.find(name);
+  return found == index_.end() ? nullptr : &backends[found->second];
+}
+
+ServerLine::Kind ConfigReview::kind_of(std::string_view server_name) const {
+  if (server_name.starts_with(sidecar.server_prefix)) return ServerLine::Kind::kShoal;
+  for (const std::string& pattern : sidecar.adopt) {
+    if (fits_pattern(server_name, pattern)) return ServerLine::Kind::kAdopted;
+  }
+  return ServerLine::Kind::kStatic;
+}
+
+std::string ConfigReview::value(const ConfigSection& section, std::string_view keyword) const {
+  const ConfigLine* const line = config.find(section, keyword);
+  return line == nullptr ? "" : line->text(1);
+}
+
+std::vector<const ConfigLine*> ConfigReview::lines_of(const ConfigSection& section) const {
+  std::vector<const ConfigLine*> lines;
+  if (section.defaults != ConfigSection::kNone) lines = lines_of(config.sections()[section.defaults]);
+  for (const ConfigLine& line : section.lines) lines.push_back(&line);
+  return lines;
+}
+
+void ConfigReview::report(const AdviceText& text, const ConfigSection& section, const ConfigLine& line,
+                          std::initializer_list<std::string_view> arguments) {
+  bool is_certain = line.is_certain && section.header.is_certain;
+  for (const ConfigSection* at = &section;; at = &config.sections()[at->defaults]) {
+    is_certain &= at->is_certain;
+    if (at->defaults == ConfigSection::kNone) break;
+  }
+  ConfigAdvice& advice = findings.emplace_back();
+  advice.severity = is_certain ? text.severity : std::min(text.severity, Severity::kWarning);
+  advice.location = config.location(line);
+  if (section.is_backend()) advice.backend = section.name;
+  advice.seen = fill_in(text.seen, section.name, arguments);
+  advice.matters = text.matters;
+  advice.can_crash_haproxy = text.can_crash_haproxy;
+  advice.fix = fill_in(text.fix, section.name, arguments);
+}
+
+}  // namespace shoal::haproxy
