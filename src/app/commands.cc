@@ -43,8 +43,8 @@
 #include "config/load.h"
 #include "config/report.h"
 #include "config/text.h"
-#include "reactor/crash_report.h"
-#include "reactor/process_info.h"
+#include "reactor/process/crash_report.h"
+#include "reactor/process/process_info.h"
 #include "reactor/system.h"
 
 #ifndef SHOAL_VERSION

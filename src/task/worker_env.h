@@ -1,6 +1,6 @@
 // The environment that the worker is started with. Start-up code, before the worker exists. Its command line comes
 // finished (config/placeholders.h); LISTEN_PID, which only the child itself can know, is added where it is forked
-// (reactor/process.h).
+// (reactor/process/process.h).
 #pragma once
 
 #include <cstdint>

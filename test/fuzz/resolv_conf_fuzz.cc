@@ -1,5 +1,5 @@
 // resolv.conf, whatever stands in it: the result is within its limits, and each candidate is a full name.
-#include "reactor/resolv_conf.h"
+#include "reactor/dns/resolv_conf.h"
 
 #include <algorithm>
 #include <string>

@@ -13,9 +13,9 @@
 #include "config/cli.h"
 #include "config/text.h"
 #include "config/values.h"
-#include "reactor/client_stream.h"
 #include "reactor/loop.h"
-#include "reactor/unix_names.h"
+#include "reactor/net/client_stream.h"
+#include "reactor/net/unix_names.h"
 
 namespace shoal::app {
 namespace {

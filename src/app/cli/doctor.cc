@@ -9,8 +9,8 @@
 #include "app/cli/doctor_config.h"
 #include "app/common/haproxy_look.h"
 #include "config/config.h"
-#include "reactor/connect_probe.h"
-#include "reactor/resolver.h"
+#include "reactor/dns/resolver.h"
+#include "reactor/net/connect_probe.h"
 #include "reactor/system.h"
 
 namespace shoal::app {

@@ -5,7 +5,7 @@
 #include <cerrno>
 
 #include "config/text.h"
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 
 namespace shoal::app {
 namespace {

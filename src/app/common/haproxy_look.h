@@ -8,8 +8,8 @@
 #include <string>
 
 #include "config/config.h"
-#include "reactor/client_stream.h"
 #include "reactor/loop.h"
+#include "reactor/net/client_stream.h"
 
 namespace shoal::app {
 

@@ -3,7 +3,7 @@
 
 #include "base/log.h"
 #include "config/config.h"
-#include "reactor/crash_report.h"
+#include "reactor/process/crash_report.h"
 #include "reactor/system.h"
 
 namespace shoal::app {

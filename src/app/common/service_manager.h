@@ -9,7 +9,7 @@
 #include "admin/service_notify.h"
 #include "base/log.h"
 #include "reactor/loop.h"
-#include "reactor/notify_sender.h"
+#include "reactor/process/notify_sender.h"
 
 namespace shoal::app {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "config/limits.h"
-#include "reactor/input_file.h"
+#include "reactor/fs/input_file.h"
 
 namespace shoal::app {
 namespace {

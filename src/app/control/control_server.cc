@@ -4,8 +4,8 @@
 #include "app/control/control_socket.h"
 #include "app/control/http_server.h"
 #include "base/base64.h"
-#include "reactor/file.h"
-#include "reactor/unix_listener.h"
+#include "reactor/fs/file.h"
+#include "reactor/net/unix_listener.h"
 
 namespace shoal::app {
 namespace {

@@ -18,7 +18,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "reactor/loop.h"
-#include "reactor/tcp_stream.h"
+#include "reactor/net/tcp_stream.h"
 
 namespace shoal::app {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "reactor/process_info.h"
+#include "reactor/process/process_info.h"
 
 namespace shoal::app {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "app/gossip/gossip_driver.h"
-#include "reactor/resolver.h"
+#include "reactor/dns/resolver.h"
 
 namespace shoal::app {
 

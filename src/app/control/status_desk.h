@@ -9,7 +9,7 @@
 #include "app/control/role_view.h"
 #include "base/containers.h"
 #include "reactor/loop.h"
-#include "reactor/unix_listener.h"
+#include "reactor/net/unix_listener.h"
 
 namespace shoal::app {
 

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/saved_text.h"
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 #include "reactor/system.h"
 
 namespace shoal::app {

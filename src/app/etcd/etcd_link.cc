@@ -10,8 +10,8 @@
 #include "app/etcd/etcd_files.h"
 #include "app/etcd/etcd_tls.h"
 #include "etcd/client.h"
-#include "reactor/client_stream.h"
-#include "reactor/resolver.h"
+#include "reactor/dns/resolver.h"
+#include "reactor/net/client_stream.h"
 
 namespace shoal::app {
 namespace {

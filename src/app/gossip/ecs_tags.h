@@ -13,8 +13,8 @@
 #include "base/log.h"
 #include "base/rng.h"
 #include "config/config.h"
-#include "reactor/client_stream.h"
 #include "reactor/loop.h"
+#include "reactor/net/client_stream.h"
 
 namespace shoal::app {
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "app/gossip/own_address.h"
+#include "reactor/net/tcp_table.h"
 #include "reactor/system.h"
-#include "reactor/tcp_table.h"
 
 namespace shoal::app {
 namespace {

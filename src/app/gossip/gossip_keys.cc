@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <string>
 
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 
 namespace shoal::app {
 

@@ -8,8 +8,8 @@
 
 #include "base/result.h"
 #include "reactor/loop.h"
-#include "reactor/tcp_stream.h"
-#include "reactor/udp_socket.h"
+#include "reactor/net/tcp_stream.h"
+#include "reactor/net/udp_socket.h"
 
 namespace shoal::app {
 

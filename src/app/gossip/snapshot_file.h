@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/log.h"
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 #include "reactor/loop.h"
 #include "serf/outbox.h"
 #include "serf/snapshot.h"

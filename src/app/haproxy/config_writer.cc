@@ -9,7 +9,7 @@
 #include "app/haproxy/pool_file.h"
 #include "config/server_options.h"
 #include "haproxy/config/backend_settings.h"
-#include "reactor/process.h"
+#include "reactor/process/process.h"
 #include "reactor/system.h"
 #include "sidecar/last_pool.h"
 #include "sidecar/registry.h"

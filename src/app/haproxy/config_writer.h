@@ -16,9 +16,9 @@
 #include "app/haproxy/haproxy_reload.h"
 #include "base/log.h"
 #include "config/config.h"
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 #include "reactor/loop.h"
-#include "reactor/reaper.h"
+#include "reactor/process/reaper.h"
 #include "sidecar/config_sync.h"
 #include "sidecar/core.h"
 

@@ -1,7 +1,7 @@
 // The result of a probe, as the sidecar's cores take it.
 #pragma once
 
-#include "reactor/connect_probe.h"
+#include "reactor/net/connect_probe.h"
 #include "sidecar/connects.h"
 
 namespace shoal::app {

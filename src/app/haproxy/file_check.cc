@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "haproxy/config/config_source.h"
-#include "reactor/client_stream.h"
-#include "reactor/directory.h"
+#include "reactor/fs/directory.h"
+#include "reactor/net/client_stream.h"
 
 namespace shoal::app {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "app/haproxy/file_check.h"
 #include "haproxy/config/config_template.h"
-#include "reactor/directory.h"
-#include "reactor/file.h"
+#include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
 
 namespace shoal::app {
 namespace {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/log.h"
-#include "reactor/connect_probe.h"
 #include "reactor/loop.h"
+#include "reactor/net/connect_probe.h"
 #include "sidecar/core.h"
 #include "sidecar/file_servers.h"
 

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "app/common/reload_signal.h"
-#include "reactor/client_stream.h"
-#include "reactor/process.h"
-#include "reactor/process_info.h"
+#include "reactor/net/client_stream.h"
+#include "reactor/process/process.h"
+#include "reactor/process/process_info.h"
 #include "reactor/system.h"
 
 namespace shoal::app {

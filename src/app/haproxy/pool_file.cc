@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 #include "reactor/system.h"
 
 namespace shoal::app {

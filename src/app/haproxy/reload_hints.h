@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "reactor/file_watch.h"
+#include "reactor/fs/file_watch.h"
 #include "sidecar/core.h"
 
 namespace shoal::app {

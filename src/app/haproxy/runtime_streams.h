@@ -11,8 +11,8 @@
 
 #include "config/config.h"
 #include "haproxy/runtime/runtime_session.h"
-#include "reactor/client_stream.h"
-#include "reactor/socket_lock.h"
+#include "reactor/net/client_stream.h"
+#include "reactor/net/socket_lock.h"
 
 namespace shoal::app {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "reactor/process.h"
+#include "reactor/process/process.h"
 #include "reactor/system.h"
 #include "task/worker_env.h"
 

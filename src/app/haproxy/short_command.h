@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "reactor/loop.h"
-#include "reactor/pipe_reader.h"
-#include "reactor/reaper.h"
+#include "reactor/process/pipe_reader.h"
+#include "reactor/process/reaper.h"
 
 namespace shoal::app {
 

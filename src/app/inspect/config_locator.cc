@@ -6,8 +6,8 @@
 
 #include "haproxy/config/config_source.h"
 #include "haproxy/words.h"
-#include "reactor/directory.h"
-#include "reactor/process_info.h"
+#include "reactor/fs/directory.h"
+#include "reactor/process/process_info.h"
 
 namespace shoal::app {
 namespace {

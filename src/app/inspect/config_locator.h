@@ -13,7 +13,7 @@
 #include "base/result.h"
 #include "config/config.h"
 #include "haproxy/config/config_reader.h"
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 
 namespace shoal::app {
 

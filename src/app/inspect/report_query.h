@@ -9,8 +9,8 @@
 
 #include "config/config.h"
 #include "haproxy/config/config_source.h"
-#include "reactor/client_stream.h"
 #include "reactor/loop.h"
+#include "reactor/net/client_stream.h"
 
 namespace shoal::app {
 

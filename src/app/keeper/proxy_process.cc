@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "reactor/process.h"
-#include "reactor/process_info.h"
+#include "reactor/process/process.h"
+#include "reactor/process/process_info.h"
 
 namespace shoal::app {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "app/common/reload_signal.h"
-#include "reactor/adopted_process.h"
-#include "reactor/reaper.h"
+#include "reactor/process/adopted_process.h"
+#include "reactor/process/reaper.h"
 
 namespace shoal::app {
 

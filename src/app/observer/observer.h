@@ -8,7 +8,7 @@
 
 #include "config/cli.h"
 #include "config/load.h"
-#include "reactor/helper_process.h"
+#include "reactor/process/helper_process.h"
 
 namespace shoal::app {
 

@@ -12,7 +12,7 @@
 #include "app/gossip/gossip_driver.h"
 #include "base/safe_text.h"
 #include "config/values.h"
-#include "reactor/helper_process.h"
+#include "reactor/process/helper_process.h"
 #include "reactor/system.h"
 
 namespace shoal::app {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "app/haproxy/connect_result.h"
-#include "reactor/peer_connections.h"
+#include "reactor/net/peer_connections.h"
 
 namespace shoal::app {
 namespace {

@@ -5,9 +5,9 @@
 #include <functional>
 
 #include "base/log.h"
-#include "reactor/connect_probe.h"
-#include "reactor/hang_ups.h"
 #include "reactor/loop.h"
+#include "reactor/net/connect_probe.h"
+#include "reactor/net/hang_ups.h"
 #include "sidecar/sidecar.h"
 
 namespace shoal::app {

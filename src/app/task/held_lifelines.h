@@ -7,7 +7,7 @@
 
 #include "announce/lifelines.h"
 #include "app/gossip/gossip_driver.h"
-#include "reactor/hang_ups.h"
+#include "reactor/net/hang_ups.h"
 
 namespace shoal::app {
 

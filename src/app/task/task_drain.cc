@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "reactor/worker_sockets.h"
+#include "reactor/process/worker_sockets.h"
 
 namespace shoal::app {
 

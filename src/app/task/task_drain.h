@@ -12,7 +12,7 @@
 #include "app/task/task_services.h"
 #include "app/worker/worker.h"
 #include "app/worker/worker_requests.h"
-#include "reactor/connection_block.h"
+#include "reactor/net/connection_block.h"
 #include "task/drain.h"
 #include "task/supervisor.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 
 namespace shoal::app {
 

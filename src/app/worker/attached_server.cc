@@ -4,9 +4,9 @@
 #include <cerrno>
 #include <utility>
 
-#include "reactor/process.h"
+#include "reactor/net/tcp_table.h"
+#include "reactor/process/process.h"
 #include "reactor/system.h"
-#include "reactor/tcp_table.h"
 
 namespace shoal::app {
 namespace {

@@ -12,7 +12,7 @@
 #include "app/worker/worker.h"
 #include "config/config.h"
 #include "reactor/loop.h"
-#include "reactor/reaper.h"
+#include "reactor/process/reaper.h"
 #include "task/attachment.h"
 
 namespace shoal::app {

@@ -9,8 +9,8 @@
 
 #include "base/utf8.h"
 #include "config/services.h"
-#include "reactor/process.h"
-#include "reactor/process_info.h"
+#include "reactor/process/process.h"
+#include "reactor/process/process_info.h"
 
 namespace shoal::app {
 namespace {

@@ -12,8 +12,8 @@
 #include "app/worker/worker_probe.h"
 #include "config/config.h"
 #include "config/placeholders.h"
-#include "reactor/pipe_reader.h"
-#include "reactor/reaper.h"
+#include "reactor/process/pipe_reader.h"
+#include "reactor/process/reaper.h"
 #include "task/worker_env.h"
 
 namespace shoal::app {

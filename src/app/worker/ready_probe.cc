@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "reactor/worker_sockets.h"
+#include "reactor/process/worker_sockets.h"
 #include "task/health.h"
 
 namespace shoal::app {

@@ -13,7 +13,7 @@
 #include "app/worker/worker_probe.h"
 #include "base/log.h"
 #include "config/config.h"
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 #include "task/readiness.h"
 
 namespace shoal::app {

@@ -8,7 +8,7 @@
 #include "base/endpoint.h"
 #include "base/result.h"
 #include "config/config.h"
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 
 namespace shoal::app {
 

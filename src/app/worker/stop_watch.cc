@@ -8,9 +8,9 @@
 
 #include "base/backoff.h"
 #include "base/hash.h"
-#include "reactor/process.h"
-#include "reactor/process_info.h"
-#include "reactor/run_state.h"
+#include "reactor/process/process.h"
+#include "reactor/process/process_info.h"
+#include "reactor/process/run_state.h"
 
 namespace shoal::app {
 namespace {

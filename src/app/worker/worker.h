@@ -13,7 +13,7 @@
 #include "app/worker/check_command.h"
 #include "app/worker/service_socket.h"
 #include "app/worker/worker_advice.h"
-#include "reactor/process.h"
+#include "reactor/process/process.h"
 #include "task/readiness.h"
 
 namespace shoal::app {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "config/placeholders.h"
-#include "reactor/listener.h"
-#include "reactor/worker_sockets.h"
+#include "reactor/net/listener.h"
+#include "reactor/process/worker_sockets.h"
 
 namespace shoal::app {
 namespace {

@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "reactor/process_info.h"
+#include "reactor/process/process_info.h"
 
 namespace shoal::app {
 namespace {

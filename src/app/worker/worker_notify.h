@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "reactor/notify_socket.h"
+#include "reactor/process/notify_socket.h"
 
 namespace shoal::app {
 

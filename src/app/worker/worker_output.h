@@ -11,7 +11,7 @@
 #include "app/common/process.h"
 #include "config/config.h"
 #include "reactor/loop.h"
-#include "reactor/pipe_reader.h"
+#include "reactor/process/pipe_reader.h"
 #include "task/line_log.h"
 
 namespace shoal::app {

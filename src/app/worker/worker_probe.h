@@ -7,8 +7,8 @@
 
 #include "base/containers.h"
 #include "base/http_status.h"
-#include "reactor/accepted.h"
-#include "reactor/tcp_stream.h"
+#include "reactor/net/accepted.h"
+#include "reactor/net/tcp_stream.h"
 #include "task/health.h"
 
 namespace shoal::app {

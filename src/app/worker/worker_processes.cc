@@ -8,7 +8,7 @@
 #include <csignal>
 
 #include "config/placeholders.h"
-#include "reactor/process_info.h"
+#include "reactor/process/process_info.h"
 
 namespace shoal::app {
 namespace {

@@ -25,11 +25,11 @@
 #include "app/worker/worker.h"
 #include "app/worker/worker_output.h"
 #include "config/config.h"
-#include "reactor/left_behind.h"
 #include "reactor/loop.h"
-#include "reactor/process.h"
-#include "reactor/reaper.h"
-#include "reactor/terminal.h"
+#include "reactor/process/left_behind.h"
+#include "reactor/process/process.h"
+#include "reactor/process/reaper.h"
+#include "reactor/process/terminal.h"
 #include "task/worker_env.h"
 
 namespace shoal::app {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/time.h"
-#include "reactor/connection_block.h"
-#include "reactor/http2_probe.h"
-#include "reactor/tcp_table.h"
+#include "reactor/net/connection_block.h"
+#include "reactor/net/http2_probe.h"
+#include "reactor/net/tcp_table.h"
 #include "task/drain.h"
 
 namespace shoal::app {

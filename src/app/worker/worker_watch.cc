@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 
 namespace shoal::app {
 namespace {

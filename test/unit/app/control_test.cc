@@ -10,7 +10,7 @@
 #include "app/cli/control_text.h"
 #include "app/cli/status_text.h"
 #include "app/control/control_server.h"
-#include "reactor/client_stream.h"
+#include "reactor/net/client_stream.h"
 
 namespace control_test {
 

@@ -5,7 +5,7 @@
 #include <cerrno>
 #include <string>
 
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 #include "test_directory.h"
 
 namespace shoal::app::etcd_files_test {

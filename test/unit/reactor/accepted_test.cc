@@ -1,11 +1,11 @@
-#include "reactor/accepted.h"
+#include "reactor/net/accepted.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
 #include "reactor/fd.h"
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 #include "reactor/socket_address.h"
 
 namespace shoal::reactor::accepted_test {

@@ -1,13 +1,13 @@
-#include "reactor/adopted_process.h"
+#include "reactor/process/adopted_process.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>
 
 #include <csignal>
 
-#include "reactor/process.h"
-#include "reactor/process_info.h"
-#include "reactor/reaper.h"
+#include "reactor/process/process.h"
+#include "reactor/process/process_info.h"
+#include "reactor/process/reaper.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::adopted_process_test {

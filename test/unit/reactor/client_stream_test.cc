@@ -1,4 +1,4 @@
-#include "reactor/client_stream.h"
+#include "reactor/net/client_stream.h"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-#include "reactor/connect_probe.h"
+#include "reactor/net/connect_probe.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
@@ -6,7 +6,7 @@
 
 #include <map>
 
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 #include "reactor/socket_address.h"
 #include "test_loop.h"
 

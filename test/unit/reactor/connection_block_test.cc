@@ -1,4 +1,4 @@
-#include "reactor/connection_block.h"
+#include "reactor/net/connection_block.h"
 
 #include <doctest/doctest.h>
 #include <netinet/in.h>
@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 #include "reactor/socket_address.h"
 #include "support/skip.h"
 #include "without_capabilities.h"

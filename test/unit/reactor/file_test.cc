@@ -1,4 +1,4 @@
-#include "reactor/file.h"
+#include "reactor/fs/file.h"
 
 #include <dirent.h>
 #include <doctest/doctest.h>

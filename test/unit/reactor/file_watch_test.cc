@@ -1,4 +1,4 @@
-#include "reactor/file_watch.h"
+#include "reactor/fs/file_watch.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "reactor/hang_ups.h"
+#include "reactor/net/hang_ups.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>

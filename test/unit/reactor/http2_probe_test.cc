@@ -1,4 +1,4 @@
-#include "reactor/http2_probe.h"
+#include "reactor/net/http2_probe.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
@@ -6,7 +6,7 @@
 
 #include <string_view>
 
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 
 namespace shoal::reactor::http2_probe_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "reactor/left_behind.h"
+#include "reactor/process/left_behind.h"
 
 #include <doctest/doctest.h>
 
@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "reactor/process.h"
-#include "reactor/reaper.h"
+#include "reactor/process/process.h"
+#include "reactor/process/reaper.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::left_behind_test {

@@ -7,7 +7,7 @@
 
 #include <vector>
 
-#include "reactor/udp_socket.h"
+#include "reactor/net/udp_socket.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::loop_test {

@@ -1,4 +1,4 @@
-#include "reactor/notify_sender.h"
+#include "reactor/process/notify_sender.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <string>
 
-#include "reactor/unix_address.h"
+#include "reactor/net/unix_address.h"
 #include "test_directory.h"
 
 namespace shoal::reactor::notify_sender_test {

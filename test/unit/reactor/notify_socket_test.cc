@@ -1,4 +1,4 @@
-#include "reactor/notify_socket.h"
+#include "reactor/process/notify_socket.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>

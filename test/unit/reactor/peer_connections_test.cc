@@ -1,4 +1,4 @@
-#include "reactor/peer_connections.h"
+#include "reactor/net/peer_connections.h"
 
 #include <doctest/doctest.h>
 #include <netinet/in.h>
@@ -6,7 +6,7 @@
 
 #include <cerrno>
 
-#include "reactor/hang_ups.h"
+#include "reactor/net/hang_ups.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::peer_connections_test {

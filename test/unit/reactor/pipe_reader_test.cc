@@ -1,4 +1,4 @@
-#include "reactor/pipe_reader.h"
+#include "reactor/process/pipe_reader.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>
@@ -6,8 +6,8 @@
 #include <array>
 #include <string>
 
-#include "reactor/process.h"
-#include "reactor/reaper.h"
+#include "reactor/process/process.h"
+#include "reactor/process/reaper.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::pipe_reader_test {

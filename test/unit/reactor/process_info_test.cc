@@ -1,4 +1,4 @@
-#include "reactor/process_info.h"
+#include "reactor/process/process_info.h"
 
 #include <doctest/doctest.h>
 #include <sys/wait.h>
@@ -9,8 +9,8 @@
 #include <fstream>
 #include <string>
 
-#include "reactor/process.h"
-#include "reactor/reaper.h"
+#include "reactor/process/process.h"
+#include "reactor/process/reaper.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::process_info_test {

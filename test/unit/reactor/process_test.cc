@@ -1,4 +1,4 @@
-#include "reactor/process.h"
+#include "reactor/process/process.h"
 
 #include <dirent.h>
 #include <doctest/doctest.h>
@@ -15,8 +15,8 @@
 #include <sstream>
 #include <string>
 
-#include "reactor/listener.h"
-#include "reactor/reaper.h"
+#include "reactor/net/listener.h"
+#include "reactor/process/reaper.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::process_test {

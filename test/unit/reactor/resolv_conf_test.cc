@@ -1,4 +1,4 @@
-#include "reactor/resolv_conf.h"
+#include "reactor/dns/resolv_conf.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "reactor/resolver.h"
+#include "reactor/dns/resolver.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>
@@ -7,8 +7,8 @@
 #include <map>
 #include <string>
 
-#include "reactor/file.h"
-#include "reactor/udp_socket.h"
+#include "reactor/fs/file.h"
+#include "reactor/net/udp_socket.h"
 #include "test_directory.h"
 #include "test_loop.h"
 

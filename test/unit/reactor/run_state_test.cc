@@ -1,4 +1,4 @@
-#include "reactor/run_state.h"
+#include "reactor/process/run_state.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "reactor/socket_lock.h"
+#include "reactor/net/socket_lock.h"
 
 #include <doctest/doctest.h>
 #include <sys/stat.h>

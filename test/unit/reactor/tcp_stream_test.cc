@@ -1,4 +1,4 @@
-#include "reactor/tcp_stream.h"
+#include "reactor/net/tcp_stream.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "reactor/tcp_table.h"
+#include "reactor/net/tcp_table.h"
 
 #include <arpa/inet.h>
 #include <doctest/doctest.h>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "reactor/fd.h"
-#include "reactor/listener.h"
+#include "reactor/net/listener.h"
 
 namespace shoal::reactor::tcp_table_test {
 namespace {

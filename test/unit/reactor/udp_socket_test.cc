@@ -1,4 +1,4 @@
-#include "reactor/udp_socket.h"
+#include "reactor/net/udp_socket.h"
 
 #include <doctest/doctest.h>
 

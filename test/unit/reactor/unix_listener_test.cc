@@ -1,4 +1,4 @@
-#include "reactor/unix_listener.h"
+#include "reactor/net/unix_listener.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
@@ -10,9 +10,9 @@
 #include <optional>
 #include <vector>
 
-#include "reactor/client_stream.h"
-#include "reactor/file.h"
-#include "reactor/unix_names.h"
+#include "reactor/fs/file.h"
+#include "reactor/net/client_stream.h"
+#include "reactor/net/unix_names.h"
 #include "test_directory.h"
 #include "test_loop.h"
 

@@ -1,4 +1,4 @@
-#include "reactor/worker_sockets.h"
+#include "reactor/process/worker_sockets.h"
 
 #include <doctest/doctest.h>
 #include <sys/epoll.h>
@@ -13,9 +13,9 @@
 #include <string>
 
 #include "reactor/fd.h"
-#include "reactor/listener.h"
-#include "reactor/process.h"
-#include "reactor/reaper.h"
+#include "reactor/net/listener.h"
+#include "reactor/process/process.h"
+#include "reactor/process/reaper.h"
 #include "test_loop.h"
 
 namespace shoal::reactor::worker_sockets_test {

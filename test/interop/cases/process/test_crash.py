@@ -59,7 +59,7 @@ def test_a_planted_crash_is_turned_into_function_names(scene):
         check(f"Build ID: {report['build_id']}\n" in release.tool("readelf", "--notes", release.symbols),
               "the symbols have another build id")
         names = names_in(release, report)
-        check(names.startswith(PLANTED_IN) and "src/reactor/process.cc:" in names.splitlines()[0], names)
+        check(names.startswith(PLANTED_IN) and "src/reactor/process/process.cc:" in names.splitlines()[0], names)
         check(0 < names.find("WorkerProcesses::start") < names.find("shoal::app::run_command"), names)
 
 

@@ -1,0 +1,191 @@
+#include "reactor/dns/name_server.h"
+
+#define CARES_NO_DEPRECATED  // Their successors are not in 1.18.
+#include <ares.h>
+#include <arpa/nameser.h>
+#include <netinet/in.h>
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/containers.h"
+#include "reactor/handle.h"
+#include "reactor/socket_address.h"
+
+namespace shoal::reactor {
+namespace {
+
+constexpr int kResendFirstMs = 1000;  // It doubles.
+constexpr int kSendsMax = 6;          // Enough to hear a server that takes resolv.conf's longest timeout, 30 s.
+constexpr int kAddressesInAnswerMax = 64;
+
+/// A channel that takes nothing from resolv.conf. Null when there is no memory.
+ares_channel make_channel(ares_options settings, int given) {
+  char nothing[] = "/dev/null";
+  settings.resolvconf_path = nothing;
+  ares_channel channel = nullptr;
+  return ::ares_init_options(&channel, &settings, given | ARES_OPT_RESOLVCONF) == ARES_SUCCESS ? channel : nullptr;
+}
+
+DnsReply::Status status_of_reply(int code, const unsigned char* packet, int size) {
+  using Status = DnsReply::Status;
+  // Neither authoritative nor recursive: an empty answer of such a server only refers to others.
+  const bool is_referral = size >= NS_HFIXEDSZ && (packet[2] & 0x04) == 0 && (packet[3] & 0x80) == 0;
+  switch (code) {
+    case ARES_SUCCESS: return Status::kFound;
+    case ARES_ENOTFOUND: return Status::kNoSuchName;
+    case ARES_ENODATA: return is_referral ? Status::kRefused : Status::kNoRecord;
+    case ARES_ETIMEOUT: return Status::kTimedOut;
+    case ARES_ECONNREFUSED: return Status::kUnreachable;
+    case ARES_EREFUSED: return Status::kRefused;
+    case ARES_EBADNAME: return Status::kBadName;
+    default: return Status::kFailed;
+  }
+}
+
+void add_address(std::vector<IpAddress>& out, const void* raw, std::size_t size) {
+  if (const auto addr = IpAddress::from_raw({static_cast<const std::uint8_t*>(raw), size})) out.push_back(*addr);
+}
+
+}  // namespace
+
+std::vector<IpAddress> addresses_in(const std::string& packet, DnsType type) {
+  std::vector<IpAddress> out;
+  const int size = static_cast<int>(packet.size());
+  int count = kAddressesInAnswerMax;
+  if (type == DnsType::kA) {
+    ares_addrttl found[kAddressesInAnswerMax];
+    if (::ares_parse_a_reply(as_bytes(packet).data(), size, nullptr, found, &count) != ARES_SUCCESS) count = 0;
+    for (int i = 0; i < count; ++i) add_address(out, &found[i].ipaddr, sizeof found[i].ipaddr);
+  } else {
+    ares_addr6ttl found[kAddressesInAnswerMax];
+    if (::ares_parse_aaaa_reply(as_bytes(packet).data(), size, nullptr, found, &count) != ARES_SUCCESS) count = 0;
+    for (int i = 0; i < count; ++i) add_address(out, &found[i].ip6addr, sizeof found[i].ip6addr);
+  }
+  return out;
+}
+
+std::vector<SrvTarget> srv_targets_in(const std::string& packet, std::size_t most) {
+  ares_srv_reply* records = nullptr;
+  if (::ares_parse_srv_reply(as_bytes(packet).data(), static_cast<int>(packet.size()), &records) != ARES_SUCCESS) {
+    return {};
+  }
+  const auto before = [](const ares_srv_reply* a, const ares_srv_reply* b) {
+    return a->priority != b->priority ? a->priority < b->priority : a->weight > b->weight;
+  };
+  InlineVector<const ares_srv_reply*, 64> sorted;
+  for (const ares_srv_reply* r = records; r != nullptr && !sorted.full(); r = r->next) {
+    // RFC 2782: the target "." says that the service is decidedly not there.
+    if (r->host[0] == '\0' || std::strcmp(r->host, ".") == 0) continue;
+    sorted.push_back(r);
+    for (std::size_t i = sorted.size() - 1; i > 0 && before(sorted[i], sorted[i - 1]); --i) {
+      std::swap(sorted[i], sorted[i - 1]);
+    }
+  }
+  std::vector<SrvTarget> out(std::min(sorted.size(), most));
+  for (std::size_t i = 0; i < out.size(); ++i) {
+    out[i].host = sorted[i]->host;
+    out[i].port = sorted[i]->port;
+    out[i].is_preferred = sorted[i]->priority == sorted[0]->priority;
+  }
+  ::ares_free_data(records);
+  return out;
+}
+
+std::vector<IpAddress> addresses_in_hosts_file(std::string name) {
+  if (name.ends_with('.')) name.pop_back();
+  std::vector<IpAddress> out;
+  char file_alone[] = "f";
+  ares_options settings{};
+  settings.lookups = file_alone;
+  if (ares_channel channel = make_channel(settings, ARES_OPT_LOOKUPS); channel != nullptr) {
+    const auto take = [](void* found, int, int, ares_addrinfo* result) {
+      if (result == nullptr) return;
+      for (const ares_addrinfo_node* node = result->nodes; node != nullptr; node = node->ai_next) {
+        sockaddr_storage storage{};
+        std::memcpy(&storage, node->ai_addr, std::min<std::size_t>(node->ai_addrlen, sizeof storage));
+        static_cast<std::vector<IpAddress>*>(found)->push_back(from_socket_address(storage).addr);
+      }
+      ::ares_freeaddrinfo(result);
+    };
+    const ares_addrinfo_hints both_families{};
+    ::ares_getaddrinfo(channel, name.c_str(), nullptr, &both_families, take, &out);
+    ::ares_destroy(channel);
+  }
+  if (out.empty() && name == "localhost") {  // c-ares 1.18 fails to say so where there is no /etc/hosts.
+    out.push_back(IpAddress::v4(127, 0, 0, 1));
+    add_address(out, &in6addr_loopback, sizeof in6addr_loopback);
+  }
+  return out;
+}
+
+struct NameServer::Socket {
+  explicit Socket(NameServer& owner) : server(owner), watch(owner.loop_, &on_ready, this) {}
+  static void on_ready(void* self, Watch::Ready ready) {
+    NameServer& server = static_cast<Socket*>(self)->server;
+    const int fd = static_cast<Socket*>(self)->watch.fd();
+    ::ares_process_fd(server.channel_, ready.read ? fd : ARES_SOCKET_BAD, ready.write ? fd : ARES_SOCKET_BAD);
+    server.wake_.at(server.loop_.now());
+  }
+  NameServer& server;
+  Watch watch;
+};
+
+NameServer::NameServer(Loop& loop, Timer& wake, const ResolvConf& conf, const std::string& address, std::uint16_t port)
+    : loop_(loop), wake_(wake) {
+  ares_options settings{};
+  settings.flags = ARES_FLAG_NOCHECKRESP | (conf.use_tcp ? ARES_FLAG_USEVC : 0) | (conf.use_edns ? ARES_FLAG_EDNS : 0);
+  // Over TCP nothing is lost, and c-ares 1.18 would give the query up instead of sending it again.
+  settings.timeout = conf.use_tcp ? static_cast<int>(to_ms(conf.timeout)) : kResendFirstMs;
+  settings.tries = kSendsMax;
+  settings.udp_port = settings.tcp_port = port;
+  settings.sock_state_cb_data = this;
+  settings.sock_state_cb = [](void* self, ares_socket_t fd, int read, int write) {
+    static_cast<NameServer*>(self)->watch_socket(fd, read != 0, write != 0);
+  };
+  int given = ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_UDP_PORT | ARES_OPT_TCP_PORT |
+              ARES_OPT_SOCK_STATE_CB;
+#ifdef ARES_OPT_MAXTIMEOUTMS
+  settings.maxtimeout = kResendFirstMs << kSendsMax;  // Else it doubles only up to 5 s.
+  given |= ARES_OPT_MAXTIMEOUTMS;
+#endif
+  channel_ = make_channel(settings, given);
+  if (channel_ != nullptr && ::ares_set_servers_ports_csv(channel_, address.c_str()) != ARES_SUCCESS) {
+    ::ares_destroy(std::exchange(channel_, nullptr));
+  }
+}
+
+NameServer::~NameServer() {
+  if (channel_ != nullptr) ::ares_destroy(channel_);
+}
+
+void NameServer::ask(const std::string& full_name, DnsType type, DnsReply& reply) {
+  ++reply.asked;
+  reply.status = channel_ == nullptr ? DnsReply::Status::kUnreachable : DnsReply::Status::kOpen;
+  if (channel_ == nullptr) return;
+  const auto take = [](void* context, int code, int, unsigned char* packet, int size) {
+    DnsReply& ended = *static_cast<DnsReply*>(context);
+    ended.status = status_of_reply(code, packet, size);
+    if (code == ARES_SUCCESS) ended.packet = as_text({packet, static_cast<std::size_t>(size)});
+  };
+  ::ares_query(channel_, full_name.c_str(), ns_c_in, static_cast<int>(type), take, &reply);
+}
+
+void NameServer::resend() {
+  if (channel_ != nullptr) ::ares_process_fd(channel_, ARES_SOCKET_BAD, ARES_SOCKET_BAD);
+}
+
+void NameServer::watch_socket(int fd, bool read, bool write) {
+  Socket* found = nullptr;
+  for (const auto& socket : sockets_) {
+    if (socket->watch.fd() == fd || (found == nullptr && !socket->watch.is_open())) found = socket.get();
+  }
+  if (found == nullptr) found = sockets_.emplace_back(std::make_unique<Socket>(*this)).get();
+  if (!read && !write) return found->watch.close();  // c-ares closes the descriptor itself, next.
+  // If the loop has no room for it, the query runs into its deadline.
+  if (found->watch.is_open() || found->watch.borrow(fd).ok()) found->watch.want(read, write);
+}
+
+}  // namespace shoal::reactor

@@ -1,0 +1,162 @@
+#include "reactor/net/connection_block.h"
+
+#include <fcntl.h>
+#include <linux/filter.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <iterator>
+#include <utility>
+
+#include "reactor/socket_address.h"
+
+namespace shoal::reactor {
+namespace {
+
+// The filter sees a packet from its TCP header on. A connection that is being made inherits it, so it drops nothing
+// but a SYN.
+bool attach_syn_filter(int fd) {
+  constexpr unsigned kFlagsOffset = 13;
+  constexpr unsigned kSyn = 0x02;
+  sock_filter code[] = {
+      BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kFlagsOffset),
+      BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, kSyn, 0, 1),
+      BPF_STMT(BPF_RET | BPF_K, 0),
+      BPF_STMT(BPF_RET | BPF_K, 0xffffffff),
+  };
+  const sock_fprog program{std::size(code), code};
+  return ::setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0;
+}
+
+int get_int_option(const OwnedFd& fd, int level, int option) {
+  int value = 0;
+  socklen_t size = sizeof value;
+  return ::getsockopt(fd.get(), level, option, &value, &size) == 0 ? value : 0;
+}
+
+void set_int_option(const OwnedFd& fd, int level, int option, int value) {
+  ::setsockopt(fd.get(), level, option, &value, sizeof value);
+}
+
+/// From every peer of the same IP version as `any`. The key is no secret: nobody accepts at a sink.
+bool require_md5_signature(const OwnedFd& sink, const sockaddr_storage& any) {
+  tcp_md5sig key{};
+  key.tcpm_addr = any;
+  key.tcpm_flags = TCP_MD5SIG_FLAG_PREFIX;
+  key.tcpm_keylen = 1;
+  return ::setsockopt(sink.get(), IPPROTO_TCP, TCP_MD5SIG_EXT, &key, sizeof key) == 0;
+}
+
+/// Gives every SYN to one of the sockets that share an address. They are numbered in the order of their listen().
+bool steer_syns_to(const OwnedFd& sink, unsigned index) {
+  sock_filter code = BPF_STMT(BPF_RET | BPF_K, index);
+  const sock_fprog program{1, &code};
+  return ::setsockopt(sink.get(), SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof program) == 0;
+}
+
+/// REQUIRES: the listener has SO_REUSEPORT.
+Result<OwnedFd> open_sink(const OwnedFd& listener) {
+  sockaddr_storage storage{};
+  auto* const address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof storage;
+  if (::getsockname(listener.get(), address, &size) != 0) return system_error(errno, "cannot read its address");
+  const sa_family_t family = storage.ss_family;
+  OwnedFd sink(::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (!sink.open()) return system_error(errno, "cannot open a socket");
+
+  sockaddr_storage any{};
+  any.ss_family = family;
+  const SocketAddress any_v4 = to_socket_address({IpAddress::v4(0, 0, 0, 0), 0}, family);
+  if (!require_md5_signature(sink, any) || !require_md5_signature(sink, any_v4.storage)) {
+    return system_error(errno, "cannot set TCP_MD5SIG");
+  }
+  // Sockets share an address only if they agree in owner, device and IP versions.
+  struct stat status {};
+  const bool has_other_owner = ::fstat(listener.get(), &status) == 0 && status.st_uid != ::geteuid();
+  if (has_other_owner && ::fchown(sink.get(), status.st_uid, status.st_gid) != 0) {
+    return system_error(errno, "cannot share the port of another user");
+  }
+  set_int_option(sink, SOL_SOCKET, SO_BINDTOIFINDEX, get_int_option(listener, SOL_SOCKET, SO_BINDTOIFINDEX));
+  set_int_option(sink, IPPROTO_IPV6, IPV6_V6ONLY, get_int_option(listener, IPPROTO_IPV6, IPV6_V6ONLY));
+  set_int_option(sink, SOL_SOCKET, SO_REUSEADDR, 1);
+  set_int_option(sink, SOL_SOCKET, SO_REUSEPORT, 1);
+  if (::bind(sink.get(), address, size) != 0 || ::listen(sink.get(), 1) != 0) {
+    return system_error(errno, "cannot share the port");
+  }
+  return sink;
+}
+
+}  // namespace
+
+Result<OwnedFd> copy_descriptor(pid_t pid, int its_descriptor) {
+  const OwnedFd process(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
+  if (!process.open()) return system_error(errno, "pidfd_open");
+  OwnedFd copy(static_cast<int>(::syscall(SYS_pidfd_getfd, process.get(), its_descriptor, 0)));
+  if (!copy.open()) return system_error(errno, "pidfd_getfd");
+  return copy;
+}
+
+Result<void> ConnectionBlock::add(int listener) {
+  Blocked blocked;
+  blocked.listener.reset(::fcntl(listener, F_DUPFD_CLOEXEC, 0));
+  if (!blocked.listener.open()) return system_error(errno, "cannot copy the listener");
+  if (!attach_syn_filter(listener)) {
+    const Error filter = system_error(errno, "cannot attach a socket filter");
+    const Result<void> sink = add_sink(blocked);
+    if (!sink.ok()) {
+      set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, blocked.reused_port);
+      return Error{filter.code, filter.message + ", and " + sink.error().message};
+    }
+  }
+  blocked_.push_back(std::move(blocked));
+  return {};
+}
+
+// N listeners of one address get N sinks, and the last call steers to socket N, the first sink. The kernel fills the
+// place of a listener that closes with the last socket, so N stays a sink for as long as a listener is left.
+Result<void> ConnectionBlock::add_sink(Blocked& blocked) const {
+  blocked.reused_port = get_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT);
+  set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, 1);
+  Result<OwnedFd> sink = open_sink(blocked.listener);
+  if (!sink.ok()) return sink.error();
+  blocked.sink = std::move(*sink);
+  blocked.sink_index = 1;
+  const Endpoint address = bound_endpoint(blocked.listener.get());
+  for (const Blocked& other : blocked_) blocked.sink_index += bound_endpoint(other.listener.get()) == address ? 1 : 0;
+  if (!steer_syns_to(blocked.sink, blocked.sink_index)) return system_error(errno, "cannot steer connections");
+  return {};
+}
+
+void ConnectionBlock::suspend(bool is_suspended) {
+  for (const Blocked& blocked : blocked_) {
+    if (blocked.sink.open()) {
+      steer_syns_to(blocked.sink, is_suspended ? 0 : blocked.sink_index);
+    } else if (is_suspended) {
+      set_int_option(blocked.listener, SOL_SOCKET, SO_DETACH_FILTER, 0);
+    } else {
+      attach_syn_filter(blocked.listener.get());
+    }
+  }
+}
+
+void ConnectionBlock::clear() {
+  suspend(true);
+  for (const Blocked& blocked : blocked_) {
+    if (!blocked.sink.open()) continue;
+    set_int_option(blocked.sink, SOL_SOCKET, SO_DETACH_REUSEPORT_BPF, 0);
+    set_int_option(blocked.listener, SOL_SOCKET, SO_REUSEPORT, blocked.reused_port);
+  }
+  blocked_.clear();
+}
+
+void ConnectionBlock::make_final() {
+  for (Blocked& blocked : blocked_) final_sinks_.push_back(std::move(blocked.sink));
+  blocked_.clear();
+}
+
+}  // namespace shoal::reactor

@@ -1,0 +1,163 @@
+#include "reactor/process/crash_report.h"
+
+#include <link.h>
+#include <poll.h>
+#include <unistd.h>
+#include <unwind.h>
+
+#include <algorithm>
+#include <charconv>
+#include <csetjmp>
+#include <csignal>
+#include <cstdint>
+#include <cstring>
+#include <span>
+
+#include "reactor/system.h"
+
+// From the linker: where the program's image begins, and where its code ends.
+extern "C" const char program_begin[] __asm__("__ehdr_start");
+extern "C" const char program_code_end[] __asm__("_etext");
+
+namespace shoal::reactor {
+namespace {
+
+struct CrashSignal {
+  int number;
+  const char* name;
+};
+constexpr CrashSignal kCrashSignals[] = {{SIGSEGV, "SIGSEGV"}, {SIGABRT, "SIGABRT"}, {SIGBUS, "SIGBUS"},
+                                         {SIGILL, "SIGILL"},   {SIGFPE, "SIGFPE"},   {SIGTRAP, "SIGTRAP"},
+                                         {SIGSYS, "SIGSYS"}};
+constexpr std::size_t kFramesMax = 48;
+constexpr int kCrashWriteTimeoutMs = 1000;  // A log that nobody reads must not keep a crashed process alive.
+
+/// The interrupted code's stack, as offsets into the program's file, which is what addr2line takes.
+class StackTrace {
+ public:
+  void capture() {
+    _Unwind_Backtrace([](_Unwind_Context* frame, void* self) { return static_cast<StackTrace*>(self)->add(frame); },
+                      this);
+  }
+  [[nodiscard]] std::string_view text() const { return {text_, size_}; }
+
+ private:
+  _Unwind_Reason_Code add(_Unwind_Context* frame) {
+    int was_interrupted = 0;
+    std::uintptr_t address = _Unwind_GetIPInfo(frame, &was_interrupted);
+    if (frames_ == 0 && was_interrupted == 0) return _URC_NO_REASON;  // The handler's own frames.
+    // A return address may belong to the next line, or the next function. One byte earlier is inside the call.
+    if (was_interrupted == 0) --address;
+    const auto begin = reinterpret_cast<std::uintptr_t>(program_begin);
+    if (address >= begin && address < reinterpret_cast<std::uintptr_t>(program_code_end)) {
+      char* out = text_ + size_;
+      if (size_ > 0) *out++ = ' ';
+      *out++ = '0';
+      *out++ = 'x';
+      size_ = std::to_chars(out, std::end(text_), address - begin, 16).ptr - text_;
+    }
+    return ++frames_ < kFramesMax ? _URC_NO_REASON : _URC_END_OF_STACK;
+  }
+
+  char text_[kFramesMax * sizeof " 0x0123456789abcdef"] = {};
+  std::size_t size_ = 0;
+  std::size_t frames_ = 0;
+};
+
+// Global, as signal handlers are. Nothing in the handler allocates: the heap may be what is broken.
+struct {
+  std::string_view version;
+  std::string_view commit;
+  LogFormat format = LogFormat::kText;
+  volatile std::sig_atomic_t signal = 0;  // The first one.
+  volatile std::sig_atomic_t is_unwinding = 0;
+  sigjmp_buf after_unwinding = {};
+  StackTrace trace;
+} crash;
+alignas(16) char crash_stack[std::size_t{64} * 1024];  // The crash may be a stack overflow.
+
+void write_crash_line(void* /*context*/, std::string_view line) {
+  pollfd ready{STDERR_FILENO, POLLOUT, 0};
+  if (::poll(&ready, 1, kCrashWriteTimeoutMs) == 1) (void)!::write(STDERR_FILENO, line.data(), line.size());
+}
+
+[[noreturn]] void die_of(int signal) {
+  for (const CrashSignal& each : kCrashSignals) std::signal(each.number, SIG_DFL);
+  std::raise(signal);
+  // Process 1 is immune to the signals that it sends itself, but not to a real fault: this page is read-only.
+  *const_cast<volatile char*>(program_begin) = 0;
+  ::_exit(128 + signal);
+}
+
+void on_crash(int signal) {
+  // A damaged stack can crash the unwinder. The frames up to there are worth reporting.
+  if (crash.is_unwinding != 0) siglongjmp(crash.after_unwinding, 1);
+  if (crash.signal != 0) die_of(crash.signal);
+  crash.signal = signal;
+  if (sigsetjmp(crash.after_unwinding, 0) == 0) {
+    crash.is_unwinding = 1;
+    crash.trace.capture();
+  }
+  crash.is_unwinding = 0;
+  const CrashSignal* const cause = std::find_if(std::begin(kCrashSignals), std::end(kCrashSignals),
+                                                [](const CrashSignal& each) { return each.number == crash.signal; });
+  Log log(LogLevel::kError, crash.format, &write_crash_line, nullptr, &wall_clock_ms);
+  log.error("bug: shoal crashed", {{"signal", cause->name},
+                                   {"version", crash.version},
+                                   {"commit", crash.commit},
+                                   {"build_id", build_id()},
+                                   {"stack", crash.trace.text()}});
+  die_of(crash.signal);
+}
+
+/// The bytes of the build id in a segment of ELF notes; empty if it is not there.
+std::string_view build_id_in(std::string_view notes) {
+  const auto padded = [](std::size_t size) { return (size + 3) / 4 * 4; };
+  ElfW(Nhdr) note{};
+  while (notes.size() >= sizeof note) {
+    std::memcpy(&note, notes.data(), sizeof note);
+    const std::size_t content = sizeof note + padded(note.n_namesz);
+    const std::size_t next = content + padded(note.n_descsz);
+    if (next > notes.size()) break;
+    if (note.n_type == NT_GNU_BUILD_ID) return notes.substr(content, note.n_descsz);
+    notes.remove_prefix(next);
+  }
+  return {};
+}
+
+}  // namespace
+
+void report_crashes(std::string_view version, std::string_view commit) {
+  struct sigaction action {};
+  ::sigaction(SIGSEGV, nullptr, &action);
+  if (action.sa_handler != SIG_DFL && action.sa_handler != SIG_IGN) return;
+  crash.version = version;
+  crash.commit = commit;
+  const stack_t stack{.ss_sp = crash_stack, .ss_flags = 0, .ss_size = sizeof crash_stack};
+  ::sigaltstack(&stack, nullptr);
+  action.sa_handler = &on_crash;
+  action.sa_flags = SA_ONSTACK | SA_NODEFER;
+  sigemptyset(&action.sa_mask);
+  sigaddset(&action.sa_mask, SIGPIPE);  // A closed log must not become the cause of death.
+  for (const CrashSignal& each : kCrashSignals) ::sigaction(each.number, &action, nullptr);
+}
+
+void set_crash_report_format(LogFormat format) { crash.format = format; }
+
+FixedString<64> build_id() {
+  const auto& header = *reinterpret_cast<const ElfW(Ehdr)*>(program_begin);
+  const std::span segments(reinterpret_cast<const ElfW(Phdr)*>(program_begin + header.e_phoff), header.e_phnum);
+  char hex[64];
+  std::size_t size = 0;
+  for (const auto& segment : segments) {
+    if (segment.p_type != PT_NOTE || size > 0) continue;
+    // Notes lie in the first loaded segment, which maps the file from its beginning.
+    for (const unsigned char byte :
+         build_id_in({program_begin + segment.p_offset, segment.p_filesz}).substr(0, sizeof hex / 2)) {
+      for (const int digit : {byte / 16, byte % 16}) hex[size++] = "0123456789abcdef"[digit];
+    }
+  }
+  return FixedString<64>(std::string_view(hex, size));
+}
+
+}  // namespace shoal::reactor

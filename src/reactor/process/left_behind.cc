@@ -1,0 +1,48 @@
+#include "reactor/process/left_behind.h"
+
+#include <unistd.h>
+
+#include <utility>
+
+#include "reactor/fs/file.h"
+#include "reactor/process/process_info.h"
+
+namespace shoal::reactor {
+namespace {
+
+constexpr int kLooksMost = 3;
+
+/// Empty for one that has ended and waits to be waited for.
+std::string name_of_running(pid_t pid) {
+  constexpr std::size_t kStatBytesMax = 4096;
+  const Result<std::string> read = read_file("/proc/" + std::to_string(pid) + "/stat", kStatBytesMax);
+  if (!read.ok()) return {};
+  const std::string& stat = read.value();
+  // "PID (NAME) STATE ...": the name may hold anything, brackets too.
+  const std::size_t begin = stat.find('(');
+  const std::size_t end = stat.rfind(')');
+  if (begin == std::string::npos || end == std::string::npos || end + 2 >= stat.size()) return {};
+  const char state = stat[end + 2];
+  return state == 'Z' || state == 'X' ? std::string() : stat.substr(begin + 1, end - begin - 1);
+}
+
+}  // namespace
+
+std::vector<LeftBehind> left_behind_by(pid_t leader, bool any) {
+  const std::string mark = "LISTEN_PID=" + std::to_string(leader);
+  std::vector<LeftBehind> out;
+  // A daemon's parent may end between the two looks at it, and the daemon is our child only from then on.
+  bool some_ended = true;
+  for (int looks = 0; looks < kLooksMost && some_ended && out.empty(); ++looks) {
+    some_ended = false;
+    for (const pid_t child : children_of(::getpid())) {
+      if (!any && ::getpgid(child) != leader && !was_given_variable(child, mark)) continue;
+      std::string name = name_of_running(child);
+      some_ended = some_ended || name.empty();
+      if (!name.empty()) out.push_back({child, std::move(name)});
+    }
+  }
+  return out;
+}
+
+}  // namespace shoal::reactor
