@@ -20,11 +20,11 @@
 #include "announce/messages.h"
 #include "base/rng.h"
 #include "haproxy/config/config_template.h"
-#include "sidecar/desired_state.h"
-#include "sidecar/haproxy_instance.h"
-#include "sidecar/key_facts.h"
-#include "sidecar/outbox.h"
-#include "sidecar/shared.h"
+#include "sidecar/policy/desired_state.h"
+#include "sidecar/runtime/haproxy_instance.h"
+#include "sidecar/runtime/shared.h"
+#include "sidecar/table/outbox.h"
+#include "sidecar/tasks/key_facts.h"
 
 namespace shoal::sidecar {
 

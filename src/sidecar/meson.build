@@ -1,14 +1,21 @@
-sidecar_sources = files('admission.cc', 'adoption.cc', 'answers.cc', 'backend_catalog.cc', 'backend_options.cc', 'batch.cc', 'config_sync.cc',
-  'connects.cc', 'core.cc', 'core_connects.cc', 'core_file.cc', 'core_keys.cc', 'crashes.cc', 'desired_state.cc',
-  'drain_poller.cc', 'explain.cc', 'file_servers.cc', 'floor.cc', 'foreign.cc', 'haproxy_instance.cc',
-  'health_checks.cc', 'key_facts.cc', 'last_pool.cc', 'old_processes.cc', 'outbox.cc', 'places.cc', 'pool_facts.cc',
-  'queries.cc', 'reconciler.cc', 'registry.cc', 'removal_floor.cc', 'reporter.cc', 'request_counter.cc',
-  'ring_positions.cc', 'ejector.cc', 'outliers.cc', 'traffic.cc',
-  'ring_positions.cc',
-  'file_shares.cc', 'session_shutdowns.cc', 'share_rules.cc', 'share_weights.cc', 'silent_hosts.cc',
-'confirmations.cc', 'identity.cc',
-  'saved_states.cc', 'server.cc', 'server_goal.cc', 'server_retry.cc', 'server_status.cc', 'server_table.cc',
-  'sidecar.cc', 'slot_allocator.cc', 'slots.cc', 'slow_start.cc', 'solicits.cc', 'standing.cc', 'step_commands.cc', 'step_replies.cc',
-  'stop.cc', 'table_reader.cc', 'task_record.cc', 'waiting_queries.cc')
+sidecar_sources = files(
+  'core.cc', 'core_connects.cc', 'core_file.cc', 'core_keys.cc', 'sidecar.cc', 'silent_hosts.cc', 'standing.cc',
+  'stop.cc',
+  'file/config_sync.cc', 'file/file_servers.cc', 'file/file_shares.cc',
+  'gossip/answers.cc', 'gossip/queries.cc', 'gossip/solicits.cc', 'gossip/waiting_queries.cc',
+  'policy/desired_state.cc', 'policy/floor.cc', 'policy/foreign.cc', 'policy/outliers.cc', 'policy/reconciler.cc',
+  'policy/share_rules.cc', 'policy/traffic.cc',
+  'rotation/adoption.cc', 'rotation/ejector.cc', 'rotation/identity.cc', 'rotation/removal_floor.cc',
+  'rotation/share_weights.cc',
+  'runtime/batch.cc', 'runtime/drain_poller.cc', 'runtime/haproxy_instance.cc', 'runtime/health_checks.cc',
+  'runtime/old_processes.cc', 'runtime/request_counter.cc', 'runtime/ring_positions.cc', 'runtime/saved_states.cc',
+  'runtime/session_shutdowns.cc', 'runtime/slot_allocator.cc', 'runtime/step_commands.cc', 'runtime/step_replies.cc',
+  'runtime/table_reader.cc',
+  'table/backend_catalog.cc', 'table/backend_options.cc', 'table/crashes.cc', 'table/explain.cc', 'table/outbox.cc',
+  'table/pool_facts.cc', 'table/reporter.cc', 'table/server.cc', 'table/server_goal.cc', 'table/server_retry.cc',
+  'table/server_status.cc', 'table/server_table.cc', 'table/slots.cc', 'table/slow_start.cc',
+  'tasks/admission.cc', 'tasks/confirmations.cc', 'tasks/connects.cc', 'tasks/key_facts.cc', 'tasks/last_pool.cc',
+  'tasks/places.cc', 'tasks/registry.cc', 'tasks/task_record.cc',
+)
 sidecar_lib = static_library('sidecar', sidecar_sources, implicit_include_directories: false, cpp_args: sidecar_root, dependencies: [base_dep, announce_dep, haproxy_dep, share_dep])
 sidecar_dep = declare_dependency(link_with: sidecar_lib, compile_args: sidecar_root, dependencies: [base_dep, announce_dep, haproxy_dep, share_dep])

@@ -12,10 +12,10 @@
 
 #include "base/containers.h"
 #include "sidecar/core.h"
-#include "sidecar/queries.h"
+#include "sidecar/gossip/queries.h"
+#include "sidecar/gossip/solicits.h"
+#include "sidecar/gossip/task_outbox.h"
 #include "sidecar/silent_hosts.h"
-#include "sidecar/solicits.h"
-#include "sidecar/task_outbox.h"
 
 namespace shoal::sidecar {
 

@@ -17,7 +17,7 @@
 #include "base/index_set.h"
 #include "base/time.h"
 #include "sidecar/core.h"
-#include "sidecar/solicits.h"
+#include "sidecar/gossip/solicits.h"
 
 namespace shoal::sidecar {
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "sidecar/core.h"
-#include "sidecar/explain.h"
+#include "sidecar/table/explain.h"
 
 namespace shoal::sidecar {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "announce/announcer.h"
-#include "sidecar/queries.h"
+#include "sidecar/gossip/queries.h"
 #include "support/allocation_counter.h"
 
 namespace shoal::announce::announce_allocation_test {

@@ -11,8 +11,8 @@
 #include "haproxy/config/backend_settings.h"
 #include "reactor/process/process.h"
 #include "reactor/system.h"
-#include "sidecar/last_pool.h"
-#include "sidecar/registry.h"
+#include "sidecar/tasks/last_pool.h"
+#include "sidecar/tasks/registry.h"
 
 namespace shoal::app {
 namespace {

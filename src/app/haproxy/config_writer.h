@@ -19,8 +19,8 @@
 #include "reactor/fs/file.h"
 #include "reactor/loop.h"
 #include "reactor/process/reaper.h"
-#include "sidecar/config_sync.h"
 #include "sidecar/core.h"
+#include "sidecar/file/config_sync.h"
 
 namespace shoal::app {
 

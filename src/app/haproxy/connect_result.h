@@ -2,7 +2,7 @@
 #pragma once
 
 #include "reactor/net/connect_probe.h"
-#include "sidecar/connects.h"
+#include "sidecar/tasks/connects.h"
 
 namespace shoal::app {
 

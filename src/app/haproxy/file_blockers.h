@@ -11,9 +11,9 @@
 #include "admin/blockers.h"
 #include "config/config.h"
 #include "haproxy/runtime/reloader.h"
-#include "sidecar/config_sync.h"
 #include "sidecar/core.h"
-#include "sidecar/load_check.h"
+#include "sidecar/file/config_sync.h"
+#include "sidecar/file/load_check.h"
 
 namespace shoal::app {
 

@@ -8,7 +8,7 @@
 #include "reactor/loop.h"
 #include "reactor/net/connect_probe.h"
 #include "sidecar/core.h"
-#include "sidecar/file_servers.h"
+#include "sidecar/file/file_servers.h"
 
 namespace shoal::app {
 

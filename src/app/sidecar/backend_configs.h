@@ -2,7 +2,7 @@
 #pragma once
 
 #include "app/inspect/config_locator.h"
-#include "sidecar/backend_options.h"
+#include "sidecar/table/backend_options.h"
 
 namespace shoal::app {
 

@@ -1,5 +1,5 @@
 // etcd as a source of backends: the keys below etcd.prefix are followed, their values read, and the sidecar's core told
-// what they say (sidecar/key_facts.h). While etcd is away nothing is told: all stands as it was.
+// what they say (sidecar/tasks/key_facts.h). While etcd is away nothing is told: all stands as it was.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@
 #include "etcd/watcher.h"
 #include "reactor/loop.h"
 #include "sidecar/core.h"
-#include "sidecar/key_facts.h"
+#include "sidecar/tasks/key_facts.h"
 
 namespace shoal::app {
 

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "base/log.h"
-#include "sidecar/outbox.h"
+#include "sidecar/table/outbox.h"
 
 namespace shoal::app {
 

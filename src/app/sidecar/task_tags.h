@@ -11,7 +11,7 @@
 
 #include "app/gossip/gossip_driver.h"
 #include "app/sidecar/etcd_source.h"
-#include "sidecar/share_rules.h"
+#include "sidecar/policy/share_rules.h"
 
 namespace shoal::app {
 

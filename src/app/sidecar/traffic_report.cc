@@ -4,7 +4,7 @@
 #include <cstdio>
 
 #include "admin/findings.h"
-#include "sidecar/ejector.h"
+#include "sidecar/rotation/ejector.h"
 
 namespace shoal::app {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "admin/servers.h"
 #include "base/time.h"
-#include "sidecar/server.h"
+#include "sidecar/table/server.h"
 
 namespace shoal::app {
 

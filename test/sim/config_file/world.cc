@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "haproxy/runtime/reloader.h"
-#include "sidecar/config_sync.h"
+#include "sidecar/file/config_sync.h"
 
 namespace shoal::test::config_file {
 namespace {

@@ -3,7 +3,7 @@
 #include <cmath>
 #include <vector>
 
-#include "sidecar/outliers.h"
+#include "sidecar/policy/outliers.h"
 
 namespace shoal::test::ejection {
 

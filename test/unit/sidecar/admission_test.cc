@@ -1,4 +1,4 @@
-#include "sidecar/admission.h"
+#include "sidecar/tasks/admission.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/adoption.h"
+#include "sidecar/rotation/adoption.h"
 
 #include <doctest/doctest.h>
 

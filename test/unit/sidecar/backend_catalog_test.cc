@@ -1,4 +1,4 @@
-#include "sidecar/backend_catalog.h"
+#include "sidecar/table/backend_catalog.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/backend_options.h"
+#include "sidecar/table/backend_options.h"
 
 #include <doctest/doctest.h>
 

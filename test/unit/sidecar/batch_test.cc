@@ -1,4 +1,4 @@
-#include "sidecar/batch.h"
+#include "sidecar/runtime/batch.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/config_sync.h"
+#include "sidecar/file/config_sync.h"
 
 #include <doctest/doctest.h>
 

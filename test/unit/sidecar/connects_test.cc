@@ -1,4 +1,4 @@
-#include "sidecar/connects.h"
+#include "sidecar/tasks/connects.h"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "harness.h"
-#include "sidecar/file_servers.h"
+#include "sidecar/file/file_servers.h"
 
 namespace core_reload_test {
 

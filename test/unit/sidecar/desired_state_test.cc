@@ -1,4 +1,4 @@
-#include "sidecar/desired_state.h"
+#include "sidecar/policy/desired_state.h"
 
 #include <doctest/doctest.h>
 

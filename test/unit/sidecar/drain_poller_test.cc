@@ -1,4 +1,4 @@
-#include "sidecar/drain_poller.h"
+#include "sidecar/runtime/drain_poller.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/ejector.h"
+#include "sidecar/rotation/ejector.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // The file without a HAProxy to ask, and that all modes remove the same servers.
-#include "sidecar/file_servers.h"
+#include "sidecar/file/file_servers.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/floor.h"
+#include "sidecar/policy/floor.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/health_checks.h"
+#include "sidecar/runtime/health_checks.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/identity.h"
+#include "sidecar/rotation/identity.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/key_facts.h"
+#include "sidecar/tasks/key_facts.h"
 
 #include <set>
 #include <string>

@@ -1,4 +1,4 @@
-#include "sidecar/last_pool.h"
+#include "sidecar/tasks/last_pool.h"
 
 #include <doctest/doctest.h>
 

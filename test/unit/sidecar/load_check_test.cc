@@ -1,4 +1,4 @@
-#include "sidecar/load_check.h"
+#include "sidecar/file/load_check.h"
 
 #include <doctest/doctest.h>
 

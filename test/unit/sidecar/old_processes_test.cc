@@ -1,4 +1,4 @@
-#include "sidecar/old_processes.h"
+#include "sidecar/runtime/old_processes.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/outliers.h"
+#include "sidecar/policy/outliers.h"
 
 #include <doctest/doctest.h>
 

@@ -9,12 +9,12 @@
 #include <string_view>
 #include <vector>
 
-#include "sidecar/backend_catalog.h"
-#include "sidecar/batch.h"
-#include "sidecar/plan_schedule.h"
-#include "sidecar/reporter.h"
-#include "sidecar/server_goal.h"
-#include "sidecar/server_table.h"
+#include "sidecar/runtime/batch.h"
+#include "sidecar/table/backend_catalog.h"
+#include "sidecar/table/plan_schedule.h"
+#include "sidecar/table/reporter.h"
+#include "sidecar/table/server_goal.h"
+#include "sidecar/table/server_table.h"
 #include "support/fake_haproxy.h"
 
 namespace shoal::sidecar {

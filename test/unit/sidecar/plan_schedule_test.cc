@@ -1,4 +1,4 @@
-#include "sidecar/plan_schedule.h"
+#include "sidecar/table/plan_schedule.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/queries.h"
+#include "sidecar/gossip/queries.h"
 
 #include <doctest/doctest.h>
 

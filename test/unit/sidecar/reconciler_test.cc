@@ -1,4 +1,4 @@
-#include "sidecar/reconciler.h"
+#include "sidecar/policy/reconciler.h"
 
 #include <doctest/doctest.h>
 

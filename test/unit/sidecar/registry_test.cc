@@ -1,4 +1,4 @@
-#include "sidecar/registry.h"
+#include "sidecar/tasks/registry.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/removal_floor.h"
+#include "sidecar/rotation/removal_floor.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/request_counter.h"
+#include "sidecar/runtime/request_counter.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/ring_positions.h"
+#include "sidecar/runtime/ring_positions.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/server_goal.h"
+#include "sidecar/table/server_goal.h"
 
 #include <doctest/doctest.h>
 

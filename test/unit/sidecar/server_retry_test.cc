@@ -1,4 +1,4 @@
-#include "sidecar/server_retry.h"
+#include "sidecar/table/server_retry.h"
 
 #include <doctest/doctest.h>
 

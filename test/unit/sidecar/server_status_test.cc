@@ -1,4 +1,4 @@
-#include "sidecar/server_status.h"
+#include "sidecar/table/server_status.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // The core with rules and zones. A task's tags are in its name: "v2-a1" has version=v2 and zone=a.
-#include "sidecar/share_weights.h"
+#include "sidecar/rotation/share_weights.h"
 
 #include <doctest/doctest.h>
 

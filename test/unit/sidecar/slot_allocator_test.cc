@@ -1,4 +1,4 @@
-#include "sidecar/slot_allocator.h"
+#include "sidecar/runtime/slot_allocator.h"
 
 #include <doctest/doctest.h>
 

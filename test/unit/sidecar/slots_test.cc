@@ -1,4 +1,4 @@
-#include "sidecar/slots.h"
+#include "sidecar/table/slots.h"
 
 #include <doctest/doctest.h>
 

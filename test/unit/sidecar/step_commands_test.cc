@@ -1,4 +1,4 @@
-#include "sidecar/step_commands.h"
+#include "sidecar/runtime/step_commands.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/table_reader.h"
+#include "sidecar/runtime/table_reader.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/task_record.h"
+#include "sidecar/tasks/task_record.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/traffic.h"
+#include "sidecar/policy/traffic.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/waiting_queries.h"
+#include "sidecar/gossip/waiting_queries.h"
 
 #include <doctest/doctest.h>
 

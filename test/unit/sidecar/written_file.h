@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "harness.h"
-#include "sidecar/file_servers.h"
+#include "sidecar/file/file_servers.h"
 
 namespace shoal::sidecar {
 

@@ -1,0 +1,119 @@
+#include "sidecar/gossip/answers.h"
+
+#include "base/check.h"
+
+namespace shoal::sidecar {
+namespace {
+
+using announce::Reason;
+using announce::ReasonText;
+using announce::TaskState;
+
+/// The part of an answer that all have.
+template <typename AnyAnswer>
+AnyAnswer begin(const announce::Standing& standing) {
+  AnyAnswer answer;
+  answer.server = standing.server;
+  answer.proxies_up = standing.proxies_up;
+  answer.proxies_total = standing.proxies_total;
+  answer.watch = standing.watch;
+  return answer;
+}
+
+bool is_in_force(TaskState said, const announce::Standing& standing) {
+  switch (said) {
+    case TaskState::kReady: return standing.in_rotation;
+    case TaskState::kUnready:
+    case TaskState::kDeparting: return standing.out;
+    case TaskState::kUnknown: return false;
+  }
+  SHOAL_UNREACHABLE();
+}
+
+/// The member has not confirmed it yet.
+bool is_claim(const Question& asked, const TaskRecord& record) {
+  return record.confirmation.has_claim_of(asked.start_id);
+}
+
+/// HAProxy shows another start's server: no word of that is true for this one.
+bool is_another_start(const Question& asked, const TaskRecord& record) {
+  return record.announcement.exists() && asked.start_id != record.announcement->generation.start_id;
+}
+
+/// A depart came while it waited, or before.
+bool is_overtaken(const Question& asked, const TaskRecord& record) {
+  return asked.state != TaskState::kDeparting && record.departs();
+}
+
+}  // namespace
+
+bool is_settled(const Question& asked, const TaskRecord& record, const announce::Standing& standing) {
+  if (asked.kind == QueryKind::kDepart) return standing.out || standing.reason != Reason::kNone;
+  if (is_claim(asked, record)) return false;
+  if (is_another_start(asked, record) || is_overtaken(asked, record) ||
+      record.announcement->state == TaskState::kUnknown)
+    return true;
+  return is_in_force(record.announcement->state, standing) || standing.reason != Reason::kNone;
+}
+
+announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord& record,
+                                         const announce::Standing& standing) {
+  auto answer = begin<announce::AnnounceAnswer>(standing);
+  answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected + standing.proxies_standby;
+  if (is_claim(asked, record)) {
+    answer.pending = true;
+  } else if (is_another_start(asked, record)) {
+    answer.reason = Reason::kRetry;
+    answer.reason_text = ReasonText("the sidecar knows another instance of this node; retry");
+  } else if (is_overtaken(asked, record)) {
+    answer.reason = record.announcement.has_departed() ? Reason::kFix : Reason::kRetry;
+    answer.reason_text = ReasonText(record.announcement.has_departed()
+                                        ? kHasDeparted
+                                        : "the task has withdrawn; it returns with its next announcement");
+  } else if (record.announcement->state == TaskState::kUnknown) {
+    answer.reason = Reason::kRetry;
+    answer.reason_text = ReasonText("the sidecar is too old to know the announced state; update it");
+  } else if (is_in_force(record.announcement->state, standing)) {
+    answer.accepted = true;
+  } else {
+    answer.pending = standing.reason == Reason::kNone;
+    answer.reason = standing.reason;
+    answer.reason_text = standing.reason_text;
+  }
+  return answer;
+}
+
+announce::DepartAnswer answer_depart(const announce::Standing& standing) {
+  auto answer = begin<announce::DepartAnswer>(standing);
+  answer.in_flight = standing.in_flight;
+  answer.accepted = standing.out;
+  answer.drained = standing.out && standing.drained;
+  if (standing.out) return answer;
+  answer.pending = standing.reason == Reason::kNone;
+  answer.reason = standing.reason;
+  answer.reason_text = standing.reason_text;
+  return answer;
+}
+
+announce::AnnounceAnswer pending_announce(const Question& asked, const TaskRecord& record,
+                                          const announce::Standing& standing) {
+  auto answer = begin<announce::AnnounceAnswer>(standing);
+  answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected + standing.proxies_standby;
+  answer.pending = true;
+  answer.reason_text = standing.reason_text;
+  if (is_claim(asked, record)) {
+    answer.reason_text =
+        ReasonText("the task has not answered the sidecar's query; check that its gossip port is open");
+  }
+  return answer;
+}
+
+announce::DepartAnswer pending_depart(const announce::Standing& standing) {
+  auto answer = begin<announce::DepartAnswer>(standing);
+  answer.pending = true;
+  answer.reason_text = standing.reason_text;
+  answer.in_flight = standing.in_flight;
+  return answer;
+}
+
+}  // namespace shoal::sidecar

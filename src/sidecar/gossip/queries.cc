@@ -1,0 +1,338 @@
+#include "sidecar/gossip/queries.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "sidecar/policy/desired_state.h"
+
+namespace shoal::sidecar {
+namespace {
+
+using announce::Reason;
+using announce::ReasonText;
+
+constexpr std::uint32_t kPushPullTokensMax = 10;
+constexpr Duration kPushPullRefill = 6s;
+constexpr std::string_view kNotKnown = "the sidecar does not know this node as a member yet";
+constexpr std::string_view kNoRoom =
+    "the sidecar has no room for another backend of this task; raise gossip.members_max there, or give the task fewer";
+
+}  // namespace
+
+Queries::Queries(const TalkOptions& options, Registry& registry, Solicits& solicits, const Standings& standings,
+                 Instant now)
+    : options_(options),
+      registry_(registry),
+      solicits_(solicits),
+      standings_(standings),
+      waiting_(options.queries_max, registry.capacity()),
+      held_(options.held_max),
+      push_pull_refilled_(now) {}
+
+/// kNone for whom gossip does not know, whatever else is known of that name.
+std::uint32_t Queries::find_member(std::string_view node) const {
+  const std::uint32_t index = registry_.find(node);
+  return index != Registry::kNone && registry_[index].peer.may_speak ? index : Registry::kNone;
+}
+
+// ---- members
+
+void Queries::on_member(Instant now, const Member& member, TaskOutbox& out) {
+  const std::uint32_t known = find_member(member.name);
+  if (member.status == MemberStatus::kReaped && known != Registry::kNone) forget(known, out);
+  const bool was_there = known != Registry::kNone && registry_[known].is_present();
+  const bool was_alive = known != Registry::kNone && registry_[known].membership.status() == MemberStatus::kAlive;
+  const std::uint32_t index = registry_.on_member(now, member.name, member.gossip.addr, member.status);
+  if (index == Registry::kNone || member.status == MemberStatus::kReaped) return;
+  TaskRecord& record = registry_[index];
+  const bool has_moved = record.peer.endpoint != member.gossip;
+  const bool has_other_tags = record.tags.has_value() && *record.tags != member.tags;
+  const bool became_task = member.is_task && !record.peer.is_task;
+  // Suspicion breaks the quiet time by which a silent peer is believed.
+  if (!was_alive || has_moved) record.peer.alive_since = now;
+  if (has_moved) registry_.forget_answer(index);
+  record.peer.may_speak = true;
+  registry_.set_gossip_address(now, index, member.gossip);
+  record.peer.is_shoal = member.is_shoal;
+  record.peer.is_task = member.is_task;
+  registry_.each_of_node(index, [&](std::uint32_t i) { registry_[i].tags = member.tags; });
+  // With other tags it may be refused, or let in, where it was not: asked, it asks what has become of it.
+  if (has_moved || has_other_tags) registry_.revoke_confirmations(index);
+  if (!record.is_present()) solicits_.stop(index);
+  const bool is_new = !was_there || has_moved || became_task || has_other_tags;
+  if (record.is_present() && is_new && record.peer.is_task) {
+    if (known == Registry::kNone) solicits_.stop(index);  // Asked from the state file: that answer announces nothing.
+    solicits_.want(index, false);
+  }
+  release_held(now, index, out);
+  solicits_.start_wanted(now, out);
+}
+
+/// The registry keeps it until nothing of it is left in HAProxy, but it does not speak any more.
+void Queries::forget(std::uint32_t index, TaskOutbox& out) {
+  registry_.each_of_node(index, [&](std::uint32_t i) {
+    waiting_.take(
+        i, [](const WaitingQuery&) { return true; },
+        [&out](const WaitingQuery& query) {
+          refuse(query.asked.kind, query.ref, Reason::kRetry, "this node is no longer a member of the cluster", out);
+        });
+  });
+  solicits_.forget(index);
+  registry_[index].peer.may_speak = false;
+}
+
+// ---- queries
+
+void Queries::on_query(Instant now, const Query& query, TaskOutbox& out) {
+  QueryKind kind = QueryKind::kAnnounce;
+  if (query.name == announce::kDepartQuery) {
+    kind = QueryKind::kDepart;
+  } else if (query.name != announce::kAnnounceQuery) {
+    ++counters_.unknown_query;
+    return;
+  }
+  const std::uint32_t index = find_member(query.source_node);
+  if (index == Registry::kNone && !query.is_allowed) {
+    ++counters_.refused_unknown;
+    ReasonText text;
+    (void)text.append("the sidecar's gossip.allow excludes this node's address, ");
+    (void)text.append(to_text(query.source.addr));
+    refuse(kind, query.ref, Reason::kFix, text, out);
+  } else if (index == Registry::kNone) {
+    hold(now, kind, query, out);
+  } else {
+    judge(now, kind, query.ref, index, query.source, query.payload, out);
+  }
+  solicits_.start_wanted(now, out);
+}
+
+void Queries::judge(Instant now, QueryKind kind, std::uint64_t ref, std::uint32_t index, const Endpoint& source,
+                    Bytes payload, TaskOutbox& out) {
+  const TaskRecord& record = registry_[index];
+  if (!same_place(source, record.peer.endpoint)) {
+    ++counters_.refused_source;
+    ReasonText text;
+    (void)text.append("the query comes from ");
+    (void)text.append(to_text(source));
+    (void)text.append(", but this member's gossip address is ");
+    (void)text.append(to_text(record.peer.endpoint));
+    (void)text.append("; another node may have the same node.name");
+    return refuse(kind, ref, Reason::kRetry, text, out);  // The gossip may be a moment behind a move.
+  }
+  switch (kind) {
+    case QueryKind::kAnnounce: return judge_announcement(now, ref, index, payload, out);
+    case QueryKind::kDepart: return judge_departure(now, ref, index, payload, out);
+  }
+}
+
+void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t first, Bytes payload, TaskOutbox& out) {
+  constexpr QueryKind kKind = QueryKind::kAnnounce;
+  const TaskRecord& node = registry_[first];
+  if (!node.is_present()) {
+    ++counters_.refused_not_alive;
+    return refuse(kKind, ref, Reason::kRetry, "the sidecar does not see this node as alive yet", out);
+  }
+  const std::optional<announce::Announcement> said = announce::decode_announcement(payload);
+  if (!said) {
+    ++counters_.refused_malformed;
+    return refuse(kKind, ref, Reason::kFix, "malformed announcement: a field is invalid, too long or out of range",
+                  out);
+  }
+  if (said->port == 0) {
+    ++counters_.refused_port;
+    return refuse(kKind, ref, Reason::kFix, "the announced port is 0; announce the port that the proxy must use", out);
+  }
+  if (objection(node.peer.endpoint.addr, options_.allow_loopback) != Objection::kNone) {
+    ++counters_.refused_address;
+    ReasonText text;
+    (void)text.append(to_text(node.peer.endpoint.addr));
+    (void)text.append(" is not a valid server address; set gossip.advertise to one that HAProxy can reach");
+    return refuse(kKind, ref, Reason::kFix, text, out);
+  }
+  const std::uint32_t index = said->further ? registry_.find_or_add_further(first, said->pool) : first;
+  if (index == Registry::kNone) return refuse(kKind, ref, Reason::kRetry, kNoRoom, out);
+  const TaskRecord& record = registry_[index];
+  const Question asked{kKind, said->state, said->generation.start_id};
+  const Freshness judged = registry_.freshness(now, record, *said);
+  switch (judged) {
+    case Freshness::kNews:
+    case Freshness::kAgain:
+      ++counters_.announces_taken;
+      if (!registry_.take(now, index, *said)) solicits_.want(first, true);
+      return wait_or_answer(now, asked, ref, index, {}, out);  // What HAProxy shows is from before.
+    case Freshness::kRepeat:
+      ++counters_.announces_repeated;
+      if (record.confirmation.has_claim()) solicits_.want(first, true);
+      return wait_or_answer(now, asked, ref, index, standings_.standing(record), out);
+    case Freshness::kEarlierStart:
+    case Freshness::kStale:
+    case Freshness::kDeparted: ++counters_.stale;
+  }
+  const bool is_claims = record.confirmation.has_claim_of(asked.start_id);
+  if (is_claims || record.announcement.is_of_start(asked.start_id)) {
+    return answer(asked, ref, record, standings_.standing(record), out);
+  }
+  refuse_stale(ref, first, judged, out);
+}
+
+/// What stands is another start's, or only remembered.
+void Queries::refuse_stale(std::uint64_t ref, std::uint32_t first, Freshness judged, TaskOutbox& out) {
+  if (judged == Freshness::kDeparted) {
+    return refuse(QueryKind::kAnnounce, ref, Reason::kFix, kHasDeparted, out);
+  }
+  // Which of the two lives, the member's own address tells.
+  registry_.revoke_first_confirmation(first);
+  registry_.forget_answer(first);
+  solicits_.want(first, false);
+  refuse(QueryKind::kAnnounce, ref, Reason::kRetry,
+         judged == Freshness::kStale ? "a newer announcement is known; confirming with the task"
+                                     : "a newer instance of this node is known; confirming with it",
+         out);
+}
+
+void Queries::judge_departure(Instant now, std::uint64_t ref, std::uint32_t first, Bytes payload, TaskOutbox& out) {
+  constexpr Question kAsked{QueryKind::kDepart, announce::TaskState::kDeparting, 0};
+  const std::optional<announce::Departure> said = announce::decode_departure(payload);
+  if (!said) {
+    ++counters_.refused_malformed;
+    return refuse(kAsked.kind, ref, Reason::kFix,
+                  "malformed depart request: a field is invalid, too long or out of range", out);
+  }
+  const std::uint32_t index = said->further ? registry_.find_or_add_further(first, said->pool) : first;
+  if (index == Registry::kNone) return refuse(kAsked.kind, ref, Reason::kRetry, kNoRoom, out);
+  const TaskRecord& record = registry_[index];
+  switch (registry_.freshness(now, record, *said)) {
+    case Freshness::kNews:
+    case Freshness::kAgain:
+      ++counters_.departs_taken;
+      registry_.take(now, index, *said);
+      if (!said->further) out.add(TaskDeparts{record.node});
+      return wait_or_answer(now, kAsked, ref, index, {}, out);
+    case Freshness::kRepeat:
+      ++counters_.departs_repeated;
+      return wait_or_answer(now, kAsked, ref, index, standings_.standing(record), out);
+    case Freshness::kEarlierStart:
+    case Freshness::kStale:
+    case Freshness::kDeparted: ++counters_.stale; return answer(kAsked, ref, record, standings_.standing(record), out);
+  }
+}
+
+// ---- answers
+
+void Queries::on_standing(std::uint32_t index, const announce::Standing& standing, TaskOutbox& out) {
+  const TaskRecord& record = registry_[index];
+  waiting_.take(
+      index, [&](const WaitingQuery& query) { return is_settled(query.asked, record, standing); },
+      [&](const WaitingQuery& query) { answer(query.asked, query.ref, record, standing, out); });
+}
+
+void Queries::wait_or_answer(Instant now, const Question& asked, std::uint64_t ref, std::uint32_t index,
+                             const announce::Standing& standing, TaskOutbox& out) {
+  const TaskRecord& record = registry_[index];
+  if (is_settled(asked, record, standing)) return answer(asked, ref, record, standing, out);
+  if (waiting_.full()) return answer_pending(asked, ref, record, out);
+  waiting_.push({ref, index, asked, now + options_.pending_after});
+}
+
+void Queries::answer(const Question& asked, std::uint64_t ref, const TaskRecord& record,
+                     const announce::Standing& standing, TaskOutbox& out) const {
+  const bool departs = asked.kind == QueryKind::kDepart;
+  out.add(Answer{ref, departs ? out.encode(answer_depart(standing))
+                              : out.encode(with_offer(answer_announce(asked, record, standing)))});
+}
+
+announce::AnnounceAnswer Queries::with_offer(announce::AnnounceAnswer answer) const {
+  answer.takes_lifelines = options_.takes_lifelines;
+  return answer;
+}
+
+void Queries::answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record, TaskOutbox& out) {
+  ++counters_.pending_answers;
+  const announce::Standing standing = standings_.standing(record);
+  const bool departs = asked.kind == QueryKind::kDepart;
+  out.add(Answer{ref, departs ? out.encode(pending_depart(standing))
+                              : out.encode(with_offer(pending_announce(asked, record, standing)))});
+}
+
+void Queries::refuse(QueryKind kind, std::uint64_t ref, Reason reason, std::string_view text, TaskOutbox& out) {
+  const auto refusal = [&](auto refused) {
+    refused.reason = reason;
+    refused.reason_text.assign_cut(text);
+    return out.encode(refused);
+  };
+  out.add(Answer{ref,
+                 kind == QueryKind::kDepart ? refusal(announce::DepartAnswer{}) : refusal(announce::AnnounceAnswer{})});
+}
+
+// ---- nodes that are not known yet
+
+void Queries::hold(Instant now, QueryKind kind, const Query& query, TaskOutbox& out) {
+  Held held;
+  const bool fits = !query.source_node.empty() && held.node.assign(query.source_node) &&
+                    held.payload.assign(query.payload) && !held_.full();
+  if (!fits) {
+    ++counters_.refused_unknown;
+    return refuse(kind, query.ref, Reason::kRetry, kNotKnown, out);
+  }
+  held.ref = query.ref;
+  held.kind = kind;
+  held.source = query.source;
+  held.until = now + options_.hold_unknown;
+  held_.push_back(held);
+  ask_address(now, query.source, out);
+}
+
+void Queries::ask_address(Instant now, const Endpoint& address, TaskOutbox& out) {
+  const auto refills = static_cast<std::uint32_t>(
+      std::min<std::int64_t>((now - push_pull_refilled_) / kPushPullRefill, std::int64_t{kPushPullTokensMax}));
+  if (refills > 0) {
+    push_pull_tokens_ = std::min(kPushPullTokensMax, push_pull_tokens_ + refills);
+    push_pull_refilled_ = now;
+  }
+  for (std::size_t i = push_pulls_.size(); i-- > 0;) {
+    if (push_pulls_[i].until <= now) push_pulls_.erase(i);
+  }
+  for (const PushPullUnderWay& under_way : push_pulls_) {
+    if (same_host(under_way.with.addr, address.addr)) return;
+  }
+  const bool may_be_asked = address.port != 0 && objection(address.addr, options_.allow_loopback) == Objection::kNone;
+  if (push_pulls_.full() || push_pull_tokens_ == 0 || !may_be_asked) return;
+  --push_pull_tokens_;
+  push_pulls_.push_back({address, now + options_.hold_unknown});
+  out.add(PushPull{address});
+}
+
+/// The member has just become known: judge what was held for it.
+void Queries::release_held(Instant now, std::uint32_t index, TaskOutbox& out) {
+  for (std::size_t i = 0; i < held_.size();) {
+    if (held_[i].node != registry_[index].node) {
+      ++i;
+      continue;
+    }
+    const Held held = held_[i];
+    held_.erase(i);
+    judge(now, held.kind, held.ref, index, held.source, held.payload.view(), out);
+  }
+}
+
+// ---- time
+
+void Queries::on_deadline(Instant now, TaskOutbox& out) {
+  for (WaitingQuery query; waiting_.take_overdue(now, query);) {
+    answer_pending(query.asked, query.ref, registry_[query.fact], out);
+  }
+  for (std::size_t i = held_.size(); i-- > 0;) {
+    if (now < held_[i].until) continue;
+    ++counters_.refused_unknown;
+    refuse(held_[i].kind, held_[i].ref, Reason::kRetry, kNotKnown, out);
+    held_.erase(i);
+  }
+}
+
+Instant Queries::next_deadline() const {
+  Instant next = waiting_.next_deadline();
+  for (const Held& held : held_) next = earlier(next, held.until);
+  return next;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,89 @@
+#include "sidecar/rotation/adoption.h"
+
+#include <utility>
+
+namespace shoal::sidecar {
+
+void Adoption::begin_table(const Reporter& report) {
+  strangers_.begin_table(report.instance());
+  has_adopted_ = false;
+}
+
+std::uint32_t Adoption::on_row(const haproxy::ServerRow& row, Reporter& report) {
+  const auto backend = haproxy::BackendName::parse(row.backend);
+  const auto name = haproxy::ServerName::parse(row.server);
+  if (!backend || !name) return ServerTable::kNone;
+  std::uint32_t index = table_.find(backend->view(), name->view());
+  if (index == ServerTable::kNone) {
+    const std::uint32_t record = registry_.find_place(backend->view(), row.address);
+    if (record == Registry::kNone) return ServerTable::kNone;
+    if (!matches_any(row.server, options_.adopt)) {
+      report_stranger(*backend, *name, row, registry_[record], report);
+      return ServerTable::kNone;
+    }
+    index = table_.find_or_add(*backend, *name);
+    if (index == ServerTable::kNone) {
+      ++report.counts().table_full;
+      return ServerTable::kNone;
+    }
+    table_[index].adoption.stage_ = Foreign::kStands;
+  }
+  has_adopted_ = true;
+  return index;
+}
+
+void Adoption::report_stranger(const haproxy::BackendName& backend, const haproxy::ServerName& name,
+                               const haproxy::ServerRow& row, const TaskRecord& task, Reporter& report) {
+  const bool gets_requests = (row.admin & ~haproxy::kAdminConfigured) == 0 && row.weight > 0;
+  if (!gets_requests || !strangers_.see(report.instance(), backend, name, task.node)) return;
+  if (Event* const event = report.log(EventKind::kForeignServer)) {
+    event->node = task.node;
+    event->pool = backend;
+    event->server = name;
+    event->place = row.address;
+  }
+}
+
+/// Nothing is lost if this server goes: the task's own server has taken over, or the task leaves.
+bool Adoption::is_replaced(Instant now, const Server& server, const TaskRecord& task) const {
+  const Server* const ours = table_.find_server(server.backend.view(), task.server.view());
+  const bool serves = ours != nullptr && ours->observed().in_rotation();
+  if (ours != nullptr && ours->is_on_standby()) return true;
+  if (serves && same_place(ours->observed().address, server.observed().address)) return true;
+  const Wanted goal = wanted(task, options_.policy, now);
+  return is_leaving(goal.goal) && (goal.ask == Ask::kNothing || (ours != nullptr && ours->floor.is_released()));
+}
+
+void Adoption::update(Instant now, Server& server, Reporter& report) const {
+  const std::uint32_t record = registry_.find_place(server.backend.view(), server.observed().address);
+  const TaskRecord* const task = record == Registry::kNone ? nullptr : &registry_[record];
+  const auto log = [&](EventKind kind, std::string_view text) {
+    Event* const event = report.log(kind, server, text);
+    if (event != nullptr && task != nullptr) event->node = task->node;
+  };
+  if (task != nullptr) report.status_changed(record);
+  Foreign& stage = server.adoption.stage_;
+  const bool is_out = server.observed().is_taken_out();
+  if (is_out && stage == Foreign::kOut) return;
+  const bool goes = is_out || (task != nullptr && is_replaced(now, server, *task));
+  const Foreign before = std::exchange(stage, goes ? Foreign::kGoes : Foreign::kStands);
+  if (goes && before != Foreign::kGoes) log(EventKind::kForeignTaken, {});
+  if (is_out && server.retry.last_step() == Step::kDelete && server.retry.refusal() == haproxy::Outcome::kRefused) {
+    stage = Foreign::kOut;
+    log(EventKind::kForeignKept, server.retry.refusal_text());
+  }
+}
+
+void Adoption::add_to_status(const TaskRecord& task, announce::Standing& status) const {
+  for (std::uint32_t row = 0; has_adopted_ && row < table_.size(); ++row) {
+    const Server& server = table_[row];
+    const Observed& observed = server.observed();
+    if (!server.adoption.is_foreign() || !observed.present) continue;
+    if (task.announcement->pool != server.backend.view() || !same_place(observed.address, task.endpoint())) continue;
+    status.out = status.out && observed.in_maintenance();
+    status.drained = status.drained && observed.in_maintenance() && observed.drained;
+    status.in_flight += static_cast<std::uint32_t>(server.drain.in_flight());
+  }
+}
+
+}  // namespace shoal::sidecar

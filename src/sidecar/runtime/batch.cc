@@ -1,0 +1,82 @@
+#include "sidecar/runtime/batch.h"
+
+#include <algorithm>
+
+#include "sidecar/table/slow_start.h"
+
+namespace shoal::sidecar {
+
+void Batch::clear() {
+  steps_.clear();
+  step_commands_ = 0;
+  waits_for_threads_ = false;
+}
+
+bool Batch::has_room_for_step() const {
+  constexpr std::size_t kOtherQueries = 4;  // The backends, the table, and waiting for the threads.
+  return session_.batch_room() >= step_commands_ + kStepCommandsMax + kOtherQueries + kRowQueriesMax + kDrainPollsMax;
+}
+
+void Batch::plan(const PlannedStep& step, std::size_t commands) {
+  steps_.push_back(step);
+  step_commands_ += commands;
+}
+
+bool Batch::is_first_for_cookies(std::uint32_t backend_number) {
+  if (backend_number >= ServerTable::kBackendsMax) return true;
+  return std::exchange(cookies_batch_[backend_number], number()) != number();
+}
+
+bool Batch::can_query_rows() const {
+  if (steps_.empty() || steps_.size() > kRowQueriesMax) return false;
+  if (steps_.size() * options_.rows_for_a_question > table_.used()) return false;
+  return std::none_of(steps_.begin(), steps_.end(), [this](const PlannedStep& planned) {
+    const Server& server = table_[planned.row];
+    // A slot's row depends on other rows. A new server's address may be a foreign server's, which is to be adopted.
+    return server.slot.exists() || server.adoption.is_foreign() || planned.step == Step::kDrain ||
+           server.saved.exists() || (planned.step == Step::kAdd && !options_.adopt.empty()) ||
+           (planned.step == Step::kBringUp && SlowStart::is_taken_over(server));
+  });
+}
+
+void Batch::query_rows() {
+  for (const PlannedStep& planned : steps_) {
+    Server& server = table_[planned.row];
+    server.retry.expect_row();
+    SHOAL_ASSERT(query_counted_row(planned.row, planned.step == Step::kAdd ? server.preferred_id() : server.id()));
+  }
+}
+
+void Batch::query_table() {
+  haproxy::Command command;
+  command.kind = haproxy::CommandKind::kShowServersState;
+  SHOAL_ASSERT(session_.add(command));
+}
+
+bool Batch::query_counted_row(std::uint32_t row, std::uint32_t id) {
+  if (!waits_for_threads_ && session_.batch_room() > 1) {
+    haproxy::Command command;
+    command.kind = haproxy::CommandKind::kWaitForThreads;
+    waits_for_threads_ = session_.add(command);
+  }
+  return waits_for_threads_ && query_row(row, id);
+}
+
+bool Batch::query_row(std::uint32_t row, std::uint32_t id) {
+  haproxy::Command command;
+  command.kind = haproxy::CommandKind::kShowStat;
+  command.backend = table_[row].backend;
+  command.backend_id = backends_.id_of(command.backend.view());
+  command.id = id;
+  command.tag = row;
+  return session_.add(command);
+}
+
+std::size_t Batch::send(Instant now, haproxy::SessionOutbox& out) {
+  const std::size_t commands = options_.session.batch_commands_max - session_.batch_room();
+  ++last_sent_;
+  session_.begin_batch(now, out);
+  return commands;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,75 @@
+#include "sidecar/runtime/drain_poller.h"
+
+#include <utility>
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kPausePerPoll = 1ms;  // However many servers leave, HAProxy gets at most 1,000 polls a second.
+
+}  // namespace
+
+void DrainPoller::on_observed(Instant now, std::uint32_t row, bool was_in_maintenance) {
+  Server& server = table_[row];
+  if (server.observed().is_draining()) watch(row);
+  if (was_in_maintenance || !server.observed().in_maintenance()) return;
+  server.drain.in_flight_ = 0;
+  poll_soon(now);
+}
+
+void DrainPoller::on_left_rotation(Instant now, Server& server) {
+  interval_ = inputs_.options.drain_poll_min;
+  server.drain.out_since_ = now;
+}
+
+void DrainPoller::inherit(std::uint32_t row, const Server& previous) {
+  table_[row].drain.in_flight_ = previous.drain.in_flight_;
+  if (previous.observed().is_draining()) watch(row);
+}
+
+bool DrainPoller::stays_out(Instant now, const Server& server) const {
+  const Observed& observed = server.observed();
+  if (observed.is_taken_out() || (observed.is_slot && !server.task.has_record())) return true;
+  const Goal goal = goal_of(now, server, inputs_).goal;
+  return goal == Goal::kOut || goal == Goal::kAbsent;
+}
+
+bool DrainPoller::add_polls(Instant now, bool polls_all, Batch& batch) {
+  if (polls_all) poll_at_ = kNever;
+  draining_.erase_if([&](std::uint32_t row) {
+    const Server& server = table_[row];
+    const bool is_out = server.observed().in_maintenance() || server.retry.is_taken_out_by(batch.number());
+    return !server.used || !server.observed().present || server.observed().drained || !is_out;
+  });
+  std::size_t polls = 0;
+  for (std::size_t n = 0; n < draining_.size(); ++n) {
+    const std::size_t at = (cursor_ + n) % draining_.size();
+    const Server& server = table_[draining_[at]];
+    if (server.id() == 0 || server.retry.expects_row()) continue;
+    if (server.saved.exists() && !server.task.has_record()) continue;  // A slot would be freed before it is restored.
+    if (!server.retry.is_taken_out_by(batch.number()) && !(polls_all && stays_out(now, server))) continue;
+    if (polls == Batch::kDrainPollsMax || !batch.query_counted_row(draining_[at], server.id())) {
+      cursor_ = at;
+      break;
+    }
+    ++polls;
+  }
+  if (polls == 0) return false;
+  paused_until_ = std::max(paused_until_, now) + kPausePerPoll * static_cast<int>(polls);
+  poll_at_ = earlier(poll_at_, now + interval_);
+  interval_ = std::min(interval_ * 2, inputs_.options.drain_poll_max);
+  return true;
+}
+
+bool DrainPoller::on_count(Instant now, Server& server, std::uint64_t in_flight, Reporter& report) {
+  if (std::exchange(server.drain.in_flight_, in_flight) != in_flight) report.status_changed(server);
+  if (in_flight > 0 || server.observed().drained) return false;
+  server.observe_drained();
+  const Instant out_since = std::exchange(server.drain.out_since_, kNever);
+  if (out_since != kNever) report.times().drains.add(now - out_since);
+  interval_ = inputs_.options.drain_poll_min;
+  report.status_changed(server);
+  return true;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,592 @@
+#include "sidecar/runtime/haproxy_instance.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sidecar/table/explain.h"
+#include "sidecar/table/slow_start.h"
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kAddressPoll = 10ms;
+constexpr Duration kReadBeforeWrite = 100ms;   // So that the next file has what an operator has just set by hand.
+constexpr Duration kGoneAfter = 1s;            // Longer than the socket is missing during a reload.
+constexpr Duration kMasterGoneAfter = 10s;     // 2.6's master does not listen while it reads the configuration.
+constexpr std::size_t kDetailQueriesMax = 64;  // Each time that the table is read.
+constexpr std::string_view kCrashedTwice =
+    "HAProxy crashed twice when servers were added to this backend, so it is paused; if it has `option "
+    "external-check`, remove `check` from haproxy.backend.NAME.server_options";
+constexpr std::string_view kExternalCheck =
+    "the backend has `option external-check`, so adding a server with `check` would crash HAProxy; remove that "
+    "option, or give the backend slots (`server-template`, haproxy.method)";
+constexpr std::string_view kCommandTooLong = "the command for HAProxy is too long; shorten haproxy.server_options";
+
+haproxy::SessionOptions session_options(const Options& options, std::size_t number) {
+  haproxy::SessionOptions session = options.session;
+  session.is_master = options.is_master[number];
+  return session;
+}
+
+}  // namespace
+
+HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, Instant now)
+    : number_(static_cast<std::uint8_t>(number)),
+      shared_(shared),
+      options_(shared.options),
+      registry_(shared.registry),
+      retry_policy_{shared.rng, options_.drain_poll_max, options_.refusal_backoff_min, options_.refusal_backoff_max},
+      session_(session_options(options_, number), rng, now),
+      table_(servers_max(options_), registry_.capacity()),
+      schedule_(table_.capacity()),
+      crashes_(ServerTable::kBackendsMax + 1),
+      drains_(shared.goal_inputs(), table_),
+      slots_(shared.goal_inputs(), table_, drains_, schedule_),
+      backends_(options_, options_.sockets[number], session_, table_, slots_.slots()),
+      floor_(shared.goal_inputs(), table_, shared.connects, schedule_),
+      identity_(shared.registry, table_, schedule_),
+      old_(shared.goal_inputs(), table_),
+      saved_(shared.goal_inputs(), table_, slots_.slots(), schedule_),
+      adoption_(shared.goal_inputs(), table_, shared.strangers),
+      checks_(options_, backends_, table_, crashes_, schedule_),
+      requests_(options_, table_, slots_.slots()),
+      ejector_(shared.goal_inputs(), table_, floor_, schedule_, backends_, rng.fork()),
+      positions_(table_, registry_),
+      reader_(shared.goal_inputs(), table_, backends_, slots_, adoption_, drains_, floor_, old_),
+      batch_(options_, session_, table_, backends_),
+      replies_(positions_, retry_policy_, session_, table_, slots_, batch_, counts_),
+      next_read_at_(now),
+      next_batch_at_(now) {}
+
+// ---- inputs
+
+void HaproxyInstance::on_connected(Instant now, haproxy::Stream stream, Outbox& out) {
+  session_.on_connected(now, stream, out.session(number_));
+  handle_session_events(now, out);
+}
+
+void HaproxyInstance::on_connect_failed(Instant now, haproxy::Stream stream, std::string_view text, bool nobody_listens,
+                                        Outbox& out) {
+  session_.on_connect_failed(now, stream, text, nobody_listens, out.session(number_));
+  handle_session_events(now, out);
+}
+
+void HaproxyInstance::on_bytes(Instant now, haproxy::Stream stream, Bytes bytes, Outbox& out) {
+  session_.on_bytes(now, stream, bytes, out.session(number_));
+  handle_session_events(now, out);
+}
+
+void HaproxyInstance::on_closed(Instant now, haproxy::Stream stream, Outbox& out) {
+  session_.on_closed(now, stream, out.session(number_));
+  handle_session_events(now, out);
+}
+
+void HaproxyInstance::on_deadline(Instant now, Outbox& out) {
+  if (now < session_.next_deadline()) return;
+  session_.on_deadline(now, out.session(number_));
+  handle_session_events(now, out);
+}
+
+void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const Wanted& goal, bool left_a_server) {
+  const TaskRecord& task = registry_[record];
+  const auto backend = haproxy::BackendName::parse(task.announcement->pool);
+  if (!backend) return;
+  old_.poll_soon();
+  if (options_.reads_only) next_read_at_ = earlier(next_read_at_, now + kReadBeforeWrite);
+  const std::uint32_t previous = table_.last_claimed_by(record);
+  if (left_a_server && previous != ServerTable::kNone) schedule_.plan(previous);
+
+  // A slot may stand for the task already, in this process or in an old one.
+  std::uint32_t row = table_.find(backend->view(), task.server.view());
+  const bool has_none = row == ServerTable::kNone || !table_[row].is_in_haproxy();
+  const std::uint32_t slot = has_none ? slots_.find_orphan(record) : SlotTable::kNone;
+  const std::uint32_t old_row = has_none && session_.has_old() ? old_.find_unclaimed_slot(task) : ServerTable::kNone;
+  const bool needs_row =
+      wants_rotation(goal.goal) || goal.is_verified || slot != SlotTable::kNone || old_row != ServerTable::kNone;
+  if (row == ServerTable::kNone && needs_row) {
+    row = table_.find_or_add(*backend, task.server);
+    if (row == ServerTable::kNone) ++shared_.changes.counts.table_full;
+  }
+  if (row == ServerTable::kNone) return;
+  Server& server = table_[row];
+  // One that was in rotation before its announcement says nothing of how long that takes.
+  if (server.observed().in_rotation()) server.task.count_once(task.announcement.ready_since());
+  if (slot != SlotTable::kNone) slots_.adopt(now, slot, row);
+  if (old_row != ServerTable::kNone) old_.take_over(row, old_row);
+  table_.claim(row, record);
+  IdentityGuard::on_claimed(server, task);
+
+  server.retry.retry_at_once();
+  const Observed& observed = server.observed();
+  const bool is_asked = goal.ask != Ask::kNothing;
+  // A probe says nothing of the task's next absence, nor of an address that it has left.
+  if (!is_asked || (observed.present && !same_place(observed.address, task.endpoint()))) {
+    RemovalFloor::forget_probe(server);
+  }
+  const NextStep next = next_step(goal, task.endpoint(), observed, now);
+  if (next.step != Step::kNone || (goal.is_verified && !observed.present) || is_asked || server.floor.is_asked() ||
+      task.is_contested || server.identity.is_check_stopped() || shared_.shares.is_active())
+    schedule_.plan(row);
+  if (slots_.has_left_inherited_mark(server)) schedule_.plan(row);
+  schedule_.plan_all_at(earlier(next.not_before, goal.changes_at));
+  if (observed.is_draining()) drains_.poll_soon(now);
+}
+
+void HaproxyInstance::on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result) {
+  identity_.on_probe_result(now, table_[row], result);
+  floor_.on_probe_result(now, row, connect, result);
+}
+
+void HaproxyInstance::advance(Instant now, Outbox& out) {
+  Reporter report = reporter(out);
+  const bool is_gone = visibility() == Visibility::kGone;
+  if (std::exchange(was_gone_, is_gone) != is_gone) report.all_statuses_changed();
+  requests_.on_info(session_.info());
+  if (session_.can_begin() && now >= batch_not_before()) send_batch(now, out, report);
+  old_.poll(now, session_);
+}
+
+Instant HaproxyInstance::batch_not_before() const {
+  return has_read_ ? std::max(next_batch_at_, saved_.refill_at()) : next_batch_at_;
+}
+
+Instant HaproxyInstance::next_deadline() const {
+  if (!session_.can_begin()) return session_.next_deadline();
+  Instant batch_at = batch_not_before();
+  if (has_read_ && !schedule_.has_work() && !shutdowns_.is_wanted()) {
+    batch_at = std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
+                                            requests_.next_deadline()}));
+  }
+  return earlier(session_.next_deadline(), batch_at);
+}
+
+// ---- what HAProxy says
+
+void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
+  using Kind = haproxy::SessionEvent::Kind;
+  Reporter report = reporter(out);
+  auto& events = out.session(number_).events;
+  for (const haproxy::SessionEvent& event : events) {
+    switch (event.kind) {
+      case Kind::kUp: on_up(now, event, report); break;
+      case Kind::kDown:
+        has_read_ = false;
+        saved_.on_down(now);
+        crashes_.lost(now, event.unanswered ? batch_.last_sent() : 0);
+        report.log(EventKind::kHaproxyDown, event.text);
+        report.all_statuses_changed();
+        break;
+      case Kind::kRetired:
+        crashes_.replaced_on_purpose();
+        old_.on_retired(event, backends_, read_at_ != kNever, report);
+        slots_.bind_marked_slots(now);
+        saved_.on_retired(now, event.slot, session_);
+        break;
+      case Kind::kOldCount: old_.on_count(event, report); break;
+      case Kind::kOldTable: saved_.on_old_table(now, event.slot, event.text); break;
+      case Kind::kOldGone:
+        saved_.on_old_table(now, event.slot, {});
+        old_.on_gone(now, event, report);
+        break;
+      case Kind::kReply: on_reply(now, event, report); break;
+      case Kind::kBatchDone:
+        crashes_.answered(batch_.last_sent());
+        // A table that cannot be read (a socket below operator level) is not asked for in a tight loop.
+        next_batch_at_ = now + (has_read_ ? options_.batch_gap : options_.refusal_backoff_min);
+        break;
+    }
+  }
+  events.clear();
+}
+
+void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
+  has_read_ = false;
+  schedule_.plan_all();
+  next_read_at_ = next_batch_at_ = now;
+  report.log(event.replaced ? EventKind::kHaproxyReplaced : EventKind::kHaproxyUp, event.text);
+  const std::string_view fault = session_.traits().fault;
+  if (!fault.empty() && fault != std::exchange(reported_fault_, fault)) report.log(EventKind::kHaproxyFault, fault);
+  const haproxy::Level level = session_.level();
+  const bool is_low = level == haproxy::Level::kUser || level == haproxy::Level::kOperator;
+  if (is_low && !std::exchange(has_reported_level_, true)) {
+    report.log(EventKind::kSocketLevel, level == haproxy::Level::kUser ? "user" : "operator");
+  }
+  for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].retry.on_reconnect();
+  positions_.on_reconnect();
+  if (event.replaced) slots_.bind_marked_slots(now);
+  saved_.on_up(now, event.replaced);
+  if (event.replaced) on_replaced(now, report);
+  if (!event.replaced) crashes_.still_there();
+  report.all_statuses_changed();
+}
+
+/// The new process knows nothing of the old one's servers, and the old one may have crashed.
+void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    OldProcesses::remember_address(server);
+    HealthChecks::on_process_replaced(server);
+    SlowStart::on_process_replaced(server);
+    server.traffic.on_process_replaced();
+    IdentityGuard::on_process_replaced(server);
+    server.observe_absence();
+  }
+  slots_.reset();
+  report.backends_changed();
+  const auto log = [&](EventKind kind, std::uint32_t backend) {
+    Event* const event = backend < ServerTable::kBackendsMax ? report.log(kind) : nullptr;
+    if (event != nullptr) event->pool = table_.backend_name(backend);
+  };
+  const Crashes::Verdict verdict = crashes_.up_again(now);
+  log(EventKind::kPoolLeftOut, verdict.left_out);
+  log(EventKind::kPoolWithoutChecks, verdict.without_checks);
+}
+
+void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
+  using Kind = haproxy::CommandKind;
+  switch (event.command) {
+    case Kind::kShowInfo:
+    case Kind::kShutdownSessions:
+    case Kind::kWaitForThreads: return;
+    case Kind::kShowBackend: return backends_.on_names(event.text, report);
+    case Kind::kShowPools: return backends_.on_configuration(event.text, report);
+    case Kind::kShowTlsFiles: return backends_.on_tls_files(static_cast<haproxy::TlsFiles>(event.tag), event.text);
+    case Kind::kShowCounts: {
+      const std::span<const std::uint32_t> rows = requests_.on_servers(now, event.text);
+      ejector_.on_counters(now, rows, report);
+      return shares_.on_counters(now, rows);
+    }
+    case Kind::kShowBackendCounts: return requests_.on_backends(now, event.text);
+    case Kind::kShowServersState: return on_table(now, event.text, report);
+    case Kind::kShowStat: return on_stat_row(now, event, report);
+    case Kind::kAddServer:
+    case Kind::kEnableHealth:
+    case Kind::kDisableHealth:
+    case Kind::kEnableServer:
+    case Kind::kEnableCookies:
+    case Kind::kSetCookieKey:
+    case Kind::kSetState:
+    case Kind::kSetWeight:
+    case Kind::kSetMaxconn:
+    case Kind::kSetHealth:
+    case Kind::kSetAddress:
+    case Kind::kDelServer: return replies_.on_reply(now, event, report);
+  }
+}
+
+void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& report) {
+  const TableReader::Result result = reader_.read_table(now, reply, report);
+  if (result == TableReader::Result::kMalformed) return;  // The next batch asks again.
+  if (!std::exchange(has_read_, true)) report.all_statuses_changed();
+  read_at_ = now;
+  backends_.report_configured_fault(report);
+  schedule_.plan_all();
+  checks_.on_table();
+  identity_.on_table(now, sent_at_);
+  const bool is_address_pending = result == TableReader::Result::kAddressPending;
+  saved_.set_addresses_pending(is_address_pending);
+  next_read_at_ =
+      is_address_pending ? now + kAddressPoll : earlier(checks_.next_poll(now), now + options_.reconcile_interval);
+  next_read_at_ = std::min({next_read_at_, identity_.next_poll(now), shares_.next_poll(now)});
+}
+
+/// One row of `show stat`: asked for after a step, as a drain poll, or for details.
+void HaproxyInstance::on_stat_row(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
+  const std::uint32_t row = event.tag;
+  Server& server = table_[row];
+  const bool follows_step = server.retry.take_expected_row();
+  if (follows_step) {
+    schedule_.plan(row);
+    if (!reader_.read_row(now, row, event.text, report)) next_read_at_ = now;
+  }
+  if (event.outcome != haproxy::Outcome::kDone || !server.used) return;
+  if (!server.observed().in_maintenance()) {
+    if (follows_step) return;
+    identity_.on_history(now, server, event.text);
+    if (server.observed().in_rotation()) return backends_.on_cookie_row(server, event.text, report);
+    return checks_.on_failing_row(server, event.text, report);
+  }
+  const haproxy::ServerName name = name_in_haproxy(server, registry_.server_prefix());
+  const auto counters = haproxy::parse_counters(event.text, server.backend.view(), name.view());
+  if (!counters || !drains_.on_count(now, server, counters->queued + counters->sessions, report)) return;
+  schedule_.plan(row);
+  // A slot that was out before the sidecar started, and that no task claims, is free for another one.
+  const bool is_spare = server.slot.exists() && !server.task.has_record();
+  if (is_spare && options_.may_change_haproxy()) return reader_.on_absent(now, row, report);
+  if (!server.old.may_exist()) report.log(EventKind::kServerDrained, server);
+}
+
+// ---- what it is told
+
+void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
+  batch_.clear();
+  backends_.options().begin_batch();
+  const bool has_steps = has_read_ && schedule_.is_due(now) && plan_steps(now, report);
+  const bool reads_table = !has_read_ || now >= next_read_at_;
+  if (reads_table) backends_.query_names();
+  if (!has_read_) backends_.query_configuration();
+  // After a crash only the whole table counts.
+  if (has_steps && !reads_table && !crashes_.is_careful() && batch_.can_query_rows()) {
+    batch_.query_rows();
+  } else if (reads_table || has_steps) {
+    batch_.query_table();
+    next_read_at_ = now + options_.reconcile_interval;  // If the batch breaks off, the next session reads at once.
+  }
+  if (reads_table && has_read_) query_details(now);
+  const bool polls_all = reads_table || now >= drains_.next_deadline();
+  const bool has_polls = (has_steps || polls_all) && drains_.add_polls(now, polls_all, batch_);
+  const bool has_counts = has_read_ && requests_.add_queries(now, reads_table, backends_, session_);
+  const bool has_shutdowns = has_read_ && shutdowns_.add_commands(session_);
+  if (!has_steps && !has_shutdowns && !reads_table && !has_polls && !has_counts) return;
+  const std::size_t commands = batch_.send(now, out.session(number_));
+  sent_at_ = now;
+  counts_.commands += commands;
+  report.counts().commands += commands;
+  ++report.counts().batches;
+}
+
+/// What `show servers state` does not say: why a check fails, whether one has failed before, and whether cookies work.
+void HaproxyInstance::query_details(Instant now) {
+  const bool tests_cookies = backends_.has_untested_cookies();
+  std::size_t queries = 0;
+  for (std::uint32_t row = 0; row < table_.size() && queries < kDetailQueriesMax; ++row) {
+    const Server& server = table_[row];
+    const Observed& observed = server.observed();
+    const bool is_enabled = observed.is_enabled() || server.fails_check();
+    if (server.id() == 0 || !is_enabled || server.retry.is_taken_out_by(batch_.number())) continue;
+    const bool is_wanted =
+        observed.in_rotation() ? tests_cookies && backends_.begin_cookie_test(row) : observed.has_check;
+    if ((is_wanted || identity_.wants_history(now, server)) && batch_.query_row(row, server.id())) ++queries;
+  }
+}
+
+/// True if the batch changes something.
+bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
+  floor_.begin_pass();
+  ejector_.begin_pass(now, report);
+  shares_.begin_pass(now, report);
+  next_read_at_ = earlier(next_read_at_, shares_.next_poll(now));
+  if (crashes_.is_careful()) schedule_.plan_all();
+  schedule_.run(now, table_.size(), [&](std::uint32_t row) { return plan_server(now, row, report); });
+  batch_.add_steps([this](const PlannedStep& planned) { return commands_for(planned); },
+                   [&](Server& server, const haproxy::Command& command, bool is_added) {
+                     if (is_added) SlowStart::on_command(now, server, command);
+                     if (is_added) return checks_.on_command(now, server, command);
+                     server.retry.retry_at_once();
+                     server.retry.refuse(now, haproxy::Outcome::kRefused, kCommandTooLong, retry_policy_);
+                   });
+  return !batch_.steps().empty() || (options_.may_change_haproxy() && checks_.start_withheld(now, session_));
+}
+
+/// Adds the server's next step to the batch, if it has one and nothing holds it up. False if the batch is full.
+bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& report) {
+  Server& server = table_[row];
+  // A server in doubt is planned again when its row has been read.
+  if (!server.used || server.retry.is_in_doubt()) return true;
+  PlannedStep planned = choose_step(now, row, report);
+  ShareWeights::on_step(server, planned.step);
+  if (planned.step == Step::kNone) server.dry_run_hash = 0;
+  if (planned.step == Step::kNone || options_.reads_only) return true;
+  if (planned.step == Step::kAdd && !backends_.may_exist(server.backend.view())) return true;
+  if (planned.step == Step::kDelete && server.slot.exists()) {  // A slot stays in maintenance, for the next task.
+    if (options_.dry_run) return true;
+    report.log(EventKind::kSlotFreed, server);
+    reader_.on_absent(now, row, report);
+    if (server.used) schedule_.plan_all();  // Its task has moved, and needs another slot.
+    return true;
+  }
+  if (brings_in(planned.step) && must_wait_after_crash(now, server, report)) return true;
+  const bool needs_slot = planned.step == Step::kAdd && uses_slots(server);
+  if (planned.step == Step::kAdd && !needs_slot && !may_add(now, server, report)) return true;
+  if (needs_slot && !assign_slot(now, row, report)) return true;
+  planned.weight = slots_.allowed_weight(server, planned.weight);
+  if (planned.step == Step::kAdd) positions_.choose_id(row);
+  if (options_.dry_run) {
+    const bool is_logged = log_dry_run(commands_for(planned), number_, server.dry_run_hash, report.dry_run_lines());
+    if (!is_logged) schedule_.plan_all_at(now + options_.batch_gap);
+    return true;
+  }
+  if (server.retry.must_wait(now)) {
+    schedule_.plan_all_at(server.retry.not_before());
+    return true;
+  }
+  if (!batch_.has_room_for_step()) return false;
+  add_step(now, planned);
+  return true;
+}
+
+PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporter& report) {
+  Server& server = table_[row];
+  if (server.adoption.is_foreign()) adoption_.update(now, server, report);
+  const TaskRecord* const task = task_of(server, registry_);
+  if (task == nullptr) abandon(now, server, registry_);
+  if (std::exchange(server.ejection.has_just_ended, false)) identity_.on_ejection_ended(now, server);
+  const Step check_step = options_.may_change_haproxy() ? identity_.check_step(now, server) : Step::kNone;
+  if (check_step != Step::kNone) return {row, 0, check_step};
+  const bool waits = (task == nullptr || task->shadowed) && waits_for_successor(now, server, table_, registry_);
+  Wanted goal = !waits ? goal_of(now, server, shared_.goal_inputs()) : task ? stay_in_rotation(*task) : Wanted{};
+  if (waits || goal.ask != Ask::kNothing || server.adoption.is_foreign()) schedule_.plan_with_others(row);
+  goal = floor_.apply(now, row, goal, report);
+  goal = shares_.apply(now, row, ejector_.apply(now, row, goal), report);
+  goal.weight = slots_.allowed_weight(server, goal.weight);
+  if (goal.goal == Goal::kInRotation && slots_.has_left_inherited_mark(server) && options_.may_change_haproxy()) {
+    reader_.on_absent(now, row, report);  // The slot keeps its mark and is nobody's; the task gets another one.
+    schedule_.plan_all();
+    return {};
+  }
+  // One that the floor keeps stays at its address, wherever its task is said to be by now.
+  const Endpoint endpoint =
+      task != nullptr && !server.floor.is_kept() ? task->endpoint() : endpoint_of(server, registry_);
+  const std::uint16_t full_weight = goal.weight;
+  const Duration slowstart = backends_.server_options(server.backend.view()).slowstart();
+  schedule_.plan_all_at(earlier(goal.changes_at, SlowStart::apply(now, server, slowstart, goal.weight)));
+  if (server.saved.exists() && server.observed().is_draining()) drains_.poll_soon(now);
+  std::optional<PlannedStep> planned = saved_.next_step(now, row, goal, endpoint, report);
+  if (!planned) {
+    const NextStep next = next_step(goal, endpoint, server.observed(), now);
+    schedule_.plan_all_at(next.not_before);
+    planned = {row, goal.weight, next.step};
+    if (!server.is_in_haproxy() && backends_.adds_in_drain(goal, server.backend.view()) && !uses_slots(server)) {
+      planned = {row, 0, Step::kAdd, haproxy::AdminState::kDrain};
+    }
+  }
+  planned->full_weight = full_weight;
+  return *planned;
+}
+
+/// Its backend is left out for a while, or HAProxy is being filled one backend at a time (crashes.h).
+bool HaproxyInstance::must_wait_after_crash(Instant now, Server& server, Reporter& report) {
+  const Instant until = crashes_.left_out_until(now, server.backend_number);
+  if (until != kNever) {
+    schedule_.plan_all_at(until);
+    server.retry.wait_until(until);
+    replies_.refuse(now, server, haproxy::Outcome::kLeftOut, kCrashedTwice, report);
+    return true;
+  }
+  if (!crashes_.is_careful() || batch_.steps().empty()) return false;
+  if (table_[batch_.steps().front().row].backend_number == server.backend_number) return false;
+  schedule_.plan_all();
+  return true;
+}
+
+bool HaproxyInstance::would_crash_on_add(const Server& server) const {
+  const std::string_view backend = server.backend.view();
+  return backends_.options().config(backend).has_external_check && backends_.server_options(backend).has_check();
+}
+
+/// Whether `add server` is safe. Refuses the server if it is known not to be.
+bool HaproxyInstance::may_add(Instant now, Server& server, Reporter& report) {
+  if (backends_.options().is_awaited()) return !backends_.server_options(server.backend.view()).has_check();
+  if (!would_crash_on_add(server)) {
+    if (server.retry.refusal() == haproxy::Outcome::kWouldCrash) server.retry.clear_refusal();
+    return true;
+  }
+  replies_.refuse(now, server, haproxy::Outcome::kWouldCrash, kExternalCheck, report);
+  server.retry.retry_at_once();  // Nothing was sent, and new settings are to apply without a wait.
+  return false;
+}
+
+bool HaproxyInstance::uses_slots(const Server& server) const {
+  if (slots_.uses_slots(server.backend_number, session_.traits())) return true;
+  return options_.method == Method::kAuto && slots_.slots().pool(server.backend_number).slots > 0 &&
+         would_crash_on_add(server);
+}
+
+bool HaproxyInstance::assign_slot(Instant now, std::uint32_t row, Reporter& report) {
+  const SlotAllocator::Assignment assignment = slots_.assign(now, row);
+  if (assignment == SlotAllocator::Assignment::kAssigned) return true;
+  Server& server = table_[row];
+  if (assignment == SlotAllocator::Assignment::kNoSlot) {
+    server.retry.retry_at_once();  // Its last wait is over; the refusal starts the next.
+    replies_.refuse(now, server, haproxy::Outcome::kNoSlot, slots_.why_no_slot(server), report);
+  }
+  schedule_.plan_all_at(server.retry.not_before());
+  return false;
+}
+
+void HaproxyInstance::add_step(Instant now, const PlannedStep& planned) {
+  Server& server = table_[planned.row];
+  batch_.plan(planned, commands_for(planned).size());
+  server.retry.on_step(now, planned.step, batch_.number(), retry_policy_);
+  checks_.on_step(server, planned.step);
+  SavedStates::on_step(server, planned.step);
+  if (identity_.on_step(now, server, planned.step)) next_read_at_ = now;
+  if (brings_in(planned.step)) crashes_.comes(batch_.number(), server.backend_number);
+  if (planned.step == Step::kTakeOut) drains_.watch(planned.row);
+  if (planned.step == Step::kPurgeIdle) server.count_delete_refusal();  // So that the next step is a delete again.
+}
+
+StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {
+  const Server& server = table_[planned.row];
+  const StepContext context{
+      .traits = session_.traits(),
+      .server_options = backends_.server_options(server.backend.view()),
+      .name = name_in_haproxy(server, registry_.server_prefix()),
+      .endpoint = planned.step == Step::kAdd ? endpoint_of(server, registry_) : Endpoint{},
+      .backend = backends_.find(server.backend.view()),
+      .slot = server.slot.exists() ? &slots_.slots()[server.slot.index()] : nullptr,
+      .check_first = checks_.checks_first(server),
+      .may_check = checks_.may_start(server),
+      .omits_check = !crashes_.has_checks(server.backend_number),
+      .needs_cookie_key = backends_.needs_cookie_key(server),
+      .default_options = planned.step == Step::kAdd ? backends_.default_options(server.backend.view()) : "",
+  };
+  return commands_of(planned, server, context);
+}
+
+// ---- what is known
+
+Visibility HaproxyInstance::visibility() const {
+  if (session_.is_up()) return has_read_ ? Visibility::kRead : Visibility::kConnected;
+  const Instant since = session_.nobody_since();
+  const Duration gone_after = options_.is_master[number_] ? kMasterGoneAfter : kGoneAfter;
+  return since != kNever && shared_.now - since >= gone_after ? Visibility::kGone : Visibility::kSilent;
+}
+
+const Server* HaproxyInstance::find(const TaskRecord& task) const {
+  return table_.find_server(task.announcement->pool, task.server.view());
+}
+
+bool HaproxyInstance::may_take(const TaskRecord& task) const {
+  const std::string_view backend = task.announcement->pool;
+  return backends_.may_exist(backend) && (!has_read_ || options_.reads_only || slots_.may_take_servers(backend));
+}
+
+announce::ReasonText HaproxyInstance::configured_fault() const {
+  return visibility() == Visibility::kRead ? backends_.configured_fault() : announce::ReasonText();
+}
+
+void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name,
+                                    bool is_current) const {
+  const Server* server = name.empty() ? nullptr : table_.find_server(task.announcement->pool, name);
+  // An earlier start's backend is not remembered.
+  for (std::uint32_t row = 0; !is_current && server == nullptr && row < table_.size(); ++row) {
+    if (table_[row].used && table_[row].name == name) server = &table_[row];
+  }
+  sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix());
+  if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
+  // No event says when this ends: the task repeats its departure until it is drained.
+  if (status.drained && task.departs()) {
+    status.drained = !old_.has_unread() && !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
+  }
+}
+
+void HaproxyInstance::explain(const TaskRecord& task, announce::Standing& status) const {
+  const std::string_view socket = options_.sockets[number_];
+  if (!has_read_) {
+    return because(status, announce::Reason::kRetry, "the server list at %.*s has not been read yet",
+                   static_cast<int>(socket.size()), socket.data());
+  }
+  const Server* const server = find(task);
+  const bool has_slots = server != nullptr && slots_.slots().pool(server->backend_number).slots > 0;
+  if (task.departs()) {
+    if (server != nullptr && server->retry.is_refused()) explain_refusal(*server, has_slots, socket, status);
+    return;
+  }
+  const announce::ReasonText fault = backends_.fault_of(task.announcement->pool, pool_setting(task));
+  if (fault.empty()) return explain_server(status, task, server, has_slots, socket, options_);
+  status.reason = announce::Reason::kFix;
+  status.reason_text = fault;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,169 @@
+// One HAProxy: the connection to its runtime socket, its server table, and the loop that reconciles them.
+//
+//   replies -> TableReader -> server table -> goal_of -> RemovalFloor -> ShareWeights -> next_step -> Batch -> ...
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "announce/messages.h"
+#include "haproxy/runtime/runtime_session.h"
+#include "sidecar/rotation/adoption.h"
+#include "sidecar/rotation/ejector.h"
+#include "sidecar/rotation/identity.h"
+#include "sidecar/rotation/removal_floor.h"
+#include "sidecar/rotation/share_weights.h"
+#include "sidecar/runtime/batch.h"
+#include "sidecar/runtime/drain_poller.h"
+#include "sidecar/runtime/health_checks.h"
+#include "sidecar/runtime/old_processes.h"
+#include "sidecar/runtime/request_counter.h"
+#include "sidecar/runtime/ring_positions.h"
+#include "sidecar/runtime/saved_states.h"
+#include "sidecar/runtime/session_shutdowns.h"
+#include "sidecar/runtime/shared.h"
+#include "sidecar/runtime/slot_allocator.h"
+#include "sidecar/runtime/step_replies.h"
+#include "sidecar/runtime/table_reader.h"
+#include "sidecar/table/backend_catalog.h"
+#include "sidecar/table/crashes.h"
+#include "sidecar/table/outbox.h"
+#include "sidecar/table/plan_schedule.h"
+#include "sidecar/table/server_status.h"
+#include "sidecar/table/server_table.h"
+
+namespace shoal::sidecar {
+
+class HaproxyInstance final {
+ public:
+  /// `shared` outlives it.
+  HaproxyInstance(Shared& shared, std::size_t number, Rng rng, Instant now);
+  HaproxyInstance(const HaproxyInstance&) = delete;  // Its parts refer to each other.
+  HaproxyInstance& operator=(const HaproxyInstance&) = delete;
+
+  // The runtime socket; see haproxy::RuntimeSession.
+  void on_connected(Instant now, haproxy::Stream stream, Outbox& out);
+  void on_connect_failed(Instant now, haproxy::Stream stream, std::string_view text, bool nobody_listens, Outbox& out);
+  void on_bytes(Instant now, haproxy::Stream stream, Bytes bytes, Outbox& out);
+  void on_closed(Instant now, haproxy::Stream stream, Outbox& out);
+  void on_deadline(Instant now, Outbox& out);
+  void watch_files(Instant now, bool is_watched) { session_.watch_files(now, is_watched); }
+  void on_files_touched(Instant now) { session_.on_files_touched(now); }
+
+  /// A task's record has changed, and wants `goal`. `left_a_server`: its previous server is nobody's now.
+  void on_task_changed(Instant now, std::uint32_t record, const Wanted& goal, bool left_a_server);
+  /// REQUIRES: floor().waits_for(row, connect).
+  void on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result);
+  /// Any server may need another step than before.
+  void plan_all() { schedule_.plan_all(); }
+  /// Asks HAProxy for its servers' request counts, with the next batch.
+  void count_requests() { requests_.set_wanted(session_.is_up()); }
+  /// The whole table is read at most so long after the last time.
+  void read_table_within(Duration gap) {
+    if (has_read_ && session_.can_begin()) next_read_at_ = earlier(next_read_at_, read_at_ + gap);
+  }
+  /// Ends the requests of the task's server so that HAProxy retries them. False if this HAProxy would not.
+  bool shut_down_sessions(const TaskRecord& task) {
+    return options_.may_change_haproxy() && shutdowns_.request(task, session_);
+  }
+  /// Ends every input: sends the next batch, if one is due.
+  void advance(Instant now, Outbox& out);
+  [[nodiscard]] Instant next_deadline() const;
+
+  [[nodiscard]] BackendOptions& backend_options() { return backends_.options(); }
+  [[nodiscard]] IdentityGuard& identity() { return identity_; }
+  [[nodiscard]] ShareWeights& shares() { return shares_; }
+  [[nodiscard]] const ShareWeights& shares() const { return shares_; }
+  [[nodiscard]] const TableReader& reader() const { return reader_; }
+  [[nodiscard]] Visibility visibility() const;
+  [[nodiscard]] const RemovalFloor& floor() const { return floor_; }
+  [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }
+  [[nodiscard]] const ServerTable& table() const { return table_; }
+  [[nodiscard]] const HealthChecks& checks() const { return checks_; }
+  [[nodiscard]] const RequestCounter& requests() const { return requests_; }
+  [[nodiscard]] const OldProcesses& old_processes() const { return old_; }
+  [[nodiscard]] const Ejector& ejector() const { return ejector_; }
+  [[nodiscard]] const BackendCatalog& backends() const { return backends_; }
+  [[nodiscard]] const ProxyCounts& counts() const { return counts_; }
+  /// The table has been read since the session came up.
+  [[nodiscard]] bool has_read() const { return has_read_; }
+  /// When the whole table was last read; kNever = not yet.
+  [[nodiscard]] Instant compared_at() const { return read_at_; }
+  /// The task's server; null if the table has none.
+  [[nodiscard]] const Server* find(const TaskRecord& task) const;
+  /// False only if it is certain that this HAProxy will not take the task's server.
+  [[nodiscard]] bool may_take(const TaskRecord& task) const;
+  /// Why it takes no task into a backend that the settings name; empty = nothing is known to be wrong.
+  [[nodiscard]] announce::ReasonText configured_fault() const;
+  /// Adds what this HAProxy has of the server `name`, which is of the task's present start or of another.
+  void add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name, bool is_current) const;
+  /// Sets the first reason here that keeps the task's server from its goal. REQUIRES: the session is up.
+  void explain(const TaskRecord& task, announce::Standing& status) const;
+
+ private:
+  [[nodiscard]] Reporter reporter(Outbox& out) { return {number_, shared_.registry, shared_.changes, out}; }
+
+  // What HAProxy says.
+  void handle_session_events(Instant now, Outbox& out);
+  void on_up(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+  void on_replaced(Instant now, Reporter& report);
+  void on_reply(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+  void on_table(Instant now, std::string_view reply, Reporter& report);
+  void on_stat_row(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+
+  // What it is told.
+  [[nodiscard]] Instant batch_not_before() const;
+  void send_batch(Instant now, Outbox& out, Reporter& report);
+  void query_details(Instant now);
+  [[nodiscard]] bool plan_steps(Instant now, Reporter& report);
+  [[nodiscard]] bool plan_server(Instant now, std::uint32_t row, Reporter& report);
+  [[nodiscard]] PlannedStep choose_step(Instant now, std::uint32_t row, Reporter& report);
+  [[nodiscard]] bool must_wait_after_crash(Instant now, Server& server, Reporter& report);
+  [[nodiscard]] bool would_crash_on_add(const Server& server) const;
+  [[nodiscard]] bool may_add(Instant now, Server& server, Reporter& report);
+  [[nodiscard]] bool uses_slots(const Server& server) const;
+  [[nodiscard]] bool assign_slot(Instant now, std::uint32_t row, Reporter& report);
+  void add_step(Instant now, const PlannedStep& planned);
+  [[nodiscard]] StepCommands commands_for(const PlannedStep& planned) const;
+
+  const std::uint8_t number_;
+  Shared& shared_;
+  const Options& options_;
+  const Registry& registry_;
+  const RetryPolicy retry_policy_;
+
+  haproxy::RuntimeSession session_;
+  ServerTable table_;
+  PlanSchedule schedule_;
+  Crashes crashes_;
+  DrainPoller drains_;
+  SlotAllocator slots_;
+  BackendCatalog backends_;
+  RemovalFloor floor_;
+  IdentityGuard identity_;
+  OldProcesses old_;
+  SavedStates saved_;
+  Adoption adoption_;
+  HealthChecks checks_;
+  SessionShutdowns shutdowns_{table_, registry_};
+  RequestCounter requests_;
+  Ejector ejector_;
+  ShareWeights shares_{shared_.goal_inputs(), shared_.shares, table_, schedule_};
+  RingPositions positions_;
+  TableReader reader_;
+  Batch batch_;
+  ProxyCounts counts_;
+  StepReplies replies_;
+
+  bool has_read_ = false;
+  Instant read_at_ = kNever;
+  Instant sent_at_{};  // The last batch.
+  Instant next_read_at_;
+  Instant next_batch_at_;
+  // What has been reported already.
+  bool was_gone_ = false;
+  bool has_reported_level_ = false;
+  std::string_view reported_fault_;
+};
+
+}  // namespace shoal::sidecar

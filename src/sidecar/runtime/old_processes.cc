@@ -1,0 +1,125 @@
+#include "sidecar/runtime/old_processes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sidecar/table/slots.h"
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kOldPollInterval = 250ms;  // An unclaimed server's goal changes without an event.
+constexpr Duration kAbandonedCountsFor = 24h;
+
+void report_if_drained(const Server& server, Goal goal, Reporter& report) {
+  if (goal != Goal::kOut && goal != Goal::kAbsent) return;
+  const bool has_requests = server.old.may_exist() || (server.observed().present && !server.observed().drained);
+  if (!has_requests) report.log(EventKind::kServerDrained, server);
+}
+
+}  // namespace
+
+void OldProcesses::on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, bool has_read,
+                              Reporter& report) {
+  unread_[event.slot] = !has_read;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    if (!server.used) continue;
+    OldRequests::InProcess& old = server.old.processes_[event.slot];
+    old = {};
+    const Observed& observed = server.observed();
+    if ((!observed.present && !server.retry.is_in_doubt()) || (observed.in_maintenance() && observed.drained)) continue;
+    old.id = server.id() != 0 ? server.id() : server.preferred_id();
+    old.backend_id = backends.id_of(server.backend.view());
+    if (server.slot.exists()) old.slot_number = server.slot.number();
+    old.state = State::kUnpolled;
+    report.status_changed(server);
+  }
+  poll_soon();
+  report.log(EventKind::kOldProcess, event.text);
+}
+
+void OldProcesses::on_count(const haproxy::SessionEvent& event, Reporter& report) {
+  Server& server = table_[event.tag];
+  OldRequests::InProcess& old = server.old.processes_[event.slot];
+  if (!server.used || old.state != State::kPolled) return;
+  old.in_flight = static_cast<std::uint16_t>(std::min<std::uint64_t>(event.in_flight, UINT16_MAX));
+  report.status_changed(server);
+  if (event.in_flight > 0) return;
+  old.state = State::kIdle;
+  poll_soon();  // The session may have room for another server now.
+  report_if_drained(server, server.old.goal_, report);
+}
+
+void OldProcesses::on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
+  unread_[event.slot] = false;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    const OldRequests::InProcess before = std::exchange(server.old.processes_[event.slot], {});
+    if (!before.may_have_requests()) continue;
+    if (!event.finished) server.old.in_abandoned_process_ = true;
+    report.status_changed(server);
+    if (before.state == State::kPolled) report_if_drained(server, server.old.goal_, report);
+  }
+  if (!event.finished) abandoned_until_ = now + kAbandonedCountsFor;
+  report.log(event.finished ? EventKind::kOldProcessEnded : EventKind::kOldProcessGivenUp, event.text);
+}
+
+void OldProcesses::remember_address(Server& server) {
+  if (server.observed().present) server.old.address_ = server.observed().address;  // Else an earlier one's stays.
+}
+
+void OldProcesses::expire_abandoned(Instant now, Server& server, Reporter& report) const {
+  if (!server.old.in_abandoned_process_) return;
+  const TaskRecord* const task = task_of(server, inputs_.registry);
+  if (task != nullptr && task->is_present() && now < abandoned_until_) return;
+  server.old.in_abandoned_process_ = false;
+  report.status_changed(server);
+}
+
+void OldProcesses::poll(Instant now, haproxy::RuntimeSession& session) {
+  if (!session.has_old() || now < poll_at_) return;
+  poll_at_ = now + kOldPollInterval;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    if (!server.used) continue;
+    const Goal goal = goal_of(now, server, inputs_).goal;
+    const bool has_new_goal = std::exchange(server.old.goal_, goal) != goal;
+    const bool is_out = is_leaving(goal) || !server.last_known().in_rotation();
+    for (std::size_t process = 0; process < haproxy::kOldMax; ++process) {
+      OldRequests::InProcess& old = server.old.processes_[process];
+      if (old.state == State::kIdle && (has_new_goal || !is_out)) old.state = State::kUnpolled;
+      if (old.state != State::kUnpolled || !is_out) continue;
+      const bool is_slot = old.slot_number != OldRequests::kNoSlot;
+      const auto name = is_slot ? slot_name(old.slot_number, inputs_.registry.server_prefix()) : server.name;
+      if (session.watch_old(now, process, server.backend, name, old.id, row, old.backend_id))
+        old.state = State::kPolled;
+    }
+  }
+}
+
+std::uint32_t OldProcesses::find_unclaimed_slot(const TaskRecord& task) const {
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    const Server& server = table_[row];
+    if (!server.used || server.task.has_record() || server.is_in_haproxy() || !server.old.may_exist()) continue;
+    if (!slot_number(server.name.view(), inputs_.registry.server_prefix())) continue;
+    if (server.backend == task.announcement->pool.view() && same_place(server.old.address_, task.endpoint()))
+      return row;
+  }
+  return ServerTable::kNone;
+}
+
+void OldProcesses::inherit(Server& server, const Server& previous) {
+  server.old.processes_ = previous.old.processes_;
+  server.old.in_abandoned_process_ = previous.old.in_abandoned_process_;
+  for (OldRequests::InProcess& old : server.old.processes_) {
+    if (old.state == State::kPolled) old.state = State::kUnpolled;  // The session's replies name the other row.
+  }
+}
+
+void OldProcesses::take_over(std::uint32_t row, std::uint32_t unclaimed) {
+  inherit(table_[row], table_[unclaimed]);
+  table_.erase(unclaimed);
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,54 @@
+// HAProxy processes from before a reload (haproxy/runtime/retired_process.h): which servers may still have requests there.
+// Those out of rotation are polled, because they are idle only when no process has a request for them.
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+
+#include "base/time.h"
+#include "haproxy/runtime/runtime_session.h"
+#include "sidecar/table/backend_catalog.h"
+#include "sidecar/table/reporter.h"
+#include "sidecar/table/server_goal.h"
+#include "sidecar/table/server_table.h"
+
+namespace shoal::sidecar {
+
+class OldProcesses {
+ public:
+  OldProcesses(const GoalInputs& inputs, ServerTable& table) : inputs_(inputs), table_(table) {}
+
+  // The session's events kRetired, kOldCount and kOldGone.
+  /// `has_read`: some table of this HAProxy has been read since the sidecar started.
+  void on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, bool has_read, Reporter& report);
+  void on_count(const haproxy::SessionEvent& event, Reporter& report);
+  void on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report);
+  /// Another process answers. REQUIRES: the server is still as the previous one showed it.
+  static void remember_address(Server& server);
+
+  /// A process was replaced before the sidecar had seen its servers, so it may have requests for any task.
+  [[nodiscard]] bool has_unread() const { return unread_.any(); }
+  void poll_soon() { poll_at_ = Instant{}; }
+  /// Has the session poll the servers that are out of rotation or leaving it, in each old process that has them.
+  void poll(Instant now, haproxy::RuntimeSession& session);
+  /// Whether an abandoned process has requests is never known, so its servers are not called drained. That ends when
+  /// the task is gone, or after a day.
+  void expire_abandoned(Instant now, Server& server, Reporter& report) const;
+
+  /// The row of an unclaimed slot at the task's endpoint that exists only in old processes; kNone if there is none.
+  [[nodiscard]] std::uint32_t find_unclaimed_slot(const TaskRecord& task) const;
+  /// The task's `row` takes over that one, which is erased.
+  void take_over(std::uint32_t row, std::uint32_t unclaimed);
+  static void inherit(Server& server, const Server& previous);
+
+ private:
+  using State = OldRequests::State;
+
+  GoalInputs inputs_;
+  ServerTable& table_;
+  std::bitset<haproxy::kOldMax> unread_;
+  Instant poll_at_{};
+  Instant abandoned_until_ = kNever;
+};
+
+}  // namespace shoal::sidecar

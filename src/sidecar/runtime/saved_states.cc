@@ -1,0 +1,169 @@
+#include "sidecar/runtime/saved_states.h"
+
+#include "sidecar/table/slow_start.h"
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kOldTableWait = 100ms;
+constexpr Duration kReloadTakesAtMost = 5s;
+constexpr Duration kUnclaimedValidFor = 60s;
+
+std::uint32_t mark_of(const Observed& observed) { return observed.is_operators() ? observed.admin : 0; }
+
+PlannedStep restore_as(haproxy::AdminState state, std::uint32_t weight) {
+  return {0, static_cast<std::uint16_t>(weight), Step::kRestore, state};
+}
+
+bool is_restored(const Server& server, const PlannedStep& step) {
+  const Observed& observed = server.observed();
+  if (!observed.present || observed.admin_state() != step.state) return false;
+  const Observed& saved = server.saved.observed();
+  const bool lacks_down =
+      saved.is_down() && observed.is_up() && !observed.has_passed_check && observed.has_check == saved.has_check;
+  return !lacks_down && (observed.weight > 0) == (step.weight > 0);
+}
+
+}  // namespace
+
+bool SavedStates::save_all(Instant now, std::uint8_t process) {
+  bool has_saved = false;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    SavedState& saved = server.saved;
+    if (saved.old_process_ == process) saved.old_process_ = SavedState::kNoProcess;  // That number was another's.
+    saved.is_added_ = false;
+    if (saved.exists() || !server.observed().present || server.adoption.is_foreign()) continue;
+    saved.observed_ = server.observed();
+    if (saved.observed_.weight == 0 || server.check.is_withheld()) saved.observed_.is_check_disabled = false;
+    saved.valid_at_ = earlier(down_since_, now);
+    saved.is_from_reload_ = process != SavedState::kNoProcess;
+    saved.old_process_ = process;
+    saved.mark_ = mark_of(saved.observed_);
+    has_saved = true;
+  }
+  return has_saved;
+}
+
+void SavedStates::on_up(Instant now, bool is_replaced) {
+  if (is_replaced) save_all(now, SavedState::kNoProcess);
+  down_since_ = kNever;
+}
+
+void SavedStates::on_retired(Instant now, std::uint8_t process, haproxy::RuntimeSession& session) {
+  if (!save_all(now, process)) return;
+  session.read_old_table(process);
+  last_retired_ = process;
+  refill_at_ = now + kOldTableWait;
+}
+
+void SavedStates::on_step(Server& server, Step step) {
+  if (step == Step::kAdd && !server.slot.exists()) server.saved.is_added_ = true;
+}
+
+std::uint32_t SavedStates::find_row(const haproxy::ServerRow& shown) const {
+  const auto number = slot_number(shown.server, inputs_.registry.server_prefix());
+  if (!number) return table_.find(shown.backend, shown.server);
+  const std::uint32_t slot = slots_.find(table_.backend_number(shown.backend), *number);
+  return slot == SlotTable::kNone ? ServerTable::kNone : slots_[slot].server;
+}
+
+void SavedStates::on_old_table(Instant now, std::uint8_t process, std::string_view table) {
+  if (process == last_retired_) refill_at_ = {};
+  haproxy::ServerStateReader reader(table);
+  for (haproxy::ServerRow shown; reader.next(shown);) {
+    const std::uint32_t row = find_row(shown);
+    if (row == ServerTable::kNone || table_[row].saved.old_process_ != process) continue;
+    update(now, table_[row], shown);
+    schedule_.plan(row);
+  }
+}
+
+void SavedStates::update(Instant now, Server& server, const haproxy::ServerRow& shown) {
+  SavedState& saved = server.saved;
+  saved.old_process_ = SavedState::kNoProcess;
+  const bool is_half_done = shown.weight == 0 && (shown.admin & ~haproxy::kAdminConfigured) == 0;
+  if (is_half_done || !same_place(shown.address, server.last_known().address)) return;
+  Observed last = server.last_known();
+  last.copy_from(shown);
+  last.is_check_disabled = last.is_check_disabled && last.weight > 0 && !server.check.is_withheld();
+  if (mark_of(last) != saved.mark_) saved.is_added_ = false;  // The mark that it shows may be the restored one.
+  if (saved.exists()) {
+    SlowStart::on_row(now, server, shown);
+    saved.observed_ = last;
+  } else if (mark_of(last) != saved.mark_ && mark_of(server.observed()) == saved.mark_ &&
+             now - saved.valid_at_ < kReloadTakesAtMost) {
+    saved.observed_ = last;  // It has been restored without an operator's last change.
+  }
+}
+
+/// Nobody vouches for the address of a server that no task claims.
+bool SavedStates::is_outdated(Instant now, const Server& server) const {
+  if (task_of(server, inputs_.registry) != nullptr) return false;
+  if (now - server.saved.valid_at_ > kUnclaimedValidFor) return true;
+  const Endpoint& address = server.saved.observed().address;
+  if (server.slot.exists() && inputs_.registry.find_place(server.backend.view(), address) != Registry::kNone) {
+    return false;  // That task is about to take the slot over.
+  }
+  const bool was_slot = server.saved.observed().is_slot;
+  return was_slot != server.slot.exists() || address.addr.empty() || inputs_.registry.is_taken(address);
+}
+
+std::optional<PlannedStep> SavedStates::target_of(Instant now, const Server& server, const Wanted& goal,
+                                                  const Endpoint& endpoint) const {
+  using haproxy::AdminState;
+  const Observed& saved = server.saved.observed();
+  if (goal.goal == Goal::kAbsent || is_outdated(now, server)) return std::nullopt;
+  if (saved.is_operators()) return restore_as(saved.admin_state(), saved.weight);
+  if (server.identity.is_check_stopped())
+    return std::nullopt;  // The next sidecar would take that for an operator's doing.
+  const bool has_moved = !same_place(saved.address, endpoint) ||
+                         (server.observed().present && !same_place(server.observed().address, endpoint));
+  if (has_moved || (goal.objection != Objection::kNone && goal.objection != Objection::kNotAMember))
+    return std::nullopt;
+  if (goal.goal == Goal::kInRotation) return restore_as(AdminState::kReady, goal.weight);
+  if (goal.goal == Goal::kDrain) return restore_as(AdminState::kDrain, 0);
+  if (goal.goal != Goal::kOut && !saved.in_maintenance()) return restore_as(saved.admin_state(), saved.weight);
+  const TaskRecord* const task = task_of(server, inputs_.registry);
+  if (task != nullptr && is_in_maintenance_by_wish(*task)) return restore_as(AdminState::kMaint, 0);
+  return std::nullopt;
+}
+
+std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row, const Wanted& goal,
+                                                  const Endpoint& endpoint, Reporter& report) {
+  Server& server = table_[row];
+  if (!server.saved.exists()) return std::nullopt;
+  const Observed& observed = server.observed();
+  auto step = target_of(now, server, goal, endpoint);
+  // Whatever a state file has made of a slot, it ends up out of rotation before it is given up.
+  if (!step && server.slot.exists()) {
+    step = restore_as(haproxy::AdminState::kMaint, 0);
+    // For good: the reason may be forgotten before that is done, with its task's record.
+    server.saved.observed_.admin = haproxy::kAdminForcedMaint;
+    server.saved.observed_.weight = 0;
+  }
+  if (step && !inputs_.options.may_change_haproxy()) {
+    // Only the written file can restore it, and of an operator's marks only maintenance.
+    if (observed.present && observed.is_in_maintenance_by_hand() != server.saved.observed().is_in_maintenance_by_hand())
+      return PlannedStep{row};
+    step.reset();
+  }
+  const bool has_new_mark =
+      server.saved.is_added_ && observed.is_operators() && !server.saved.observed().is_operators();
+  if (!step || has_new_mark || is_restored(server, *step)) {
+    server.saved.observed_ = {};
+    report.status_changed(server);
+    report.file_changed();
+    return std::nullopt;
+  }
+  step->row = row;
+  if (!observed.present) step->step = Step::kAdd;
+  // After a crash or a restart, one that the removal floor keeps returns only once it has accepted a connection.
+  const bool was_serving = server.saved.is_from_reload_ && now - server.saved.valid_at_ < kReloadTakesAtMost;
+  const bool awaits_probe =
+      !server.is_in_haproxy() && server.floor.is_kept() && !server.floor.probe().connected() && !was_serving;
+  if (awaits_probe || (are_addresses_pending_ && server.slot.exists() && observed.present)) step->step = Step::kNone;
+  return step;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,76 @@
+// Carries the state of each server from one HAProxy process to the next, as a state file does for `server` lines.
+//
+// When a process is replaced, what it last showed of a server is saved: address, slot, weight, drain or maintenance,
+// health. A process that still runs is asked for its table once more, since an operator may just have changed it. Until
+// the new process shows that state, the server's steps come from here and not from the reconciler. Whatever that
+// process shows meanwhile (nothing, a half-done step, what it has loaded from its files) changes nothing of the saved
+// state, so that survives further reloads too.
+//
+//   saved, and wanted now                        restored as
+//   an operator's drain or maintenance           the same with its weight, which is the mark; unless it is to go
+//   any; in rotation                             in rotation; down until its check passes, if it was down
+//   not in maintenance; drained                  drained, weight 0
+//   any; nothing (unclaimed, not probed yet)     as it was
+//   a slot or `shoal maint`; out                 in maintenance, weight 0
+//   any other; out, or at another address        not at all
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/time.h"
+#include "haproxy/runtime/runtime_session.h"
+#include "sidecar/table/plan_schedule.h"
+#include "sidecar/table/reporter.h"
+#include "sidecar/table/server_goal.h"
+#include "sidecar/table/server_table.h"
+#include "sidecar/table/slots.h"
+
+namespace shoal::sidecar {
+
+class SavedStates {
+ public:
+  SavedStates(const GoalInputs& inputs, ServerTable& table, const SlotTable& slots, PlanSchedule& schedule)
+      : inputs_(inputs), table_(table), slots_(slots), schedule_(schedule) {}
+
+  // The session's events.
+  void on_down(Instant now) { down_since_ = earlier(down_since_, now); }
+  /// REQUIRES: the servers are still as the previous process showed them.
+  void on_up(Instant now, bool is_replaced);
+  void on_retired(Instant now, std::uint8_t process, haproxy::RuntimeSession& session);
+  /// `table` is empty if that process has ended without an answer.
+  void on_old_table(Instant now, std::uint8_t process, std::string_view table);
+  /// The step has joined a batch. A mark on a server that it adds cannot come from a file, so it is an operator's.
+  static void on_step(Server& server, Step step);
+
+  /// The refill waits for the old process's table until then: briefly, and not at all once it has come.
+  [[nodiscard]] Instant refill_at() const { return refill_at_; }
+  /// While HAProxy takes the addresses of some slots, the others wait: all are to begin serving together.
+  void set_addresses_pending(bool are_pending) { are_addresses_pending_ = are_pending; }
+
+  /// The next step towards the saved state, which may be Step::kNone. Nothing when the server needs no restoring (any
+  /// more). `endpoint` is where `goal` wants it.
+  [[nodiscard]] std::optional<PlannedStep> next_step(Instant now, std::uint32_t row, const Wanted& goal,
+                                                     const Endpoint& endpoint, Reporter& report);
+
+ private:
+  /// `process`: the old process that the present one becomes, if it goes on. True if any state was saved.
+  bool save_all(Instant now, std::uint8_t process);
+  [[nodiscard]] std::uint32_t find_row(const haproxy::ServerRow& shown) const;
+  static void update(Instant now, Server& server, const haproxy::ServerRow& shown);
+  [[nodiscard]] bool is_outdated(Instant now, const Server& server) const;
+  [[nodiscard]] std::optional<PlannedStep> target_of(Instant now, const Server& server, const Wanted& goal,
+                                                     const Endpoint& endpoint) const;
+
+  GoalInputs inputs_;
+  ServerTable& table_;
+  const SlotTable& slots_;
+  PlanSchedule& schedule_;
+  Instant down_since_ = kNever;
+  Instant refill_at_{};
+  std::uint8_t last_retired_ = SavedState::kNoProcess;
+  bool are_addresses_pending_ = false;
+};
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,296 @@
+#include "sidecar/runtime/slot_allocator.h"
+
+#include <cstdio>
+#include <utility>
+
+#include "sidecar/runtime/old_processes.h"
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kAddressTimeout = 1s;  // From HAProxy's reply until its table shows a slot's new address.
+
+void retry_differently(Server& server) {
+  server.retry.on_progress();
+  server.retry.retry_at_once();
+}
+
+}  // namespace
+
+bool SlotAllocator::uses_slots(std::uint32_t backend_number, const haproxy::Traits& traits) const {
+  if (options_.method != Method::kAuto) return options_.method == Method::kSlots;
+  const PoolNote& backend = slots_.pool(backend_number);
+  return backend.slots > 0 && (backend.no_dynamic || !traits.dynamic_servers);
+}
+
+bool SlotAllocator::may_take_servers(std::string_view backend) const {
+  const PoolNote& note = slots_.pool(table_.backend_number(backend));
+  return note.slots > 0 || (!note.no_dynamic && options_.method != Method::kSlots);
+}
+
+void SlotAllocator::bind_marked_slots(Instant now) {
+  for (std::uint32_t i = 0; i < slots_.size() && options_.may_change_haproxy(); ++i) {
+    const Slot& slot = slots_[i];
+    if (!slot.is_free() || slot.row.weight == 0 || slot.is_fresh()) continue;
+    const std::uint32_t row =
+        table_.find_or_add(table_.backend_name(slot.pool), slot_name(slot.number, registry_.server_prefix()));
+    if (row == ServerTable::kNone) continue;
+    bind(i, row);
+    table_[row].observe_slot(now, slot.row);
+  }
+}
+
+void SlotAllocator::reset() {
+  slots_.clear();
+  knows_all_used_ = has_read_ && options_.may_change_haproxy();
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    if (server.slot.exists() && server.saved.exists() && knows_all_used_) {
+      server.slot.index_ = slots_.find_or_add(server.backend_number, server.slot.number());
+      slots_[server.slot.index()].server = row;
+    } else {
+      server.slot = SlotBinding{};
+    }
+  }
+}
+
+/// Until it has that address again, the slot does not count as its server, even if a state file has enabled it.
+bool SlotAllocator::lacks_saved_address(const Slot& slot) const {
+  if (slot.server == Slot::kNone) return false;
+  const Server& server = table_[slot.server];
+  return server.saved.exists() && !server.observed().present &&
+         !same_place(slot.row.address, server.saved.observed().address);
+}
+
+void SlotAllocator::begin_table() {
+  for (std::uint32_t i = 0; i < slots_.size(); ++i) slots_[i].seen = false;
+}
+
+bool SlotAllocator::on_row(const haproxy::BackendName& backend, const haproxy::ServerRow& row, Reporter& report) {
+  const auto number = slot_number(row.server, registry_.server_prefix());
+  if (!number) return false;
+  const std::uint32_t backend_number = table_.number_backend(backend);
+  const std::uint32_t index =
+      backend_number < ServerTable::kBackendsMax ? slots_.find_or_add(backend_number, *number) : SlotTable::kNone;
+  if (index == SlotTable::kNone) {
+    ++report.counts().table_full;
+    return true;
+  }
+  Slot& slot = slots_[index];
+  slot.seen = true;
+  slot.row = row;
+  slot.row.backend = slot.row.server = {};  // Views into the reply.
+  slot.row.admin &= ~haproxy::kAdminConfigured;
+  slot.is_clean = slot.in_maintenance() && (slot.is_clean || slot.is_fresh());
+  return true;
+}
+
+void SlotAllocator::end_table(Reporter& report) {
+  has_read_ = true;
+  if (slots_.count()) report.backends_changed();
+}
+
+SlotAllocator::Match SlotAllocator::match(Instant now, std::uint32_t index) {
+  const Slot& slot = slots_[index];
+  if (!slot.seen) return {};
+  if (lacks_saved_address(slot)) {
+    const bool is_pending = now < slot.address_due;
+    table_[slot.server].set_listed(true);
+    if (!is_pending) table_[slot.server].retry.on_observed();
+    return {ServerTable::kNone, is_pending};
+  }
+  if (slot.server != Slot::kNone && !table_[slot.server].saved.exists()) {
+    Server& server = table_[slot.server];
+    const TaskRecord* const task = task_of(server, registry_);
+    const bool has_address = task != nullptr && same_place(slot.row.address, task->endpoint());
+    // The address is still on its way, or the batch broke off, or HAProxy refused it.
+    if (!server.observed().present && slot.in_maintenance() && !has_address) {
+      const bool is_pending = now < slot.address_due;
+      server.set_listed(is_pending);
+      if (options_.may_change_haproxy() && !is_pending) release(now, server);
+      return {ServerTable::kNone, is_pending};
+    }
+  }
+  if (slot.server == Slot::kNone || !table_[slot.server].task.has_record()) {
+    const std::uint32_t row = find_row_by_address(now, slot);
+    if (row != ServerTable::kNone) bind(index, row);
+  }
+  const bool is_marked = slot.row.admin != 0 && slot.row.weight > 0;
+  if (slot.server != Slot::kNone && !is_marked && !table_[slot.server].saved.exists())
+    table_[slot.server].slot.may_inherit_mark_ = false;
+  return {slot.server, false};
+}
+
+/// The row that a slot without a task belongs to; kNone if the slot is free. One in maintenance that may have requests
+/// gets a row too, until it is drained.
+std::uint32_t SlotAllocator::find_row_by_address(Instant now, const Slot& slot) {
+  if (slot.is_free() && (slot.row.weight == 0 || slot.is_fresh())) return ServerTable::kNone;
+  const haproxy::BackendName& backend = table_.backend_name(slot.pool);
+  const std::uint32_t record = registry_.find_place(backend.view(), slot.row.address);
+  if (record != Registry::kNone) {
+    const std::uint32_t row = table_.find_or_add(backend, registry_[record].server);
+    const bool has_another = row != ServerTable::kNone && table_[row].is_in_haproxy();
+    if (!has_another) return row;
+  }
+  if (slot.is_free()) return ServerTable::kNone;
+  if (slot.server != Slot::kNone) return slot.server;
+  const std::uint32_t row = table_.find_or_add(backend, slot_name(slot.number, registry_.server_prefix()));
+  if (row != ServerTable::kNone && knows_all_used_) table_[row].task.abandon(now, true);  // No task is waited for.
+  return row;
+}
+
+/// If another row had the slot, what was known of it moves to this one.
+void SlotAllocator::bind(std::uint32_t index, std::uint32_t row) {
+  Slot& slot = slots_[index];
+  const std::uint32_t previous = std::exchange(slot.server, row);
+  Server& server = table_[row];
+  server.slot.index_ = index;
+  server.slot.number_ = slot.number;
+  server.slot.may_inherit_mark_ = true;
+  server.set_id(slot.row.id);
+  if (previous == Slot::kNone || previous == row) return;
+  server.inherit_observation(table_[previous]);
+  OldProcesses::inherit(server, table_[previous]);
+  drains_.inherit(row, table_[previous]);
+  table_.erase(previous);
+}
+
+void SlotAllocator::release(Instant now, Server& server) {
+  const std::uint32_t index = std::exchange(server.slot, SlotBinding{}).index();
+  Slot& slot = slots_[index];
+  const Observed& observed = server.observed();
+  const bool is_drained = observed.in_maintenance() && observed.drained;
+  slot.is_clean = slot.is_fresh() || is_drained || (slot.is_clean && !observed.present);
+  slots_.free(index, now);
+  if (!std::exchange(slots_.pool(server.backend_number).someone_waits, false)) return;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& other = table_[row];
+    const bool waits = other.retry.refusal() == haproxy::Outcome::kNoSlot;
+    if (waits && other.backend_number == server.backend_number) other.retry.retry_at_once();
+  }
+  schedule_.plan_all();
+}
+
+std::uint32_t SlotAllocator::find_orphan(std::uint32_t record) const {
+  const std::uint32_t backend_number = table_.backend_number(registry_[record].announcement->pool);
+  if (slots_.pool(backend_number).slots == 0) return SlotTable::kNone;
+  const Endpoint endpoint = registry_[record].endpoint();
+  const auto is_orphan = [&](const Slot& slot) {
+    if (slot.server == Slot::kNone) return !slot.is_free() || slot.row.weight > 0;
+    const Server& server = table_[slot.server];
+    if (!server.task.has_record() || registry_[server.task.record()].shadowed) return true;
+    return server.task.record() == record && task_of(server, registry_) == nullptr;
+  };
+  for (std::uint32_t i = 0; i < slots_.size(); ++i) {
+    const Slot& slot = slots_[i];
+    if (!slot.seen || slot.pool != backend_number) continue;
+    const Endpoint& address = lacks_saved_address(slot) ? table_[slot.server].last_known().address : slot.row.address;
+    if (same_place(address, endpoint) && is_orphan(slot)) return i;
+  }
+  return SlotTable::kNone;
+}
+
+void SlotAllocator::adopt(Instant now, std::uint32_t index, std::uint32_t row) {
+  bind(index, row);
+  Server& server = table_[row];
+  const bool was_in_maintenance = server.observed().in_maintenance();
+  if (!lacks_saved_address(slots_[index])) server.observe_slot(now, slots_[index].row);
+  if (server.observed().in_maintenance() && !was_in_maintenance) {
+    drains_.watch(row);
+    drains_.poll_soon(now);
+  }
+  schedule_.plan_all();
+}
+
+bool SlotAllocator::has_left_inherited_mark(const Server& server) const {
+  if (!server.slot.may_inherit_mark_ || server.saved.exists() || !server.observed().is_operators()) return false;
+  const TaskRecord* const task = task_of(server, registry_);
+  return task != nullptr && !same_place(server.observed().address, task->endpoint());
+}
+
+bool SlotAllocator::may_be_in_unclaimed_slot(const TaskRecord& task, bool is_running) const {
+  const std::uint32_t backend_number = table_.backend_number(task.announcement->pool);
+  if (slots_.pool(backend_number).slots == 0) return false;
+  const std::uint16_t port = task.announcement->port;
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    const Server& server = table_[row];
+    if (!server.used || server.backend_number != backend_number || server.task.has_record()) continue;
+    // A row has the slot's name until a task is seen at its address. Any other name says whose it was.
+    if (!slot_number(server.name.view(), registry_.server_prefix())) continue;
+    if (server.old.may_exist() && server.old.address().port == port) return true;
+    // One with an operator's mark gets no new requests, and would keep tasks waiting until it is forgotten.
+    const Observed& observed = server.last_known();
+    const bool is_in_use = is_running && observed.present && !observed.drained && !observed.is_operators();
+    if (is_in_use && observed.address.port == port) return true;
+  }
+  return false;
+}
+
+SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) {
+  const Server& server = table_[row];
+  if (server.slot.exists()) return Assignment::kAssigned;
+  if (server.retry.must_wait(now) || !server.task.has_record()) return Assignment::kLater;
+  if (const std::uint32_t orphan = find_orphan(server.task.record()); orphan != SlotTable::kNone) {
+    adopt(now, orphan, row);
+    return Assignment::kLater;  // It has its address already, and needs another step than `add`.
+  }
+  const std::uint32_t free = slots_.find_free(server.backend_number, registry_[server.task.record()].endpoint());
+  if (free != SlotTable::kNone) {
+    bind(free, row);
+    return Assignment::kAssigned;
+  }
+  slots_.pool(server.backend_number).someone_waits = true;
+  for (std::uint32_t i = 0; i < slots_.size(); ++i) {
+    const Slot& slot = slots_[i];
+    const bool is_draining =
+        slot.server != Slot::kNone && slot.in_maintenance() && !table_[slot.server].task.has_record();
+    if (is_draining && slot.pool == server.backend_number) return Assignment::kLater;  // That one is about to be free.
+  }
+  return Assignment::kNoSlot;
+}
+
+ServerRetry::Text SlotAllocator::why_no_slot(const Server& server) const {
+  const std::string_view backend = server.backend.view();
+  const std::uint32_t slots = slots_.pool(server.backend_number).slots;
+  char text[ServerRetry::Text::capacity()];
+  std::snprintf(text, sizeof text,
+                "all %u slots of the backend `%.*s` are taken; enlarge its server-template, and reload HAProxy",
+                static_cast<unsigned>(slots), static_cast<int>(backend.size()), backend.data());
+  ServerRetry::Text out;
+  out.assign_cut(slots > 0 ? text : no_slots_text(backend, registry_.server_prefix()).view());
+  return out;
+}
+
+void SlotAllocator::on_address_accepted(Instant now, const Server& server) {
+  if (server.slot.exists()) slots_[server.slot.index()].address_due = now + kAddressTimeout;
+}
+
+bool SlotAllocator::on_static_balance(Server& server, std::uint64_t batch, const haproxy::Traits& traits,
+                                      std::string_view reply, Reporter& report) {
+  if (server.backend_number >= ServerTable::kBackendsMax) return false;
+  PoolNote& backend = slots_.pool(server.backend_number);
+  if (!std::exchange(backend.no_dynamic, true)) report.backends_changed();
+  if (!uses_slots(server.backend_number, traits)) return false;
+  if (!std::exchange(backend.fixed_weights, true)) backend.fixed_batch = batch;
+  retry_differently(server);
+  schedule_.plan_all();
+  if (!std::exchange(backend.told, true)) report.log(EventKind::kPoolBySlots, server, reply);
+  return true;
+}
+
+bool SlotAllocator::on_fixed_weights(Server& server, std::uint64_t batch) {
+  if (!server.slot.exists()) return false;
+  PoolNote& backend = slots_.pool(server.backend_number);
+  if (!std::exchange(backend.fixed_weights, true)) backend.fixed_batch = batch;
+  if (server.retry.last_batch() > backend.fixed_batch) return false;  // It was sent the allowed weight already.
+  retry_differently(server);
+  return true;
+}
+
+std::uint16_t SlotAllocator::allowed_weight(const Server& server, std::uint16_t weight) const {
+  if (!server.slot.exists() || weight == 0 || !slots_.pool(server.backend_number).fixed_weights) return weight;
+  const std::uint32_t configured = slots_[server.slot.index()].row.configured_weight;
+  return configured == 0 ? weight : static_cast<std::uint16_t>(configured);
+}
+
+}  // namespace shoal::sidecar

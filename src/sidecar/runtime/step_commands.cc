@@ -1,0 +1,233 @@
+#include "sidecar/runtime/step_commands.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "sidecar/table/slow_start.h"
+
+namespace shoal::sidecar {
+namespace {
+
+using haproxy::AdminState;
+using haproxy::CommandKind;
+
+class StepWriter {
+ public:
+  StepWriter(const PlannedStep& planned, const Server& server, const StepContext& context, StepCommands& out)
+      : planned_(planned),
+        server_(server),
+        saved_(server.saved.observed()),
+        context_(context),
+        slot_(context.slot),
+        out_(out) {
+    command_.tag = planned.row;
+    command_.backend = server.backend;
+    command_.server = context.name;
+    command_.options = &context.server_options;
+    phase_ = brings_in(planned.step) ? Phase::kAdd : Phase::kRemove;
+    is_new_ = planned.step == Step::kAdd && slot_ == nullptr;
+    has_check_ = context.may_check && (is_new_            ? context.server_options.has_check()
+                                       : slot_ != nullptr ? slot_->row.has_check
+                                                          : server.observed().has_check);
+    stays_down_ = saved_.is_down() && (has_check_ || !saved_.has_check);
+    is_gated_ = stays_down_ || (has_check_ && waits_for_check(server, context.check_first));
+    const bool gets_init_state =
+        is_gated_ && has_check_ && context.check_first && context.traits.gate == haproxy::Gate::kInitState;
+    has_init_state_ = is_new_ ? gets_init_state : server.check.has_init_state();
+  }
+
+  void write() {
+    switch (planned_.step) {
+      case Step::kNone: return;
+      case Step::kAdd: return slot_ != nullptr ? fill_slot() : add_server();
+      case Step::kBringUp: return enable();
+      case Step::kSetWeight: return change_weight();
+      case Step::kRestore: return restore();
+      case Step::kTakeOut: return take_out(AdminState::kMaint);
+      case Step::kDrain: return take_out(AdminState::kDrain);
+      case Step::kDelete: return add(CommandKind::kDelServer);
+      case Step::kStopCheck: return add(CommandKind::kDisableHealth);
+      case Step::kStartCheck: return add(CommandKind::kEnableHealth);
+      case Step::kPurgeIdle: set_state(AdminState::kDrain); return set_state(AdminState::kMaint);
+    }
+  }
+
+ private:
+  /// Enabling is a step of its own: 3.0 changes the address a moment after its reply, so the table has to show it.
+  void fill_slot() {
+    command_.address = context_.endpoint;
+    if (slot_->row.weight > 0) set_weight(0);
+    if (planned_.state == AdminState::kMaint && !slot_->in_maintenance()) set_state(AdminState::kMaint);
+    add(CommandKind::kSetAddress);
+  }
+
+  void add_server() {
+    command_.address = context_.endpoint;
+    command_.id = server_.preferred_id();
+    command_.init_down = has_init_state_;
+    command_.default_options = context_.default_options;
+    command_.omit_check = context_.omits_check;
+    command_.omit_slowstart = SlowStart::skips_haproxys_ramp(server_);
+    add(CommandKind::kAddServer);
+    enable();
+  }
+
+  void restore() {
+    // With a weight it would get requests on its way to the saved state, or look like an operator's.
+    const bool keeps_weight = planned_.weight > 0 && planned_.state != AdminState::kReady;
+    if (server_.observed().weight > 0 && !keeps_weight) set_weight(0);
+    enable();
+  }
+
+  /// Brings it into the planned state. The weight stays 0 until the end, so that no request comes in between.
+  void enable() {
+    // A slot's checks are the configuration's, or an operator's.
+    if (slot_ == nullptr && has_check_ && !saved_.is_check_disabled) add(CommandKind::kEnableHealth);
+    if (planned_.state != AdminState::kMaint) {
+      leave_maintenance();
+    } else if (!is_new_) {
+      set_state(AdminState::kMaint);
+    }
+    // HAProxy does not show whether a backend's cookies are dynamic; these commands do not change other cookies.
+    if (is_new_ && (context_.backend == nullptr || context_.backend->has_cookie)) {
+      phase_ = Phase::kCookies;
+      if (context_.needs_cookie_key) add(CommandKind::kSetCookieKey);
+      if (context_.needs_cookie_key || !context_.traits.sets_cookie) add(CommandKind::kEnableCookies);
+    }
+    if (planned_.weight == 0) return;
+    if (planned_.state == AdminState::kReady) return serve();
+    phase_ = Phase::kAdd;
+    set_weight(planned_.weight);  // An operator's mark.
+  }
+
+  void leave_maintenance() {
+    const bool drains = planned_.state == AdminState::kDrain;
+    const bool may_be_leastconn = context_.backend == nullptr || context_.backend->algorithm.view() == "leastconn";
+    // See CommandKind::kAddServer. One that is down gets its weight before a cookie can lead to it, unless it drains.
+    const bool needs_weight_once =
+        is_new_ && (!is_gated_ || drains) && context_.traits.serves_first && may_be_leastconn;
+    if (!drains || needs_weight_once) {
+      slot_ != nullptr || planned_.step == Step::kRestore ? set_state(AdminState::kReady)
+                                                          : add(CommandKind::kEnableServer);
+    }
+    if (needs_weight_once) {
+      set_weight(1);
+      set_weight(0);
+    }
+    if (drains) set_state(AdminState::kDrain);
+    close_gate();
+    // A slot's check may have failed at the template's address.
+    if (slot_ != nullptr && saved_.is_up() && server_.observed().is_down()) set_health(haproxy::Health::kUp);
+  }
+
+  void close_gate() {
+    constexpr std::uint8_t kStopping = 3;
+    if (!stays_down_ && (!is_gated_ || has_init_state_)) return;
+    set_health(saved_.op_state == kStopping ? haproxy::Health::kStopping : haproxy::Health::kDown);
+  }
+
+  void change_weight() {
+    if (planned_.weight == 0) {  // To standby.
+      phase_ = Phase::kRemove;
+      return set_weight(0);
+    }
+    if (is_gated_ && server_.observed().weight == 0) {  // An earlier batch broke off before it had closed the gate.
+      if (slot_ == nullptr) add(CommandKind::kEnableHealth);
+      close_gate();
+    }
+    serve();
+  }
+
+  /// HAProxy gives a backend's queue to a server that ends a request or comes up with a weight. One that gets its
+  /// weight later would see none of it, and with roundrobin no new request either; `set maxconn` makes it look at the
+  /// queue.
+  void serve() {
+    phase_ = Phase::kServe;
+    const haproxy::ServerOptions& options = context_.server_options;
+    const bool had_weight = server_.observed().weight > 0 && planned_.step != Step::kRestore;
+    command_.maxconn = slot_ == nullptr ? options.connections_max() : 0;
+    // shoal's own ramp (slow_start.h), which an earlier sidecar may have begun. Before the weight: that is read back.
+    if (command_.maxconn > 0 && options.slowstart() > Duration{} && !options.has_minconn()) {
+      const std::uint64_t full_weight = std::max(planned_.weight, planned_.full_weight);
+      command_.maxconn = static_cast<std::uint32_t>(
+          std::max<std::uint64_t>(1, std::uint64_t{command_.maxconn} * planned_.weight / full_weight));
+      if (!is_new_ || planned_.weight < full_weight) add(CommandKind::kSetMaxconn);
+    }
+    set_weight(planned_.weight);
+    if (command_.maxconn > 0 && !had_weight && !is_gated_) add(CommandKind::kSetMaxconn);
+  }
+
+  void take_out(AdminState state) {
+    if (server_.observed().weight > 0) set_weight(0);
+    set_state(state);
+  }
+
+  void set_weight(std::uint16_t weight) {
+    command_.weight = weight;
+    add(CommandKind::kSetWeight);
+  }
+  void set_state(AdminState state) {
+    command_.state = state;
+    add(CommandKind::kSetState);
+  }
+  void set_health(haproxy::Health health) {
+    command_.health = health;
+    add(CommandKind::kSetHealth);
+  }
+  void add(CommandKind kind) {
+    command_.kind = kind;
+    out_.push_back(StepCommand{command_, phase_});
+  }
+
+  const PlannedStep& planned_;
+  const Server& server_;
+  const Observed& saved_;
+  const StepContext& context_;
+  const Slot* slot_;
+  StepCommands& out_;
+  haproxy::Command command_;
+  Phase phase_;
+  bool is_new_;
+  bool has_check_;
+  bool stays_down_;
+  bool is_gated_;
+  bool has_init_state_;
+};
+
+}  // namespace
+
+bool waits_for_check(const Server& server, bool check_first) {
+  const Observed& last = server.last_known();
+  if (server.saved.exists()) return last.is_down() || (check_first && !last.is_up());
+  return check_first && !server.was_in_rotation() && !(last.is_up() && last.has_passed_check);
+}
+
+StepCommands commands_of(const PlannedStep& planned, const Server& server, const StepContext& context) {
+  StepCommands out;
+  StepWriter(planned, server, context, out).write();
+  return out;
+}
+
+bool log_dry_run(const StepCommands& commands, std::uint8_t instance, std::uint64_t& last_hash,
+                 FixedVector<WouldSend>& lines) {
+  if (lines.capacity() - lines.size() < commands.size()) return false;
+  const std::size_t size_before = lines.size();
+  std::uint64_t hash = 1;
+  for (const StepCommand& next : commands) {
+    std::uint8_t memory[WouldSend::Text::capacity()];
+    ByteWriter writer(memory);
+    static_cast<void>(haproxy::encode(next.command, writer));
+    std::string_view text = as_text(writer.written());
+    while (text.ends_with('\n')) text.remove_suffix(1);
+    hash = hash64(as_bytes(text), hash);
+    WouldSend& line = lines.emplace_back();
+    line.proxy = instance;
+    line.text.assign_cut(text);
+  }
+  const bool is_repeated = std::exchange(last_hash, hash) == hash;
+  while (is_repeated && lines.size() > size_before) lines.pop_back();
+  return true;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,205 @@
+#include "sidecar/table/backend_catalog.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/hash.h"
+#include "haproxy/faults.h"
+#include "haproxy/runtime/refusals.h"
+
+namespace shoal::sidecar {
+namespace {
+
+using announce::ReasonText;
+
+ReasonText joined(std::initializer_list<std::string_view> parts) {
+  ReasonText out;
+  for (const std::string_view part : parts) {
+    if (!out.append(part)) break;
+  }
+  return out;
+}
+
+std::string_view fix_for_algorithm(std::string_view algorithm) {
+  if (algorithm == "static-rr") return "`balance static-rr` does not; write `balance roundrobin`";
+  if (algorithm == "none")
+    return "`dispatch` and `option transparent` bypass load balancing; write `balance roundrobin`";
+  if (algorithm.empty() || algorithm == "unknown") return "give it `balance roundrobin`, random or leastconn";
+  return "add `hash-type consistent` below its `balance`";
+}
+
+}  // namespace
+
+void BackendCatalog::query_names() {
+  haproxy::Command command;
+  command.kind = haproxy::CommandKind::kShowBackend;
+  SHOAL_ASSERT(session_.add(command));
+}
+
+void BackendCatalog::on_names(std::string_view reply, Reporter& report) {
+  haproxy::BackendReader reader(reply);
+  if (!reader.is_table()) return;
+  const std::uint64_t hash = hash64(as_bytes(reply));
+  if (std::exchange(names_hash_, hash) == hash) return;
+  report.backends_changed();
+  names_.clear();
+  has_more_names_ = false;
+  for (std::string_view text; reader.next(text);) {
+    const auto name = haproxy::BackendName::parse(text);
+    has_more_names_ = has_more_names_ || (name && names_.full());
+    if (name && !names_.full()) names_.push_back(*name);
+  }
+}
+
+bool BackendCatalog::may_exist(std::string_view backend) const {
+  return names_.empty() || has_more_names_ || std::find(names_.begin(), names_.end(), backend) != names_.end();
+}
+
+void BackendCatalog::query_configuration() {
+  haproxy::Command command;
+  command.kind = haproxy::CommandKind::kShowPools;
+  SHOAL_ASSERT(session_.add(command));
+  std::array<bool, 3> is_named{};
+  const auto mark = [&](haproxy::TlsFiles files, std::string_view) {
+    is_named[static_cast<std::size_t>(files)] = true;
+  };
+  each_tls_file(options_.server_options.text(), mark);
+  for (const PoolOptions& backend : options_.pool_options) each_tls_file(backend.server_options.text(), mark);
+  command.kind = haproxy::CommandKind::kShowTlsFiles;
+  for (std::uint32_t i = 0; i < is_named.size(); ++i) {
+    command.tag = i;
+    command.files = static_cast<haproxy::TlsFiles>(i);
+    if (is_named[i]) SHOAL_ASSERT(session_.add(command));
+  }
+}
+
+/// Looks at every backend, not only shoal's: a crash of HAProxy ends them all.
+void BackendCatalog::on_configuration(std::string_view reply, Reporter& report) {
+  facts_.read(reply);
+  // The written file has no `hash-key`, and its servers must be where the added ones were.
+  needs_hash_key_ = haproxy::hashes_ids_twice(session_.info().version) && !options_.writes_file;
+  std::string_view fault;
+  for (const PoolFact& fact : facts_.all()) {
+    if (fault.empty()) fault = haproxy::fault_of_balance(session_.info().version, fact.algorithm);
+  }
+  if (std::exchange(balance_fault_, fault) != fault && !fault.empty()) report.log(EventKind::kHaproxyFault, fault);
+}
+
+std::string_view BackendCatalog::default_options(std::string_view backend) const {
+  constexpr std::array<std::string_view, 6> kHashes = {"source", "uri", "url_param", "hdr", "rdp-cookie", "hash"};
+  const PoolFact* const fact = needs_hash_key_ ? facts_.find(backend) : nullptr;
+  const bool hashes =
+      fact != nullptr && std::find(kHashes.begin(), kHashes.end(), fact->algorithm.view()) != kHashes.end();
+  return hashes ? "hash-key addr-port" : session_.traits().server_defaults;
+}
+
+bool BackendCatalog::adds_in_drain(const Wanted& goal, std::string_view backend) const {
+  if (goal.goal != Goal::kDrain || !goal.is_verified) return false;
+  const PoolFact* const fact = facts_.find(backend);
+  return (fact != nullptr && fact->has_cookie) || backend_options_.config(backend).has_stick_rule;
+}
+
+void BackendCatalog::on_tls_files(haproxy::TlsFiles files, std::string_view reply) {
+  facts_.read_files(files, reply, options_.server_options.text());
+  for (const PoolOptions& backend : options_.pool_options) {
+    facts_.read_files(files, reply, backend.server_options.text());
+  }
+}
+
+ReasonText BackendCatalog::missing_backend_fault(std::string_view backend, std::string_view setting) const {
+  ReasonText out =
+      joined({"HAProxy has no backend `", backend, "`; add it to haproxy.cfg or set ", setting, " to one that exists"});
+  const char* separator = ": ";
+  for (const haproxy::BackendName& name : names_) {
+    if (!out.append(joined({std::exchange(separator, ", "), name.view()}))) break;  // Never half a name.
+  }
+  return out;
+}
+
+ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view setting) const {
+  const haproxy::Level level = session_.level();
+  if (!options_.reads_only && (level == haproxy::Level::kUser || level == haproxy::Level::kOperator)) {
+    return joined({"HAProxy's socket ", socket_, " is below level admin; write `stats socket ", socket_,
+                   " level admin` in haproxy.cfg"});
+  }
+  // Debian's own haproxy.cfg has no backend at all.
+  if (names_.empty() || !may_exist(backend)) return missing_backend_fault(backend, setting);
+  if (facts_.is_disabled(backend)) {
+    return joined({"the backend `", backend, "` is `disabled` in haproxy.cfg; remove that line"});
+  }
+  if (options_.reads_only) return {};  // The written file can give any backend servers.
+  const PoolNote& slots = slots_.pool(table_.backend_number(backend));
+  if (slots.slots > 0 && options_.method != Method::kDynamic) return {};
+  if (options_.method == Method::kSlots) return joined({no_slots_text(backend, options_.registry.server_prefix)});
+  const haproxy::Traits& traits = session_.traits();
+  if (!traits.dynamic_servers) return joined({traits.fault});
+  const PoolFact* const fact = facts_.find(backend);
+  const std::string_view algorithm = fact == nullptr ? std::string_view() : fact->algorithm.view();
+  if (slots.no_dynamic || algorithm == "static-rr" || algorithm == "none") {
+    return joined({"the backend `", backend, "` takes no servers at run time: ", fix_for_algorithm(algorithm),
+                   ", or give it a server-template (haproxy.method)"});
+  }
+  const std::string_view file = facts_.missing_file(options_.server_options_of(backend).text());
+  if (file.empty()) return {};
+  return joined({"haproxy.server_options names ", file, ", which HAProxy has not loaded; ",
+                 haproxy::cure_of("' : unable to load ")});
+}
+
+ReasonText BackendCatalog::configured_fault() const {
+  const std::string_view backend = options_.registry.default_pool.view();
+  // A sidecar whose tasks all name their backend needs no default one.
+  const bool is_needed = options_.needs_default_pool || may_exist(backend);
+  ReasonText out = is_needed ? fault_of(backend, "haproxy.backend") : ReasonText();
+  for (std::size_t i = 0; i < options_.policy.pools.size() && out.empty(); ++i) {
+    out = fault_of(options_.policy.pools[i].view(), "haproxy.backends");
+  }
+  return out;
+}
+
+void BackendCatalog::report_configured_fault(Reporter& report) {
+  const ReasonText fault = session_.is_up() ? configured_fault() : ReasonText();
+  const std::uint64_t hash = fault.empty() ? 0 : hash64(fault.bytes());
+  if (std::exchange(reported_fault_hash_, hash) != hash && !fault.empty()) report.log(EventKind::kPoolFault, fault);
+}
+
+bool BackendCatalog::has_untested_cookies() const {
+  return std::any_of(all().begin(), all().end(), [](const PoolFact& fact) { return fact.has_untried_cookie(); });
+}
+
+PoolFact* BackendCatalog::find_untested_cookie(const Server& server) {
+  for (PoolFact& fact : facts_.all()) {
+    if (fact.has_untried_cookie() && fact.name == server.backend) return &fact;
+  }
+  return nullptr;
+}
+
+bool BackendCatalog::begin_cookie_test(std::uint32_t row) {
+  const Server& server = table_[row];
+  PoolFact* const fact = find_untested_cookie(server);
+  if (fact == nullptr) return false;
+  if (!needs_cookie_key(server) || std::exchange(fact->was_given_key, true)) return true;
+  haproxy::Command command;
+  command.backend = server.backend;
+  command.tag = row;
+  for (const auto kind : {haproxy::CommandKind::kSetCookieKey, haproxy::CommandKind::kEnableCookies}) {
+    command.kind = kind;
+    static_cast<void>(session_.add(command));
+  }
+  return true;
+}
+
+void BackendCatalog::on_cookie_row(const Server& server, std::string_view reply, Reporter& report) {
+  const haproxy::ServerName name = name_in_haproxy(server, options_.registry.server_prefix);
+  const auto cookie = haproxy::parse_cookie(reply, server.backend.view(), name.view());
+  PoolFact* const fact = find_untested_cookie(server);
+  if (!cookie || fact == nullptr) return;
+  if (cookie->empty() && options_.may_change_haproxy()) {
+    needs_cookie_key_[server.backend_number] = true;
+    if (!fact->was_given_key) return;  // It gets one, and is tested again.
+  }
+  fact->is_tried = true;
+  if (cookie->empty()) report.log(EventKind::kNoPersistence, server);
+}
+
+}  // namespace shoal::sidecar

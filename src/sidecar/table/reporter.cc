@@ -1,0 +1,42 @@
+#include "sidecar/table/reporter.h"
+
+#include "sidecar/table/server_goal.h"
+
+namespace shoal::sidecar {
+
+Event* Reporter::log(EventKind kind, std::string_view text) {
+  if (out_.events.full()) {
+    ++changes_.counts.events_dropped;
+    return nullptr;
+  }
+  Event& event = out_.events.emplace_back();
+  event.kind = kind;
+  event.proxy = instance_;
+  event.text.assign_cut(text);
+  return &event;
+}
+
+Event* Reporter::log(EventKind kind, const Server& server, std::string_view text) {
+  Event* const event = log(kind, text);
+  if (event == nullptr) return nullptr;
+  event->server = name_in_haproxy(server, registry_.server_prefix());
+  event->pool = server.backend;
+  event->place = server.observed().address;
+  if (const TaskRecord* const task = task_of(server, registry_)) {
+    event->node = task->node;
+    event->place = task->endpoint();
+  }
+  return event;
+}
+
+void Reporter::status_changed(const Server& server) {
+  if (task_of(server, registry_) != nullptr) status_changed(server.task.record());
+}
+
+void Reporter::all_statuses_changed() {
+  for (std::uint32_t i = 0; i < registry_.size(); ++i) {
+    if (registry_[i].used && registry_[i].announcement.exists()) status_changed(i);
+  }
+}
+
+}  // namespace shoal::sidecar

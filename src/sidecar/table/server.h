@@ -1,0 +1,304 @@
+// One row of the server table. Each group of fields has one writer: the class itself, or the one that it befriends.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/containers.h"
+#include "base/time.h"
+#include "haproxy/runtime/runtime_session.h"
+#include "sidecar/policy/floor.h"
+#include "sidecar/policy/foreign.h"
+#include "sidecar/policy/outliers.h"
+#include "sidecar/policy/reconciler.h"
+#include "sidecar/table/server_retry.h"
+
+namespace shoal::sidecar {
+
+/// Which task claims the server. The record may have moved on since: ask `task_of` (server_goal.h).
+class TaskLink {
+ public:
+  void claim(std::uint32_t record);
+  /// No task claims it.
+  void release(Instant now);
+  /// Its record does not claim it any more. `is_superseded`: that task has another server now.
+  void abandon(Instant now, bool is_superseded);
+  /// True the first time for each moment at which its task became ready: for the time-to-rotation metric.
+  bool count_once(Instant ready_since) {
+    return std::exchange(counted_ready_since_, ready_since) != ready_since && ready_since != kNever;
+  }
+
+  [[nodiscard]] std::uint32_t record() const { return record_; }
+  [[nodiscard]] bool has_record() const { return record_ != NameIndex::kNone; }
+  [[nodiscard]] bool is_superseded() const { return is_superseded_; }
+  [[nodiscard]] Instant unclaimed_since() const { return unclaimed_since_; }
+
+ private:
+  std::uint32_t record_ = NameIndex::kNone;
+  bool is_superseded_ = false;
+  Instant unclaimed_since_ = kNever;
+  Instant counted_ready_since_ = kNever;
+};
+
+/// The `server-template` slot that stands for the server, if any.
+class SlotBinding {
+ public:
+  [[nodiscard]] bool exists() const { return index_ != NameIndex::kNone; }
+  [[nodiscard]] std::uint32_t index() const { return index_; }    // In the SlotTable.
+  [[nodiscard]] std::uint32_t number() const { return number_; }  // In its name.
+
+ private:
+  friend class SlotAllocator;
+  std::uint32_t index_ = NameIndex::kNone;
+  std::uint32_t number_ = 0;
+  bool may_inherit_mark_ = false;  // The slot has not been seen without an operator's mark since the server got it.
+};
+
+class DrainState {
+ public:
+  /// Queued requests and sessions at the last poll.
+  [[nodiscard]] std::uint64_t in_flight() const { return in_flight_; }
+
+ private:
+  friend class DrainPoller;
+  std::uint64_t in_flight_ = 0;
+  Instant out_since_ = kNever;  // Out of rotation, and not yet seen without requests.
+};
+
+class FloorState {
+ public:
+  enum class Stage : std::uint8_t {
+    kNotAsked,  // Nobody says that its task is gone.
+    kProbing,   // In rotation until its endpoint's answer decides.
+    kHeld,      // In rotation because the floor has no room; this has been logged.
+    kReleased,  // It may leave. Final until its task is back.
+  };
+  [[nodiscard]] Stage stage() const { return stage_; }
+  [[nodiscard]] bool is_asked() const { return stage_ != Stage::kNotAsked; }
+  [[nodiscard]] bool is_kept() const { return stage_ == Stage::kProbing || stage_ == Stage::kHeld; }
+  [[nodiscard]] bool is_released() const { return stage_ == Stage::kReleased; }
+  /// HAProxy does not have it any more, but it answers and its backend lacks it: it is not to be forgotten.
+  [[nodiscard]] bool is_awaited() const { return is_awaited_; }
+  [[nodiscard]] const PlaceAnswer& probe() const { return probe_; }
+
+ private:
+  friend class RemovalFloor;
+  Stage stage_ = Stage::kNotAsked;
+  bool is_withheld_ = false;  // Released only because its task has not confirmed its endpoint.
+  bool is_awaited_ = false;
+  PlaceAnswer probe_;
+  Endpoint probed_;  // For a server that neither HAProxy nor a task has any more.
+};
+
+/// Requests that HAProxy processes from before a reload may still have for the server.
+class OldRequests {
+ public:
+  [[nodiscard]] bool may_exist() const;
+  /// In a process that cannot be asked any more.
+  [[nodiscard]] bool is_abandoned() const { return in_abandoned_process_; }
+  /// In all old processes that have been polled.
+  [[nodiscard]] std::uint32_t in_flight() const;
+  /// The server's address in the previous process.
+  [[nodiscard]] const Endpoint& address() const { return address_; }
+
+ private:
+  friend class OldProcesses;
+  enum class State : std::uint8_t {
+    kNone,      // That process never had the server, or has ended.
+    kUnpolled,  // It is in rotation, or waits for its turn.
+    kPolled,
+    kIdle,  // No request was left. A client's kept connection may bring another, so this holds only for `goal_`.
+  };
+  static constexpr std::uint32_t kNoSlot = 0xffffffff;
+  struct InProcess {
+    std::uint32_t id = 0;
+    std::uint32_t backend_id = 0;
+    std::uint32_t slot_number = kNoSlot;
+    std::uint16_t in_flight = 0;  // Saturates.
+    State state = State::kNone;
+
+    [[nodiscard]] bool may_have_requests() const { return state == State::kUnpolled || state == State::kPolled; }
+  };
+  std::array<InProcess, haproxy::kOldMax> processes_;
+  bool in_abandoned_process_ = false;  // One that is not polled any more.
+  Goal goal_ = Goal::kNone;            // The server's at the last poll.
+  Endpoint address_;
+};
+
+/// HAProxy's own health check of the server.
+class CheckState {
+ public:
+  /// Why it fails, while it keeps the server out.
+  [[nodiscard]] std::string_view result() const { return result_; }
+  /// Added with `init-state down`: after each maintenance one good check brings it up, not `rise` of them.
+  [[nodiscard]] bool has_init_state() const { return has_init_state_; }
+  /// It is down because shoal has said so, until its check passes.
+  [[nodiscard]] bool is_awaited() const { return is_awaited_; }
+  [[nodiscard]] bool is_withheld() const { return is_withheld_; }
+
+ private:
+  friend class HealthChecks;
+  bool is_withheld_ = false;  // It has a check that HAProxy was not told to start (crashes.h).
+  bool has_init_state_ = false;
+  bool is_awaited_ = false;
+  FixedString<79> result_;
+};
+
+/// The server as the previous HAProxy process had it, until the present one has it so too.
+class SavedState {
+ public:
+  [[nodiscard]] bool exists() const { return observed_.present; }
+  [[nodiscard]] const Observed& observed() const { return observed_; }
+
+ private:
+  friend class SavedStates;
+  static constexpr std::uint8_t kNoProcess = 0xff;
+  Observed observed_;
+  Instant valid_at_{};                     // That process was last known to serve then.
+  bool is_from_reload_ = false;            // It has served until the present one took over.
+  bool is_added_ = false;                  // To the present one, which did not have it.
+  std::uint8_t old_process_ = kNoProcess;  // The old process whose last table is still to come.
+  std::uint32_t mark_ = 0;                 // An operator's admin bits, as known without that table.
+};
+
+/// Where the server is in its `slowstart`.
+class RampState {
+  friend class SlowStart;
+  Instant up_since_ = kNever;  // kNever = it is not up.
+  bool is_warm_ = false;       // It was up, and not ramping, when it was first seen.
+  bool is_shoals_ = false;     // It was added without `slowstart`, so shoal raises its weight.
+  // Of one that an earlier sidecar may have added without `slowstart`.
+  Instant down_at_ = kNever;                 // It was last known not to be up then.
+  Duration longest_ramp_ = Duration::max();  // HAProxy's own ramp takes no longer than this.
+};
+
+/// Whether it may still be its task that answers at the server's endpoint.
+class IdentityState {
+ public:
+  /// The endpoint was silent or refused then, and its task has not confirmed it since; kNever = not so.
+  [[nodiscard]] Instant lapsed_at() const { return lapsed_at_; }
+  /// Of a server that no task claims: from then on its endpoint is known to be another task's.
+  [[nodiscard]] Instant displaced_at() const { return displaced_at_; }
+  /// shoal has stopped its check, or has sent the command.
+  [[nodiscard]] bool is_check_stopped() const { return is_check_stopped_; }
+
+ private:
+  friend class IdentityGuard;
+  Instant lapsed_at_ = kNever;
+  Instant displaced_at_ = kNever;
+  bool is_check_stopped_ = false;
+  // As of the last table.
+  Instant up_seen_at_ = kNever;  // kNever = it was not up.
+  std::uint32_t up_for_sec_ = 0;
+  bool is_unreachable_ = false;
+  bool was_seen_ = false;
+  bool is_history_known_ = false;
+  bool was_revived_ = false;  // By HAProxy's check, before this sidecar ran. Until that is judged.
+};
+
+class AdoptionState {
+ public:
+  /// It does not have shoal's prefix.
+  [[nodiscard]] bool is_foreign() const { return stage_ != Foreign::kNo; }
+  [[nodiscard]] Foreign stage() const { return stage_; }
+
+ private:
+  friend class Adoption;
+  Foreign stage_ = Foreign::kNo;
+};
+
+enum class Standby : std::uint8_t { kNo, kWithoutWeight, kInMaintenance };
+
+/// What a rule or the zones make of the server.
+class ShareState {
+ public:
+  /// What is wanted. Server::is_on_standby says whether HAProxy has it so.
+  [[nodiscard]] Standby standby() const { return standby_; }
+
+ private:
+  friend class ShareWeights;
+  std::optional<std::uint16_t> weight_;  // In place of its task's own.
+  Standby standby_ = Standby::kNo;
+  bool is_held_back_ = false;        // It keeps the weight that it has, for now.
+  bool is_settled_ = true;           // HAProxy has shown what the last change of rules asks for.
+  bool has_older_requests_ = false;  // Its next counters include requests from before that change.
+  bool was_ejected_ = false;
+};
+
+class Server {
+ public:
+  bool used = false;
+  haproxy::BackendName backend;
+  haproxy::ServerName name;          // The task's server name, also when a slot stands for it.
+  std::uint32_t backend_number = 0;  // See ServerTable::backend_number.
+
+  TaskLink task;
+  SlotBinding slot;
+  AdoptionState adoption;
+  ServerRetry retry;
+  FloorState floor;
+  IdentityState identity;
+  DrainState drain;
+  OldRequests old;
+  CheckState check;
+  SavedState saved;
+  RampState ramp;
+  ServerTraffic traffic;
+  OutlierDetector outlier;
+  EjectionState ejection;
+  ShareState share;
+  std::uint64_t dry_run_hash = 0;  // Of the commands that a dry run logged last; 0 = none.
+
+  // What HAProxy shows.
+  void observe(Instant now, const haproxy::ServerRow& row);
+  /// The row of a slot that it has just been bound to.
+  void observe_slot(Instant now, const haproxy::ServerRow& row);
+  void observe_absence() { observed_ = Observed{}; }
+  void observe_drained() { observed_.drained = true; }
+  void count_delete_refusal() { ++observed_.delete_refusals; }
+  /// What was seen of `other` holds for this one: they are the same slot.
+  void inherit_observation(const Server& other);
+  void set_id(std::uint32_t id) { id_ = id; }
+  /// Whether the table that is being read has it.
+  void set_listed(bool is_listed) { is_listed_ = is_listed; }
+
+  [[nodiscard]] const Observed& observed() const { return observed_; }
+  /// The same, but what the previous process showed while that is being restored.
+  [[nodiscard]] const Observed& last_known() const { return saved.exists() ? saved.observed() : observed_; }
+  /// HAProxy shows it, or a slot is reserved for it.
+  [[nodiscard]] bool is_in_haproxy() const { return observed_.present || slot.exists(); }
+  /// It gets no requests only because its share is 0%.
+  [[nodiscard]] bool is_on_standby() const;
+  /// HAProxy's check keeps it from rotation, or from standby.
+  [[nodiscard]] bool fails_check() const {
+    return observed_.fails_check() || (share.standby() == Standby::kWithoutWeight && observed_.is_down());
+  }
+  /// It was down, and no check has passed since: a new process takes servers as up until it has checked them.
+  [[nodiscard]] bool has_failed_check() const { return has_failed_check_; }
+  [[nodiscard]] bool is_listed() const { return is_listed_; }
+  /// HAProxy's id of it; 0 = not known.
+  [[nodiscard]] std::uint32_t id() const { return id_; }
+  /// The id that shoal gives it: see haproxy::ServerId. 0 until it is added.
+  [[nodiscard]] std::uint32_t preferred_id() const { return retry.id().value(); }
+  // When it was last seen, in this or an earlier process.
+  [[nodiscard]] bool was_in_rotation() const { return was_in_rotation_; }
+  [[nodiscard]] bool was_enabled() const { return was_enabled_; }
+
+ private:
+  void copy_row(const haproxy::ServerRow& row);
+
+  Observed observed_;
+  std::uint32_t id_ = 0;
+  bool is_listed_ = false;
+  bool was_in_rotation_ = false;
+  bool was_enabled_ = false;
+  bool has_failed_check_ = false;
+};
+
+/// What HAProxy calls the server: its own name, or its slot's.
+[[nodiscard]] haproxy::ServerName name_in_haproxy(const Server& server, std::string_view prefix);
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,57 @@
+// What one HAProxy has of a server, for its task and for people, and what keeps it from its goal. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "announce/messages.h"
+#include "base/time.h"
+#include "sidecar/table/server.h"
+#include "sidecar/table/server_goal.h"
+
+namespace shoal::sidecar {
+
+/// How much is known of a HAProxy.
+enum class Visibility : std::uint8_t {
+  kGone,       // Nobody listens on its socket, so no process sends requests.
+  kSilent,     // Not connected. It may still have servers, and send them requests.
+  kConnected,  // Its table has not been read yet.
+  kRead,
+};
+
+/// Adds one HAProxy to a status over all of them. `server` is null if its table has no row for the task's server.
+/// `is_current`: it is that of the task's present start.
+void add_to_status(announce::Standing& status, const TaskRecord& task, const Server* server, bool is_current,
+                   Visibility visibility, std::string_view server_prefix);
+
+/// Sets the reason why a task that wants requests gets none through `server`, which may be null.
+void explain_server(announce::Standing& status, const TaskRecord& task, const Server* server, bool has_slots,
+                    std::string_view socket, const Options& options);
+
+/// One server as the status page and tests want it.
+struct ServerView {
+  std::uint8_t proxy = 0;
+  std::string_view node;  // Empty: no task claims it.
+  std::string_view pool;
+  std::string_view server;
+  Endpoint place;            // The server's, or its task's.
+  std::uint32_t fact = 0;    // Its task's record; Registry::kNone without a task.
+  haproxy::ServerName slot;  // That stands for it in HAProxy; empty = none.
+  Wanted wanted;
+  Observed observed;
+  std::uint64_t in_flight = 0;
+  std::uint64_t old_in_flight = 0;  // Of those, in processes from before a reload.
+  std::uint64_t requests_now = 0;   // These two are as fresh as RequestCounter::counted_at.
+  std::uint64_t requests = 0;
+  const Server* row = nullptr;  // For its traffic.
+  bool is_ejected = false;
+  bool is_standby = false;
+  std::string_view refusal;
+  bool had_predecessor = false;  // At its endpoint, when it was added.
+  bool held = false;             // In rotation although `wanted` says otherwise, because of the floor.
+  Instant held_until = kNever;   // If it stays silent until then; kNever = without limit.
+};
+
+[[nodiscard]] ServerView view_of(Instant now, std::uint8_t instance, const Server& server, const GoalInputs& inputs);
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,69 @@
+#include "sidecar/table/server_table.h"
+
+namespace shoal::sidecar {
+namespace {
+
+FixedString<200> server_key(std::string_view backend, std::string_view name) {
+  FixedString<200> key;
+  key.assign_cut(backend);
+  // Longer texts are no checked names, so no key in the table equals what is cut off here.
+  if (!key.append("/") || !key.append(name)) key.clear();
+  return key;
+}
+
+FixedString<200> server_key(const Server& server) { return server_key(server.backend.view(), server.name.view()); }
+
+}  // namespace
+
+ServerTable::ServerTable(std::size_t capacity, std::size_t records_max)
+    : servers_(capacity), index_(capacity), claimed_(records_max) {}
+
+std::uint32_t ServerTable::find(std::string_view backend, std::string_view name) const {
+  return index_.find(server_key(backend, name).view(), [this](std::uint32_t i) { return server_key(servers_[i]); });
+}
+
+const Server* ServerTable::find_server(std::string_view backend, std::string_view name) const {
+  const std::uint32_t row = find(backend, name);
+  return row == kNone ? nullptr : &servers_[row];
+}
+
+std::uint32_t ServerTable::find_or_add(const haproxy::BackendName& backend, const haproxy::ServerName& name) {
+  std::uint32_t row = find(backend.view(), name.view());
+  if (row != kNone || servers_.full()) return row;
+  row = servers_.add();
+  Server& server = servers_[row];
+  server.used = true;
+  server.backend = backend;
+  server.name = name;
+  server.backend_number = number_backend(backend);
+  index_.insert(server_key(server), row);
+  return row;
+}
+
+void ServerTable::erase(std::uint32_t row) {
+  SHOAL_ASSERT(servers_[row].used);
+  index_.erase(server_key(servers_[row]), [this](std::uint32_t i) { return server_key(servers_[i]); });
+  servers_[row] = Server{};
+  servers_.take_away(row);
+}
+
+void ServerTable::claim(std::uint32_t row, std::uint32_t record) {
+  servers_[row].task.claim(record);
+  claimed_[record] = row + 1;
+}
+
+std::uint32_t ServerTable::backend_number(std::string_view backend) const {
+  const std::uint32_t number = backend_numbers_.find(backend, [this](std::uint32_t i) { return backends_[i].view(); });
+  return number == kNone ? kBackendsMax : number;
+}
+
+std::uint32_t ServerTable::number_backend(const haproxy::BackendName& backend) {
+  const std::uint32_t known = backend_number(backend.view());
+  if (known < kBackendsMax || backends_.full()) return known;
+  const auto number = static_cast<std::uint32_t>(backends_.size());
+  backends_.push_back(backend);
+  backend_numbers_.insert(backend.view(), number);
+  return number;
+}
+
+}  // namespace shoal::sidecar

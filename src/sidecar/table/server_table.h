@@ -1,0 +1,54 @@
+// The servers of one HAProxy that are shoal's, or may become so: those that a task claims, those with our prefix that
+// HAProxy has, and those that haproxy.adopt names. Rows are stable, so a command can name its server by row.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/containers.h"
+#include "sidecar/table/server.h"
+
+namespace shoal::sidecar {
+
+class ServerTable {
+ public:
+  static constexpr std::uint32_t kNone = NameIndex::kNone;
+  static constexpr std::uint32_t kBackendsMax = 1024;
+
+  ServerTable(std::size_t capacity, std::size_t records_max);
+
+  [[nodiscard]] std::uint32_t find(std::string_view backend, std::string_view name) const;
+  /// Null when there is no such row.
+  [[nodiscard]] const Server* find_server(std::string_view backend, std::string_view name) const;
+  /// kNone when full.
+  std::uint32_t find_or_add(const haproxy::BackendName& backend, const haproxy::ServerName& name);
+  void erase(std::uint32_t row);
+
+  /// The task with this record in the registry claims the row.
+  void claim(std::uint32_t row, std::uint32_t record);
+  /// kNone if it never claimed one.
+  [[nodiscard]] std::uint32_t last_claimed_by(std::uint32_t record) const { return claimed_[record] - 1; }
+
+  /// Rows, unused ones included.
+  [[nodiscard]] std::uint32_t size() const { return static_cast<std::uint32_t>(servers_.size()); }
+  [[nodiscard]] std::size_t capacity() const { return servers_.capacity(); }
+  [[nodiscard]] std::size_t used() const { return index_.size(); }
+  [[nodiscard]] Server& operator[](std::uint32_t row) { return servers_[row]; }
+  [[nodiscard]] const Server& operator[](std::uint32_t row) const { return servers_[row]; }
+
+  /// Backends that have or had a row are numbered, so that others can keep arrays of them. All beyond the limit share
+  /// the number kBackendsMax, and so do unknown ones.
+  [[nodiscard]] std::uint32_t backend_number(std::string_view backend) const;
+  std::uint32_t number_backend(const haproxy::BackendName& backend);
+  /// REQUIRES: `number` is below kBackendsMax.
+  [[nodiscard]] const haproxy::BackendName& backend_name(std::uint32_t number) const { return backends_[number]; }
+
+ private:
+  Pool<Server> servers_;
+  NameIndex index_;                     // By "backend/name".
+  ZeroedArray<std::uint32_t> claimed_;  // By record: the row plus 1.
+  FixedVector<haproxy::BackendName> backends_{kBackendsMax};
+  NameIndex backend_numbers_{kBackendsMax};
+};
+
+}  // namespace shoal::sidecar

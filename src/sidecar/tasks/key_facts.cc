@@ -1,0 +1,206 @@
+#include "sidecar/tasks/key_facts.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "base/hash.h"
+#include "haproxy/runtime/runtime_codec.h"
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr std::size_t kPortSize = 6;  // "-65535" behind the node.
+constexpr std::size_t kHashSize = 9;  // ":1a2b3c4d" behind a key that had to be changed.
+constexpr std::size_t kKeySizeLeast = 4;
+constexpr std::size_t kNamesTried = 4;  // For one that stood for the same place before.
+
+/// What HAProxy takes in a name stays, anything else becomes '_'.
+std::string cleaned(std::string_view key) {
+  std::string out(key);
+  for (char& c : out) {
+    if (!haproxy::is_name(std::string_view(&c, 1), 1)) c = '_';
+  }
+  return out;
+}
+
+}  // namespace
+
+/// The same for every sidecar.
+std::string KeyFacts::name_of(std::string_view key, std::size_t number) const {
+  const std::string suffix = number == 1 ? "" : ":" + std::to_string(number);
+  const std::size_t taken = options_.prefix_size + kKeyNodePrefix.size() + suffix.size() + kPortSize;
+  const std::size_t room = std::max(kServerNameMax - std::min(taken, kServerNameMax), kKeySizeLeast + kHashSize);
+  std::string name(kKeyNodePrefix);
+  if (haproxy::is_name(key, room)) return name.append(key).append(suffix);
+  char hash[kHashSize + 1];
+  std::snprintf(hash, sizeof hash, ":%08x", static_cast<unsigned>(hash64(as_bytes(key)) >> 32));
+  return name.append(cleaned(key.substr(0, room - kHashSize))).append(hash).append(suffix);
+}
+
+/// One that stood for this place before is taken again, else the first that nobody has.
+std::string KeyFacts::take_node(std::string_view key, const Endpoint& place) {
+  if (nodes_.size() >= options_.nodes_max) static_cast<void>(forget_oldest());
+  std::string name;
+  for (std::size_t number = 1; number <= kNamesTried; ++number) {
+    std::string tried = name_of(key, number);
+    const auto known = nodes_.find(tried);
+    const bool is_free = known == nodes_.end();
+    const bool was_here = !is_free && !known->second.is_live && known->second.place == place;
+    if (was_here || (is_free && name.empty())) name = std::move(tried);
+    if (was_here) break;
+  }
+  for (std::size_t number = kNamesTried + 1; name.empty(); ++number) {
+    std::string tried = name_of(key, number);
+    if (!nodes_.contains(tried)) name = std::move(tried);
+  }
+  Node& node = nodes_[name];
+  node.key = key;
+  node.place = place;
+  node.is_live = true;
+  ++node.lives;
+  return name;
+}
+
+void KeyFacts::remember(std::string_view node, const Endpoint& place) {
+  nodes_.try_emplace(std::string(node), Node{{}, place, false, 0, {}});
+}
+
+bool KeyFacts::put(Instant now, std::string_view key, const KeyValue& value, const KeyTags& tags) {
+  const auto known = keys_.find(key);
+  if (known == keys_.end()) {
+    Entry& entry = keys_[std::string(key)];
+    entry = Entry{take_node(key, value.place), value};
+    nodes_[entry.node].tags = tags;
+    tell(entry.node, MemberStatus::kAlive, value);
+    return true;
+  }
+  Entry& entry = known->second;
+  if (entry.value == value && tags_of(entry.node) == tags) return false;
+  const bool moves = !(entry.value.place == value.place);
+  const std::string old_node = entry.node;
+  if (moves) entry.node = take_node(key, value.place);
+  entry.value = value;
+  nodes_[entry.node].tags = tags;
+  tell(entry.node, MemberStatus::kAlive, value);
+  if (moves) {
+    give_up(now, old_node);
+    moves_.push_back({old_node, entry.node});
+  }
+  return true;
+}
+
+bool KeyFacts::remove(Instant now, std::string_view key) {
+  const auto known = keys_.find(key);
+  if (known == keys_.end()) return false;
+  const std::string node = known->second.node;
+  keys_.erase(known);
+  give_up(now, node);
+  return true;
+}
+
+void KeyFacts::on_deleted_on_purpose(std::string_view node, bool is_leaving) {
+  const auto known = nodes_.find(node);
+  if (known == nodes_.end() || known->second.is_live) return;
+  tell(known->first, MemberStatus::kFailed, KeyValue{known->second.place, {}, 0, false});
+  words_.back().doubted_until = {};
+  words_.back().is_withdrawn = is_leaving;
+}
+
+bool KeyFacts::is_live(std::string_view node) const {
+  const auto known = nodes_.find(node);
+  return known != nodes_.end() && known->second.is_live;
+}
+
+void KeyFacts::settle(Instant now) {
+  std::vector<std::string> absent;
+  for (const auto& [name, node] : nodes_) {
+    if (!node.is_live && node.lives == 0) absent.push_back(name);
+  }
+  for (const std::string& name : absent) give_up(now, name);
+}
+
+void KeyFacts::give_up(Instant now, const std::string& name) {
+  Node& node = nodes_[name];
+  node.is_live = false;
+  node.key.clear();
+  ++node.lives;
+  gone_.push_back({now, name, node.lives});
+  tell(name, MemberStatus::kFailed, KeyValue{node.place, {}, 0, false});
+}
+
+/// False: nobody is gone.
+bool KeyFacts::forget_oldest() {
+  while (!gone_.empty()) {
+    if (forget_front()) return true;
+  }
+  return false;
+}
+
+/// False: it was there again since, or is forgotten already.
+bool KeyFacts::forget_front() {
+  const Gone oldest = std::move(gone_.front());
+  gone_.pop_front();
+  const auto found = nodes_.find(oldest.node);
+  if (found == nodes_.end() || found->second.lives != oldest.lives) return false;
+  tell(oldest.node, MemberStatus::kReaped, KeyValue{found->second.place, {}, 0, false});
+  nodes_.erase(found);
+  return true;
+}
+
+void KeyFacts::on_deadline(Instant now) {
+  while (now >= next_deadline()) static_cast<void>(forget_front());
+}
+
+Instant KeyFacts::next_deadline() const { return gone_.empty() ? kNever : gone_.front().since + options_.forget_after; }
+
+void KeyFacts::tell(const std::string& node, MemberStatus status, const KeyValue& value) {
+  KeyFact& word = words_.emplace_back();
+  word.node.assign_cut(node);
+  word.status = status;
+  word.value = value;
+  word.doubted_until = doubted_until_;
+}
+
+bool KeyFacts::next(KeyFact& out) {
+  if (words_.empty()) return false;
+  out = words_.front();
+  words_.pop_front();
+  return true;
+}
+
+const KeyValue* KeyFacts::find(std::string_view key) const {
+  const auto known = keys_.find(key);
+  return known == keys_.end() ? nullptr : &known->second.value;
+}
+
+std::string_view KeyFacts::node_of(std::string_view key) const {
+  const auto known = keys_.find(key);
+  return known == keys_.end() ? std::string_view() : std::string_view(known->second.node);
+}
+
+std::string_view KeyFacts::key_of(std::string_view node) const {
+  const auto known = nodes_.find(node);
+  return known == nodes_.end() ? std::string_view() : std::string_view(known->second.key);
+}
+
+const KeyTags& KeyFacts::tags_of(std::string_view node) const {
+  static const KeyTags none;
+  const auto known = nodes_.find(node);
+  return known == nodes_.end() ? none : known->second.tags;
+}
+
+std::optional<std::string_view> KeyFacts::tag_of(std::string_view node, std::string_view name) const {
+  if (!nodes_.contains(node)) return std::nullopt;
+  for (const auto& [tag, value] : tags_of(node)) {
+    if (tag == name) return value;
+  }
+  return std::string_view();
+}
+
+std::uint64_t owner_of_key(std::string_view key, std::string_view backend) {
+  const std::size_t size = key.size() - backend.size();
+  if (key.size() > backend.size() && key.ends_with(backend) && key[size - 1] == '.') key = key.substr(0, size - 1);
+  return hash64(as_bytes(key)) | 1;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,158 @@
+#include "sidecar/tasks/last_pool.h"
+
+#include <charconv>
+
+#include "base/json.h"
+#include "base/saved_text.h"
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr std::uint32_t kVersion = 1;
+
+/// False when the object is none; `good` says whether it can be a server.
+bool read_server(JsonReader& r, LastServer& out, bool& good) {
+  std::string node, pool, addr, start;
+  announce::Announcement& word = out.word;
+  word.weight = 0;
+  r.object([&](std::string_view key) {
+    if (key == "node") {
+      r.text(node);
+    } else if (key == "pool") {
+      r.text(pool);
+    } else if (key == "addr") {
+      r.text(addr);
+    } else if (key == "port") {
+      r.number(word.port);
+    } else if (key == "gossip_port") {
+      r.number(out.gossip_port);
+    } else if (key == "weight") {
+      r.number(word.weight);
+    } else if (key == "start_id") {
+      r.text(start);
+    } else if (key == "further") {
+      r.boolean(word.further);
+    } else {
+      r.skip();
+    }
+  });
+  const auto parsed = IpAddress::parse(addr);
+  if (parsed) out.addr = *parsed;
+  const auto [end, error] = std::from_chars(start.data(), start.data() + start.size(), word.generation.start_id);
+  const bool is_start = error == std::errc{} && end == start.data() + start.size();
+  good = parsed && is_start && !node.empty() && out.node.assign(node) && !pool.empty() && word.pool.assign(pool) &&
+         word.port != 0 && word.weight >= 1 && word.weight <= 256;
+  return r.ok();
+}
+
+void read_saved_rule(JsonReader& r, std::vector<share::VersionedRule>& out) {
+  std::string backend;
+  std::string text;
+  share::VersionedRule rule;
+  r.object([&](std::string_view key) {
+    if (key == "backend") {
+      r.text(backend);
+    } else if (key == "version") {
+      r.number(rule.version);
+    } else if (key == "rule") {
+      r.text(text);
+    } else {
+      r.skip();
+    }
+  });
+  const bool is_whole = r.ok() && rule.backend.assign(backend) && rule.text.assign(text);
+  if (is_whole && out.size() < share::RuleBook::kCapacity) out.push_back(rule);
+}
+
+void read_saved_tags(JsonReader& r, std::size_t tasks_max, std::vector<LastTags>& out) {
+  r.object([&](std::string_view node) {
+    LastTags task{std::string(node), {}};
+    r.object([&](std::string_view name) { r.text(task.tags.emplace_back(name, "").second); });
+    if (r.ok() && out.size() < tasks_max) out.push_back(std::move(task));
+  });
+}
+
+void write_shares(JsonWriter& w, const LastPool& pool) {
+  if (!pool.rules.empty()) {
+    w.key("rules");
+    w.begin_array();
+    for (const share::VersionedRule& rule : pool.rules) {
+      w.begin_object();
+      w.text("backend", rule.backend.view());
+      w.number("version", static_cast<std::int64_t>(rule.version));
+      w.text("rule", rule.text.view());
+      w.end_object();
+    }
+    w.end_array();
+  }
+  if (pool.tags.empty()) return;
+  w.key("tags");
+  w.begin_object();
+  for (const LastTags& task : pool.tags) {
+    w.key(task.node);
+    w.begin_object();
+    for (const auto& [name, value] : task.tags) w.text(name, value);
+    w.end_object();
+  }
+  w.end_object();
+}
+
+}  // namespace
+
+std::string to_json(const LastPool& pool) {
+  std::string out;
+  JsonWriter w(out);
+  w.begin_object();
+  w.number("version", kVersion);
+  w.number("written_ms", pool.written_ms);
+  write_shares(w, pool);
+  w.key("servers");
+  w.begin_array();
+  for (const LastServer& server : pool.servers) {
+    w.begin_object();
+    w.text("node", server.node.view());
+    w.text("pool", server.word.pool.view());
+    w.text("start_id", std::to_string(server.word.generation.start_id));
+    w.text("addr", to_text(server.addr).view());
+    w.number("port", server.word.port);
+    w.number("weight", server.word.weight);
+    if (server.gossip_port != 0) w.number("gossip_port", server.gossip_port);
+    if (server.word.further) w.boolean("further", true);
+    w.end_object();
+  }
+  w.end_array();
+  w.end_object();
+  out += '\n';
+  return out;
+}
+
+std::optional<LastPool> last_pool_from_json(std::string_view bytes, std::size_t servers_max) {
+  const std::string text = text_from_file(bytes);
+  JsonReader r(text);
+  LastPool out;
+  std::uint32_t version = 0;
+  r.object([&](std::string_view key) {
+    if (key == "version") {
+      r.number(version);
+    } else if (key == "written_ms") {
+      r.number(out.written_ms);
+    } else if (key == "rules") {
+      r.array([&] { read_saved_rule(r, out.rules); });
+    } else if (key == "tags") {
+      read_saved_tags(r, servers_max, out.tags);
+    } else if (key == "servers") {
+      r.array([&] {
+        LastServer server;
+        bool good = false;
+        if (read_server(r, server, good) && good && out.servers.size() < servers_max) out.servers.push_back(server);
+      });
+    } else {
+      r.skip();
+    }
+  });
+  // A torn end takes none of the servers before it away.
+  if (version != kVersion || (!r.at_end() && out.servers.empty())) return std::nullopt;
+  return out;
+}
+
+}  // namespace shoal::sidecar

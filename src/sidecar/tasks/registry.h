@@ -1,0 +1,265 @@
+// What the sidecar knows of each node: the member's address and status as gossip says, the task's last word, and what
+// it claims beside that. Records only; what to do about them is desired_state.h's, what to answer the task answers.h's.
+//
+//   start       one life of a task, told apart by start_id (0 = a Go peer)
+//   word        one announce, solicit answer or depart; within a start the highest seq is the last word
+//   claim       a word that waits until the member has confirmed that it is its own
+//   place       address:port; the address is always the member's own
+//   tombstone   what is remembered of a start that departed or was forgotten, so that a late word cannot revive it
+//
+// A task may join several backends. For its first one there is the record that `find` gives; each further one is a
+// record of its own, in a chain behind that. The member is the same for all of them, each has its own last word and
+// server.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "announce/messages.h"
+#include "base/containers.h"
+#include "base/endpoint.h"
+#include "base/index_set.h"
+#include "base/member_status.h"
+#include "base/time.h"
+#include "haproxy/runtime/runtime_codec.h"
+#include "sidecar/tasks/last_pool.h"
+#include "sidecar/tasks/task_record.h"
+
+namespace shoal::sidecar {
+
+/// Of the names that shoal gives its servers.
+inline constexpr std::size_t kServerNameMax = 64;
+
+/// What a key of etcd says is kept as if a node of this name and the key's had announced it. Where gossip knows a task
+/// at the same place, the task's word counts.
+inline constexpr std::string_view kKeyNodePrefix = "etcd:";
+
+struct RegistryOptions {
+  std::uint32_t members_max = 10000;
+  std::uint32_t tombstones_max = 10000;  // Full: the oldest goes.
+  Duration tombstone_life = 24h;
+  announce::PoolName default_pool{"shoal"};
+  FixedString<32> server_prefix{"shoal-"};
+};
+
+/// As it goes into the last pool's file.
+[[nodiscard]] LastServer to_last_server(const TaskRecord& record);
+
+/// What a word is beside those that are known of its node. There is no other rule of what is fresh.
+enum class Freshness : std::uint8_t {
+  kNews,
+  kRepeat,        // The last word again.
+  kAgain,         // The last word of one that was gone since: news if it is said now, and no late copy.
+  kEarlierStart,  // Of another start, with a smaller number than the present one's: news if that is the one that lives.
+  kStale,
+  kDeparted,  // Its start has departed for good.
+};
+
+/// What became of a word.
+enum class WordVerdict : std::uint8_t {
+  kTaken,
+  kStale,  // An older start, an older seq, or a start that has departed. Nothing changed.
+  kFull,   // No room for another node. Nothing changed.
+};
+
+class Registry {
+ public:
+  static constexpr std::uint32_t kNone = NameIndex::kNone;
+  static constexpr std::size_t kFurtherMax = 32;  // Of one member, over all its starts until it is forgotten.
+
+  explicit Registry(const RegistryOptions& options);
+
+  /// The node's first record, or kNone when there is no room for it.
+  std::uint32_t on_member(Instant now, std::string_view node, const IpAddress& addr, MemberStatus status);
+  /// The node's record for a backend beside its first one. kNone: there is no room for it. REQUIRES: `first` is its
+  /// first.
+  std::uint32_t find_or_add_further(std::uint32_t first, const announce::PoolName& pool);
+  /// Calls `visit(index)` for the node's first record and for each further one. REQUIRES: `first` is its first.
+  template <typename Visit>
+  void each_of_node(std::uint32_t first, Visit&& visit) const {
+    for (std::uint32_t i = first; i != kNone; i = records_[i].next) visit(i);
+  }
+  /// An operator's wish for the node's servers. An unknown node has none.
+  void set_wish(std::string_view node, announce::Wish wish);
+  /// A server of the last pool: as if its node were there and had announced it, until gossip says otherwise.
+  std::uint32_t remember(Instant now, const LastServer& server);
+  /// A word whose origin is beyond doubt. A nonce shows that it was said just now.
+  [[nodiscard]] WordVerdict on_announcement(Instant now, std::string_view node, const announce::Announcement& word);
+  [[nodiscard]] WordVerdict on_departure(Instant now, std::string_view node, const announce::Departure& word);
+
+  [[nodiscard]] Freshness freshness(Instant now, const TaskRecord& record, const announce::Announcement& word) const;
+  [[nodiscard]] Freshness freshness(Instant now, const TaskRecord& record, const announce::Departure& word) const;
+  /// News that came in the node's name. False: it is a claim until `confirm`, and what was known still counts.
+  bool take(Instant now, std::uint32_t index, const announce::Announcement& word);
+  void take(Instant now, std::uint32_t index, const announce::Departure& word);
+  /// The member has said at its own address that this start is its own, in answer to `nonce` if it is not 0: for all
+  /// its backends. False when that was known, or there is nothing to confirm. REQUIRES: `first` is the node's first
+  /// record.
+  bool confirm(Instant now, std::uint32_t first, std::uint64_t start_id, std::uint64_t nonce);
+  /// The connection that the task held to us has ended: until it shows that it is there, its servers leave rotation if
+  /// their places refuse. False when that says nothing: it has no server, or is leaving, or gone. REQUIRES: `first` is
+  /// the node's first record.
+  bool cut(Instant now, std::uint32_t first);
+  /// It is there after all.
+  void mend(std::uint32_t first);
+  /// Its host has fallen silent, or answers again.
+  void on_silence_changed(std::uint32_t index) {
+    records_[index].reachability.reset();
+    mark_changed(index);
+  }
+
+  // confirmations.cc. `first` is a node's first record.
+  /// Somebody else may be at the record's endpoint: it needs its task's confirmation.
+  void doubt(Instant now, std::uint32_t index);
+  /// The same, for its servers in every HAProxy.
+  void contest(Instant now, std::uint32_t index);
+  /// Of a key that was found in a read of all keys, which does not say whether it came after the others at its
+  /// endpoint.
+  void contest_shared_endpoint(Instant now, std::uint32_t index);
+  /// Nodes that are to be asked for that: call until false.
+  [[nodiscard]] bool take_doubted(std::uint32_t& first);
+  [[nodiscard]] bool is_doubted(std::uint32_t first) const;
+  /// Grows when a record begins to await the renewal of its key's lease.
+  [[nodiscard]] std::uint64_t lease_doubts() const { return lease_doubts_; }
+  [[nodiscard]] bool can_ask_leases() const { return can_ask_leases_; }
+  /// While they cannot be asked, no key waits for a renewal.
+  void set_can_ask_leases(Instant now, bool can_ask);
+  /// Until leases can be asked again, the deletion of a key would not be seen.
+  void on_watch_lost(Instant now);
+  void on_renewal(Instant now, std::uint32_t index);
+  /// The key stops waiting if less than half of its backend is left.
+  void on_long_wait(Instant now, std::uint32_t index);
+  /// After each change of the member. One that is gone is displaced by a living one with the same address.
+  void set_gossip_address(Instant now, std::uint32_t first, const Endpoint& address);
+  /// The task has answered a solicit at its gossip address, with our nonce: so nobody else is there.
+  void on_answer(Instant now, std::uint32_t first, const announce::Announcement& answer);
+  /// The gossip address of a task from the state file is silent: it may be cut off, and cannot be waited for.
+  void on_gossip_silent(std::uint32_t first);
+  /// Somebody else has answered there.
+  void displace(Instant now, std::uint32_t first);
+  /// The record's task has no backend that it has not announced yet.
+  [[nodiscard]] bool knows_all_backends(std::uint32_t index) const;
+
+  /// Some word of the node waits for that.
+  [[nodiscard]] bool has_claim(std::uint32_t first) const;
+  /// The member has named this start as the one that lives: what others have claimed is void.
+  void drop_other_claims(std::uint32_t first, std::uint64_t start_id);
+  /// What the node has confirmed has to be confirmed again. REQUIRES: `first` is its first record.
+  void revoke_confirmations(std::uint32_t first);
+  /// The same for its first backend alone.
+  void revoke_first_confirmation(std::uint32_t first) { records_[first].confirmation.revoke(); }
+  /// That a start has answered a solicit no longer confirms what it announces.
+  void forget_answer(std::uint32_t first) { records_[first].confirmation.set_answered_start(0); }
+  /// Whether the record's word could be served: allowed, and its pool exists. The core knows; true until it says
+  /// otherwise.
+  void set_servable(Instant now, std::uint32_t index, bool servable);
+  /// REQUIRES: it is reaped, nothing of it is left in HAProxy, and no further record is behind it.
+  void forget(Instant now, std::uint32_t index);
+  /// Whether this is the place of a task that is there, whatever it wants: who answers there is that one.
+  [[nodiscard]] bool is_taken(const Endpoint& place) const;
+  /// A record that occupies this endpoint, a task's rather than a key's; kNone = none.
+  [[nodiscard]] std::uint32_t find_occupant(const Endpoint& place) const;
+  /// A hash of the endpoint; never 0.
+  [[nodiscard]] static std::uint64_t place_key(const Endpoint& place);
+
+  /// The record that has, or had, this place in this pool: rather one that wants requests there, then one that has not
+  /// departed.
+  [[nodiscard]] std::uint32_t find_place(std::string_view pool, const Endpoint& place) const;
+
+  /// Records that the last words changed, others' included (a place that went from one task to another): call until
+  /// false.
+  [[nodiscard]] bool take_changed(std::uint32_t& index);
+  /// The last node for which there was no room; once. Empty: none since the last time.
+  [[nodiscard]] announce::NodeName take_refused() { return std::exchange(refused_, announce::NodeName{}); }
+  /// One of the two has something.
+  [[nodiscard]] bool has_changed() const { return !changed_.empty() || !refused_.empty(); }
+
+  [[nodiscard]] std::uint32_t find(std::string_view node) const;
+  /// The record whose server has this name in this pool.
+  [[nodiscard]] std::uint32_t find_server(std::string_view pool, std::string_view server) const;
+  /// The record's server cannot have its name because the same task has announced this backend already.
+  [[nodiscard]] bool is_announced_twice(const TaskRecord& record) const;
+  [[nodiscard]] std::size_t size() const { return records_.size(); }  // Unused records included: look at `used`.
+  [[nodiscard]] std::size_t capacity() const { return records_.capacity(); }
+  [[nodiscard]] TaskRecord& operator[](std::uint32_t index) { return records_[index]; }
+  [[nodiscard]] const TaskRecord& operator[](std::uint32_t index) const { return records_[index]; }
+  /// Grows with whatever may change what is wanted.
+  [[nodiscard]] std::uint64_t changes() const { return changes_; }
+  [[nodiscard]] std::uint64_t refused_full() const { return refused_full_; }
+  [[nodiscard]] std::uint64_t stale_words() const { return stale_words_; }
+
+  [[nodiscard]] std::string_view server_prefix() const { return options_.server_prefix; }
+  /// The name that this start of the node has in each of its backends; `port` names the start of a Go peer.
+  [[nodiscard]] haproxy::ServerName server_name(std::string_view node, std::uint64_t start_id,
+                                                std::uint16_t port) const;
+
+ private:
+  struct Tombstone {
+    std::uint64_t start = 0;  // See start_key.
+    std::uint64_t seq = 0;
+    bool departed = false;
+    Instant until;
+  };
+
+  using ServerKey = FixedString<200>;
+
+  /// Of the same node.
+  [[nodiscard]] std::uint32_t first_of(std::uint32_t index) const {
+    return records_[index].is_further() ? records_[index].first : index;
+  }
+  std::uint32_t find_or_add(std::string_view node);
+  std::uint32_t add_fact(std::string_view node);
+  void set_member(Instant now, std::uint32_t index, const IpAddress& addr, MemberStatus status);
+  bool confirm_one(Instant now, std::uint32_t index, std::uint64_t start_id, std::uint64_t nonce);
+  void end_other_starts(Instant now, std::uint32_t first);
+  [[nodiscard]] bool is_confirmed(std::uint32_t index, std::uint64_t start_id) const;
+  [[nodiscard]] std::uint64_t order_of(std::uint32_t index, std::uint64_t start_id);
+  [[nodiscard]] Freshness freshness_of_start(Instant now, const TaskRecord& record,
+                                             const announce::Generation& generation) const;
+  [[nodiscard]] announce::Announcement filled_in(announce::Announcement word) const;
+  void accept(Instant now, std::uint32_t index, const announce::Announcement& word);
+  void take_word(Instant now, std::uint32_t index, const announce::Announcement& word);
+  void free_server_name(std::uint32_t index);
+  void take_server_name(std::uint32_t index, const haproxy::ServerName& server);
+  [[nodiscard]] static ServerKey server_key(std::string_view pool, std::string_view server);
+  [[nodiscard]] ServerKey server_key(std::uint32_t index) const;
+  void mark_changed(std::uint32_t index);
+  void set_place_key(std::uint32_t index);
+  void settle_places(Instant now, const Endpoint& place);
+  void suspend_keys(Instant now, const TaskRecord& later);
+  void contest_endpoint(Instant now, std::uint32_t index);
+  [[nodiscard]] bool is_overruled(const TaskRecord& key) const;
+  [[nodiscard]] static bool overrules(const TaskRecord& task, const TaskRecord& key);
+  void end_doubt(Instant now, std::uint32_t index);
+  void stop_waiting(Instant now, std::uint32_t index);
+  void set_displaced(Instant now, std::uint32_t index, bool is_displaced);
+  template <typename Visit>
+  void each_other_at_gossip_address(std::uint32_t first, Visit&& visit);
+  [[nodiscard]] static bool speaks(const TaskRecord& record);
+  [[nodiscard]] static bool wants_its_place(const TaskRecord& record);
+  void bury(Instant now, const TaskRecord& record);
+  [[nodiscard]] static std::uint64_t start_key(const TaskRecord& record, std::uint64_t start_id);
+
+  RegistryOptions options_;
+  Pool<TaskRecord> records_;
+  FixedVector<std::uint64_t> place_keys_;   // Of each record, side by side: searched on every new word.
+  ZeroedArray<std::uint64_t> gossip_keys_;  // The same of each first record's gossip address.
+  FixedVector<std::uint32_t> at_place_;     // The records at the endpoint that is being settled.
+  IndexSet doubted_;
+  IndexSet changed_;
+  announce::NodeName refused_;  // Not told yet; empty = none.
+  NameIndex by_node_;           // First records.
+  NameIndex by_server_;         // By pool and name.
+  Ring<Tombstone> tombstones_;
+  std::uint64_t announced_ = 0;
+  std::uint64_t changes_ = 0;
+  std::uint64_t refused_full_ = 0;
+  std::uint64_t stale_words_ = 0;
+  std::uint64_t lease_doubts_ = 0;
+  Instant watched_since_ = kNever;  // Of etcd's keys, without a break.
+  bool has_watched_ = false;
+  bool can_ask_leases_ = false;
+};
+
+}  // namespace shoal::sidecar

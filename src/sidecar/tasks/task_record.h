@@ -1,0 +1,277 @@
+// What the sidecar knows about one task in one backend. The registry (registry.h) holds these records.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "announce/messages.h"
+#include "base/containers.h"
+#include "base/endpoint.h"
+#include "base/member_status.h"
+#include "base/rng.h"
+#include "base/time.h"
+#include "haproxy/runtime/runtime_codec.h"
+#include "share/weights.h"
+#include "sidecar/tasks/admission.h"
+#include "sidecar/tasks/connects.h"
+#include "sidecar/tasks/silence.h"
+
+namespace shoal::sidecar {
+
+/// How long a task has to confirm that it is still at its endpoint, before its server leaves rotation (identity.h).
+inline constexpr Duration kConfirmWithin = 1s;
+
+/// Whether the task's node is in the cluster, according to gossip, etcd or the state file. Written by the registry.
+class Membership {
+ public:
+  enum class State : std::uint8_t { kUnknown, kPresent, kFailed, kLeft };
+
+  /// An empty `address` keeps the known one. `last_order` is the highest TaskRecord::order so far.
+  void update(Instant now, const IpAddress& address, MemberStatus status, std::uint64_t last_order);
+
+  [[nodiscard]] bool is_known() const { return state_ != State::kUnknown; }
+  [[nodiscard]] bool is_present() const { return state_ == State::kPresent; }
+  /// It failed rather than left. Stays true when the member is reaped.
+  [[nodiscard]] bool has_failed() const { return state_ == State::kFailed; }
+  [[nodiscard]] MemberStatus status() const { return status_; }
+  [[nodiscard]] const IpAddress& address() const { return address_; }
+  [[nodiscard]] Instant gone_since() const { return gone_since_; }  // kNever while it is present.
+  [[nodiscard]] Instant back_since() const { return back_since_; }
+  /// `last_order` at the time when it failed or left.
+  [[nodiscard]] std::uint64_t order_when_gone() const { return order_when_gone_; }
+
+ private:
+  State state_ = State::kUnknown;
+  MemberStatus status_ = MemberStatus::kReaped;
+  IpAddress address_;
+  Instant gone_since_ = kNever;
+  Instant back_since_ = kNever;
+  std::uint64_t order_when_gone_ = 0;
+};
+
+/// The task's last accepted announcement or departure; `->` reads it. Written by the registry.
+class LastAnnouncement {
+ public:
+  enum class State : std::uint8_t {
+    kNone,
+    kCurrent,
+    kOutdated,  // The member has failed or left since; only a new announcement counts.
+    kDeparted,  // Final for this start. A task that will return is kCurrent, with TaskState::kDeparting.
+    kDepartedAndOutdated,
+  };
+
+  LastAnnouncement() = default;
+  /// Nothing is announced yet, but the backend is known.
+  explicit LastAnnouncement(std::string_view backend) { value_.pool.assign_cut(backend); }
+
+  /// `is_same_start`: it comes from the same start of the task as the one before.
+  void replace(Instant now, const announce::Announcement& value, bool is_same_start);
+  /// REQUIRES: nothing is announced yet.
+  void set_bound_port(std::uint16_t port) { value_.port = port; }
+  /// A departure of the same start.
+  void set_departing(std::uint64_t seq);
+  /// Both do nothing while there is no announcement.
+  void set_departed(bool departed) { set_state(departed, is_outdated()); }
+  void set_outdated(bool outdated) { set_state(has_departed(), outdated); }
+
+  [[nodiscard]] bool exists() const { return state_ != State::kNone; }
+  [[nodiscard]] bool is_outdated() const { return state_ == State::kOutdated || state_ == State::kDepartedAndOutdated; }
+  [[nodiscard]] bool has_departed() const {
+    return state_ == State::kDeparted || state_ == State::kDepartedAndOutdated;
+  }
+  [[nodiscard]] bool is_of_start(std::uint64_t start_id) const {
+    return exists() && value_.generation.start_id == start_id;
+  }
+  /// Since when the task has been ready without a break; kNever if it is not.
+  [[nodiscard]] Instant ready_since() const { return ready_since_; }
+  const announce::Announcement& operator*() const { return value_; }
+  const announce::Announcement* operator->() const { return &value_; }
+
+  /// True once each time that the task has become ready: for the log.
+  [[nodiscard]] bool take_became_ready() { return ready_since_ != kNever && std::exchange(became_ready_, false); }
+
+ private:
+  void set_state(bool departed, bool outdated);
+
+  announce::Announcement value_;
+  Instant ready_since_ = kNever;
+  State state_ = State::kNone;
+  bool became_ready_ = false;
+};
+
+/// Whether the member has said itself, from its own address, that an announcement in its name is its own. Until then
+/// the announcement is a claim, and nothing is done for it. Written by the registry.
+class Confirmation {
+ public:
+  enum class State : std::uint8_t { kUnconfirmed, kConfirmed };
+
+  /// Of the last announcement's start. True if that is new.
+  bool confirm() { return std::exchange(state_, State::kConfirmed) != State::kConfirmed; }
+  void revoke() { state_ = State::kUnconfirmed; }
+  void set_claim(Instant now, const announce::Announcement& claim);
+  void drop_claim() { claim_.reset(); }
+  void set_answered_start(std::uint64_t start_id) { answered_start_ = start_id; }
+
+  [[nodiscard]] bool is_confirmed() const { return state_ == State::kConfirmed; }
+  [[nodiscard]] bool has_claim() const { return claim_.has_value(); }
+  [[nodiscard]] bool has_claim_of(std::uint64_t start_id) const {
+    return claim_ && claim_->generation.start_id == start_id;
+  }
+  /// REQUIRES: has_claim().
+  [[nodiscard]] const announce::Announcement& claim() const { return *claim_; }
+  [[nodiscard]] Instant claimed_at() const { return claimed_at_; }
+  /// The start that has answered a solicit from this address, ready or not; 0 = none.
+  [[nodiscard]] std::uint64_t answered_start() const { return answered_start_; }
+
+ private:
+  State state_ = State::kUnconfirmed;
+  std::uint64_t answered_start_ = 0;
+  Instant claimed_at_{};
+  std::optional<announce::Announcement> claim_;
+};
+
+/// Whether the sidecar can connect to the task's endpoint. The core probes; the registry resets the result when
+/// somebody else may be listening there.
+class Reachability {
+ public:
+  enum class State : std::uint8_t { kUnknown, kProbing, kReached, kFailed };
+
+  void reset() { state_ = State::kUnknown; }
+  void begin_probe(std::uint64_t connect_id);
+  /// After a failure the next probe waits, longer each time.
+  void on_result(Instant now, ConnectResult result, Rng& rng);
+
+  [[nodiscard]] State state() const { return state_; }
+  [[nodiscard]] bool is_reached() const { return state_ == State::kReached; }
+  [[nodiscard]] bool has_failed() const { return state_ == State::kFailed; }
+  [[nodiscard]] bool is_probe_due(Instant now) const {
+    return state_ == State::kUnknown || (has_failed() && now >= retry_at_);
+  }
+  [[nodiscard]] bool waits_for(std::uint64_t connect_id) const {
+    return state_ == State::kProbing && connect_id_ == connect_id;
+  }
+  [[nodiscard]] ConnectResult result() const { return result_; }
+  [[nodiscard]] std::uint32_t failures() const { return failures_; }  // In a row.
+  [[nodiscard]] Instant retry_at() const { return retry_at_; }
+
+ private:
+  State state_ = State::kUnknown;
+  ConnectResult result_ = ConnectResult::kConnected;
+  std::uint32_t failures_ = 0;
+  std::uint64_t connect_id_ = 0;
+  Instant retry_at_ = kNever;
+};
+
+/// Of a key with a lease whose endpoint another owner's key names for another backend: one of the two may be dead.
+/// Written by the registry.
+class EndpointConflict {
+ public:
+  /// Which key is the dead one is not known. This one's lease has to be renewed.
+  void suspect(Instant now);
+  /// Likewise, but the other key was put later, so this one is out at once.
+  void suspend(Instant now);
+  /// It has been compared with the other keys at its endpoint: when a watch saw it come, or after a reading.
+  void on_compared() { is_compared_ = true; }
+  void on_renewal() { suspected_until_ = {}; }
+  /// Without a watch the end of the lease would not be seen, so the wait for it starts again when the watch resumes.
+  void on_watch_lost(Instant now);
+  void on_watch_resumed(Instant now);
+
+  [[nodiscard]] bool is_compared() const { return is_compared_; }
+  [[nodiscard]] bool is_suspected() const { return suspected_until_ != Instant{}; }
+  /// Until when its server is out. While its lease is being asked, the answer decides instead (identity.h).
+  [[nodiscard]] Instant out_until(bool is_asked) const {
+    return is_asked ? suspended_until_ : std::max(suspended_until_, suspected_until_);
+  }
+
+ private:
+  Instant suspected_until_{};
+  Instant suspended_until_{};
+  bool is_compared_ = false;
+};
+
+/// How to talk to the member. Written by Queries, in the node's first record only.
+struct GossipPeer {
+  bool may_speak = false;      // Gossip knows it: it is not an etcd key, and not only from the state file.
+  bool is_shoal = false;       // Understands shoal's own fields.
+  bool is_task = false;        // Has the tag role=task, and gets solicits.
+  Endpoint endpoint;           // Its queries come from there, and solicits go there.
+  Instant alive_since{};       // Without a suspicion.
+  std::uint16_t backends = 0;  // How many the task joins; 0 = not known.
+};
+
+struct TaskRecord {
+  bool used = false;
+  bool by_key = false;  // It stands for a key of etcd, not for a member (kKeyNodePrefix).
+  announce::NodeName node;
+  std::uint32_t first = NameIndex::kNone;  // Of a further backend: the node's first record.
+  std::uint32_t next = NameIndex::kNone;   // The node's next further record.
+
+  Membership membership;
+  LastAnnouncement announcement;
+  Confirmation confirmation;
+  Reachability reachability;
+  GossipPeer peer;
+  Silence silence;
+
+  std::optional<TagMarks> tags;                 // From gossip; empty before they are known.
+  share::Group group;                           // By its tags, while there are rules or zones.
+  announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.
+  Instant doubted_until{};  // Until then a missing key proves nothing: the server leaves only if its endpoint refuses.
+  bool is_withdrawn = false;   // Its key is gone because its task wants to leave: the floor does not hold it.
+  std::uint64_t lifeline = 0;  // The connection that the task holds to us; 0 = none.
+  Instant cut_since = kNever;  // That connection has ended, and the task has not shown since that it is alive.
+
+  // Whether it is still the one at its address (confirmations.cc).
+  Instant lapsed_at = kNever;  // Its endpoint was silent or refused, and the task has not confirmed it since.
+  bool is_contested = false;   // That holds for every HAProxy: the host was silent, or a later task named the endpoint.
+  bool is_unproven = false;    // It is from the state file, and is being asked: nothing is added for it yet.
+  bool can_confirm = false;    // It is shoal's own task, which answers solicits, or a key whose lease is asked.
+  bool is_displaced = false;   // Another member, or another start of this one, has its gossip address.
+  std::uint64_t owner = 0;     // Of a key with a lease: see KeyValue.
+  Instant wait_ended_at = kNever;  // Of such a key: when it last stopped waiting for a renewal.
+  EndpointConflict conflict;
+
+  // Its server's name.
+  haproxy::ServerName server;   // Empty without an announcement.
+  bool name_taken = false;      // Another node holds it.
+  bool server_changed = false;  // The server under the previous name is nobody's now. The core clears this.
+
+  // Who has an endpoint that several announce (places.cc).
+  std::uint64_t order = 0;  // Of the starts' first announcements: later ones have higher numbers.
+  bool servable = true;     // One that cannot be served takes nobody's endpoint.
+  bool shadowed = false;    // Another has it: among tasks the last one, among keys the first.
+  bool vouched = false;     // The member has failed, but an older key still names its endpoint.
+
+  bool is_refused = false;  // By haproxy.backend.NAME.members, and counted.
+
+  [[nodiscard]] bool is_further() const { return first != NameIndex::kNone; }
+  [[nodiscard]] bool is_present() const { return membership.is_present(); }
+  /// Only the state file says that it is there.
+  [[nodiscard]] bool is_remembered() const { return membership.status() == MemberStatus::kRemembered; }
+  /// It has said itself that it is at its endpoint, ready or not, and nothing speaks against that.
+  [[nodiscard]] bool occupies_endpoint() const {
+    return is_present() && !is_remembered() && !is_displaced && !announcement.is_outdated() && announcement->port != 0;
+  }
+  /// A key without a lease and a member that is not shoal cannot be asked: that they are still there has to do.
+  [[nodiscard]] bool needs_confirmation() const {
+    return lapsed_at != kNever && (is_present() ? can_confirm || !occupies_endpoint() : !vouched);
+  }
+  [[nodiscard]] bool awaits_renewal() const { return by_key && can_confirm && lapsed_at != kNever && is_present(); }
+  [[nodiscard]] Instant suspended_until() const { return conflict.out_until(awaits_renewal()); }
+  /// Then an endpoint that accepts again is the end of the same outage, and no reason to wait for another renewal.
+  [[nodiscard]] bool has_just_waited(Instant now, Duration within = 2s) const {
+    return wait_ended_at != kNever && now - wait_ended_at < within;
+  }
+  /// It has announced itself, and holds the name `server`.
+  [[nodiscard]] bool has_server() const { return used && announcement.exists() && !name_taken; }
+  [[nodiscard]] Endpoint endpoint() const { return Endpoint{membership.address(), announcement->port}; }
+  /// For good or for a while.
+  [[nodiscard]] bool departs() const {
+    return announcement.has_departed() || announcement->state == announce::TaskState::kDeparting;
+  }
+};
+
+}  // namespace shoal::sidecar
