@@ -46,6 +46,11 @@ APP_LAYERS = {  # Each may also include base, config, reactor, share and app/com
 LAYERS |= {folder: more | {"base", "config", "reactor", "share", "app/common"}
            for folder, more in APP_LAYERS.items()}
 LAYERS["app"] = set(LAYERS)
+SUBFOLDERS = {  # Of one layer; "" is its top. Each may include only those before it.
+    "haproxy": ["", "runtime", "config", "advice"],
+    "reactor": ["", "fs", "net", "dns", "process"],
+    "sidecar": ["tasks", "policy", "gossip", "table", "rotation", "runtime", "", "file"],
+}
 THIRD_PARTY = {  # Header, as a regular expression: the one folder that may see it.
     r"uv\.h|uv/.*": "reactor",
     r"ares.*\.h": "reactor",
@@ -156,8 +161,14 @@ def folder_of(path):
     return folder if top == "src" and folder else None
 
 
+def layer_of(folder):
+    """The folder's layer, and its position among that layer's subfolders."""
+    top, _, below = (folder or "").partition(os.sep)
+    return (top, SUBFOLDERS[top].index(below)) if below in SUBFOLDERS.get(top, ()) else (folder, 0)
+
+
 def check_includes(tidy, path, text):
-    folder = folder_of(path)
+    folder, position = layer_of(folder_of(path))
     in_test = path.startswith("test" + os.sep)
     includes = [(text.count("\n", 0, m.start()) + 1, m.group(1), m.group(2))
                 for m in re.finditer(r'^\s*#\s*include\s*(["<])([^">]+)[">]', text, re.M)]
@@ -165,14 +176,16 @@ def check_includes(tidy, path, text):
         for expression, owner in THIRD_PARTY.items():
             if re.fullmatch(expression, header) and not in_test and folder != owner:
                 tidy.breach(path, line, f"{header} belongs to {owner} alone")
-        first = os.path.dirname(header)
+        first, its_position = layer_of(os.path.dirname(header))
+        if mark == '"' and first == folder and its_position > position:
+            tidy.breach(path, line, f"{folder_of(path)} may not include {os.path.dirname(header)}")
         if mark == '"' and folder and first in LAYERS and first != folder and first not in LAYERS[folder]:
             allowed = ", ".join(sorted(LAYERS[folder])) or "nothing"
             tidy.breach(path, line, f"{folder} may not include {first} (it may: {allowed})")
         if mark == '"' and header.startswith(".."):
             tidy.breach(path, line, "includes are named from src/")
     if folder and path.endswith(".cc"):
-        own = f"{folder}/{os.path.basename(path)[:-3]}.h"
+        own = f"{folder_of(path)}/{os.path.basename(path)[:-3]}.h"
         exists = os.path.exists(os.path.join(tidy.root, "src", own))
         if exists and (not includes or includes[0][2] != own):
             tidy.breach(path, includes[0][0] if includes else 1, f"its own header {own} comes first")
