@@ -39,9 +39,11 @@ void Login::on_accepted(std::string token) {
 }
 
 bool Login::on_rejected(Instant now, std::string why, Rng& rng) {
-  is_fallback_ = !is_fallback_ && !accepted_.empty() && accepted_ != newest_;
+  const bool was_fallback = is_fallback_;
+  is_fallback_ = !was_fallback && !accepted_.empty() && accepted_ != newest_;
   if (is_fallback_) return true;
   accepted_.clear();
+  if (was_fallback) return true;  // etcd may have changed to the new password between the two calls.
   if (rejection_.empty()) rejected_since_ = now;
   rejection_ = std::move(why);
   pause(now, std::clamp((now - rejected_since_) / 4, kLoginPause, kLoginPauseMost), rng);

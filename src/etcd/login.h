@@ -21,7 +21,7 @@ class Login {
   [[nodiscard]] std::string_view password() const { return is_fallback_ ? accepted_ : newest_; }
   /// `token` is empty where etcd has authentication off.
   void on_accepted(std::string token);
-  /// True: call again at once, with the password that worked last. The file may have been changed before etcd.
+  /// True: call again at once, with the other password. The file may have been changed before etcd.
   [[nodiscard]] bool on_rejected(Instant now, std::string why, Rng& rng);
 
   /// A call with the present token, or without one while there is none, was answered; or refused for its token.

@@ -1,4 +1,6 @@
 // Credentials that change under a registration and a watcher, and every other error that a retry would fix.
+#include "etcd/login.h"
+
 #include <iterator>
 #include <string>
 
@@ -190,6 +192,20 @@ TEST_CASE("a wrong password is seldom sent, named all the time, and the right on
       CHECK(task.client.is_up());
     }
   }
+}
+
+TEST_CASE("a password that etcd takes between two logins is tried once more") {
+  Rng rng(1);
+  Login login;
+  login.begin("old");
+  login.on_accepted("token");
+  login.begin("new");
+  REQUIRE(login.on_rejected({}, "too early", rng));
+  CHECK(login.password() == "old");
+  REQUIRE(login.on_rejected({}, "too late", rng));
+  CHECK(login.password() == "new");
+  CHECK(login.rejection().empty());
+  CHECK_FALSE(login.on_rejected({}, "wrong", rng));
 }
 
 TEST_CASE("tokens that are never good are not asked for all the time") {
