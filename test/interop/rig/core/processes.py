@@ -47,6 +47,14 @@ def is_running(pid):
     return state_of(pid) not in "ZX"
 
 
+def has_ended(pid):
+    """With all its threads, so that its sockets are closed."""
+    try:
+        return not any(map(is_running, os.listdir(f"/proc/{pid}/task")))
+    except OSError:
+        return True
+
+
 def handles(pid, number):
     """Whether the process has a handler for that signal, and does not block it."""
     try:

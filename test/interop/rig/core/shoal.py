@@ -1,4 +1,5 @@
 """A running shoal, and its worker's log."""
+import contextlib
 import json
 import os
 import pathlib
@@ -9,7 +10,7 @@ import subprocess
 from rig.core.checks import Failure, check, wait_until
 from rig.core.constants import SHOAL, WORKER
 from rig.core.privileges import NOBODY, as_user
-from rig.core.processes import Log
+from rig.core.processes import Log, children_of, has_ended
 from rig.core.settings import merged, toml_text
 
 
@@ -152,7 +153,11 @@ class Shoal:
         return self.program is not None and self.program.running()
 
     def kill(self):
+        """A task's worker dies with it, a moment later. Its port is free when this returns."""
+        workers = children_of(self.program.pid) if self.settings["role"] == "task" else []
         self.program.kill()
+        with contextlib.suppress(Failure):  # Whether it does is for the test to judge.
+            wait_until(lambda: all(map(has_ended, workers)), 3, "the end of the workers", every=0.002)
 
     def signal(self, number):
         self.program.signal(number)
