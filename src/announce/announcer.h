@@ -94,9 +94,11 @@ class Announcer final {
   /// Always answered, with the present statement; before there is one with port 0 and "unready".
   void on_solicit(Instant now, std::uint64_t query_ref, std::string_view from, Bytes payload, AnnouncerOutbox& out);
   /// What those answers say besides: see Announcement.
-  void describe_task(std::uint16_t bound_port, std::uint16_t backends) {
+  void describe_task(std::uint16_t bound_port, std::uint16_t backends, WorkerKind worker, const PoolName& backend) {
     what_.bound_port = bound_port;
     what_.backends = backends;
+    what_.worker = worker;
+    if (worker == WorkerKind::kAttached) what_.pool = backend;
   }
   /// The task has answered a solicit of this sidecar: what that means for the statement of this announcer.
   void on_solicit_answered(Instant now, std::string_view from, AnnouncerOutbox& out);

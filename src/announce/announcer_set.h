@@ -43,8 +43,9 @@ class AnnouncerSet {
   [[nodiscard]] Effects on_sidecar(Instant now, std::string_view name, const Endpoint& gossip, MemberStatus status,
                                    std::uint32_t version);
   /// The port of the first service, so that sidecars know of it before the worker is ready.
-  void set_bound_port(std::uint16_t port) {
-    backends_[0].announcer->describe_task(port, static_cast<std::uint16_t>(backends_.size()));
+  void describe_task(std::uint16_t port, WorkerKind worker) {
+    backends_[0].announcer->describe_task(port, static_cast<std::uint16_t>(backends_.size()), worker,
+                                          PoolName(backends_[0].of.pool));
   }
   [[nodiscard]] Effects on_solicit(Instant now, std::uint64_t query_ref, std::string_view from, Bytes payload);
   [[nodiscard]] Effects on_response(Instant now, std::uint64_t token, std::string_view from, Bytes payload);

@@ -156,6 +156,7 @@ Bytes encode(const Announcement& message, MutableBytes memory) {
   raw.further = message.further;
   raw.bound_port = message.bound_port;
   raw.backends = message.backends;
+  raw.worker = static_cast<shoal_v1_WorkerKind>(message.worker);
   return encode(memory, shoal_v1_AnnounceRequest_fields, raw);
 }
 
@@ -177,6 +178,7 @@ std::optional<Announcement> decode_announcement(Bytes payload) {
   out.further = raw.further;
   out.bound_port = static_cast<std::uint16_t>(raw.bound_port);
   out.backends = static_cast<std::uint16_t>(raw.backends);
+  if (number_of(raw.worker) <= shoal_v1_WorkerKind_WORKER_ATTACHED) out.worker = static_cast<WorkerKind>(raw.worker);
   return out;
 }
 

@@ -36,6 +36,9 @@ enum class TaskState : std::uint8_t {
   kUnknown,    // A word we do not know, from a newer peer: tolerated, not served.
 };
 
+/// A child ends with its task; an attached server outlives it.
+enum class WorkerKind : std::uint8_t { kUnknown, kChild, kAttached };
+
 struct Announcement {
   std::uint16_t port = 0;
   PoolName pool;  // Empty = the sidecar's default pool.
@@ -47,6 +50,7 @@ struct Announcement {
   // These count only in the answer to a solicit; 0 = not said.
   std::uint16_t bound_port = 0;  // The port that the task will announce, if `port` is still 0.
   std::uint16_t backends = 0;    // How many it joins.
+  WorkerKind worker = WorkerKind::kUnknown;
 };
 
 struct Departure {
@@ -119,7 +123,7 @@ inline constexpr std::string_view kWishTag = "wish";
 
 struct Steering {
   Wish wish = Wish::kNone;
-  bool stop = false;  // Stop as on SIGTERM; the wish does not matter then.
+  bool stop = false;         // Stop as on SIGTERM; the wish does not matter then.
   std::uint16_t weight = 0;  // Above 0: only the weight changes.
 };
 
@@ -158,7 +162,7 @@ struct ServerNote {
 struct ServersAnswer {
   static constexpr std::size_t kMost = 16;
   InlineVector<ServerNote, kMost> servers;
-  std::uint32_t next = 0;  // The number to ask for next; 0: that was all.
+  std::uint32_t next = 0;     // The number to ask for next; 0: that was all.
   std::uint32_t list_id = 0;  // The same for all pages of one list. 0: an older sidecar.
   std::uint32_t age_ms = 0;
   FixedString<47> doubt;

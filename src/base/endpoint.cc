@@ -84,7 +84,7 @@ bool IpAddress::is_multicast() const {
   return plain.size_ == 16 && plain.bytes_[0] == 0xff;
 }
 
-bool same_host(const IpAddress& a, const IpAddress& b) { return a.unmapped() == b.unmapped(); }
+bool same_host(const IpAddress& a, const IpAddress& b) { return a == b || a.unmapped() == b.unmapped(); }
 
 AddressText to_text(const IpAddress& address) {
   const IpAddress plain = address.unmapped();

@@ -28,6 +28,13 @@ class IndexSet {
     is_in_[index] = false;
     return index;
   }
+  /// As `pop`; false if it is empty.
+  [[nodiscard]] bool take(std::uint32_t& index) {
+    if (empty()) return false;
+    index = pop();
+    return true;
+  }
+  [[nodiscard]] bool contains(std::uint32_t index) const { return is_in_[index]; }
   void erase(std::uint32_t index) {
     if (is_in_[index]) erase_if([index](std::uint32_t one) { return one == index; });
   }

@@ -3,12 +3,21 @@
 #include <algorithm>
 #include <utility>
 
+#include "sidecar/table/explain.h"
+#include "sidecar/task_status.h"
+
 namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kEtcdReadWithin = 2s;  // As a rule, if it runs. Keys from the state file wait for that.
+
+}  // namespace
+
 Core::Core(const Options& options, Rng rng, Instant now)
     : shared_(options, rng, now),
       options_(shared_.options),
       registry_(shared_.registry),
-      rng_(shared_.rng.fork()),
+      probes_(registry_, options_.policy, shared_.connects, shared_.rng.fork()),
       proxies_(options.sockets.size()) {
   SHOAL_ASSERT(!options.sockets.empty());
   for (std::size_t i = 0; i < options.sockets.size(); ++i) {
@@ -46,7 +55,7 @@ void Core::on_shares_changed(std::string_view backend) {
     if (record.used) shared_.shares.assign_group(record, record.announcement->pool == backend);
   }
   for (HaproxyInstance& proxy : proxies_) {
-    proxy.shares().on_rules_changed(backend);
+    proxy.rotation().shares().on_rules_changed(backend);
     proxy.count_requests();  // From here on they count for the new rule.
   }
 }
@@ -106,7 +115,16 @@ void Core::remember(Instant now, const LastServer& server, Outbox& out) {
   const std::uint32_t index = registry_.remember(now, server);
   if (index != Registry::kNone) {
     has_remembered_ = true;
-    probe_gossip_address(index);
+    if (!registry_[index].is_further()) probes_.probe_gossip_port(now, registry_[index]);
+    if (registry_[index].by_key && options_.has_keys) registry_.endpoints().withhold(index, now + kEtcdReadWithin);
+  }
+  pump(now, out);
+}
+
+void Core::on_file_servers(Instant now, std::span<const haproxy::FileServer> lines, Outbox& out) {
+  begin_input(now, out);
+  if (!has_read_a_table()) {
+    for (const haproxy::FileServer& line : lines) proxies_[0].rotation().on_file_server(now, line);
   }
   pump(now, out);
 }
@@ -141,19 +159,24 @@ void Core::fact_changed(Instant now, std::uint32_t index) {
   shared_.changes.statuses.insert(index);
   shared_.shares.on_task_heard(now, record);
   if (shared_.shares.is_active()) shared_.shares.assign_group(record, false);
-  const Wanted goal = wanted(record, options_.policy, now);
-  const bool is_refused = goal.objection == Objection::kMemberNotAllowed && record.is_present() && !record.departs();
+  const Candidate task = candidate(record);
+  const bool is_refused = task.cause == Cause::kNotAllowed && task.intent == Intent::kRemove;
   if (!std::exchange(record.is_refused, is_refused) && is_refused) ++shared_.changes.counts.members_refused;
-  facts_at_ = earlier(facts_at_, goal.changes_at);
-  if (needs_probe(goal)) ask_place(now, index);
+  verify(now, record, task);
   if (record.membership.status() == MemberStatus::kReaped && record.membership.is_known())
     facts_at_ = earlier(facts_at_, now + 1ms);
   if (record.announcement.exists()) registry_.set_servable(now, index, is_servable(record));
   const bool left_a_server = std::exchange(record.server_changed, false);
-  for (HaproxyInstance& proxy : proxies_) {
-    if (record.has_server()) proxy.on_task_changed(now, index, goal, left_a_server);
-    proxy.identity().on_task_changed(now, record);
-  }
+  for (HaproxyInstance& proxy : proxies_) proxy.on_task_changed(now, record, wants_server(task), left_a_server);
+}
+
+Candidate Core::candidate(const TaskRecord& record) const {
+  return candidate_of(shared_.now, record, registry_.claim_of(record), options_.policy);
+}
+
+void Core::verify(Instant now, TaskRecord& record, const Candidate& task) {
+  facts_at_ = earlier(facts_at_, task.changes_at);
+  if (wants_server(task) && !task.is_verified) facts_at_ = earlier(facts_at_, probes_.verify(now, record));
 }
 
 /// False only when it is sure that no HAProxy will take it as it is.
@@ -166,29 +189,30 @@ bool Core::is_servable(const TaskRecord& record) const {
 bool Core::is_in_any_table(const TaskRecord& record) const {
   return std::any_of(proxies_.begin(), proxies_.end(), [&record](const HaproxyInstance& proxy) {
     const Server* const server = proxy.find(record);
-    // A held one is put back when HAProxy restarts.
-    return server != nullptr && (server->observed().present || server->floor.is_kept() || server->floor.is_awaited());
+    if (server == nullptr) return false;
+    // A held one is put back when HAProxy restarts, and a missing one counts for the floor.
+    const Decision& decision = server->decision();
+    return server->observed().present || (decision.hold != Hold::kNone && decision.goal != Goal::kAbsent);
   });
 }
 
 bool Core::is_kept(const TaskRecord& record) const {
   return std::any_of(proxies_.begin(), proxies_.end(), [&record](const HaproxyInstance& proxy) {
     const Server* const server = proxy.find(record);
-    return server != nullptr && server->floor.is_kept();
+    return server != nullptr && server->decision().is_kept();
   });
 }
 
 bool Core::is_for_last_pool(const TaskRecord& record) const {
-  if (!record.announcement.exists() || record.needs_confirmation()) return false;
-  const Goal goal = wanted(record, options_.policy, shared_.now).goal;
-  if (wants_rotation(goal)) return true;
+  if (!record.announcement.exists() || registry_.claim_of(record).needs_proof(shared_.now)) return false;
+  const Candidate task = candidate(record);
+  if (wants_server(task)) return task.intent == Intent::kServe && task.suspicion == Suspicion::kNone;
   return record.announcement->state == announce::TaskState::kReady && is_kept(record);
 }
 
 /// Records whose wanted state changes by time alone: grace, a place to be asked again, reaped members.
 void Core::sweep_facts(Instant now) {
   facts_at_ = kNever;
-  if (!has_read_a_table()) ++shared_.changes.file;  // Else the floor says so.
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     TaskRecord& record = registry_[i];
     if (!record.used) continue;
@@ -201,65 +225,178 @@ void Core::sweep_facts(Instant now) {
       }
       continue;
     }
-    if (!record.announcement.exists()) continue;
-    const Wanted goal = wanted(record, options_.policy, now);
-    facts_at_ = earlier(facts_at_, goal.changes_at);
-    if (needs_probe(goal)) ask_place(now, i);
+    const Candidate task = candidate(record);
+    verify(now, record, task);
+    const bool lacks_row = wants_server(task) && task.intent == Intent::kServe && proxies_[0].find(record) == nullptr;
+    if (lacks_row) fact_changed(now, i);
   }
   for (HaproxyInstance& proxy : proxies_) proxy.plan_all();
 }
 
+// ---- keys of etcd
+
+void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
+  begin_input(now, out);
+  const std::string_view node = said.node;
+  const std::uint32_t index = registry_.on_member(now, node, said.value.place.addr, said.status);
+  if (index == Registry::kNone) return pump(now, out);
+  registry_[index].doubted_until = said.doubted_until;
+  if (said.is_withdrawn || said.status == MemberStatus::kAlive) registry_[index].is_withdrawn = said.is_withdrawn;
+  if (said.status != MemberStatus::kAlive) return pump(now, out);
+  registry_[index].owner = said.value.owner;
+  if (said.value.draining) {
+    announce::Departure word;
+    word.port = said.value.place.port;
+    word.pool = said.value.pool;
+    static_cast<void>(registry_.on_departure(now, node, word));
+  } else {
+    announce::Announcement word;
+    word.port = said.value.place.port;
+    word.pool = said.value.pool;
+    word.weight = said.value.weight;
+    static_cast<void>(registry_.on_announcement(now, node, word));
+  }
+  regroup(index);
+  pump(now, out);
+}
+
+/// The key's next renewal may be far off. It is not waited for if less than half of its backend is left.
+void Core::end_long_wait(Instant now, const TaskRecord& key) {
+  std::uint32_t all = 0;
+  std::uint32_t left = 0;
+  for (std::uint32_t i = 0; i < registry_.size(); ++i) {
+    const TaskRecord& other = registry_[i];
+    const ClaimState& claim = registry_.endpoints()[i];
+    if (!claim.is_serving() || other.announcement->pool != key.announcement->pool) continue;
+    ++all;
+    if (!claim.needs_proof(now) && !other.silence.is_silent() && !other.reachability.has_failed()) ++left;
+  }
+  if (2 * left < all) registry_.endpoints().excuse(now, key.index);
+}
+
+void Core::on_lease(Instant now, const LeaseFact& fact, Outbox& out) {
+  begin_input(now, out);
+  switch (fact.kind) {
+    case LeaseFact::Kind::kCanAsk: registry_.endpoints().set_can_ask_leases(now, true); break;
+    case LeaseFact::Kind::kCannotAsk: registry_.endpoints().set_can_ask_leases(now, false); break;
+    case LeaseFact::Kind::kWatchLost: registry_.endpoints().on_watch_lost(now); break;
+    case LeaseFact::Kind::kRenewed: registry_.endpoints().on_renewal(now, fact.record); break;
+    case LeaseFact::Kind::kLongWait: end_long_wait(now, registry_[fact.record]); break;
+  }
+  pump(now, out);
+}
+
+void Core::on_keys_read(Instant now, Outbox& out) {
+  begin_input(now, out);
+  shared_.startup.keys_read_at = std::min(shared_.startup.keys_read_at, now);
+  for (HaproxyInstance& proxy : proxies_) proxy.plan_all();
+  pump(now, out);
+}
+
+// ---- connects
+
+bool Core::waits(const Connect& connect, Connects::Asker asker) const {
+  if (connect.before == Connect::Before::kComing) return probes_.waits(shared_.now, connect, asker);
+  return proxies_[asker.proxy].table()[asker.row].probe.connect == connect.id;
+}
+
+void Core::begin_connects(Instant now, Outbox& out) {
+  while (auto next = shared_.connects.next()) {
+    const auto still_waits = [&](Connects::Asker asker) { return waits(next->connect, asker); };
+    if (std::any_of(next->askers.begin(), next->askers.end(), still_waits)) {
+      next->connect.needs_reset =
+          next->connect.before == Connect::Before::kComing && TaskProbes::is_to_gossip_port(next->askers[0]);
+      shared_.connects.begin(now, *next, out.connects);
+    }
+  }
+}
+
+void Core::on_connect_result(Instant now, std::uint64_t id, ConnectResult result, Outbox& out) {
+  begin_input(now, out);
+  if (const auto asked = shared_.connects.take(id)) take_result(now, *asked, result, out);
+  pump(now, out);
+}
+
+void Core::take_result(Instant now, const Connects::Question& asked, ConnectResult result, Outbox& out) {
+  for (const Connects::Asker asker : asked.askers) {
+    if (!waits(asked.connect, asker)) continue;
+    if (asked.connect.before == Connect::Before::kLeaving) {
+      HaproxyInstance& proxy = proxies_[asker.proxy];
+      proxy.rotation().on_probe_result(now, asker.row, asked.connect, result);
+      const Server& server = proxy.table()[asker.row];
+      const TaskRecord* const task = task_of(server, registry_);
+      const bool is_open = server.decision().goal != Goal::kOut && server.decision().goal != Goal::kAbsent;
+      if (task != nullptr && is_open && result == ConnectResult::kConnected) probes_.probe_gossip_port(now, *task);
+      continue;
+    }
+    probes_.on_result(now, asker, result);
+    if (TaskProbes::is_to_gossip_port(asker)) continue;
+    fact_changed(now, asker.row);
+    if (result != ConnectResult::kConnected) tell_unreachable(registry_[asker.row], out);
+  }
+}
+
+void Core::tell_unreachable(const TaskRecord& record, Outbox& out) {
+  if (record.reachability.failures() != 1 || out.events.full()) return;  // Said once for each start and place.
+  Event& event = out.events.emplace_back();
+  event.kind = EventKind::kServerUnreachable;
+  event.node = record.node;
+  event.server = record.server;
+  event.place = record.endpoint();
+  event.text = standing(record, record.announcement->generation).reason_text;
+}
+
 // ---- sockets
 
-void Core::on_connected(Instant now, std::size_t proxy, haproxy::Stream stream, Outbox& out) {
+template <typename Input>
+void Core::tell_session(Instant now, std::size_t proxy, Outbox& out, Input&& input) {
   begin_input(now, out);
-  proxies_[proxy].on_connected(now, stream, out);
+  proxies_[proxy].tell_session(now, out, input);
   pump(now, out);
+}
+
+void Core::on_connected(Instant now, std::size_t proxy, haproxy::Stream stream, Outbox& out) {
+  tell_session(now, proxy, out, [&](auto& session, auto& io) { session.on_connected(now, stream, io); });
 }
 
 void Core::on_connect_failed(Instant now, std::size_t proxy, haproxy::Stream stream, std::string_view text,
                              bool nobody_listens, Outbox& out) {
-  begin_input(now, out);
-  proxies_[proxy].on_connect_failed(now, stream, text, nobody_listens, out);
-  pump(now, out);
+  tell_session(now, proxy, out,
+               [&](auto& session, auto& io) { session.on_connect_failed(now, stream, text, nobody_listens, io); });
 }
 
 void Core::on_bytes(Instant now, std::size_t proxy, haproxy::Stream stream, Bytes bytes, Outbox& out) {
-  begin_input(now, out);
-  proxies_[proxy].on_bytes(now, stream, bytes, out);
-  pump(now, out);
+  tell_session(now, proxy, out, [&](auto& session, auto& io) { session.on_bytes(now, stream, bytes, io); });
 }
 
 void Core::on_closed(Instant now, std::size_t proxy, haproxy::Stream stream, Outbox& out) {
-  begin_input(now, out);
-  proxies_[proxy].on_closed(now, stream, out);
-  pump(now, out);
+  tell_session(now, proxy, out, [&](auto& session, auto& io) { session.on_closed(now, stream, io); });
 }
 
 void Core::watch_files(Instant now, std::size_t proxy, bool is_watched, Outbox& out) {
-  begin_input(now, out);
-  proxies_[proxy].watch_files(now, is_watched);
-  pump(now, out);
+  tell_session(now, proxy, out, [&](auto& session, auto&) { session.watch_files(now, is_watched); });
 }
 
 void Core::on_files_touched(Instant now, std::size_t proxy, Outbox& out) {
-  begin_input(now, out);
-  proxies_[proxy].on_files_touched(now);
-  pump(now, out);
+  tell_session(now, proxy, out, [&](auto& session, auto&) { session.on_files_touched(now); });
 }
 
 // ---- time
 
 void Core::on_deadline(Instant now, Outbox& out) {
   begin_input(now, out);
+  registry_.endpoints().on_deadline(now);
   while (const auto late = shared_.connects.take_overdue(now)) take_result(now, *late, ConnectResult::kTimedOut, out);
-  for (HaproxyInstance& proxy : proxies_) proxy.on_deadline(now, out);
+  for (HaproxyInstance& proxy : proxies_) {
+    if (now < proxy.session().next_deadline()) continue;
+    proxy.tell_session(now, out, [now](auto& session, auto& io) { session.on_deadline(now, io); });
+  }
   pump(now, out);
 }
 
 Instant Core::next_deadline() const {
-  Instant next = earlier(facts_at_, shared_.connects.next_deadline());
-  if (!shared_.changes.statuses.empty()) next = earlier(next, shared_.now + 1ms);
+  Instant next = std::min({facts_at_, shared_.connects.next_deadline(), registry_.endpoints().next_deadline()});
+  if (!shared_.changes.statuses.empty() || registry_.has_changed()) next = earlier(next, shared_.now + 1ms);
   if (has_remembered_) next = earlier(next, shared_.startup.members_known_at(options_));
   for (const HaproxyInstance& proxy : proxies_) next = earlier(next, proxy.next_deadline());
   return next;
@@ -280,7 +417,18 @@ void Core::pump(Instant now, Outbox& out) {
   tell_refused(out);
 }
 
-// ---- events
+// ---- status and events
+
+announce::Standing Core::standing(std::string_view node, const announce::Generation& generation) const {
+  const std::uint32_t index = registry_.find(node);
+  return index == Registry::kNone ? standing(TaskRecord(), generation) : standing(registry_[index], generation);
+}
+
+announce::Standing Core::standing(const TaskRecord& record, const announce::Generation& generation) const {
+  return task_status(shared_, proxies_.view(), record, generation);
+}
+
+std::string_view Core::why_out(const TaskRecord& record) const { return sidecar::why_out(candidate(record).cause); }
 
 void Core::tell_refused(Outbox& out) {
   const announce::NodeName node = registry_.take_refused();

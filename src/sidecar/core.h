@@ -1,8 +1,8 @@
 // What a sidecar does about the tasks that it knows, at one or several HAProxies.
 //
-//   registry (records) -> desired_state (goals) -> each HaproxyInstance -> commands -> HAProxy
-//                                 ^                          ^                            |
-//                             the time                       +-- its table, its replies --+
+//   Registry (records) -> Endpoints (owners) -> each HaproxyInstance (decisions) -> commands -> HAProxy
+//                              ^                      |        ^                                   |
+//                              +------- doubts -------+        +------ its table, its replies -----+
 //
 // The first change of a quiet period acts at once. While a batch is under way changes gather for the next one, so a
 // storm batches itself. After each batch that changes something the whole table is read or, where that is long, the
@@ -11,11 +11,9 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
-#include <vector>
 
 #include "announce/messages.h"
 #include "base/rng.h"
@@ -24,19 +22,10 @@
 #include "sidecar/runtime/haproxy_instance.h"
 #include "sidecar/runtime/shared.h"
 #include "sidecar/table/outbox.h"
+#include "sidecar/task_probes.h"
 #include "sidecar/tasks/key_facts.h"
 
 namespace shoal::sidecar {
-
-/// Whether a server belongs in HAProxy's configuration file (haproxy.config_file).
-/// Where HAProxies differ, the greatest value counts.
-enum class InFile : std::uint8_t {
-  kNo,
-  kByFloor,        // Its task is gone, and no HAProxy has been there to be asked: FileServers decides.
-  kUnlessRefused,  // The same, and it stays until its endpoint refuses.
-  kAsItWas,        // It stays if it stands there: nobody has shown yet that its place answers, or that it goes.
-  kYes,
-};
 
 /// REQUIRES for inputs: `out` is empty and made for the same number of proxies; `now` never goes back. Both are
 /// asserted.
@@ -100,9 +89,8 @@ class Core final {
     }
   }
 
-  /// For the configuration file: a HAProxy that starts from it is to serve as the present ones do. Calls `visit` once
-  /// or more for each server; one that is not told is nobody's, if `knows_all`.
-  void each_for_file(const std::function<void(const haproxy::FileServer&, InFile)>& visit) const;
+  /// The servers that the written configuration file had at the start. They count until a HAProxy has been read.
+  void on_file_servers(Instant now, std::span<const haproxy::FileServer> lines, Outbox& out);
   /// Every task has had time to say that it is there: a server that nobody has claimed is nobody's.
   [[nodiscard]] bool knows_all(Instant now) const {
     const bool awaits_keys = options_.has_keys && shared_.startup.keys_read_at == kNever;
@@ -116,8 +104,6 @@ class Core final {
   [[nodiscard]] bool has_read_a_table() const {
     return std::any_of(proxies_.begin(), proxies_.end(), [](const HaproxyInstance& p) { return p.has_read(); });
   }
-  /// Every HAProxy whose table has been read has just these servers of shoal's.
-  [[nodiscard]] bool shows(const std::vector<haproxy::FileServer>& servers) const;
   /// Grows with whatever may change the file; time alone may change it too.
   [[nodiscard]] std::uint64_t file_changes() const { return shared_.changes.file; }
 
@@ -164,13 +150,13 @@ class Core final {
   }
   /// Calls `visit(const ServerView&)` for each server of ours that is wanted or stands in HAProxy.
   template <typename Visit>
-  void each_server(Instant now, Visit&& visit) const {
+  void each_server(Visit&& visit) const {
     for (std::size_t proxy = 0; proxy < proxies_.size(); ++proxy) {
       for (std::uint32_t i = 0; i < proxies_[proxy].table().size(); ++i) {
         const Server& server = proxies_[proxy].table()[i];
-        const bool is_memory = !server.observed().present && server.floor.is_released();
+        const bool is_memory = !server.observed().present && server.decision().hold >= Hold::kSuspended;
         if (server.used && !is_memory && !server.adoption.is_foreign())
-          visit(view_of(now, static_cast<std::uint8_t>(proxy), server, shared_.goal_inputs()));
+          visit(view_of(static_cast<std::uint8_t>(proxy), server, shared_.goal_inputs()));
       }
     }
   }
@@ -192,6 +178,8 @@ class Core final {
 
  private:
   void begin_input(Instant now, const Outbox& out);
+  template <typename Input>
+  void tell_session(Instant now, std::size_t proxy, Outbox& out, Input&& input);
   void pump(Instant now, Outbox& out);
   void take_new_options(Instant now);
   void take_changed_facts(Instant now);
@@ -207,31 +195,19 @@ class Core final {
   void emit_standings(Outbox& out);
   void tell_announced(TaskRecord& record, Outbox& out);
 
-  // core_connects.cc
-  void probe_gossip_address(std::uint32_t index);
-  void ask_place(Instant now, std::uint32_t index);
+  [[nodiscard]] Candidate candidate(const TaskRecord& record) const;
+  void verify(Instant now, TaskRecord& record, const Candidate& task);
+  void end_long_wait(Instant now, const TaskRecord& key);
   [[nodiscard]] bool waits(const Connect& connect, Connects::Asker asker) const;
   void begin_connects(Instant now, Outbox& out);
   void take_result(Instant now, const Connects::Question& asked, ConnectResult result, Outbox& out);
   void tell_unreachable(const TaskRecord& record, Outbox& out);
 
-  // core_keys.cc
-  void contest_shared_endpoints(Instant now);
-
-  // core_file.cc
-  [[nodiscard]] InFile in_file(const TaskRecord& record) const;
-  /// Gives the record's line the state that it has in all HAProxies. True if the line is needed to keep that state.
-  [[nodiscard]] bool write_state(const TaskRecord& record, haproxy::FileServer& line) const;
-  [[nodiscard]] InFile in_file(const Server& stray) const;
-
-  // standing.cc
-  void explain(const TaskRecord& record, announce::Standing& standing) const;
-
   Shared shared_;
   // What of it most of this needs, by shorter names.
   const Options& options_;
   Registry& registry_;
-  Rng rng_;
+  TaskProbes probes_;
   FixedVector<HaproxyInstance> proxies_;
   Instant facts_at_ = kNever;  // When a record changes by time alone.
   bool has_remembered_ = false;

@@ -1,5 +1,6 @@
 #include "sidecar/sidecar.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/hash.h"
@@ -12,7 +13,7 @@ Sidecar::Sidecar(const Options& options, const TalkOptions& talk, Rng rng, Insta
       queries_(talk, core_.registry(), solicits_, *this, now) {}
 
 void Sidecar::on_member(Instant now, const Member& member, SidecarOutbox& out) {
-  queries_.on_member(now, member, out.tasks);
+  failures_.on_member(now, member, out.tasks);
   act(now, out);
 }
 
@@ -23,8 +24,14 @@ void Sidecar::on_query(Instant now, const Query& query, SidecarOutbox& out) {
 
 void Sidecar::on_solicit_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload,
                                 SidecarOutbox& out) {
-  solicits_.on_answer(now, token, from, payload, out.tasks);
+  const std::uint32_t index = solicits_.on_answer(now, token, from, payload, out.tasks);
+  const bool warns = index != Registry::kNone && failures_.on_answer(now, index, out.tasks);
   act(now, out);
+  if (!warns || out.haproxy.events.full()) return;
+  Event& event = out.haproxy.events.emplace_back();
+  event.kind = EventKind::kWronglyFailed;
+  event.node = core_.registry()[index].node;
+  event.place = core_.registry()[index].peer.endpoint;
 }
 
 std::uint32_t Sidecar::lifeline_owner(std::string_view node, const Endpoint& source) const {
@@ -59,12 +66,14 @@ void Sidecar::on_silent_hosts_changed(Instant now, SidecarOutbox& out) {
 
 void Sidecar::on_deadline(Instant now, SidecarOutbox& out) {
   if (now >= queries_.next_deadline()) queries_.on_deadline(now, out.tasks);
+  if (now >= failures_.next_deadline()) failures_.on_deadline(now);
   if (now >= solicits_.next_deadline()) solicits_.on_deadline(now, out.tasks);
   act(now, out);
 }
 
 Instant Sidecar::next_deadline() const {
-  return earlier(core_.next_deadline(), earlier(queries_.next_deadline(), solicits_.next_deadline()));
+  return std::min(
+      {core_.next_deadline(), queries_.next_deadline(), solicits_.next_deadline(), failures_.next_deadline()});
 }
 
 /// The core does what is due, by the time or by what the registry has just been told.
@@ -73,15 +82,15 @@ void Sidecar::act(Instant now, SidecarOutbox& out) {
     core_.on_deadline(now, out.haproxy);
     tell_standings(out);
   }
-  ask_doubted(now, out);
+  ask_for_proofs(now, out);
 }
 
 announce::Standing Sidecar::standing(const TaskRecord& record) const {
   return core_.standing(record, record.announcement->generation);
 }
 
-void Sidecar::ask_doubted(Instant now, SidecarOutbox& out) {
-  for (std::uint32_t first = 0; core_.registry().take_doubted(first);) {
+void Sidecar::ask_for_proofs(Instant now, SidecarOutbox& out) {
+  for (std::uint32_t first = 0; core_.registry().endpoints().take_asked(first);) {
     solicits_.want(first, false);
     solicits_.start_wanted(now, out.tasks);
   }
@@ -104,7 +113,8 @@ void Sidecar::note_refusal(const TaskRecord& record, const announce::Standing& s
   if (standing.reason == announce::Reason::kNone || !record.announcement.exists() ||
       record.announcement.has_departed() || !record.is_present())
     return;
-  if (record.by_key && record.shadowed) return;  // Served all the same, under another name.
+  if (record.by_key && core_.registry().claim_of(record).is_taken())
+    return;  // Served all the same, under another name.
   const std::uint64_t of =
       hash64(record.node.bytes(), record.is_further() ? hash64(record.announcement->pool.bytes()) : 0);
   const std::uint64_t mark = hash64(standing.reason_text.bytes(), of);

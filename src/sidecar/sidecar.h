@@ -12,6 +12,7 @@
 
 #include "base/containers.h"
 #include "sidecar/core.h"
+#include "sidecar/gossip/failure_reports.h"
 #include "sidecar/gossip/queries.h"
 #include "sidecar/gossip/solicits.h"
 #include "sidecar/gossip/task_outbox.h"
@@ -56,7 +57,7 @@ class Sidecar final : private Standings {
   void tell_core(SidecarOutbox& out, Input&& input) {
     input(core_, out.haproxy);
     tell_standings(out);
-    ask_doubted(core_.now(), out);
+    ask_for_proofs(core_.now(), out);
   }
 
   void set_solicit_interval(Duration interval) { solicits_.set_interval(interval); }
@@ -67,13 +68,14 @@ class Sidecar final : private Standings {
  private:
   [[nodiscard]] announce::Standing standing(const TaskRecord& record) const override;
   void act(Instant now, SidecarOutbox& out);
-  void ask_doubted(Instant now, SidecarOutbox& out);
+  void ask_for_proofs(Instant now, SidecarOutbox& out);
   void tell_standings(SidecarOutbox& out);
   void note_refusal(const TaskRecord& record, const announce::Standing& standing, Event& changed);
 
   Core core_;
   Solicits solicits_;
   Queries queries_;
+  FailureReports failures_{core_.registry(), queries_};
   SilentHosts silent_hosts_{core_, solicits_};
   Ring<std::uint64_t> refusals_told_{256};
 };

@@ -17,7 +17,7 @@ constexpr std::uint8_t kAbortsMax = 3;  // A reload may swallow one.
 
 /// In a way that a silent host would explain.
 bool has_failed(const Server& server) {
-  return server.fails_check() || server.floor.probe().silent_since != kNever || server.traffic.last().retries > 0 ||
+  return server.fails_check() || server.probe.silent_since != kNever || server.traffic.last().retries > 0 ||
          server.ejection.is_active();
 }
 
@@ -32,7 +32,11 @@ void SilentHosts::on_lifeline(Instant now, std::uint32_t first, Instant quiet_si
   lifeline = is_quiet ? std::max(lifeline, Lifeline::kQuiet) : Lifeline::kAnswers;
   registry_.each_of_node(first, [&](std::uint32_t index) {
     const TaskRecord& record = registry_[index];
-    if (!is_quiet) return dismiss(now, index);  // The same socket answers, so it is the same task.
+    if (!is_quiet && record.silence.is_silent()) {  // What has arrived may be the close of a task that has died.
+      registry_.endpoints().doubt(now, index, Endpoints::Doubt::kEverywhere);
+      solicits_.stop(first);  // Its next try may be seconds away.
+    }
+    if (!is_quiet) return dismiss(now, index);
     if (record.is_present() && now >= record.silence.next_at_ + kSuspectAgainAfter) suspect(now, index, quiet_since);
   });
 }
@@ -45,8 +49,9 @@ void SilentHosts::on_probe_result(Instant now, std::uint32_t index, const Endpoi
   const std::uint32_t first = record.is_further() ? record.first : index;
   if (is_lifeline(record, Lifeline::kQuiet)) registry_[first].silence.lifeline_ = Lifeline::kBlocked;
   const GossipPeer& peer = registry_[first].peer;
-  if (record.silence.is_silent() && result == ConnectResult::kConnected && !record.has_just_waited(now))
-    registry_.contest(now, index);
+  if (record.silence.is_silent() && result == ConnectResult::kConnected &&
+      !registry_.claim_of(record).has_just_waited(now))
+    registry_.endpoints().doubt(now, index, Endpoints::Doubt::kEverywhere);
   if (!record.silence.is_silent() || !peer.may_speak || !peer.is_shoal) return dismiss(now, index);
   // Another host may have the address by now: only the task's own answer brings its server back.
   record.silence.aborts_left_ = 0;
@@ -171,6 +176,12 @@ void SilentHosts::advance_silent(Instant now, std::uint32_t index, Effects& out)
   TaskRecord& record = registry_[index];
   Silence& silence = record.silence;
   const Instant abort_at = silence.since_ + kAbortAfter;
+  const bool may_be_replaced =
+      is_lifeline(record, Lifeline::kQuiet) && core_.is_kept(record) && is_only_silent_host(record);
+  for (std::size_t proxy = 0; proxy < core_.proxies() && may_be_replaced; ++proxy) {
+    core_.instance(proxy).read_table_within(kSlowGapMin);
+    if (now >= abort_at && core_.proxy_up(proxy)) core_.instance(proxy).rotation().gaps().on_long_silence(now, record);
+  }
   if (silence.probed_at_ < abort_at - 2 * kProbeGap || now < abort_at) {
     // Those that are still suspected come first.
     if (open_probes_ >= kProbesOpenMax / 2 || !probe(now, index, kQuickProbeTimeout, out)) silence.probed_at_ = now;
@@ -185,6 +196,17 @@ void SilentHosts::advance_silent(Instant now, std::uint32_t index, Effects& out)
   if (record.is_present() && !has_lifeline(record)) probe(now, index, Connect::kDeadline, out);
   if (!may_have_requests(record)) silence.aborts_left_ = 0;
   if (silence.aborts_left_ > 0 && can_retry_elsewhere(now, record)) out.surveys.push_back(index);
+}
+
+/// If several have fallen silent together, it is more likely the network that has failed.
+bool SilentHosts::is_only_silent_host(const TaskRecord& record) const {
+  for (std::size_t i = 0; i < watched_.size(); ++i) {
+    const TaskRecord& other = registry_[watched_[i]];
+    if (other.silence.is_silent() && other.silence.since_ + kAbortAfter > record.silence.since_ &&
+        !same_host(other.membership.address(), record.membership.address()))
+      return false;
+  }
+  return true;
 }
 
 bool SilentHosts::may_have_requests(const TaskRecord& record) const {

@@ -79,13 +79,11 @@ class SilentHosts {
   bool probe(Instant now, std::uint32_t index, Duration timeout, Effects& out);
   void dismiss(Instant now, std::uint32_t index);
   [[nodiscard]] bool can_retry_elsewhere(Instant now, const TaskRecord& record) const;
+  [[nodiscard]] bool is_only_silent_host(const TaskRecord& record) const;
   [[nodiscard]] bool may_have_requests(const TaskRecord& record) const;
-  [[nodiscard]] const TaskRecord& node_of(const TaskRecord& record) const {
-    return record.is_further() ? registry_[record.first] : record;
-  }
-  [[nodiscard]] bool has_lifeline(const TaskRecord& record) const { return node_of(record).lifeline != 0; }
+  [[nodiscard]] bool has_lifeline(const TaskRecord& record) const { return registry_.node_of(record).lifeline != 0; }
   [[nodiscard]] bool is_lifeline(const TaskRecord& record, Lifeline state) const {
-    return has_lifeline(record) && node_of(record).silence.lifeline_ == state;
+    return has_lifeline(record) && registry_.node_of(record).silence.lifeline_ == state;
   }
 
   Core& core_;

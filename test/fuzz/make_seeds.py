@@ -124,7 +124,7 @@ def dictionary(words) -> str:
 def texts(root: pathlib.Path, folder: str) -> list:
     """The texts between quotes in the sources of a folder."""
     found = []
-    for file in sorted((root / "src" / folder).glob("*.cc")):
+    for file in sorted((root / "src" / folder).rglob("*.cc")):
         for text in re.findall(r'"((?:\\.|[^"\\\n])*)"', file.read_text(encoding="utf-8")):
             found.append(text.replace("\\r", "\r").replace("\\n", "\n").replace('\\"', '"'))
     return [text for text in found if not text.endswith(".h")]

@@ -196,6 +196,13 @@ bool is_told_of_successor(World& world, std::size_t which) {
   return false;
 }
 
+bool was_told_of_any(World& world, std::string_view pool) {
+  for (std::size_t which = 0; which < world.starts().size(); ++which) {
+    if (world.was_told_of(which) && world.starts()[which].pool == pool) return true;
+  }
+  return false;
+}
+
 // ---- rotation
 
 bool MomentOfWeight::ends_with(std::size_t host, haproxy::Stream stream, std::string_view line) {
@@ -298,6 +305,7 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   const bool is_late_mark = has_served && marks_.was_marked(host, line.server()) &&
                             (shown->weight == 0 || world.now() - ended_at_[host] < bounds_.seen + bounds_.stale);
   if (line[3] == "state" && (!has_served || is_late_mark)) return;
+  if (line[4] == "drain" && shown->in_maintenance()) return;  // It returns to an operator's drain.
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);
   // Such a slot goes as a server of its own would, also when this task has come to its place: it gets another.
@@ -331,6 +339,11 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   if (shown == nullptr && world.is_claimed_by_others(which)) return;
   // Its endpoint was silent or refused, and so its task's word is needed.
   if (shown != nullptr && has_failed_its_check(host, line.pool(), *shown)) return;
+  // It is unproven, and a proven one can take its requests. The floor does not keep one that an operator drains.
+  const bool is_drained_by_hand = shown != nullptr && shown->admin != 0 && shown->weight > 0;
+  if (world.batch_began(host) >= world.sidecar_started() + bounds_.claim &&
+      (is_drained_by_hand || was_told_of_any(world, line.pool())))
+    return;
   const Instant from = world.sidecar_started() + bounds_.hold;
   if (world.batch_began(host) < from || world.ready_told() == kNever ||
       world.batch_began(host) < world.ready_told() + bounds_.say_most) {
@@ -361,7 +374,7 @@ void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream strea
   if (!serves || !only_failed || server == nullptr || !stands_at(*server, start.place)) return;
   if (line.is("del", "server"))
     return world.fail("a server that serves is deleted because gossip failed: " + quoted(text));
-  if (server->in_maintenance()) return;  // It is being restored as one that was out.
+  if (server->admin != 0) return;  // It was drained by hand, or is being restored as one that was out.
   const ModelPool& pool = *live->find_pool(line.pool());
   const bool somebody_stays = std::any_of(pool.servers.begin(), pool.servers.end(), [&](const ModelServer& other) {
     const std::size_t its = world.start_of(other.who());
@@ -435,7 +448,7 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   if (&process != world.host(host).live() || before == nullptr || !world.is_ours(before->name)) return;
   const std::pair key{host, before->name};
   if (hand == Hand::kOperator && after != nullptr) {
-    if (auto last = marks_.extract(key)) undone_marks_.insert_or_assign(key, last.mapped());
+    if (auto last = marks_.extract(key)) undone_marks_.insert_or_assign(key, Mark{world.now(), last.mapped().who});
     if (after->admin != 0 && after->weight > 0) marks_[key] = Mark{world.now(), after->who()};
     return;
   }
@@ -443,9 +456,12 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   const bool is_held = after != nullptr && after->admin != 0 && after->weight > 0;
   if (mark == marks_.end()) {
     if (!is_held || (before->admin != 0 && before->weight > 0)) return;
-    const auto earlier = earlier_marks_.find(key);
-    if (earlier == earlier_marks_.end()) return world.fail("shoal has made an operator's mark: " + after->name);
-    marks_[key] = Mark{world.now(), earlier->second.who};
+    // It restores a mark, or closes a drain that it has not yet seen undone (docs/haproxy.md).
+    const auto undone = undone_marks_.find(key);
+    const bool is_just_undone = undone != undone_marks_.end() && world.now() - undone->second.since < bounds_.seen;
+    if (!is_just_undone && !earlier_marks_.contains(key))
+      return world.fail("shoal has made an operator's mark: " + after->name);
+    marks_[key] = Mark{world.now(), (is_just_undone ? undone->second : earlier_marks_.at(key)).who};
     process.find(after->serial)->touched_by_operator = world.now();
     return;
   }

@@ -34,6 +34,7 @@ struct SidecarBounds {
   Duration seen{};
   Duration hold{};          // A server without a word stays so long after the sidecar's start,
   Duration say_most = 10s;  // and so long after the cluster was complete.
+  Duration claim = 3s;      // Only so long where other tasks of its backend have answered.
   Duration quarantine = 10s;
   Duration converge_rotation = 100s;
   Duration converge_all{};
@@ -89,8 +90,8 @@ class RotationChecker final : public WorldObserver {
   SidecarBounds bounds_;
   const OperatorChecker& marks_;
   MomentOfWeight moment_;
-  std::map<std::pair<std::size_t, std::string>, Instant> going_;  // Slots beside others, by a line on its way.
-  std::map<std::size_t, Told> told_before_;                       // By node.
+  std::map<std::pair<std::size_t, std::string>, Instant> going_;       // Slots beside others, by a line on its way.
+  std::map<std::size_t, Told> told_before_;                            // By node.
   std::map<std::pair<std::string, std::uint16_t>, Instant> named_at_;  // By address and port: a task's last word of it.
   /// Slots whose task has departed or moved, as far as the sidecar knows, and since when; until they are out.
   std::map<std::pair<std::size_t, std::string>, Instant> left_behind_;

@@ -88,6 +88,12 @@ void ReloadChecker::on_change(World& world, std::size_t host, HaproxyProcess& pr
   const auto found = expected_.find(key);
   if (found == expected_.end()) return;
   const ModelServer& last = found->second.server;
+  // A free slot may be given to another task.
+  const std::size_t holder = world.start_of(after->who());
+  if (last.is_spare() && holder != Node::kNoStart && holder != found->second.start) {
+    expected_.erase(found);
+    return;
+  }
   const bool was_up = !last.in_maintenance() && !last.check_down;
   if (before == nullptr && was_up && after->has_slowstart)
     return world.fail("a warm server ramps again: " + key.second);

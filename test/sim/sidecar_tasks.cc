@@ -149,7 +149,7 @@ void World::answer_solicit(std::size_t which, Duration delay) {
 
 /// What sidecar::Solicits does for a node whose endpoint is in doubt.
 void World::solicit_doubted() {
-  for (std::uint32_t first = 0; core_ && core_->registry().take_doubted(first);) {
+  for (std::uint32_t first = 0; core_ && core_->registry().endpoints().take_asked(first);) {
     const auto is_it = [&](const Node& node) { return node.name == core_->registry()[first].node.view(); };
     const auto node = static_cast<std::size_t>(std::find_if(nodes_.begin(), nodes_.end(), is_it) - nodes_.begin());
     if (std::exchange(told_[node].is_asked, true)) continue;
@@ -177,7 +177,7 @@ void World::solicit(std::size_t node) {
             if (first == sidecar::Registry::kNone) return;
             announce::Announcement answer = *core.registry()[first].announcement;
             answer.backends = 1;
-            core.registry().on_answer(at, first, answer);
+            core.registry().on_answer(at, first, answer, at);
             core.on_deadline(at, out);
           }});
   });
@@ -267,6 +267,7 @@ void World::tell_member(std::size_t node, Duration delay) {
               sidecar::GossipPeer& peer = core.registry()[first].peer;
               peer.is_shoal = peer.is_task = true;
               peer.backends = 1;
+              core.registry().set_gossip_address(at, first, {});
             }
             core.on_deadline(at, out);
           }});

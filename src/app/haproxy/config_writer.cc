@@ -11,6 +11,7 @@
 #include "haproxy/config/backend_settings.h"
 #include "reactor/process/process.h"
 #include "reactor/system.h"
+#include "sidecar/file/file_servers.h"
 #include "sidecar/tasks/last_pool.h"
 #include "sidecar/tasks/registry.h"
 
@@ -37,10 +38,6 @@ void ConfigWriter::follow(const sidecar::Core& core) {
   if (haproxy_.config_file.empty()) return;
   core_ = &core;
   if (haproxy_.mode == config::Mode::kReload) reload_.emplace(loop_, haproxy_, log_, core);
-  selection_.emplace(loop_, log_, [this] {
-    sync_->on_servers_changed(loop_.now());
-    flush();
-  });
   reaper_ = std::make_unique<reactor::Reaper>(
       loop_, [this](pid_t pid, const reactor::ExitStatus& status) { static_cast<void>(on_child_exit(pid, status)); });
   compare_at_ = loop_.now() + kCompareInterval;
@@ -101,7 +98,6 @@ void ConfigWriter::close() {
   core_ = nullptr;
   blockers_.reset();
   reload_.reset();
-  selection_.reset();
   check_.stop();
   staged_.drop();
   timer_.stop();
@@ -136,7 +132,8 @@ void ConfigWriter::on_timer() {
   if (core_ != nullptr && reload_ && !haproxy_.dry_run && now >= compare_at_ && sync_->is_settled()) {
     compare_at_ = now + kCompareInterval;
     const auto written_sec = static_cast<std::uint64_t>(file_mark_->changed_ns / 1'000'000'000);
-    reload_->reloader().compare(now, sync_->file_hash(), written_sec, core_->shows(sync_->file_servers()));
+    reload_->reloader().compare(now, sync_->file_hash(), written_sec,
+                                sidecar::are_loaded(*core_, sync_->file_servers()));
   }
   compare();
   flush();
@@ -274,7 +271,7 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
 std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
   // An empty file of ours is the truth of its time.
   if (core_ == nullptr) return sync_->last_good() ? sync_->file_servers() : last_pool();
-  return selection_->select(*core_, sync_->file_servers());
+  return sidecar::file_servers(loop_.now(), *core_, sync_->file_servers());
 }
 
 std::vector<haproxy::FileServer> ConfigWriter::last_pool() const {

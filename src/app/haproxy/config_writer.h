@@ -12,7 +12,6 @@
 
 #include "app/haproxy/file_blockers.h"
 #include "app/haproxy/file_check.h"
-#include "app/haproxy/file_selection.h"
 #include "app/haproxy/haproxy_reload.h"
 #include "base/log.h"
 #include "config/config.h"
@@ -84,7 +83,6 @@ class ConfigWriter {
   std::function<void()> prepared_;
   std::optional<sidecar::ConfigSync> sync_;  // From `follow` or `prepare` on.
   std::optional<HaproxyReload> reload_;      // Only while following in mode "reload".
-  std::optional<FileSelection> selection_;   // Only while following.
   std::optional<FileBlockers> blockers_;     // Only while following.
   std::unique_ptr<reactor::Reaper> reaper_;
   FileCheck check_;

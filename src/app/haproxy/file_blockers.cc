@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "sidecar/file/file_servers.h"
+
 namespace shoal::app {
 
 bool FileBlockers::has_marker(std::string_view backend) const {
@@ -45,11 +47,9 @@ bool FileBlockers::awaits_first_servers() const {
     has_none = has_none || digest_of(core_.instance(i)).empty();
   }
   if (!has_none) return false;
-  bool is_any_wanted = false;
-  core_.each_for_file([&](const haproxy::FileServer& server, sidecar::InFile in_file) {
-    is_any_wanted = is_any_wanted || (in_file == sidecar::InFile::kYes && has_marker(server.pool.view()));
-  });
-  return is_any_wanted;
+  const std::vector<haproxy::FileServer> wanted = sidecar::file_servers(core_.now(), core_, {});
+  return std::any_of(wanted.begin(), wanted.end(),
+                     [this](const auto& server) { return has_marker(server.pool.view()); });
 }
 
 void FileBlockers::add_to(admin::Blockers& out) const {

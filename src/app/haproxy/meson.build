@@ -1,6 +1,6 @@
 # HAProxy's runtime sockets, configuration file and reloads.
 app_haproxy_sources = files('config_writer.cc', 'connect_result.cc', 'file_blockers.cc', 'file_check.cc',
-  'file_preflight.cc', 'file_selection.cc', 'haproxy_reload.cc', 'pool_file.cc', 'reload_hints.cc',
+  'file_preflight.cc', 'haproxy_reload.cc', 'pool_file.cc', 'reload_hints.cc',
   'runtime_streams.cc', 'short_command.cc')
 app_haproxy_deps = [app_common_dep, app_inspect_dep, haproxy_dep, sidecar_dep, task_dep, admin_dep]
 app_haproxy_lib = static_library('app-haproxy', app_haproxy_sources, implicit_include_directories: false,

@@ -155,10 +155,10 @@ admin::SidecarSetup ConfigMonitor::setup_now(std::size_t proxy) const {
     if (!record.used || !record.announcement.exists() || !record.is_present() || record.departs()) continue;
     const std::string_view name = record.announcement->pool.view();
     const bool is_allowed = allowed.empty() || std::find(allowed.begin(), allowed.end(), name) != allowed.end();
-    if (!is_allowed || (record.by_key && record.shadowed)) continue;
+    if (!is_allowed || (record.by_key && registry.claim_of(record).is_taken())) continue;
     count_task(backend_in(setup, settings_, name), record.announcement->weight);
   }
-  core_->each_server(loop_.now(), [&](const sidecar::ServerView& server) {
+  core_->each_server([&](const sidecar::ServerView& server) {
     if (server.proxy != proxy || !server.observed.present) return;
     admin::BackendSetup& backend = backend_in(setup, settings_, server.pool);
     backend.uses_slots = backend.uses_slots || !server.slot.empty();

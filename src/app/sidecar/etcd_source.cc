@@ -168,23 +168,25 @@ void EtcdSource::check_leases() {
   using Finding = etcd::LeaseProbe::Finding;
   using Kind = sidecar::LeaseFact::Kind;
   const sidecar::Registry& registry = core_->registry();
+  const sidecar::Endpoints& endpoints = registry.endpoints();
   const bool can_ask = has_told_ && watcher_->is_current() && leases_->is_available();
-  if (can_ask != registry.can_ask_leases()) on_lease_({can_ask ? Kind::kCanAsk : Kind::kCannotAsk});
+  if (can_ask != endpoints.can_ask_leases()) on_lease_({can_ask ? Kind::kCanAsk : Kind::kCannotAsk});
   if (!can_ask) return leases_->clear();
   for (etcd::LeaseProbe::Result result; leases_->take_result(result);) {
     const auto [index, lease, since] = result.subject;
-    const auto waits = [&record = registry[index], at = since] {
-      return record.awaits_renewal() && record.lapsed_at == at;
+    const auto waits = [&claim = endpoints[index], at = since] {
+      return claim.awaits_renewal() && claim.asked_since() == at;
     };
     // A key that has another lease by now, or none, was put again.
     if (waits() && (result.finding == Finding::kRenewed || lease == 0 || lease != lease_of(registry[index])))
       on_lease_({Kind::kRenewed, index});
     if (waits() && result.finding == Finding::kLongWait) on_lease_({Kind::kLongWait, index});
-    if (!registry[index].awaits_renewal()) leases_->remove(index);
+    if (!endpoints[index].awaits_renewal()) leases_->remove(index);
   }
-  if (std::exchange(lease_doubts_, registry.lease_doubts()) == registry.lease_doubts()) return;
+  if (std::exchange(lease_questions_, endpoints.lease_questions()) == endpoints.lease_questions()) return;
   for (std::uint32_t i = 0; i < registry.size(); ++i) {
-    if (registry[i].awaits_renewal()) leases_->add(loop_.now(), {i, lease_of(registry[i]), registry[i].lapsed_at});
+    if (endpoints[i].awaits_renewal())
+      leases_->add(loop_.now(), {i, lease_of(registry[i]), endpoints[i].asked_since()});
   }
 }
 

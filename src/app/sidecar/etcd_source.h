@@ -87,7 +87,7 @@ class EtcdSource {
   std::unique_ptr<etcd::Departures> departures_;  // Likewise.
   std::unique_ptr<EtcdRules> rules_;              // Likewise.
   Instant rules_awaited_until_ = kNever;          // From the first reading of the keys on.
-  std::uint64_t lease_doubts_ = 0;                // The registry's count, as last seen.
+  std::uint64_t lease_questions_ = 0;             // Endpoints' count, as last seen.
   sidecar::KeyFacts facts_;
   const sidecar::Core* core_ = nullptr;
   bool has_told_ = false;

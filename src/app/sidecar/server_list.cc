@@ -65,9 +65,7 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
   if (row.by_hand && record.departs() && row.reason.empty())
     row.reason = "an operator or its task has set its key in etcd to draining";
   const bool is_intended = admin::is_by_operator(row.reason);
-  // A killed task's successor often has one of its addresses before gossip has noticed the death. That is no conflict.
-  const bool is_replaced = record.cut_since != kNever && record.shadowed;
-  const bool needs_a_fix = standing.reason == announce::Reason::kFix && !is_intended && !is_replaced;
+  const bool needs_a_fix = standing.reason == announce::Reason::kFix && !is_intended;
   const bool is_leaving = has_ended || record.departs();
   if (has_ended && !(record.by_key && row.by_hand)) {
     row.state = shown.state("gone");
@@ -125,17 +123,17 @@ void explain_old_process(const Shown& shown, ListedServer& row) {
 
 }  // namespace
 
-std::string_view source_of(const sidecar::TaskRecord& record) {
+std::string_view source_of(const sidecar::Core& core, const sidecar::TaskRecord& record) {
   if (record.membership.status() == MemberStatus::kRemembered) return "last pool";
   if (record.by_key) return "etcd";
-  return record.vouched ? "gossip and etcd" : "gossip";
+  return core.registry().claim_of(record).has_key() ? "gossip and etcd" : "gossip";
 }
 
 bool is_live_task(const sidecar::Core& core, std::uint32_t index) {
   const sidecar::TaskRecord& record = core.registry()[index];
   if (!record.used || !record.announcement.exists() || !record.is_present()) return false;
   if (!record.by_key) return !record.announcement.has_departed();
-  if (!record.departs()) return !record.shadowed;
+  if (!record.departs()) return !core.registry().claim_of(record).is_taken();
   // A key that says "draining" may say "ready" again.
   const std::uint32_t owner = core.registry().find_place(record.announcement->pool, record.endpoint());
   return owner == index || owner == sidecar::Registry::kNone || !core.registry()[owner].is_present();
@@ -151,8 +149,8 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
   const bool has_task = server.fact != sidecar::Registry::kNone;
   ServerCondition out;
   out.by_hand = server.observed.is_operators() || (!serves && has_task && is_task_out_by_hand(core, server.fact));
-  out.missing = sidecar::wants_rotation(server.wanted.goal) && !serves && !out.by_hand && !server.is_ejected &&
-                !server.is_standby;
+  out.missing = sidecar::wants_rotation(server.wanted.goal) && !server.wanted.is_kept() && !serves && !out.by_hand &&
+                !server.is_ejected && !server.is_standby;
   // Only a server in maintenance is polled: one in HAProxy's drain is not, and one that is back keeps its last count.
   const std::uint64_t polled = server.observed.is_draining() ? server.in_flight - server.old_in_flight : 0;
   const std::uint64_t counted = has_counts && server.observed.present ? server.requests_now : 0;
@@ -187,7 +185,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
   const bool has_counts = has_request_counts(core, now);
   std::vector<Shown> of_fact(core.registry().size(), shown_of_any_task(core));
   std::unordered_map<std::string, std::pair<ListedServer, Shown>> of_nobody;
-  core.each_server(now, [&](const sidecar::ServerView& server) {
+  core.each_server([&](const sidecar::ServerView& server) {
     if (server.fact != sidecar::Registry::kNone) return of_fact[server.fact].add(core, now, server, has_counts);
     if (!(core.proxy_up(server.proxy) && server.observed.present) && !server.row->old.may_exist()) return;
     auto& [row, shown] = of_nobody[std::string(server.pool) + "/" + std::string(server.server)];
@@ -215,7 +213,8 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
   };
   for (std::uint32_t i = 0; i < core.registry().size(); ++i) {
     const sidecar::TaskRecord& record = core.registry()[i];
-    const bool is_told_twice = record.by_key && record.shadowed && !of_fact[i].has_old_requests;
+    const bool is_told_twice =
+        record.by_key && core.registry().claim_of(record).is_taken() && !of_fact[i].has_old_requests;
     if (!record.used || !record.announcement.exists() || is_told_twice) continue;
     if (!is_live_task(core, i) && !of_fact[i].is_there) continue;
     const announce::Standing standing = core.standing(record, record.announcement->generation);
@@ -229,7 +228,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
     row.weight = record.announcement->weight;
     row.by_hand = of_fact[i].by_hand || is_task_out_by_hand(core, i);
     describe(core, record, standing, of_fact[i], row);
-    row.told_by = source_of(record);
+    row.told_by = source_of(core, record);
     finish(row, of_fact[i]);
   }
   for (auto& [name, found] : of_nobody) {

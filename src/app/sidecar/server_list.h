@@ -13,7 +13,7 @@
 namespace shoal::app {
 
 /// Who has told of it.
-[[nodiscard]] std::string_view source_of(const sidecar::TaskRecord& record);
+[[nodiscard]] std::string_view source_of(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
 /// It has announced itself and has not ended, though it may be out of rotation. A key of etcd that repeats a member's
 /// announcement is no second task.

@@ -76,7 +76,7 @@ class ShareReport {
       const sidecar::TaskRecord& task = registry[i];
       if (!task.has_server() || task.announcement->pool != backend_) continue;
       const share::Side side = rule_.empty() ? share::kOthers : task.group.side;
-      if (task.is_present() && !task.announcement.has_departed() && !task.shadowed) ++tasks_[side];
+      if (task.is_present() && !task.announcement.has_departed() && !registry.claim_of(task).is_taken()) ++tasks_[side];
       if (!proxies_.empty()) count_in_proxies(task, side);
     }
     if (!proxies_.empty()) return;

@@ -416,6 +416,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (!gossip_.started()) return;
     if (etcd_ != nullptr) follow_etcd();
     silence_->poll();
+    if (!config_writer_.servers().empty() && !std::exchange(file_told_, true)) {
+      tell_core(
+          [this](auto& core, Instant now, auto& out) { core.on_file_servers(now, config_writer_.servers(), out); });
+    }
     config_writer_.poll();
     configs_.poll();
     if (!stop_.is_asked()) blocker_log_.update(loop_.now(), view_.blockers(), log_);
@@ -468,7 +472,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     }
     for (const sidecar::Connect& connect : out.connects) {
       // One that finds no free slot (after a freeze both deadlines can be over) counts as timed out by the core's own.
-      static_cast<void>(probes_.start(connect.id, connect.place, loop_.now() + connect.kDeadline));
+      static_cast<void>(probes_.start(connect.id, connect.place, loop_.now() + connect.kDeadline, connect.needs_reset));
     }
     for (const sidecar::Event& event : out.events) note(event);
     for (const sidecar::WouldSend& line : out.would_send) {
@@ -543,6 +547,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::Timer blocker_timer_;  // Only makes a turn of the loop.
   std::array<bool, config::kSocketsMax> away_told_{};
   Instant started_{};
+  bool file_told_ = false;
   bool keys_told_ = false;
   bool met_somebody_ = false;
   bool ready_armed_ = false;

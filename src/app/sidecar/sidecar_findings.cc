@@ -3,6 +3,7 @@
 #include <string>
 
 #include "app/sidecar/server_list.h"
+#include "app/sidecar/sidecar_log.h"
 
 namespace shoal::app {
 namespace {
@@ -39,6 +40,25 @@ admin::Finding finding_of(const ListedServer& server) {
                   std::to_string(server.proxies) + " HAProxies";
   }
   return out;
+}
+
+void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::vector<admin::Finding>& out) {
+  constexpr Duration kShownFor = 5min;
+  std::size_t count = 0;
+  std::string example;
+  for (std::uint32_t i = 0; i < registry.size(); ++i) {
+    const sidecar::GossipPeer& peer = registry[i].peer;
+    if (!registry[i].is_present() || peer.wrongly_failed_at == kNever || now - peer.wrongly_failed_at > kShownFor)
+      continue;
+    if (++count == 1)
+      example = std::string(registry[i].node.view()) + " at " + std::string(to_text(peer.endpoint).view());
+  }
+  if (count == 0) return;
+  out.push_back({"gossip",
+                 "other members report tasks as failed that answer this sidecar: " + example +
+                     (count > 1 ? ", and " + std::to_string(count - 1) + " more" : ""),
+                 "they stay in rotation, but commands and changes of tags may not reach all members",
+                 std::string(kOpenGossipPorts)});
 }
 
 }  // namespace
@@ -79,6 +99,7 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
                    "delete it from haproxy.cfg, or name it in haproxy.adopt", admin::kError,
                    std::string(s.pool.view())});
   }
+  find_wrongly_failed(core.registry(), now, out);
   std::size_t tasks = 0, faults = 0, intended = 0;
   for (const ListedServer& server : list_servers(core, now, nullptr)) {
     if (server.state != "gone") ++tasks;
@@ -110,7 +131,8 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
 void find_pending_tags(const sidecar::Core& core, const sidecar::TagSource& tags, std::vector<admin::Finding>& out) {
   for (std::uint32_t i = 0, found = 0; i < core.registry().size() && found < kServersMost; ++i) {
     const sidecar::TaskRecord& task = core.registry()[i];
-    if (!task.has_server() || !task.is_present() || task.shadowed || task.is_further()) continue;
+    if (!task.has_server() || !task.is_present() || core.registry().claim_of(task).is_taken() || task.is_further())
+      continue;
     const std::string pending(tags.find(task, share::kPendingTag).value_or(""));
     if (pending.empty()) continue;
     ++found;

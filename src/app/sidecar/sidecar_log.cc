@@ -89,6 +89,9 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
       const bool needs_a_fix = e.kind == Kind::kTaskNeedsFix && !admin::is_by_operator(e.text);
       return log.warn("task not in rotation", {node, pool, reason, {"needs_a_fix", needs_a_fix}});
     }
+    case Kind::kWronglyFailed:
+      return log.warn("gossip reports a task as failed, but it answers the sidecar",
+                      {node, addr, {"fix", kOpenGossipPorts}});
     case Kind::kMembersFull: return log.warn("member refused: gossip.members_max is reached", {node});
   }
 }

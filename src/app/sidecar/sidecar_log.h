@@ -8,6 +8,9 @@
 
 namespace shoal::app {
 
+inline constexpr std::string_view kOpenGossipPorts =
+    "open the gossip ports, TCP and UDP, between all members in the firewall or security group";
+
 /// `socket` and `version`: of the HAProxy that the event is about. Events that say nothing to people give no line.
 void log_event(Log& log, const sidecar::Event& event, std::string_view socket, std::string_view version);
 

@@ -77,7 +77,7 @@ void add_totals(const sidecar::HaproxyInstance& instance, std::uint32_t backend_
 std::vector<Backends> count_backends(const sidecar::Core& core, Instant now) {
   std::vector<Backends> backends(core.proxies());
   std::array<std::bitset<sidecar::ServerTable::kBackendsMax + 1>, sidecar::Options::kProxiesMax> has_totals;
-  core.each_server(now, [&](const sidecar::ServerView& server) {
+  core.each_server([&](const sidecar::ServerView& server) {
     if (!core.proxy_up(server.proxy)) return;
     Backend& backend = backend_of(backends[server.proxy], server.pool);
     count(server, condition_of(core, server, core.has_counts(server.proxy)), backend);

@@ -117,7 +117,7 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
     row.needs_a_fix = standing.reason == announce::Reason::kFix && !admin::is_by_operator(row.reason);
     if (record.by_key && etcd_ != nullptr) row.key = etcd_->key_of(record.node);
     if (!record.by_key) row.node = record.node.view();
-    row.source = source_of(record);
+    row.source = source_of(*core_, record);
   }
   for (admin::BackendRow& row : serving) {
     if (out.backends.size() < admin::kRowsMax) out.backends.push_back(std::move(row));
@@ -168,7 +168,7 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
     for (std::size_t slot = 0; slot < haproxy::kOldMax; ++slot) row.old_processes += session.has_old(slot) ? 1 : 0;
     status.proxies.push_back(row);
   }
-  core_->each_server(now, [&](const sidecar::ServerView& server) {
+  core_->each_server([&](const sidecar::ServerView& server) {
     admin::ProxyRow& row = status.proxies[server.proxy];
     if (row.connected) count_server(*core_, server, row);  // Of one that is away nothing is known now.
     if (!server.slot.empty()) row.method = "slots, where a backend takes no servers at run time";

@@ -27,7 +27,7 @@ class Announcements {
   void on_sidecar(std::string_view name, const Endpoint& where, MemberStatus status, std::uint32_t version);
   /// From now on announcements carry the rule of their backend. `rules` outlives this object's use.
   void carry(const share::RuleBook& rules) { rules_ = &rules; }
-  void set_bound_port(std::uint16_t port) { set_.set_bound_port(port); }
+  void describe_task(std::uint16_t port, announce::WorkerKind worker) { set_.describe_task(port, worker); }
   void on_solicit(std::uint64_t ref, std::string_view from, Bytes payload) {
     apply(set_.on_solicit(loop_.now(), ref, from, payload));
   }

@@ -70,7 +70,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (!etcd.ok()) return bad_settings(etcd.error().message);
     const auto services = services_.open();
     if (!services.ok()) return unavailable(services.error().message);
-    announcements_.set_bound_port(services_.port(0));
+    announcements_.describe_task(services_.port(0),
+                                 config_.task.attach ? announce::WorkerKind::kAttached : announce::WorkerKind::kChild);
     announcements_.carry(control_.shares().rules());
     const auto bound = gossip_.bind();
     if (!bound.ok()) return unavailable(bound.error().message);

@@ -18,6 +18,12 @@ ProbeResult result_of(int code) {
   return code == ETIMEDOUT ? ProbeResult::kTimedOut : ProbeResult::kUnreachable;
 }
 
+/// Linux queues the ICMP error that has ended a connect. A reset leaves that queue empty.
+bool has_icmp_error(int fd) {
+  msghdr message{};
+  return ::recvmsg(fd, &message, MSG_ERRQUEUE | MSG_DONTWAIT) >= 0;
+}
+
 }  // namespace
 
 struct ConnectProbes::Slot {
@@ -37,6 +43,7 @@ struct ConnectProbes::Slot {
   Endpoint to;
   Instant deadline = kNever;
   bool used = false;
+  bool needs_reset = false;
   ProbeResult at_deadline = ProbeResult::kTimedOut;  // Something else when the connect failed at once.
 };
 
@@ -57,7 +64,7 @@ ConnectProbes::ConnectProbes(Loop& loop, Handler handler, std::size_t capacity)
 
 ConnectProbes::~ConnectProbes() = default;
 
-bool ConnectProbes::start(std::uint64_t token, const Endpoint& to, Instant deadline) {
+bool ConnectProbes::start(std::uint64_t token, const Endpoint& to, Instant deadline, bool needs_reset) {
   if (full()) return false;
   Slot* slot = nullptr;
   for (const auto& s : slots_) {
@@ -68,6 +75,7 @@ bool ConnectProbes::start(std::uint64_t token, const Endpoint& to, Instant deadl
   slot->used = true;
   slot->token = token;
   slot->to = to;
+  slot->needs_reset = needs_reset;
   slot->deadline = deadline;
   slot->at_deadline = ProbeResult::kTimedOut;
   const auto fail_later = [&](int code) {
@@ -104,6 +112,7 @@ void ConnectProbes::on_ready(Slot& slot) {
   int code = 0;
   socklen_t size = sizeof code;
   ::getsockopt(slot.watch.fd(), SOL_SOCKET, SO_ERROR, &code, &size);
+  if (code == ECONNREFUSED && slot.needs_reset && has_icmp_error(slot.watch.fd())) code = EHOSTUNREACH;
   finish(slot, result_of(code));
   arm();
 }

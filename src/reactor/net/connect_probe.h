@@ -30,8 +30,9 @@ class ConnectProbes {
   ~ConnectProbes();
 
   /// False when all are in use: ask again after the next answer. The answer never comes inside this call, and always
-  /// comes unless cancelled.
-  [[nodiscard]] bool start(std::uint64_t token, const Endpoint& to, Instant deadline);
+  /// comes unless cancelled. With `needs_reset` only the host's TCP reset is a refusal: a firewall's rejection by ICMP
+  /// is kUnreachable.
+  [[nodiscard]] bool start(std::uint64_t token, const Endpoint& to, Instant deadline, bool needs_reset = false);
   /// Ends every probe with this token without an answer.
   void cancel(std::uint64_t token);
 

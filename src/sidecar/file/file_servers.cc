@@ -1,157 +1,110 @@
 #include "sidecar/file/file_servers.h"
 
-#include <set>
+#include <algorithm>
+#include <map>
+#include <optional>
 #include <string_view>
-
-#include "sidecar/file/file_shares.h"
+#include <utility>
 
 namespace shoal::sidecar {
 namespace {
 
 using haproxy::FileServer;
 
-bool takes_requests(const FileServer& server) { return server.weight > 0 && !server.is_disabled; }
-
-struct SaidForFile {
-  FileServer line;
-  InFile in_file = InFile::kYes;
+struct Lines {
+  const FileServer* present = nullptr;
+  std::optional<FileServer> next;
+  bool is_decided = false;
 };
+
+std::optional<FileServer> line_of(const Core& core, const Server& server, const FileServer* present) {
+  const Decision& decision = server.decision();
+  const Observed& last = server.last_known();
+  const TaskRecord* const task = task_of(server, core.registry());
+  const Endpoint address =
+      task != nullptr && !decision.is_kept() ? task->endpoint() : endpoint_of(server, core.registry());
+  if (decision.goal == Goal::kAbsent || endpoint_hash(address) == 0) return std::nullopt;
+  FileServer line{server.backend, server.name, address, decision.weight};
+  const bool is_restored = core.options().may_change_haproxy();
+  if (decision.mark == Mark::kMaintenance || (decision.mark == Mark::kClosedDrain && is_restored)) {
+    line.weight = task != nullptr ? task->announcement->weight : static_cast<std::uint16_t>(last.weight);
+    line.is_disabled = true;
+    return line;
+  }
+  const bool opens = decision.may_open && decision.goal != Goal::kUnverified;
+  if (decision.goal == Goal::kOut) {
+    const Cause cause = decision.cause;
+    if (cause != Cause::kOperator && cause != Cause::kStandby && cause != Cause::kEjected) return std::nullopt;
+  } else if (!opens && !(last.in_rotation() && same_place(last.address, address))) {
+    if (present == nullptr) return std::nullopt;
+    line = *present;
+    if (decision.goal == Goal::kDrain) line.weight = 0;
+  }
+  line.is_disabled = line.is_disabled || decision.goal == Goal::kOut || (is_restored && last.is_down());
+  if (line.is_disabled || (is_restored && decision.mark == Mark::kDrain)) line.weight = 0;
+  return line;
+}
+
+/// Of a line for which no HAProxy has a row: its task may not have been heard of yet.
+bool may_stay(Instant now, const Core& core, const FileServer& line) {
+  const Registry& registry = core.registry();
+  return !core.knows_all(now) && registry.find_server(line.pool.view(), line.name.view()) == Registry::kNone &&
+         registry.endpoints().occupant(line.address) == Endpoints::kNone;
+}
+
+/// The HAProxies that can be seen count. If there is none, the one that was seen last, or else the first.
+bool counts_for_file(const Core& core, std::size_t proxy) {
+  if (core.has_read_a_table()) return core.instance(proxy).has_read();
+  const auto seen_at = [&core](std::size_t i) {
+    return core.compared_at(i) == kNever ? Instant::min() : core.compared_at(i);
+  };
+  std::size_t last = 0;
+  for (std::size_t i = 1; i < core.proxies(); ++i) last = seen_at(i) > seen_at(last) ? i : last;
+  return proxy == last;
+}
 
 }  // namespace
 
-FileServers::Gone& FileServers::note(Instant now, const FileServer& line) {
-  Gone& gone = gone_[{std::string(line.pool.view()), std::string(line.name.view())}];
-  if (gone.id == 0 || !same_place(gone.line.address, line.address))
-    gone = {.line = line, .since = now, .id = ++last_id_};
-  gone.line = line;
-  return gone;
-}
-
-std::vector<FileServer> FileServers::select(Instant now, const Core& core, const std::vector<FileServer>& standing) {
-  std::map<std::pair<std::string_view, std::string_view>, const SaidForFile*> known;
-  std::vector<SaidForFile> said;
-  core.each_for_file([&said](const FileServer& line, InFile in_file) { said.push_back({line, in_file}); });
-  for (const SaidForFile& one : said) {
-    const SaidForFile*& last = known[{one.line.pool.view(), one.line.name.view()}];
-    if (last == nullptr || last->in_file < one.in_file) last = &one;
-  }
-  const auto is_gone = [](InFile in_file) { return in_file == InFile::kByFloor || in_file == InFile::kUnlessRefused; };
-  std::vector<FileServer> out;
-  std::set<std::string> taken;  // The endpoints of those that serve, where a HAProxy's table does not tell.
-  for (const auto& [name, one] : known) {
-    if (one->in_file != InFile::kYes) continue;
-    out.push_back(one->line);
-    if (!core.has_read_a_table()) taken.emplace(to_text(one->line.address).view());
-  }
-  const auto is_taken = [&](const FileServer& line) {
-    return taken.contains(std::string(to_text(line.address).view()));
-  };
-  std::set<std::string> holding;  // Backends. While one holds a server, it may be this sidecar that is cut off.
-  for (auto& [name, gone] : gone_) {
-    if (std::exchange(gone.is_standing, false)) holding.insert(name.first);
-  }
-  const Policy& policy = core.options().policy;
-  std::erase_if(gone_, [&](const auto& entry) {
-    const auto& [name, gone] = entry;
-    if (const auto one = known.find(name); one != known.end()) return !is_gone(one->second->in_file);
-    const bool is_holding = holding.contains(name.first);
-    if (gone.answer.refused()) return !is_holding;
-    return is_taken(gone.line) || (now >= gone.since + policy.forget_after && !(is_holding && gone.answer.connected()));
-  });
-  for (const auto& [name, one] : known) {
-    if (is_gone(one->in_file)) note(now, one->line);
-  }
-  for (const FileServer& line : standing) {
-    InFile judged = core.has_read_a_table() ? InFile::kNo : InFile::kByFloor;
-    if (const auto one = known.find({line.pool.view(), line.name.view()}); one != known.end()) {
-      judged = one->second->in_file;
-    } else if (is_taken(line)) {
-      judged = InFile::kNo;
-    } else if (!core.knows_all(now)) {
-      judged = InFile::kAsItWas;
+std::vector<FileServer> file_servers(Instant now, const Core& core, const std::vector<FileServer>& present) {
+  std::map<std::pair<std::string_view, std::string_view>, Lines> by_name;
+  for (const FileServer& line : present) by_name[{line.pool.view(), line.name.view()}].present = &line;
+  const auto access = [](const FileServer& line) { return std::pair(!line.is_disabled, line.weight > 0); };
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    if (!counts_for_file(core, proxy)) continue;
+    const ServerTable& table = core.instance(proxy).table();
+    for (std::uint32_t row = 0; row < table.size(); ++row) {
+      const Server& server = table[row];
+      if (!server.used || server.adoption.is_foreign() || (server.slot.exists() && !server.task.has_record())) continue;
+      Lines& lines = by_name[{server.backend.view(), server.name.view()}];
+      lines.is_decided = true;
+      const std::optional<FileServer> line = line_of(core, server, lines.present);
+      if (line && (!lines.next || access(*line) > access(*lines.next))) lines.next = line;
     }
-    if (judged == InFile::kAsItWas) out.push_back(line);
-    if (!is_gone(judged)) continue;
-    Gone& gone = note(now, line);
-    gone.is_standing = true;
-    gone.ask = judged == InFile::kByFloor ? Ask::kFloor : Ask::kPlace;
   }
-  apply_floor(now, policy.removal_floor, out);
-  apply_shares(now, core, standing, out);
+  std::vector<FileServer> out;
+  for (const auto& [name, lines] : by_name) {
+    if (lines.next) out.push_back(*lines.next);
+    if (!lines.is_decided && may_stay(now, core, *lines.present)) out.push_back(*lines.present);
+  }
   return out;
 }
 
-/// Adds those to `out` that have to stay. Who has left without refusing still counts as a part of the backend.
-void FileServers::apply_floor(Instant now, std::uint32_t floor_percent, std::vector<FileServer>& out) {
-  std::map<std::string_view, PoolShare> shares;  // Of the backends where something is to be decided.
-  for (const auto& [name, gone] : gone_) {
-    if (gone.is_standing) shares[name.first] = {};
-  }
-  const auto count = [&shares](const FileServer& line, bool stays, bool answers) {
-    const auto share = shares.find(line.pool.view());
-    if (share == shares.end() || !takes_requests(line)) return;
-    ++share->second.whole;
-    share->second.staying += stays ? 1 : 0;
-    share->second.answering += stays && answers ? 1 : 0;
-  };
-  const auto may_stay = [](const Gone& gone) {
-    return gone.is_standing && !gone.answer.refused() && gone.answer.silences < kSilencesForLapse;
-  };
-  for (const FileServer& line : out) count(line, true, true);
-  for (auto& [name, gone] : gone_) {
-    if (gone.answer.refused()) continue;
-    count(gone.line, may_stay(gone), gone.answer.connected());
-    if (shares.contains(name.first) && !std::exchange(gone.is_probed, true)) probes_.emplace(now, Probe{name, gone.id});
-  }
-  for (auto& [name, gone] : gone_) {
-    if (!may_stay(gone)) continue;
-    PoolShare& share = shares[name.first];
-    PoolShare others = share;
-    if (takes_requests(gone.line)) {
-      --others.staying;
-      others.answering -= gone.answer.connected() ? 1 : 0;
+bool are_loaded(const Core& core, const std::vector<FileServer>& servers) {
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    if (!core.instance(proxy).has_read()) continue;
+    const ServerTable& table = core.instance(proxy).table();
+    const bool has_all = std::all_of(servers.begin(), servers.end(), [&table](const FileServer& server) {
+      const Server* const shown = table.find_server(server.pool.view(), server.name.view());
+      return shown != nullptr && shown->observed().present && same_place(shown->observed().address, server.address);
+    });
+    std::size_t present = 0;
+    for (std::uint32_t row = 0; row < table.size(); ++row) {
+      const Server& server = table[row];
+      present += !server.adoption.is_foreign() && !server.slot.exists() && server.observed().present ? 1 : 0;
     }
-    const Ruling ruling = rule(now, gone.ask, gone.answer, others, least_staying(share.whole, floor_percent));
-    if (ruling == Ruling::kHold && gone.ask == Ask::kFloor && !std::exchange(gone.is_held, true))
-      newly_held_.push_back(gone.line);
-    if (ruling == Ruling::kWait || ruling == Ruling::kHold) {
-      out.push_back(gone.line);
-    } else {
-      share = others;
-    }
+    if (!has_all || present != servers.size()) return false;
   }
-}
-
-FileServers::Gone* FileServers::find(const Probe& probe) {
-  const auto known = gone_.find(probe.name);
-  return known != gone_.end() && known->second.id == probe.of ? &known->second : nullptr;
-}
-
-void FileServers::take_probes(Instant now, std::size_t room, std::vector<Connect>& out) {
-  while (out.size() < room && now >= next_deadline()) {
-    Probe probe = std::move(probes_.extract(probes_.begin()).mapped());
-    const Gone* const gone = find(probe);
-    if (gone == nullptr) continue;
-    out.push_back({++last_id_, gone->line.address, Connect::Before::kLeaving});
-    open_.emplace(last_id_, std::move(probe));
-  }
-}
-
-bool FileServers::on_probe_result(Instant now, std::uint64_t id, ConnectResult result) {
-  auto ended = open_.extract(id);
-  Gone* const gone = ended.empty() ? nullptr : find(ended.mapped());
-  if (gone == nullptr) return false;
-  PlaceAnswer& answer = gone->answer;
-  const bool is_news = !answer.is_fresh(now) || answer.result != result || answer.silences + 1 == kSilencesForLapse;
-  // What accepts after it was silent may be somebody else.
-  const bool has_lapsed = answer.silences >= kSilencesForLapse && gone->is_standing;
-  if (!has_lapsed || result != ConnectResult::kConnected) answer.take(now, result);
-  if (answer.refused()) return true;
-  const bool is_urgent = answer.silences > 0 ? gone->is_standing : now < gone->since + kKeyOwnerStopsWithin;
-  const Duration soon = quick_probe_interval(gone_.size(), kAskAgainHeld);
-  const Duration usual = gone->is_standing ? kAskAgainHeld : kAskAgainOut;
-  probes_.emplace(now + (is_urgent ? soon : usual), std::move(ended.mapped()));
-  return is_news;
+  return true;
 }
 
 }  // namespace shoal::sidecar

@@ -52,9 +52,9 @@ void Queries::on_member(Instant now, const Member& member, TaskOutbox& out) {
   if (!was_alive || has_moved) record.peer.alive_since = now;
   if (has_moved) registry_.forget_answer(index);
   record.peer.may_speak = true;
-  registry_.set_gossip_address(now, index, member.gossip);
   record.peer.is_shoal = member.is_shoal;
   record.peer.is_task = member.is_task;
+  registry_.set_gossip_address(now, index, member.gossip);
   registry_.each_of_node(index, [&](std::uint32_t i) { registry_[i].tags = member.tags; });
   // With other tags it may be refused, or let in, where it was not: asked, it asks what has become of it.
   if (has_moved || has_other_tags) registry_.revoke_confirmations(index);
@@ -153,7 +153,7 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
   if (index == Registry::kNone) return refuse(kKind, ref, Reason::kRetry, kNoRoom, out);
   const TaskRecord& record = registry_[index];
   const Question asked{kKind, said->state, said->generation.start_id};
-  const Freshness judged = registry_.freshness(now, record, *said);
+  const Freshness judged = registry_.starts().freshness(now, record, *said);
   switch (judged) {
     case Freshness::kNews:
     case Freshness::kAgain:
@@ -201,7 +201,7 @@ void Queries::judge_departure(Instant now, std::uint64_t ref, std::uint32_t firs
   const std::uint32_t index = said->further ? registry_.find_or_add_further(first, said->pool) : first;
   if (index == Registry::kNone) return refuse(kAsked.kind, ref, Reason::kRetry, kNoRoom, out);
   const TaskRecord& record = registry_[index];
-  switch (registry_.freshness(now, record, *said)) {
+  switch (registry_.starts().freshness(now, record, *said)) {
     case Freshness::kNews:
     case Freshness::kAgain:
       ++counters_.departs_taken;

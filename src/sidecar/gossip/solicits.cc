@@ -50,17 +50,25 @@ bool Solicits::is_asking(std::uint32_t index) const {
   return std::any_of(asking_.begin(), asking_.end(), [index](const Asking& a) { return a.fact == index; });
 }
 
-bool Solicits::is_doubted(std::uint32_t index) const {
-  const TaskRecord& record = registry_[index];
-  if (!record.peer.is_shoal || !record.peer.is_task) return false;
-  return record.is_remembered() ||
-         ((record.is_present() || record.membership.has_failed()) && registry_.is_doubted(index));
+bool Solicits::is_asked_for_proof(std::uint32_t index) const {
+  bool found = false;
+  registry_.each_of_node(index, [&](std::uint32_t i) { found = found || registry_.endpoints()[i].is_asked(); });
+  return found && (registry_[index].is_present() || registry_[index].membership.has_failed());
+}
+
+bool Solicits::lacks_proof(Instant now, std::uint32_t index) const {
+  bool found = false;
+  registry_.each_of_node(index, [&](std::uint32_t i) {
+    found = found || registry_.endpoints()[i].needs_proof(now) || registry_.endpoints()[i].is_withheld(now);
+  });
+  return found;
 }
 
 bool Solicits::has_reason(std::uint32_t index) const {
   const TaskRecord& record = registry_[index];
   if (!record.peer.may_speak || !record.is_present()) return false;
-  return registry_.has_claim(index) || (record.peer.is_task && (!is_known_well(record) || record.is_displaced));
+  return registry_.has_claim(index) ||
+         (record.peer.is_task && (!is_known_well(record) || registry_.claim_of(record).is_displaced()));
 }
 
 void Solicits::want(std::uint32_t index, bool first) {
@@ -100,10 +108,11 @@ void Solicits::start_wanted(Instant now, TaskOutbox& out) {
     (is_first ? queued_[index].in_wanted_first : queued_[index].in_wanted) = false;
     const bool may_be_asked = objection(record.peer.endpoint.addr, options_.allow_loopback) == Objection::kNone;
     const bool is_brief = !has_reason(index);
-    if (is_asking(index) || (is_brief && !is_doubted(index)) || !may_be_asked) continue;
+    if (is_asking(index) || (is_brief && !is_asked_for_proof(index)) || !may_be_asked) continue;
     Asking& asking = asking_.emplace_back();
     asking.fact = index;
     asking.is_brief = is_brief;
+    asking.first_try = now;
     asking.nonce = rng_.next() | 1;  // 0 means none.
     ask(now, asking, out);
   }
@@ -139,18 +148,19 @@ void Solicits::ask_on(Instant now, TaskOutbox& out) {
       ask(now, asking_[i], out);
     } else {
       asking_.swap_erase(i);
-      if (record.is_present() && registry_.is_doubted(index)) want(index, false);  // Until gossip calls it failed.
+      if (record.is_present() && lacks_proof(now, index)) want(index, false);  // Until gossip calls it failed.
     }
   }
 }
 
-void Solicits::on_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, TaskOutbox& out) {
+std::uint32_t Solicits::on_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload,
+                                  TaskOutbox& out) {
   const Asking* const asked = std::find_if(asking_.begin(), asking_.end(), [token](const Asking& asking) {
     return std::find(asking.tokens.begin(), asking.tokens.end(), token) != asking.tokens.end();
   });
   if (asked == asking_.end()) {
     ++counters_.answers_unexpected;
-    return;
+    return Registry::kNone;
   }
   const std::uint32_t index = asked->fact;
   const TaskRecord& record = registry_[index];
@@ -158,17 +168,19 @@ void Solicits::on_answer(Instant now, std::uint64_t token, std::string_view from
   const bool is_own = record.node == from && said.has_value() && (!record.peer.is_shoal || said->nonce == asked->nonce);
   if (!is_own) {  // Asked on: the right one may still come.
     ++counters_.answers_bad;
-    if (said && said->nonce == asked->nonce) registry_.displace(now, index);  // Another node has that address.
-    return;
+    if (said && said->nonce == asked->nonce) registry_.on_answer_of_another(now, index, *said);
+    return Registry::kNone;
   }
+  const Instant asked_at = asked->first_try;
   asking_.swap_erase(static_cast<std::size_t>(asked - asking_.begin()));
   if (record.peer.may_speak && record.is_present()) {
     take(now, index, *said);
   } else if (record.peer.may_speak) {
     out.add(PushPull{record.peer.endpoint});  // It lives, and gossip is to learn that.
   }
-  if (said->nonce != 0) registry_.on_answer(now, index, *said);
+  if (said->nonce != 0) registry_.on_answer(now, index, *said, asked_at);
   start_wanted(now, out);
+  return said->nonce != 0 ? index : Registry::kNone;
 }
 
 /// The member has answered at its own address, so whatever it says or has said is confirmed.
@@ -187,7 +199,7 @@ void Solicits::take(Instant now, std::uint32_t index, const announce::Announceme
     // Who numbers nothing may have answered before it departed: only an announce of its own brings it back.
     const bool may_be_old = start_id == 0 && record.announcement.has_departed() && !record.announcement.is_outdated() &&
                             !record.confirmation.has_claim();
-    const Freshness judged = registry_.freshness(now, record, said);
+    const Freshness judged = registry_.starts().freshness(now, record, said);
     const bool is_news =
         judged == Freshness::kNews || judged == Freshness::kAgain || (judged == Freshness::kEarlierStart && is_shoals);
     if (is_news && !may_be_old) registry_.take(now, index, said);

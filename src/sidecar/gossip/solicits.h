@@ -7,7 +7,7 @@
 // never answers (a stock agent whose script only announces) is believed once it has stayed alive for `quiet_peer_after`
 // since: the gossip layer's probes go to that same address and name.
 //
-// A task whose endpoint is in doubt (identity.h) is asked too, briefly, even if it is called failed or only remembered.
+// A task of which Endpoints wants a proof is asked too, briefly, even if it is called failed or only remembered.
 //
 // One answer is for all backends of a task. An index is that of a node's first record.
 #pragma once
@@ -49,7 +49,8 @@ class Solicits final {
   /// Asks those that are wanted, as many as may be under way.
   void start_wanted(Instant now, TaskOutbox& out);
 
-  void on_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, TaskOutbox& out);
+  /// Returns the task that has proved itself with that; Registry::kNone if none has.
+  std::uint32_t on_answer(Instant now, std::uint64_t token, std::string_view from, Bytes payload, TaskOutbox& out);
   void on_deadline(Instant now, TaskOutbox& out);
 
   [[nodiscard]] Instant next_deadline() const;
@@ -62,9 +63,10 @@ class Solicits final {
   struct Asking {
     std::uint32_t fact = 0;
     InlineVector<std::uint64_t, 5> tokens;  // One for each try.
+    Instant first_try{};
     std::uint64_t nonce = 0;
     std::uint32_t tries = 0;
-    bool is_brief = false;  // It is asked only because it is in doubt.
+    bool is_brief = false;  // It is asked only for a proof.
     Instant next_try{};
   };
 
@@ -74,7 +76,8 @@ class Solicits final {
   };
 
   [[nodiscard]] bool is_asking(std::uint32_t index) const;
-  [[nodiscard]] bool is_doubted(std::uint32_t index) const;
+  [[nodiscard]] bool is_asked_for_proof(std::uint32_t index) const;
+  [[nodiscard]] bool lacks_proof(Instant now, std::uint32_t index) const;
   [[nodiscard]] bool has_reason(std::uint32_t index) const;
   void ask(Instant now, Asking& asking, TaskOutbox& out);
   void ask_on(Instant now, TaskOutbox& out);

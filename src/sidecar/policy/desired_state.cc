@@ -9,66 +9,48 @@ namespace {
 // stands stays.
 constexpr Duration kBackWithoutAWord = 60s;
 
-Wanted out(Goal goal, Ask ask = Ask::kNothing) {
-  Wanted result;
-  result.goal = goal;
-  result.ask = ask;
-  return result;
+Intent intent_of(const TaskRecord& record, Objection objected) {
+  const Membership& member = record.membership;
+  const bool has_left = member.is_known() && !member.is_present() && !member.has_failed();
+  if (record.announcement.has_departed() || has_left || objected == Objection::kMemberNotAllowed)
+    return Intent::kRemove;
+  if (record.departs() || record.is_withdrawn || record.wish == announce::Wish::kMaint) return Intent::kClose;
+  return record.wish == announce::Wish::kDrain ? Intent::kDrain : Intent::kServe;
 }
 
-Wanted in_rotation(const TaskRecord& record, const Policy& policy) {
-  Wanted result;
-  const bool reached =
-      (record.reachability.is_reached() || !policy.verify) && !record.needs_confirmation() && !record.is_unproven;
-  result.goal = reached ? Goal::kInRotation : Goal::kUnverified;
-  result.weight = record.announcement->weight;
-  return result;
-}
-
-Wanted in_drain(const TaskRecord& record, const Policy& policy) {
-  Wanted result = out(Goal::kDrain);
-  result.is_verified = in_rotation(record, policy).goal == Goal::kInRotation;
-  return result;
-}
-
-Wanted of_one_that_failed(const TaskRecord& record, const Policy& policy, Instant now) {
-  const bool is_out_anyway = record.shadowed || record.is_withdrawn || record.wish != announce::Wish::kNone;
-  const bool is_doubted = now < record.doubted_until;
-  const Ask ask = record.vouched || is_doubted ? Ask::kPlace : Ask::kFloor;
-  Wanted result = out(Goal::kAbsent, is_out_anyway ? Ask::kNothing : ask);
-  if (is_doubted) result.changes_at = record.doubted_until;
-  if (now >= record.membership.gone_since() + policy.grace) return result;
-  result.goal = Goal::kOut;
-  result.changes_at = earlier(result.changes_at, record.membership.gone_since() + policy.grace);
-  return result;
-}
-
-/// Back from the dead, and has not said anything since: what is out stays out, ready to return.
-Wanted of_one_that_is_back(const TaskRecord& record, Instant now) {
-  const Instant patient_until =
-      record.membership.back_since() == kNever ? now : record.membership.back_since() + kBackWithoutAWord;
-  Wanted result = out(Goal::kOut, now < patient_until || record.vouched ? Ask::kPlace : Ask::kFloor);
-  if (now < patient_until) result.changes_at = patient_until;
-  return result;
-}
-
-Wanted of_a_member_that_is_there(const TaskRecord& record, const Policy& policy, Instant now) {
-  if (record.shadowed || record.wish == announce::Wish::kMaint) return out(Goal::kOut);
-  if (now < record.suspended_until()) return {.goal = Goal::kOut, .changes_at = record.suspended_until()};
-  if (record.announcement.is_outdated())
-    return record.wish == announce::Wish::kNone ? of_one_that_is_back(record, now) : out(Goal::kOut);
-  switch (record.announcement->state) {
-    case announce::TaskState::kReady:
-      if (record.wish == announce::Wish::kDrain) return in_drain(record, policy);
-      if (record.silence.is_silent()) return out(Goal::kOut, Ask::kFloor);
-      if (record.cut_since != kNever) return out(Goal::kOut, Ask::kPlace);
-      return in_rotation(record, policy);
-    case announce::TaskState::kUnready:
-    case announce::TaskState::kUnknown:
-      return out(Goal::kOut, record.wish == announce::Wish::kNone ? Ask::kFloor : Ask::kNothing);
-    case announce::TaskState::kDeparting: return out(Goal::kOut);  // For a while: `departed` is the one for good.
+void set_suspicion(Instant now, const TaskRecord& record, const ClaimState& claim, Candidate& out) {
+  const Membership& member = record.membership;
+  const bool is_ready = record.announcement->state == announce::TaskState::kReady;
+  if (record.silence.is_silent()) {
+    out.suspicion = Suspicion::kLost;
+  } else if (record.announcement.is_outdated() || member.has_failed()) {
+    const Instant patient_until = member.is_present() ? member.back_since() + kBackWithoutAWord : record.doubted_until;
+    out.suspicion = is_ready && (now < patient_until || claim.has_key()) ? Suspicion::kSlight : Suspicion::kLost;
+    if (now < patient_until) out.changes_at = earlier(out.changes_at, patient_until);
+  } else if (!is_ready) {
+    out.suspicion = Suspicion::kUnready;
+  } else if (record.cut_since != kNever) {
+    out.suspicion = Suspicion::kSlight;
+  } else if (claim.is_unproven()) {
+    out.suspicion = Suspicion::kUnproven;
+    if (out.cause == Cause::kNone) out.cause = Cause::kUnconfirmed;
   }
-  SHOAL_UNREACHABLE();
+}
+
+Cause cause_of(const TaskRecord& record, Objection objected, Ownership ownership) {
+  if (record.announcement.has_departed()) return record.is_present() ? Cause::kStopping : Cause::kStopped;
+  if (record.departs()) return Cause::kWithdrawn;
+  if (record.is_withdrawn) return Cause::kKeyDeleted;
+  if (!record.is_present())
+    return record.by_key ? Cause::kKeyGone : record.membership.has_failed() ? Cause::kFailed : Cause::kLeft;
+  if (objected != Objection::kNone) return Cause::kNotAllowed;
+  if (record.wish != announce::Wish::kNone && ownership != Ownership::kTaken) return Cause::kOperator;
+  if (record.announcement.is_outdated()) return Cause::kRejoined;
+  if (record.silence.is_silent()) return Cause::kSilent;
+  if (record.cut_since != kNever) return Cause::kExited;
+  if (ownership == Ownership::kTaken) return Cause::kTaken;
+  if (record.announcement->state != announce::TaskState::kReady) return Cause::kUnready;
+  return ownership == Ownership::kDoubted ? Cause::kUnconfirmed : Cause::kNone;
 }
 
 /// A key of etcd has an address and no tags.
@@ -99,31 +81,27 @@ Objection objection(const IpAddress& addr, bool allow_loopback) {
   return addr.is_loopback() && !allow_loopback ? Objection::kLoopback : Objection::kNone;
 }
 
-bool is_in_maintenance_by_wish(const TaskRecord& record) {
-  return record.wish == announce::Wish::kMaint && record.is_present() && !record.departs() && !record.shadowed;
-}
-
-Wanted wanted(const TaskRecord& record, const Policy& policy, Instant now) {
-  Wanted result;
-  result.objection = objection(record, policy);
-  if (!record.announcement.exists()) return result;
-  if (record.announcement.has_departed() || result.objection == Objection::kMemberNotAllowed) {
-    result.goal = Goal::kAbsent;
-    return result;
+Candidate candidate_of(Instant now, const TaskRecord& record, const ClaimState& claim, const Policy& policy,
+                       const LocalEvidence& local) {
+  if (!record.announcement.exists()) return {.intent = Intent::kIgnore};
+  const Objection objected = objection(record, policy);
+  const Verdict verdict = claim.verdict(now, local);
+  Candidate out{.ownership = verdict.ownership,
+                .intent = intent_of(record, objected),
+                .cause = cause_of(record, objected, verdict.ownership),
+                .is_verified = record.reachability.is_reached() || !policy.verify,
+                .group = record.group,
+                .weight = objected == Objection::kNone ? record.announcement->weight : std::uint16_t{0},
+                .changes_at = verdict.changes_at};
+  set_suspicion(now, record, claim, out);
+  if (!record.membership.has_failed()) return out;
+  const Instant grace_ends = record.membership.gone_since() + policy.grace;
+  if (now < grace_ends) {
+    out.changes_at = earlier(out.changes_at, grace_ends);
+  } else {
+    out.expiry = record.membership.status() == MemberStatus::kReaped ? Expiry::kForgotten : Expiry::kGraceOver;
   }
-  if (result.objection != Objection::kNone) return result;
-  switch (record.membership.status()) {
-    case MemberStatus::kAlive:
-    case MemberStatus::kSuspect:
-    case MemberStatus::kRemembered: return of_a_member_that_is_there(record, policy, now);
-    case MemberStatus::kFailed: return of_one_that_failed(record, policy, now);
-    case MemberStatus::kReaped:
-      if (record.membership.has_failed()) return of_one_that_failed(record, policy, now);
-      return out(Goal::kAbsent);
-    case MemberStatus::kLeaving:
-    case MemberStatus::kLeft: return out(Goal::kAbsent);
-  }
-  SHOAL_UNREACHABLE();
+  return out;
 }
 
 }  // namespace shoal::sidecar

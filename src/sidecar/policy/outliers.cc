@@ -20,6 +20,11 @@ constexpr double kShareMinByUrl = 0.9;
 constexpr Duration kWindowMax = 5min;
 constexpr Duration kHistoryFadesIn = 10s;
 
+constexpr double kLatestRequests = 40;
+constexpr double kLatestFailuresMin = 8;
+constexpr double kShareForErrors = 0.2;
+constexpr double kShareForUseless = 0.8;  // Of one reading, in which some requests have only begun.
+
 constexpr Duration kStallMin = 2s;
 constexpr Duration kStallMinOnTrial = 500ms;
 constexpr Duration kStallMinWithoutPeers = 5s;
@@ -64,6 +69,7 @@ void OutlierDetector::add_to(BackendSample& backend, Instant now, const ServerTr
 Outlier OutlierDetector::judge(Instant now, const ServerTraffic& traffic, const BackendSample& backend,
                                bool is_on_trial) {
   const Outcomes last = outcomes_of(traffic.last());
+  note_latest(now, last);
   extend_window(now, last, backend.last - last);
   is_proven_ = fails(last, backend);
   const Duration elapsed = now - std::exchange(judged_at_, now);
@@ -72,6 +78,21 @@ Outlier OutlierDetector::judge(Instant now, const ServerTraffic& traffic, const 
   history_ = Outcomes{history_.requests * kept, history_.failures * kept} + last;
   if (stalls(now, traffic, backend, is_on_trial)) return Outlier::kStalls;
   return is_proven_ ? Outlier::kFails : Outlier::kNo;
+}
+
+void OutlierDetector::note_latest(Instant now, const Outcomes& last) {
+  if (last.requests == 0) return;
+  const double kept = std::min(1.0, kLatestRequests / std::max(1.0, latest_.requests));
+  latest_ = Outcomes{latest_.requests * kept, latest_.failures * kept} + last;
+  failures_in_a_row_ = last.share() >= kShareForUseless ? failures_in_a_row_ + last.failures : 0;
+  if (last.failures > 0) failed_at_ = now;
+}
+
+Health OutlierDetector::health(Instant now) const {
+  if (is_stalled_) return Health::kUseless;
+  if (now - failed_at_ > kHistoryFadesIn) return Health::kGood;
+  if (failures_in_a_row_ >= kLatestFailuresMin) return Health::kUseless;
+  return latest_.failures >= kLatestFailuresMin && latest_.share() >= kShareForErrors ? Health::kErrors : Health::kGood;
 }
 
 void OutlierDetector::extend_window(Instant now, const Outcomes& last, const Outcomes& peers_last) {

@@ -15,6 +15,7 @@
 
 #include "base/rng.h"
 #include "base/time.h"
+#include "sidecar/policy/decide.h"
 #include "sidecar/policy/traffic.h"
 
 namespace shoal::sidecar {
@@ -56,11 +57,14 @@ class OutlierDetector {
 
   /// It gets requests and completes none, whatever its peers do.
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
+  /// By its own latest requests alone: kGood, kErrors or kUseless.
+  [[nodiscard]] Health health(Instant now) const;
   // The open window.
   [[nodiscard]] const Outcomes& own() const { return own_; }
   [[nodiscard]] const Outcomes& peers() const { return peers_; }
 
  private:
+  void note_latest(Instant now, const Outcomes& last);
   void extend_window(Instant now, const Outcomes& last, const Outcomes& peers_last);
   [[nodiscard]] bool fails(const Outcomes& last, const BackendSample& backend) const;
   [[nodiscard]] bool stalls(Instant now, const ServerTraffic& traffic, const BackendSample& backend, bool is_on_trial);
@@ -69,6 +73,9 @@ class OutlierDetector {
   Outcomes own_;
   Outcomes peers_;
   Outcomes better_tail_;  // The end of `own_`, while that has less than half its share of failures.
+  Outcomes latest_;       // Its last few dozen requests.
+  double failures_in_a_row_ = 0;
+  Instant failed_at_{};
   Instant judged_at_{};
   Instant opened_at_{};
   bool is_proven_ = false;  // If it stays for want of room, it is judged afresh.
@@ -81,7 +88,7 @@ class Ejection {
   static constexpr Duration kFirstPause = 10s;
   static constexpr Duration kLongestPause = 5min;
   static constexpr Duration kForgetOneAfter = 1min;  // In rotation.
-  static constexpr Duration kReturnTakes = 2s;
+  static constexpr Duration kTrial = 5s;
 
   void begin(Instant now, Rng& rng);
   void end(Instant now);
@@ -90,10 +97,8 @@ class Ejection {
 
   [[nodiscard]] bool is_active() const { return until_ != kNever; }
   [[nodiscard]] Instant until() const { return until_; }
-  /// It has just ended, and HAProxy may not show that yet.
-  [[nodiscard]] bool is_ending(Instant now) const {
-    return !is_active() && level_ > 0 && now < ended_at_ + kReturnTakes;
-  }
+  /// It has just returned.
+  [[nodiscard]] bool is_on_trial(Instant now) const { return !is_active() && level_ > 0 && now < ended_at_ + kTrial; }
   /// How many ejections still count against it.
   [[nodiscard]] std::uint32_t level(Instant now) const;
 
@@ -108,7 +113,7 @@ struct EjectionState : Ejection {
   Outlier cause = Outlier::kNo;
   Tally own;
   Tally peers;
-  bool has_just_ended = false;  // Until the server is planned next.
+  bool is_proposed = false;  // Until the next decision.
 };
 
 }  // namespace shoal::sidecar

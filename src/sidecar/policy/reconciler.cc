@@ -5,7 +5,7 @@ namespace {
 
 constexpr std::uint32_t kRefusalsBeforePurge = 2;  // Idle connections normally go within 15 ms of the maintenance.
 
-NextStep bring_in(const Wanted& wanted, const Endpoint& place, const Observed& observed) {
+NextStep bring_in(const Decision& wanted, const Endpoint& place, const Observed& observed) {
   const bool is_verified = wanted.goal == Goal::kInRotation;
   if (!observed.present) return {is_verified ? Step::kAdd : Step::kNone};
   if (observed.is_operators()) return {};
@@ -34,12 +34,12 @@ NextStep remove(const Observed& observed, Instant now) {
   return {Step::kDelete};
 }
 
-NextStep drain(const Endpoint& place, const Observed& observed, Instant now) {
+NextStep drain(bool may_open, const Endpoint& place, const Observed& observed, Instant now) {
   if (!observed.present || observed.is_operators()) return {};
   // A drain leaves it to those whose cookie leads there; at another place than its task's that serves nobody.
   if (!same_place(observed.address, place)) return remove(observed, now);
   const bool is_drained = (observed.admin & haproxy::kAdminDrainBits) != 0 && !observed.in_maintenance();
-  return {is_drained ? Step::kNone : Step::kDrain};
+  return {is_drained || (observed.in_maintenance() && !may_open) ? Step::kNone : Step::kDrain};
 }
 
 }  // namespace
@@ -59,7 +59,11 @@ void Observed::copy_from(const haproxy::ServerRow& row) {
   unchanged_sec = row.unchanged_sec;
 }
 
-NextStep next_step(const Wanted& wanted, const Endpoint& place, const Observed& observed, Instant now) {
+NextStep next_step(const Decision& wanted, const Endpoint& place, const Observed& observed, Instant now) {
+  if (observed.is_operators() && wanted.goal != Goal::kAbsent) {
+    if (wanted.mark == Mark::kClosedDrain && !observed.in_maintenance()) return {Step::kCloseMark};
+    if (wanted.mark == Mark::kDrain && observed.in_maintenance()) return {Step::kOpenMark};
+  }
   switch (wanted.goal) {
     case Goal::kNone: return {};
     case Goal::kUnverified:
@@ -70,7 +74,7 @@ NextStep next_step(const Wanted& wanted, const Endpoint& place, const Observed& 
       }
       return bring_in(wanted, place, observed);
     case Goal::kOut: return take_out(observed, false);
-    case Goal::kDrain: return drain(place, observed, now);
+    case Goal::kDrain: return drain(wanted.may_open, place, observed, now);
     case Goal::kAbsent: return remove(observed, now);
   }
   SHOAL_UNREACHABLE();

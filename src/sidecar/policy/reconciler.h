@@ -4,7 +4,7 @@
 // maintenance, but for the weight: shoal adds with weight 0, enables, and sets the weight last; it takes out with
 // weight 0 first and maintenance second. So weight 0 with admin bits is ours, to be continued; admin bits with a weight
 // above 0 are an operator's, to be kept. Only a server that is to be deleted is taken whatever its mark. A server on
-// standby (share_weights.h) has weight 0, so an operator's mark on it does not last.
+// standby has weight 0, so an operator's mark on it does not last.
 #pragma once
 
 #include <cstdint>
@@ -71,9 +71,11 @@ enum class Step : std::uint8_t {
   kRestore,    // A new process has the server from its files, in another state than the last one had (saved_states.h).
   kTakeOut,    // weight 0, maintenance.
   kDrain,      // weight 0, drain.
+  kCloseMark,  // maintenance, with the weight that marks an operator's drain.
+  kOpenMark,   // drain, likewise.
   kDelete,     // Of a slot: it is free for another task.
   kPurgeIdle,  // drain, maintenance: on 2.6 a request that ended after the maintenance left its connection in the pool.
-  kStopCheck,  // disable health: it is down, and its check must not bring it up (identity.h).
+  kStopCheck,  // disable health: it is down, and its check must not bring it up (endpoints.h).
   kStartCheck,  // enable health.
 };
 
@@ -95,6 +97,6 @@ struct NextStep {
   Instant not_before = kNever;  // With kNone: when to ask again although nothing changed.
 };
 
-[[nodiscard]] NextStep next_step(const Wanted& wanted, const Endpoint& place, const Observed& observed, Instant now);
+[[nodiscard]] NextStep next_step(const Decision& wanted, const Endpoint& place, const Observed& observed, Instant now);
 
 }  // namespace shoal::sidecar

@@ -1,5 +1,5 @@
 // The rules for shares that are in force at this sidecar, its zone, and what each side's requests have come to. One for
-// all HAProxies; share_weights.h acts on it.
+// all HAProxies; decide.h acts on it.
 #pragma once
 
 #include <array>

@@ -50,8 +50,9 @@ bool Adoption::is_replaced(Instant now, const Server& server, const TaskRecord& 
   const bool serves = ours != nullptr && ours->observed().in_rotation();
   if (ours != nullptr && ours->is_on_standby()) return true;
   if (serves && same_place(ours->observed().address, server.observed().address)) return true;
-  const Wanted goal = wanted(task, options_.policy, now);
-  return is_leaving(goal.goal) && (goal.ask == Ask::kNothing || (ours != nullptr && ours->floor.is_released()));
+  if (ours != nullptr) return is_leaving(ours->decision().goal) && !ours->ejection.is_active();
+  const Candidate candidate = candidate_of(now, task, registry_.claim_of(task), options_.policy);
+  return !candidate.is_suspect() && is_leaving(decide_alone(candidate).goal);
 }
 
 void Adoption::update(Instant now, Server& server, Reporter& report) const {

@@ -10,8 +10,8 @@
 #include "base/time.h"
 #include "sidecar/policy/foreign.h"
 #include "sidecar/table/reporter.h"
-#include "sidecar/table/server_goal.h"
 #include "sidecar/table/server_table.h"
+#include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
 

@@ -34,7 +34,8 @@ bool Batch::can_query_rows() const {
     const Server& server = table_[planned.row];
     // A slot's row depends on other rows. A new server's address may be a foreign server's, which is to be adopted.
     return server.slot.exists() || server.adoption.is_foreign() || planned.step == Step::kDrain ||
-           server.saved.exists() || (planned.step == Step::kAdd && !options_.adopt.empty()) ||
+           server.saved.exists() || server.observed().is_operators() ||
+           (planned.step == Step::kAdd && !options_.adopt.empty()) ||
            (planned.step == Step::kBringUp && SlowStart::is_taken_over(server));
   });
 }

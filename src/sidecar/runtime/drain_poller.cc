@@ -27,10 +27,10 @@ void DrainPoller::inherit(std::uint32_t row, const Server& previous) {
   if (previous.observed().is_draining()) watch(row);
 }
 
-bool DrainPoller::stays_out(Instant now, const Server& server) const {
+bool DrainPoller::stays_out(const Server& server) {
   const Observed& observed = server.observed();
   if (observed.is_taken_out() || (observed.is_slot && !server.task.has_record())) return true;
-  const Goal goal = goal_of(now, server, inputs_).goal;
+  const Goal goal = server.decision().goal;
   return goal == Goal::kOut || goal == Goal::kAbsent;
 }
 
@@ -47,7 +47,7 @@ bool DrainPoller::add_polls(Instant now, bool polls_all, Batch& batch) {
     const Server& server = table_[draining_[at]];
     if (server.id() == 0 || server.retry.expects_row()) continue;
     if (server.saved.exists() && !server.task.has_record()) continue;  // A slot would be freed before it is restored.
-    if (!server.retry.is_taken_out_by(batch.number()) && !(polls_all && stays_out(now, server))) continue;
+    if (!server.retry.is_taken_out_by(batch.number()) && !(polls_all && stays_out(server))) continue;
     if (polls == Batch::kDrainPollsMax || !batch.query_counted_row(draining_[at], server.id())) {
       cursor_ = at;
       break;

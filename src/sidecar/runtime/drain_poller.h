@@ -8,8 +8,8 @@
 #include "base/time.h"
 #include "sidecar/runtime/batch.h"
 #include "sidecar/table/reporter.h"
-#include "sidecar/table/server_goal.h"
 #include "sidecar/table/server_table.h"
+#include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
 
@@ -40,7 +40,7 @@ class DrainPoller {
   [[nodiscard]] Instant next_deadline() const { return std::max(poll_at_, paused_until_); }
 
  private:
-  [[nodiscard]] bool stays_out(Instant now, const Server& server) const;
+  [[nodiscard]] static bool stays_out(const Server& server);
 
   GoalInputs inputs_;
   ServerTable& table_;

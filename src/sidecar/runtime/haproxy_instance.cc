@@ -10,6 +10,8 @@ namespace shoal::sidecar {
 namespace {
 
 constexpr Duration kAddressPoll = 10ms;
+constexpr Duration kUnseenPassGap = 20ms;
+constexpr Duration kMarkValidFor = 100ms;
 constexpr Duration kReadBeforeWrite = 100ms;   // So that the next file has what an operator has just set by hand.
 constexpr Duration kGoneAfter = 1s;            // Longer than the socket is missing during a reload.
 constexpr Duration kMasterGoneAfter = 10s;     // 2.6's master does not listen while it reads the configuration.
@@ -43,16 +45,15 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       drains_(shared.goal_inputs(), table_),
       slots_(shared.goal_inputs(), table_, drains_, schedule_),
       backends_(options_, options_.sockets[number], session_, table_, slots_.slots()),
-      floor_(shared.goal_inputs(), table_, shared.connects, schedule_),
-      identity_(shared.registry, table_, schedule_),
+      rotation_(shared.goal_inputs(), shared.registry.endpoints(), shared.shares, table_, shared.connects, schedule_,
+                backends_, rng.fork()),
       old_(shared.goal_inputs(), table_),
       saved_(shared.goal_inputs(), table_, slots_.slots(), schedule_),
       adoption_(shared.goal_inputs(), table_, shared.strangers),
       checks_(options_, backends_, table_, crashes_, schedule_),
       requests_(options_, table_, slots_.slots()),
-      ejector_(shared.goal_inputs(), table_, floor_, schedule_, backends_, rng.fork()),
       positions_(table_, registry_),
-      reader_(shared.goal_inputs(), table_, backends_, slots_, adoption_, drains_, floor_, old_),
+      reader_(shared.goal_inputs(), table_, backends_, slots_, adoption_, drains_, rotation_, old_),
       batch_(options_, session_, table_, backends_),
       replies_(positions_, retry_policy_, session_, table_, slots_, batch_, counts_),
       next_read_at_(now),
@@ -60,38 +61,11 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
 
 // ---- inputs
 
-void HaproxyInstance::on_connected(Instant now, haproxy::Stream stream, Outbox& out) {
-  session_.on_connected(now, stream, out.session(number_));
-  handle_session_events(now, out);
-}
-
-void HaproxyInstance::on_connect_failed(Instant now, haproxy::Stream stream, std::string_view text, bool nobody_listens,
-                                        Outbox& out) {
-  session_.on_connect_failed(now, stream, text, nobody_listens, out.session(number_));
-  handle_session_events(now, out);
-}
-
-void HaproxyInstance::on_bytes(Instant now, haproxy::Stream stream, Bytes bytes, Outbox& out) {
-  session_.on_bytes(now, stream, bytes, out.session(number_));
-  handle_session_events(now, out);
-}
-
-void HaproxyInstance::on_closed(Instant now, haproxy::Stream stream, Outbox& out) {
-  session_.on_closed(now, stream, out.session(number_));
-  handle_session_events(now, out);
-}
-
-void HaproxyInstance::on_deadline(Instant now, Outbox& out) {
-  if (now < session_.next_deadline()) return;
-  session_.on_deadline(now, out.session(number_));
-  handle_session_events(now, out);
-}
-
-void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const Wanted& goal, bool left_a_server) {
-  const TaskRecord& task = registry_[record];
+void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool wants_server, bool left_a_server) {
+  rotation_.gaps().on_task_changed(task);
+  const std::uint32_t record = task.index;
   const auto backend = haproxy::BackendName::parse(task.announcement->pool);
-  if (!backend) return;
-  old_.poll_soon();
+  if (!task.has_server() || !backend) return;
   if (options_.reads_only) next_read_at_ = earlier(next_read_at_, now + kReadBeforeWrite);
   const std::uint32_t previous = table_.last_claimed_by(record);
   if (left_a_server && previous != ServerTable::kNone) schedule_.plan(previous);
@@ -101,8 +75,7 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
   const bool has_none = row == ServerTable::kNone || !table_[row].is_in_haproxy();
   const std::uint32_t slot = has_none ? slots_.find_orphan(record) : SlotTable::kNone;
   const std::uint32_t old_row = has_none && session_.has_old() ? old_.find_unclaimed_slot(task) : ServerTable::kNone;
-  const bool needs_row =
-      wants_rotation(goal.goal) || goal.is_verified || slot != SlotTable::kNone || old_row != ServerTable::kNone;
+  const bool needs_row = wants_server || slot != SlotTable::kNone || old_row != ServerTable::kNone;
   if (row == ServerTable::kNone && needs_row) {
     row = table_.find_or_add(*backend, task.server);
     if (row == ServerTable::kNone) ++shared_.changes.counts.table_full;
@@ -113,28 +86,17 @@ void HaproxyInstance::on_task_changed(Instant now, std::uint32_t record, const W
   if (server.observed().in_rotation()) server.task.count_once(task.announcement.ready_since());
   if (slot != SlotTable::kNone) slots_.adopt(now, slot, row);
   if (old_row != ServerTable::kNone) old_.take_over(row, old_row);
-  table_.claim(row, record);
-  IdentityGuard::on_claimed(server, task);
-
-  server.retry.retry_at_once();
-  const Observed& observed = server.observed();
-  const bool is_asked = goal.ask != Ask::kNothing;
-  // A probe says nothing of the task's next absence, nor of an address that it has left.
-  if (!is_asked || (observed.present && !same_place(observed.address, task.endpoint()))) {
-    RemovalFloor::forget_probe(server);
+  if (task.is_present() && registry_.claim_of(task).was_proven_since({})) {
+    shared_.startup.on_claim(now, server.observed().present && server.decision().goal != Goal::kInRotation);
+    if (now < shared_.startup.claims_end_at && (!has_read_ || rotation_.gaps().has_unclaimed()))
+      schedule_.plan_all_at(shared_.startup.claims_end_at);
   }
-  const NextStep next = next_step(goal, task.endpoint(), observed, now);
-  if (next.step != Step::kNone || (goal.is_verified && !observed.present) || is_asked || server.floor.is_asked() ||
-      task.is_contested || server.identity.is_check_stopped() || shared_.shares.is_active())
-    schedule_.plan(row);
-  if (slots_.has_left_inherited_mark(server)) schedule_.plan(row);
-  schedule_.plan_all_at(earlier(next.not_before, goal.changes_at));
-  if (observed.is_draining()) drains_.poll_soon(now);
-}
-
-void HaproxyInstance::on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result) {
-  identity_.on_probe_result(now, table_[row], result);
-  floor_.on_probe_result(now, row, connect, result);
+  table_.claim(row, record);
+  rotation_.on_task_changed(now, row, task);
+  server.retry.retry_at_once();
+  // Its departure may be answered before the next decision.
+  if (task.departs() && server.decision().goal != Goal::kAbsent) OldProcesses::poll_again(server);
+  if (server.observed().is_draining()) drains_.poll_soon(now);
 }
 
 void HaproxyInstance::advance(Instant now, Outbox& out) {
@@ -142,8 +104,23 @@ void HaproxyInstance::advance(Instant now, Outbox& out) {
   const bool is_gone = visibility() == Visibility::kGone;
   if (std::exchange(was_gone_, is_gone) != is_gone) report.all_statuses_changed();
   requests_.on_info(session_.info());
+  rotation_.set_seen(has_read_);
+  if (!has_read_ && schedule_.is_due(now) && now >= next_unseen_pass_at_) decide_unseen(now, report);
   if (session_.can_begin() && now >= batch_not_before()) send_batch(now, out, report);
   old_.poll(now, session_);
+}
+
+/// Decisions go on while HAProxy's table cannot be read: the written file and the status need them.
+void HaproxyInstance::decide_unseen(Instant now, Reporter& report) {
+  next_unseen_pass_at_ = now + kUnseenPassGap;
+  rotation_.update(now, report);
+  old_.poll_soon();
+  schedule_.run([&](std::uint32_t row) {
+    const Server& server = table_[row];
+    const bool may_be_there = server.is_in_haproxy() || server.retry.is_in_doubt();
+    if (server.used && !may_be_there && server.decision().goal == Goal::kAbsent) reader_.on_absent(now, row, report);
+    return true;
+  });
 }
 
 Instant HaproxyInstance::batch_not_before() const {
@@ -151,13 +128,15 @@ Instant HaproxyInstance::batch_not_before() const {
 }
 
 Instant HaproxyInstance::next_deadline() const {
-  if (!session_.can_begin()) return session_.next_deadline();
+  const Instant pass_at = std::max(next_unseen_pass_at_, schedule_.has_work() ? Instant{} : schedule_.next_deadline());
+  const Instant next = earlier(session_.next_deadline(), has_read_ ? kNever : pass_at);
+  if (!session_.can_begin()) return next;
   Instant batch_at = batch_not_before();
   if (has_read_ && !schedule_.has_work() && !shutdowns_.is_wanted()) {
     batch_at = std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
                                             requests_.next_deadline()}));
   }
-  return earlier(session_.next_deadline(), batch_at);
+  return earlier(next, batch_at);
 }
 
 // ---- what HAProxy says
@@ -201,7 +180,6 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
 
 void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
   has_read_ = false;
-  schedule_.plan_all();
   next_read_at_ = next_batch_at_ = now;
   report.log(event.replaced ? EventKind::kHaproxyReplaced : EventKind::kHaproxyUp, event.text);
   const std::string_view fault = session_.traits().fault;
@@ -228,7 +206,7 @@ void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
     HealthChecks::on_process_replaced(server);
     SlowStart::on_process_replaced(server);
     server.traffic.on_process_replaced();
-    IdentityGuard::on_process_replaced(server);
+    CheckGaps::on_process_replaced(server);
     server.observe_absence();
   }
   slots_.reset();
@@ -251,11 +229,7 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kShowBackend: return backends_.on_names(event.text, report);
     case Kind::kShowPools: return backends_.on_configuration(event.text, report);
     case Kind::kShowTlsFiles: return backends_.on_tls_files(static_cast<haproxy::TlsFiles>(event.tag), event.text);
-    case Kind::kShowCounts: {
-      const std::span<const std::uint32_t> rows = requests_.on_servers(now, event.text);
-      ejector_.on_counters(now, rows, report);
-      return shares_.on_counters(now, rows);
-    }
+    case Kind::kShowCounts: return rotation_.on_counters(now, requests_.on_servers(now, event.text));
     case Kind::kShowBackendCounts: return requests_.on_backends(now, event.text);
     case Kind::kShowServersState: return on_table(now, event.text, report);
     case Kind::kShowStat: return on_stat_row(now, event, report);
@@ -282,12 +256,12 @@ void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& re
   backends_.report_configured_fault(report);
   schedule_.plan_all();
   checks_.on_table();
-  identity_.on_table(now, sent_at_);
+  rotation_.gaps().on_table(now, sent_at_);
   const bool is_address_pending = result == TableReader::Result::kAddressPending;
   saved_.set_addresses_pending(is_address_pending);
   next_read_at_ =
       is_address_pending ? now + kAddressPoll : earlier(checks_.next_poll(now), now + options_.reconcile_interval);
-  next_read_at_ = std::min({next_read_at_, identity_.next_poll(now), shares_.next_poll(now)});
+  next_read_at_ = std::min({next_read_at_, rotation_.gaps().next_poll(now), rotation_.shares().next_poll(now)});
 }
 
 /// One row of `show stat`: asked for after a step, as a drain poll, or for details.
@@ -302,7 +276,7 @@ void HaproxyInstance::on_stat_row(Instant now, const haproxy::SessionEvent& even
   if (event.outcome != haproxy::Outcome::kDone || !server.used) return;
   if (!server.observed().in_maintenance()) {
     if (follows_step) return;
-    identity_.on_history(now, server, event.text);
+    rotation_.gaps().on_history(now, server, event.text);
     if (server.observed().in_rotation()) return backends_.on_cookie_row(server, event.text, report);
     return checks_.on_failing_row(server, event.text, report);
   }
@@ -356,18 +330,17 @@ void HaproxyInstance::query_details(Instant now) {
     if (server.id() == 0 || !is_enabled || server.retry.is_taken_out_by(batch_.number())) continue;
     const bool is_wanted =
         observed.in_rotation() ? tests_cookies && backends_.begin_cookie_test(row) : observed.has_check;
-    if ((is_wanted || identity_.wants_history(now, server)) && batch_.query_row(row, server.id())) ++queries;
+    if ((is_wanted || rotation_.gaps().wants_history(now, server)) && batch_.query_row(row, server.id())) ++queries;
   }
 }
 
 /// True if the batch changes something.
 bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
-  floor_.begin_pass();
-  ejector_.begin_pass(now, report);
-  shares_.begin_pass(now, report);
-  next_read_at_ = earlier(next_read_at_, shares_.next_poll(now));
   if (crashes_.is_careful()) schedule_.plan_all();
-  schedule_.run(now, table_.size(), [&](std::uint32_t row) { return plan_server(now, row, report); });
+  rotation_.update(now, report);
+  old_.poll_soon();
+  next_read_at_ = earlier(next_read_at_, rotation_.shares().next_poll(now));
+  schedule_.run([&](std::uint32_t row) { return plan_server(now, row, report); });
   batch_.add_steps([this](const PlannedStep& planned) { return commands_for(planned); },
                    [&](Server& server, const haproxy::Command& command, bool is_added) {
                      if (is_added) SlowStart::on_command(now, server, command);
@@ -384,9 +357,13 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
   // A server in doubt is planned again when its row has been read.
   if (!server.used || server.retry.is_in_doubt()) return true;
   PlannedStep planned = choose_step(now, row, report);
-  ShareWeights::on_step(server, planned.step);
+  ShareProgress::on_step(server, planned.step);
   if (planned.step == Step::kNone) server.dry_run_hash = 0;
   if (planned.step == Step::kNone || options_.reads_only) return true;
+  if ((planned.step == Step::kCloseMark || planned.step == Step::kOpenMark) && now - read_at_ > kMarkValidFor) {
+    next_read_at_ = now;  // The operator may have changed the mark since.
+    return true;
+  }
   if (planned.step == Step::kAdd && !backends_.may_exist(server.backend.view())) return true;
   if (planned.step == Step::kDelete && server.slot.exists()) {  // A slot stays in maintenance, for the next task.
     if (options_.dry_run) return true;
@@ -417,17 +394,15 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
 
 PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporter& report) {
   Server& server = table_[row];
-  if (server.adoption.is_foreign()) adoption_.update(now, server, report);
-  const TaskRecord* const task = task_of(server, registry_);
-  if (task == nullptr) abandon(now, server, registry_);
-  if (std::exchange(server.ejection.has_just_ended, false)) identity_.on_ejection_ended(now, server);
-  const Step check_step = options_.may_change_haproxy() ? identity_.check_step(now, server) : Step::kNone;
+  if (server.adoption.is_foreign()) {
+    adoption_.update(now, server, report);
+    rotation_.update_foreign(now, row, report);
+    schedule_.plan_with_others(row);
+  }
+  const Step check_step = options_.may_change_haproxy() ? rotation_.gaps().check_step(now, server) : Step::kNone;
   if (check_step != Step::kNone) return {row, 0, check_step};
-  const bool waits = (task == nullptr || task->shadowed) && waits_for_successor(now, server, table_, registry_);
-  Wanted goal = !waits ? goal_of(now, server, shared_.goal_inputs()) : task ? stay_in_rotation(*task) : Wanted{};
-  if (waits || goal.ask != Ask::kNothing || server.adoption.is_foreign()) schedule_.plan_with_others(row);
-  goal = floor_.apply(now, row, goal, report);
-  goal = shares_.apply(now, row, ejector_.apply(now, row, goal), report);
+  const TaskRecord* const task = task_of(server, registry_);
+  Decision goal = server.decision();
   goal.weight = slots_.allowed_weight(server, goal.weight);
   if (goal.goal == Goal::kInRotation && slots_.has_left_inherited_mark(server) && options_.may_change_haproxy()) {
     reader_.on_absent(now, row, report);  // The slot keeps its mark and is nobody's; the task gets another one.
@@ -435,18 +410,18 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
     return {};
   }
   // One that the floor keeps stays at its address, wherever its task is said to be by now.
-  const Endpoint endpoint =
-      task != nullptr && !server.floor.is_kept() ? task->endpoint() : endpoint_of(server, registry_);
+  const Endpoint endpoint = task != nullptr && !goal.is_kept() ? task->endpoint() : endpoint_of(server, registry_);
   const std::uint16_t full_weight = goal.weight;
   const Duration slowstart = backends_.server_options(server.backend.view()).slowstart();
-  schedule_.plan_all_at(earlier(goal.changes_at, SlowStart::apply(now, server, slowstart, goal.weight)));
+  schedule_.plan_all_at(SlowStart::apply(now, server, slowstart, goal.weight));
   if (server.saved.exists() && server.observed().is_draining()) drains_.poll_soon(now);
   std::optional<PlannedStep> planned = saved_.next_step(now, row, goal, endpoint, report);
   if (!planned) {
     const NextStep next = next_step(goal, endpoint, server.observed(), now);
     schedule_.plan_all_at(next.not_before);
     planned = {row, goal.weight, next.step};
-    if (!server.is_in_haproxy() && backends_.adds_in_drain(goal, server.backend.view()) && !uses_slots(server)) {
+    if (goal.goal == Goal::kDrain && goal.may_open && !server.is_in_haproxy() &&
+        backends_.adds_in_drain(server.backend.view()) && !uses_slots(server)) {
       planned = {row, 0, Step::kAdd, haproxy::AdminState::kDrain};
     }
   }
@@ -510,7 +485,7 @@ void HaproxyInstance::add_step(Instant now, const PlannedStep& planned) {
   server.retry.on_step(now, planned.step, batch_.number(), retry_policy_);
   checks_.on_step(server, planned.step);
   SavedStates::on_step(server, planned.step);
-  if (identity_.on_step(now, server, planned.step)) next_read_at_ = now;
+  if (rotation_.gaps().on_step(now, server, planned.step)) next_read_at_ = now;
   if (brings_in(planned.step)) crashes_.comes(batch_.number(), server.backend_number);
   if (planned.step == Step::kTakeOut) drains_.watch(planned.row);
   if (planned.step == Step::kPurgeIdle) server.count_delete_refusal();  // So that the next step is a delete again.

@@ -1,6 +1,6 @@
 // One HAProxy: the connection to its runtime socket, its server table, and the loop that reconciles them.
 //
-//   replies -> TableReader -> server table -> goal_of -> RemovalFloor -> ShareWeights -> next_step -> Batch -> ...
+//   replies -> TableReader -> server table -> Rotation (decisions) -> next_step -> Batch -> commands
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,7 @@
 #include "announce/messages.h"
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/rotation/adoption.h"
-#include "sidecar/rotation/ejector.h"
-#include "sidecar/rotation/identity.h"
-#include "sidecar/rotation/removal_floor.h"
-#include "sidecar/rotation/share_weights.h"
+#include "sidecar/rotation/rotation.h"
 #include "sidecar/runtime/batch.h"
 #include "sidecar/runtime/drain_poller.h"
 #include "sidecar/runtime/health_checks.h"
@@ -41,19 +38,15 @@ class HaproxyInstance final {
   HaproxyInstance(const HaproxyInstance&) = delete;  // Its parts refer to each other.
   HaproxyInstance& operator=(const HaproxyInstance&) = delete;
 
-  // The runtime socket; see haproxy::RuntimeSession.
-  void on_connected(Instant now, haproxy::Stream stream, Outbox& out);
-  void on_connect_failed(Instant now, haproxy::Stream stream, std::string_view text, bool nobody_listens, Outbox& out);
-  void on_bytes(Instant now, haproxy::Stream stream, Bytes bytes, Outbox& out);
-  void on_closed(Instant now, haproxy::Stream stream, Outbox& out);
-  void on_deadline(Instant now, Outbox& out);
-  void watch_files(Instant now, bool is_watched) { session_.watch_files(now, is_watched); }
-  void on_files_touched(Instant now) { session_.on_files_touched(now); }
+  /// An input for the runtime socket: `input(haproxy::RuntimeSession&, haproxy::SessionOutbox&)`.
+  template <typename Input>
+  void tell_session(Instant now, Outbox& out, Input&& input) {
+    input(session_, out.session(number_));
+    handle_session_events(now, out);
+  }
 
-  /// A task's record has changed, and wants `goal`. `left_a_server`: its previous server is nobody's now.
-  void on_task_changed(Instant now, std::uint32_t record, const Wanted& goal, bool left_a_server);
-  /// REQUIRES: floor().waits_for(row, connect).
-  void on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result);
+  /// A task's record has changed. `left_a_server`: its previous server is nobody's now.
+  void on_task_changed(Instant now, const TaskRecord& task, bool wants_server, bool left_a_server);
   /// Any server may need another step than before.
   void plan_all() { schedule_.plan_all(); }
   /// Asks HAProxy for its servers' request counts, with the next batch.
@@ -71,18 +64,16 @@ class HaproxyInstance final {
   [[nodiscard]] Instant next_deadline() const;
 
   [[nodiscard]] BackendOptions& backend_options() { return backends_.options(); }
-  [[nodiscard]] IdentityGuard& identity() { return identity_; }
-  [[nodiscard]] ShareWeights& shares() { return shares_; }
-  [[nodiscard]] const ShareWeights& shares() const { return shares_; }
+  [[nodiscard]] Rotation& rotation() { return rotation_; }
+  [[nodiscard]] const ShareProgress& shares() const { return rotation_.shares(); }
   [[nodiscard]] const TableReader& reader() const { return reader_; }
   [[nodiscard]] Visibility visibility() const;
-  [[nodiscard]] const RemovalFloor& floor() const { return floor_; }
   [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }
   [[nodiscard]] const ServerTable& table() const { return table_; }
   [[nodiscard]] const HealthChecks& checks() const { return checks_; }
   [[nodiscard]] const RequestCounter& requests() const { return requests_; }
   [[nodiscard]] const OldProcesses& old_processes() const { return old_; }
-  [[nodiscard]] const Ejector& ejector() const { return ejector_; }
+  [[nodiscard]] const Ejector& ejector() const { return rotation_.ejector(); }
   [[nodiscard]] const BackendCatalog& backends() const { return backends_; }
   [[nodiscard]] const ProxyCounts& counts() const { return counts_; }
   /// The table has been read since the session came up.
@@ -113,6 +104,7 @@ class HaproxyInstance final {
 
   // What it is told.
   [[nodiscard]] Instant batch_not_before() const;
+  void decide_unseen(Instant now, Reporter& report);
   void send_batch(Instant now, Outbox& out, Reporter& report);
   void query_details(Instant now);
   [[nodiscard]] bool plan_steps(Instant now, Reporter& report);
@@ -139,16 +131,13 @@ class HaproxyInstance final {
   DrainPoller drains_;
   SlotAllocator slots_;
   BackendCatalog backends_;
-  RemovalFloor floor_;
-  IdentityGuard identity_;
+  Rotation rotation_;
   OldProcesses old_;
   SavedStates saved_;
   Adoption adoption_;
   HealthChecks checks_;
   SessionShutdowns shutdowns_{table_, registry_};
   RequestCounter requests_;
-  Ejector ejector_;
-  ShareWeights shares_{shared_.goal_inputs(), shared_.shares, table_, schedule_};
   RingPositions positions_;
   TableReader reader_;
   Batch batch_;
@@ -160,6 +149,7 @@ class HaproxyInstance final {
   Instant sent_at_{};  // The last batch.
   Instant next_read_at_;
   Instant next_batch_at_;
+  Instant next_unseen_pass_at_{};
   // What has been reported already.
   bool was_gone_ = false;
   bool has_reported_level_ = false;

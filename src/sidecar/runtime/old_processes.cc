@@ -69,6 +69,12 @@ void OldProcesses::remember_address(Server& server) {
   if (server.observed().present) server.old.address_ = server.observed().address;  // Else an earlier one's stays.
 }
 
+void OldProcesses::poll_again(Server& server) {
+  for (OldRequests::InProcess& old : server.old.processes_) {
+    if (old.state == State::kIdle) old.state = State::kUnpolled;
+  }
+}
+
 void OldProcesses::expire_abandoned(Instant now, Server& server, Reporter& report) const {
   if (!server.old.in_abandoned_process_) return;
   const TaskRecord* const task = task_of(server, inputs_.registry);
@@ -83,12 +89,12 @@ void OldProcesses::poll(Instant now, haproxy::RuntimeSession& session) {
   for (std::uint32_t row = 0; row < table_.size(); ++row) {
     Server& server = table_[row];
     if (!server.used) continue;
-    const Goal goal = goal_of(now, server, inputs_).goal;
+    const Goal goal = server.decision().goal;
     const bool has_new_goal = std::exchange(server.old.goal_, goal) != goal;
     const bool is_out = is_leaving(goal) || !server.last_known().in_rotation();
+    if (has_new_goal || !is_out) poll_again(server);
     for (std::size_t process = 0; process < haproxy::kOldMax; ++process) {
       OldRequests::InProcess& old = server.old.processes_[process];
-      if (old.state == State::kIdle && (has_new_goal || !is_out)) old.state = State::kUnpolled;
       if (old.state != State::kUnpolled || !is_out) continue;
       const bool is_slot = old.slot_number != OldRequests::kNoSlot;
       const auto name = is_slot ? slot_name(old.slot_number, inputs_.registry.server_prefix()) : server.name;

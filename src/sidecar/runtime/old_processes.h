@@ -1,5 +1,5 @@
-// HAProxy processes from before a reload (haproxy/runtime/retired_process.h): which servers may still have requests there.
-// Those out of rotation are polled, because they are idle only when no process has a request for them.
+// HAProxy processes from before a reload (haproxy/runtime/retired_process.h): which servers may still have requests
+// there. Those out of rotation are polled, because they are idle only when no process has a request for them.
 #pragma once
 
 #include <bitset>
@@ -9,8 +9,8 @@
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/table/backend_catalog.h"
 #include "sidecar/table/reporter.h"
-#include "sidecar/table/server_goal.h"
 #include "sidecar/table/server_table.h"
+#include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
 
@@ -25,6 +25,8 @@ class OldProcesses {
   void on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report);
   /// Another process answers. REQUIRES: the server is still as the previous one showed it.
   static void remember_address(Server& server);
+  /// That an old process had no request for the server does not count any more.
+  static void poll_again(Server& server);
 
   /// A process was replaced before the sidecar had seen its servers, so it may have requests for any task.
   [[nodiscard]] bool has_unread() const { return unread_.any(); }

@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include "haproxy/server_id.h"
-#include "sidecar/table/server_goal.h"
+#include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
 

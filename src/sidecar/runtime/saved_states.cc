@@ -106,30 +106,28 @@ bool SavedStates::is_outdated(Instant now, const Server& server) const {
     return false;  // That task is about to take the slot over.
   }
   const bool was_slot = server.saved.observed().is_slot;
-  return was_slot != server.slot.exists() || address.addr.empty() || inputs_.registry.is_taken(address);
+  return was_slot != server.slot.exists() || address.addr.empty() || server.gaps.evidence().taken_at != kNever;
 }
 
-std::optional<PlannedStep> SavedStates::target_of(Instant now, const Server& server, const Wanted& goal,
+std::optional<PlannedStep> SavedStates::target_of(Instant now, const Server& server, const Decision& goal,
                                                   const Endpoint& endpoint) const {
   using haproxy::AdminState;
   const Observed& saved = server.saved.observed();
   if (goal.goal == Goal::kAbsent || is_outdated(now, server)) return std::nullopt;
-  if (saved.is_operators()) return restore_as(saved.admin_state(), saved.weight);
-  if (server.identity.is_check_stopped())
-    return std::nullopt;  // The next sidecar would take that for an operator's doing.
+  if (saved.is_operators())
+    return restore_as(goal.mark == Mark::kDrain ? AdminState::kDrain : AdminState::kMaint, saved.weight);
+  if (server.gaps.is_check_stopped()) return std::nullopt;  // The next sidecar would take that for an operator's doing.
   const bool has_moved = !same_place(saved.address, endpoint) ||
                          (server.observed().present && !same_place(server.observed().address, endpoint));
-  if (has_moved || (goal.objection != Objection::kNone && goal.objection != Objection::kNotAMember))
-    return std::nullopt;
+  if (has_moved || goal.cause == Cause::kNotAllowed) return std::nullopt;
   if (goal.goal == Goal::kInRotation) return restore_as(AdminState::kReady, goal.weight);
-  if (goal.goal == Goal::kDrain) return restore_as(AdminState::kDrain, 0);
+  if (goal.goal == Goal::kDrain && (goal.may_open || !saved.in_maintenance())) return restore_as(AdminState::kDrain, 0);
   if (goal.goal != Goal::kOut && !saved.in_maintenance()) return restore_as(saved.admin_state(), saved.weight);
-  const TaskRecord* const task = task_of(server, inputs_.registry);
-  if (task != nullptr && is_in_maintenance_by_wish(*task)) return restore_as(AdminState::kMaint, 0);
+  if (goal.cause == Cause::kOperator) return restore_as(AdminState::kMaint, 0);
   return std::nullopt;
 }
 
-std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row, const Wanted& goal,
+std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row, const Decision& goal,
                                                   const Endpoint& endpoint, Reporter& report) {
   Server& server = table_[row];
   if (!server.saved.exists()) return std::nullopt;
@@ -160,8 +158,7 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   if (!observed.present) step->step = Step::kAdd;
   // After a crash or a restart, one that the removal floor keeps returns only once it has accepted a connection.
   const bool was_serving = server.saved.is_from_reload_ && now - server.saved.valid_at_ < kReloadTakesAtMost;
-  const bool awaits_probe =
-      !server.is_in_haproxy() && server.floor.is_kept() && !server.floor.probe().connected() && !was_serving;
+  const bool awaits_probe = !server.is_in_haproxy() && goal.is_kept() && !server.probe.connected() && !was_serving;
   if (awaits_probe || (are_addresses_pending_ && server.slot.exists() && observed.present)) step->step = Step::kNone;
   return step;
 }

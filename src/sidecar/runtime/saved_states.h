@@ -23,8 +23,8 @@
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/table/plan_schedule.h"
 #include "sidecar/table/reporter.h"
-#include "sidecar/table/server_goal.h"
 #include "sidecar/table/server_table.h"
+#include "sidecar/table/server_task.h"
 #include "sidecar/table/slots.h"
 
 namespace shoal::sidecar {
@@ -51,7 +51,7 @@ class SavedStates {
 
   /// The next step towards the saved state, which may be Step::kNone. Nothing when the server needs no restoring (any
   /// more). `endpoint` is where `goal` wants it.
-  [[nodiscard]] std::optional<PlannedStep> next_step(Instant now, std::uint32_t row, const Wanted& goal,
+  [[nodiscard]] std::optional<PlannedStep> next_step(Instant now, std::uint32_t row, const Decision& goal,
                                                      const Endpoint& endpoint, Reporter& report);
 
  private:
@@ -60,7 +60,7 @@ class SavedStates {
   [[nodiscard]] std::uint32_t find_row(const haproxy::ServerRow& shown) const;
   static void update(Instant now, Server& server, const haproxy::ServerRow& shown);
   [[nodiscard]] bool is_outdated(Instant now, const Server& server) const;
-  [[nodiscard]] std::optional<PlannedStep> target_of(Instant now, const Server& server, const Wanted& goal,
+  [[nodiscard]] std::optional<PlannedStep> target_of(Instant now, const Server& server, const Decision& goal,
                                                      const Endpoint& endpoint) const;
 
   GoalInputs inputs_;

@@ -1,6 +1,6 @@
 #include "sidecar/runtime/session_shutdowns.h"
 
-#include "sidecar/table/server_goal.h"
+#include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
 

@@ -7,7 +7,7 @@
 #include "sidecar/policy/options.h"
 #include "sidecar/policy/share_rules.h"
 #include "sidecar/table/reporter.h"
-#include "sidecar/table/server_goal.h"
+#include "sidecar/table/server_task.h"
 #include "sidecar/tasks/connects.h"
 #include "sidecar/tasks/registry.h"
 

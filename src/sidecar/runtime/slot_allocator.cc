@@ -178,7 +178,7 @@ std::uint32_t SlotAllocator::find_orphan(std::uint32_t record) const {
   const auto is_orphan = [&](const Slot& slot) {
     if (slot.server == Slot::kNone) return !slot.is_free() || slot.row.weight > 0;
     const Server& server = table_[slot.server];
-    if (!server.task.has_record() || registry_[server.task.record()].shadowed) return true;
+    if (!server.task.has_record() || registry_.endpoints()[server.task.record()].is_taken()) return true;
     return server.task.record() == record && task_of(server, registry_) == nullptr;
   };
   for (std::uint32_t i = 0; i < slots_.size(); ++i) {

@@ -46,6 +46,8 @@ class StepWriter {
       case Step::kRestore: return restore();
       case Step::kTakeOut: return take_out(AdminState::kMaint);
       case Step::kDrain: return take_out(AdminState::kDrain);
+      case Step::kCloseMark: return set_state(AdminState::kMaint);
+      case Step::kOpenMark: return set_state(AdminState::kDrain);
       case Step::kDelete: return add(CommandKind::kDelServer);
       case Step::kStopCheck: return add(CommandKind::kDisableHealth);
       case Step::kStartCheck: return add(CommandKind::kEnableHealth);

@@ -1,8 +1,5 @@
 #include "sidecar/runtime/step_replies.h"
 
-#include "sidecar/rotation/removal_floor.h"
-#include "sidecar/table/server_goal.h"
-
 namespace shoal::sidecar {
 namespace {
 
@@ -54,7 +51,6 @@ void StepReplies::on_reply(Instant now, const haproxy::SessionEvent& event, Repo
 void StepReplies::on_refusal(Instant now, Server& server, const haproxy::SessionEvent& event, Reporter& report) {
   ++counts_.refused;
   if (!server.retry.begin_refusal(batch_.last_sent())) return;
-  RemovalFloor::on_refusal(server);
   const haproxy::Traits& traits = session_.traits();
   refuse(now, server, event.outcome, printable(traits.dynamic_servers ? event.text : traits.fault), report);
 }

@@ -91,7 +91,7 @@ void TableReader::on_present(Instant now, std::uint32_t row, const haproxy::Serv
     server.retry.on_progress();
   }
   // The refusal stays for one that is to leave and still serves: that is what HAProxy has refused.
-  if (server.retry.is_refused() && after.in_rotation() && !is_leaving(goal_of(now, server, inputs_).goal)) {
+  if (server.retry.is_refused() && after.in_rotation() && !is_leaving(server.decision().goal)) {
     server.retry.clear_refusal();
   }
   if (has_changed || before.op_state != after.op_state) on_transition(now, server, before, report);
@@ -116,18 +116,8 @@ void TableReader::on_transition(Instant now, Server& server, const Observed& bef
   if (after.is_operators() && !before.is_operators()) report.log(EventKind::kServerHeldByOperator, server);
   if (after.is_taken_out() && before.present && !before.is_taken_out()) {
     drains_.on_left_rotation(now, server);
-    report.log(EventKind::kServerOut, server, why_out(server));
+    report.log(EventKind::kServerOut, server, why_out(server.decision().cause));
   }
-}
-
-std::string_view TableReader::why_out(const Server& server) const {
-  if (server.ejection.is_active()) return "it is ejected (haproxy.eject)";
-  if (server.share.standby() == Standby::kInMaintenance) return "its share is 0%, and the rule moves clients";
-  const TaskRecord* const task = task_of(server, inputs_.registry);
-  if (task != nullptr) return sidecar::why_out(*task, inputs_.options.policy);
-  if (server.task.is_superseded()) return "its task has another server now";
-  if (server.identity.displaced_at() != kNever) return "another task has its address and port";
-  return server.identity.lapsed_at() != kNever ? kUnconfirmedText : "no known task owns it";
 }
 
 void TableReader::on_absent(Instant now, std::uint32_t row, Reporter& report) {
@@ -143,9 +133,7 @@ void TableReader::on_absent(Instant now, std::uint32_t row, Reporter& report) {
   }
   if (server.saved.exists()) return;
   // A wanted server keeps its row even while it cannot be added: the row holds the reason.
-  const Wanted goal = goal_of(now, server, inputs_);
-  const bool is_wanted = wants_rotation(goal.goal) || backends_.adds_in_drain(goal, server.backend.view());
-  if (!is_wanted && !floor_.needs_row(now, server, goal) && !server.old.may_exist()) table_.erase(row);
+  if (!rotation_.needs_row(now, server) && !server.old.may_exist()) table_.erase(row);
 }
 
 }  // namespace shoal::sidecar

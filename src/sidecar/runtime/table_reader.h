@@ -8,28 +8,28 @@
 #include "base/time.h"
 #include "haproxy/runtime/runtime_codec.h"
 #include "sidecar/rotation/adoption.h"
-#include "sidecar/rotation/removal_floor.h"
+#include "sidecar/rotation/rotation.h"
 #include "sidecar/runtime/drain_poller.h"
 #include "sidecar/runtime/old_processes.h"
 #include "sidecar/runtime/slot_allocator.h"
 #include "sidecar/table/backend_catalog.h"
 #include "sidecar/table/reporter.h"
-#include "sidecar/table/server_goal.h"
 #include "sidecar/table/server_table.h"
+#include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
 
 class TableReader {
  public:
   TableReader(const GoalInputs& inputs, ServerTable& table, const BackendCatalog& backends, SlotAllocator& slots,
-              Adoption& adoption, DrainPoller& drains, const RemovalFloor& floor, const OldProcesses& old)
+              Adoption& adoption, DrainPoller& drains, const Rotation& rotation, const OldProcesses& old)
       : inputs_(inputs),
         table_(table),
         backends_(backends),
         slots_(slots),
         adoption_(adoption),
         drains_(drains),
-        floor_(floor),
+        rotation_(rotation),
         old_(old) {}
 
   enum class Result : std::uint8_t {
@@ -54,7 +54,6 @@ class TableReader {
   [[nodiscard]] std::uint32_t find_or_add_row(const haproxy::ServerRow& shown, Reporter& report);
   void on_present(Instant now, std::uint32_t row, const haproxy::ServerRow& shown, Reporter& report);
   void on_transition(Instant now, Server& server, const Observed& before, Reporter& report);
-  [[nodiscard]] std::string_view why_out(const Server& server) const;
 
   GoalInputs inputs_;
   ServerTable& table_;
@@ -62,7 +61,7 @@ class TableReader {
   SlotAllocator& slots_;
   Adoption& adoption_;
   DrainPoller& drains_;
-  const RemovalFloor& floor_;
+  const Rotation& rotation_;
   const OldProcesses& old_;
   ZeroedArray<std::uint32_t> foreign_{ServerTable::kBackendsMax + 1};  // By backend.
   bool has_foreign_ = false;

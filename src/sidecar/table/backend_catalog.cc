@@ -94,8 +94,7 @@ std::string_view BackendCatalog::default_options(std::string_view backend) const
   return hashes ? "hash-key addr-port" : session_.traits().server_defaults;
 }
 
-bool BackendCatalog::adds_in_drain(const Wanted& goal, std::string_view backend) const {
-  if (goal.goal != Goal::kDrain || !goal.is_verified) return false;
+bool BackendCatalog::adds_in_drain(std::string_view backend) const {
   const PoolFact* const fact = facts_.find(backend);
   return (fact != nullptr && fact->has_cookie) || backend_options_.config(backend).has_stick_rule;
 }

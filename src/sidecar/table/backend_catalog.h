@@ -44,7 +44,7 @@ class BackendCatalog {
   }
   /// A drained task gets a server in a HAProxy that never had one for it: a cookie or a peer's stick table may lead
   /// there.
-  [[nodiscard]] bool adds_in_drain(const Wanted& goal, std::string_view backend) const;
+  [[nodiscard]] bool adds_in_drain(std::string_view backend) const;
   /// What this release needs besides, unless those say otherwise.
   [[nodiscard]] std::string_view default_options(std::string_view backend) const;
   [[nodiscard]] const BackendOptions& options() const { return backend_options_; }

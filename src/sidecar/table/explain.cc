@@ -4,7 +4,6 @@
 #include <cstdio>
 
 #include "haproxy/runtime/refusals.h"
-#include "sidecar/table/server_goal.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -110,22 +109,30 @@ void explain_objection(const TaskRecord& record, const Policy& policy, Objection
   }
 }
 
-std::string_view why_out(const TaskRecord& record, const Policy& policy) {
-  if (record.announcement.has_departed()) return record.is_present() ? "its task is stopping" : "its task has stopped";
-  if (record.departs()) return "temporarily withdrawn by its task";
-  if (record.is_withdrawn) return "its task has deleted its key to leave";
-  if (!record.is_present() && record.by_key) return "its key is gone from etcd";
-  if (record.membership.has_failed()) return "gossip reports its task as failed";
-  if (!record.is_present()) return "its task has left the cluster";
-  if (record.announcement.is_outdated()) return "its task rejoined, and has not announced itself again";
-  if (record.silence.is_silent()) return "its host does not answer";
-  if (record.cut_since != kNever) return "its task exited unexpectedly";
-  if (objection(record, policy) != Objection::kNone) return "it is no longer allowed in this backend";
-  if (record.shadowed || record.suspended_until() != Instant{}) return "another task has its address and port";
-  if (record.wish != announce::Wish::kNone) return "an operator took it out";
-  if (record.needs_confirmation()) return kUnconfirmedText;
-  if (record.announcement->state != announce::TaskState::kReady) return "its worker is not ready";
-  return "it is being reconfigured";
+std::string_view why_out(Cause cause) {
+  switch (cause) {
+    case Cause::kNone: return "it is being reconfigured";
+    case Cause::kStopping: return "its task is stopping";
+    case Cause::kStopped: return "its task has stopped";
+    case Cause::kWithdrawn: return "temporarily withdrawn by its task";
+    case Cause::kKeyDeleted: return "its task has deleted its key to leave";
+    case Cause::kKeyGone: return "its key is gone from etcd";
+    case Cause::kFailed: return "gossip reports its task as failed";
+    case Cause::kLeft: return "its task has left the cluster";
+    case Cause::kOperator: return "an operator took it out";
+    case Cause::kRejoined: return "its task rejoined, and has not announced itself again";
+    case Cause::kSilent: return "its host does not answer";
+    case Cause::kExited: return "its task exited unexpectedly";
+    case Cause::kNotAllowed: return "it is no longer allowed in this backend";
+    case Cause::kTaken: return "another task has its address and port";
+    case Cause::kUnconfirmed: return "its task does not answer, and its address may have been reused";
+    case Cause::kUnready: return "its worker is not ready";
+    case Cause::kSuperseded: return "its task has another server now";
+    case Cause::kUnclaimed: return "no known task owns it";
+    case Cause::kEjected: return "it is ejected (haproxy.eject)";
+    case Cause::kStandby: return "its share is 0%, and the rule moves clients";
+  }
+  SHOAL_UNREACHABLE();
 }
 
 void explain_reach(const TaskRecord& record, Standing& standing) {

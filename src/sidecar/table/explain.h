@@ -16,8 +16,8 @@ __attribute__((format(printf, 3, 4))) void because(announce::Standing& standing,
 [[nodiscard]] const char* pool_setting(const TaskRecord& record);
 void explain_objection(const TaskRecord& record, const Policy& policy, Objection objection,
                        announce::Standing& standing);
-/// The change that took the record's server out of rotation.
-[[nodiscard]] std::string_view why_out(const TaskRecord& record, const Policy& policy);
+/// As the reason why a server has left rotation.
+[[nodiscard]] std::string_view why_out(Cause cause);
 void explain_reach(const TaskRecord& record, announce::Standing& standing);
 void explain_refusal(const Server& server, bool has_slots, std::string_view socket, announce::Standing& standing);
 

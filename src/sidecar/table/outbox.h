@@ -54,6 +54,7 @@ enum class EventKind : std::uint8_t {
   kServerOnStandby,  // node, server, pool, place
   kSideEmpty,        // pool; text: the tag of a share that has no healthy server; empty: the others
   kSideBack,         // The same, and it has one again.
+  kWronglyFailed,    // node, place: gossip calls it failed, and it answers there
 };
 
 struct Event {

@@ -24,19 +24,22 @@ class PlanSchedule {
   [[nodiscard]] bool is_due(Instant now) const { return has_work() || now >= all_at_; }
   [[nodiscard]] Instant next_deadline() const { return all_at_; }
 
-  /// Calls `plan_server(row)` for the rows that are due, of `rows` in all. When that returns false the batch is full,
-  /// and the rest is planned with the next one.
-  template <typename PlanServer>
-  void run(Instant now, std::uint32_t rows, PlanServer&& plan_server) {
-    bool has_room = true;
+  /// Begins a pass. Returns the rows that are due, of `rows` in all; more may be added until `run`.
+  const IndexSet& begin(Instant now, std::uint32_t rows) {
     if (std::exchange(plans_all_, false) || now >= all_at_) {
       all_at_ = kNever;
       dependent_.clear();
-      for (std::uint32_t row = 0; row < rows && has_room; ++row) has_room = plan_server(row);
-    } else {
-      for (std::size_t i = 0; i < dependent_.size(); ++i) changed_.insert(dependent_[i]);
-      for (std::size_t i = 0; i < changed_.size() && has_room; ++i) has_room = plan_server(changed_[i]);
+      changed_.clear();
+      for (std::uint32_t row = 0; row < rows; ++row) changed_.insert(row);
     }
+    for (std::size_t i = 0; i < dependent_.size(); ++i) changed_.insert(dependent_[i]);
+    return changed_;
+  }
+  /// Calls `plan_server(row)` for each. When that returns false the batch is full, and all are planned with the next.
+  template <typename PlanServer>
+  void run(PlanServer&& plan_server) {
+    bool has_room = true;
+    for (std::size_t i = 0; i < changed_.size() && has_room; ++i) has_room = plan_server(changed_[i]);
     changed_.clear();
     if (!has_room) plan_all();
   }

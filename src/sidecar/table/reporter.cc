@@ -1,6 +1,6 @@
 #include "sidecar/table/reporter.h"
 
-#include "sidecar/table/server_goal.h"
+#include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
 

@@ -67,12 +67,13 @@ void Server::inherit_observation(const Server& other) {
   was_in_rotation_ = other.was_in_rotation_;
   was_enabled_ = other.was_enabled_;
   saved = other.saved;
-  identity = other.identity;
+  gaps = other.gaps;
+  rotation.has_closed_drain_ = other.rotation.has_closed_drain_;
 }
 
 bool Server::is_on_standby() const {
-  if (share.standby() == Standby::kNo) return false;
-  if (share.standby() == Standby::kInMaintenance && (!observed_.present || observed_.is_taken_out())) return true;
+  if (rotation.standby() == Standby::kNo) return false;
+  if (rotation.standby() == Standby::kInMaintenance && (!observed_.present || observed_.is_taken_out())) return true;
   return observed_.present && observed_.admin == 0 && observed_.weight == 0 && observed_.is_up();
 }
 

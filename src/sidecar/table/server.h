@@ -10,7 +10,7 @@
 #include "base/containers.h"
 #include "base/time.h"
 #include "haproxy/runtime/runtime_session.h"
-#include "sidecar/policy/floor.h"
+#include "sidecar/policy/decide.h"
 #include "sidecar/policy/foreign.h"
 #include "sidecar/policy/outliers.h"
 #include "sidecar/policy/reconciler.h"
@@ -18,7 +18,7 @@
 
 namespace shoal::sidecar {
 
-/// Which task claims the server. The record may have moved on since: ask `task_of` (server_goal.h).
+/// Which task claims the server. The record may have moved on since: ask `task_of` (server_task.h).
 class TaskLink {
  public:
   void claim(std::uint32_t record);
@@ -68,29 +68,32 @@ class DrainState {
   Instant out_since_ = kNever;  // Out of rotation, and not yet seen without requests.
 };
 
-class FloorState {
+/// The last decision about the server, and what has to be remembered for the next.
+class RotationState {
  public:
-  enum class Stage : std::uint8_t {
-    kNotAsked,  // Nobody says that its task is gone.
-    kProbing,   // In rotation until its endpoint's answer decides.
-    kHeld,      // In rotation because the floor has no room; this has been logged.
-    kReleased,  // It may leave. Final until its task is back.
-  };
-  [[nodiscard]] Stage stage() const { return stage_; }
-  [[nodiscard]] bool is_asked() const { return stage_ != Stage::kNotAsked; }
-  [[nodiscard]] bool is_kept() const { return stage_ == Stage::kProbing || stage_ == Stage::kHeld; }
-  [[nodiscard]] bool is_released() const { return stage_ == Stage::kReleased; }
-  /// HAProxy does not have it any more, but it answers and its backend lacks it: it is not to be forgotten.
-  [[nodiscard]] bool is_awaited() const { return is_awaited_; }
-  [[nodiscard]] const PlaceAnswer& probe() const { return probe_; }
+  [[nodiscard]] const Decision& decision() const { return decision_; }
+  /// The floor holds it, and this has been logged.
+  [[nodiscard]] bool is_held() const { return is_held_; }
+  /// As decided, but it lasts until HAProxy shows the server with a weight again.
+  [[nodiscard]] Standby standby() const { return standby_; }
+  /// Where it last was, for when neither HAProxy nor a task has it.
+  [[nodiscard]] const Endpoint& address() const { return address_; }
+  /// Its maintenance by hand is really a drain by hand: see Mark::kClosedDrain.
+  [[nodiscard]] bool has_closed_drain() const { return has_closed_drain_; }
+  [[nodiscard]] bool was_open() const { return was_open_; }
+  /// It is lost, and a new server has joined its backend since.
+  [[nodiscard]] bool is_replaced() const { return is_replaced_; }
 
  private:
-  friend class RemovalFloor;
-  Stage stage_ = Stage::kNotAsked;
-  bool is_withheld_ = false;  // Released only because its task has not confirmed its endpoint.
-  bool is_awaited_ = false;
-  PlaceAnswer probe_;
-  Endpoint probed_;  // For a server that neither HAProxy nor a task has any more.
+  friend class Rotation;
+  friend class Server;
+  Decision decision_;
+  Endpoint address_;
+  Standby standby_ = Standby::kNo;
+  bool is_held_ = false;
+  bool has_closed_drain_ = false;
+  bool is_replaced_ = false;
+  bool was_open_ = false;
 };
 
 /// Requests that HAProxy processes from before a reload may still have for the server.
@@ -175,20 +178,17 @@ class RampState {
   Duration longest_ramp_ = Duration::max();  // HAProxy's own ramp takes no longer than this.
 };
 
-/// Whether it may still be its task that answers at the server's endpoint.
-class IdentityState {
+/// What this HAProxy has shown of who listens at the server's endpoint.
+class GapState {
  public:
-  /// The endpoint was silent or refused then, and its task has not confirmed it since; kNever = not so.
-  [[nodiscard]] Instant lapsed_at() const { return lapsed_at_; }
-  /// Of a server that no task claims: from then on its endpoint is known to be another task's.
-  [[nodiscard]] Instant displaced_at() const { return displaced_at_; }
+  [[nodiscard]] const LocalEvidence& evidence() const { return evidence_; }
   /// shoal has stopped its check, or has sent the command.
   [[nodiscard]] bool is_check_stopped() const { return is_check_stopped_; }
 
  private:
-  friend class IdentityGuard;
-  Instant lapsed_at_ = kNever;
-  Instant displaced_at_ = kNever;
+  friend class CheckGaps;
+  LocalEvidence evidence_;
+  bool was_inherited_ = false;  // HAProxy had it before this sidecar started, and not just from a file.
   bool is_check_stopped_ = false;
   // As of the last table.
   Instant up_seen_at_ = kNever;  // kNever = it was not up.
@@ -210,19 +210,9 @@ class AdoptionState {
   Foreign stage_ = Foreign::kNo;
 };
 
-enum class Standby : std::uint8_t { kNo, kWithoutWeight, kInMaintenance };
-
-/// What a rule or the zones make of the server.
+/// How far the server has followed the last change of rules.
 class ShareState {
- public:
-  /// What is wanted. Server::is_on_standby says whether HAProxy has it so.
-  [[nodiscard]] Standby standby() const { return standby_; }
-
- private:
-  friend class ShareWeights;
-  std::optional<std::uint16_t> weight_;  // In place of its task's own.
-  Standby standby_ = Standby::kNo;
-  bool is_held_back_ = false;        // It keeps the weight that it has, for now.
+  friend class ShareProgress;
   bool is_settled_ = true;           // HAProxy has shown what the last change of rules asks for.
   bool has_older_requests_ = false;  // Its next counters include requests from before that change.
   bool was_ejected_ = false;
@@ -239,8 +229,9 @@ class Server {
   SlotBinding slot;
   AdoptionState adoption;
   ServerRetry retry;
-  FloorState floor;
-  IdentityState identity;
+  RotationState rotation;
+  ProbeHistory probe;  // Written by SuspectProbes.
+  GapState gaps;
   DrainState drain;
   OldRequests old;
   CheckState check;
@@ -265,6 +256,7 @@ class Server {
   /// Whether the table that is being read has it.
   void set_listed(bool is_listed) { is_listed_ = is_listed; }
 
+  [[nodiscard]] const Decision& decision() const { return rotation.decision(); }
   [[nodiscard]] const Observed& observed() const { return observed_; }
   /// The same, but what the previous process showed while that is being restored.
   [[nodiscard]] const Observed& last_known() const { return saved.exists() ? saved.observed() : observed_; }
@@ -274,7 +266,7 @@ class Server {
   [[nodiscard]] bool is_on_standby() const;
   /// HAProxy's check keeps it from rotation, or from standby.
   [[nodiscard]] bool fails_check() const {
-    return observed_.fails_check() || (share.standby() == Standby::kWithoutWeight && observed_.is_down());
+    return observed_.fails_check() || (rotation.standby() == Standby::kWithoutWeight && observed_.is_down());
   }
   /// It was down, and no check has passed since: a new process takes servers as up until it has checked them.
   [[nodiscard]] bool has_failed_check() const { return has_failed_check_; }

@@ -87,7 +87,7 @@ void explain_server(announce::Standing& status, const TaskRecord& task, const Se
   }
 }
 
-ServerView view_of(Instant now, std::uint8_t instance, const Server& server, const GoalInputs& inputs) {
+ServerView view_of(std::uint8_t instance, const Server& server, const GoalInputs& inputs) {
   const TaskRecord* const task = task_of(server, inputs.registry);
   ServerView view;
   view.proxy = instance;
@@ -97,7 +97,7 @@ ServerView view_of(Instant now, std::uint8_t instance, const Server& server, con
   view.place = task != nullptr ? task->endpoint() : server.observed().address;
   view.fact = task != nullptr ? server.task.record() : Registry::kNone;
   if (server.slot.exists()) view.slot = name_in_haproxy(server, inputs.registry.server_prefix());
-  view.wanted = goal_of(now, server, inputs);
+  view.wanted = server.decision();
   view.observed = server.observed();
   view.in_flight = server.drain.in_flight() + server.old.in_flight();
   view.old_in_flight = server.old.in_flight();
@@ -108,9 +108,9 @@ ServerView view_of(Instant now, std::uint8_t instance, const Server& server, con
   view.is_standby = server.is_on_standby();
   view.had_predecessor = server.retry.id().had_predecessor();
   view.refusal = server.retry.refusal_text();
-  view.held = server.floor.stage() == FloorState::Stage::kHeld;
-  const Instant silent_since = server.floor.probe().silent_since;
-  if (view.held && silent_since != kNever) view.held_until = silent_since + kSilentMost;
+  view.held = server.rotation.is_held();
+  const Instant silent_since = server.probe.silent_since;
+  if (view.held && silent_since != kNever) view.held_until = silent_since + ProbeHistory::kSilenceMax;
   return view;
 }
 

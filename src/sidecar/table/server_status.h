@@ -7,7 +7,7 @@
 #include "announce/messages.h"
 #include "base/time.h"
 #include "sidecar/table/server.h"
-#include "sidecar/table/server_goal.h"
+#include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
 
@@ -37,7 +37,7 @@ struct ServerView {
   Endpoint place;            // The server's, or its task's.
   std::uint32_t fact = 0;    // Its task's record; Registry::kNone without a task.
   haproxy::ServerName slot;  // That stands for it in HAProxy; empty = none.
-  Wanted wanted;
+  Decision wanted;
   Observed observed;
   std::uint64_t in_flight = 0;
   std::uint64_t old_in_flight = 0;  // Of those, in processes from before a reload.
@@ -48,10 +48,10 @@ struct ServerView {
   bool is_standby = false;
   std::string_view refusal;
   bool had_predecessor = false;  // At its endpoint, when it was added.
-  bool held = false;             // In rotation although `wanted` says otherwise, because of the floor.
+  bool held = false;             // In rotation although its task is suspect, because of the floor.
   Instant held_until = kNever;   // If it stays silent until then; kNever = without limit.
 };
 
-[[nodiscard]] ServerView view_of(Instant now, std::uint8_t instance, const Server& server, const GoalInputs& inputs);
+[[nodiscard]] ServerView view_of(std::uint8_t instance, const Server& server, const GoalInputs& inputs);
 
 }  // namespace shoal::sidecar

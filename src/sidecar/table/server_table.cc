@@ -37,12 +37,14 @@ std::uint32_t ServerTable::find_or_add(const haproxy::BackendName& backend, cons
   server.name = name;
   server.backend_number = number_backend(backend);
   index_.insert(server_key(server), row);
+  by_backend_.set(row, server.backend_number + 1);
   return row;
 }
 
 void ServerTable::erase(std::uint32_t row) {
   SHOAL_ASSERT(servers_[row].used);
   index_.erase(server_key(servers_[row]), [this](std::uint32_t i) { return server_key(servers_[i]); });
+  by_backend_.set(row, 0);
   servers_[row] = Server{};
   servers_.take_away(row);
 }

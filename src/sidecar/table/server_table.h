@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/containers.h"
+#include "base/hash_chains.h"
 #include "sidecar/table/server.h"
 
 namespace shoal::sidecar {
@@ -42,11 +43,17 @@ class ServerTable {
   std::uint32_t number_backend(const haproxy::BackendName& backend);
   /// REQUIRES: `number` is below kBackendsMax.
   [[nodiscard]] const haproxy::BackendName& backend_name(std::uint32_t number) const { return backends_[number]; }
+  /// Calls `visit(row)` for each of the backend's, the latest first.
+  template <typename Visit>
+  void each_of_backend(std::uint32_t number, Visit&& visit) const {
+    by_backend_.each(number + 1, visit);
+  }
 
  private:
   Pool<Server> servers_;
   NameIndex index_;                     // By "backend/name".
   ZeroedArray<std::uint32_t> claimed_;  // By record: the row plus 1.
+  HashChains by_backend_{servers_.capacity()};
   FixedVector<haproxy::BackendName> backends_{kBackendsMax};
   NameIndex backend_numbers_{kBackendsMax};
 };

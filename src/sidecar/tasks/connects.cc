@@ -18,6 +18,11 @@ FixedString<32> key_of(const Connect& connect) {
 
 }  // namespace
 
+void ProbeHistory::add(Instant now, ConnectResult latest) {
+  const bool is_silent = latest == ConnectResult::kTimedOut || latest == ConnectResult::kUnreachable;
+  *this = {0, true, latest, now, is_silent ? earlier(silent_since, now) : kNever, is_silent ? silences + 1 : 0};
+}
+
 Connects::Connects(std::size_t places_max)
     : waiting_(places_max * 2),
       by_place_(places_max * 2),

@@ -30,6 +30,24 @@ struct Connect {
   std::uint64_t id = 0;
   Endpoint place;
   Before before = Before::kComing;
+  bool needs_reset = false;  // Only a TCP reset is a refusal, not a firewall's rejection by ICMP.
+};
+
+/// What a server's endpoint has answered since its task came under suspicion.
+struct ProbeHistory {
+  static constexpr Duration kSilenceMax = 5min;          // Then it counts as dead.
+  static constexpr std::uint32_t kSilencesForDoubt = 3;  // More than lost packets.
+
+  std::uint64_t connect = 0;  // The one under way; 0 = none.
+  bool answered = false;      // `result` and `at` hold something.
+  ConnectResult result = ConnectResult::kConnected;
+  Instant at;
+  Instant silent_since = kNever;  // The first of the latest run of time-outs,
+  std::uint32_t silences = 0;     // and its length.
+
+  void add(Instant now, ConnectResult latest);
+  [[nodiscard]] bool connected() const { return answered && result == ConnectResult::kConnected; }
+  [[nodiscard]] bool refused() const { return answered && result == ConnectResult::kRefused; }
 };
 
 class Connects {

@@ -1,5 +1,5 @@
 // From the keys of a store (etcd) to facts for the core: each place that a key tells is a node of its own, there while
-// a key says so, called failed once none does. What becomes of its server then is the core's affair (floor.h).
+// a key says so, called failed once none does. What becomes of its server then is the core's affair (decide.h).
 //
 //   web-1 = 10.0.3.7:8080      node "etcd:web-1"
 //   web-1 = 10.0.3.9:8080      node "etcd:web-1:2" comes, and "etcd:web-1" is called failed; once the new one serves it
@@ -50,7 +50,7 @@ struct KeyFact {
   bool is_withdrawn = false;  // With kFailed: its task has said that it deleted the key in order to leave.
 };
 
-/// For Core::on_lease. A key with a lease confirms its endpoint by a renewal (identity.h).
+/// For Core::on_lease. A key with a lease confirms its endpoint by a renewal (endpoints.h).
 struct LeaseFact {
   enum class Kind : std::uint8_t {
     kCanAsk,     // Of all leases.

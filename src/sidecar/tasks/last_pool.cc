@@ -12,7 +12,7 @@ constexpr std::uint32_t kVersion = 1;
 
 /// False when the object is none; `good` says whether it can be a server.
 bool read_server(JsonReader& r, LastServer& out, bool& good) {
-  std::string node, pool, addr, start;
+  std::string node, pool, addr, start, worker;
   announce::Announcement& word = out.word;
   word.weight = 0;
   r.object([&](std::string_view key) {
@@ -30,12 +30,15 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
       r.number(word.weight);
     } else if (key == "start_id") {
       r.text(start);
+    } else if (key == "worker") {
+      r.text(worker);
     } else if (key == "further") {
       r.boolean(word.further);
     } else {
       r.skip();
     }
   });
+  if (worker == "child") word.worker = announce::WorkerKind::kChild;
   const auto parsed = IpAddress::parse(addr);
   if (parsed) out.addr = *parsed;
   const auto [end, error] = std::from_chars(start.data(), start.data() + start.size(), word.generation.start_id);
@@ -117,6 +120,7 @@ std::string to_json(const LastPool& pool) {
     w.number("port", server.word.port);
     w.number("weight", server.word.weight);
     if (server.gossip_port != 0) w.number("gossip_port", server.gossip_port);
+    if (server.word.worker == announce::WorkerKind::kChild) w.text("worker", "child");
     if (server.word.further) w.boolean("further", true);
     w.end_object();
   }

@@ -2,7 +2,7 @@
 // together with its HAProxy serves from it until gossip has found the tasks again; from then on only gossip counts.
 //
 //   {"version": 1, "written_ms": 1700000000000, "servers": [{"node": "web-1", "pool": "web", "start_id": "5",
-//     "addr": "10.0.0.7", "port": 8080, "weight": 100, "gossip_port": 7947}]}
+//     "addr": "10.0.0.7", "port": 8080, "weight": 100, "gossip_port": 7947, "worker": "child"}]}
 //
 // A backend beside its task's first one has "further": true, which an older sidecar passes over.
 // So it does "rules": [{"backend": "web", "version": 1700000000000, "rule": "version=v2 5%"}] and "tags": {"web-1":

@@ -2,15 +2,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 #include <utility>
 
 #include "base/hash.h"
 
 namespace shoal::sidecar {
 namespace {
-
-/// A key or a member that stays for so long after its endpoint lapsed was alive: leases and gossip are quicker.
-constexpr Duration kOutlivesLapseAfter = 60s;
 
 FixedString<20> in_base(std::uint64_t value, int base) {
   char digits[20];
@@ -27,9 +25,16 @@ FixedString<20> sixteen_hex(std::uint64_t value) {
   return out;
 }
 
-/// The same statement, its place in time aside.
-bool same_content(const announce::Announcement& a, const announce::Announcement& b) {
-  return a.port == b.port && a.pool == b.pool && a.state == b.state && a.weight == b.weight;
+Claim::Stage stage_of(const TaskRecord& record) {
+  using Stage = Claim::Stage;
+  const LastAnnouncement& last = record.announcement;
+  if (!record.is_present())
+    return record.membership.has_failed() && !last.has_departed() ? Stage::kFailed : Stage::kLeft;
+  if (last.is_outdated()) return last.has_departed() ? Stage::kLeft : Stage::kRejoined;
+  if (record.is_remembered()) return Stage::kRemembered;
+  if (!last.exists() || !record.servable) return Stage::kBound;
+  if (record.departs()) return Stage::kDeparting;
+  return last->state == announce::TaskState::kReady ? Stage::kServing : Stage::kBound;
 }
 
 }  // namespace
@@ -38,6 +43,7 @@ LastServer to_last_server(const TaskRecord& record) {
   LastServer out{record.node, record.membership.address(), *record.announcement};
   out.word.generation.seq = 0;
   out.word.nonce = 0;
+  out.word.worker = record.peer.worker;
   if (record.peer.is_shoal && record.peer.is_task) out.gossip_port = record.peer.endpoint.port;
   return out;
 }
@@ -45,14 +51,11 @@ LastServer to_last_server(const TaskRecord& record) {
 Registry::Registry(const RegistryOptions& options)
     : options_(options),
       records_(options.members_max),
-      place_keys_(options.members_max),
-      gossip_keys_(options.members_max),
-      at_place_(options.members_max),
-      doubted_(options.members_max),
+      endpoints_(options.members_max),
       changed_(options.members_max),
       by_node_(options.members_max),
       by_server_(options.members_max),
-      tombstones_(options.tombstones_max) {
+      starts_(options.tombstones_max, options.tombstone_life, options.default_pool) {
   SHOAL_ASSERT(options.members_max > 0 && options.tombstones_max > 0);
   SHOAL_ASSERT(haproxy::is_name(options.server_prefix, decltype(options.server_prefix)::capacity()));
 }
@@ -107,7 +110,8 @@ std::uint32_t Registry::add_fact(std::string_view node) {
     return kNone;
   }
   const std::uint32_t index = records_.add();
-  if (index == place_keys_.size()) place_keys_.push_back(0);
+  endpoints_.update({}, index, {});
+  records_[index].index = index;
   records_[index].used = true;
   records_[index].node.assign_cut(node);
   return index;
@@ -145,11 +149,7 @@ std::uint32_t Registry::on_member(Instant now, std::string_view node, const IpAd
 void Registry::set_member(Instant now, std::uint32_t index, const IpAddress& addr, MemberStatus status) {
   TaskRecord& record = records_[index];
   const Endpoint old_place = record.endpoint();
-  const bool was_there = record.is_present();
   const bool was_gone = record.membership.gone_since() != kNever;
-  const bool was_remembered = record.is_remembered();
-  if (record.lapsed_at != kNever && !record.needs_confirmation() && now - record.lapsed_at >= kOutlivesLapseAfter)
-    end_doubt(now, index);
   record.membership.update(now, addr, status, announced_);
   if (!(old_place == record.endpoint())) {
     record.reachability.reset();
@@ -168,13 +168,92 @@ void Registry::set_member(Instant now, std::uint32_t index, const IpAddress& add
     record.reachability.reset();
   }
   if (!record.announcement.exists() && !record.is_present()) record.announcement.set_bound_port(0);
-  set_place_key(index);
-  const bool is_other = was_there != record.is_present() || was_remembered != record.is_remembered();
-  if (old_place.port != 0 && (is_other || !(old_place == record.endpoint()))) {
-    settle_places(now, old_place);
-    settle_places(now, record.endpoint());
-    if (!(old_place == record.endpoint())) contest_endpoint(now, index);
+  update_claim(now, index);
+}
+
+void Registry::update_claim(Instant now, std::uint32_t index) {
+  const TaskRecord& record = records_[index];
+  const GossipPeer& peer = node_of(record).peer;
+  endpoints_.update(now, index,
+                    {.stage = stage_of(record),
+                     .is_key = record.by_key,
+                     .has_server = record.announcement.exists() && !record.announcement.has_departed(),
+                     .is_refused = !record.servable,
+                     .answers_solicits = peer.is_shoal && peer.is_task,
+                     .worker = peer.worker,
+                     .node = first_of(index),
+                     .service = endpoint_hash(record.endpoint()),
+                     .gossip = endpoint_hash(peer.endpoint),
+                     .backend = hash64(record.announcement->pool.bytes()),
+                     .lease_owner = record.owner,
+                     .order = record.order,
+                     .order_when_gone = record.membership.order_when_gone()});
+}
+
+void Registry::set_gossip_address(Instant now, std::uint32_t first, const Endpoint& address) {
+  records_[first].peer.endpoint = address;
+  each_of_node(first, [&](std::uint32_t i) { update_claim(now, i); });
+}
+
+void Registry::set_servable(Instant now, std::uint32_t index, bool servable) {
+  if (std::exchange(records_[index].servable, servable) != servable) update_claim(now, index);
+}
+
+void Registry::on_answer(Instant now, std::uint32_t first, const announce::Announcement& answer, Instant asked_at) {
+  TaskRecord& node = records_[first];
+  node.peer.backends = answer.backends;
+  node.peer.worker = answer.worker;
+  expect_successor(now, node.membership.address(), answer);
+  if (!endpoints_.on_gossip_answer(now, first, asked_at)) return;
+  if (!node.announcement.exists() && node.is_present() && answer.bound_port != node.announcement->port) {
+    node.announcement.set_bound_port(answer.bound_port);
+    node.order = ++announced_;
+    mark_changed(first);
   }
+  each_of_node(first, [&](std::uint32_t i) {
+    const LastAnnouncement& known = records_[i].announcement;
+    const bool is_of_another_start = known.exists() && !known.is_of_start(answer.generation.start_id);
+    update_claim(now, i);
+    endpoints_.set_displaced(now, i, is_of_another_start);
+    if (!is_of_another_start) endpoints_.prove(now, i, asked_at);
+  });
+}
+
+void Registry::on_answer_of_another(Instant now, std::uint32_t first, const announce::Announcement& answer) {
+  expect_successor(now, records_[first].membership.address(), answer);
+  each_of_node(first, [&](std::uint32_t i) { endpoints_.set_displaced(now, i, true); });
+}
+
+/// A shoal that is attached to the endpoint of an earlier one, for the same backend, stands beside the same server.
+void Registry::expect_successor(Instant now, const IpAddress& addr, const announce::Announcement& answer) {
+  if (answer.worker != announce::WorkerKind::kAttached) return;
+  endpoints_.each_at({addr, answer.port != 0 ? answer.port : answer.bound_port}, [&](std::uint32_t index) {
+    const LastAnnouncement& known = records_[index].announcement;
+    if (known.is_of_start(answer.generation.start_id) || !(known->pool == starts_.filled_in(answer).pool)) return;
+    each_of_node(first_of(index), [&](std::uint32_t i) { endpoints_.expect_successor(now, i); });
+  });
+}
+
+bool Registry::knows_all_backends(std::uint32_t index) const {
+  if (!records_[index].announcement.exists()) return true;  // It serves none yet.
+  const std::uint32_t first = first_of(index);
+  const std::uint64_t start_id = records_[index].announcement->generation.start_id;
+  std::uint32_t known = 0;
+  each_of_node(first, [&](std::uint32_t i) { known += records_[i].announcement.is_of_start(start_id) ? 1 : 0; });
+  return known == records_[first].peer.backends;
+}
+
+std::uint32_t Registry::find_place(std::string_view pool, const Endpoint& place) const {
+  const auto rank = [this](std::uint32_t i) {
+    const bool serves = endpoints_[i].is_serving() || (records_[i].is_remembered() && !endpoints_[i].is_taken());
+    return std::tuple(serves, !records_[i].announcement.has_departed(), records_[i].order);
+  };
+  std::uint32_t found = kNone;
+  endpoints_.each_at(place, [&](std::uint32_t i) {
+    if (records_[i].announcement->pool != pool || records_[i].name_taken) return;
+    if (found == kNone || rank(i) > rank(found)) found = i;
+  });
+  return found;
 }
 
 void Registry::set_wish(std::string_view node, announce::Wish wish) {
@@ -197,80 +276,18 @@ std::uint32_t Registry::remember(Instant now, const LastServer& server) {
   if (server.gossip_port != 0 && !records_[index].is_further()) {
     GossipPeer& peer = records_[index].peer;
     peer.is_shoal = peer.is_task = true;
+    peer.worker = server.word.worker;
     set_gossip_address(now, index, {server.addr, server.gossip_port});
-    doubted_.insert(index);
+    endpoints_.ask(now, index);
   }
-  records_[index].is_unproven = records_[first_of(index)].peer.is_task;
+  if (endpoints_.can_ask(index)) endpoints_.withhold(index, kNever);
   return index;
-}
-
-/// Of this start, and for a further backend of that one alone.
-std::uint64_t Registry::start_key(const TaskRecord& record, std::uint64_t start_id) {
-  const std::uint64_t key = hash64(as_bytes(record.node), start_id);
-  return record.is_further() ? hash64(as_bytes(record.announcement->pool), key) : key;
-}
-
-/// Of a start that is not the last word's.
-Freshness Registry::freshness_of_start(Instant now, const TaskRecord& record,
-                                       const announce::Generation& generation) const {
-  bool is_known = false;
-  const std::uint64_t key = start_key(record, generation.start_id);
-  for (std::size_t i = generation.start_id == 0 ? 0 : tombstones_.size(); i > 0; --i) {
-    const Tombstone& tombstone = const_cast<Ring<Tombstone>&>(tombstones_)[i - 1];  // Ring has no const access.
-    if (tombstone.start != key || tombstone.until <= now) continue;
-    if (tombstone.departed) return Freshness::kDeparted;
-    if (generation.seq < tombstone.seq) return Freshness::kStale;
-    is_known = is_known || generation.seq == tombstone.seq;
-  }
-  // A clock that went back gives a smaller start: the newer one, once the old has left or failed.
-  if (record.announcement.exists() && generation.start_id < record.announcement->generation.start_id &&
-      record.is_present() && !record.announcement.is_outdated()) {
-    return Freshness::kEarlierStart;
-  }
-  return is_known ? Freshness::kAgain : Freshness::kNews;
-}
-
-Freshness Registry::freshness(Instant now, const TaskRecord& record, const announce::Announcement& word) const {
-  const announce::Generation& said = word.generation;
-  const bool is_claims = record.confirmation.has_claim_of(said.start_id);
-  if (!is_claims && !record.announcement.is_of_start(said.start_id)) {
-    return freshness_of_start(now, record, said);
-  }
-  const announce::Announcement& known = is_claims ? record.confirmation.claim() : *record.announcement;
-  const bool is_gone = !is_claims && record.announcement.is_outdated();
-  const bool has_departed = !is_claims && record.announcement.has_departed();
-  if (said.start_id == 0) {  // A Go peer counts nothing: its last word is its word, after a depart too.
-    return !has_departed && !is_gone && same_content(filled_in(word), known) ? Freshness::kRepeat : Freshness::kNews;
-  }
-  if (has_departed) return Freshness::kDeparted;
-  if (said.seq != known.generation.seq) return said.seq > known.generation.seq ? Freshness::kNews : Freshness::kStale;
-  if (is_gone) return Freshness::kAgain;
-  // Departed for a while: only what is said after that brings it back.
-  return known.state == announce::TaskState::kDeparting ? Freshness::kStale : Freshness::kRepeat;
-}
-
-Freshness Registry::freshness(Instant now, const TaskRecord& record, const announce::Departure& word) const {
-  const announce::Generation& said = word.generation;
-  if (record.confirmation.has_claim_of(said.start_id)) {
-    const bool is_older = said.start_id != 0 && said.seq < record.confirmation.claim().generation.seq;
-    return is_older ? Freshness::kStale : Freshness::kNews;
-  }
-  if (!record.announcement.is_of_start(said.start_id)) {
-    const Freshness judged = freshness_of_start(now, record, said);
-    return judged == Freshness::kAgain ? Freshness::kNews : judged;
-  }
-  const announce::Generation& known = record.announcement->generation;
-  const bool is_of_this_pool = word.pool.empty() || word.pool == record.announcement->pool;
-  if (!is_of_this_pool || (said.start_id != 0 && said.seq < known.seq)) return Freshness::kStale;
-  const bool is_away =
-      record.announcement->state == announce::TaskState::kDeparting && word.returns && said.seq == known.seq;
-  return record.announcement.has_departed() || is_away ? Freshness::kRepeat : Freshness::kNews;
 }
 
 WordVerdict Registry::on_announcement(Instant now, std::string_view node, const announce::Announcement& word) {
   const std::uint32_t index = find_or_add(node);
   if (index == kNone) return WordVerdict::kFull;
-  const Freshness judged = freshness(now, records_[index], word);
+  const Freshness judged = starts_.freshness(now, records_[index], word);
   const bool is_late = word.nonce == 0 && (judged == Freshness::kAgain || judged == Freshness::kEarlierStart);
   if (is_late || judged == Freshness::kStale || judged == Freshness::kDeparted) {
     ++stale_words_;
@@ -283,7 +300,7 @@ WordVerdict Registry::on_announcement(Instant now, std::string_view node, const 
 WordVerdict Registry::on_departure(Instant now, std::string_view node, const announce::Departure& word) {
   const std::uint32_t index = find_or_add(node);
   if (index == kNone) return WordVerdict::kFull;
-  const Freshness judged = freshness(now, records_[index], word);
+  const Freshness judged = starts_.freshness(now, records_[index], word);
   if (judged != Freshness::kNews && judged != Freshness::kRepeat) {
     ++stale_words_;
     return WordVerdict::kStale;
@@ -299,7 +316,7 @@ bool Registry::take(Instant now, std::uint32_t index, const announce::Announceme
     record.confirmation.confirm();
     return true;
   }
-  record.confirmation.set_claim(now, filled_in(word));
+  record.confirmation.set_claim(now, starts_.filled_in(word));
   return false;
 }
 
@@ -322,9 +339,9 @@ void Registry::take(Instant now, std::uint32_t index, const announce::Departure&
     record.announcement.set_outdated(false);
   } else {
     record.announcement.set_departed(true);
-    bury(now, record);
+    starts_.bury(now, record);
   }
-  settle_places(now, record.endpoint());
+  update_claim(now, index);
 }
 
 /// Some word of this start, of whichever backend of the node, has been confirmed and counts; or the start has answered
@@ -403,20 +420,13 @@ bool Registry::confirm_one(Instant now, std::uint32_t index, std::uint64_t start
 }
 
 void Registry::accept(Instant now, std::uint32_t index, const announce::Announcement& word) {
-  end_doubt(now, index);
+  endpoints_.prove(now, index, now);
   take_word(now, index, word);
   if (word.state != announce::TaskState::kDeparting) return;
   TaskRecord& record = records_[index];
   record.announcement.set_departed(true);
-  bury(now, record);
-  settle_places(now, record.endpoint());
-}
-
-announce::Announcement Registry::filled_in(announce::Announcement word) const {
-  if (word.pool.empty()) word.pool = options_.default_pool;
-  if (word.weight == 0) word.weight = 100;
-  word.weight = std::min<std::uint16_t>(word.weight, 256);
-  return word;
+  starts_.bury(now, record);
+  update_claim(now, index);
 }
 
 void Registry::take_word(Instant now, std::uint32_t index, const announce::Announcement& word) {
@@ -427,30 +437,25 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
                           (!is_go || (record.announcement->port == word.port && !record.announcement.has_departed())) &&
                           !(record.by_key && record.announcement.is_outdated());  // Put anew: it may be another's.
   if (!same_start) {
-    bury(now, record);
+    starts_.bury(now, record);
     record.cut_since = kNever;  // That was the other one's.
     record.silence.end();
     record.order = order_of(index, word.generation.start_id);
     record.reachability = Reachability{};
-    record.is_displaced = false;
-    record.conflict = {};
   }
   const bool had_word = record.announcement.exists();
   if (had_word && !(record.announcement->pool == word.pool)) record.server_changed = true;
   if (!record.announcement.is_of_start(word.generation.start_id)) record.confirmation.revoke();
   const haproxy::ServerName server = server_name(record.node, word.generation.start_id, word.port);
-  const announce::Announcement said = filled_in(word);
+  const announce::Announcement said = starts_.filled_in(word);
   const bool keeps_name =
       record.server == server && !record.name_taken && had_word && record.announcement->pool == said.pool;
   if (!keeps_name) free_server_name(index);
   record.announcement.replace(now, said, same_start);
   if (!keeps_name) take_server_name(index, server);
-  set_place_key(index);
   mark_changed(index);
   if (!(old_place == record.endpoint())) record.reachability.reset();
-  if (!(old_place == record.endpoint())) settle_places(now, old_place);
-  settle_places(now, record.endpoint());
-  if (!same_start) contest_endpoint(now, index);
+  update_claim(now, index);
   if (!same_start && !record.is_further()) end_other_starts(now, index);
 }
 
@@ -474,9 +479,9 @@ void Registry::end_other_starts(Instant now, std::uint32_t first) {
         record.announcement->generation.start_id == start_id)
       continue;
     record.announcement.set_departed(true);
-    bury(now, record);
+    starts_.bury(now, record);
     mark_changed(i);
-    settle_places(now, record.endpoint());
+    update_claim(now, i);
   }
 }
 
@@ -501,24 +506,16 @@ void Registry::mark_changed(std::uint32_t index) {
 }
 
 bool Registry::take_changed(std::uint32_t& index) {
-  if (changed_.empty()) return false;
-  index = changed_.pop();
+  while (endpoints_.take_changed(index)) mark_changed(index);
+  if (!changed_.take(index)) return false;
+  records_[index].reachability.follow(endpoints_[index].epoch());
   return true;
-}
-
-void Registry::bury(Instant now, const TaskRecord& record) {
-  if (!record.announcement.exists() || record.announcement->generation.start_id == 0) return;
-  if (tombstones_.full()) tombstones_.pop();
-  tombstones_.push(Tombstone{start_key(record, record.announcement->generation.start_id),
-                             record.announcement->generation.seq, record.announcement.has_departed(),
-                             now + options_.tombstone_life});
 }
 
 void Registry::forget(Instant now, std::uint32_t index) {
   TaskRecord& record = records_[index];
   SHOAL_ASSERT(record.used && (record.is_further() || record.next == kNone));
-  bury(now, record);
-  const Endpoint place = record.endpoint();
+  starts_.bury(now, record);
   free_server_name(index);
   if (record.is_further()) {
     std::uint32_t before = record.first;
@@ -528,12 +525,9 @@ void Registry::forget(Instant now, std::uint32_t index) {
     by_node_.erase(record.node, [this](std::uint32_t i) { return records_[i].node.view(); });
   }
   changed_.erase(index);
-  doubted_.erase(index);
-  gossip_keys_[index] = 0;
   record = TaskRecord{};
-  place_keys_[index] = 0;
   records_.take_away(index);
-  settle_places(now, place);
+  endpoints_.release(now, index);
 }
 
 }  // namespace shoal::sidecar

@@ -1,11 +1,11 @@
 // What the sidecar knows of each node: the member's address and status as gossip says, the task's last word, and what
-// it claims beside that. Records only; what to do about them is desired_state.h's, what to answer the task answers.h's.
+// it claims beside that. Records only: who owns an address is endpoints.h's to say, and what becomes of a server
+// decide.h's.
 //
 //   start       one life of a task, told apart by start_id (0 = a Go peer)
 //   word        one announce, solicit answer or depart; within a start the highest seq is the last word
 //   claim       a word that waits until the member has confirmed that it is its own
 //   place       address:port; the address is always the member's own
-//   tombstone   what is remembered of a start that departed or was forgotten, so that a late word cannot revive it
 //
 // A task may join several backends. For its first one there is the record that `find` gives; each further one is a
 // record of its own, in a chain behind that. The member is the same for all of them, each has its own last word and
@@ -23,6 +23,8 @@
 #include "base/member_status.h"
 #include "base/time.h"
 #include "haproxy/runtime/runtime_codec.h"
+#include "sidecar/tasks/endpoints.h"
+#include "sidecar/tasks/freshness.h"
 #include "sidecar/tasks/last_pool.h"
 #include "sidecar/tasks/task_record.h"
 
@@ -45,16 +47,6 @@ struct RegistryOptions {
 
 /// As it goes into the last pool's file.
 [[nodiscard]] LastServer to_last_server(const TaskRecord& record);
-
-/// What a word is beside those that are known of its node. There is no other rule of what is fresh.
-enum class Freshness : std::uint8_t {
-  kNews,
-  kRepeat,        // The last word again.
-  kAgain,         // The last word of one that was gone since: news if it is said now, and no late copy.
-  kEarlierStart,  // Of another start, with a smaller number than the present one's: news if that is the one that lives.
-  kStale,
-  kDeparted,  // Its start has departed for good.
-};
 
 /// What became of a word.
 enum class WordVerdict : std::uint8_t {
@@ -88,8 +80,7 @@ class Registry {
   [[nodiscard]] WordVerdict on_announcement(Instant now, std::string_view node, const announce::Announcement& word);
   [[nodiscard]] WordVerdict on_departure(Instant now, std::string_view node, const announce::Departure& word);
 
-  [[nodiscard]] Freshness freshness(Instant now, const TaskRecord& record, const announce::Announcement& word) const;
-  [[nodiscard]] Freshness freshness(Instant now, const TaskRecord& record, const announce::Departure& word) const;
+  [[nodiscard]] const StartHistory& starts() const { return starts_; }
   /// News that came in the node's name. False: it is a claim until `confirm`, and what was known still counts.
   bool take(Instant now, std::uint32_t index, const announce::Announcement& word);
   void take(Instant now, std::uint32_t index, const announce::Departure& word);
@@ -109,39 +100,16 @@ class Registry {
     mark_changed(index);
   }
 
-  // confirmations.cc. `first` is a node's first record.
-  /// Somebody else may be at the record's endpoint: it needs its task's confirmation.
-  void doubt(Instant now, std::uint32_t index);
-  /// The same, for its servers in every HAProxy.
-  void contest(Instant now, std::uint32_t index);
-  /// Of a key that was found in a read of all keys, which does not say whether it came after the others at its
-  /// endpoint.
-  void contest_shared_endpoint(Instant now, std::uint32_t index);
-  /// Nodes that are to be asked for that: call until false.
-  [[nodiscard]] bool take_doubted(std::uint32_t& first);
-  [[nodiscard]] bool is_doubted(std::uint32_t first) const;
-  /// Grows when a record begins to await the renewal of its key's lease.
-  [[nodiscard]] std::uint64_t lease_doubts() const { return lease_doubts_; }
-  [[nodiscard]] bool can_ask_leases() const { return can_ask_leases_; }
-  /// While they cannot be asked, no key waits for a renewal.
-  void set_can_ask_leases(Instant now, bool can_ask);
-  /// Until leases can be asked again, the deletion of a key would not be seen.
-  void on_watch_lost(Instant now);
-  void on_renewal(Instant now, std::uint32_t index);
-  /// The key stops waiting if less than half of its backend is left.
-  void on_long_wait(Instant now, std::uint32_t index);
-  /// After each change of the member. One that is gone is displaced by a living one with the same address.
+  /// After each change of the node's GossipPeer. REQUIRES, as do the next two: `first` is its first record.
   void set_gossip_address(Instant now, std::uint32_t first, const Endpoint& address);
-  /// The task has answered a solicit at its gossip address, with our nonce: so nobody else is there.
-  void on_answer(Instant now, std::uint32_t first, const announce::Announcement& answer);
-  /// The gossip address of a task from the state file is silent: it may be cut off, and cannot be waited for.
-  void on_gossip_silent(std::uint32_t first);
-  /// Somebody else has answered there.
-  void displace(Instant now, std::uint32_t first);
+  /// The task has answered, with our nonce, a solicit that was sent to its gossip address at `asked_at`.
+  void on_answer(Instant now, std::uint32_t first, const announce::Announcement& answer, Instant asked_at);
+  /// Another task has answered there.
+  void on_answer_of_another(Instant now, std::uint32_t first, const announce::Announcement& answer);
   /// The record's task has no backend that it has not announced yet.
   [[nodiscard]] bool knows_all_backends(std::uint32_t index) const;
 
-  /// Some word of the node waits for that.
+  /// Some word of the node waits for `confirm`.
   [[nodiscard]] bool has_claim(std::uint32_t first) const;
   /// The member has named this start as the one that lives: what others have claimed is void.
   void drop_other_claims(std::uint32_t first, std::uint64_t start_id);
@@ -156,13 +124,12 @@ class Registry {
   void set_servable(Instant now, std::uint32_t index, bool servable);
   /// REQUIRES: it is reaped, nothing of it is left in HAProxy, and no further record is behind it.
   void forget(Instant now, std::uint32_t index);
-  /// Whether this is the place of a task that is there, whatever it wants: who answers there is that one.
-  [[nodiscard]] bool is_taken(const Endpoint& place) const;
-  /// A record that occupies this endpoint, a task's rather than a key's; kNone = none.
-  [[nodiscard]] std::uint32_t find_occupant(const Endpoint& place) const;
-  /// A hash of the endpoint; never 0.
-  [[nodiscard]] static std::uint64_t place_key(const Endpoint& place);
 
+  [[nodiscard]] Endpoints& endpoints() { return endpoints_; }
+  [[nodiscard]] const Endpoints& endpoints() const { return endpoints_; }
+  [[nodiscard]] const ClaimState& claim_of(const TaskRecord& record) const { return endpoints_[record.index]; }
+  /// The first record of the same node.
+  [[nodiscard]] const TaskRecord& node_of(const TaskRecord& record) const { return records_[first_of(record.index)]; }
   /// The record that has, or had, this place in this pool: rather one that wants requests there, then one that has not
   /// departed.
   [[nodiscard]] std::uint32_t find_place(std::string_view pool, const Endpoint& place) const;
@@ -173,7 +140,7 @@ class Registry {
   /// The last node for which there was no room; once. Empty: none since the last time.
   [[nodiscard]] announce::NodeName take_refused() { return std::exchange(refused_, announce::NodeName{}); }
   /// One of the two has something.
-  [[nodiscard]] bool has_changed() const { return !changed_.empty() || !refused_.empty(); }
+  [[nodiscard]] bool has_changed() const { return !changed_.empty() || endpoints_.has_changed() || !refused_.empty(); }
 
   [[nodiscard]] std::uint32_t find(std::string_view node) const;
   /// The record whose server has this name in this pool.
@@ -195,13 +162,6 @@ class Registry {
                                                 std::uint16_t port) const;
 
  private:
-  struct Tombstone {
-    std::uint64_t start = 0;  // See start_key.
-    std::uint64_t seq = 0;
-    bool departed = false;
-    Instant until;
-  };
-
   using ServerKey = FixedString<200>;
 
   /// Of the same node.
@@ -215,9 +175,6 @@ class Registry {
   void end_other_starts(Instant now, std::uint32_t first);
   [[nodiscard]] bool is_confirmed(std::uint32_t index, std::uint64_t start_id) const;
   [[nodiscard]] std::uint64_t order_of(std::uint32_t index, std::uint64_t start_id);
-  [[nodiscard]] Freshness freshness_of_start(Instant now, const TaskRecord& record,
-                                             const announce::Generation& generation) const;
-  [[nodiscard]] announce::Announcement filled_in(announce::Announcement word) const;
   void accept(Instant now, std::uint32_t index, const announce::Announcement& word);
   void take_word(Instant now, std::uint32_t index, const announce::Announcement& word);
   void free_server_name(std::uint32_t index);
@@ -225,41 +182,22 @@ class Registry {
   [[nodiscard]] static ServerKey server_key(std::string_view pool, std::string_view server);
   [[nodiscard]] ServerKey server_key(std::uint32_t index) const;
   void mark_changed(std::uint32_t index);
-  void set_place_key(std::uint32_t index);
-  void settle_places(Instant now, const Endpoint& place);
-  void suspend_keys(Instant now, const TaskRecord& later);
-  void contest_endpoint(Instant now, std::uint32_t index);
-  [[nodiscard]] bool is_overruled(const TaskRecord& key) const;
-  [[nodiscard]] static bool overrules(const TaskRecord& task, const TaskRecord& key);
-  void end_doubt(Instant now, std::uint32_t index);
-  void stop_waiting(Instant now, std::uint32_t index);
-  void set_displaced(Instant now, std::uint32_t index, bool is_displaced);
-  template <typename Visit>
-  void each_other_at_gossip_address(std::uint32_t first, Visit&& visit);
-  [[nodiscard]] static bool speaks(const TaskRecord& record);
-  [[nodiscard]] static bool wants_its_place(const TaskRecord& record);
-  void bury(Instant now, const TaskRecord& record);
-  [[nodiscard]] static std::uint64_t start_key(const TaskRecord& record, std::uint64_t start_id);
+  /// Tells Endpoints what the record says now.
+  void update_claim(Instant now, std::uint32_t index);
+  void expect_successor(Instant now, const IpAddress& addr, const announce::Announcement& answer);
 
   RegistryOptions options_;
   Pool<TaskRecord> records_;
-  FixedVector<std::uint64_t> place_keys_;   // Of each record, side by side: searched on every new word.
-  ZeroedArray<std::uint64_t> gossip_keys_;  // The same of each first record's gossip address.
-  FixedVector<std::uint32_t> at_place_;     // The records at the endpoint that is being settled.
-  IndexSet doubted_;
+  Endpoints endpoints_;
   IndexSet changed_;
   announce::NodeName refused_;  // Not told yet; empty = none.
   NameIndex by_node_;           // First records.
   NameIndex by_server_;         // By pool and name.
-  Ring<Tombstone> tombstones_;
+  StartHistory starts_;
   std::uint64_t announced_ = 0;
   std::uint64_t changes_ = 0;
   std::uint64_t refused_full_ = 0;
   std::uint64_t stale_words_ = 0;
-  std::uint64_t lease_doubts_ = 0;
-  Instant watched_since_ = kNever;  // Of etcd's keys, without a break.
-  bool has_watched_ = false;
-  bool can_ask_leases_ = false;
 };
 
 }  // namespace shoal::sidecar

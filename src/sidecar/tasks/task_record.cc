@@ -7,8 +7,6 @@ namespace {
 
 constexpr Duration kProbeBackoffMin = 1s;
 constexpr Duration kProbeBackoffMax = 30s;
-// A key outlasts its task until its lease ends. If it is still there after that, both keys are true.
-constexpr Duration kLeaseEndsWithin = 30s;
 
 Membership::State state_after(Membership::State before, MemberStatus status) {
   using State = Membership::State;
@@ -85,21 +83,6 @@ void Reachability::on_result(Instant now, ConnectResult result, Rng& rng) {
   }
   state_ = State::kFailed;
   retry_at_ = now + rng.jittered(wait_after(failures_++, kProbeBackoffMin, kProbeBackoffMax));
-}
-
-void EndpointConflict::suspect(Instant now) { suspected_until_ = std::max(suspected_until_, now + kLeaseEndsWithin); }
-
-void EndpointConflict::suspend(Instant now) {
-  suspect(now);
-  suspended_until_ = now + kLeaseEndsWithin;
-}
-
-void EndpointConflict::on_watch_lost(Instant now) {
-  if (now < suspected_until_) suspected_until_ = kNever;
-}
-
-void EndpointConflict::on_watch_resumed(Instant now) {
-  if (suspected_until_ == kNever) suspected_until_ = now + kLeaseEndsWithin;
 }
 
 }  // namespace shoal::sidecar

@@ -1,7 +1,6 @@
 // What the sidecar knows about one task in one backend. The registry (registry.h) holds these records.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -19,9 +18,6 @@
 #include "sidecar/tasks/silence.h"
 
 namespace shoal::sidecar {
-
-/// How long a task has to confirm that it is still at its endpoint, before its server leaves rotation (identity.h).
-inline constexpr Duration kConfirmWithin = 1s;
 
 /// Whether the task's node is in the cluster, according to gossip, etcd or the state file. Written by the registry.
 class Membership {
@@ -139,6 +135,10 @@ class Reachability {
   enum class State : std::uint8_t { kUnknown, kProbing, kReached, kFailed };
 
   void reset() { state_ = State::kUnknown; }
+  /// Resets it if ClaimState::epoch has changed.
+  void follow(std::uint32_t epoch) {
+    if (std::exchange(epoch_, epoch) != epoch) reset();
+  }
   void begin_probe(std::uint64_t connect_id);
   /// After a failure the next probe waits, longer each time.
   void on_result(Instant now, ConnectResult result, Rng& rng);
@@ -160,36 +160,9 @@ class Reachability {
   State state_ = State::kUnknown;
   ConnectResult result_ = ConnectResult::kConnected;
   std::uint32_t failures_ = 0;
+  std::uint32_t epoch_ = 0;
   std::uint64_t connect_id_ = 0;
   Instant retry_at_ = kNever;
-};
-
-/// Of a key with a lease whose endpoint another owner's key names for another backend: one of the two may be dead.
-/// Written by the registry.
-class EndpointConflict {
- public:
-  /// Which key is the dead one is not known. This one's lease has to be renewed.
-  void suspect(Instant now);
-  /// Likewise, but the other key was put later, so this one is out at once.
-  void suspend(Instant now);
-  /// It has been compared with the other keys at its endpoint: when a watch saw it come, or after a reading.
-  void on_compared() { is_compared_ = true; }
-  void on_renewal() { suspected_until_ = {}; }
-  /// Without a watch the end of the lease would not be seen, so the wait for it starts again when the watch resumes.
-  void on_watch_lost(Instant now);
-  void on_watch_resumed(Instant now);
-
-  [[nodiscard]] bool is_compared() const { return is_compared_; }
-  [[nodiscard]] bool is_suspected() const { return suspected_until_ != Instant{}; }
-  /// Until when its server is out. While its lease is being asked, the answer decides instead (identity.h).
-  [[nodiscard]] Instant out_until(bool is_asked) const {
-    return is_asked ? suspended_until_ : std::max(suspended_until_, suspected_until_);
-  }
-
- private:
-  Instant suspected_until_{};
-  Instant suspended_until_{};
-  bool is_compared_ = false;
 };
 
 /// How to talk to the member. Written by Queries, in the node's first record only.
@@ -200,12 +173,15 @@ struct GossipPeer {
   Endpoint endpoint;           // Its queries come from there, and solicits go there.
   Instant alive_since{};       // Without a suspicion.
   std::uint16_t backends = 0;  // How many the task joins; 0 = not known.
+  announce::WorkerKind worker = announce::WorkerKind::kUnknown;
+  Instant wrongly_failed_at = kNever;  // When it last answered although gossip called it failed (failure_reports.h).
 };
 
 struct TaskRecord {
   bool used = false;
   bool by_key = false;  // It stands for a key of etcd, not for a member (kKeyNodePrefix).
   announce::NodeName node;
+  std::uint32_t index = 0;                 // Its own, in the registry.
   std::uint32_t first = NameIndex::kNone;  // Of a further backend: the node's first record.
   std::uint32_t next = NameIndex::kNone;   // The node's next further record.
 
@@ -224,26 +200,15 @@ struct TaskRecord {
   std::uint64_t lifeline = 0;  // The connection that the task holds to us; 0 = none.
   Instant cut_since = kNever;  // That connection has ended, and the task has not shown since that it is alive.
 
-  // Whether it is still the one at its address (confirmations.cc).
-  Instant lapsed_at = kNever;  // Its endpoint was silent or refused, and the task has not confirmed it since.
-  bool is_contested = false;   // That holds for every HAProxy: the host was silent, or a later task named the endpoint.
-  bool is_unproven = false;    // It is from the state file, and is being asked: nothing is added for it yet.
-  bool can_confirm = false;    // It is shoal's own task, which answers solicits, or a key whose lease is asked.
-  bool is_displaced = false;   // Another member, or another start of this one, has its gossip address.
-  std::uint64_t owner = 0;     // Of a key with a lease: see KeyValue.
-  Instant wait_ended_at = kNever;  // Of such a key: when it last stopped waiting for a renewal.
-  EndpointConflict conflict;
-
   // Its server's name.
   haproxy::ServerName server;   // Empty without an announcement.
   bool name_taken = false;      // Another node holds it.
   bool server_changed = false;  // The server under the previous name is nobody's now. The core clears this.
 
-  // Who has an endpoint that several announce (places.cc).
+  // For its Claim (endpoints.h).
+  std::uint64_t owner = 0;  // Of a key with a lease: see KeyValue.
   std::uint64_t order = 0;  // Of the starts' first announcements: later ones have higher numbers.
   bool servable = true;     // One that cannot be served takes nobody's endpoint.
-  bool shadowed = false;    // Another has it: among tasks the last one, among keys the first.
-  bool vouched = false;     // The member has failed, but an older key still names its endpoint.
 
   bool is_refused = false;  // By haproxy.backend.NAME.members, and counted.
 
@@ -251,20 +216,6 @@ struct TaskRecord {
   [[nodiscard]] bool is_present() const { return membership.is_present(); }
   /// Only the state file says that it is there.
   [[nodiscard]] bool is_remembered() const { return membership.status() == MemberStatus::kRemembered; }
-  /// It has said itself that it is at its endpoint, ready or not, and nothing speaks against that.
-  [[nodiscard]] bool occupies_endpoint() const {
-    return is_present() && !is_remembered() && !is_displaced && !announcement.is_outdated() && announcement->port != 0;
-  }
-  /// A key without a lease and a member that is not shoal cannot be asked: that they are still there has to do.
-  [[nodiscard]] bool needs_confirmation() const {
-    return lapsed_at != kNever && (is_present() ? can_confirm || !occupies_endpoint() : !vouched);
-  }
-  [[nodiscard]] bool awaits_renewal() const { return by_key && can_confirm && lapsed_at != kNever && is_present(); }
-  [[nodiscard]] Instant suspended_until() const { return conflict.out_until(awaits_renewal()); }
-  /// Then an endpoint that accepts again is the end of the same outage, and no reason to wait for another renewal.
-  [[nodiscard]] bool has_just_waited(Instant now, Duration within = 2s) const {
-    return wait_ended_at != kNever && now - wait_ended_at < within;
-  }
   /// It has announced itself, and holds the name `server`.
   [[nodiscard]] bool has_server() const { return used && announcement.exists() && !name_taken; }
   [[nodiscard]] Endpoint endpoint() const { return Endpoint{membership.address(), announcement->port}; }

@@ -80,11 +80,12 @@ class Source {
     if (std::exchange(is_watching_, false)) proxy_.lease(Lease::kWatchLost);
   }
   void set_can_ask(bool can_ask) {
-    if (can_ask != registry().can_ask_leases()) proxy_.lease(can_ask ? Lease::kCanAsk : Lease::kCannotAsk);
+    if (can_ask != registry().endpoints().can_ask_leases()) proxy_.lease(can_ask ? Lease::kCanAsk : Lease::kCannotAsk);
   }
   void on_renewal(std::string_view key) {
     const std::string_view node = facts_.node_of(key);
-    if (!node.empty() && registry()[registry().find(node)].awaits_renewal()) proxy_.lease(Lease::kRenewed, node);
+    if (!node.empty() && registry().endpoints()[registry().find(node)].awaits_renewal())
+      proxy_.lease(Lease::kRenewed, node);
   }
 
  private:

@@ -40,10 +40,10 @@ TEST_CASE_FIXTURE(Fixture, "An adopted server goes when the task's own serves, a
   const std::uint32_t row = read("legacy", 1);
   REQUIRE(row != ServerTable::kNone);
   adoption.update(now, table[row], report);
-  CHECK(goal_of(now, table[row], inputs).goal == Goal::kNone);
+  CHECK(decide_alone(candidate(now, table[row])).goal == Goal::kNone);
   table[ours].observe(now, shown_at(1));
   adoption.update(now, table[row], report);
-  CHECK(goal_of(now, table[row], inputs).goal == Goal::kAbsent);
+  CHECK(decide_alone(candidate(now, table[row])).goal == Goal::kAbsent);
   CHECK(logged(EventKind::kForeignTaken) == 1);
   announce::Standing status;
   status.out = status.drained = true;

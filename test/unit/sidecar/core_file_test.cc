@@ -88,13 +88,13 @@ TEST_CASE("With reloads HAProxy is told nothing, and a task is accepted and drai
   file.reload();
   h.run(1s);
   CHECK(h.standing("a").in_rotation);
-  CHECK(h.core->shows(file.servers));
+  CHECK(are_loaded(*h.core, file.servers));
   h.haproxy().find("shoal", "shoal-a-1")->sessions = 1;
   h.depart("a", 1, 2);
   h.run(1s);
   CHECK(!h.standing("a").out);
   CHECK(file.write().empty());
-  CHECK(!h.core->shows(file.servers));
+  CHECK(!are_loaded(*h.core, file.servers));
   file.reload();
   h.run(1s);
   CHECK(h.standing("a").out);

@@ -602,6 +602,35 @@ TEST_CASE("The floor can be moved") {
   }
 }
 
+TEST_CASE("Neither lost servers that were replaced nor tasks that never served raise the floor") {
+  Harness h;
+  h.leaving_result = kConnected;
+  serve(h, 3);
+  fail(h, 1);
+  fail(h, 2);
+  h.run(1s);
+  h.serve(web(4), 4);
+  h.serve(web(5), 5);
+  h.coming_result = kTimedOut;
+  for (const int i : {6, 7}) h.member(web(i), i), h.announce(web(i), Harness::word(1, 1));
+  fail(h, 3);
+  h.run(1s);
+  CHECK(h.haproxy().serving("shoal") == 2);
+}
+
+TEST_CASE("A sidecar that was cut off from HAProxy as well does not give its servers up for that silence") {
+  Harness h;
+  serve(h, 4);
+  h.haproxy().wedged = true;
+  h.leaving_result = kTimedOut;
+  h.run(20s);
+  for (int i = 1; i <= 4; ++i) fail(h, i);
+  h.run(6min);
+  h.haproxy().wedged = false;
+  h.run(1min);
+  CHECK(h.haproxy().serving("shoal") == 2);
+}
+
 TEST_CASE("Pools have their floors each") {
   Harness h;
   h.leaving_result = kConnected;
@@ -622,7 +651,7 @@ TEST_CASE("A held server is seen as such, with the time when its silence ends") 
   const Instant since = h.now;
   h.run(1s);
   int seen = 0;
-  h.core->each_server(h.now, [&](const ServerView& view) {
+  h.core->each_server([&](const ServerView& view) {
     ++seen;
     CHECK(view.held);
     CHECK(view.held_until == since + 5min);

@@ -191,7 +191,7 @@ TEST_CASE("A server that may have requests in a process that was given up is not
   h.member("a", 1, MemberStatus::kLeft);  // Its drain's time is over: nobody waits any more.
   h.run(10s);
   int rows = 0;
-  h.core->each_server(h.now, [&](const ServerView&) { ++rows; });
+  h.core->each_server([&](const ServerView&) { ++rows; });
   CHECK(rows == 1);
   h.run(24h);
   h.depart("b", 1, 2);

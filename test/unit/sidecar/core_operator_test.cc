@@ -51,11 +51,13 @@ TEST_CASE("They outlive the failure of the member, however long, and its return"
       h.member("web-1", 1, MemberStatus::kFailed);  // Its place refuses.
       h.run(away);
       REQUIRE(h.haproxy().count("shoal") == 1);
+      CHECK(only(h).admin == 1);  // Not even bound clients reach whoever gets its address.
       h.member("web-1", 1);
       h.announce("web-1", Harness::word(1, 2));
       h.run(1min);
-      CHECK(h.haproxy().commands.empty());
+      CHECK(h.haproxy().commands.size() == (admin == 8 ? 2 : 0));
       CHECK(only(h).admin == admin);
+      CHECK(only(h).weight == 100);
     }
   }
 }

@@ -49,7 +49,7 @@ Options with_slots() {
   return options;
 }
 
-std::vector<haproxy::FileServer> file_of(Harness& h) { return FileServers().select(h.now, *h.core, {}); }
+std::vector<haproxy::FileServer> file_of(Harness& h) { return file_servers(h.now, *h.core, {}); }
 
 std::string lines_of(Harness& h) {
   std::string text;

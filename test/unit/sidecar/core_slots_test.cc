@@ -99,7 +99,7 @@ TEST_CASE("The mark on an earlier start's slot does not keep out the next start 
       CHECK(h.standing("a", 2).server.view() == "shoal-2");
       h.run(10s);  // The fake refuses to set an address; the slot has it already.
       CHECK(h.standing("a", 2).in_rotation);
-      CHECK(slot_at(h, 1).admin == admin);
+      CHECK(slot_at(h, 1).admin == 1);  // Nobody claims that address, so a drain is closed as well.
       CHECK(slot_at(h, 1).weight > 0);
     }
   }

@@ -43,7 +43,14 @@ TaskRecord ready_fact() {
   return fact;
 }
 
-Goal goal_of(const TaskRecord& fact) { return wanted(fact, Policy{}, kNow).goal; }
+/// Its endpoint refuses, if it is probed as a suspect.
+Candidate candidate(const TaskRecord& fact, const Policy& policy = {}) {
+  Candidate out = candidate_of(kNow, fact, ClaimState{}, policy);
+  out.probe = Probe::kDead;
+  return out;
+}
+
+Goal goal_of(const TaskRecord& fact, const Policy& policy = {}) { return decide_alone(candidate(fact, policy)).goal; }
 
 }  // namespace
 
@@ -77,7 +84,7 @@ TEST_CASE("Failed is kept for grace, to the moment") {
   TaskRecord fact = ready_fact();
   set_status(fact, MemberStatus::kFailed, kNow - 30s + 1ms);
   CHECK(goal_of(fact) == Goal::kOut);
-  CHECK(wanted(fact, Policy{}, kNow).changes_at == kNow + 1ms);
+  CHECK(candidate(fact).changes_at == kNow + 1ms);
   fact = ready_fact();
   set_status(fact, MemberStatus::kFailed, kNow - 30s);
   CHECK(goal_of(fact) == Goal::kAbsent);
@@ -85,18 +92,18 @@ TEST_CASE("Failed is kept for grace, to the moment") {
 
 TEST_CASE("What a ready word needs besides") {
   TaskRecord fact = ready_fact();
-  CHECK(wanted(fact, Policy{}, kNow).weight == 7);
+  CHECK(candidate(fact).weight == 7);
   set_reach(fact, ConnectResult::kRefused);
   CHECK(goal_of(fact) == Goal::kUnverified);
   Policy trusting;
   trusting.verify = false;
-  CHECK(wanted(fact, trusting, kNow).goal == Goal::kInRotation);
+  CHECK(goal_of(fact, trusting) == Goal::kInRotation);
   fact = ready_fact();
   fact.announcement.set_outdated(true);
   CHECK(goal_of(fact) == Goal::kOut);
-  fact = ready_fact();
-  fact.shadowed = true;
-  CHECK(goal_of(fact) == Goal::kOut);
+  Candidate taken = candidate(ready_fact());
+  taken.ownership = Ownership::kTaken;
+  CHECK(decide_alone(taken).goal == Goal::kOut);
   fact = ready_fact();
   fact.announcement = {};
   CHECK(goal_of(fact) == Goal::kNone);
@@ -125,17 +132,16 @@ TEST_CASE("Objections: what stands is left alone, nothing is added") {
   for (const Row& row : rows) {
     TaskRecord fact = ready_fact();
     row.spoil(fact);
-    const Wanted result = wanted(fact, Policy{}, kNow);
-    CHECK(static_cast<int>(result.objection) == static_cast<int>(row.expected));
-    CHECK(result.goal == Goal::kNone);
+    CHECK(static_cast<int>(objection(fact, Policy{})) == static_cast<int>(row.expected));
+    CHECK(goal_of(fact) == Goal::kNone);
   }
   TaskRecord local = ready_fact();
   set_address(local, "127.0.0.1");
   Policy policy;
   policy.allow_loopback = true;
-  CHECK(wanted(local, policy, kNow).goal == Goal::kInRotation);
+  CHECK(goal_of(local, policy) == Goal::kInRotation);
   policy.pools.push_back(*haproxy::BackendName::parse("web"));
-  CHECK(wanted(local, policy, kNow).objection == Objection::kPoolNotAllowed);
+  CHECK(objection(local, policy) == Objection::kPoolNotAllowed);
 }
 
 }  // namespace desired_state_test

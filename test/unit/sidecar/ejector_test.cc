@@ -11,7 +11,7 @@ namespace ejector_test {
 using namespace shoal;
 using namespace shoal::sidecar;
 
-struct Ejecting : ConnectedParts {
+struct Ejecting : DecidingParts {
   Ejecting() {
     options.eject.by_default = true;
     for (std::uint32_t host = 1; host <= 4; ++host) table[rows.emplace_back(add_serving(host))].traffic.on_added(now);
@@ -29,19 +29,14 @@ struct Ejecting : ConnectedParts {
           (fate == 'g' ? counts.totals.answered : fate == 'f' ? counts.totals.status_5xx : counts.in_flight) += 2;
         table[row].traffic.on_counters(now, counts);
       }
-      ejector.on_counters(now, rows, report);
-      floor.begin_pass();
-      ejector.begin_pass(now, report);
+      rotation.on_counters(now, rows);
+      decide_all();
     }
   }
   [[nodiscard]] bool is_ejected(std::uint32_t row) const { return table[row].ejection.is_active(); }
-  [[nodiscard]] Goal goal(std::uint32_t row) { return ejector.apply(now, row, goal_of(now, table[row], inputs)).goal; }
 
   std::vector<std::uint32_t> rows;
   std::map<std::uint32_t, haproxy::CountRow> counters;
-  Connects connects{16};
-  RemovalFloor floor{inputs, table, connects, schedule};
-  Ejector ejector{inputs, table, floor, schedule, backends, Rng(1)};
 };
 
 TEST_CASE_FIXTURE(Ejecting, "A failing server is out for a pause, and then wanted in rotation again") {
@@ -53,7 +48,7 @@ TEST_CASE_FIXTURE(Ejecting, "A failing server is out for a pause, and then wante
   run("gggg", 13s);
   CHECK(goal(1) == Goal::kInRotation);
   CHECK(logged(EventKind::kEjectionEnded) == 1);
-  CHECK(ejector.ejections(table[1].backend_number) == 1);
+  CHECK(rotation.ejector().ejections(table[1].backend_number) == 1);
 }
 
 TEST_CASE_FIXTURE(Ejecting, "A stalled server is ejected beside peers that answer, and only reported without them") {

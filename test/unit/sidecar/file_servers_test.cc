@@ -29,10 +29,10 @@ haproxy::FileServer line(std::string_view name, int host) {
 
 /// A sidecar whose tasks have keys. Task N has the host N.
 struct Proxy {
-  explicit Proxy(Mode its_mode, bool has_read_keys = true) : mode(its_mode), h(options_of(mode)) {
+  explicit Proxy(Mode its_mode, bool has_joined = true) : mode(its_mode), h(options_of(mode)) {
     if (mode == Mode::kNoSocket) h.haproxy().refuses_connections = true;
-    h.cluster_ready();
-    if (has_read_keys) h.keys_read();
+    if (has_joined) h.cluster_ready();
+    h.keys_read();
     h.leaving_result = ConnectResult::kConnected;
   }
   static std::string key(int task) { return std::to_string(task); }
@@ -175,22 +175,22 @@ TEST_CASE("Without a HAProxy to ask, one that is silent leaves before another se
   p.start(1);
   p.lose(1);
   CHECK(p.after(2s) == std::set{1});
-  CHECK(p.file.selection.take_newly_held().size() == 1);
+  CHECK(p.h.core->counts().holds == 1);
   p.h.host_result[1] = ConnectResult::kTimedOut;
   CHECK(p.after(2s) == std::set{1});
   CHECK(p.after(2s).empty());
   p.h.host_result[1] = ConnectResult::kConnected;
   CHECK(p.after(1min).empty());
-  CHECK(p.file.selection.take_newly_held().empty());
+  CHECK(p.h.core->counts().holds == 1);
 }
 
 TEST_CASE("Without a HAProxy to ask, the servers of an earlier sidecar stay until all tasks have had their say") {
   Proxy p(Mode::kNoSocket, false);
   for (int host = 1; host <= 6; ++host) p.file.servers.push_back(line("shoal-old-" + std::to_string(host), host));
   p.end(1);
-  CHECK(p.after(3min).size() == 6);  // etcd is away.
-  p.h.keys_read();
-  CHECK(p.after(2s).size() == 3);
+  CHECK(p.after(3min).size() == 6);  // No seed answers.
+  p.h.cluster_ready();
+  CHECK(p.after(12s).size() == 3);
   CHECK(p.after(5min).size() == 3);
   for (int host = 1; host <= 6; ++host) p.end(host);
   CHECK(p.after(12s).empty());

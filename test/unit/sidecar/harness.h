@@ -105,6 +105,10 @@ class Harness {
     core->remember(now, server, outbox_);
     settle();
   }
+  void file_servers(std::span<const haproxy::FileServer> lines) {
+    core->on_file_servers(now, lines, outbox_);
+    settle();
+  }
   void keys_read() {
     core->on_keys_read(now, outbox_);
     settle();

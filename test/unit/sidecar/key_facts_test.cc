@@ -34,7 +34,7 @@ struct Store {
   }
   int serving(std::string_view text = "") {
     int count = 0;
-    h.core->each_server(h.now, [&](const ServerView& server) {
+    h.core->each_server([&](const ServerView& server) {
       count += server.observed.in_rotation() && server.server.find(text) != std::string_view::npos ? 1 : 0;
     });
     return count;

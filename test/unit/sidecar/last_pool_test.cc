@@ -23,6 +23,16 @@ LastServer server(std::string_view node, int last, std::uint64_t start = 1) {
 
 }  // namespace
 
+TEST_CASE("A last pool says whose worker ends with its task") {
+  LastPool pool;
+  pool.servers = {server("web-1", 1), server("web-2", 2)};
+  pool.servers[0].word.worker = announce::WorkerKind::kChild;
+  const auto read = last_pool_from_json(to_json(pool), 10);
+  REQUIRE(read.has_value());
+  CHECK(read->servers.at(0).word.worker == announce::WorkerKind::kChild);
+  CHECK(read->servers.at(1).word.worker == announce::WorkerKind::kUnknown);
+}
+
 TEST_CASE("A last pool keeps rules and tags, and a torn file has no server without them") {
   LastPool pool;
   pool.servers = {server("web-1", 1), server("web-2", 2)};

@@ -24,7 +24,7 @@ TEST_CASE("Pauses double up to a limit, with jitter, and shrink while the server
     CHECK(ejection.until() > now + least);
     CHECK(ejection.until() < now + least + least / 4);
     ejection.end(now = ejection.until());
-    CHECK(ejection.is_ending(now));
+    CHECK(ejection.is_on_trial(now));
   };
   for (const int seconds : {10, 20, 40, 80, 160, 300, 300}) check_pause(seconds * 1s);
   now += 4min;

@@ -9,12 +9,14 @@
 #include <string_view>
 #include <vector>
 
+#include "sidecar/rotation/candidates.h"
+#include "sidecar/rotation/rotation.h"
 #include "sidecar/runtime/batch.h"
 #include "sidecar/table/backend_catalog.h"
 #include "sidecar/table/plan_schedule.h"
 #include "sidecar/table/reporter.h"
-#include "sidecar/table/server_goal.h"
 #include "sidecar/table/server_table.h"
+#include "sidecar/table/server_task.h"
 #include "support/fake_haproxy.h"
 
 namespace shoal::sidecar {
@@ -77,7 +79,11 @@ struct Parts {
     return std::count_if(out.events.begin(), out.events.end(), [kind](const Event& e) { return e.kind == kind; });
   }
   void finish_planning() {
-    schedule.run(now, 0, [](std::uint32_t) { return true; });
+    schedule.begin(now, 0);
+    schedule.run([](std::uint32_t) { return true; });
+  }
+  [[nodiscard]] Candidate candidate(Instant at, const Server& server) const {
+    return candidate_of(at, server, table, inputs, false);
   }
 
   Instant now = Instant{} + 1h;
@@ -146,6 +152,22 @@ struct ConnectedParts : Parts {
 
   haproxy::SessionOutbox io_{options.session};
   int connection_ = haproxy.open();
+};
+
+/// For the parts that need decisions.
+struct DecidingParts : ConnectedParts {
+  void decide_all() {
+    schedule.plan_all();
+    rotation.update(now, report);
+  }
+  Goal goal(std::uint32_t row) {
+    decide_all();
+    return table[row].decision().goal;
+  }
+
+  Connects connects{16};
+  ShareRules rules;
+  Rotation rotation{inputs, registry.endpoints(), rules, table, connects, schedule, backends, Rng(1)};
 };
 
 }  // namespace shoal::sidecar

@@ -14,7 +14,8 @@ using Rows = std::vector<std::uint32_t>;
 /// The rows of five that are planned; the batch is full at `full_at`.
 Rows planned(PlanSchedule& schedule, Instant now = {}, std::uint32_t full_at = 99) {
   Rows rows;
-  schedule.run(now, 5, [&](std::uint32_t row) {
+  schedule.begin(now, 5);
+  schedule.run([&](std::uint32_t row) {
     rows.push_back(row);
     return row != full_at;
   });

@@ -27,9 +27,10 @@ Observed row(unsigned admin, unsigned weight, const Endpoint& address = kPlace) 
 }
 
 Step step_of(Goal goal, const Observed& observed, Duration after = 0s) {
-  Wanted wanted;
+  Decision wanted;
   wanted.goal = goal;
   wanted.weight = 100;
+  wanted.may_open = true;
   return next_step(wanted, kPlace, observed, kStart + after).step;
 }
 
@@ -69,7 +70,7 @@ TEST_CASE("The table of steps: goal against what HAProxy shows") {
 }
 
 TEST_CASE("A delete needs 10 s in maintenance and no request in flight, and says when to ask again") {
-  Wanted wanted;
+  Decision wanted;
   wanted.goal = Goal::kAbsent;
   Observed observed = row(1, 0);
   observed.drained = true;

@@ -132,7 +132,7 @@ TEST_CASE("What comes in a node's name is a claim, and changes nothing, until th
   const std::uint32_t a = r.on_member(now, "a", kAddr, MemberStatus::kAlive);
   CHECK(!r.take(now, a, word(1, 1)));
   CHECK(!r[a].announcement.exists());
-  CHECK(r.freshness(now, r[a], word(1, 1)) == Freshness::kRepeat);
+  CHECK(r.starts().freshness(now, r[a], word(1, 1)) == Freshness::kRepeat);
   CHECK(!r.confirm(now, a, 2, 42));  // Another start answers.
   CHECK(!r[a].announcement.exists());
   CHECK(r.confirm(now, a, 1, 42));
@@ -140,7 +140,7 @@ TEST_CASE("What comes in a node's name is a claim, and changes nothing, until th
   CHECK(r.take(now, a, word(1, 2)));
   CHECK(!r.take(now, a, word(2, 1)));
   CHECK(r[a].announcement->generation.start_id == 1);
-  CHECK(r.freshness(now, r[a], farewell(1, 3)) == Freshness::kNews);  // The claim does not make it stale.
+  CHECK(r.starts().freshness(now, r[a], farewell(1, 3)) == Freshness::kNews);  // The claim does not make it stale.
   r.on_member(now, "a", kAddr, MemberStatus::kFailed);
   CHECK(!r.confirm(now, a, 2, 42));
   CHECK(r[a].announcement->generation.start_id == 1);
@@ -200,7 +200,7 @@ TEST_CASE("Missing words are filled in: pool and weight") {
 TEST_CASE("A place goes to the last one that announced it, and back") {
   Registry r(small());
   const Instant now{};
-  const auto has_it = [&r](std::string_view node) { return !r[r.find(node)].shadowed; };
+  const auto has_it = [&r](std::string_view node) { return !r.endpoints()[r.find(node)].is_taken(); };
   for (const std::string_view node : {"a", "b", "c"}) {
     r.on_member(now, node, kAddr, MemberStatus::kAlive);
     REQUIRE(r.on_announcement(now, node, word(1, 1)) == WordVerdict::kTaken);
@@ -249,7 +249,7 @@ TEST_CASE("a further backend is a fact of its own, with its own last word and th
   CHECK(registry.find_or_add_further(first, announce::PoolName("api")) == api);
   CHECK(registry.find("web-1") == first);
   // The start is confirmed already, so its further words count at once.
-  CHECK(registry.freshness(Instant{}, registry[api], further("api", 7, 1, 81)) == Freshness::kNews);
+  CHECK(registry.starts().freshness(Instant{}, registry[api], further("api", 7, 1, 81)) == Freshness::kNews);
   CHECK(registry.take(Instant{}, api, further("api", 7, 1, 81)));
   CHECK(registry[api].server == registry[first].server);
   CHECK(!registry[api].name_taken);
@@ -263,8 +263,8 @@ TEST_CASE("a further backend is a fact of its own, with its own last word and th
   registry.take(Instant{}, api, goes);
   CHECK(registry[api].announcement.has_departed());
   CHECK(!registry[first].announcement.has_departed());
-  CHECK(registry.freshness(Instant{}, registry[api], further("api", 7, 3)) == Freshness::kDeparted);
-  CHECK(registry.freshness(Instant{}, registry[first], word(7, 3)) == Freshness::kNews);
+  CHECK(registry.starts().freshness(Instant{}, registry[api], further("api", 7, 3)) == Freshness::kDeparted);
+  CHECK(registry.starts().freshness(Instant{}, registry[first], word(7, 3)) == Freshness::kNews);
 }
 
 TEST_CASE("a further backend that comes before the first one waits for the same confirmation") {
@@ -291,12 +291,12 @@ TEST_CASE("one port in two backends: neither takes the place from the other, a l
   const std::uint32_t first = confirmed_node(registry);
   const std::uint32_t mobile = registry.find_or_add_further(first, announce::PoolName("mobile"));
   CHECK(registry.take(Instant{}, mobile, further("mobile", 7, 1)));
-  CHECK(!registry[first].shadowed);
-  CHECK(!registry[mobile].shadowed);
+  CHECK(!registry.endpoints()[first].is_taken());
+  CHECK(!registry.endpoints()[mobile].is_taken());
   const std::uint32_t other = confirmed_node(registry, "web-2");
-  CHECK(registry[first].shadowed);
-  CHECK(registry[mobile].shadowed);
-  CHECK(!registry[other].shadowed);
+  CHECK(registry.endpoints()[first].is_taken());
+  CHECK(registry.endpoints()[mobile].is_taken());
+  CHECK(!registry.endpoints()[other].is_taken());
 }
 
 TEST_CASE("a further backend keeps its place while its member is back and only the first one has spoken again") {
@@ -313,7 +313,7 @@ TEST_CASE("a further backend keeps its place while its member is back and only t
   CHECK(registry.confirm(Instant{}, first, 7, 2));
   CHECK(!registry[first].announcement.is_outdated());
   CHECK(registry[mobile].announcement.is_outdated());
-  CHECK(!registry[mobile].shadowed);
+  CHECK(!registry.endpoints()[mobile].is_taken());
 }
 
 TEST_CASE("another start of the node ends the further backends that it does not have") {

@@ -35,9 +35,11 @@ struct Alone {
   SidecarOutbox out{1, haproxy::SessionOptions{}, {}};
   std::deque<Asked> asked;
   std::map<std::string, int> told;  // How often the log says that it waits.
+  int warnings = 0;
 
   void drain() {
     for (const Event& event : out.haproxy.events) {
+      warnings += event.kind == EventKind::kWronglyFailed ? 1 : 0;
       if (event.kind != EventKind::kTaskWaits) continue;
       CHECK(event.text.view().find("HAProxy is unreachable") == 0);
       ++told[std::string(event.node.view())];
@@ -54,17 +56,20 @@ struct Alone {
     announce::Announcement said;
     said.port = 8080;
     said.generation = {1'700'000'000'000, 1};
+    said.worker = announce::WorkerKind::kChild;
     said.nonce = asked_last.nonce;
     std::array<std::uint8_t, announce::kPayloadBytesMax> memory{};
     sidecar.on_solicit_answer(now, asked_last.token, asked_last.node, announce::encode(said, memory), out);
     drain();
   }
   void run(Duration span) {
-    for (const Instant end = now + span; sidecar.next_deadline() <= end;) {
+    const Instant end = now + span;
+    while (sidecar.next_deadline() <= end) {
       now = std::max(now, sidecar.next_deadline());
       sidecar.on_deadline(now, out);
       drain();
     }
+    now = end;
   }
 };
 
@@ -89,6 +94,35 @@ TEST_CASE("while HAProxy is away each task is said to wait for it, once, however
   for (const auto& waits : a.told) {
     CAPTURE(waits.first);
     CHECK(waits.second == 1);
+  }
+}
+
+TEST_CASE("a task that gossip calls failed is alive for as long as it answers") {
+  for (const bool has_lifeline : {true, false}) {
+    Alone a;
+    const auto tell = [&a](MemberStatus status) {
+      a.sidecar.on_member(a.now, {"t", {IpAddress::v4(10, 0, 0, 1), 7947}, status, true, true}, a.out);
+      a.drain();
+    };
+    const auto answer_all = [&a] {
+      for (; !a.asked.empty(); a.asked.pop_front()) a.answer(a.asked.front());
+    };
+    tell(MemberStatus::kAlive);
+    answer_all();
+    if (has_lifeline) a.sidecar.on_lifeline(a.now, 0, 1, a.out);
+    a.drain();
+    const TaskRecord& task = a.sidecar.core().registry()[0];
+    CHECK(task.peer.worker == announce::WorkerKind::kChild);
+    tell(MemberStatus::kFailed);
+    CHECK(task.is_present() == has_lifeline);
+    for (int i = 0; i < 100; ++i) {
+      answer_all();
+      a.run(300ms);
+      CHECK(a.sidecar.core().registry().claim_of(task).is_serving());
+    }
+    CHECK(a.warnings == (has_lifeline ? 1 : 0));
+    a.run(2s);
+    CHECK(task.membership.has_failed());
   }
 }
 

@@ -43,6 +43,7 @@ class SilentStage {
       if (!has_lifelines) continue;
       record(i).lifeline = 1;
       record(i).peer = {true, true, true, Endpoint{Harness::host(i + 1), 7946}, h.now};
+      h.core->registry().set_gossip_address(h.now, record(i).index, record(i).peer.endpoint);
     }
   }
 
@@ -99,6 +100,7 @@ class SilentStage {
     }
     if (h.now >= earlier(silent_.next_deadline(), ticked_at_ + tick_gap)) tick();
     asked_.clear();
+    for (std::uint32_t index = 0; h.core->registry().endpoints().take_asked(index);) solicits_.want(index, false);
     solicits_.start_wanted(h.now, asked_);
     if (h.now >= solicits_.next_deadline()) solicits_.on_deadline(h.now, asked_);
     for (const TaskEffect& effect : asked_.effects()) {
@@ -106,6 +108,7 @@ class SilentStage {
       if (!hosts[index].passes_gossip || !passes(hosts[index])) continue;
       solicits_.stop(index);
       h.core->registry().confirm(h.now, index, 1, 1);
+      h.core->registry().on_answer(h.now, index, Harness::word(1, 1), h.now);
     }
     if (h.core->registry().has_changed()) h.wish("", announce::Wish::kNone);  // Any input has the core act.
   }

@@ -9,21 +9,19 @@ namespace table_reader_test {
 using namespace shoal;
 using namespace shoal::sidecar;
 
-struct Fixture : ConnectedParts {
+struct Fixture : DecidingParts {
   TableReader::Result read() {
     batch.query_table();
     send();
     return reader.read_table(now, replies.at(0), report);
   }
 
-  Connects connects{16};
   Strangers strangers;
   DrainPoller drains{inputs, table};
   SlotAllocator allocator{inputs, table, drains, schedule};
   Adoption adoption{inputs, table, strangers};
-  RemovalFloor floor{inputs, table, connects, schedule};
   OldProcesses old{inputs, table};
-  TableReader reader{inputs, table, backends, allocator, adoption, drains, floor, old};
+  TableReader reader{inputs, table, backends, allocator, adoption, drains, rotation, old};
 };
 
 TEST_CASE_FIXTURE(Fixture, "A server's row follows HAProxy's table, and each transition is logged once") {

@@ -1,4 +1,4 @@
-// What is wanted of a server: what its task wants (desired_state.h), or what becomes of one that no task claims. Pure.
+// Which task a server belongs to, and from when on it is known that none does.
 #pragma once
 
 #include "base/time.h"
@@ -14,7 +14,10 @@ struct Startup {
   Instant started;
   Instant cluster_ready_at = kNever;  // When the cluster was joined.
   Instant keys_read_at = kNever;      // When all of etcd's keys had been read once.
+  Instant claims_end_at = kNever;  // Tasks have answered, and then for a while no more that HAProxy had a server for.
 
+  /// A task has proved itself. `was_awaited`: its server was there before.
+  void on_claim(Instant now, bool was_awaited);
   /// From then on every member has had time to claim its server.
   [[nodiscard]] Instant members_known_at(const Options& options) const;
 };
@@ -29,22 +32,8 @@ struct GoalInputs {
 /// The task that claims the server; null if none does.
 [[nodiscard]] const TaskRecord* task_of(const Server& server, const Registry& registry);
 
-[[nodiscard]] Wanted goal_of(Instant now, const Server& server, const GoalInputs& inputs);
-
-/// Since when the server waits for its task's confirmation; kNever = it does not. `task` is task_of(server).
-[[nodiscard]] Instant lapsed_since(const Server& server, const TaskRecord* task);
-inline constexpr std::string_view kUnconfirmedText = "its task does not answer, and its address may have been reused";
-
 /// It was added for a key of etcd.
 [[nodiscard]] bool has_name_of_a_key(const Server& server, const Registry& registry);
-
-/// The goal of a server that stays in rotation although its task's goal is another.
-[[nodiscard]] Wanted stay_in_rotation(const TaskRecord& task);
-
-/// Another record stands for the same worker now, and its server is not in rotation yet: until then this one stays,
-/// unless somebody else may have the endpoint by now.
-[[nodiscard]] bool waits_for_successor(Instant now, const Server& server, const ServerTable& table,
-                                       const Registry& registry);
 
 /// Where HAProxy sends the server's requests, or will once it has the server again. Its task may have moved since.
 [[nodiscard]] Endpoint endpoint_of(const Server& server, const Registry& registry);

@@ -1,6 +1,4 @@
 // The core with rules and zones. A task's tags are in its name: "v2-a1" has version=v2 and zone=a.
-#include "sidecar/rotation/share_weights.h"
-
 #include <doctest/doctest.h>
 
 #include <cmath>
@@ -9,7 +7,7 @@
 #include "harness.h"
 #include "written_file.h"
 
-namespace share_weights_test {
+namespace core_shares_test {
 
 using namespace shoal;
 using namespace shoal::sidecar;
@@ -150,7 +148,7 @@ TEST_CASE_FIXTURE(Sharing, "The standby serves before the last other server leav
   CHECK(has(100));
 }
 
-TEST_CASE_FIXTURE(Sharing, "The removal floor does not count on the standby") {
+TEST_CASE_FIXTURE(Sharing, "The removal floor counts on the standby only once that has answered since the failures") {
   start_all({"v1-a1", "v1-a2", "v2-a1", "v2-a2", "v2-a3"});
   rule("version=v2 0%");
   leaving_result = ConnectResult::kConnected;
@@ -158,6 +156,27 @@ TEST_CASE_FIXTURE(Sharing, "The removal floor does not count on the standby") {
   member("v1-a2", hosts["v1-a2"], MemberStatus::kFailed);
   run(2s);
   CHECK(has(0));
+  announce("v2-a1", word(1, 2));
+  run(30ms);
+  CHECK(has(100));
+}
+
+TEST_CASE_FIXTURE(Sharing, "As many standby servers step in as the floor lacks, and step back") {
+  start_all({"v1-a1", "v1-a2", "v2-a1", "v2-a2", "v2-a3"});
+  rule("version=v2 100%");
+  leaving_result = ConnectResult::kConnected;
+  announce::Announcement unready = word(1, 2);
+  unready.state = announce::TaskState::kUnready;
+  for (const auto& [node, share] : {std::pair{"v2-a1", 100}, {"v2-a2", 50}, {"v2-a3", 0}}) {
+    announce(node, unready);
+    run(30ms);
+    CHECK(percent(node) == 0);
+    CHECK(has(share));
+  }
+  announce("v2-a1", word(1, 3));
+  announce("v2-a2", word(1, 3));
+  run(30ms);
+  CHECK(has(100));
 }
 
 TEST_CASE_FIXTURE(Sharing, "Keys on standby do not make the floor hold a serving one") {
@@ -322,4 +341,4 @@ TEST_CASE("A side's recent requests are those of the last 10 to 20 seconds") {
   CHECK(counters.failures() == 2);
 }
 
-}  // namespace share_weights_test
+}  // namespace core_shares_test

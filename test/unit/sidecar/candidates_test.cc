@@ -1,10 +1,10 @@
-#include "sidecar/table/server_goal.h"
+#include "sidecar/rotation/candidates.h"
 
 #include <doctest/doctest.h>
 
 #include "parts.h"
 
-namespace server_goal_test {
+namespace candidates_test {
 
 using namespace shoal;
 using namespace shoal::sidecar;
@@ -18,31 +18,31 @@ TEST_CASE_FIXTURE(Parts, "A row is its task's only while the record has that nam
   CHECK(task_of(table[row], registry) == nullptr);
 
   table[row].task.abandon(now, true);
-  const Wanted goal = goal_of(now, table[row], inputs);
+  const Decision goal = decide_alone(candidate(now, table[row]));
   CHECK(goal.goal == Goal::kOut);
-  CHECK(goal.ask == Ask::kNothing);
+  CHECK(goal.hold == Hold::kNone);
 }
 
 TEST_CASE_FIXTURE(Parts, "An unclaimed server is left alone until all tasks could have claimed it") {
   Server& server = table[table.find_or_add(backend_named("shoal"), *haproxy::ServerName::parse("shoal-x-1"))];
   server.task.release(now);
   startup = Startup{now};
-  CHECK(goal_of(now + 1h, server, inputs).goal == Goal::kNone);
+  CHECK(decide_alone(candidate(now + 1h, server)).goal == Goal::kNone);
   startup.cluster_ready_at = now;
   const Instant from = now + options.adoption_hold;
-  CHECK(goal_of(from - 1ms, server, inputs).changes_at == from);
-  CHECK(goal_of(from, server, inputs).goal == Goal::kOut);
-  CHECK(goal_of(from, server, inputs).ask == Ask::kFloor);
-  CHECK(goal_of(from + options.policy.grace, server, inputs).goal == Goal::kAbsent);
+  CHECK(candidate(from - 1ms, server).changes_at == from);
+  CHECK(decide_alone(candidate(from, server)).goal == Goal::kOut);
+  CHECK(candidate(from, server).suspicion == Suspicion::kLost);
+  CHECK(candidate(from + options.policy.grace, server).expiry == Expiry::kGraceOver);
 }
 
 TEST_CASE_FIXTURE(Parts, "An unclaimed server of a key waits for etcd, not for gossip") {
   Server& server = table[table.find_or_add(backend_named("shoal"), *haproxy::ServerName::parse("shoal-etcd:a-80"))];
   options.has_keys = true;
   startup = Startup{Instant{}, Instant{}, kNever};
-  CHECK(goal_of(now, server, inputs).goal == Goal::kNone);
+  CHECK(decide_alone(candidate(now, server)).goal == Goal::kNone);
   startup = Startup{Instant{}, kNever, now};
-  CHECK(goal_of(now, server, inputs).goal == Goal::kOut);
+  CHECK(decide_alone(candidate(now, server)).goal == Goal::kOut);
 }
 
-}  // namespace server_goal_test
+}  // namespace candidates_test

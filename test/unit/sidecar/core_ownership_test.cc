@@ -1,12 +1,11 @@
-#include "sidecar/rotation/identity.h"
-
+// The core when addresses are reused.
 #include <doctest/doctest.h>
 
 #include <string>
 
 #include "harness.h"
 
-namespace shoal::sidecar::identity_test {
+namespace shoal::sidecar::core_ownership_test {
 namespace {
 
 constexpr int kConnected = 6, kTimedOut = 7, kBadStatus = 17;  // Results of HAProxy's check.
@@ -33,7 +32,8 @@ struct Stage : Harness {
     announce::Announcement said = word(start, 0, 0);
     said.bound_port = bound_port;
     said.backends = 1;
-    registry().on_answer(now, registry().find(node), said);
+    said.worker = worker;
+    registry().on_answer(now, registry().find(node), said, now);
     act();
     run(20ms);
   }
@@ -57,8 +57,10 @@ struct Stage : Harness {
   }
   bool is_asked() {
     std::uint32_t first = 0;
-    return registry().take_doubted(first);
+    return registry().endpoints().take_asked(first);
   }
+
+  announce::WorkerKind worker = announce::WorkerKind::kUnknown;  // What answers say.
 };
 
 KeyFact leased_key(std::string_view name, std::string_view backend) {
@@ -223,8 +225,11 @@ TEST_CASE("A task from the state file has to confirm its server, unless its goss
   CHECK(!s.standing("b").in_rotation);
   SUBCASE("it answers") { s.answer("b"); }
   SUBCASE("silent") {
-    s.registry().on_gossip_silent(s.registry().find("b"));
+    s.registry().endpoints().withhold(s.registry().find("b"), s.now);
     s.act();
+    s.run(20ms);
+    CHECK(!s.standing("b").in_rotation);  // A proven one is enough.
+    s.depart("a", 1, 2);
     s.run(20ms);
   }
   CHECK(s.standing("b").in_rotation);
@@ -422,21 +427,29 @@ TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or
   server.check_down = true;
   s.run(7s);
   REQUIRE(server.is_check_stopped);
-  CHECK(s.registry().lease_doubts() == 1);
+  CHECK(s.registry().endpoints().lease_questions() == 1);
   CHECK(!s.is_asked());
   s.lease(Kind::kLongWait, "etcd:k");  // Half of the backend is left.
   s.run(1s);
   CHECK(server.is_check_stopped);
   SUBCASE("renewed") { s.lease(Kind::kRenewed, "etcd:k"); }
   SUBCASE("put again") { s.key(leased_key("k", "shoal")); }
-  SUBCASE("etcd is away") { s.lease(Kind::kCannotAsk); }
+  SUBCASE("etcd is away, and not just for a moment") {
+    s.lease(Kind::kCannotAsk);
+    s.run(2s);
+    s.lease(Kind::kCanAsk);
+    s.run(5s);
+    CHECK(server.is_check_stopped);
+    s.lease(Kind::kCannotAsk);
+    s.run(3s);
+  }
   SUBCASE("a long lease, and no other server is left") {
-    s.registry().contest(s.now, s.registry().find("a"));
+    s.registry().endpoints().doubt(s.now, s.registry().find("a"), Endpoints::Doubt::kEverywhere);
     s.lease(Kind::kLongWait, "etcd:k");
   }
   s.run(1s);
   CHECK(!server.is_check_stopped);
-  CHECK(!s.registry()[s.registry().find("etcd:k")].awaits_renewal());
+  CHECK(!s.registry().endpoints()[s.registry().find("etcd:k")].awaits_renewal());
 }
 
 TEST_CASE("A check that passes just after a renewal needs no second one, but after a longer outage it does") {
@@ -472,7 +485,7 @@ TEST_CASE("A key that is renewed while its endpoint stays silent waits for the n
   s.lease(LeaseFact::Kind::kRenewed, "etcd:k");
   s.run(7s);
   CHECK(server.is_check_stopped);
-  CHECK(s.registry().lease_doubts() == 2);
+  CHECK(s.registry().endpoints().lease_questions() == 2);
 }
 
 TEST_CASE("A key without a lease, and any while etcd is away, waits for nothing") {
@@ -484,10 +497,130 @@ TEST_CASE("A key without a lease, and any while etcd is away, waits for nothing"
   }
   SUBCASE("away") {}
   s.key(key);
-  s.registry().contest(s.now, s.registry().find("etcd:k"));
+  s.registry().endpoints().doubt(s.now, s.registry().find("etcd:k"), Endpoints::Doubt::kEverywhere);
   s.act();
   s.run(5s);
   CHECK(s.standing("etcd:k", 0).in_rotation);
 }
 
-}  // namespace shoal::sidecar::identity_test
+TEST_CASE("While etcd is away, a doubted key serves only if its backend needs it") {
+  Stage s;
+  s.lease(LeaseFact::Kind::kCanAsk);
+  s.key(leased_key("k", "shoal"));
+  s.run(1s);
+  s.lease(LeaseFact::Kind::kWatchLost);
+  SUBCASE("doubted at once") {}
+  SUBCASE("doubted later") { s.run(1min); }
+  s.registry().endpoints().doubt(s.now, s.registry().find("etcd:k"), Endpoints::Doubt::kEverywhere);
+  s.run(2min);
+  CHECK(!s.standing("etcd:k", 0).in_rotation);
+  s.depart("a", 1, 2);
+  s.run(20ms);
+  CHECK(s.standing("etcd:k", 0).in_rotation);
+  s.lease(LeaseFact::Kind::kCanAsk);
+  s.run(3s);
+  CHECK(s.standing("etcd:k", 0).in_rotation);
+  REQUIRE(s.registry().endpoints()[s.registry().find("etcd:k")].awaits_renewal());
+  s.lease(LeaseFact::Kind::kRenewed, "etcd:k");
+  s.serve("c", 3);
+  s.run(1s);
+  CHECK(s.standing("etcd:k", 0).in_rotation);
+}
+
+TEST_CASE("A gossip port that refuses closes the last server only if its worker ends with its task") {
+  using announce::WorkerKind;
+  for (const WorkerKind worker : {WorkerKind::kUnknown, WorkerKind::kChild, WorkerKind::kAttached}) {
+    for (const ConnectResult gossip_port : {ConnectResult::kRefused, ConnectResult::kUnreachable}) {
+      Stage s;
+      s.worker = worker;
+      s.answer("a");
+      s.coming_result = gossip_port;
+      s.cut("a");
+      s.run(20ms);
+      const bool is_gone = worker == WorkerKind::kChild && gossip_port == ConnectResult::kRefused;
+      CHECK(s.serves() == !is_gone);
+      s.task("a", 1, 7947, MemberStatus::kFailed);
+      s.run(2min);
+      CHECK(s.serves() == !is_gone);
+    }
+  }
+}
+
+TEST_CASE("The server of a killed shoal stays for the next one beside the same attached server") {
+  for (const char* const next : {"a", "b"}) {
+    for (const bool gets_ready : {true, false}) {
+      Stage s;
+      s.worker = announce::WorkerKind::kAttached;
+      s.answer("a");
+      s.task("a", 1, 7947, MemberStatus::kFailed);
+      s.task(next, 1);
+      s.run(100ms);
+      s.answer(next, 2, 8080);
+      s.run(5s);
+      CHECK(s.serves());
+      s.haproxy().commands.clear();
+      if (gets_ready) s.announce(next, Harness::word(2, 1));
+      s.run(gets_ready ? 50ms : 6s);
+      CHECK(!s.serves());
+      CHECK(s.standing(next, 2).in_rotation == gets_ready);
+      REQUIRE(!s.haproxy().commands.empty());
+      CHECK(s.haproxy().commands.front().starts_with("add server") == gets_ready);
+    }
+  }
+}
+
+TEST_CASE("A drain by hand is closed when its address is taken, also through a reload") {
+  Stage s;
+  s.server().admin = 8;
+  s.run(6s);
+  s.task("b", 1, 7948);
+  s.announce("b", Harness::word(1, 1, 8080, "other"));
+  for (int reloads = 0; reloads < 2; ++reloads) {
+    s.run(300ms);
+    CHECK(s.server().admin == 1);
+    CHECK(s.server().weight == 100);
+    s.haproxy().reload();
+  }
+}
+
+TEST_CASE("A server that nobody claims leaves soon after the others were claimed, if those are enough") {
+  for (const int others : {1, 2}) {
+    Stage s;
+    s.serve("b", 2);
+    s.serve("c", 3);
+    s.start_sidecar();
+    s.run(10s);
+    s.serve("b", 2);
+    if (others == 2) s.serve("c", 3);
+    s.run(2s);
+    CHECK(s.serves());
+    s.run(2s);
+    CHECK(s.serves() == (others == 1));
+  }
+}
+
+TEST_CASE("A key from the state file that etcd lacks is held only if HAProxy has had its server all along") {
+  for (const bool has_booted : {true, false}) {
+    for (const Duration etcd_takes : {1s, 20s}) {
+      Options options = Harness::default_options();
+      options.has_keys = true;
+      Harness h(options);
+      h.leaving_result = ConnectResult::kConnected;
+      KeyFact key = leased_key("k", "shoal");
+      h.key(key);
+      h.run(1s);
+      if (has_booted) h.haproxy().restart();
+      h.start_sidecar();
+      h.remember({key.node, Harness::host(2), Harness::word(0, 0)});
+      h.run(etcd_takes);
+      CHECK(h.haproxy().serving("shoal") == (has_booted && etcd_takes == 1s ? 0 : 1));
+      key.status = MemberStatus::kFailed;
+      h.key(key);
+      h.keys_read();
+      h.run(100ms);
+      CHECK(h.haproxy().serving("shoal") == (has_booted ? 0 : 1));
+    }
+  }
+}
+
+}  // namespace shoal::sidecar::core_ownership_test

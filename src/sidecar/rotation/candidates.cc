@@ -1,0 +1,221 @@
+#include "sidecar/rotation/candidates.h"
+
+#include <algorithm>
+
+#include "sidecar/rotation/suspect_probes.h"
+
+namespace shoal::sidecar {
+namespace {
+
+class CandidateBuilder {
+ public:
+  CandidateBuilder(Instant now, const Server& server, const GoalInputs& inputs, bool is_atomic)
+      : now_(now),
+        server_(server),
+        last_(server.last_known()),
+        task_(task_of(server, inputs.registry)),
+        options_(inputs.options),
+        registry_(inputs.registry),
+        startup_(inputs.startup),
+        is_atomic_(is_atomic) {}
+
+  Candidate build(const ServerTable& table) {
+    task_ != nullptr ? add_task(*task_) : add_lack_of_task();
+    add_what_haproxy_shows();
+    const bool is_ousted = out_.ownership >= Ownership::kDoubted || out_.cause == Cause::kSuperseded;
+    if (is_ousted && awaits_successor(table)) {
+      out_.ownership = Ownership::kPending;
+      out_.intent = Intent::kServe;
+      out_.suspicion = Suspicion::kNone;
+      out_.weight = 0;
+      out_.cause = Cause::kSuperseded;
+    } else if (out_.ownership == Ownership::kDoubted) {
+      add_doubt();
+    }
+    if (out_.is_suspect()) add_probe();
+    return out_;
+  }
+
+ private:
+  /// Whether that time has come. If not, the candidate changes then.
+  bool has_come(Instant at) {
+    if (now_ < at) out_.changes_at = earlier(out_.changes_at, at);
+    return now_ >= at;
+  }
+
+  void add_task(const TaskRecord& task) {
+    const Endpoints& endpoints = registry_.endpoints();
+    const ClaimState& claim = endpoints[task.index];
+    out_ = candidate_of(now_, task, claim, options_.policy, server_.gaps.evidence());
+    out_.is_fresh =
+        claim.was_proven_since(endpoints.last_failure_at()) || (task.by_key && !endpoints.can_ask(task.index));
+    if ((task.is_remembered() || claim.is_withheld(now_)) && !claim.was_proven_since({}))
+      suspect_if_unclaimed(task.by_key);
+    // Its task has moved, and nothing moves a server that is suspect or has an operator's mark.
+    const bool stays_behind = (out_.is_suspect() || (last_.is_operators() && !server_.slot.exists())) &&
+                              last_.present && !same_place(last_.address, task.endpoint());
+    if (stays_behind && endpoints.occupant(last_.address) != Endpoints::kNone) out_.ownership = Ownership::kTaken;
+  }
+
+  void suspect_if_unclaimed(bool may_be_key) {
+    const Instant from = std::max(startup_.claims_end_at, may_be_key ? startup_.keys_read_at : Instant{});
+    if (out_.suspicion != Suspicion::kNone || !has_come(from)) return;
+    out_.suspicion = Suspicion::kUnproven;
+    if (out_.cause == Cause::kNone) out_.cause = Cause::kUnclaimed;
+  }
+
+  /// From when on a server without a task counts as a failed task's. A slot's name does not say if it was a key's.
+  [[nodiscard]] Instant lost_from(bool may_be_key) const {
+    const Instant members_known_at = startup_.members_known_at(options_);
+    if (!may_be_key) return members_known_at;
+    const Instant keys_known_at = std::max(startup_.started + options_.adoption_hold, startup_.keys_read_at);
+    return server_.slot.exists() ? std::max(keys_known_at, members_known_at) : keys_known_at;
+  }
+
+  void add_lack_of_task() {
+    const TaskLink& link = server_.task;
+    const Policy& policy = options_.policy;
+    const Verdict verdict = ClaimState::verdict_without_claim(now_, server_.gaps.evidence());
+    out_ = {.ownership = verdict.ownership, .cause = Cause::kUnclaimed, .changes_at = verdict.changes_at};
+    if (verdict.ownership == Ownership::kDoubted) out_.cause = Cause::kUnconfirmed;
+    if (verdict.ownership == Ownership::kTaken) out_.cause = Cause::kTaken;
+    if (link.is_superseded()) out_.cause = Cause::kSuperseded;
+    // A state file enables a slot and restores its port, but not its address: that is the template's, on loopback.
+    // Where tasks may be there too, a refused connection tells.
+    const bool is_on_loopback = server_.slot.exists() && !last_.in_maintenance() && last_.address.addr.is_loopback();
+    const bool is_template = is_on_loopback && !policy.allow_loopback && !policy.allow_loopback_keys;
+    const bool is_forgotten_tasks = link.has_record() && !last_.present && !link.is_superseded();
+    if (is_template || is_forgotten_tasks || verdict.ownership == Ownership::kTaken) {
+      out_.intent = Intent::kRemove;
+      return;
+    }
+    if (link.is_superseded()) out_.intent = Intent::kClose;
+    const bool may_be_key = options_.has_keys && (server_.slot.exists() || has_name_of_a_key(server_, registry_));
+    const Instant from = link.is_superseded() ? link.unclaimed_since() : lost_from(may_be_key);
+    if (!has_come(from)) {
+      if (!server_.probe.refused()) suspect_if_unclaimed(may_be_key);
+      if (out_.suspicion == Suspicion::kNone && is_on_loopback && last_.is_enabled())
+        out_.suspicion = Suspicion::kSlight;
+      return;
+    }
+    out_.suspicion = Suspicion::kLost;
+    const Instant since = link.unclaimed_since() == kNever ? from : link.unclaimed_since();
+    if (!has_come(std::max(from, since) + policy.grace)) return;
+    out_.expiry = has_come(since + policy.forget_after) ? Expiry::kForgotten : Expiry::kGraceOver;
+  }
+
+  [[nodiscard]] Health health() const {
+    if (server_.ejection.is_active()) return Health::kEjected;
+    // Its check does not run in maintenance, but it has not passed either.
+    if (server_.has_failed_check() || (server_.retry.is_refused() && !last_.is_enabled())) return Health::kDown;
+    if (server_.ejection.is_proposed) return Health::kOutlier;
+    const Health traffic = last_.is_enabled() ? server_.outlier.health(now_) : Health::kGood;
+    return std::max(traffic, server_.ejection.is_on_trial(now_) ? Health::kOnTrial : Health::kGood);
+  }
+
+  void add_what_haproxy_shows() {
+    const Decision& before = server_.decision();
+    if (last_.is_operators()) {
+      out_.mark = !last_.in_maintenance()               ? Mark::kDrain
+                  : server_.rotation.has_closed_drain() ? Mark::kClosedDrain
+                                                        : Mark::kMaintenance;
+    }
+    out_.health = health();
+    const bool cannot_join =
+        !last_.present && (server_.retry.is_refused() || (!server_.rotation.was_open() && !out_.may_open()));
+    out_.is_uncounted = out_.suspicion == Suspicion::kLost ? server_.rotation.is_replaced() : cannot_join;
+    // A file has the last decision, whether or not HAProxy has loaded it.
+    const bool is_as_decided =
+        is_atomic_ && (!last_.present || (before.goal != Goal::kNone && before.goal != Goal::kUnverified));
+    out_.present_weight = is_as_decided        ? before.weight
+                          : last_.is_enabled() ? static_cast<std::uint16_t>(last_.weight)
+                                               : 0;
+    if (out_.present_weight == 0) return;
+    out_.position = server_.observed().in_rotation() ? Position::kServing : Position::kOpening;
+    // It is deleted, and added again at its task's new address.
+    if (!is_atomic_ && task_ != nullptr && !out_.is_suspect() && !same_place(last_.address, task_->endpoint())) {
+      out_.health = Health::kDown;
+    }
+  }
+
+  void add_doubt() {
+    const Observed& observed = server_.observed();
+    // CheckGaps stops its check, which keeps it down. So HAProxy has it at hand when the proof comes.
+    if (observed.is_unreachable() && observed.has_check && options_.may_change_haproxy()) {
+      out_.ownership = Ownership::kPending;
+    } else {
+      out_.suspicion = Suspicion::kLost;
+    }
+  }
+
+  void add_probe() {
+    const Decision& before = server_.decision();
+    // It was open when HAProxy was replaced, or the new process has just enabled it.
+    const bool was_open = !is_atomic_ && before.hold == Hold::kNone &&
+                          (server_.observed().is_enabled() || (!last_.present && server_.was_enabled()));
+    if (out_.position == Position::kClosed && (before.is_kept() || before.hold == Hold::kSuspended || was_open)) {
+      out_.position = Position::kOpening;
+    }
+    out_.probe = SuspectProbes::result(now_, server_);
+    out_.is_verified = out_.probe == Probe::kAccepts || server_.observed().is_enabled();
+  }
+
+  /// Another record stands for the same service at this endpoint, or is about to. Until its server is in rotation this
+  /// one stays as it is.
+  bool awaits_successor(const ServerTable& table) {
+    if (out_.position == Position::kClosed || out_.health == Health::kDown) return false;
+    const auto is_ready = [](const TaskRecord& task) {
+      return task.announcement->state == announce::TaskState::kReady;
+    };
+    if (task_ != nullptr && (task_->wish != announce::Wish::kNone || task_->departs() || !is_ready(*task_)))
+      return false;
+    const Endpoint endpoint = endpoint_of(server_, registry_);
+    const std::uint32_t index = registry_.find_place(server_.backend.view(), endpoint);
+    if (index == Registry::kNone) return false;
+    const TaskRecord& successor = registry_[index];
+    if (&successor == task_ || !successor.announcement.exists()) {
+      return task_ != nullptr && !has_come(registry_.claim_of(*task_).successor_due());
+    }
+    // Two tasks have two workers, unless they are attached to one. A slot is taken over itself (SlotAllocator::assign).
+    const bool is_attached = registry_.node_of(successor).peer.worker == announce::WorkerKind::kAttached;
+    const bool may_be_one =
+        task_ != nullptr ? task_->by_key || successor.by_key || server_.slot.exists() : !server_.task.is_superseded();
+    const ClaimState& claim = registry_.claim_of(successor);
+    if (!(is_attached || may_be_one) || !claim.is_serving() || successor.wish != announce::Wish::kNone) return false;
+    // Whatever keeps the successor's own server away from this endpoint holds for this one.
+    const Verdict verdict = claim.verdict(now_, server_.gaps.evidence());
+    const Reachability& reach = successor.reachability;
+    if (verdict.ownership >= Ownership::kDoubted || has_come(verdict.changes_at)) return false;
+    if (reach.has_failed() && reach.result() == ConnectResult::kRefused) return false;
+    const Server* const next = table.find_server(server_.backend.view(), successor.server.view());
+    if (next != nullptr && next->last_known().is_operators()) return false;
+    if (is_atomic_) return !reach.is_reached() && options_.policy.verify;
+    if (next == nullptr) return true;
+    return !next->is_on_standby() &&
+           !(next->observed().in_rotation() && same_place(next->observed().address, endpoint));
+  }
+
+  const Instant now_;
+  const Server& server_;
+  const Observed& last_;
+  const TaskRecord* const task_;
+  const Options& options_;
+  const Registry& registry_;
+  const Startup& startup_;
+  const bool is_atomic_;
+  Candidate out_;
+};
+
+}  // namespace
+
+Candidate candidate_of(Instant now, const Server& server, const ServerTable& table, const GoalInputs& inputs,
+                       bool is_atomic) {
+  if (!server.adoption.is_foreign()) return CandidateBuilder(now, server, inputs, is_atomic).build(table);
+  const Foreign stage = server.adoption.stage();
+  return {.intent = stage == Foreign::kGoes  ? Intent::kRemove
+                    : stage == Foreign::kOut ? Intent::kClose
+                                             : Intent::kIgnore,
+          .cause = Cause::kUnclaimed};
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,16 @@
+// Gathers what `decide` needs to know of one HAProxy's server: from its task or the lack of one, from Endpoints, and
+// from what HAProxy shows. Pure.
+#pragma once
+
+#include "base/time.h"
+#include "sidecar/policy/decide.h"
+#include "sidecar/table/server_table.h"
+#include "sidecar/table/server_task.h"
+
+namespace shoal::sidecar {
+
+/// `is_atomic`: see BackendPolicy.
+[[nodiscard]] Candidate candidate_of(Instant now, const Server& server, const ServerTable& table,
+                                     const GoalInputs& inputs, bool is_atomic);
+
+}  // namespace shoal::sidecar

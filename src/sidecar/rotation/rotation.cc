@@ -1,0 +1,234 @@
+#include "sidecar/rotation/rotation.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "sidecar/rotation/candidates.h"
+#include "sidecar/table/explain.h"
+
+namespace shoal::sidecar {
+namespace {
+
+std::string_view why_hold_ended(const Server& server, const Candidate& candidate) {
+  if (candidate.ownership == Ownership::kTaken) return why_out(Cause::kTaken);
+  if (!candidate.is_suspect() || server.decision().hold == Hold::kNone)
+    return "its task is back, or has left gracefully";
+  if (server.probe.refused()) return "the server refuses connections";
+  if (candidate.probe == Probe::kDead) return "the server has been unreachable for 5 minutes";
+  if (candidate.ownership == Ownership::kDoubted) return why_out(Cause::kUnconfirmed);
+  return server.decision().rank == Rank::kUseless ? "it completes no request" : "enough other servers remain";
+}
+
+}  // namespace
+
+Rotation::Rotation(const GoalInputs& inputs, Endpoints& endpoints, ShareRules& rules, ServerTable& table,
+                   Connects& connects, PlanSchedule& schedule, const BackendCatalog& catalog, Rng rng)
+    : inputs_(inputs),
+      endpoints_(endpoints),
+      rules_(rules),
+      table_(table),
+      schedule_(schedule),
+      catalog_(catalog),
+      gaps_(inputs, endpoints, table, schedule),
+      probes_(inputs.registry, table, connects, schedule),
+      ejector_(inputs.options, table, schedule, catalog, rng),
+      shares_(inputs.registry, rules, table, schedule),
+      lost_(table.capacity()),
+      candidates_(table.capacity()),
+      decisions_(table.capacity()) {}
+
+// ---- inputs
+
+void Rotation::on_task_changed(Instant now, std::uint32_t row, const TaskRecord& task) {
+  Server& server = table_[row];
+  gaps_.on_claimed(row, task);
+  schedule_.plan(row);
+  if (!server.probe.answered && server.probe.connect == 0) return;
+  // A probe says nothing of the task's next absence, nor of an address that it has left.
+  const bool has_moved = server.observed().present && !same_place(server.observed().address, task.endpoint());
+  if (has_moved || !candidate_of(now, server, table_, inputs_, is_atomic_).is_suspect()) SuspectProbes::forget(server);
+}
+
+void Rotation::on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result) {
+  // If HAProxy is out of reach too, it may be the sidecar that is cut off: silences do not add up.
+  if (!is_seen_ && !is_atomic_) SuspectProbes::forget(table_[row]);
+  gaps_.on_probe_result(now, table_[row], result);
+  probes_.on_result(now, row, connect, result);
+}
+
+void Rotation::on_counters(Instant now, std::span<const std::uint32_t> rows) {
+  ejector_.on_counters(now, rows);
+  shares_.on_counters(now, rows);
+}
+
+void Rotation::on_file_server(Instant now, const haproxy::FileServer& line) {
+  const std::uint32_t row = table_.find_or_add(line.pool, line.name);
+  if (row == ServerTable::kNone) return;
+  RotationState& state = table_[row].rotation;
+  if (state.decision_.goal != Goal::kNone && state.decision_.goal != Goal::kUnverified) return;
+  const std::uint32_t record = inputs_.registry.find_server(line.pool.view(), line.name.view());
+  record != Registry::kNone ? table_.claim(row, record) : table_[row].task.release(now);
+  state.address_ = line.address;
+  state.decision_.weight = line.is_disabled ? 0 : line.weight;
+  state.was_open_ = true;
+  schedule_.plan(row);
+}
+
+bool Rotation::needs_row(Instant now, const Server& server) const {
+  const Candidate candidate = candidate_of(now, server, table_, inputs_, is_atomic_);
+  if (wants_server(candidate))
+    return candidate.intent == Intent::kServe || inputs_.options.writes_file ||
+           catalog_.adds_in_drain(server.backend.view());
+  if (!candidate.is_suspect() || candidate.probe == Probe::kDead) return false;
+  const Decision& decision = server.decision();
+  if (decision.hold == Hold::kNone) return candidate.position != Position::kClosed && candidate.weight > 0;
+  return candidate.expiry != Expiry::kForgotten || decision.goal != Goal::kAbsent;
+}
+
+// ---- deciding
+
+BackendPolicy Rotation::policy_of(Instant now, std::uint32_t backend) const {
+  static const share::Rule no_rule;
+  // Backends beyond the limit share one number, so none of them has room below its floor.
+  if (backend == ServerTable::kBackendsMax) return {.floor_percent = 100, .is_atomic = is_atomic_};
+  const std::string_view name = table_.backend_name(backend).view();
+  const BackendRule* const found = rules_.find(name);
+  return {.floor_percent = inputs_.options.policy.removal_floor,
+          .rule = found != nullptr                            ? &found->rule
+                  : rules_.has_zones() || rules_.is_awaited() ? &no_rule
+                                                              : nullptr,
+          .ejects = ejector_.is_on(name),
+          .is_atomic = is_atomic_,
+          .knows_all_sides = now >= rules_.all_heard_at(),
+          .awaits_rules = rules_.is_awaited()};
+}
+
+Candidate Rotation::gather(Instant now, std::uint32_t row, Reporter& report) {
+  Server& server = table_[row];
+  if (!server.adoption.is_foreign()) {
+    const TaskRecord* const task = task_of(server, inputs_.registry);
+    if (task == nullptr) abandon(now, server, inputs_.registry);
+    if (task == nullptr || !task->is_present()) gaps_.examine_orphan(now, row, task);
+    if (ejector_.end_if_over(now, server, report)) gaps_.on_ejection_ended(now, server);
+    probes_.add_known_silence(now, server);
+  }
+  return candidate_of(now, server, table_, inputs_, is_atomic_);
+}
+
+void Rotation::update(Instant now, Reporter& report) {
+  const IndexSet& due = schedule_.begin(now, table_.size());
+  for (std::size_t i = 0; i < due.size(); ++i) {
+    const std::uint32_t backend = table_[due[i]].backend_number;
+    if (!table_[due[i]].used || due_backends_.contains(backend)) continue;
+    if (is_coupled_[backend] || (rules_.is_active() && policy_of(now, backend).rule != nullptr)) {
+      due_backends_.insert(backend);
+      continue;
+    }
+    if (const Candidate candidate = gather(now, due[i], report); depends_on_others(candidate)) {
+      due_backends_.insert(backend);
+    } else {
+      store(now, due[i], candidate, decide_alone(candidate), {}, report);
+    }
+  }
+  while (!due_backends_.empty()) decide_backend(now, due_backends_.pop(), report);
+}
+
+void Rotation::update_foreign(Instant now, std::uint32_t row, Reporter& report) {
+  table_[row].rotation.decision_ = decide_alone(gather(now, row, report));
+}
+
+void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& report) {
+  const BackendPolicy policy = policy_of(now, backend);
+  bool is_coupled = policy.rule != nullptr;
+  candidates_.clear();
+  decisions_.clear();
+  table_.each_of_backend(backend, [&](std::uint32_t row) {
+    is_coupled = depends_on_others(candidates_.push_back(gather(now, row, report))) || is_coupled;
+    decisions_.emplace_back();
+  });
+  is_coupled_[backend] = is_coupled;
+  const BackendSummary summary = decide(policy, candidates_.view(), {decisions_.begin(), decisions_.size()}, plan_);
+
+  const bool needs_standby = summary.has_lost_server && summary.healthy < summary.least;
+  bool has_standby = false;
+  std::size_t i = 0;
+  table_.each_of_backend(backend, [&](std::uint32_t row) {
+    store(now, row, candidates_[i], decisions_[i], summary, report);
+    if (decisions_[i].standby != Standby::kNo) {
+      has_standby = true;
+      if (needs_standby && !candidates_[i].is_fresh) endpoints_.ask(now, table_[row].task.record());
+    }
+    ++i;
+  });
+  if (policy.rule != nullptr && !policy.knows_all_sides) schedule_.plan_all_at(rules_.all_heard_at());
+  shares_.on_decided(backend, policy, summary, has_standby, report);
+}
+
+void Rotation::store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& decision,
+                     const BackendSummary& summary, Reporter& report) {
+  Server& server = table_[row];
+  RotationState& state = server.rotation;
+  const Observed& last = server.last_known();
+  if (state.decision_ != decision) {
+    if (state.decision_.cause != decision.cause) report.status_changed(server);
+    state.decision_ = decision;
+    state.address_ = endpoint_of(server, inputs_.registry);
+    schedule_.plan(row);
+    report.file_changed();
+    note_replacement(row, candidate);
+    report_hold(server, candidate, summary, report);
+  }
+  const bool lacks_weight = wants_rotation(decision.goal) && last.present && last.admin == 0 && last.weight == 0;
+  const Standby standby = decision.standby == Standby::kNo && lacks_weight ? state.standby_ : decision.standby;
+  if (std::exchange(state.standby_, standby) != standby) report.status_changed(server);
+  state.has_closed_drain_ = decision.mark == Mark::kClosedDrain || candidate.mark == Mark::kClosedDrain;
+
+  schedule_.plan_all_at(candidate.changes_at);
+  if (decision.cause == Cause::kSuperseded && decision.goal == Goal::kNone) schedule_.plan_with_others(row);
+  const bool is_probed = candidate.is_suspect() && candidate.mark != Mark::kMaintenance;
+  is_probed ? probes_.probe_if_due(now, row, report.instance()) : SuspectProbes::forget(server);
+  if (ejector_.follow_decision(now, server, report)) {
+    gaps_.on_ejection_ended(now, server);
+    due_backends_.insert(server.backend_number);
+  }
+}
+
+/// Each new server makes up for one that is lost, so that the floor is not a share of both.
+void Rotation::note_replacement(std::uint32_t row, const Candidate& candidate) {
+  Server& server = table_[row];
+  RotationState& state = server.rotation;
+  const std::uint32_t backend = server.backend_number;
+  const bool is_lost = candidate.suspicion == Suspicion::kLost && state.decision_.rank != Rank::kOutside;
+  state.is_replaced_ = state.is_replaced_ && is_lost;
+  lost_.set(row, is_lost && !state.is_replaced_ && backend < ServerTable::kBackendsMax ? backend + 1 : 0);
+  state.was_open_ = state.was_open_ || server.last_known().present;
+  if (state.decision_.weight == 0 || std::exchange(state.was_open_, true)) return;
+  const std::uint32_t lost =
+      lost_.find(backend + 1, [this](std::uint32_t other) { return table_[other].decision().hold != Hold::kNone; });
+  if (lost == ServerTable::kNone) return;
+  table_[lost].rotation.is_replaced_ = true;
+  lost_.set(lost, 0);
+}
+
+void Rotation::report_hold(Server& server, const Candidate& candidate, const BackendSummary& summary,
+                           Reporter& report) {
+  RotationState& state = server.rotation;
+  const bool is_held = state.is_held_ ? state.decision_.is_kept() : state.decision_.hold == Hold::kHeld;
+  if (std::exchange(state.is_held_, is_held) == is_held) return;
+  report.status_changed(server);
+  if (!is_held) {
+    report.log(EventKind::kServerHoldEnded, server, why_hold_ended(server, candidate));
+    return;
+  }
+  const bool is_silent = candidate.probe == Probe::kSilent;
+  char text[176];
+  std::snprintf(text, sizeof text, "%s; without it %u of %u would stay, and haproxy.removal_floor requires %u%s",
+                is_silent ? "connection to the server timed out" : "the server accepts connections",
+                std::min(summary.staying - (candidate.health == Health::kDown ? 0 : 1), summary.least - 1),
+                summary.size, summary.least, is_silent ? "; removed after 5 minutes of timeouts" : "");
+  ++report.counts().holds;
+  report.log(EventKind::kServerHeld, server, text);
+}
+
+}  // namespace shoal::sidecar

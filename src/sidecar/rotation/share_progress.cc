@@ -1,0 +1,83 @@
+#include "sidecar/rotation/share_progress.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kStandbyPoll = 250ms;
+constexpr Duration kSharesPoll = 1s;
+constexpr Duration kSharesPollPerServer = 1ms;
+
+}  // namespace
+
+void ShareProgress::on_rules_changed(std::string_view backend) {
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    Server& server = table_[row];
+    if (!server.used || !(backend.empty() || server.backend == backend)) continue;
+    server.share.is_settled_ = false;
+    server.share.has_older_requests_ = true;
+  }
+  schedule_.plan_all();
+}
+
+void ShareProgress::on_decided(std::uint32_t backend, const BackendPolicy& policy, const BackendSummary& summary,
+                               bool has_standby, Reporter& report) {
+  policy.rule != nullptr ? with_rule_.insert(backend) : with_rule_.erase(backend);
+  has_standby ? with_standby_.insert(backend) : with_standby_.erase(backend);
+  std::uint8_t& reported = empty_sides_[backend];
+  if (policy.rule == nullptr) reported = 0;
+  if (policy.rule == nullptr || !policy.knows_all_sides) return;
+  const share::Rule& rule = *policy.rule;
+  for (share::Side side = 0; side < share::kSidesMax; ++side) {
+    const auto bit = static_cast<std::uint8_t>(1U << side);
+    const bool is_empty = !rule.empty() && rule.wanted(side) > 0 && (summary.sides & bit) == 0;
+    if (is_empty == ((reported & bit) != 0)) continue;
+    reported ^= bit;
+    if (!is_empty && (rule.empty() || rule.wanted(side) == 0)) continue;  // The rule has changed.
+    Event* const event = report.log(is_empty ? EventKind::kSideEmpty : EventKind::kSideBack);
+    if (event == nullptr) continue;
+    event->pool = table_.backend_name(backend);
+    if (side == share::kOthers) continue;
+    const share::Share& share = rule.shares[side];
+    event->text.assign_cut(share.tag);
+    static_cast<void>(event->text.append("=") && event->text.append(share.value));
+  }
+}
+
+void ShareProgress::on_step(Server& server, Step step) {
+  const bool awaits_check = server.check.is_awaited() && server.check.result().empty() && server.observed().is_down();
+  const bool is_open = step != Step::kNone && (server.observed().present || !server.retry.is_refused());
+  if (!is_open && !awaits_check && !server.decision().is_deferred) server.share.is_settled_ = true;
+}
+
+void ShareProgress::on_counters(Instant now, std::span<const std::uint32_t> rows) {
+  BackendRule* const rule = rows.empty() ? nullptr : rules_.find(table_[rows[0]].backend.view());
+  if (rule == nullptr) return;
+  for (const std::uint32_t row : rows) {
+    Server& server = table_[row];
+    const TaskRecord* const task = task_of(server, registry_);
+    const bool was_ejected = std::exchange(server.share.was_ejected_, server.ejection.is_active());
+    if (std::exchange(server.share.has_older_requests_, false) || task == nullptr) continue;
+    SideCounters& counters = rule->counters[task->group.side];
+    counters.add(now, server.traffic.last());
+    if (server.ejection.is_active() && !was_ejected) counters.add_ejection();
+  }
+}
+
+Instant ShareProgress::next_poll(Instant now) const {
+  if (with_rule_.empty() || !rules_.is_active()) return kNever;
+  return now + std::max(with_standby_.empty() ? kSharesPoll : kStandbyPoll,
+                        kSharesPollPerServer * static_cast<std::int64_t>(table_.used()));
+}
+
+const Server* ShareProgress::find_unsettled(std::string_view backend) const {
+  for (std::uint32_t row = 0; row < table_.size(); ++row) {
+    const Server& server = table_[row];
+    if (server.used && !server.share.is_settled_ && server.backend == backend) return &server;
+  }
+  return nullptr;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,45 @@
+#include "sidecar/table/server_task.h"
+
+#include <algorithm>
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kSolicitTimeout = 10s;  // Solicits, their repetitions, and the way back.
+constexpr Duration kNextClaimWithin = 3s;
+
+}  // namespace
+
+void Startup::on_claim(Instant now, bool was_awaited) {
+  if (claims_end_at == kNever || (was_awaited && now < claims_end_at)) claims_end_at = now + kNextClaimWithin;
+}
+
+Instant Startup::members_known_at(const Options& options) const {
+  if (cluster_ready_at == kNever) return kNever;
+  // Also after a long time alone: members that have just been found again need time to answer.
+  return std::max(started + options.adoption_hold, cluster_ready_at + kSolicitTimeout);
+}
+
+const TaskRecord* task_of(const Server& server, const Registry& registry) {
+  if (!server.task.has_record()) return nullptr;
+  const TaskRecord& task = registry[server.task.record()];
+  const bool claims =
+      task.has_server() && task.server == server.name && task.announcement->pool == server.backend.view();
+  return claims ? &task : nullptr;
+}
+
+bool has_name_of_a_key(const Server& server, const Registry& registry) {
+  return server.name.view().substr(registry.server_prefix().size()).starts_with(kKeyNodePrefix);
+}
+
+void abandon(Instant now, Server& server, const Registry& registry) {
+  if (server.task.has_record()) server.task.abandon(now, registry[server.task.record()].has_server());
+}
+
+Endpoint endpoint_of(const Server& server, const Registry& registry) {
+  if (server.last_known().present) return server.last_known().address;
+  const TaskRecord* const task = task_of(server, registry);
+  return task != nullptr ? task->endpoint() : server.rotation.address();
+}
+
+}  // namespace shoal::sidecar

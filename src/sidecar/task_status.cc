@@ -1,0 +1,128 @@
+#include "sidecar/task_status.h"
+
+#include <algorithm>
+
+#include "sidecar/table/explain.h"
+
+namespace shoal::sidecar {
+namespace {
+
+using announce::Reason;
+using announce::Standing;
+
+/// The task's own; or else that of a decision in some HAProxy, which has more evidence.
+Cause deciding_cause(const Shared& shared, std::span<const HaproxyInstance> proxies, const TaskRecord& record) {
+  const ClaimState& claim = shared.registry.claim_of(record);
+  const Candidate task = candidate_of(shared.now, record, claim, shared.options.policy);
+  if (task.cause != Cause::kNone) return task.cause;
+  if (task.ownership == Ownership::kOwned) return Cause::kNone;
+  const bool is_closed = std::any_of(proxies.begin(), proxies.end(), [&](const HaproxyInstance& proxy) {
+    const Server* const server = proxy.find(record);
+    return server != nullptr && server->decision().cause == Cause::kUnconfirmed;
+  });
+  const bool is_overdue = claim.is_withheld(shared.now) || shared.now - kConfirmWithin >= claim.asked_since();
+  return is_closed || is_overdue ? Cause::kUnconfirmed : Cause::kNone;
+}
+
+void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& claim, Standing& standing) {
+  if (cause == Cause::kKeyGone || cause == Cause::kKeyDeleted)
+    return because(standing, Reason::kRetry, "its key is gone from etcd");
+  if (cause == Cause::kFailed || cause == Cause::kLeft)
+    return because(standing, Reason::kRetry, "gossip reports this member as failed or left");
+  if (cause == Cause::kRejoined)
+    return because(standing, Reason::kRetry, "this member had failed or left; announce again to return");
+  if (cause == Cause::kSilent || cause == Cause::kUnconfirmed)
+    return because(standing, Reason::kRetry, "%s", why_out(cause).data());
+  if (cause == Cause::kTaken && record.servable) {
+    if (claim.is_displaced()) return because(standing, Reason::kFix, "a newer member has its gossip address");
+    const AddressText place = to_text(record.endpoint());
+    because(standing, Reason::kFix, "a newer task has announced the same address, %.*s", static_cast<int>(place.size()),
+            place.view().data());
+  } else if (cause == Cause::kOperator) {  // The first words are what admin::is_by_operator looks for.
+    const std::string_view wish = announce::to_text(record.wish);
+    because(standing, Reason::kFix, "an operator took it out of rotation (%.*s); undo with `shoal ready %.*s`",
+            static_cast<int>(wish.size()), wish.data(), static_cast<int>(record.node.size()),
+            record.node.view().data());
+  } else if (cause == Cause::kUnready) {
+    because(standing, Reason::kNone,
+            standing.in_rotation ? "its worker is not ready; held in rotation by haproxy.removal_floor"
+                                 : "its worker is unhealthy or restarting; see the task's log");
+  }
+}
+
+/// The first cause that keeps the server from where it is wanted.
+void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxies, const TaskRecord& record,
+                    Standing& standing) {
+  const Objection objected = objection(record, shared.options.policy);
+  if (shared.options.dry_run) {
+    return because(standing, Reason::kNone,
+                   "this sidecar is in dry-run mode (haproxy.dry_run): HAProxy is not changed");
+  }
+  if (!record.departs() && objected == Objection::kNameTaken && shared.registry.is_announced_twice(record)) {
+    const std::string_view pool = record.announcement->pool;
+    return because(
+        standing, Reason::kFix,
+        "the task has announced the backend `%.*s` twice; an unnamed backend means the sidecar's haproxy.backend",
+        static_cast<int>(pool.size()), pool.data());
+  }
+  if (!record.departs() && objected != Objection::kNone) {
+    return explain_objection(record, shared.options.policy, objected, standing);
+  }
+  if (standing.proxies_up == 0) {
+    const std::string_view socket = shared.options.sockets[0];
+    const std::string_view why = proxies[0].session().down_text();
+    return because(standing, Reason::kRetry, "HAProxy is unreachable: %.*s: %.*s", static_cast<int>(socket.size()),
+                   socket.data(), static_cast<int>(why.size()), why.data());
+  }
+  if (!record.departs()) {
+    explain_cause(deciding_cause(shared, proxies, record), record, shared.registry.claim_of(record), standing);
+    if (!standing.reason_text.empty()) return;
+    if (record.reachability.has_failed() && shared.options.policy.verify) return explain_reach(record, standing);
+  }
+  for (std::size_t i = 0; i < proxies.size() && standing.reason_text.empty(); ++i) {
+    if (!proxies[i].session().is_up()) continue;
+    proxies[i].explain(record, standing);
+  }
+}
+
+}  // namespace
+
+announce::Standing task_status(const Shared& shared, std::span<const HaproxyInstance> proxies, const TaskRecord& record,
+                               const announce::Generation& generation) {
+  Standing result;
+  result.proxies_total = static_cast<std::uint32_t>(proxies.size());
+  for (const HaproxyInstance& proxy : proxies) {
+    result.proxies_up += proxy.session().is_up() ? 1 : 0;
+    result.watch.id += proxy.session().watch_id();
+    result.watch.processes += proxy.session().processes();
+  }
+  if (!record.announcement.exists()) {
+    because(result, Reason::kRetry, "the sidecar has no announcement from this node");
+    return result;
+  }
+  const bool is_current = record.announcement->generation.start_id == generation.start_id;
+  const haproxy::ServerName name =
+      is_current ? record.server
+                 : shared.registry.server_name(record.node, generation.start_id, record.announcement->port);
+  result.server = announce::ServerName(name.view());
+  const bool is_ours = !is_current || !record.name_taken;
+  const bool departs = record.departs();
+  const auto was_up = [](const HaproxyInstance& proxy) { return proxy.session().was_up(); };
+  result.in_rotation = is_current && is_ours && !departs && result.proxies_up > 0;
+  // A sidecar that has never been connected to any cannot know what a stopping one still does.
+  result.out = result.drained = result.proxies_up > 0 || std::all_of(proxies.begin(), proxies.end(), was_up);
+  for (const HaproxyInstance& proxy : proxies)
+    proxy.add_to_status(result, record, is_ours ? name.view() : std::string_view(), is_current);
+  if (!is_current) {
+    if (generation.start_id < record.announcement->generation.start_id || record.is_present()) {
+      because(result, Reason::kFix, "another instance of this node is active; give each its own node.name");
+    }
+    return result;
+  }
+  const bool is_ready = record.announcement->state == announce::TaskState::kReady;
+  const bool is_settled = departs ? result.out : is_ready && result.in_rotation;
+  if (!is_settled) explain_status(shared, proxies, record, result);
+  return result;
+}
+
+}  // namespace shoal::sidecar

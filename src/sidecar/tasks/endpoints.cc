@@ -1,0 +1,368 @@
+#include "sidecar/tasks/endpoints.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+
+namespace shoal::sidecar {
+namespace {
+
+using ClaimStage = Claim::Stage;
+
+constexpr Duration kPutTogetherWithin = 500ms;  // Keys of one worker, whatever they are called.
+// A key outlasts its task until its lease ends. If it is still there after this, both keys are true.
+constexpr Duration kLeaseEndsWithin = 30s;
+// An excused claim that stays for so long after a doubt was alive: leases and gossip are quicker.
+constexpr Duration kOutlivesDoubtAfter = 60s;
+constexpr Duration kEtcdAwayAfter = 3s;
+constexpr Duration kSuccessorReadyWithin = 10s;
+
+Instant answer_due(Instant doubted_at) { return doubted_at == kNever ? kNever : doubted_at + kConfirmWithin; }
+
+}  // namespace
+
+std::uint64_t endpoint_hash(const Endpoint& endpoint) {
+  if (endpoint.port == 0 || endpoint.addr.empty()) return 0;
+  const IpAddress plain = endpoint.addr.unmapped();
+  return std::max<std::uint64_t>(1, hash64(plain.raw(), endpoint.port));
+}
+
+bool ClaimState::needs_proof(Instant now) const {
+  return has_doubt() && (is_live() ? (is_asked() && !is_unproven_) || now < unexcused_until_ : !is_excused_by_key_);
+}
+
+Instant LocalEvidence::closes_at(Instant asked_at) const {
+  return is_overdue ? doubted_at : answer_due(std::max(doubted_at, asked_at));
+}
+
+Instant ClaimState::closes_at(Instant now, const LocalEvidence& local) const {
+  return needs_proof(now) ? earlier(closes_at_, local.closes_at(doubted_since_)) : kNever;
+}
+
+Verdict ClaimState::verdict(Instant now, const LocalEvidence& local) const {
+  if (is_taken_) return {Ownership::kTaken};
+  if (now < barred_until_) return {Ownership::kTaken, barred_until_};
+  if (!needs_proof(now)) return is_withheld(now) ? Verdict{Ownership::kPending, withheld_until_} : Verdict{};
+  if (const Instant at = closes_at(now, local); now < at) return {Ownership::kPending, at};
+  return {Ownership::kDoubted, now < unexcused_until_ ? unexcused_until_ : kNever};
+}
+
+Verdict ClaimState::verdict_without_claim(Instant now, const LocalEvidence& local) {
+  if (now >= local.taken_at) return {Ownership::kTaken};
+  if (now >= local.closes_at()) return {Ownership::kDoubted, local.taken_at};
+  return {Ownership::kPending, earlier(local.taken_at, local.closes_at())};
+}
+
+Endpoints::Endpoints(std::size_t capacity)
+    : states_(capacity), by_service_(capacity), by_gossip_(capacity), changed_(capacity), asked_nodes_(capacity) {}
+
+// ---- claims
+
+void Endpoints::update(Instant now, std::uint32_t index, const Claim& claim) {
+  while (states_.size() <= index) states_.emplace_back();
+  ClaimState& state = states_[index];
+  if (state.claim_ == claim) return;
+  if (!state.needs_proof(now) && !state.is_unproven_ && now - state.doubted_at_ >= kOutlivesDoubtAfter)
+    clear_doubt(now, index);
+  const Claim before = std::exchange(state.claim_, claim);
+  const bool is_new = before.order != claim.order || before.service != claim.service;
+  if (is_new) {
+    state.arrived_at_ = now;
+    state.is_displaced_ = state.is_displaced_ && before.order == claim.order;
+    // A key that is put anew is another claim, which `prove` could not know.
+    if (claim.is_key && before.order != claim.order && state.is_live()) on_renewal(now, index);
+    state.unexcused_until_ = state.barred_until_ = state.successor_due_ = {};
+  }
+  if (claim.stage == ClaimStage::kFailed && before.stage != claim.stage) last_failure_at_ = now;
+  by_service_.set(index, claim.service);
+  by_gossip_.set(index, claim.gossip);
+  compare_gossip_addresses(now, index);
+  if (before.service != claim.service) rank_claims(now, before.service);
+  rank_claims(now, claim.service);
+  if (state.is_live() && (is_new || before.lease_owner != claim.lease_owner)) on_arrival(now, index);
+}
+
+void Endpoints::release(Instant now, std::uint32_t index) {
+  update(now, index, {});
+  states_[index] = {};
+  changed_.erase(index);
+  asked_nodes_.erase(index);
+}
+
+/// Which of two present members is the later one, gossip does not say: that takes an answer.
+void Endpoints::compare_gossip_addresses(Instant now, std::uint32_t index) {
+  by_gossip_.each(states_[index].claim_.gossip, [&](std::uint32_t other) {
+    const std::uint32_t gone = states_[index].is_live() ? other : index;
+    const Claim& claim = states_[gone].claim_;
+    const ClaimState& newcomer = states_[gone == index ? other : index];
+    if (claim.stage > ClaimStage::kFailed || !newcomer.is_live() || newcomer.claim_.node == claim.node) return;
+    // The newcomer may be the next shoal beside the same server; its answer will tell.
+    if (claim.worker == announce::WorkerKind::kAttached) return doubt(now, gone, Doubt::kEverywhere);
+    set_displaced(now, gone, true);
+  });
+}
+
+/// The key adds nothing to the member's own claim. A live member speaks for all keys at its endpoint; another for those
+/// of its backend, if they were there before it failed.
+bool Endpoints::speaks_for(const ClaimState& member, const ClaimState& key) {
+  if (member.claim_.is_key || !key.claim_.is_key || member.claim_.is_refused) return false;
+  if (member.is_live()) return true;
+  if (member.stage() == ClaimStage::kLeft || member.claim_.backend != key.claim_.backend) return false;
+  return member.stage() == ClaimStage::kRemembered || key.claim_.order <= member.claim_.order_when_gone;
+}
+
+bool Endpoints::outranks(const ClaimState& rival, const ClaimState& other) {
+  if (rival.stage() < ClaimStage::kRemembered || rival.is_duplicate_) return false;
+  if (rival.claim_.order == other.claim_.order) return false;
+  if (other.stage() < ClaimStage::kRemembered) return true;
+  const bool is_later = rival.claim_.order > other.claim_.order;
+  // Of the keys of one backend the first keeps the server, so that it does not go from one to the other.
+  if (rival.claim_.is_key) {
+    return other.claim_.is_key && rival.claim_.backend == other.claim_.backend && !is_later &&
+           rival.claim_.has_server && !rival.claim_.is_refused;
+  }
+  if (other.claim_.is_key) return rival.is_live() && !other.is_live();
+  // Of members the later one, but one that serves gives way only to another that serves, or still drains.
+  if (other.stage() >= ClaimStage::kDeparting) return is_later && rival.stage() >= ClaimStage::kDeparting;
+  return is_later || rival.stage() == ClaimStage::kServing;
+}
+
+template <typename Condition>
+std::uint32_t Endpoints::find_at(std::uint64_t service, Condition&& is_it) const {
+  return by_service_.find(service, [&](std::uint32_t i) { return is_it(states_[i]); });
+}
+
+void Endpoints::rank_claims(Instant now, std::uint64_t service) {
+  // A task that crashes again and again leaves many claims, which need not be compared with each other.
+  bool has_keys = false;
+  bool has_rivals = false;
+  by_service_.each(service, [&](std::uint32_t i) {
+    ClaimState& key = states_[i];
+    has_keys = has_keys || (key.claim_.is_key && key.is_live());
+    has_rivals = has_rivals || key.stage() >= ClaimStage::kRemembered;
+    const auto speaks_for_it = [&](const ClaimState& member) { return speaks_for(member, key); };
+    key.is_duplicate_ =
+        key.claim_.is_key && key.stage() >= ClaimStage::kRemembered && find_at(service, speaks_for_it) != kNone;
+  });
+  by_service_.each(service, [&](std::uint32_t i) {
+    ClaimState& state = states_[i];
+    const auto outranks_it = [&](const ClaimState& rival) { return outranks(rival, state); };
+    const bool is_taken = state.claim_.has_server && (state.is_displaced_ || state.is_duplicate_ ||
+                                                      (has_rivals && find_at(service, outranks_it) != kNone));
+    if (std::exchange(state.is_taken_, is_taken) != is_taken) {
+      ++state.epoch_;
+      changed_.insert(i);
+      // Whoever was there meanwhile has gone, which does not show that this one is back.
+      if (!is_taken && state.claim_.has_server && state.proved_at_ != now) add_doubt(now, i, Doubt::kCertain);
+    }
+    if (!state.claim_.is_key && (has_keys || state.has_key_)) consult_key(now, i);
+  });
+}
+
+/// A member that gossip has lost is still there if its key is, and answers doubts by renewing that key's lease.
+void Endpoints::consult_key(Instant now, std::uint32_t member) {
+  ClaimState& state = states_[member];
+  const auto is_its_key = [&](const ClaimState& key) {
+    return key.stage() == ClaimStage::kServing && speaks_for(state, key);
+  };
+  const std::uint32_t key = state.stage() == ClaimStage::kLeft ? kNone : find_at(state.claim_.service, is_its_key);
+  const bool has_key = key != kNone;
+  bool is_excused = false;
+  if (has_key && !state.is_live() && state.has_doubt()) {
+    if (states_[key].was_proven_since(state.doubted_at_ + 1ns)) clear_doubt(now, member);
+    if (state.has_doubt() && !states_[key].has_doubt()) add_doubt(now, key, Doubt::kLocal);
+    is_excused = !states_[key].needs_proof(now);
+  }
+  if (state.has_key_ != has_key || state.is_excused_by_key_ != is_excused) changed_.insert(member);
+  state.has_key_ = has_key;
+  state.is_excused_by_key_ = is_excused;
+}
+
+/// Other tasks that keep their servers beside a newcomer have to show that they live.
+void Endpoints::on_arrival(Instant now, std::uint32_t index) {
+  const Claim& newcomer = states_[index].claim_;
+  by_service_.each(newcomer.service, [&](std::uint32_t i) {
+    const Claim& other = states_[i].claim_;
+    if (other.node == newcomer.node || !other.has_server || states_[i].stage() < ClaimStage::kRemembered) return;
+    if (other.is_key && newcomer.is_key) return on_rival_key(now, i, index);
+    // A task's own key is no rival.
+    const Claim& key = other.is_key ? other : newcomer;
+    const auto is_its_task = [&, node = other.is_key ? newcomer.node : other.node](const ClaimState& member) {
+      return member.claim_.node == node && member.claim_.backend == key.backend;
+    };
+    if (states_[i].is_taken_ || (key.is_key && find_at(newcomer.service, is_its_task) != kNone)) return;
+    doubt(now, i, Doubt::kEverywhere);
+  });
+}
+
+/// Two tasks' leased keys name one endpoint for different backends, so one of them may be dead.
+void Endpoints::on_rival_key(Instant now, std::uint32_t earlier_key, std::uint32_t later_key) {
+  ClaimState& state = states_[earlier_key];
+  const Claim& rival = states_[later_key].claim_;
+  const std::uint64_t owner = state.claim_.lease_owner;
+  if (owner == 0 || rival.lease_owner == 0 || owner == rival.lease_owner || state.claim_.backend == rival.backend)
+    return;
+  const auto suspect = [&](std::uint32_t index, Doubt kind) {
+    add_doubt(now, index, kind);
+    states_[index].unexcused_until_ = is_watch_lost() ? kNever : now + kLeaseEndsWithin;
+    ++states_[index].epoch_;
+    changed_.insert(index);
+  };
+  // A reading of all keys, or of missed changes, does not say when they were put.
+  const bool is_reading = watched_since_ == kNever;
+  if (is_reading) suspect(later_key, Doubt::kEverywhere);
+  if (now - state.arrived_at_ >= kPutTogetherWithin) {
+    suspect(earlier_key, Doubt::kCertain);
+    if (has_watched_) state.barred_until_ = now + kLeaseEndsWithin;
+  } else if (is_reading || state.arrived_at_ < watched_since_ + kPutTogetherWithin) {
+    suspect(earlier_key, Doubt::kEverywhere);
+  }
+}
+
+std::uint32_t Endpoints::occupant(const Endpoint& endpoint) const {
+  const std::uint64_t service = endpoint_hash(endpoint);
+  const std::uint32_t member = find_at(service, [](const ClaimState& s) { return s.is_live() && !s.claim_.is_key; });
+  return member != kNone ? member : find_at(service, [](const ClaimState& s) { return s.is_live(); });
+}
+
+// ---- evidence
+
+void Endpoints::doubt(Instant now, std::uint32_t index, Doubt doubt) {
+  add_doubt(now, index, doubt);
+  if (states_[index].has_key_) consult_key(now, index);
+}
+
+void Endpoints::add_doubt(Instant now, std::uint32_t index, Doubt doubt) {
+  ClaimState& state = states_[index];
+  const bool needed_proof = state.needs_proof(now);
+  if (!needed_proof) {
+    state.doubted_since_ = now;
+    state.closes_at_ = state.asked_since_ = kNever;
+  }
+  state.doubted_at_ = now;
+  const bool is_unproven = state.claim_.lease_owner != 0 && is_watch_lost() && !can_ask(index);
+  if (std::exchange(state.is_unproven_, is_unproven) != is_unproven) changed_.insert(index);
+  ask(now, index);
+  const Instant closes_at = doubt == Doubt::kLocal ? kNever : doubt == Doubt::kCertain ? now : answer_due(now);
+  // Only for news: a change starts a probe, whose result may lead here again.
+  if (state.needs_proof(now) && (!needed_proof || closes_at < state.closes_at_)) changed_.insert(index);
+  state.closes_at_ = earlier(state.closes_at_, closes_at);
+}
+
+void Endpoints::clear_doubt(Instant now, std::uint32_t index) {
+  ClaimState& state = states_[index];
+  if (!state.has_doubt()) return;
+  // Its server may be in maintenance by now, and HAProxy takes one that leaves it as up, whatever its check had said.
+  if (state.is_asked() && (state.claim_.is_key || now >= answer_due(state.doubted_since_))) ++state.epoch_;
+  state.doubted_since_ = state.closes_at_ = kNever;
+  state.is_unproven_ = false;
+  changed_.insert(index);
+}
+
+void Endpoints::prove(Instant now, std::uint32_t index, Instant asked_at) {
+  ClaimState& state = states_[index];
+  if (now < state.unexcused_until_) return;  // The put may be a dead task's last.
+  if (state.has_doubt() && asked_at < state.doubted_at_) return ask(now, index);
+  clear_doubt(now, index);
+  if (state.is_asked() || state.proved_at_ == kNever) changed_.insert(index);
+  if (!state.was_proven_since(asked_at)) state.proved_at_ = asked_at;
+  state.asked_since_ = kNever;
+  state.withheld_until_ = {};
+  if (state.is_duplicate_) rank_claims(now, state.claim_.service);
+}
+
+void Endpoints::on_renewal(Instant now, std::uint32_t index) {
+  ClaimState& state = states_[index];
+  if (state.has_doubt()) state.wait_ended_at_ = now;
+  state.unexcused_until_ = {};
+  prove(now, index, now);
+}
+
+bool Endpoints::on_gossip_answer(Instant now, std::uint32_t index, Instant asked_at) {
+  const Claim& claim = states_[index].claim_;
+  const auto is_newer = [&](std::uint32_t i) {
+    return states_[i].claim_.node != claim.node && states_[i].was_proven_since(asked_at + 1ns);
+  };
+  if (by_gossip_.find(claim.gossip, is_newer) != kNone) return false;
+  by_gossip_.each(claim.gossip, [&](std::uint32_t i) {
+    if (states_[i].claim_.node != claim.node) set_displaced(now, i, true);
+  });
+  return true;
+}
+
+void Endpoints::set_displaced(Instant now, std::uint32_t index, bool is_displaced) {
+  ClaimState& state = states_[index];
+  if (std::exchange(state.is_displaced_, is_displaced) != is_displaced) rank_claims(now, state.claim_.service);
+}
+
+void Endpoints::expect_successor(Instant now, std::uint32_t index) {
+  if (states_[index].successor_due_ == Instant{}) states_[index].successor_due_ = now + kSuccessorReadyWithin;
+}
+
+void Endpoints::withhold(std::uint32_t index, Instant until) {
+  states_[index].withheld_until_ = until;
+  changed_.insert(index);
+}
+
+// ---- asking for proof
+
+bool Endpoints::can_ask(std::uint32_t index) const {
+  const ClaimState& state = states_[index];
+  const bool waits_for_leases = can_ask_leases_ || excuse_keys_at_ != kNever;
+  return state.claim_.answers_solicits || (state.claim_.lease_owner != 0 && state.is_live() && waits_for_leases);
+}
+
+void Endpoints::ask(Instant now, std::uint32_t index) {
+  ClaimState& state = states_[index];
+  if (!can_ask(index)) return;
+  if (!state.claim_.is_key) asked_nodes_.insert(state.claim_.node);
+  if (state.is_asked()) return;
+  state.asked_since_ = now;
+  lease_questions_ += state.claim_.is_key ? 1 : 0;
+  if (state.has_doubt()) changed_.insert(index);
+}
+
+/// The doubt is kept: if the key goes, the floor does not hold its server.
+void Endpoints::excuse(Instant now, std::uint32_t index) {
+  ClaimState& state = states_[index];
+  if (!state.awaits_renewal()) return;
+  state.asked_since_ = kNever;
+  if (!state.has_doubt()) return;
+  state.is_unproven_ = is_watch_lost();
+  state.wait_ended_at_ = now;
+  ++state.epoch_;
+  changed_.insert(index);
+  rank_claims(now, state.claim_.service);
+}
+
+void Endpoints::set_can_ask_leases(Instant now, bool can_ask) {
+  if (std::exchange(can_ask_leases_, can_ask) == can_ask) return;
+  excuse_keys_at_ = can_ask ? kNever : now + kEtcdAwayAfter;
+  if (!can_ask) return;
+  has_watched_ = true;
+  watched_since_ = earlier(watched_since_, now);
+  for (std::uint32_t i = 0; i < states_.size(); ++i) {
+    Instant& unexcused_until = states_[i].unexcused_until_;
+    if (unexcused_until == kNever) unexcused_until = now + kLeaseEndsWithin;
+    if (unexcused_until != Instant{}) add_doubt(now, i, Doubt::kEverywhere);
+    if (states_[i].awaits_renewal()) ++lease_questions_;  // It has to be asked again.
+    if (states_[i].is_unproven_) ask(now, i);
+  }
+}
+
+void Endpoints::on_deadline(Instant now) {
+  if (now < excuse_keys_at_) return;
+  excuse_keys_at_ = kNever;
+  for (std::uint32_t i = 0; i < states_.size(); ++i) excuse(now, i);
+}
+
+void Endpoints::on_watch_lost(Instant now) {
+  watched_since_ = kNever;
+  set_can_ask_leases(now, false);
+  for (ClaimState& state : states_) {
+    if (now < state.unexcused_until_) state.unexcused_until_ = kNever;
+  }
+}
+
+}  // namespace shoal::sidecar
