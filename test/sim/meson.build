@@ -57,6 +57,6 @@ executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories
   dependencies: sidecar_sim_dep)
 
 # One folder for each further simulator.
-foreach folder : ['address_reuse', 'config_file', 'drain', 'ejection', 'etcd_outage', 'rollout', 'rules', 'silent_host']
+foreach folder : ['address_reuse', 'config_file', 'drain', 'ejection', 'etcd_outage', 'laws', 'rollout', 'rules', 'silent_host']
   subdir(folder)
 endforeach
