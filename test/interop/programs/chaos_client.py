@@ -43,7 +43,7 @@ class Clients:
     async def _exchange(self, proxy, text, keeps_alive):
         reader, writer = await (self._connection(proxy) if keeps_alive else asyncio.open_connection(proxy, PORT))
         writer.write(text.encode())
-        first, *lines = (await reader.readuntil(b"\r\n\r\n")).decode().strip().split("\r\n")
+        first, *lines = (await reader.readuntil(b"\r\n\r\n")).decode().rstrip("\r\n").split("\r\n")
         status, headers = int(first.split()[1]), dict(line.split(": ", 1) for line in lines)
         if keeps_alive and status == 200 and headers.get("connection") != "close":
             self._idle[proxy].append((time.monotonic(), reader, writer))
@@ -61,7 +61,8 @@ class Clients:
             status, headers = 0, {}
         self._write(event="request", id=number, proxy=proxy, backend=backend, method=method, seconds=seconds, sent=sent,
                     ended=time.monotonic(), status=status, task=headers.get("x-task"),
-                    retries=int(headers.get("x-retries", 0)))
+                    retries=int(headers.get("x-retries", 0)), last_address=headers.get("x-address"),
+                    in_old_process=headers.get("x-stopping") == "1")
 
     async def _stream(self, rng, proxy, backend, kind):
         method, rate, longest = kind

@@ -4,6 +4,7 @@ A host is a network namespace on a bridge in the test's own. All tasks have the 
 addresses than tasks, as in a small subnet. Settings are the defaults, and haproxy.cfg is the shipped one.
 """
 import base64
+import contextlib
 import itertools
 import os
 import signal
@@ -19,6 +20,12 @@ PROXY_ADDRESSES = ("10.77.0.1", "10.77.0.2")
 OWN_ADDRESS = "10.77.0.254"  # Of the clients and of etcd.
 TASK_ADDRESSES = tuple(f"10.77.0.{10 + i}" for i in range(len(BACKENDS) * TASKS_PER_BACKEND + 3))
 OTHER_CLUSTER = {"gossip": {"key": base64.b64encode(bytes(32)).decode()}}
+FORCED_MAINTENANCE = 1
+FRONTEND = """bind :8080
+    http-after-response set-header x-retries %rc
+    http-after-response set-header x-address %si
+    http-after-response set-header x-stopping %[stopping]
+"""
 
 
 def ip(*lines, inside=()):
@@ -66,8 +73,7 @@ class Proxy:
         self.name, self.host = name, Host(scene, name, address)
         self.haproxy = HAProxy(scene, name=f"{name}-haproxy", pools=BACKENDS)
         with open(self.haproxy.config, encoding="utf-8") as f:
-            text = f.read().replace(f"bind 127.0.0.1:{self.haproxy.http_port}",
-                                    "bind :8080\n    http-after-response set-header x-retries %rc\n")
+            text = f.read().replace(f"bind 127.0.0.1:{self.haproxy.http_port}", FRONTEND)
         with open(self.haproxy.config, "w", encoding="utf-8") as f:
             f.write(text)
         self.haproxy.program = scene.run(self.haproxy.name,
@@ -85,6 +91,22 @@ class Proxy:
         """Or on standby."""
         return [server.name for server in self.haproxy.servers(backend) or []
                 if server.in_rotation or (RULE and server.operational == 2 and server.admin == 0)]
+
+    def set_state(self, task, state):
+        """As an operator would. Whether HAProxy has taken it: it may be reloading, or lack the server."""
+        server = self.haproxy.server_of(task.name, task.backend)
+        if server:
+            with contextlib.suppress(OSError):
+                self.haproxy.tell(f"set server {task.backend}/{server.name} state {state}")
+        return self.is_marked(task) == (state == "maint")
+
+    def is_marked(self, task):
+        """shoal's own maintenance has weight 0. None without a server."""
+        server = self.haproxy.server_of(task.name, task.backend)
+        return server and bool(server.admin & FORCED_MAINTENANCE and server.weight)
+
+    def process(self):
+        return self.haproxy.info().get("Pid")
 
     def reload(self):
         signal_reload(self.haproxy.pid)
@@ -152,11 +174,11 @@ class ChaosCluster:
         """At the address that was given up last. A stranger belongs to another cluster."""
         self._started += 1
         name, address = f"{'stranger' if is_stranger else backend}{self._started}", self.free_addresses.pop()
-        self._ledger.task_started(name, None if is_stranger else backend, address)
         settings = self._settings_of_task(backend, is_stranger)
         if RULE:
             settings = merged(settings, {"node": {"tags": {"version": "v1" if self._started % 3 else "v2"}}})
-        task = Task(self._scene, name, backend, address, self._binary, settings, seconds_to_start)
+        with self._ledger.task_starts(name, None if is_stranger else backend, address):
+            task = Task(self._scene, name, backend, address, self._binary, settings, seconds_to_start)
         if not is_stranger:
             self.tasks.append(task)
         return task

@@ -11,7 +11,7 @@ import time
 
 from rig import Failure, check, etcd, merged
 from rig.chaos.faults import until
-from rig.chaos.ledger import LEASE
+from rig.chaos.limits import LEASE
 
 TOKEN_SECONDS = 5
 PATIENCE = 0.3  # With a login, which hangs while there is no leader.

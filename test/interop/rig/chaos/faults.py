@@ -53,15 +53,17 @@ class Faults:
                 task.shoal.signal(signal.SIGTERM)
                 yield from until(lambda: not task.shoal.running(), 40, f"the end of {task.name}")
         else:
-            with self._ledger.fault(how, task):
+            with self._ledger.fault(how, task) as fault:
                 if how == "vanish":
                     task.host.unplug()
                 task.kill()
+                fault.has_taken_effect()
         self._ledger.task_ended(task.name)
         if how == "kill":
             yield from self._pause(0, 2)  # The host refuses connections.
-            with self._ledger.fault("vanish", task):
+            with self._ledger.fault("vanish", task) as fault:
                 task.host.unplug()
+                fault.has_taken_effect()
         self._cluster.remove_task(task)
 
     def _start(self, backend):
@@ -83,9 +85,16 @@ class Faults:
             proxy.sidecar.start()
 
     def _reload(self, proxy):
+        yield from until(lambda: not self._is_reloading(proxy), 60, "the end of the last reload")
         with self._ledger.fault("reload", proxy=proxy):
+            old = yield from until(proxy.process, 30, "an answer of HAProxy")
             proxy.reload()
-            yield 0.5
+            yield from until(lambda: proxy.process() not in (None, old), 30, "a new HAProxy process")
+            yield 0.3
+
+    def _is_reloading(self, proxy):
+        return any(fault.kind == "reload" and fault.proxy == proxy.host.address and fault.end > time.monotonic()
+                   for fault in self._ledger.faults)
 
     def _replace(self, task, how):
         yield from self._end(task, how)
@@ -115,8 +124,9 @@ class Faults:
             yield from until(lambda: self._cluster.serves(task), 150, f"{task.name} in rotation again")
 
     def silence(self, task):
-        with self._ledger.fault("silent", task):
+        with self._ledger.fault("silent", task) as fault:
             task.host.unplug()
+            fault.has_taken_effect()
             yield from self._pause(5, 12)
             task.host.plug()
         yield from self._recover(task)
@@ -146,11 +156,37 @@ class Faults:
 
     def partition(self, task):
         proxy = self._rng.choice(self._cluster.proxies)
-        with self._ledger.fault("partition", task, proxy):
+        with self._ledger.fault("partition", task, proxy) as fault:
             task.host.drop("partition", f"ip saddr {proxy.host.address}", f"ip daddr {proxy.host.address}")
+            fault.has_taken_effect()
             yield from self._pause(5, 12)
             task.host.pass_again("partition")
         yield from self._recover(task)
+
+    def close_by_command(self, task):
+        with self._ledger.fault("command", task):
+            task.shoal.command(self._rng.choice(("drain", "maint")), task.name)
+        with self._ledger.fault("closed", task):
+            yield from self._pause(8, 14)
+        with self._ledger.fault("recovery", task):
+            task.shoal.command("ready", task.name)
+        yield from self._recover(task)
+
+    def close_by_hand(self, task):
+        """Only a server in rotation can be marked, and a reload in progress may undo a command."""
+        proxy = self._rng.choice(self._cluster.proxies)
+        yield from until(lambda: not self._is_reloading(proxy), 90, "a pause between reloads")
+        if not (proxy.haproxy.in_rotation(task.name, task.backend) and proxy.set_state(task, "maint")):
+            return
+        with self._ledger.fault("marked", task, proxy):
+            yield from self._pause(6, 12)
+
+        def is_back():
+            if proxy.is_marked(task):
+                proxy.set_state(task, "ready")
+            return proxy.sidecar.running() and not self._is_reloading(proxy) and self._cluster.serves(task)
+        with self._ledger.fault("recovery", task):
+            yield from until(is_back, 150, f"{task.name} in rotation again")
 
     def cut_gossip(self, proxy):
         ports = ", ".join(self._cluster.discovery_ports)
@@ -195,6 +231,14 @@ class Faults:
         yield from self._pause(5, 8)
         yield from self._start_in_place_of(task)
 
+    def swap_addresses(self, task, other):
+        """Each backend's new task gets the address that the other backend had."""
+        for each in (task, other):
+            yield from self._end(each, self._rng.choice(("stop", "kill", "vanish")))
+        yield from self._pause(0, 5)
+        for each in (task, other):
+            yield from self._start_in_place_of(each)
+
     def stranger_takes_address(self, task):
         yield from self._end(task, self._rng.choice(("kill", "vanish", "vanish")))
         address = self._cluster.free_addresses.pop()
@@ -206,10 +250,11 @@ class Faults:
         with self._ledger.fault("vanish", stranger):  # A HAProxy without a sidecar may have it in rotation.
             stranger.kill()
             self._cluster.remove_task(stranger)
+        self._ledger.task_ended(stranger.name)
 
     ALL = (stop, kill, vanish, renew, silence, freeze_worker, freeze_task, answer_500, partition, cut_gossip, reload,
            reload, restart_sidecar, stop_after_reload_and_restart, stop_while_sidecar_is_away,
-           reuse_address_while_sidecar_is_away, stranger_takes_address)
+           reuse_address_while_sidecar_is_away, stranger_takes_address, swap_addresses, close_by_command, close_by_hand)
 
     # --- the schedule
 

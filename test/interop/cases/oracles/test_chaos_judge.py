@@ -1,0 +1,161 @@
+"""The chaos test's judge, on recorded and made-up ledgers. No program runs, so nothing here depends on chance."""
+import glob
+import os
+
+from rig import ROOT, check, test
+from rig.chaos.judge import CUT, FAILED, LOST_KEY, NOT_EJECTED, REOPENED, SILENT_HOST, WRONG_SERVICE, Verdict
+from rig.chaos.ledger import Fault, KeyChange, Ledger, Life, Request, Visit
+from rig.chaos.limits import Limit, is_stated
+from rig.chaos.plants import PLANTS, measure, share
+
+CAUGHT_OF_NEW = 0.8  # Of the plants that the run did not have itself.
+CAUGHT_OF_ALL = 0.7
+
+
+def check_catches_plants(scene, source):
+    ledgers = [Ledger.load(path) for path in sorted(glob.glob(os.path.join(ROOT, f"test/vectors/chaos/{source}-*")))]
+    check(ledgers, "no recorded ledger")
+    for verdict in map(Verdict, ledgers):  # To condemn everything would catch every plant.
+        check(not verdict.breaches, f"without a plant: {verdict.report()}")
+    scores = list(measure(ledgers, seed=1))
+    for score in scores:
+        scene.say(score)
+    weak = [score.name for score in scores
+            if len(score.all) < PLANTS or share(score.new) < CAUGHT_OF_NEW or share(score.all) < CAUGHT_OF_ALL]
+    check(not weak, f"too few were planted or caught: {weak}")
+
+
+@test(seconds=300, home="extra")
+def test_chaos_judge_catches_planted_breaches_with_gossip(scene):
+    check_catches_plants(scene, "gossip")
+
+
+@test(seconds=300, home="extra")
+def test_chaos_judge_catches_planted_breaches_with_etcd(scene):
+    check_catches_plants(scene, "etcd")
+
+
+@test(seconds=60, home="main")
+def test_chaos_judge_excuses_only_limits_that_the_manual_states(_):
+    missing = [f"{limit.name} {limit.value}" for limit in Limit if not is_stated(*limit.value)]
+    check(not missing, f"quote the new words in chaos/limits.py, or remove the exemption: {missing}")
+    check(not is_stated(Limit.OLD_PROCESS.value[0], Limit.NOT_ABORTED.value[1]), "words of another section count")
+
+
+def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), peers=2, served=(), **fields):
+    """Of a request at second 100. `api` has had the address of `old` since second 91. `served`: (task, second) of
+    further requests."""
+    ledger, taken = Ledger(uses_etcd=bool(etcd_gap)), 90 + (etcd_gap or 1)
+    ledger.lives = {"old": Life("web", "a", 0, 0, 90), "api": Life("api", "a", taken, taken),
+                    "web": Life("web", "b", 0, 0), **{f"peer{i}": Life("web", str(i), 0, 0) for i in range(peers)}}
+    ledger.faults = [Fault(*fault) for fault in faults]
+    ledger.keys = [KeyChange(*change) for change in keys]
+    usual = {"proxy": "p", "backend": "web", "method": "GET", "seconds": 0, "sent": 100, "ended": 100.1, "status": 200,
+             "task": "web", "retries": 0, "last_address": None, "in_old_process": False}
+    request = Request(**{**usual, **fields})
+    request.visits = [Visit(task, request.ended - 0.05) for task in received_by]
+    request.cuts = [Visit(task, request.ended) for task in cut_by]
+    ledger.requests = [Request(**{**usual, "sent": at, "ended": at, "task": task}, visits=[Visit(task, at)])
+                       for task, at in [("web", 50), ("peer0", 50), *served]] + [request]
+    ledger.requests.sort(key=lambda each: each.sent)
+    return [law for law, cases in Verdict(ledger).breaches.items() if request in cases]
+
+
+@test(seconds=60, home="main")
+def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_):
+    lost = {"method": "POST", "status": 502, "task": None}
+    renewal, restart = ("renew", "web", None, 95, 101), ("sidecar away", None, "p", 94, 95)
+    gone, stop = ("vanish", "old", None, 90, 90), ("stop", "web", None, 94, 104)
+    long_renewal = ("renew", "web", None, 79, 101)
+    early_restart, reload = ("sidecar away", None, "p", 91, 92), ("reload", None, "p", 100, 100.5)
+    withdrawn, withdrawn_later = ({"etcd_gap": 4, "keys": [("web", True, at)]} for at in (95, 97))
+    much_later = {"etcd_gap": 1, "received_by": ["api"], "sent": 110, "ended": 110.1}
+    two_killed = [("kill", name, None, 100, 100) for name in ("old", "web")]
+    errors, known = ("500", "web", None, 92, 105), {"status": 500, "served": [("web", 93)] * 10}
+    in_turn = [(("web", "peer0", "peer1")[i % 3], 90 + i / 10) for i in range(130)]
+    passed_over, away = [("peer0", 99.9)] * 16, ("sidecar away", None, "p", 94, 105)
+    closed, marked = ("closed", "web", None, 95, 105), ("marked", "web", "p", 95, 105)
+    dropped = {"ended": 101.1, "retries": 1, "received_by": ["peer0"], "served": [("web", 99)]}
+    cases = [
+        ([], verdict()),
+        ([WRONG_SERVICE], verdict(received_by=["api"])),
+        ([], verdict(("sidecar away", None, "p", 89, 99), received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("sidecar away", None, "p", 89, 93), received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("sidecar away", None, "p", 97, 105), received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("sidecar away", None, "other proxy", 89, 99), received_by=["api"])),
+        ([WRONG_SERVICE], verdict(etcd_gap=4, received_by=["api"])),
+        ([], verdict(etcd_gap=1, received_by=["api"])),
+        ([], verdict(("sidecar away", None, "p", 89, 93), etcd_gap=4, received_by=["api"])),
+        ([], verdict(("leader killed", None, None, 92, 95), etcd_gap=4, received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("leader killed", None, None, 92, 93.5), etcd_gap=4, received_by=["api"])),
+        ([WRONG_SERVICE], verdict(("leader moved", None, None, 92, 93), etcd_gap=4, received_by=["api"])),
+        ([WRONG_SERVICE], verdict(keys=[("old", True, 100)], **much_later)),
+        ([], verdict(keys=[("old", True, 108)], **much_later)),
+        ([CUT], verdict(cut_by=["web"], **lost)),
+        ([CUT], verdict(("sidecar away", None, "p", 89, 105), cut_by=["web"])),
+        ([], verdict(("sidecar away", None, "p", 80, 105), received_by=["api"], cut_by=["api"])),
+        ([CUT], verdict(("sidecar away", None, "p", 89, 105), received_by=["api"], cut_by=["api"])),
+        ([], verdict(("silent", "web", None, 100.05, 105), cut_by=["web"], **lost)),
+        ([CUT], verdict(long_renewal, ("sidecar away", None, "p", 75, 105), cut_by=["web"], **lost)),
+        ([], verdict(long_renewal, ("sidecar away", None, "p", 75, 105), ("gossip cut", None, "q", 75, 99),
+                     cut_by=["web"], **lost)),
+        ([NOT_EJECTED], verdict(errors, **known)),
+        ([], verdict(("500", "web", None, 99, 105), **known)),
+        ([], verdict(errors, ("gossip cut", None, "p", 90, 98), **known)),
+        ([NOT_EJECTED], verdict(errors, ("gossip cut", None, "p", 90, 102), status=500, served=in_turn)),
+        ([SILENT_HOST], verdict(("silent", "old", None, 100, 130), ended=110, retries=1)),
+        ([], verdict(("silent", "old", None, 100, 130), ended=104, retries=1)),
+        ([SILENT_HOST], verdict(("silent", "old", None, 94, 130), ended=101.1, retries=1)),
+        ([SILENT_HOST], verdict(gone, early_restart, etcd_gap=4, ended=101.1, retries=1)),
+        ([SILENT_HOST], verdict(gone, early_restart, stop, **dropped)),
+        ([], verdict(gone, restart, stop, **dropped, **withdrawn)),
+        ([SILENT_HOST], verdict(gone, early_restart, stop, **dropped, **withdrawn_later)),
+        ([FAILED], verdict(*two_killed, status=503, task=None)),
+        ([FAILED], verdict(two_killed[0], reload, status=503, task=None, retries=3)),
+        ([], verdict(*two_killed, reload, status=503, task=None, retries=3)),
+        ([FAILED], verdict(**lost)),
+        ([], verdict(renewal, restart, received_by=[], **withdrawn, **lost)),
+        ([], verdict(renewal, restart, cut_by=["web"], **withdrawn, **lost)),
+        ([CUT], verdict(renewal, restart, cut_by=["web"], sent=97, **withdrawn, **lost)),
+        ([CUT], verdict(renewal, early_restart, cut_by=["web"], **withdrawn_later, **lost)),
+        ([FAILED], verdict(renewal, etcd_gap=4, received_by=[], **lost)),
+        ([FAILED], verdict(renewal, restart, received_by=[], **lost)),
+        ([FAILED], verdict(("kill", "old", None, 100, 100), **lost)),
+        ([], verdict(("kill", "web", None, 100, 100), **lost)),
+        ([FAILED], verdict(("kill", "web", None, 100, 100), status=502, task=None)),
+        ([], verdict(errors, peers=1, **known)),
+        ([NOT_EJECTED], verdict(errors, gone, ("vanish", "old", None, 10, 10), **known)),
+        ([], verdict(errors, status=500, served=[("web", 93)] * 6)),
+        ([NOT_EJECTED], verdict(errors, status=500, served=[("web", 93)] * 6 + passed_over)),
+        ([], verdict(("500", "web", None, 88, 105), status=500, served=[("web", 89)] * 10 + passed_over)),
+        ([REOPENED], verdict(closed)),
+        ([], verdict(closed, ("stall", None, None, 95, 98))),
+        ([], verdict(closed, away)),
+        ([REOPENED], verdict(closed, away, served=passed_over)),
+        ([REOPENED], verdict(marked, away)),
+        ([REOPENED], verdict(marked, reload)),
+        ([], verdict(marked, away, reload)),
+    ]
+    wrong = [f"case {number}: {found} instead of {expected}"
+             for number, (expected, found) in enumerate(cases, 1) if found != expected]
+    check(not wrong, "\n".join(wrong))
+
+
+@test(seconds=60, home="main")
+def test_chaos_judge_finds_a_lost_key_unless_the_task_itself_had_a_fault(_):
+    def is_found(*faults, end=200):
+        """The key of `web` is deleted at second 100."""
+        ledger = Ledger()
+        ledger.lives = {"web": Life("web", "a", 0, 0, end), "other": Life("web", "b", 0, 0)}
+        ledger.keys = [KeyChange("web", False, 1), KeyChange("web", True, 100), KeyChange("web", False, 101)]
+        ledger.faults = [Fault(kind, task, None, *times) for kind, task, *times in faults]
+        return LOST_KEY in Verdict(ledger).breaches
+
+    check(is_found() and not is_found(end=90), "without a fault")
+    for fault in (("leader frozen", None, 96, 100), ("leader frozen", None, 88, 98), ("user added", None, 92, 92),
+                  ("stop", "other", 99, 105), ("renew", "web", 90, 95), ("frozen task", "web", 92, 94),
+                  ("silent", "web", 78, 90), ("partition", "web", 85, 105), ("stall", None, 95, 96)):
+        check(is_found(fault), f"excused by {fault}")
+    for fault in (("stop", "web", 99, 105), ("renew", "web", 99, 105), ("frozen task", "web", 92, 99),
+                  ("silent", "web", 91, 105), ("stall", None, 92, 99), ("leader frozen", None, 92, 100)):
+        check(not is_found(fault), f"not excused by {fault}")

@@ -1,0 +1,15 @@
+"""Judges saved ledgers again, and measures the judge on them. In test/interop:
+
+    python3 -m rig.chaos LEDGER...
+"""
+import sys
+
+from rig import SEED
+from rig.chaos.judge import Verdict
+from rig.chaos.ledger import Ledger
+from rig.chaos.plants import measure
+
+ledgers = [Ledger.load(path) for path in sys.argv[1:]]
+for verdict in map(Verdict, ledgers):
+    print(verdict.report() or "no breach", *verdict.exemptions(), sep="\n")
+print(*measure(ledgers, SEED), sep="\n")

@@ -1,0 +1,160 @@
+"""Questions about a ledger: who had which fault, what a sidecar could know, where requests went."""
+import bisect
+import collections
+import functools
+import math
+
+from rig.chaos.limits import CONNECT_TIMEOUT, EJECTION, FLOOR, FULL_SYNC, RECONNECT, TAKE_OVER, Limit
+
+SLACK = 1    # On each bound, for a busy machine. Its stalls come on top.
+PASSED_OVER = 16  # Requests in a row: four turns of round robin.
+
+UNREACHABLE = ("vanish", "silent", "partition")
+BROKEN = (*UNREACHABLE, "kill")
+FROZEN = ("frozen worker", "frozen task")
+CLOSED = ("closed", "marked")
+UNSOUND = (*BROKEN, *FROZEN, *CLOSED, "500", "command", "renew", "stop")
+COMING = ("start", "recovery")
+AWAY, CUT_OFF = ("sidecar away",), ("gossip cut",)
+BLIND = (*AWAY, *CUT_OFF)
+LEADERLESS = ("leader killed", "leader frozen")
+# A sidecar may hear nothing of etcd, and a task may be late with its key. Hosts are watched as always.
+UNINFORMED = (*BLIND, *LEADERLESS, "member stops", "member starts")
+
+
+class History:
+    def __init__(self, ledger):
+        self.ledger, self.lives = ledger, ledger.lives
+        self._of_kinds, self.route = functools.cache(self._of_kinds), functools.cache(self.route)
+        self.first_read = functools.cache(self.first_read)
+
+    def _of_kinds(self, kinds):
+        return sorted((fault for fault in self.ledger.faults if fault.kind in kinds), key=lambda fault: fault.start)
+
+    def faults(self, kinds, start, end, task=None):
+        return [fault for fault in self._of_kinds(kinds)
+                if fault.start <= end and start <= fault.end and task in (None, fault.task)]
+
+    def stalled(self, start, end):
+        return sum(min(stall.end, end) - max(stall.start, start) for stall in self.faults(("stall",), start, end))
+
+    def after(self, since, seconds):
+        """When a bound is over. A stall counts twice: the machine has to catch up."""
+        end = since + seconds + SLACK
+        for stall in self.faults(("stall",), since, math.inf):
+            if stall.start < end:
+                end += 2 * (stall.end - stall.start)
+        return end
+
+    def key_change(self, task, since):
+        return next((key.at for key in self.ledger.keys if key.task == task and key.at >= since), math.inf)
+
+    def first_read(self, task):
+        return min((at for request in self.ledger.requests for name, at in request.visits if name == task), default=0)
+
+    def key_gone(self, task):
+        """For good."""
+        keys = [key for key in self.ledger.keys if key.task == task]
+        return keys[-1].at if keys and keys[-1].is_deleted else math.inf
+
+    def route(self, proxy, backend):
+        return Route(self, proxy, backend)
+
+
+class Route:
+    """One backend in one proxy."""
+
+    def __init__(self, history, proxy, backend):
+        self.history, self.proxy, self.backend = history, proxy, backend
+        self.ledger, self.lives, self.after = history.ledger, history.lives, history.after
+        self._requests = [each for each in self.ledger.requests if (each.proxy, each.backend) == (proxy, backend)]
+        self._sent = [request.sent for request in self._requests]
+        self._served = [request.sent for request in self._requests if request.task and not request.retries]
+        self._troubled = [request.sent for request in self._requests
+                          if request.retries or not request.task or request.wait >= CONNECT_TIMEOUT]
+        self._visits = collections.defaultdict(list)
+        for request in self._requests:
+            for visit in request.visits:
+                bisect.insort(self._visits[visit.task], visit.at if request.retries else request.sent)
+        self._is_short = functools.cache(self._is_short)
+
+    def faults(self, kinds, start, end, task=None):
+        return [fault for fault in self.history.faults(kinds, start, end, task) if fault.proxy in (None, self.proxy)]
+
+    def owns(self, task):
+        return self.lives[task].backend == self.backend
+
+    # --- where requests went
+
+    def requests(self, start, end):
+        return self._requests[bisect.bisect_left(self._sent, start):bisect.bisect_left(self._sent, end)]
+
+    def visits(self, task, start, end):
+        """When HAProxy sent requests to the task."""
+        times = self._visits[task]
+        return times[bisect.bisect_left(times, start):bisect.bisect_left(times, end)]
+
+    def passed_over(self, start, end):
+        """Whether a server that got no request between these times was out of rotation."""
+        return (not self.ledger.has_rule and
+                bisect.bisect_left(self._served, end) - bisect.bisect_right(self._served, start) >= PASSED_OVER)
+
+    def is_out(self, task, since, now):
+        """It has left rotation by now: no bound for noticing excuses its return."""
+        return self.passed_over(max([since, *self.visits(task, since, now)]), now)
+
+    def was_calm(self, start, end):
+        """For some turns between these times all requests went well, so no broken server was in rotation."""
+        times = self._troubled[bisect.bisect_left(self._troubled, start):bisect.bisect_left(self._troubled, end)]
+        return any(map(self.passed_over, [start, *times], [*times, end]))
+
+    def last_to_serve(self, now):
+        """The tasks that HAProxy had when it last had any."""
+        times = self._served[:bisect.bisect_left(self._served, now)][-PASSED_OVER:]
+        return [task for task in self.lives if times and self.visits(task, times[0], now)]
+
+    # --- what the sidecar could do
+
+    def _limit_of(self, pause):
+        return Limit.NO_SIDECAR if pause.kind in AWAY else Limit.NO_ETCD if self.ledger.uses_etcd else Limit.NO_GOSSIP
+
+    def _end_of(self, pause):
+        return pause.end + (RECONNECT if pause.kind in CUT_OFF else TAKE_OVER)
+
+    def pauses(self, kinds, start, end):
+        """With the time that the sidecar needs after each."""
+        return [pause for pause in self.faults(kinds, start - RECONNECT, end) if self._end_of(pause) > start]
+
+    def paused(self, kinds, start, end):
+        return next(map(self._limit_of, self.pauses(kinds, start, end)), None)
+
+    def too_early(self, now, since, seconds, limit, kinds=UNINFORMED, grace=0):
+        """What excuses a sidecar that has not acted on an event: `limit` for `seconds`, then the pauses that left it
+        no such stretch, each with `grace`. None when it is late."""
+        due = self.after(since, seconds)
+        if now < due:
+            return limit
+        for pause in self.pauses(kinds, since, now):
+            if pause.start < due:
+                missed = FULL_SYNC if pause.kind in CUT_OFF and not self.ledger.uses_etcd else grace
+                due = max(due, self.after(self._end_of(pause) + missed, seconds))
+                if now < due:
+                    return self._limit_of(pause)
+        return None
+
+    def is_sound(self, task, start, end):
+        life = self.lives[task]
+        return self.owns(task) and life.up < start and end < life.end and not self.faults(UNSOUND, start, end, task)
+
+    def _is_short(self, second):
+        """A task that has just come, or that a blind sidecar may have missed, counts only if it gets requests."""
+        was_blind = self.pauses((*BLIND, "stall"), second - FULL_SYNC, second + 1)
+
+        def counts(task):
+            is_doubtful = was_blind or self.faults(COMING, second - EJECTION, second + 1, task)
+            return not is_doubtful or all(self.visits(task, start, start + 1) for start in (second, second + 1))
+        return sum(1 for task in self.lives if self.is_sound(task, second, second + 1) and counts(task)) < FLOOR
+
+    def last_shortage(self, start, end):
+        """Until when the floor may have needed a faulty server between these times; None if never."""
+        return next((second + 1 for second in range(int(end), int(start) - 1, -1) if self._is_short(second)), None)

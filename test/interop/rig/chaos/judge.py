@@ -1,0 +1,92 @@
+"""Applies the laws to a ledger, and reports breaches and exemptions. Times are printed as shoal logs them."""
+import collections
+import math
+import time
+
+from rig.chaos import laws
+from rig.chaos.history import History
+
+WRONG_SERVICE = "reached another service"
+REOPENED = "went to a server that an operator had closed"
+NOT_EJECTED = "went to a failing server"
+SILENT_HOST = "waited for a silent host"
+CUT = "was cut by a stop"
+FAILED = "failed"
+LOST_KEY = "lost its key"
+OF_REQUESTS = {WRONG_SERVICE: laws.wrong_service, REOPENED: laws.closed_server, NOT_EJECTED: laws.failing_server,
+               SILENT_HOST: laws.silent_host, CUT: laws.cut_by_a_stop, FAILED: laws.failed_request}
+CONTEXT = 15  # Seconds before a breach.
+
+
+def excuses(history, law, entry):
+    """For each incident in a request or a change of a key, its Limit; None for a breach."""
+    if law == LOST_KEY:
+        return list(laws.lost_key(history, entry))
+    return list(OF_REQUESTS[law](history.route(entry.proxy, entry.backend), entry))
+
+
+def sentence(law):
+    return f"a {'task' if law == LOST_KEY else 'request'} {law}"
+
+
+def listed(counts):
+    return ", ".join(f"{limit} {count}" for limit, count in counts.most_common())
+
+
+class Verdict:
+    def __init__(self, ledger):
+        self._ledger, history = ledger, History(ledger)
+        self.breaches = {}  # By law: the requests, or the deletions of keys.
+        self.excused = collections.defaultdict(collections.Counter)  # By law and limit.
+        for law in (*OF_REQUESTS, LOST_KEY):
+            for entry in ledger.keys if law == LOST_KEY else ledger.requests:
+                limits = excuses(history, law, entry)
+                if not all(limits):
+                    self.breaches.setdefault(law, []).append(entry)
+                elif limits:
+                    self.excused[law][limits[0]] += 1
+
+    def exemptions(self):
+        return [f"excused that {sentence(law)}: {listed(counts)}" for law, counts in self.excused.items()]
+
+    def report(self):
+        """A line for all laws, then the first request of each burst."""
+        lines = ["; ".join(f"{len(cases)} times {sentence(law)}" for law, cases in self.breaches.items())]
+        for law, cases in self.breaches.items():
+            if law == LOST_KEY:
+                lines += [f"{law}:", *(line for loss in cases[:4] for line in self._describe_loss(loss))]
+                continue
+            bursts = [request for before, request in zip([None, *cases], cases)
+                      if before is None or request.sent - before.sent > 5]
+            lines += [f"{law}, {len(bursts)} bursts:", *(line for each in bursts[:4] for line in self._describe(each))]
+        return "\n".join(lines)
+
+    def _clock(self, moment):
+        if moment == math.inf:
+            return "the end"
+        unix_time = moment + self._ledger.to_unix_time
+        return time.strftime("%H:%M:%S", time.gmtime(unix_time)) + f".{int(unix_time % 1 * 100):02}"
+
+    def _task(self, name):
+        return f"{name} at {self._ledger.lives[name].address}"
+
+    def _faults(self, start, end, tasks, proxy):
+        return [f"    {self._clock(fault.start)} to {self._clock(fault.end)}: {fault.kind} " +
+                (f"{self._task(fault.task)} " if fault.task else "") + (fault.proxy or "")
+                for fault in self._ledger.faults if fault.overlaps(start - CONTEXT, end) and
+                fault.task in (None, *tasks) and fault.proxy in (None, proxy)]
+
+    def _describe_loss(self, loss):
+        return [f"  {loss.task} at {self._clock(loss.at)}", *self._faults(loss.at, loss.at, [loss.task], None)]
+
+    def _describe(self, request):
+        """The request, and the faults and keys around it."""
+        reached = [visit.task for visit in request.visits]
+        tasks = reached + [name for name, life in self._ledger.lives.items() if life.backend in (None, request.backend)]
+        return [f"  {request.method} for {request.backend} through {request.proxy}, sent {self._clock(request.sent)}, "
+                f"status {request.status} at {self._clock(request.ended)} after {request.retries} retries; reached "
+                f"{', '.join(map(self._task, reached)) or 'no worker'}",
+                *self._faults(request.sent, request.ended, tasks, request.proxy),
+                *(f"    {self._clock(key.at)}: {key.task}'s key is {'deleted' if key.is_deleted else 'put'}"
+                  for key in self._ledger.keys
+                  if key.task in tasks and request.sent - CONTEXT < key.at < request.ended + 5)]

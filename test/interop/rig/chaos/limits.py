@@ -1,0 +1,87 @@
+"""All that the chaos judge may excuse: the limits that the manual states, and their bounds in seconds."""
+import enum
+import re
+
+from rig.documents import anchor, text_of
+
+AT_ONCE = 1        # News reaches HAProxy.
+SILENCE = 2        # A silent host is out.
+CHECK_FAILS = 5    # 2 s until HAProxy's next check, and three that time out.
+CHECK_PASSES = 1.2  # One that is timing out, and the next.
+ABORTED = 5
+SUSPENDED = 3      # 1.5 s, the task's next poll, and the news.
+STALLED = 6        # Ten times a response time that a few slow requests have raised.
+POLL = 2           # Of HAProxy's counters.
+EJECTION = 10
+TO_EJECT, TO_EJECT_AMONG_FAILING = 10, 40  # Requests.
+FLOOR = 2          # Servers: half of four.
+DECLARED_FAILED = 60
+LEASE = 10
+TOLERATED = 3      # A task that was stopped or cut off for less has the time to renew its lease.
+STALE_LEADER = 6   # A leader that wakes up so long after a renewal was due may revoke the lease: seen on 3.5.16 too.
+KEY_GRACE = 8
+ETCD_TIMEOUT = 3   # Of a call to a frozen member.
+ETCD_AWAY = 3      # Then a passing check is enough for a key whose address was silent.
+TAKE_OVER = 2      # A new sidecar has heard the tasks.
+TO_STANDBY = 3     # Then it may fall back on standby servers.
+RECONNECT = 5      # After a cut: the longest back-off, and an attempt that began before its end.
+FULL_SYNC = 30     # Gossip repeats what a member has missed.
+DRAIN = 20
+# Of the shipped haproxy.cfg.
+CONNECT_TIMEOUT, KEEP_ALIVE, SERVER_TIMEOUT, RETRIES = 1, 10, 30, 3
+
+REUSE = "concepts.md#when-an-address-is-reused"
+SILENT = "haproxy.md#a-silent-host"
+EJECT = "operations.md#servers-that-fail-requests"
+NEEDS = "haproxy.md#what-haproxy-needs"
+DRAINS = "workers.md#what-a-drain-waits-for"
+
+
+@enum.unique
+class Limit(enum.Enum):
+    """(section, words in it)"""
+    NO_SIDECAR = "concepts.md#failures", "HAProxy keeps its servers, and the next sidecar takes them over"
+    NO_GOSSIP = "concepts.md#failures", "servers that accept connections stay, as far as the removal floor requires"
+    NO_ETCD = "etcd.md#when-something-fails", "leaderless or refuses the sidecar:** HAProxy keeps its servers"
+    OLD_PROCESS = "haproxy.md#old-processes", "finishes its requests but accepts no changes"
+    HELD_BY_FLOOR = "operations.md#the-removal-floor", "otherwise it is held in rotation"
+
+    MEMBER_NOT_SEEN_YET = REUSE, "until gossip or etcd shows the newcomer"
+    NO_GAP_SEEN = REUSE, "the sidecar has seen no gap yet"
+    KEY_OUTLIVES_TASK = REUSE, "until it is declared failed, or the key is gone"
+
+    COMMAND_UNDER_WAY = "operations.md#take-a-task-out-by-hand-and-back", "`--wait` waits for requests to finish"
+    MARK_LOST = "haproxy.md#reloads", "are lost if no sidecar runs during the reload"
+
+    TOO_FEW_ERRORS = EJECT, "6 to 10 requests if all fail"
+    PEERS_FAIL_TOO = EJECT, "more while peers fail too"
+    NOT_STALLED_YET = EJECT, "for 2 s and ten times the backend's response time"
+    EJECTION_OVER = EJECT, "An ejection lasts 10 s"
+    EJECTION_FORGOTTEN = EJECT, "not the sidecar restarting or losing the task"
+    JUST_SUSPENDED = "workers.md#a-stopped-worker", "A worker suspended for 1.5 s"
+
+    JUST_FELL_SILENT = SILENT, "while HAProxy has clients | 2 s"
+    NOT_ABORTED = SILENT, "requests in flight wait 10 s, and later ones on reused connections wait for `timeout server`"
+    DROPS_CONNECTIONS = DRAINS, "Dropping new connections makes HAProxy's health check fail"
+
+    GIVEN_UP = SILENT, "HAProxy retries idempotent ones; others get 502"
+    RENEWED_IN_ROTATION = "workers.md#restart-and-renewal", "or reaches no sidecar, stays in rotation"
+    UNKNOWN_SIDECAR = DRAINS, "A task cannot wait for a sidecar that failed before the task started"
+
+    NOT_REPEATABLE = NEEDS, "a POST or PATCH gets 502 or 504"
+    OUT_OF_RETRIES = NEEDS, "`retries 3`"
+    STANDBY_NOT_OPEN = "releases.md#limits", "last active server"
+    NOT_RESTORED = "haproxy.md#the-hold", "returns 503 until the sidecar has restored them"
+
+    KEY_WITHDRAWN = "etcd.md#how-a-task-leaves", "the task is stopping, restarting its worker or drained"
+    LEASE_EXPIRED = "etcd.md#gossip-etcd-or-both", "when its lease expires (`etcd.ttl`, 10 s)"
+
+    def __str__(self):
+        return self.name.lower().replace("_", " ")
+
+
+def is_stated(section, words):
+    page, _, place = section.partition("#")
+    parts = re.split(r"(?m)^##+ (.+)$", text_of(f"docs/{page}"))
+    return any(anchor(heading) == place and words in " ".join(text.split())
+               for heading, text in zip(parts[1::2], parts[2::2]))
