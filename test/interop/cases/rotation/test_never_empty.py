@@ -1,0 +1,158 @@
+"""A backend's only server stays while it serves: through a cut of gossip or etcd alone, and while shoal is away from an
+attached server. Each of these looks much like an address that another program has taken.
+
+Cases that wait for the same timeouts share a test, each with a backend of its own."""
+import collections
+import concurrent.futures
+import contextlib
+import csv
+import threading
+import time
+
+from rig import GRACE_SECONDS, POOL, SHOAL, check, released, test, wait_until
+from rig.address_reuse import OTHER
+from rig.clients import Traffic
+from rig.modes import MODES, site_of
+from rig.plain_server import PlainServer
+
+# Without the hold, an empty backend shows as a 503.
+SITE = {"hold": False, "more": {"haproxy": {"grace": f"{GRACE_SECONDS}s"}}}
+RELEASE, PORT = "50a9a1b", 9000
+PAST_THE_GRACE = GRACE_SECONDS + 2
+PAST_THE_WAIT_FOR_TASKS = 60 + PAST_THE_GRACE  # After a minute, tasks that a new sidecar has not found count as failed.
+
+
+def times_empty(haproxy):
+    """By backend. It shows a gap between two requests, too."""
+    rows = csv.DictReader(haproxy.tell("show stat -1 2 -1").lstrip("# ").splitlines())
+    return collections.Counter({row["pxname"]: int(row["chkdown"]) for row in rows})
+
+
+@contextlib.contextmanager
+def always_served(site, servers, when):
+    """Every request in the meantime is answered by its backend's server. `servers` has their names by backend."""
+    ended = threading.Event()
+    before = {proxy: times_empty(proxy.haproxy) for proxy in site.proxies}
+
+    def ask(proxy):
+        answers = {name: collections.Counter() for name in servers.values()}
+        has_ended = False
+        while not has_ended:
+            has_ended = ended.wait(1)
+            for backend, name in servers.items():
+                answers[name][proxy.ask(backend=backend)] += 1
+        check(all(set(seen) == {name} for name, seen in answers.items()), f"{when} clients got {answers}")
+        emptied = [servers[backend] for backend in times_empty(proxy.haproxy) - before[proxy] if backend in servers]
+        check(not emptied, f"{when} the backends of {emptied} were empty for a moment")
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        clients = threads.submit(site.in_each_mode, ask)
+        try:
+            yield
+        finally:
+            ended.set()
+        clients.result()
+
+
+def wait_served(site, servers):
+    for backend, name in servers.items():
+        site.wait_serving(name, backend=backend)
+
+
+def restart_the_sidecars(site, servers):
+    with always_served(site, servers, "after the sidecar's restart"):
+        with site.without_sidecars():
+            pass
+        time.sleep(PAST_THE_WAIT_FOR_TASKS)
+
+
+@test(seconds=240)
+def test_never_empty_while_a_firewall_drops_or_rejects_gossip_and_the_sidecar_restarts(scene):
+    servers = {POOL: "dropped", OTHER: "rejected"}
+    with site_of(scene, 3, modes=(*MODES, "state-file"), **SITE) as site:
+        site.task(2, "dropped")
+        site.task(3, "rejected", backend=OTHER)
+        wait_served(site, servers)
+        site.wait_lifelines(2)
+        with always_served(site, servers, "during the cut"):
+            for host, verdict in ((2, "drop"), (3, "reject with icmpx type port-unreachable")):
+                site.block_gossip(host, "iifname eth0", verdict)
+                site.block_gossip(1, f"ip saddr 10.77.0.{host}", verdict)
+            site.wait_failed(*servers.values())
+            time.sleep(PAST_THE_GRACE)
+        restart_the_sidecars(site, servers)
+
+
+@test(seconds=240)
+def test_never_empty_while_the_task_is_cut_off_from_etcd_and_the_sidecar_restarts(scene):
+    servers = {POOL: "only"}
+    with site_of(scene, 2, modes=(*MODES, "state-file"), with_etcd=True, **SITE) as site:
+        site.task(2, "only")
+        wait_served(site, servers)
+        with always_served(site, servers, "during the cut"):
+            site.hosts.drop(2, f"tcp dport {site.etcd.nodes[0].port}")
+            wait_until(lambda: not site.etcd.get(), 30, "the key to expire", every=0.2)
+            time.sleep(PAST_THE_GRACE)
+        restart_the_sidecars(site, servers)
+
+
+def attach(site, host, name, backend, program):
+    """It is slow to get ready, so the sidecars see it starting."""
+    settings = {"role": "task", "task": {"backend": backend, "attach": PORT}, "worker": {"ready": "delay:1s"}}
+    return released.start(site.shoal(host, name, settings), program)
+
+
+def serving_nodes(proxy):
+    return {row["node"] for row in proxy.sidecar.get("/v1/servers")["servers"] if row["state"] == "serving"}
+
+
+def kill(site, *tasks):
+    for task in tasks:
+        task.kill()
+    site.wait_lifelines(0)
+
+
+@test(seconds=180, home="extra", needs_released=True)
+def test_never_empty_while_this_or_a_released_shoal_is_killed_beside_an_attached_server(scene):
+    servers, old_program = {POOL: "current", OTHER: "released"}, released.program_of(RELEASE)
+    with site_of(scene, 3, **SITE) as site:
+        def start(turn, program):
+            tasks = attach(site, 2, f"a{turn}", POOL, SHOAL), attach(site, 3, f"b{turn}", OTHER, program)
+            site.wait_lifelines(2)
+            site.wait_all(lambda proxy: {task.name for task in tasks} <= serving_nodes(proxy), "the new tasks to serve")
+            wait_served(site, servers)
+            return tasks
+
+        PlainServer(site.hosts, 2, PORT, "current")
+        PlainServer(site.hosts, 3, PORT, "released")
+        tasks = start(1, old_program)
+        with always_served(site, servers, "without shoal"):
+            kill(site, *tasks)
+            site.wait_failed("a1", "b1")
+            time.sleep(PAST_THE_GRACE)
+        with always_served(site, {POOL: "current"}, "around a late restart"):  # The next test has the released one.
+            tasks = start(2, old_program)
+        with always_served(site, servers, "around a restart or an upgrade at once"):
+            kill(site, *tasks)
+            start(3, SHOAL)
+            site.wait_failed("a2", "b2")
+
+
+@test(seconds=120, home="extra", needs_released=True)
+def test_the_hold_covers_the_restart_of_a_released_shoal_beside_an_attached_server(scene):
+    """A limit: the backend is empty from that shoal's start until it is ready."""
+    program = released.program_of(RELEASE)
+    with site_of(scene, 2, modes=("runtime",)) as site:
+        haproxy = site.proxies[0].haproxy
+        PlainServer(site.hosts, 2, PORT, "only")
+        task = attach(site, 2, "first", OTHER, program)  # The frontend's default backend.
+        haproxy.wait_in_rotation("first", pool=OTHER)
+        with Traffic(haproxy.http_port, rate=10) as traffic:
+            for name in ("soon", "late"):
+                site.wait_lifelines(1)
+                kill(site, task)
+                if name == "late":
+                    site.wait_failed(task.name)
+                task = attach(site, 2, name, OTHER, program)
+                haproxy.wait_in_rotation(name, pool=OTHER)
+            traffic.wait(10)
+        check(not traffic.failed(), f"{traffic.failed()}")
