@@ -10,8 +10,8 @@ SUBJECTS = {
     # test/run: the release, with Debian 12's HAProxy, serf and etcd, which are the oldest.
     "main": "ecs_tags install released",
     # The same, but they need large packages or the released programs, or take long.
-    "extra": """background chaos cut ecs examples floor launchers look mixed_cluster packaging page passed_socket
-        services sidecar_killed worker_environment zoo""",
+    "extra": """background chaos cut ecs examples floor launchers look mixed_cluster packaging page pairs
+        passed_socket services sidecar_killed worker_environment zoo""",
     # With sid's programs: newer ones have more for these to look at, and no quirk of the oldest is their point.
     "newest": """address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults etcd_modes etcd_proxy
         etcd_shares etcd_tls hold operator refusals releases reload_state reports retries server_options shares slots
@@ -27,7 +27,7 @@ SUBJECTS = {
 # What `test/run --all` runs, with whatever is installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
 CI_HOMES = (*ORDINARY_HOMES, "platforms")
-LONG_HOMES = ("long-platforms", "long-twin", "long-zoo")
+LONG_HOMES = ("long-pairs", "long-platforms", "long-twin", "long-zoo")
 
 # No request fails while tasks come and go, or HAProxy reloads: on the oldest versions, and again on the newest.
 ZERO_FAILURE = "churn etcd_walk hand_over old_process reload zero_drop".split()

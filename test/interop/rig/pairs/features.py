@@ -1,0 +1,95 @@
+"""The features of the pair tests. Each changes the cluster and its model alike."""
+from rig import POOL, Log, check, wait_until
+from rig.pairs.cluster import FILE
+from rig.pairs.model import DRAIN, ERRING, MAINT, SUBJECTS, UNHEALTHY, Model
+
+
+class Feature:
+    attaches = False
+    backend_lines: tuple = ()
+    sets: str | None = None  # Two features that set the same thing cannot be combined.
+    not_in: dict = {}  # Mode -> why the manual does not offer the feature there.
+    acts_on: tuple = ()  # (tasks, state), if it does nothing while all are healthy.
+
+    def turn_on(self, cluster):
+        pass
+
+    def turn_off_in_settings(self, cluster):
+        pass
+
+
+class Rule(Feature):
+    sets = "the rule"
+
+    def __init__(self, share):
+        self._share = share
+
+    def turn_on(self, cluster):
+        cluster.sidecar.command("share", POOL, "version=v2", f"{self._share:.0%}", "--timeout", "30s", timeout=40)
+        cluster.model.share = self._share
+
+    def turn_off_in_settings(self, cluster):
+        cluster.change_settings(accept_shares=False)
+        cluster.model.share = None
+
+
+class Setting(Feature):
+    def __init__(self, setting, field, acts_on=(), not_in=None):
+        """`setting`, `field`: (name, value) in [haproxy] and in the model."""
+        self._setting, self._field, self.acts_on, self.not_in = setting, field, acts_on, not_in or {}
+
+    def turn_on(self, cluster):
+        cluster.change_settings(**dict([self._setting]))
+        setattr(cluster.model, *self._field)
+
+    def turn_off_in_settings(self, cluster):
+        cluster.change_settings(**{self._setting[0]: None})
+        setattr(cluster.model, self._field[0], getattr(Model, self._field[0]))
+
+
+class AdminState(Feature):
+    sets = "a's state"
+
+    def __init__(self, state, not_in=None):
+        self._state, self.not_in = state, not_in or {}
+
+    def turn_on(self, cluster):
+        cluster.sidecar.command(self._state, cluster.tasks["a"].node)
+        cluster.model.closed["a"] = self._state
+
+
+class MarkByHand(AdminState):
+    def turn_on(self, cluster):
+        def is_marked():
+            """A reload undoes a mark that has not reached the written file (haproxy.md)."""
+            answer = cluster.haproxy.tell(f"set server {POOL}/{server} state {self._state}")
+            check(not answer, f"HAProxy answers: {answer}")
+            return cluster.mode != FILE or Log(cluster.haproxy.config).find(f"server {server} .* disabled")
+        server = cluster.rows_of("a")[0].name
+        wait_until(is_marked, 30, "the mark in the file", every=0.2)
+        cluster.model.closed["a"] = self._state
+
+
+class Cookies(Feature):
+    backend_lines = ("cookie SRV insert indirect nocache dynamic", "dynamic-cookie-key pairs")
+
+
+class Attach(Feature):
+    attaches = True
+
+
+# Those of one test are turned on in this order.
+FEATURES = {
+    "hand_drain": MarkByHand(DRAIN, not_in={FILE: "haproxy.md: a new process forgets manual drains"}),
+    "hand_maint": MarkByHand(MAINT),
+    "drain": AdminState(DRAIN),
+    "maint": AdminState(MAINT),
+    "share": Rule(0.75),
+    "standby": Rule(1),
+    "zones": Setting(("prefer", "zone"), ("prefers_zone", True)),
+    "eject": Setting(("eject", True), ("ejects", True), acts_on=("b", ERRING),
+                     not_in={FILE: "operations.md: ejection needs mode runtime"}),
+    "floor": Setting(("removal_floor", "75%"), ("floor", 0.75), acts_on=(SUBJECTS, UNHEALTHY)),
+    "cookies": Cookies(),
+    "attach": Attach(),
+}

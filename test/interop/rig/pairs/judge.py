@@ -1,0 +1,105 @@
+"""Judges the requests of one step of a pair test by five laws.
+
+A step ends with WINDOW requests in a row that fit its model. Before those, a request may also fit the previous model,
+since shoal has to learn of the change, or be under a limit in `Step.excuse`. All else is a breach, however brief.
+"""
+import collections
+import dataclasses
+
+from rig.pairs.model import DEAD, ERRING, Model
+
+TAKEN = "law 1, a taken address gets no request"
+CLOSED = "law 2, what an operator closed stays closed"
+FAILING = "law 3, no request goes to a failing server while enough healthy ones could take it"
+EMPTY = "law 4, the backend is not emptied"
+MODES = "law 5, every mode balances as the manual says"
+
+WINDOW = 80  # More than three reconciliations.
+TOLERANCE = 0.1  # Of a server's fraction of the requests.
+FAILOVER_SECONDS = 2  # Milliseconds on an idle machine.
+EJECTION_SECONDS = 9  # 10 s, from a moment that clients cannot see.
+
+
+def breaches_by(request, model):
+    """(law, worker) for each."""
+    for name in request.received_by:
+        is_bound = request.bound_to == name
+        if model.may_serve(name, is_bound):
+            continue
+        if name not in model.states:
+            yield TAKEN, name
+        elif dataclasses.replace(model, closed={}).may_serve(name, is_bound) or name in model.closed and not is_bound:
+            yield CLOSED, name
+        else:
+            yield MODES if name in model.standby else FAILING, name
+    if not request.answered_by:
+        yield EMPTY, f"nobody (status {request.status})"
+
+
+def summary(breaches, total):
+    return [f"{law}: {count} of {total} requests went to {name}"
+            for (law, name), count in sorted(collections.Counter(breaches).items())]
+
+
+def misfits(window, model):
+    """Why these requests are not those of a backend that has settled."""
+    yield from summary([breach for request in window for breach in breaches_by(request, model)], len(window))
+    bound = [request for request in window if model.keeps_clients(request.bound_to)]
+    if moved := {request.bound_to for request in bound if request.answered_by != request.bound_to}:
+        yield f"{MODES}: the clients of {sorted(moved)} were moved"
+    served = collections.Counter(request.answered_by for request in window if request.answered_by != request.bound_to)
+    held = len(model.failing & set(served))
+    # Weights may give a held server next to nothing, and the floor need not hold one that completes no request.
+    may_be_fewer = model.share is not None or model.prefers_zone or model.having(ERRING)
+    if model.held and (held > model.held or not held and not may_be_fewer):
+        yield f"{FAILING if held > model.held else EMPTY}: the floor holds {held}, not {model.held}: {dict(served)}"
+    for name, fraction in sorted(model.fractions().items()):
+        if abs(served[name] - fraction * served.total()) > TOLERANCE * served.total():
+            yield f"{MODES}: {name} should get {fraction:.0%} of {dict(served)}"
+
+
+@dataclasses.dataclass
+class Step:
+    before: Model
+    after: Model
+    earlier: list  # The requests of all earlier steps.
+    needs_reloads: bool = False
+    unseen_owner_until: float = 0  # Until then the sidecar may not know of an address's new owner.
+    forgets_ejections: bool = False
+
+    def _precedes_failover(self, request, requests):
+        """Whether this step has killed the last active server, and no standby server has answered yet."""
+        is_killed = self.after.active <= self.after.having(DEAD) != self.before.having(DEAD)
+        is_open = any(each.answered_by in self.after.usable and not each.bound_to
+                      for each in requests if each.sent < request.sent)
+        return is_killed and not is_open and (self.needs_reloads or request.sent < requests[0].sent + FAILOVER_SECONDS)
+
+    def excuse(self, request, law, name, requests):
+        """The manual's limit that allows this breach, if any."""
+        if law == TAKEN and request.sent < self.unseen_owner_until:
+            return "concepts.md: until a sidecar sees the new member"
+        if law == FAILING and self.after.states[name] == ERRING:
+            if self.forgets_ejections:
+                return "operations.md: ejections do not survive a restart of the sidecar"
+            last = max((each.sent for each in self.earlier if name in each.received_by), default=0)
+            if request.sent > last + EJECTION_SECONDS:
+                return "operations.md: an ejection lasts 10 s"
+        if law == MODES and self.after.failing & self.after.having(ERRING):
+            return "operations.md: standby servers get requests for comparison with one that fails"
+        if law == EMPTY and self._precedes_failover(request, requests):
+            return "releases.md: requests can fail until the standby is open"
+        return None
+
+    def judge(self, requests):
+        """(breaches, how often each limit has excused one)."""
+        breaches, excused = [], collections.Counter()
+        for request in requests:
+            also_before = {name for _, name in breaches_by(request, self.before)}
+            for law, name in breaches_by(request, self.after):
+                if name not in also_before:
+                    continue
+                if limit := self.excuse(request, law, name, requests):
+                    excused[limit] += 1
+                else:
+                    breaches.append((law, name))
+        return summary(breaches, len(requests)), excused
