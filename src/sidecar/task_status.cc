@@ -31,18 +31,13 @@ void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& clai
     return because(standing, Reason::kRetry, "gossip reports this member as failed or left");
   if (cause == Cause::kRejoined)
     return because(standing, Reason::kRetry, "this member had failed or left; announce again to return");
-  if (cause == Cause::kSilent || cause == Cause::kUnconfirmed)
-    return because(standing, Reason::kRetry, "%s", why_out(cause).data());
+  if (cause == Cause::kSilent || cause == Cause::kUnconfirmed) return because(standing, Reason::kRetry, why_out(cause));
   if (cause == Cause::kTaken && record.servable) {
     if (claim.is_displaced()) return because(standing, Reason::kFix, "a newer member has its gossip address");
-    const AddressText place = to_text(record.endpoint());
-    because(standing, Reason::kFix, "a newer task has announced the same address, %.*s", static_cast<int>(place.size()),
-            place.view().data());
+    because(standing, Reason::kFix, "a newer task has announced the same address, ", record.endpoint());
   } else if (cause == Cause::kOperator) {  // The first words are what admin::is_by_operator looks for.
-    const std::string_view wish = announce::to_text(record.wish);
-    because(standing, Reason::kFix, "an operator took it out of rotation (%.*s); undo with `shoal ready %.*s`",
-            static_cast<int>(wish.size()), wish.data(), static_cast<int>(record.node.size()),
-            record.node.view().data());
+    because(standing, Reason::kFix, "an operator took it out of rotation (", record.wish, "); undo with `shoal ready ",
+            record.node, "`");
   } else if (cause == Cause::kUnready) {
     because(standing, Reason::kNone,
             standing.in_rotation ? "its worker is not ready; held in rotation by haproxy.removal_floor"
@@ -59,20 +54,15 @@ void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxi
                    "this sidecar is in dry-run mode (haproxy.dry_run): HAProxy is not changed");
   }
   if (!record.departs() && objected == Objection::kNameTaken && shared.registry.is_announced_twice(record)) {
-    const std::string_view pool = record.announcement->pool;
-    return because(
-        standing, Reason::kFix,
-        "the task has announced the backend `%.*s` twice; an unnamed backend means the sidecar's haproxy.backend",
-        static_cast<int>(pool.size()), pool.data());
+    return because(standing, Reason::kFix, "the task has announced the backend `", record.announcement->pool,
+                   "` twice; an unnamed backend means the sidecar's haproxy.backend");
   }
   if (!record.departs() && objected != Objection::kNone) {
     return explain_objection(record, shared.options.policy, objected, standing);
   }
   if (standing.proxies_up == 0) {
-    const std::string_view socket = shared.options.sockets[0];
-    const std::string_view why = proxies[0].session().down_text();
-    return because(standing, Reason::kRetry, "HAProxy is unreachable: %.*s: %.*s", static_cast<int>(socket.size()),
-                   socket.data(), static_cast<int>(why.size()), why.data());
+    return because(standing, Reason::kRetry, "HAProxy is unreachable: ", shared.options.sockets[0], ": ",
+                   proxies[0].session().down_text());
   }
   if (!record.departs()) {
     explain_cause(deciding_cause(shared, proxies, record), record, shared.registry.claim_of(record), standing);

@@ -9,6 +9,7 @@
 #include "app/cli/event_text.h"
 #include "app/cli/status_text.h"
 #include "app/cli/task_choice.h"
+#include "base/pattern.h"
 
 namespace shoal::app {
 namespace {

@@ -7,6 +7,7 @@
 #include "app/cli/control_exchange.h"
 #include "app/cli/control_text.h"
 #include "app/control/task_names.h"
+#include "base/pattern.h"
 #include "config/text.h"
 
 namespace shoal::app {
@@ -70,28 +71,6 @@ void keep_those_of_backend(const config::Command& command, const std::vector<adm
 }
 
 }  // namespace
-
-bool fits_pattern(std::string_view pattern, std::string_view text) {
-  constexpr std::size_t kNoStar = std::string_view::npos;
-  std::size_t star = kNoStar;  // The last one passed, which is stretched when the rest does not fit.
-  std::size_t stretched_to = 0;
-  std::size_t at = 0;
-  for (std::size_t i = 0; i < text.size();) {
-    if (at < pattern.size() && pattern[at] == '*') {
-      star = at++;
-      stretched_to = i;
-    } else if (at < pattern.size() && pattern[at] == text[i]) {
-      ++at;
-      ++i;
-    } else if (star != kNoStar) {
-      at = star + 1;
-      i = ++stretched_to;
-    } else {
-      return false;
-    }
-  }
-  return pattern.find_first_not_of('*', at) == std::string_view::npos;
-}
 
 bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted) {
   return std::all_of(wanted.begin(), wanted.end(), [&tags](std::string_view one) {

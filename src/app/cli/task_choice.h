@@ -11,8 +11,6 @@
 
 namespace shoal::app {
 
-/// `*` in the pattern is any characters.
-[[nodiscard]] bool fits_pattern(std::string_view pattern, std::string_view text);
 /// `wanted`: NAME=PATTERN each. A tag that is not there is empty.
 [[nodiscard]] bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted);
 /// For rows without tags, as older sidecars tell them.

@@ -2,25 +2,11 @@
 
 #include <algorithm>
 
+#include "base/pattern.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
 namespace {
-
-/// `*` stands for any characters.
-bool fits_pattern(std::string_view name, std::string_view pattern) {
-  const std::size_t first = pattern.find('*');
-  if (first == std::string_view::npos) return name == pattern;
-  if (!name.starts_with(pattern.substr(0, first))) return false;
-  name.remove_prefix(first);
-  pattern.remove_prefix(first + 1);
-  for (std::size_t star = 0; (star = pattern.find('*')) != std::string_view::npos; pattern.remove_prefix(star + 1)) {
-    const std::size_t found = name.find(pattern.substr(0, star));
-    if (found == std::string_view::npos) return false;
-    name.remove_prefix(found + star);
-  }
-  return name.ends_with(pattern);
-}
 
 /// "5" or "3-7"
 std::uint32_t template_size(std::string_view range) {
@@ -119,7 +105,7 @@ ReviewedBackend* ConfigReview::backend(std::string_view name) {
 ServerLine::Kind ConfigReview::kind_of(std::string_view server_name) const {
   if (server_name.starts_with(sidecar.server_prefix)) return ServerLine::Kind::kShoal;
   for (const std::string& pattern : sidecar.adopt) {
-    if (fits_pattern(server_name, pattern)) return ServerLine::Kind::kAdopted;
+    if (fits_pattern(pattern, server_name)) return ServerLine::Kind::kAdopted;
   }
   return ServerLine::Kind::kStatic;
 }

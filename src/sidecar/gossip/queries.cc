@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/joined.h"
 #include "sidecar/policy/desired_state.h"
 
 namespace shoal::sidecar {
 namespace {
 
 using announce::Reason;
-using announce::ReasonText;
 
 constexpr std::uint32_t kPushPullTokensMax = 10;
 constexpr Duration kPushPullRefill = 6s;
@@ -94,9 +94,7 @@ void Queries::on_query(Instant now, const Query& query, TaskOutbox& out) {
   const std::uint32_t index = find_member(query.source_node);
   if (index == Registry::kNone && !query.is_allowed) {
     ++counters_.refused_unknown;
-    ReasonText text;
-    (void)text.append("the sidecar's gossip.allow excludes this node's address, ");
-    (void)text.append(to_text(query.source.addr));
+    const auto text = joined("the sidecar's gossip.allow excludes this node's address, ", query.source.addr);
     refuse(kind, query.ref, Reason::kFix, text, out);
   } else if (index == Registry::kNone) {
     hold(now, kind, query, out);
@@ -111,12 +109,8 @@ void Queries::judge(Instant now, QueryKind kind, std::uint64_t ref, std::uint32_
   const TaskRecord& record = registry_[index];
   if (!same_place(source, record.peer.endpoint)) {
     ++counters_.refused_source;
-    ReasonText text;
-    (void)text.append("the query comes from ");
-    (void)text.append(to_text(source));
-    (void)text.append(", but this member's gossip address is ");
-    (void)text.append(to_text(record.peer.endpoint));
-    (void)text.append("; another node may have the same node.name");
+    const auto text = joined("the query comes from ", source, ", but this member's gossip address is ",
+                             record.peer.endpoint, "; another node may have the same node.name");
     return refuse(kind, ref, Reason::kRetry, text, out);  // The gossip may be a moment behind a move.
   }
   switch (kind) {
@@ -144,9 +138,8 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
   }
   if (objection(node.peer.endpoint.addr, options_.allow_loopback) != Objection::kNone) {
     ++counters_.refused_address;
-    ReasonText text;
-    (void)text.append(to_text(node.peer.endpoint.addr));
-    (void)text.append(" is not a valid server address; set gossip.advertise to one that HAProxy can reach");
+    const auto text = joined(node.peer.endpoint.addr,
+                             " is not a valid server address; set gossip.advertise to one that HAProxy can reach");
     return refuse(kKind, ref, Reason::kFix, text, out);
   }
   const std::uint32_t index = said->further ? registry_.find_or_add_further(first, said->pool) : first;

@@ -29,8 +29,6 @@ enum class Foreign : std::uint8_t {
 };
 
 using NamePattern = FixedString<128>;  // `*` stands for any characters, none too.
-[[nodiscard]] bool matches(std::string_view name, std::string_view pattern);
-[[nodiscard]] bool matches_any(std::string_view name, std::span<const NamePattern> patterns);
 
 /// One that shoal may not touch.
 struct Stranger {

@@ -1,6 +1,8 @@
 #include "sidecar/rotation/adoption.h"
 
+#include <algorithm>
 #include <utility>
+#include "base/pattern.h"
 
 namespace shoal::sidecar {
 
@@ -17,7 +19,8 @@ std::uint32_t Adoption::on_row(const haproxy::ServerRow& row, Reporter& report) 
   if (index == ServerTable::kNone) {
     const std::uint32_t record = registry_.find_place(backend->view(), row.address);
     if (record == Registry::kNone) return ServerTable::kNone;
-    if (!matches_any(row.server, options_.adopt)) {
+    const auto names_it = [&](const NamePattern& pattern) { return fits_pattern(pattern, row.server); };
+    if (std::none_of(options_.adopt.begin(), options_.adopt.end(), names_it)) {
       report_stranger(*backend, *name, row, registry_[record], report);
       return ServerTable::kNone;
     }

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/joined.h"
 #include "haproxy/words.h"
 
 namespace shoal::sidecar {
@@ -21,16 +22,11 @@ void end_ejection(Instant now, Server& server, std::string_view why, Reporter& r
 
 }  // namespace
 
-FixedString<127> ejection_reason(const EjectionState& state) {
-  char text[128];
-  if (state.cause == Outlier::kStalls) {
-    std::snprintf(text, sizeof text, "it answered none of its last %u requests, while its peers answered",
-                  state.own.requests);
-  } else {
-    std::snprintf(text, sizeof text, "it failed %u of %u requests, its peers %u of %u", state.own.errors,
-                  state.own.requests, state.peers.errors, state.peers.requests);
-  }
-  return FixedString<127>(text);
+FixedString<255> ejection_reason(const EjectionState& state) {
+  if (state.cause == Outlier::kStalls)
+    return joined("it answered none of its last ", state.own.requests, " requests, while its peers answered");
+  return joined("it failed ", state.own.errors, " of ", state.own.requests, " requests, its peers ", state.peers.errors,
+                " of ", state.peers.requests);
 }
 
 void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows) {

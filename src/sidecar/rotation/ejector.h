@@ -45,6 +45,6 @@ class Ejector {
 };
 
 /// Why it was ejected, for people.
-[[nodiscard]] FixedString<127> ejection_reason(const EjectionState& state);
+[[nodiscard]] FixedString<255> ejection_reason(const EjectionState& state);
 
 }  // namespace shoal::sidecar

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/joined.h"
 #include "sidecar/rotation/candidates.h"
 #include "sidecar/table/explain.h"
 
@@ -222,11 +223,11 @@ void Rotation::report_hold(Server& server, const Candidate& candidate, const Bac
     return;
   }
   const bool is_silent = candidate.probe == Probe::kSilent;
-  char text[176];
-  std::snprintf(text, sizeof text, "%s; without it %u of %u would stay, and haproxy.removal_floor requires %u%s",
-                is_silent ? "connection to the server timed out" : "the server accepts connections",
-                std::min(summary.staying - (candidate.health == Health::kDown ? 0 : 1), summary.least - 1),
-                summary.size, summary.least, is_silent ? "; removed after 5 minutes of timeouts" : "");
+  const auto others = std::min(summary.staying - (candidate.health == Health::kDown ? 0 : 1), summary.least - 1);
+  const auto text =
+      joined(is_silent ? "connection to the server timed out" : "the server accepts connections", "; without it ",
+             others, " of ", summary.size, " would stay, and haproxy.removal_floor requires ", summary.least,
+             is_silent ? "; removed after 5 minutes of timeouts" : "");
   ++report.counts().holds;
   report.log(EventKind::kServerHeld, server, text);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "base/joined.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -40,9 +41,7 @@ void ShareProgress::on_decided(std::uint32_t backend, const BackendPolicy& polic
     if (event == nullptr) continue;
     event->pool = table_.backend_name(backend);
     if (side == share::kOthers) continue;
-    const share::Share& share = rule.shares[side];
-    event->text.assign_cut(share.tag);
-    static_cast<void>(event->text.append("=") && event->text.append(share.value));
+    event->text = joined<announce::ReasonText>(rule.shares[side].tag, "=", rule.shares[side].value);
   }
 }
 

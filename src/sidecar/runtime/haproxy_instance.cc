@@ -548,10 +548,8 @@ void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord
 
 void HaproxyInstance::explain(const TaskRecord& task, announce::Standing& status) const {
   const std::string_view socket = options_.sockets[number_];
-  if (!has_read_) {
-    return because(status, announce::Reason::kRetry, "the server list at %.*s has not been read yet",
-                   static_cast<int>(socket.size()), socket.data());
-  }
+  if (!has_read_)
+    return because(status, announce::Reason::kRetry, "the server list at ", socket, " has not been read yet");
   const Server* const server = find(task);
   const bool has_slots = server != nullptr && slots_.slots().pool(server->backend_number).slots > 0;
   if (task.departs()) {
@@ -560,8 +558,7 @@ void HaproxyInstance::explain(const TaskRecord& task, announce::Standing& status
   }
   const announce::ReasonText fault = backends_.fault_of(task.announcement->pool, pool_setting(task));
   if (fault.empty()) return explain_server(status, task, server, has_slots, socket, options_);
-  status.reason = announce::Reason::kFix;
-  status.reason_text = fault;
+  because(status, announce::Reason::kFix, fault);
 }
 
 }  // namespace shoal::sidecar

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/joined.h"
 #include "sidecar/runtime/old_processes.h"
 
 namespace shoal::sidecar {
@@ -249,16 +250,11 @@ SlotAllocator::Assignment SlotAllocator::assign(Instant now, std::uint32_t row) 
   return Assignment::kNoSlot;
 }
 
-ServerRetry::Text SlotAllocator::why_no_slot(const Server& server) const {
-  const std::string_view backend = server.backend.view();
+FixedString<255> SlotAllocator::why_no_slot(const Server& server) const {
   const std::uint32_t slots = slots_.pool(server.backend_number).slots;
-  char text[ServerRetry::Text::capacity()];
-  std::snprintf(text, sizeof text,
-                "all %u slots of the backend `%.*s` are taken; enlarge its server-template, and reload HAProxy",
-                static_cast<unsigned>(slots), static_cast<int>(backend.size()), backend.data());
-  ServerRetry::Text out;
-  out.assign_cut(slots > 0 ? text : no_slots_text(backend, registry_.server_prefix()).view());
-  return out;
+  if (slots == 0) return no_slots_text(server.backend.view(), registry_.server_prefix());
+  return joined("all ", slots, " slots of the backend `", server.backend,
+                "` are taken; enlarge its server-template, and reload HAProxy");
 }
 
 void SlotAllocator::on_address_accepted(Instant now, const Server& server) {

@@ -59,7 +59,7 @@ class SlotAllocator {
   /// For a server whose address is about to be written.
   [[nodiscard]] Assignment assign(Instant now, std::uint32_t row);
   /// Why `assign` found none, with the fix.
-  [[nodiscard]] ServerRetry::Text why_no_slot(const Server& server) const;
+  [[nodiscard]] FixedString<255> why_no_slot(const Server& server) const;
   void release(Instant now, Server& server);
 
   // HAProxy's replies to batch number `batch`. True = handled: the step is tried again at once, in another way.

@@ -5,21 +5,15 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/joined.h"
 #include "haproxy/faults.h"
 #include "haproxy/runtime/refusals.h"
+#include "sidecar/table/explain.h"
 
 namespace shoal::sidecar {
 namespace {
 
 using announce::ReasonText;
-
-ReasonText joined(std::initializer_list<std::string_view> parts) {
-  ReasonText out;
-  for (const std::string_view part : parts) {
-    if (!out.append(part)) break;
-  }
-  return out;
-}
 
 std::string_view fix_for_algorithm(std::string_view algorithm) {
   if (algorithm == "static-rr") return "`balance static-rr` does not; write `balance roundrobin`";
@@ -107,42 +101,42 @@ void BackendCatalog::on_tls_files(haproxy::TlsFiles files, std::string_view repl
 }
 
 ReasonText BackendCatalog::missing_backend_fault(std::string_view backend, std::string_view setting) const {
-  ReasonText out =
-      joined({"HAProxy has no backend `", backend, "`; add it to haproxy.cfg or set ", setting, " to one that exists"});
+  ReasonText out = joined<ReasonText>("HAProxy has no backend `", backend, "`; add it to haproxy.cfg or set ", setting,
+                                      " to one that exists");
   const char* separator = ": ";
   for (const haproxy::BackendName& name : names_) {
-    if (!out.append(joined({std::exchange(separator, ", "), name.view()}))) break;  // Never half a name.
+    if (!out.append(joined<ReasonText>(std::exchange(separator, ", "), name.view()))) break;  // Never half a name.
   }
   return out;
 }
 
 ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view setting) const {
   const haproxy::Level level = session_.level();
-  if (!options_.reads_only && (level == haproxy::Level::kUser || level == haproxy::Level::kOperator)) {
-    return joined({"HAProxy's socket ", socket_, " is below level admin; write `stats socket ", socket_,
-                   " level admin` in haproxy.cfg"});
-  }
+  const bool is_low = level == haproxy::Level::kUser || level == haproxy::Level::kOperator;
+  if (is_low && !options_.reads_only) return low_level_text(socket_);
   // Debian's own haproxy.cfg has no backend at all.
   if (names_.empty() || !may_exist(backend)) return missing_backend_fault(backend, setting);
   if (facts_.is_disabled(backend)) {
-    return joined({"the backend `", backend, "` is `disabled` in haproxy.cfg; remove that line"});
+    return joined<ReasonText>("the backend `", backend, "` is `disabled` in haproxy.cfg; remove that line");
   }
   if (options_.reads_only) return {};  // The written file can give any backend servers.
   const PoolNote& slots = slots_.pool(table_.backend_number(backend));
   if (slots.slots > 0 && options_.method != Method::kDynamic) return {};
-  if (options_.method == Method::kSlots) return joined({no_slots_text(backend, options_.registry.server_prefix)});
+  if (options_.method == Method::kSlots)
+    return joined<ReasonText>(no_slots_text(backend, options_.registry.server_prefix));
   const haproxy::Traits& traits = session_.traits();
-  if (!traits.dynamic_servers) return joined({traits.fault});
+  if (!traits.dynamic_servers) return joined<ReasonText>(traits.fault);
   const PoolFact* const fact = facts_.find(backend);
   const std::string_view algorithm = fact == nullptr ? std::string_view() : fact->algorithm.view();
   if (slots.no_dynamic || algorithm == "static-rr" || algorithm == "none") {
-    return joined({"the backend `", backend, "` takes no servers at run time: ", fix_for_algorithm(algorithm),
-                   ", or give it a server-template (haproxy.method)"});
+    return joined<ReasonText>("the backend `", backend,
+                              "` takes no servers at run time: ", fix_for_algorithm(algorithm),
+                              ", or give it a server-template (haproxy.method)");
   }
   const std::string_view file = facts_.missing_file(options_.server_options_of(backend).text());
   if (file.empty()) return {};
-  return joined({"haproxy.server_options names ", file, ", which HAProxy has not loaded; ",
-                 haproxy::cure_of("' : unable to load ")});
+  return joined<ReasonText>("haproxy.server_options names ", file, ", which HAProxy has not loaded; ",
+                            haproxy::cure_of("' : unable to load "));
 }
 
 ReasonText BackendCatalog::configured_fault() const {

@@ -4,20 +4,26 @@
 #include <string_view>
 
 #include "announce/messages.h"
+#include "base/joined.h"
 #include "sidecar/policy/desired_state.h"
 #include "sidecar/table/server.h"
 #include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
 
-__attribute__((format(printf, 3, 4))) void because(announce::Standing& standing, announce::Reason reason,
-                                                   const char* format, ...);
+/// Sets the reason, with a text that is joined from `parts`.
+template <typename... Parts>
+void because(announce::Standing& standing, announce::Reason reason, const Parts&... parts) {
+  standing.reason = reason;
+  standing.reason_text = joined<announce::ReasonText>(parts...);
+}
 /// Where a pool is chosen.
 [[nodiscard]] const char* pool_setting(const TaskRecord& record);
 void explain_objection(const TaskRecord& record, const Policy& policy, Objection objection,
                        announce::Standing& standing);
 /// As the reason why a server has left rotation.
 [[nodiscard]] std::string_view why_out(Cause cause);
+[[nodiscard]] announce::ReasonText low_level_text(std::string_view socket);
 void explain_reach(const TaskRecord& record, announce::Standing& standing);
 void explain_refusal(const Server& server, bool has_slots, std::string_view socket, announce::Standing& standing);
 

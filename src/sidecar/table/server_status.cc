@@ -5,37 +5,17 @@
 namespace shoal::sidecar {
 namespace {
 
-int width(std::string_view text) { return static_cast<int>(text.size()); }
-
 /// It is about to be restored, and may get requests then.
 bool may_return(const Server& server) { return server.saved.exists() && !server.saved.observed().in_maintenance(); }
 
-void explain_operator_mark(announce::Standing& status, const Server& server, std::string_view socket,
-                           std::string_view server_prefix) {
-  const haproxy::ServerName name = name_in_haproxy(server, server_prefix);
-  const std::string_view backend = server.backend.view();
-  because(
-      status, announce::Reason::kFix,
-      "an operator has put the server into %s on HAProxy's socket %.*s; undo with `set server %.*s/%.*s state ready`",
-      server.observed().in_maintenance() ? "maintenance" : "drain", width(socket), socket.data(), width(backend),
-      backend.data(), width(name.view()), name.view().data());
-}
-
 void explain_failing_check(announce::Standing& status, const TaskRecord& task, const Server& server, bool check_first) {
-  const AddressText address = to_text(task.endpoint());
-  const std::string_view text = address.view();
+  const auto check = joined("HAProxy's health check of ", task.endpoint());
   const std::string_view result = server.check.result();
-  const std::string_view backend = server.backend.view();
-  if (check_first || (server.check.is_awaited() && result.empty())) {
-    because(status, announce::Reason::kNone, "HAProxy's health check of %.*s has not passed yet", width(text),
-            text.data());
-  } else if (result.empty()) {
-    because(status, announce::Reason::kRetry, "HAProxy's health check of %.*s fails", width(text), text.data());
-  } else {
-    because(status, announce::Reason::kRetry,
-            "HAProxy's health check of %.*s fails: %.*s; fix the worker, or the check of the backend `%.*s`",
-            width(text), text.data(), width(result), result.data(), width(backend), backend.data());
-  }
+  const bool is_awaited = check_first || (server.check.is_awaited() && result.empty());
+  if (is_awaited) return because(status, announce::Reason::kNone, check, " has not passed yet");
+  if (result.empty()) return because(status, announce::Reason::kRetry, check, " fails");
+  because(status, announce::Reason::kRetry, check, " fails: ", result,
+          "; fix the worker, or the check of the backend `", server.backend, "`");
 }
 
 }  // namespace
@@ -81,7 +61,10 @@ void explain_server(announce::Standing& status, const TaskRecord& task, const Se
   } else if (server->retry.is_refused()) {
     explain_refusal(*server, has_slots, socket, status);
   } else if (server->observed().is_operators()) {
-    explain_operator_mark(status, *server, socket, options.registry.server_prefix);
+    because(status, announce::Reason::kFix, "an operator has put the server into ",
+            server->observed().in_maintenance() ? "maintenance" : "drain", " on HAProxy's socket ", socket,
+            "; undo with `set server ", server->backend, "/", name_in_haproxy(*server, options.registry.server_prefix),
+            " state ready`");
   } else if (server->fails_check()) {
     explain_failing_check(status, task, *server, options.check_first);
   }

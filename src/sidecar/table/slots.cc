@@ -3,6 +3,7 @@
 #include <charconv>
 #include <cstdio>
 #include <utility>
+#include "base/joined.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -39,19 +40,12 @@ std::optional<std::uint32_t> slot_number(std::string_view server, std::string_vi
 }
 
 haproxy::ServerName slot_name(std::uint32_t number, std::string_view prefix) {
-  char text[64];
-  std::snprintf(text, sizeof text, "%.*s%u", static_cast<int>(prefix.size()), prefix.data(),
-                static_cast<unsigned>(number));
-  return *haproxy::ServerName::parse(text);
+  return *haproxy::ServerName::parse(joined(prefix, number));
 }
 
 FixedString<255> no_slots_text(std::string_view backend, std::string_view prefix) {
-  char text[256];
-  std::snprintf(text, sizeof text,
-                "the backend `%.*s` has no slots for haproxy.method = \"slots\"; add `server-template %.*s 1-50 "
-                "127.0.0.1:1 disabled` to it",
-                static_cast<int>(backend.size()), backend.data(), static_cast<int>(prefix.size()), prefix.data());
-  return FixedString<255>(text);
+  return joined("the backend `", backend, "` has no slots for haproxy.method = \"slots\"; add `server-template ",
+                prefix, " 1-50 127.0.0.1:1 disabled` to it");
 }
 
 SlotTable::SlotTable(std::size_t pools_max) : notes_(pools_max + 1) {}

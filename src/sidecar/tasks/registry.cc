@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/joined.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -19,10 +20,7 @@ FixedString<20> in_base(std::uint64_t value, int base) {
 
 FixedString<20> sixteen_hex(std::uint64_t value) {
   const FixedString<20> hex = in_base(value, 16);
-  FixedString<20> out;
-  for (std::size_t i = hex.size(); i < 16; ++i) SHOAL_ASSERT(out.append("0"));
-  SHOAL_ASSERT(out.append(hex));
-  return out;
+  return joined<FixedString<20>>(std::string_view("0000000000000000").substr(hex.size()), hex);
 }
 
 Claim::Stage stage_of(const TaskRecord& record) {
@@ -85,12 +83,9 @@ bool Registry::is_announced_twice(const TaskRecord& record) const {
 
 haproxy::ServerName Registry::server_name(std::string_view node, std::uint64_t start_id, std::uint16_t port) const {
   const FixedString<20> start = start_id == 0 ? in_base(port, 10) : in_base(start_id, 36);
-  FixedString<128> text;
-  SHOAL_ASSERT(text.append(options_.server_prefix));
-  const std::size_t room = kServerNameMax - text.size() - 1 - start.size();
-  SHOAL_ASSERT(text.append(haproxy::is_name(node, room) ? node : sixteen_hex(hash64(as_bytes(node))).view()));
-  SHOAL_ASSERT(text.append("-") && text.append(start));
-  return *haproxy::ServerName::parse(text);
+  const std::size_t room = kServerNameMax - server_prefix().size() - 1 - start.size();
+  const auto name = haproxy::is_name(node, room) ? joined(node) : joined(sixteen_hex(hash64(as_bytes(node))));
+  return *haproxy::ServerName::parse(joined(server_prefix(), name, "-", start));
 }
 
 std::uint32_t Registry::find_or_add(std::string_view node) {

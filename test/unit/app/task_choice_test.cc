@@ -6,6 +6,7 @@
 #include <random>
 
 #include "app/cli/control_text.h"
+#include "base/pattern.h"
 
 namespace shoal::app::task_choice_test {
 namespace {

@@ -1,6 +1,7 @@
 // Servers that are not shoal's and have a task's address.
 #include <doctest/doctest.h>
 
+#include "base/pattern.h"
 #include "harness.h"
 
 namespace core_foreign_test {
@@ -37,16 +38,16 @@ int count(const Harness& h, EventKind kind) {
 }  // namespace
 
 TEST_CASE("A pattern's star stands for any characters") {
-  CHECK(matches("c1", "c1"));
-  CHECK(!matches("c12", "c1"));
-  CHECK(!matches("c1", "c12"));
-  CHECK(matches("node-a", "node-*"));
-  CHECK(matches("node-", "node-*"));
-  CHECK(!matches("other-node-a", "node-*"));
-  CHECK(matches("a-node-ab-b", "*node*b"));
-  CHECK(!matches("a-node-ab-c", "*node*b"));
-  CHECK(matches("x", "**"));
-  CHECK(!matches("x", ""));
+  CHECK(fits_pattern("c1", "c1"));
+  CHECK(!fits_pattern("c1", "c12"));
+  CHECK(!fits_pattern("c12", "c1"));
+  CHECK(fits_pattern("node-*", "node-a"));
+  CHECK(fits_pattern("node-*", "node-"));
+  CHECK(!fits_pattern("node-*", "other-node-a"));
+  CHECK(fits_pattern("*node*b", "a-node-ab-b"));
+  CHECK(!fits_pattern("*node*b", "a-node-ab-c"));
+  CHECK(fits_pattern("**", "x"));
+  CHECK(!fits_pattern("", "x"));
 }
 
 TEST_CASE("One that shoal may not touch is told of once, and left alone") {
