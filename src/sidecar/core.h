@@ -152,8 +152,7 @@ class Core final {
   template <typename Visit>
   void each_server(Visit&& visit) const {
     for (std::size_t proxy = 0; proxy < proxies_.size(); ++proxy) {
-      for (std::uint32_t i = 0; i < proxies_[proxy].table().size(); ++i) {
-        const Server& server = proxies_[proxy].table()[i];
+      for (const Server& server : proxies_[proxy].table().rows()) {
         const bool is_memory = !server.observed().present && server.decision().hold >= Hold::kSuspended;
         if (server.used && !is_memory && !server.adoption.is_foreign())
           visit(view_of(static_cast<std::uint8_t>(proxy), server, shared_.goal_inputs()));

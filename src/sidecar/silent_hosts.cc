@@ -116,8 +116,7 @@ bool SilentHosts::scan(Instant now, bool has_traffic) {
     HaproxyInstance& instance = core_.instance(proxy);
     std::size_t serving = 0;
     std::size_t without_lifeline = 0;
-    for (std::uint32_t row = 0; row < instance.table().size(); ++row) {
-      const Server& server = instance.table()[row];
+    for (const Server& server : instance.table().rows()) {
       if (!server.used || !server.task.has_record()) continue;
       const TaskRecord& task = registry_[server.task.record()];
       serving += server.observed().in_rotation() ? 1 : 0;
@@ -139,8 +138,7 @@ bool SilentHosts::scan(Instant now, bool has_traffic) {
 /// same ones.
 void SilentHosts::probe_round(Instant now, std::size_t proxy, bool includes_lifelines) {
   const HaproxyInstance& instance = core_.instance(proxy);
-  for (std::uint32_t row = 0; row < instance.table().size(); ++row) {
-    const Server& server = instance.table()[row];
+  for (const Server& server : instance.table().rows()) {
     if (!server.used || !server.task.has_record() || !server.observed().in_rotation()) continue;
     const TaskRecord& task = registry_[server.task.record()];
     if (!task.reachability.is_reached() || (has_lifeline(task) && !includes_lifelines)) continue;

@@ -72,8 +72,7 @@ std::vector<FileServer> file_servers(Instant now, const Core& core, const std::v
   for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
     if (!counts_for_file(core, proxy)) continue;
     const ServerTable& table = core.instance(proxy).table();
-    for (std::uint32_t row = 0; row < table.size(); ++row) {
-      const Server& server = table[row];
+    for (const Server& server : table.rows()) {
       if (!server.used || server.adoption.is_foreign() || (server.slot.exists() && !server.task.has_record())) continue;
       Lines& lines = by_name[{server.backend.view(), server.name.view()}];
       lines.is_decided = true;
@@ -98,8 +97,7 @@ bool are_loaded(const Core& core, const std::vector<FileServer>& servers) {
       return shown != nullptr && shown->observed().present && same_place(shown->observed().address, server.address);
     });
     std::size_t present = 0;
-    for (std::uint32_t row = 0; row < table.size(); ++row) {
-      const Server& server = table[row];
+    for (const Server& server : table.rows()) {
       present += !server.adoption.is_foreign() && !server.slot.exists() && server.observed().present ? 1 : 0;
     }
     if (!has_all || present != servers.size()) return false;

@@ -24,8 +24,7 @@ constexpr Duration kAnyCheckFailsWithin = 2min;  // Of a silence, however rarely
 void CheckGaps::on_table(Instant now, Instant asked_at) {
   has_unclaimed_ = has_revived_ = lacks_history_ = false;
   first_table_at_ = earlier(first_table_at_, now);
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    Server& server = table_[row];
+  for (Server& server : table_.rows()) {
     if (!server.used || server.adoption.is_foreign() || !server.last_known().present) continue;
     const TaskRecord* const task = task_of(server, registry_);
     has_unclaimed_ = has_unclaimed_ || task == nullptr || task->is_remembered();

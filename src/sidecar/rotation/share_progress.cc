@@ -14,8 +14,7 @@ constexpr Duration kSharesPollPerServer = 1ms;
 }  // namespace
 
 void ShareProgress::on_rules_changed(std::string_view backend) {
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    Server& server = table_[row];
+  for (Server& server : table_.rows()) {
     if (!server.used || !(backend.empty() || server.backend == backend)) continue;
     server.share.is_settled_ = false;
     server.share.has_older_requests_ = true;
@@ -72,8 +71,7 @@ Instant ShareProgress::next_poll(Instant now) const {
 }
 
 const Server* ShareProgress::find_unsettled(std::string_view backend) const {
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    const Server& server = table_[row];
+  for (const Server& server : table_.rows()) {
     if (server.used && !server.share.is_settled_ && server.backend == backend) return &server;
   }
   return nullptr;

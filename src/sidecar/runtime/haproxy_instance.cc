@@ -189,7 +189,7 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
   if (is_low && !std::exchange(has_reported_level_, true)) {
     report.log(EventKind::kSocketLevel, level == haproxy::Level::kUser ? "user" : "operator");
   }
-  for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].retry.on_reconnect();
+  for (Server& server : table_.rows()) server.retry.on_reconnect();
   positions_.on_reconnect();
   if (event.replaced) slots_.bind_marked_slots(now);
   saved_.on_up(now, event.replaced);
@@ -200,8 +200,7 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
 
 /// The new process knows nothing of the old one's servers, and the old one may have crashed.
 void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    Server& server = table_[row];
+  for (Server& server : table_.rows()) {
     OldProcesses::remember_address(server);
     HealthChecks::on_process_replaced(server);
     SlowStart::on_process_replaced(server);

@@ -8,8 +8,7 @@
 namespace shoal::sidecar {
 
 void HealthChecks::on_table() {
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    Server& server = table_[row];
+  for (Server& server : table_.rows()) {
     const Observed& observed = server.observed();
     if (observed.is_up()) server.check.is_awaited_ = false;
     if (observed.check_kind == haproxy::CheckKind::kUnknown || server.adoption.is_foreign()) continue;
@@ -91,8 +90,7 @@ bool HealthChecks::start_withheld(Instant now, haproxy::RuntimeSession& session)
 }
 
 Instant HealthChecks::next_poll(Instant now) {
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    const Server& server = table_[row];
+  for (const Server& server : table_.rows()) {
     if (!server.fails_check() || !(options_.check_first || server.check.is_awaited_)) continue;
     return now + std::exchange(poll_, std::min(poll_ * 2, options_.reconcile_interval));
   }

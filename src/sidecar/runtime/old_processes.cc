@@ -22,8 +22,7 @@ void report_if_drained(const Server& server, Goal goal, Reporter& report) {
 void OldProcesses::on_retired(const haproxy::SessionEvent& event, const BackendCatalog& backends, bool has_read,
                               Reporter& report) {
   unread_[event.slot] = !has_read;
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    Server& server = table_[row];
+  for (Server& server : table_.rows()) {
     if (!server.used) continue;
     OldRequests::InProcess& old = server.old.processes_[event.slot];
     old = {};
@@ -53,8 +52,7 @@ void OldProcesses::on_count(const haproxy::SessionEvent& event, Reporter& report
 
 void OldProcesses::on_gone(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
   unread_[event.slot] = false;
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    Server& server = table_[row];
+  for (Server& server : table_.rows()) {
     const OldRequests::InProcess before = std::exchange(server.old.processes_[event.slot], {});
     if (!before.may_have_requests()) continue;
     if (!event.finished) server.old.in_abandoned_process_ = true;

@@ -98,12 +98,6 @@ void RequestCounter::on_backends(Instant now, std::string_view reply) {
   }
 }
 
-std::uint32_t RequestCounter::find_row(std::string_view backend, std::string_view name) const {
-  const auto number = slot_number(name, options_.registry.server_prefix);
-  const std::uint32_t slot = number ? slots_.find(table_.backend_number(backend), *number) : SlotTable::kNone;
-  return slot == SlotTable::kNone ? table_.find(backend, name) : slots_[slot].server;
-}
-
 std::span<const std::uint32_t> RequestCounter::on_servers(Instant now, std::string_view reply) {
   if (awaited_ > 0 && --awaited_ == 0) counted_at_ = now;
   rows_.clear();
@@ -111,7 +105,7 @@ std::span<const std::uint32_t> RequestCounter::on_servers(Instant now, std::stri
   haproxy::CountRow counts;
   std::uint32_t shown = 0;
   for (; reader.next(counts) && !rows_.full(); ++shown) {
-    const std::uint32_t row = find_row(counts.backend, counts.server);
+    const std::uint32_t row = table_.find_shown(counts.backend, counts.server, slots_, options_.registry.server_prefix);
     if (row == ServerTable::kNone || !table_[row].observed().present) continue;
     rows_.push_back(row);
     ServerTraffic& traffic = table_[row].traffic;

@@ -73,7 +73,6 @@ class RequestCounter {
 
   [[nodiscard]] Duration pause(std::size_t rows, Duration per_row) const;
   [[nodiscard]] bool query_servers(Instant now, const BackendCatalog& backends, haproxy::RuntimeSession& session);
-  [[nodiscard]] std::uint32_t find_row(std::string_view backend, std::string_view name) const;
 
   const Options& options_;
   ServerTable& table_;

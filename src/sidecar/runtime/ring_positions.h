@@ -14,7 +14,7 @@ namespace shoal::sidecar {
 class RingPositions {
  public:
   RingPositions(ServerTable& table, const Registry& registry)
-      : table_(table), registry_(registry), capacity_(2 * table.capacity()), rows_(capacity_) {}
+      : table_(table), registry_(registry), rows_(table.capacity()) {}
 
   /// HAProxy may have servers whose ids were not chosen here.
   void on_reconnect() { is_current_ = false; }
@@ -24,17 +24,13 @@ class RingPositions {
   [[nodiscard]] bool is_id_taken_at_same_endpoint(const Server& server) const;
 
  private:
-  using Key = FixedString<24>;
-  [[nodiscard]] static Key key_for(std::uint32_t backend_number, std::uint32_t id);
-  /// Empty if the row holds no position.
-  [[nodiscard]] Key key_of(std::uint32_t row) const;
-  [[nodiscard]] std::uint32_t find(const Key& key) const;
+  /// 0 if the row holds no position.
+  [[nodiscard]] std::uint64_t position_of(std::uint32_t row) const;
   void rebuild();
 
   ServerTable& table_;
   const Registry& registry_;
-  std::size_t capacity_;
-  NameIndex rows_;  // By backend and position. An outdated entry matches nothing, and stays until a rebuild.
+  HashChains rows_;  // By the position that each was last given, which it may have lost since.
   bool is_current_ = false;
 };
 

@@ -28,8 +28,7 @@ bool is_restored(const Server& server, const PlannedStep& step) {
 
 bool SavedStates::save_all(Instant now, std::uint8_t process) {
   bool has_saved = false;
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    Server& server = table_[row];
+  for (Server& server : table_.rows()) {
     SavedState& saved = server.saved;
     if (saved.old_process_ == process) saved.old_process_ = SavedState::kNoProcess;  // That number was another's.
     saved.is_added_ = false;
@@ -61,18 +60,11 @@ void SavedStates::on_step(Server& server, Step step) {
   if (step == Step::kAdd && !server.slot.exists()) server.saved.is_added_ = true;
 }
 
-std::uint32_t SavedStates::find_row(const haproxy::ServerRow& shown) const {
-  const auto number = slot_number(shown.server, inputs_.registry.server_prefix());
-  if (!number) return table_.find(shown.backend, shown.server);
-  const std::uint32_t slot = slots_.find(table_.backend_number(shown.backend), *number);
-  return slot == SlotTable::kNone ? ServerTable::kNone : slots_[slot].server;
-}
-
 void SavedStates::on_old_table(Instant now, std::uint8_t process, std::string_view table) {
   if (process == last_retired_) refill_at_ = {};
   haproxy::ServerStateReader reader(table);
   for (haproxy::ServerRow shown; reader.next(shown);) {
-    const std::uint32_t row = find_row(shown);
+    const std::uint32_t row = table_.find_shown(shown.backend, shown.server, slots_, inputs_.registry.server_prefix());
     if (row == ServerTable::kNone || table_[row].saved.old_process_ != process) continue;
     update(now, table_[row], shown);
     schedule_.plan(row);

@@ -57,7 +57,6 @@ class SavedStates {
  private:
   /// `process`: the old process that the present one becomes, if it goes on. True if any state was saved.
   bool save_all(Instant now, std::uint8_t process);
-  [[nodiscard]] std::uint32_t find_row(const haproxy::ServerRow& shown) const;
   static void update(Instant now, Server& server, const haproxy::ServerRow& shown);
   [[nodiscard]] bool is_outdated(Instant now, const Server& server) const;
   [[nodiscard]] std::optional<PlannedStep> target_of(Instant now, const Server& server, const Decision& goal,

@@ -164,8 +164,7 @@ void SlotAllocator::release(Instant now, Server& server) {
   slot.is_clean = slot.is_fresh() || is_drained || (slot.is_clean && !observed.present);
   slots_.free(index, now);
   if (!std::exchange(slots_.pool(server.backend_number).someone_waits, false)) return;
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    Server& other = table_[row];
+  for (Server& other : table_.rows()) {
     const bool waits = other.retry.refusal() == haproxy::Outcome::kNoSlot;
     if (waits && other.backend_number == server.backend_number) other.retry.retry_at_once();
   }
@@ -213,8 +212,7 @@ bool SlotAllocator::may_be_in_unclaimed_slot(const TaskRecord& task, bool is_run
   const std::uint32_t backend_number = table_.backend_number(task.announcement->pool);
   if (slots_.pool(backend_number).slots == 0) return false;
   const std::uint16_t port = task.announcement->port;
-  for (std::uint32_t row = 0; row < table_.size(); ++row) {
-    const Server& server = table_[row];
+  for (const Server& server : table_.rows()) {
     if (!server.used || server.backend_number != backend_number || server.task.has_record()) continue;
     // A row has the slot's name until a task is seen at its address. Any other name says whose it was.
     if (!slot_number(server.name.view(), registry_.server_prefix())) continue;

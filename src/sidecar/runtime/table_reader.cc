@@ -11,7 +11,7 @@ namespace shoal::sidecar {
 TableReader::Result TableReader::read_table(Instant now, std::string_view reply, Reporter& report) {
   haproxy::ServerStateReader reader(reply);
   if (!reader.is_table()) return Result::kMalformed;
-  for (std::uint32_t row = 0; row < table_.size(); ++row) table_[row].set_listed(false);
+  for (Server& server : table_.rows()) server.set_listed(false);
   slots_.begin_table();
   if (std::exchange(has_foreign_, false)) std::fill(foreign_.begin(), foreign_.end(), 0);
   adoption_.begin_table(report);

@@ -1,25 +1,21 @@
 #include "sidecar/table/server_table.h"
+#include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
-namespace {
-
-FixedString<200> server_key(std::string_view backend, std::string_view name) {
-  FixedString<200> key;
-  key.assign_cut(backend);
-  // Longer texts are no checked names, so no key in the table equals what is cut off here.
-  if (!key.append("/") || !key.append(name)) key.clear();
-  return key;
-}
-
-FixedString<200> server_key(const Server& server) { return server_key(server.backend.view(), server.name.view()); }
-
-}  // namespace
 
 ServerTable::ServerTable(std::size_t capacity, std::size_t records_max)
-    : servers_(capacity), index_(capacity), claimed_(records_max) {}
+    : servers_(capacity), by_name_(capacity), claimed_(records_max) {}
 
 std::uint32_t ServerTable::find(std::string_view backend, std::string_view name) const {
-  return index_.find(server_key(backend, name).view(), [this](std::uint32_t i) { return server_key(servers_[i]); });
+  const auto is_it = [&](std::uint32_t i) { return servers_[i].name == name && servers_[i].backend == backend; };
+  return by_name_.find(server_hash(backend, name), is_it);
+}
+
+std::uint32_t ServerTable::find_shown(std::string_view backend, std::string_view name, const SlotTable& slots,
+                                      std::string_view prefix) const {
+  const auto number = slot_number(name, prefix);
+  const std::uint32_t slot = number ? slots.find(backend_number(backend), *number) : kNone;
+  return slot == kNone ? find(backend, name) : slots[slot].server;
 }
 
 const Server* ServerTable::find_server(std::string_view backend, std::string_view name) const {
@@ -36,14 +32,16 @@ std::uint32_t ServerTable::find_or_add(const haproxy::BackendName& backend, cons
   server.backend = backend;
   server.name = name;
   server.backend_number = number_backend(backend);
-  index_.insert(server_key(server), row);
+  ++used_;
+  by_name_.set(row, server_hash(backend.view(), name.view()));
   by_backend_.set(row, server.backend_number + 1);
   return row;
 }
 
 void ServerTable::erase(std::uint32_t row) {
   SHOAL_ASSERT(servers_[row].used);
-  index_.erase(server_key(servers_[row]), [this](std::uint32_t i) { return server_key(servers_[i]); });
+  --used_;
+  by_name_.set(row, 0);
   by_backend_.set(row, 0);
   servers_[row] = Server{};
   servers_.take_away(row);

@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <string_view>
 
+#include <span>
 #include "base/containers.h"
 #include "base/hash_chains.h"
 #include "sidecar/table/server.h"
+#include "sidecar/table/slots.h"
 
 namespace shoal::sidecar {
 
@@ -19,6 +21,9 @@ class ServerTable {
   ServerTable(std::size_t capacity, std::size_t records_max);
 
   [[nodiscard]] std::uint32_t find(std::string_view backend, std::string_view name) const;
+  /// By the name that HAProxy shows, which may be a slot's.
+  [[nodiscard]] std::uint32_t find_shown(std::string_view backend, std::string_view name, const SlotTable& slots,
+                                         std::string_view prefix) const;
   /// Null when there is no such row.
   [[nodiscard]] const Server* find_server(std::string_view backend, std::string_view name) const;
   /// kNone when full.
@@ -33,7 +38,9 @@ class ServerTable {
   /// Rows, unused ones included.
   [[nodiscard]] std::uint32_t size() const { return static_cast<std::uint32_t>(servers_.size()); }
   [[nodiscard]] std::size_t capacity() const { return servers_.capacity(); }
-  [[nodiscard]] std::size_t used() const { return index_.size(); }
+  [[nodiscard]] std::size_t used() const { return used_; }
+  [[nodiscard]] std::span<Server> rows() { return {size() == 0 ? nullptr : &servers_[0], size()}; }
+  [[nodiscard]] std::span<const Server> rows() const { return {size() == 0 ? nullptr : &servers_[0], size()}; }
   [[nodiscard]] Server& operator[](std::uint32_t row) { return servers_[row]; }
   [[nodiscard]] const Server& operator[](std::uint32_t row) const { return servers_[row]; }
 
@@ -51,7 +58,8 @@ class ServerTable {
 
  private:
   Pool<Server> servers_;
-  NameIndex index_;                     // By "backend/name".
+  HashChains by_name_;
+  std::size_t used_ = 0;
   ZeroedArray<std::uint32_t> claimed_;  // By record: the row plus 1.
   HashChains by_backend_{servers_.capacity()};
   FixedVector<haproxy::BackendName> backends_{kBackendsMax};

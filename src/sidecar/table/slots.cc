@@ -2,17 +2,16 @@
 
 #include <charconv>
 #include <cstdio>
+#include <tuple>
 #include <utility>
+#include "base/hash.h"
 #include "base/joined.h"
 
 namespace shoal::sidecar {
 namespace {
 
-FixedString<24> key_of(std::uint32_t pool, std::uint32_t number) {
-  char text[24];
-  std::snprintf(text, sizeof text, "%u/%u", static_cast<unsigned>(pool), static_cast<unsigned>(number));
-  return FixedString<24>(text);
-}
+/// Different for each slot, and never 0.
+std::uint64_t slot_hash(std::uint64_t pool, std::uint32_t number) { return mix64((pool + 1) << 32U | number); }
 
 /// The smaller, the better.
 int rank_of(const Slot& slot, const Endpoint& place) {
@@ -26,8 +25,6 @@ int rank_of(const Slot& slot, const Endpoint& place) {
 bool Slot::is_fresh() const {
   return row.address.port <= 1 || row.address.addr.empty() || row.address.addr.is_unspecified();
 }
-
-FixedString<24> Slot::key() const { return key_of(pool, number); }
 
 std::optional<std::uint32_t> slot_number(std::string_view server, std::string_view prefix) {
   if (server.substr(0, prefix.size()) != prefix) return std::nullopt;
@@ -51,23 +48,21 @@ FixedString<255> no_slots_text(std::string_view backend, std::string_view prefix
 SlotTable::SlotTable(std::size_t pools_max) : notes_(pools_max + 1) {}
 
 void SlotTable::clear() {
+  for (std::uint32_t i = 0; i < size(); ++i) index_.set(i, 0);
   slots_.clear();
-  index_.clear();
   notes_.reset();
 }
 
 std::uint32_t SlotTable::find(std::uint32_t pool, std::uint32_t number) const {
-  return index_.find(key_of(pool, number).view(), [this](std::uint32_t i) { return slots_[i].key(); });
+  return index_.find(slot_hash(pool, number), [](std::uint32_t) { return true; });
 }
 
 std::uint32_t SlotTable::find_or_add(std::uint32_t pool, std::uint32_t number) {
   const std::uint32_t known = find(pool, number);
   if (known != kNone || slots_.full()) return known;
   const std::uint32_t index = size();
-  Slot& slot = slots_.emplace_back();
-  slot.pool = pool;
-  slot.number = number;
-  index_.insert(slot.key().view(), index);
+  slots_.push_back({pool, number});
+  index_.set(index, slot_hash(pool, number));
   return index;
 }
 
@@ -86,13 +81,10 @@ bool SlotTable::count() {
 
 std::uint32_t SlotTable::find_free(std::uint32_t pool, const Endpoint& place) const {
   std::uint32_t best = kNone;
-  const auto is_better = [&](const Slot& a, const Slot& b) {
-    if (rank_of(a, place) != rank_of(b, place)) return rank_of(a, place) < rank_of(b, place);
-    return a.free_since != b.free_since ? a.free_since < b.free_since : a.number < b.number;
-  };
+  const auto order = [&](const Slot& slot) { return std::tuple(rank_of(slot, place), slot.free_since, slot.number); };
   for (std::uint32_t i = 0; i < slots_.size(); ++i) {
     if (slots_[i].pool != pool || !slots_[i].is_free()) continue;
-    if (best == kNone || is_better(slots_[i], slots_[best])) best = i;
+    if (best == kNone || order(slots_[i]) < order(slots_[best])) best = i;
   }
   return best;
 }

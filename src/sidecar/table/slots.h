@@ -12,6 +12,7 @@
 
 #include "base/containers.h"
 #include "base/endpoint.h"
+#include "base/hash_chains.h"
 #include "base/lazy_array.h"
 #include "base/time.h"
 #include "haproxy/runtime/runtime_codec.h"
@@ -34,7 +35,6 @@ struct Slot {
   [[nodiscard]] bool is_free() const { return seen && server == kNone && in_maintenance() && is_clean; }
   /// As the configuration made it: no place that a task could have.
   [[nodiscard]] bool is_fresh() const;
-  [[nodiscard]] FixedString<24> key() const;
 };
 
 /// What is known of a pool beside its servers.
@@ -83,7 +83,7 @@ class SlotTable {
 
  private:
   FixedVector<Slot> slots_{kSlotsMax};  // Indices stay until `clear`.
-  NameIndex index_{kSlotsMax};
+  HashChains index_{kSlotsMax};
   LazyArray<PoolNote> notes_;
 };
 

@@ -1,22 +1,9 @@
 #include "sidecar/tasks/connects.h"
 
 #include <algorithm>
+#include "sidecar/tasks/endpoints.h"
 
 namespace shoal::sidecar {
-namespace {
-
-/// The same for a v4 address and its v4-mapped form.
-FixedString<32> key_of(const Connect& connect) {
-  const IpAddress plain = connect.place.addr.unmapped();
-  const std::uint16_t port = connect.place.port;
-  const std::array<char, 3> rest{static_cast<char>(connect.before), static_cast<char>(port >> 8),
-                                 static_cast<char>(port & 0xff)};
-  FixedString<32> key(as_text(plain.raw()));
-  SHOAL_ASSERT(key.append({rest.data(), rest.size()}));
-  return key;
-}
-
-}  // namespace
 
 void ProbeHistory::add(Instant now, ConnectResult latest) {
   const bool is_silent = latest == ConnectResult::kTimedOut || latest == ConnectResult::kUnreachable;
@@ -29,16 +16,16 @@ Connects::Connects(std::size_t places_max)
       queues_{Ring<std::uint32_t>(places_max), Ring<std::uint32_t>(places_max)} {}
 
 std::uint64_t Connects::ask(Connect::Before before, Asker asker, const Endpoint& place) {
-  const Connect connect{last_id_ + 1, place, before};
-  const auto key = key_of(connect);
-  std::uint32_t at = by_place_.find(key, [this](std::uint32_t i) { return key_of(waiting_[i].connect); });
+  const std::uint64_t hash = endpoint_hash(place);
+  std::uint32_t at = by_place_.find(hash, [&](std::uint32_t i) {
+    return waiting_[i].connect.before == before && same_place(waiting_[i].connect.place, place);
+  });
   if (at == NameIndex::kNone) {
     auto& queue = queues_[static_cast<std::size_t>(before)];
     if (queue.full()) return 0;
-    at = waiting_.put(Question{connect, {}});
-    by_place_.insert(key, at);
+    at = waiting_.put(Question{{++last_id_, place, before}, {}});
+    by_place_.set(at, hash);
     queue.push(at);
-    ++last_id_;
   }
   Question& question = waiting_[at];
   if (std::find(question.askers.begin(), question.askers.end(), asker) == question.askers.end()) {
@@ -56,7 +43,7 @@ std::optional<Connects::Question> Connects::next() {
                                     [before](const Open& one) { return one.question.connect.before == before; });
     if (static_cast<std::size_t>(open) >= kOpenMax / 2) continue;
     const std::uint32_t at = queue.pop();
-    by_place_.erase(key_of(waiting_[at].connect), [this](std::uint32_t i) { return key_of(waiting_[i].connect); });
+    by_place_.set(at, 0);
     waiting_.take_away(at);
     return waiting_[at];
   }
@@ -68,22 +55,19 @@ void Connects::begin(Instant now, const Question& question, FixedVector<Connect>
   out.push_back(question.connect);
 }
 
-Connects::Question Connects::take_at(std::size_t index) {
-  const Question question = open_[index].question;
-  open_.erase(index);
-  return question;
-}
-
 std::optional<Connects::Question> Connects::take(std::uint64_t id) {
   for (std::size_t i = 0; i < open_.size(); ++i) {
-    if (open_[i].question.connect.id == id) return take_at(i);
+    if (open_[i].question.connect.id != id) continue;
+    const Question question = open_[i].question;
+    open_.erase(i);
+    return question;
   }
   return std::nullopt;
 }
 
 std::optional<Connects::Question> Connects::take_overdue(Instant now) {
   if (now < next_deadline()) return std::nullopt;
-  return take_at(0);
+  return take(open_[0].question.connect.id);
 }
 
 }  // namespace shoal::sidecar

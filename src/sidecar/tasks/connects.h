@@ -15,6 +15,7 @@
 
 #include "base/containers.h"
 #include "base/endpoint.h"
+#include "base/hash_chains.h"
 #include "base/time.h"
 
 namespace shoal::sidecar {
@@ -88,10 +89,9 @@ class Connects {
     Question question;
     Instant until;
   };
-  [[nodiscard]] Question take_at(std::size_t index);
 
   Pool<Question> waiting_;
-  NameIndex by_place_;  // Of those that wait.
+  HashChains by_place_;  // Of those that wait.
   std::array<Ring<std::uint32_t>, 2> queues_;
   FixedVector<Open> open_{kOpenMax};  // In the order in which they began.
   std::uint64_t last_id_ = 0;

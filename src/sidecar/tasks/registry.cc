@@ -37,6 +37,10 @@ Claim::Stage stage_of(const TaskRecord& record) {
 
 }  // namespace
 
+std::uint64_t server_hash(std::string_view backend, std::string_view name) {
+  return std::max<std::uint64_t>(1, hash64(as_bytes(name), hash64(as_bytes(backend))));
+}
+
 LastServer to_last_server(const TaskRecord& record) {
   LastServer out{record.node, record.membership.address(), *record.announcement};
   out.word.generation.seq = 0;
@@ -62,18 +66,10 @@ std::uint32_t Registry::find(std::string_view node) const {
   return by_node_.find(node, [this](std::uint32_t i) { return records_[i].node.view(); });
 }
 
-Registry::ServerKey Registry::server_key(std::string_view pool, std::string_view server) {
-  ServerKey key(pool);
-  SHOAL_ASSERT(key.append("/") && key.append(server));
-  return key;
-}
-
-Registry::ServerKey Registry::server_key(std::uint32_t index) const {
-  return server_key(records_[index].announcement->pool, records_[index].server.view());
-}
-
 std::uint32_t Registry::find_server(std::string_view pool, std::string_view server) const {
-  return by_server_.find(server_key(pool, server), [this](std::uint32_t i) { return server_key(i); });
+  return by_server_.find(server_hash(pool, server), [&](std::uint32_t i) {
+    return records_[i].server == server && records_[i].announcement->pool == pool;
+  });
 }
 
 bool Registry::is_announced_twice(const TaskRecord& record) const {
@@ -445,7 +441,6 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
   const announce::Announcement said = starts_.filled_in(word);
   const bool keeps_name =
       record.server == server && !record.name_taken && had_word && record.announcement->pool == said.pool;
-  if (!keeps_name) free_server_name(index);
   record.announcement.replace(now, said, same_start);
   if (!keeps_name) take_server_name(index, server);
   mark_changed(index);
@@ -480,18 +475,11 @@ void Registry::end_other_starts(Instant now, std::uint32_t first) {
   }
 }
 
-void Registry::free_server_name(std::uint32_t index) {
-  TaskRecord& record = records_[index];
-  if (record.server.empty()) return;
-  if (!record.name_taken) by_server_.erase(server_key(index), [this](std::uint32_t i) { return server_key(i); });
-  record.server = haproxy::ServerName{};
-}
-
 void Registry::take_server_name(std::uint32_t index, const haproxy::ServerName& server) {
   TaskRecord& record = records_[index];
   record.server_changed = true;
   record.name_taken = find_server(record.announcement->pool, server.view()) != kNone;
-  if (!record.name_taken) by_server_.insert(server_key(record.announcement->pool, server.view()), index);
+  by_server_.set(index, record.name_taken ? 0 : server_hash(record.announcement->pool, server.view()));
   record.server = server;
 }
 
@@ -511,7 +499,7 @@ void Registry::forget(Instant now, std::uint32_t index) {
   TaskRecord& record = records_[index];
   SHOAL_ASSERT(record.used && (record.is_further() || record.next == kNone));
   starts_.bury(now, record);
-  free_server_name(index);
+  by_server_.set(index, 0);
   if (record.is_further()) {
     std::uint32_t before = record.first;
     while (records_[before].next != index) before = records_[before].next;

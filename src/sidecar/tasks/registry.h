@@ -45,6 +45,9 @@ struct RegistryOptions {
   FixedString<32> server_prefix{"shoal-"};
 };
 
+/// For HashChains: never 0.
+[[nodiscard]] std::uint64_t server_hash(std::string_view backend, std::string_view name);
+
 /// As it goes into the last pool's file.
 [[nodiscard]] LastServer to_last_server(const TaskRecord& record);
 
@@ -162,8 +165,6 @@ class Registry {
                                                 std::uint16_t port) const;
 
  private:
-  using ServerKey = FixedString<200>;
-
   /// Of the same node.
   [[nodiscard]] std::uint32_t first_of(std::uint32_t index) const {
     return records_[index].is_further() ? records_[index].first : index;
@@ -177,10 +178,7 @@ class Registry {
   [[nodiscard]] std::uint64_t order_of(std::uint32_t index, std::uint64_t start_id);
   void accept(Instant now, std::uint32_t index, const announce::Announcement& word);
   void take_word(Instant now, std::uint32_t index, const announce::Announcement& word);
-  void free_server_name(std::uint32_t index);
   void take_server_name(std::uint32_t index, const haproxy::ServerName& server);
-  [[nodiscard]] static ServerKey server_key(std::string_view pool, std::string_view server);
-  [[nodiscard]] ServerKey server_key(std::uint32_t index) const;
   void mark_changed(std::uint32_t index);
   /// Tells Endpoints what the record says now.
   void update_claim(Instant now, std::uint32_t index);
@@ -192,7 +190,7 @@ class Registry {
   IndexSet changed_;
   announce::NodeName refused_;  // Not told yet; empty = none.
   NameIndex by_node_;           // First records.
-  NameIndex by_server_;         // By pool and name.
+  HashChains by_server_;        // By pool and name.
   StartHistory starts_;
   std::uint64_t announced_ = 0;
   std::uint64_t changes_ = 0;
