@@ -134,16 +134,14 @@ void Core::give_up_remembered(Instant now) {
   has_remembered_ = false;
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     const TaskRecord& record = registry_[i];
-    if (!record.used || record.membership.status() != MemberStatus::kRemembered) continue;
+    if (!record.is_remembered() || record.is_further()) continue;
     if (record.by_key && options_.has_keys) continue;  // The store says what became of it.
-    if (!record.is_further())
-      registry_.on_member(now, record.node.view(), record.membership.address(), MemberStatus::kFailed);
+    registry_.on_member(now, record.node.view(), record.membership.address(), MemberStatus::kFailed);
   }
 }
 
 void Core::take_changed_facts(Instant now) {
-  if (shared_.changes.backends) {
-    shared_.changes.backends = false;
+  if (std::exchange(shared_.changes.backends, false)) {
     for (std::uint32_t i = 0; i < registry_.size(); ++i) {
       if (registry_[i].used && registry_[i].announcement.exists())
         registry_.set_servable(now, i, is_servable(registry_[i]));
@@ -243,18 +241,13 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   registry_[index].doubted_until = said.doubted_until;
   if (said.is_withdrawn || said.status == MemberStatus::kAlive) registry_[index].is_withdrawn = said.is_withdrawn;
   if (said.status != MemberStatus::kAlive) return pump(now, out);
-  registry_[index].owner = said.value.owner;
-  if (said.value.draining) {
-    announce::Departure word;
-    word.port = said.value.place.port;
-    word.pool = said.value.pool;
-    static_cast<void>(registry_.on_departure(now, node, word));
+  const KeyValue& key = said.value;
+  registry_[index].owner = key.owner;
+  if (key.draining) {
+    static_cast<void>(registry_.on_departure(now, node, {.port = key.place.port, .pool = key.pool}));
   } else {
-    announce::Announcement word;
-    word.port = said.value.place.port;
-    word.pool = said.value.pool;
-    word.weight = said.value.weight;
-    static_cast<void>(registry_.on_announcement(now, node, word));
+    static_cast<void>(
+        registry_.on_announcement(now, node, {.port = key.place.port, .pool = key.pool, .weight = key.weight}));
   }
   regroup(index);
   pump(now, out);
@@ -332,18 +325,10 @@ void Core::take_result(Instant now, const Connects::Question& asked, ConnectResu
     probes_.on_result(now, asker, result);
     if (TaskProbes::is_to_gossip_port(asker)) continue;
     fact_changed(now, asker.row);
-    if (result != ConnectResult::kConnected) tell_unreachable(registry_[asker.row], out);
+    const TaskRecord& task = registry_[asker.row];
+    if (task.reachability.failures() != 1) continue;  // Said once for each start and place.
+    reporter(out).log(EventKind::kServerUnreachable, task, standing(task, task.announcement->generation).reason_text);
   }
-}
-
-void Core::tell_unreachable(const TaskRecord& record, Outbox& out) {
-  if (record.reachability.failures() != 1 || out.events.full()) return;  // Said once for each start and place.
-  Event& event = out.events.emplace_back();
-  event.kind = EventKind::kServerUnreachable;
-  event.node = record.node;
-  event.server = record.server;
-  event.place = record.endpoint();
-  event.text = standing(record, record.announcement->generation).reason_text;
 }
 
 // ---- sockets
@@ -414,7 +399,9 @@ void Core::pump(Instant now, Outbox& out) {
   for (HaproxyInstance& proxy : proxies_) proxy.advance(now, out);
   begin_connects(now, out);
   emit_standings(out);
-  tell_refused(out);
+  const announce::NodeName refused = registry_.take_refused();
+  if (Event* const event = refused.empty() ? nullptr : reporter(out).log(EventKind::kMembersFull))
+    event->node = refused;
 }
 
 // ---- status and events
@@ -430,43 +417,16 @@ announce::Standing Core::standing(const TaskRecord& record, const announce::Gene
 
 std::string_view Core::why_out(const TaskRecord& record) const { return sidecar::why_out(candidate(record).cause); }
 
-void Core::tell_refused(Outbox& out) {
-  const announce::NodeName node = registry_.take_refused();
-  if (node.empty()) return;
-  if (out.events.full()) {
-    ++shared_.changes.counts.events_dropped;
-    return;
-  }
-  Event& event = out.events.emplace_back();
-  event.kind = EventKind::kMembersFull;
-  event.node = node;
-}
-
-/// Once for each time that it gets ready. What a store or a file tells is told as such.
-void Core::tell_announced(TaskRecord& record, Outbox& out) {
-  if (record.by_key || record.membership.status() == MemberStatus::kRemembered ||
-      !record.announcement.take_became_ready())
-    return;
-  Event& event = out.events.emplace_back();
-  event.kind = EventKind::kTaskAnnounced;
-  event.node = record.node;
-  event.server = record.server;
-  if (const auto pool = haproxy::BackendName::parse(record.announcement->pool)) event.pool = *pool;
-  event.place = record.endpoint();
-}
-
 void Core::emit_standings(Outbox& out) {
   while (!shared_.changes.statuses.empty() && !out.events.full()) {
     const std::uint32_t index = shared_.changes.statuses.pop();
-    if (!registry_[index].used) continue;  // It was forgotten meanwhile.
-    tell_announced(registry_[index], out);
-    if (out.events.full()) {
-      shared_.changes.statuses.insert(index);
-      return;
-    }
-    Event& event = out.events.emplace_back();
-    event.node = registry_[index].node;
-    event.fact = index;
+    TaskRecord& task = registry_[index];
+    if (!task.used) continue;  // It was forgotten meanwhile.
+    // What a store or a file tells is logged as such.
+    if (!task.by_key && !task.is_remembered() && task.announcement.take_became_ready())
+      reporter(out).log(EventKind::kTaskAnnounced, task);
+    if (out.events.full()) return shared_.changes.statuses.insert(index);
+    out.events.push_back({.node = task.node, .fact = index});
   }
 }
 

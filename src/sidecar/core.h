@@ -69,7 +69,6 @@ class Core final {
   void count_requests(Instant now, Outbox& out);
   /// Every HAProxy that answers has told that since.
   [[nodiscard]] bool has_counted(Instant since) const;
-  [[nodiscard]] bool has_counts(std::size_t proxy) const { return proxies_[proxy].requests().has_counts(); }
   /// The cluster has been joined and every known task has had time to answer a solicit.
   void on_cluster_ready(Instant now, Outbox& out);
 
@@ -139,15 +138,6 @@ class Core final {
   [[nodiscard]] const haproxy::RuntimeSession& session(std::size_t proxy) const { return proxies_[proxy].session(); }
   /// When that HAProxy's whole table was last read and compared; kNever = not yet.
   [[nodiscard]] Instant compared_at(std::size_t proxy) const { return proxies_[proxy].compared_at(); }
-  [[nodiscard]] const ProxyCounts& proxy_counts(std::size_t proxy) const { return proxies_[proxy].counts(); }
-  /// Why that HAProxy takes no task into a pool that the settings name; empty = nothing is known to be wrong.
-  [[nodiscard]] announce::ReasonText configured_fault(std::size_t proxy) const {
-    return proxies_[proxy].configured_fault();
-  }
-  /// What is wrong with the balance of a pool in this HAProxy's release, and what to do; empty = nothing known.
-  [[nodiscard]] std::string_view balance_fault(std::size_t proxy) const {
-    return proxies_[proxy].backends().balance_fault();
-  }
   /// Calls `visit(const ServerView&)` for each server of ours that is wanted or stands in HAProxy.
   template <typename Visit>
   void each_server(Visit&& visit) const {
@@ -159,9 +149,6 @@ class Core final {
       }
     }
   }
-  /// Servers that are not shoal's and get requests for a task beside its own.
-  [[nodiscard]] std::span<const Stranger> strangers() const { return shared_.strangers.all(); }
-  [[nodiscard]] GoalInputs goal_inputs() const { return shared_.goal_inputs(); }
   [[nodiscard]] const Registry& registry() const { return registry_; }
   [[nodiscard]] Registry& registry() { return registry_; }  // What is put there is acted upon with the next input.
   /// Of the last input.
@@ -172,8 +159,6 @@ class Core final {
   [[nodiscard]] bool is_kept(const TaskRecord& record) const;
   /// The change that took the record's server out of rotation, in words.
   [[nodiscard]] std::string_view why_out(const TaskRecord& record) const;
-  /// Who may join which backend.
-  [[nodiscard]] const Admission& admission() const { return options_.policy.members; }
 
  private:
   void begin_input(Instant now, const Outbox& out);
@@ -190,9 +175,8 @@ class Core final {
   [[nodiscard]] bool is_servable(const TaskRecord& record) const;
   [[nodiscard]] bool is_in_any_table(const TaskRecord& record) const;
   [[nodiscard]] bool is_for_last_pool(const TaskRecord& record) const;
-  void tell_refused(Outbox& out);
+  [[nodiscard]] Reporter reporter(Outbox& out) { return {0, registry_, shared_.changes, out}; }
   void emit_standings(Outbox& out);
-  void tell_announced(TaskRecord& record, Outbox& out);
 
   [[nodiscard]] Candidate candidate(const TaskRecord& record) const;
   void verify(Instant now, TaskRecord& record, const Candidate& task);
@@ -200,7 +184,6 @@ class Core final {
   [[nodiscard]] bool waits(const Connect& connect, Connects::Asker asker) const;
   void begin_connects(Instant now, Outbox& out);
   void take_result(Instant now, const Connects::Question& asked, ConnectResult result, Outbox& out);
-  void tell_unreachable(const TaskRecord& record, Outbox& out);
 
   Shared shared_;
   // What of it most of this needs, by shorter names.

@@ -28,10 +28,8 @@ void Sidecar::on_solicit_answer(Instant now, std::uint64_t token, std::string_vi
   const bool warns = index != Registry::kNone && failures_.on_answer(now, index, out.tasks);
   act(now, out);
   if (!warns || out.haproxy.events.full()) return;
-  Event& event = out.haproxy.events.emplace_back();
-  event.kind = EventKind::kWronglyFailed;
-  event.node = core_.registry()[index].node;
-  event.place = core_.registry()[index].peer.endpoint;
+  const TaskRecord& task = core_.registry()[index];
+  out.haproxy.events.push_back({.kind = EventKind::kWronglyFailed, .node = task.node, .place = task.peer.endpoint});
 }
 
 std::uint32_t Sidecar::lifeline_owner(std::string_view node, const Endpoint& source) const {

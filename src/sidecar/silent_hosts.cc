@@ -1,7 +1,6 @@
 #include "sidecar/silent_hosts.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace shoal::sidecar {
 namespace {

@@ -2,8 +2,6 @@
 // its gossip port when it does not answer.
 #pragma once
 
-#include <cstdint>
-
 #include "base/rng.h"
 #include "base/time.h"
 #include "sidecar/policy/desired_state.h"

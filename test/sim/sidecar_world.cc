@@ -153,7 +153,7 @@ void World::give(Input input) {
 void World::drive(const Input& input) {
   if (!core_) return;
   std::array<std::uint64_t, sidecar::Options::kProxiesMax> commands{};
-  for (std::size_t i = 0; i < hosts(); ++i) commands[i] = core_->proxy_counts(i).commands;
+  for (std::size_t i = 0; i < hosts(); ++i) commands[i] = core_->instance(i).counts().commands;
   if (input.note) input.note();
   {
     const Counting counting;
@@ -162,7 +162,7 @@ void World::drive(const Input& input) {
     core_allocations += allocations() - before;
   }
   for (std::size_t i = 0; i < hosts(); ++i) {
-    if (core_->proxy_counts(i).commands != commands[i]) batch_began_[i] = now();
+    if (core_->instance(i).counts().commands != commands[i]) batch_began_[i] = now();
   }
   drain();
 }

@@ -162,7 +162,7 @@ admin::SidecarSetup ConfigMonitor::setup_now(std::size_t proxy) const {
     if (server.proxy != proxy || !server.observed.present) return;
     admin::BackendSetup& backend = backend_in(setup, settings_, server.pool);
     backend.uses_slots = backend.uses_slots || !server.slot.empty();
-    backend.has_restarted_task = backend.has_restarted_task || server.had_predecessor;
+    backend.has_restarted_task = backend.has_restarted_task || server.row->retry.id().had_predecessor();
   });
   return setup;
 }

@@ -28,10 +28,10 @@ struct Shown {
   void add(const sidecar::Core& core, Instant now, const sidecar::ServerView& server, bool has_counts) {
     is_in_old_process = is_in_old_process || server.row->old.may_exist();
     is_uncountable = is_uncountable || server.row->old.is_abandoned();
-    has_old_requests = has_old_requests || server.old_in_flight > 0;
+    has_old_requests = has_old_requests || server.row->old.in_flight() > 0;
     is_there = is_there || is_in_old_process;
     if (!core.proxy_up(server.proxy)) {  // Of one that is away only the old processes are known.
-      requests_now += server.old_in_flight;
+      requests_now += server.row->old.in_flight();
       return;
     }
     const ServerCondition condition = condition_of(core, server, has_counts);
@@ -42,7 +42,7 @@ struct Shown {
     by_hand = by_hand || condition.by_hand;
     in_rotation += server.observed.in_rotation() ? 1 : 0;
     requests_now += condition.requests;
-    requests += server.requests;
+    requests += server.row->traffic.total();
   }
 
   /// `otherwise`: the word for one that is out of rotation and has no request.
@@ -149,18 +149,18 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
   const bool has_task = server.fact != sidecar::Registry::kNone;
   ServerCondition out;
   out.by_hand = server.observed.is_operators() || (!serves && has_task && is_task_out_by_hand(core, server.fact));
-  out.missing = sidecar::wants_rotation(server.wanted.goal) && !server.wanted.is_kept() && !serves && !out.by_hand &&
-                !server.is_ejected && !server.is_standby;
+  out.missing = sidecar::wants_rotation(server.row->decision().goal) && !server.row->decision().is_kept() && !serves &&
+                !out.by_hand && !server.is_ejected && !server.is_standby;
   // Only a server in maintenance is polled: one in HAProxy's drain is not, and one that is back keeps its last count.
-  const std::uint64_t polled = server.observed.is_draining() ? server.in_flight - server.old_in_flight : 0;
-  const std::uint64_t counted = has_counts && server.observed.present ? server.requests_now : 0;
-  out.requests = std::max(polled, counted) + server.old_in_flight;
+  const std::uint64_t polled = server.observed.is_draining() ? server.row->drain.in_flight() : 0;
+  const std::uint64_t counted = has_counts && server.observed.present ? server.row->traffic.in_flight() : 0;
+  out.requests = std::max(polled, counted) + server.row->old.in_flight();
   return out;
 }
 
 bool has_request_counts(const sidecar::Core& core, Instant now) {
   for (std::size_t i = 0; i < core.proxies(); ++i) {
-    if (core.proxy_up(i) && !core.has_counts(i)) return false;
+    if (core.proxy_up(i) && !core.instance(i).requests().has_counts()) return false;
   }
   return core.has_counted(now - kCountsFor);
 }

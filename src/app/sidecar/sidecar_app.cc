@@ -348,7 +348,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       said.is_shoal = !wire::tag_value(member->meta(), kShoalTag).empty();
       said.is_task = role == "task";
       const auto value_of = [member](std::string_view tag) { return wire::tag_value(member->meta(), tag); };
-      said.tags = core_->admission().marks_of(value_of);
+      said.tags = core_->options().policy.members.marks_of(value_of);
     }
     drive([&](Instant now) { sidecar_->on_member(now, said, *out_); });
     if (member == nullptr) return;

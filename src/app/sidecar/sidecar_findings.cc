@@ -74,7 +74,7 @@ void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& hapr
                   "shoal's user can write to it",
                   true)
           .logged = admin::Blocker::Logged::kStartAndEnd;
-    } else if (const announce::ReasonText fault = core.configured_fault(i); !fault.empty()) {
+    } else if (const announce::ReasonText fault = core.instance(i).configured_fault(); !fault.empty()) {
       add_blocker(out, admin::kCauseBackend, socket, fault.view(), "tasks for this backend are refused", "", true);
     }
   }
@@ -88,16 +88,18 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
                      "the file is written, but nothing confirms that HAProxy has its servers",
                      "name a `stats socket` of HAProxy in haproxy.socket"});
     }
-    const std::string_view balance = core.proxy_up(i) ? core.balance_fault(i) : "";
+    const std::string_view balance = core.proxy_up(i) ? core.instance(i).backends().balance_fault() : "";
     if (balance.empty()) continue;
     out.push_back(
         {haproxy.sockets[i].text, std::string(balance), "HAProxy itself can crash or hang", "", admin::kError});
   }
-  for (const sidecar::Stranger& s : core.strangers()) {
-    out.push_back({std::string(s.server.view()), "an unmanaged server has the address of " + std::string(s.node.view()),
-                   "HAProxy will keep sending requests there after the task stops",
-                   "delete it from haproxy.cfg, or name it in haproxy.adopt", admin::kError,
-                   std::string(s.pool.view())});
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    for (const sidecar::Stranger& s : core.instance(i).strangers()) {
+      out.push_back(
+          {std::string(s.server.view()), "an unmanaged server has the address of " + std::string(s.node.view()),
+           "HAProxy will keep sending requests there after the task stops",
+           "delete it from haproxy.cfg, or name it in haproxy.adopt", admin::kError, std::string(s.pool.view())});
+    }
   }
   find_wrongly_failed(core.registry(), now, out);
   std::size_t tasks = 0, faults = 0, intended = 0;

@@ -80,7 +80,7 @@ std::vector<Backends> count_backends(const sidecar::Core& core, Instant now) {
   core.each_server([&](const sidecar::ServerView& server) {
     if (!core.proxy_up(server.proxy)) return;
     Backend& backend = backend_of(backends[server.proxy], server.pool);
-    count(server, condition_of(core, server, core.has_counts(server.proxy)), backend);
+    count(server, condition_of(core, server, core.instance(server.proxy).requests().has_counts()), backend);
     count_traffic(now, *server.row, backend);
     const std::uint32_t number = server.row->backend_number;
     if (!has_totals[server.proxy][number]) add_totals(core.instance(server.proxy), number, backend);
@@ -144,7 +144,7 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
   out.value(lifelines);
   out.counter("shoal_haproxy_commands_total", "Runtime API command lines sent to HAProxy, by result.");
   each([&](std::size_t i, std::string_view socket) {
-    const sidecar::ProxyCounts& counts = core.proxy_counts(i);
+    const sidecar::ProxyCounts& counts = core.instance(i).counts();
     out.value({{"socket", socket}, {"result", "done"}}, counts.commands - std::min(counts.commands, counts.refused));
     out.value({{"socket", socket}, {"result", "refused"}}, counts.refused);
   });

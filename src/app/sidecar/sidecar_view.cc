@@ -44,7 +44,7 @@ SidecarView::ProxyFacts SidecarView::proxy_facts(Instant now) const {
     proxy.down_text = session.down_text();
     if (core_->compared_at(i) != kNever) proxy.compared = now - core_->compared_at(i);
     if (session.nobody_since() != kNever) proxy.nobody_for = now - session.nobody_since();
-    proxy.pool_fault = core_->configured_fault(i);
+    proxy.pool_fault = core_->instance(i).configured_fault();
     out.push_back(proxy);
   }
   return out;
@@ -161,8 +161,8 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
     row.pid = static_cast<std::int64_t>(session.info().pid);
     if (proxies[i].compared) row.compared_ms = to_ms(*proxies[i].compared);
     if (row.connected) row.by_hand = by_hand;
-    row.commands = core_->proxy_counts(i).commands;
-    row.refused = core_->proxy_counts(i).refused;
+    row.commands = core_->instance(i).counts().commands;
+    row.refused = core_->instance(i).counts().refused;
     row.reconnects = session.reconnects();
     row.replacements = session.replacements();
     for (std::size_t slot = 0; slot < haproxy::kOldMax; ++slot) row.old_processes += session.has_old(slot) ? 1 : 0;
@@ -179,10 +179,12 @@ void SidecarView::fill(Instant now, Instant since, admin::Status& out) const {
     }
     status.held.push_back({std::string(server.server), std::string(server.pool), std::string(server.node), row.socket});
   });
-  for (const sidecar::Stranger& s : core_->strangers()) {
-    if (status.foreign.size() == admin::kRowsMax) break;
-    status.foreign.push_back({std::string(s.server.view()), std::string(s.pool.view()), std::string(s.node.view()),
-                              status.proxies[s.proxy].socket});
+  for (std::size_t i = 0; i < core_->proxies(); ++i) {
+    for (const sidecar::Stranger& s : core_->instance(i).strangers()) {
+      if (status.foreign.size() == admin::kRowsMax) break;
+      status.foreign.push_back({std::string(s.server.view()), std::string(s.pool.view()), std::string(s.node.view()),
+                                status.proxies[i].socket});
+    }
   }
   configs_.fill(status);
 }

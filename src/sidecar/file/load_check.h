@@ -6,9 +6,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "base/hash.h"
 #include "base/time.h"
+#include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
 
@@ -16,9 +15,7 @@ namespace shoal::sidecar {
 struct ServerDigest {
   std::uint64_t sum = 0;
 
-  void add(std::string_view backend, std::string_view name) {
-    sum += hash64(as_bytes(name), hash64(as_bytes(backend)));
-  }
+  void add(std::string_view backend, std::string_view name) { sum += server_hash(backend, name); }
   [[nodiscard]] bool empty() const { return sum == 0; }
   friend bool operator==(const ServerDigest&, const ServerDigest&) = default;
 };

@@ -77,23 +77,17 @@ void Queries::forget(std::uint32_t index, TaskOutbox& out) {
           refuse(query.asked.kind, query.ref, Reason::kRetry, "this node is no longer a member of the cluster", out);
         });
   });
-  solicits_.forget(index);
+  solicits_.stop(index);
   registry_[index].peer.may_speak = false;
 }
 
 // ---- queries
 
 void Queries::on_query(Instant now, const Query& query, TaskOutbox& out) {
-  QueryKind kind = QueryKind::kAnnounce;
-  if (query.name == announce::kDepartQuery) {
-    kind = QueryKind::kDepart;
-  } else if (query.name != announce::kAnnounceQuery) {
-    ++counters_.unknown_query;
-    return;
-  }
+  if (query.name != announce::kAnnounceQuery && query.name != announce::kDepartQuery) return;
+  const QueryKind kind = query.name == announce::kDepartQuery ? QueryKind::kDepart : QueryKind::kAnnounce;
   const std::uint32_t index = find_member(query.source_node);
   if (index == Registry::kNone && !query.is_allowed) {
-    ++counters_.refused_unknown;
     const auto text = joined("the sidecar's gossip.allow excludes this node's address, ", query.source.addr);
     refuse(kind, query.ref, Reason::kFix, text, out);
   } else if (index == Registry::kNone) {
@@ -108,7 +102,6 @@ void Queries::judge(Instant now, QueryKind kind, std::uint64_t ref, std::uint32_
                     Bytes payload, TaskOutbox& out) {
   const TaskRecord& record = registry_[index];
   if (!same_place(source, record.peer.endpoint)) {
-    ++counters_.refused_source;
     const auto text = joined("the query comes from ", source, ", but this member's gossip address is ",
                              record.peer.endpoint, "; another node may have the same node.name");
     return refuse(kind, ref, Reason::kRetry, text, out);  // The gossip may be a moment behind a move.
@@ -123,21 +116,17 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
   constexpr QueryKind kKind = QueryKind::kAnnounce;
   const TaskRecord& node = registry_[first];
   if (!node.is_present()) {
-    ++counters_.refused_not_alive;
     return refuse(kKind, ref, Reason::kRetry, "the sidecar does not see this node as alive yet", out);
   }
   const std::optional<announce::Announcement> said = announce::decode_announcement(payload);
   if (!said) {
-    ++counters_.refused_malformed;
     return refuse(kKind, ref, Reason::kFix, "malformed announcement: a field is invalid, too long or out of range",
                   out);
   }
   if (said->port == 0) {
-    ++counters_.refused_port;
     return refuse(kKind, ref, Reason::kFix, "the announced port is 0; announce the port that the proxy must use", out);
   }
   if (objection(node.peer.endpoint.addr, options_.allow_loopback) != Objection::kNone) {
-    ++counters_.refused_address;
     const auto text = joined(node.peer.endpoint.addr,
                              " is not a valid server address; set gossip.advertise to one that HAProxy can reach");
     return refuse(kKind, ref, Reason::kFix, text, out);
@@ -150,16 +139,14 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
   switch (judged) {
     case Freshness::kNews:
     case Freshness::kAgain:
-      ++counters_.announces_taken;
       if (!registry_.take(now, index, *said)) solicits_.want(first, true);
       return wait_or_answer(now, asked, ref, index, {}, out);  // What HAProxy shows is from before.
     case Freshness::kRepeat:
-      ++counters_.announces_repeated;
       if (record.confirmation.has_claim()) solicits_.want(first, true);
       return wait_or_answer(now, asked, ref, index, standings_.standing(record), out);
     case Freshness::kEarlierStart:
     case Freshness::kStale:
-    case Freshness::kDeparted: ++counters_.stale;
+    case Freshness::kDeparted: break;
   }
   const bool is_claims = record.confirmation.has_claim_of(asked.start_id);
   if (is_claims || record.announcement.is_of_start(asked.start_id)) {
@@ -170,9 +157,7 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
 
 /// What stands is another start's, or only remembered.
 void Queries::refuse_stale(std::uint64_t ref, std::uint32_t first, Freshness judged, TaskOutbox& out) {
-  if (judged == Freshness::kDeparted) {
-    return refuse(QueryKind::kAnnounce, ref, Reason::kFix, kHasDeparted, out);
-  }
+  if (judged == Freshness::kDeparted) return refuse(QueryKind::kAnnounce, ref, Reason::kFix, kHasDeparted, out);
   // Which of the two lives, the member's own address tells.
   registry_.revoke_first_confirmation(first);
   registry_.forget_answer(first);
@@ -187,7 +172,6 @@ void Queries::judge_departure(Instant now, std::uint64_t ref, std::uint32_t firs
   constexpr Question kAsked{QueryKind::kDepart, announce::TaskState::kDeparting, 0};
   const std::optional<announce::Departure> said = announce::decode_departure(payload);
   if (!said) {
-    ++counters_.refused_malformed;
     return refuse(kAsked.kind, ref, Reason::kFix,
                   "malformed depart request: a field is invalid, too long or out of range", out);
   }
@@ -197,16 +181,13 @@ void Queries::judge_departure(Instant now, std::uint64_t ref, std::uint32_t firs
   switch (registry_.starts().freshness(now, record, *said)) {
     case Freshness::kNews:
     case Freshness::kAgain:
-      ++counters_.departs_taken;
       registry_.take(now, index, *said);
       if (!said->further) out.add(TaskDeparts{record.node});
       return wait_or_answer(now, kAsked, ref, index, {}, out);
-    case Freshness::kRepeat:
-      ++counters_.departs_repeated;
-      return wait_or_answer(now, kAsked, ref, index, standings_.standing(record), out);
+    case Freshness::kRepeat: return wait_or_answer(now, kAsked, ref, index, standings_.standing(record), out);
     case Freshness::kEarlierStart:
     case Freshness::kStale:
-    case Freshness::kDeparted: ++counters_.stale; return answer(kAsked, ref, record, standings_.standing(record), out);
+    case Freshness::kDeparted: return answer(kAsked, ref, record, standings_.standing(record), out);
   }
 }
 
@@ -239,8 +220,8 @@ announce::AnnounceAnswer Queries::with_offer(announce::AnnounceAnswer answer) co
   return answer;
 }
 
-void Queries::answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record, TaskOutbox& out) {
-  ++counters_.pending_answers;
+void Queries::answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record,
+                             TaskOutbox& out) const {
   const announce::Standing standing = standings_.standing(record);
   const bool departs = asked.kind == QueryKind::kDepart;
   out.add(Answer{ref, departs ? out.encode(pending_depart(standing))
@@ -260,17 +241,10 @@ void Queries::refuse(QueryKind kind, std::uint64_t ref, Reason reason, std::stri
 // ---- nodes that are not known yet
 
 void Queries::hold(Instant now, QueryKind kind, const Query& query, TaskOutbox& out) {
-  Held held;
+  Held held{.ref = query.ref, .kind = kind, .source = query.source, .until = now + options_.hold_unknown};
   const bool fits = !query.source_node.empty() && held.node.assign(query.source_node) &&
                     held.payload.assign(query.payload) && !held_.full();
-  if (!fits) {
-    ++counters_.refused_unknown;
-    return refuse(kind, query.ref, Reason::kRetry, kNotKnown, out);
-  }
-  held.ref = query.ref;
-  held.kind = kind;
-  held.source = query.source;
-  held.until = now + options_.hold_unknown;
+  if (!fits) return refuse(kind, query.ref, Reason::kRetry, kNotKnown, out);
   held_.push_back(held);
   ask_address(now, query.source, out);
 }
@@ -316,7 +290,6 @@ void Queries::on_deadline(Instant now, TaskOutbox& out) {
   }
   for (std::size_t i = held_.size(); i-- > 0;) {
     if (now < held_[i].until) continue;
-    ++counters_.refused_unknown;
     refuse(held_[i].kind, held_[i].ref, Reason::kRetry, kNotKnown, out);
     held_.erase(i);
   }

@@ -4,13 +4,13 @@
 // Who may speak: the query's source node must be a member (alive or suspect for an announce, in any status for a
 // depart), and the query's Addr:Port that member's own. A node that is not known yet is held for up to 3 s while a
 // push/pull asks its address (one at a time for each address, 4 in all, 10 a minute). Whatever is wrong is answered in
-// words and counted.
+// words.
 //
 // The first announcement of a start is only a claim until the member has confirmed it (solicits.h).
 //
 // News: within one start the higher seq; another start_id if it is higher, or if the known start was seen to end. What
 // is stale, or follows the depart of its own start, is answered with what stands and changes nothing. start_id 0 (a Go
-// peer) has no order: there the last word wins. The rule is Registry::freshness.
+// peer) has no order: there the last word wins. The rule is StartHistory::freshness.
 //
 // Answers: accepted when the Standing says so (answers.h), refused when it gives a reason, `pending` after 4 s. A
 // repetition while one waits is answered together with it.
@@ -64,23 +64,6 @@ class Standings {
 
 class Queries final {
  public:
-  /// Each query counts once, under what became of it.
-  struct Counters {
-    std::uint64_t announces_taken = 0;
-    std::uint64_t announces_repeated = 0;  // The statement that stands, again.
-    std::uint64_t departs_taken = 0;
-    std::uint64_t departs_repeated = 0;
-    std::uint64_t stale = 0;
-    std::uint64_t refused_malformed = 0;
-    std::uint64_t refused_port = 0;
-    std::uint64_t refused_not_alive = 0;
-    std::uint64_t refused_source = 0;   // Addr:Port is not the member's.
-    std::uint64_t refused_address = 0;  // Loopback, link-local, multicast, unspecified.
-    std::uint64_t refused_unknown = 0;  // Still no member after the hold, or no room to hold it.
-    std::uint64_t unknown_query = 0;    // Neither announce nor depart: not answered.
-    std::uint64_t pending_answers = 0;  // Beside the above.
-  };
-
   Queries(const TalkOptions& options, Registry& registry, Solicits& solicits, const Standings& standings, Instant now);
 
   /// At each change of a member's status, address or tags. Failing or leaving ends the known start: its next
@@ -92,7 +75,6 @@ class Queries final {
   void on_deadline(Instant now, TaskOutbox& out);
 
   [[nodiscard]] Instant next_deadline() const;
-  [[nodiscard]] const Counters& counters() const { return counters_; }
   /// Not answered yet.
   [[nodiscard]] std::size_t waiting() const { return waiting_.size() + held_.size(); }
 
@@ -128,7 +110,7 @@ class Queries final {
   void answer(const Question& asked, std::uint64_t ref, const TaskRecord& record, const announce::Standing& standing,
               TaskOutbox& out) const;
   [[nodiscard]] announce::AnnounceAnswer with_offer(announce::AnnounceAnswer answer) const;
-  void answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record, TaskOutbox& out);
+  void answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record, TaskOutbox& out) const;
   static void refuse(QueryKind kind, std::uint64_t ref, announce::Reason reason, std::string_view text,
                      TaskOutbox& out);
 
@@ -141,7 +123,6 @@ class Queries final {
   InlineVector<PushPullUnderWay, 4> push_pulls_;
   std::uint32_t push_pull_tokens_ = 10;  // A bucket of 10, one more each 6 s: 10 a minute.
   Instant push_pull_refilled_;
-  Counters counters_;
 };
 
 }  // namespace shoal::sidecar

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "sidecar/policy/desired_state.h"
 
@@ -51,17 +50,14 @@ bool Solicits::is_asking(std::uint32_t index) const {
 }
 
 bool Solicits::is_asked_for_proof(std::uint32_t index) const {
-  bool found = false;
-  registry_.each_of_node(index, [&](std::uint32_t i) { found = found || registry_.endpoints()[i].is_asked(); });
-  return found && (registry_[index].is_present() || registry_[index].membership.has_failed());
+  return registry_.any_of_node(index, [&](std::uint32_t i) { return registry_.endpoints()[i].is_asked(); }) &&
+         (registry_[index].is_present() || registry_[index].membership.has_failed());
 }
 
 bool Solicits::lacks_proof(Instant now, std::uint32_t index) const {
-  bool found = false;
-  registry_.each_of_node(index, [&](std::uint32_t i) {
-    found = found || registry_.endpoints()[i].needs_proof(now) || registry_.endpoints()[i].is_withheld(now);
+  return registry_.any_of_node(index, [&](std::uint32_t i) {
+    return registry_.endpoints()[i].needs_proof(now) || registry_.endpoints()[i].is_withheld(now);
   });
-  return found;
 }
 
 bool Solicits::has_reason(std::uint32_t index) const {
@@ -85,18 +81,6 @@ void Solicits::stop(std::uint32_t index) {
   }
 }
 
-void Solicits::forget(std::uint32_t index) {
-  stop(index);
-  const Queued was = std::exchange(queued_[index], Queued{});
-  if (!was.in_wanted && !was.in_wanted_first) return;
-  for (Ring<std::uint32_t>* const queue : {&wanted_, &wanted_first_}) {
-    for (std::size_t left = queue->size(); left > 0; --left) {
-      const std::uint32_t wanted = queue->pop();
-      if (wanted != index) queue->push(wanted);
-    }
-  }
-}
-
 void Solicits::start_wanted(Instant now, TaskOutbox& out) {
   for (;;) {
     // Half of the room is for claims alone: a full round of solicits must not delay a new task.
@@ -109,12 +93,8 @@ void Solicits::start_wanted(Instant now, TaskOutbox& out) {
     const bool may_be_asked = objection(record.peer.endpoint.addr, options_.allow_loopback) == Objection::kNone;
     const bool is_brief = !has_reason(index);
     if (is_asking(index) || (is_brief && !is_asked_for_proof(index)) || !may_be_asked) continue;
-    Asking& asking = asking_.emplace_back();
-    asking.fact = index;
-    asking.is_brief = is_brief;
-    asking.first_try = now;
-    asking.nonce = rng_.next() | 1;  // 0 means none.
-    ask(now, asking, out);
+    const std::uint64_t nonce = rng_.next() | 1;  // 0 means none.
+    ask(now, asking_.push_back({.fact = index, .first_try = now, .nonce = nonce, .is_brief = is_brief}), out);
   }
 }
 
@@ -139,7 +119,6 @@ void Solicits::ask_on(Instant now, TaskOutbox& out) {
         record.membership.status() == MemberStatus::kAlive &&
         now - std::max(record.confirmation.claimed_at(), record.peer.alive_since) >= options_.quiet_peer_after;
     if (is_quiet_peer) {
-      ++counters_.claims_by_silence;
       asking_.swap_erase(i);
       registry_.confirm(now, index, record.confirmation.claim().generation.start_id, 0);
     } else if (asking_[i].tries < (asking_[i].is_brief    ? kTriesBrief
@@ -158,16 +137,12 @@ std::uint32_t Solicits::on_answer(Instant now, std::uint64_t token, std::string_
   const Asking* const asked = std::find_if(asking_.begin(), asking_.end(), [token](const Asking& asking) {
     return std::find(asking.tokens.begin(), asking.tokens.end(), token) != asking.tokens.end();
   });
-  if (asked == asking_.end()) {
-    ++counters_.answers_unexpected;
-    return Registry::kNone;
-  }
+  if (asked == asking_.end()) return Registry::kNone;
   const std::uint32_t index = asked->fact;
   const TaskRecord& record = registry_[index];
   const std::optional<announce::Announcement> said = announce::decode_announcement(payload);
   const bool is_own = record.node == from && said.has_value() && (!record.peer.is_shoal || said->nonce == asked->nonce);
   if (!is_own) {  // Asked on: the right one may still come.
-    ++counters_.answers_bad;
     if (said && said->nonce == asked->nonce) registry_.on_answer_of_another(now, index, *said);
     return Registry::kNone;
   }
@@ -204,7 +179,7 @@ void Solicits::take(Instant now, std::uint32_t index, const announce::Announceme
         judged == Freshness::kNews || judged == Freshness::kAgain || (judged == Freshness::kEarlierStart && is_shoals);
     if (is_news && !may_be_old) registry_.take(now, index, said);
   }
-  if (registry_.confirm(now, index, start_id, said.nonce)) ++counters_.claims_confirmed;
+  registry_.confirm(now, index, start_id, said.nonce);
 }
 
 void Solicits::on_deadline(Instant now, TaskOutbox& out) {

@@ -12,7 +12,6 @@
 // One answer is for all backends of a task. An index is that of a node's first record.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -28,24 +27,14 @@ namespace shoal::sidecar {
 
 class Solicits final {
  public:
-  /// What became of claims and answers.
-  struct Counters {
-    std::uint64_t claims_confirmed = 0;
-    std::uint64_t claims_by_silence = 0;   // See quiet_peer_after.
-    std::uint64_t answers_bad = 0;         // Malformed, wrong nonce or from somebody else.
-    std::uint64_t answers_unexpected = 0;  // No such question under way.
-  };
-
   Solicits(const TalkOptions& options, Registry& registry, Rng rng, Instant now);
 
   void set_interval(Duration interval) { options_.solicit_interval = interval; }  // From the next round on.
 
   /// To be asked as soon as there is room; `first`: before the others.
   void want(std::uint32_t index, bool first);
-  /// It is gone: what is under way is not repeated.
+  /// It is gone: what is under way is not repeated. In a queue it may stay: its turn checks for a reason to ask.
   void stop(std::uint32_t index);
-  /// Its index may be another's soon.
-  void forget(std::uint32_t index);
   /// Asks those that are wanted, as many as may be under way.
   void start_wanted(Instant now, TaskOutbox& out);
 
@@ -54,7 +43,6 @@ class Solicits final {
   void on_deadline(Instant now, TaskOutbox& out);
 
   [[nodiscard]] Instant next_deadline() const;
-  [[nodiscard]] const Counters& counters() const { return counters_; }
   /// The task has announced, with a confirmed claim, in its present life.
   [[nodiscard]] static bool is_known_well(const TaskRecord& record);
 
@@ -92,7 +80,6 @@ class Solicits final {
   ZeroedArray<Queued> queued_;        // By record.
   Instant next_round_;                // To all tasks that are not known well.
   std::uint64_t next_token_ = 1;
-  Counters counters_;
 };
 
 }  // namespace shoal::sidecar

@@ -12,10 +12,11 @@
 #include "haproxy/runtime/runtime_session.h"
 #include "haproxy/server_options.h"
 #include "sidecar/policy/desired_state.h"
-#include "sidecar/policy/foreign.h"
 #include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
+
+using NamePattern = FixedString<128>;  // See base/pattern.h.
 
 struct PoolOptions {
   haproxy::BackendName pool;

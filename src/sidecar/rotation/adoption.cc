@@ -6,11 +6,6 @@
 
 namespace shoal::sidecar {
 
-void Adoption::begin_table(const Reporter& report) {
-  strangers_.begin_table(report.instance());
-  has_adopted_ = false;
-}
-
 std::uint32_t Adoption::on_row(const haproxy::ServerRow& row, Reporter& report) {
   const auto backend = haproxy::BackendName::parse(row.backend);
   const auto name = haproxy::ServerName::parse(row.server);
@@ -21,7 +16,8 @@ std::uint32_t Adoption::on_row(const haproxy::ServerRow& row, Reporter& report) 
     if (record == Registry::kNone) return ServerTable::kNone;
     const auto names_it = [&](const NamePattern& pattern) { return fits_pattern(pattern, row.server); };
     if (std::none_of(options_.adopt.begin(), options_.adopt.end(), names_it)) {
-      report_stranger(*backend, *name, row, registry_[record], report);
+      const bool gets_requests = (row.admin & ~haproxy::kAdminConfigured) == 0 && row.weight > 0;
+      if (gets_requests) note_stranger({*backend, *name, registry_[record].node}, registry_[record], report);
       return ServerTable::kNone;
     }
     index = table_.find_or_add(*backend, *name);
@@ -35,15 +31,19 @@ std::uint32_t Adoption::on_row(const haproxy::ServerRow& row, Reporter& report) 
   return index;
 }
 
-void Adoption::report_stranger(const haproxy::BackendName& backend, const haproxy::ServerName& name,
-                               const haproxy::ServerRow& row, const TaskRecord& task, Reporter& report) {
-  const bool gets_requests = (row.admin & ~haproxy::kAdminConfigured) == 0 && row.weight > 0;
-  if (!gets_requests || !strangers_.see(report.instance(), backend, name, task.node)) return;
-  if (Event* const event = report.log(EventKind::kForeignServer)) {
-    event->node = task.node;
-    event->pool = backend;
-    event->server = name;
-    event->place = row.address;
+void Adoption::note_stranger(const Stranger& seen, const TaskRecord& task, Reporter& report) {
+  const auto is_it = [&](const Stranger& known) { return known.pool == seen.pool && known.server == seen.server; };
+  if (Stranger* const known = std::find_if(strangers_.begin(), strangers_.end(), is_it); known != strangers_.end()) {
+    *known = seen;
+  } else if (!strangers_.full()) {
+    strangers_.push_back(seen);
+    if (Event* const event = report.log(EventKind::kForeignServer, task)) event->server = seen.server;
+  }
+}
+
+void Adoption::end_table() {
+  for (std::size_t i = strangers_.size(); i-- > 0;) {
+    if (!std::exchange(strangers_[i].is_listed, false)) strangers_.swap_erase(i);
   }
 }
 

@@ -1,7 +1,6 @@
 #include "sidecar/rotation/ejector.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 #include "base/joined.h"

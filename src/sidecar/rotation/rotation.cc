@@ -1,7 +1,6 @@
 #include "sidecar/rotation/rotation.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 #include "base/joined.h"

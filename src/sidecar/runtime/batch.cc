@@ -48,29 +48,21 @@ void Batch::query_rows() {
   }
 }
 
-void Batch::query_table() {
-  haproxy::Command command;
-  command.kind = haproxy::CommandKind::kShowServersState;
-  SHOAL_ASSERT(session_.add(command));
-}
+void Batch::query_table() { SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowServersState})); }
 
 bool Batch::query_counted_row(std::uint32_t row, std::uint32_t id) {
   if (!waits_for_threads_ && session_.batch_room() > 1) {
-    haproxy::Command command;
-    command.kind = haproxy::CommandKind::kWaitForThreads;
-    waits_for_threads_ = session_.add(command);
+    waits_for_threads_ = session_.add({haproxy::CommandKind::kWaitForThreads});
   }
   return waits_for_threads_ && query_row(row, id);
 }
 
 bool Batch::query_row(std::uint32_t row, std::uint32_t id) {
-  haproxy::Command command;
-  command.kind = haproxy::CommandKind::kShowStat;
-  command.backend = table_[row].backend;
-  command.backend_id = backends_.id_of(command.backend.view());
-  command.id = id;
-  command.tag = row;
-  return session_.add(command);
+  using haproxy::CommandKind;
+  const haproxy::BackendName& backend = table_[row].backend;
+  const std::uint32_t backend_id = backends_.id_of(backend.view());
+  return session_.add(
+      {.kind = CommandKind::kShowStat, .id = id, .tag = row, .backend = backend, .backend_id = backend_id});
 }
 
 std::size_t Batch::send(Instant now, haproxy::SessionOutbox& out) {

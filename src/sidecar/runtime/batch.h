@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <utility>
 
 #include "base/containers.h"
 #include "haproxy/runtime/runtime_session.h"

@@ -49,7 +49,7 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
                 backends_, rng.fork()),
       old_(shared.goal_inputs(), table_),
       saved_(shared.goal_inputs(), table_, slots_.slots(), schedule_),
-      adoption_(shared.goal_inputs(), table_, shared.strangers),
+      adoption_(shared.goal_inputs(), table_),
       checks_(options_, backends_, table_, crashes_, schedule_),
       requests_(options_, table_, slots_.slots()),
       positions_(table_, registry_),
@@ -193,8 +193,7 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
   positions_.on_reconnect();
   if (event.replaced) slots_.bind_marked_slots(now);
   saved_.on_up(now, event.replaced);
-  if (event.replaced) on_replaced(now, report);
-  if (!event.replaced) crashes_.still_there();
+  event.replaced ? on_replaced(now, report) : crashes_.still_there();
   report.all_statuses_changed();
 }
 

@@ -66,6 +66,7 @@ class HaproxyInstance final {
   [[nodiscard]] BackendOptions& backend_options() { return backends_.options(); }
   [[nodiscard]] Rotation& rotation() { return rotation_; }
   [[nodiscard]] const ShareProgress& shares() const { return rotation_.shares(); }
+  [[nodiscard]] std::span<const Stranger> strangers() const { return adoption_.strangers(); }
   [[nodiscard]] const TableReader& reader() const { return reader_; }
   [[nodiscard]] Visibility visibility() const;
   [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }

@@ -71,11 +71,8 @@ bool HealthChecks::start_withheld(Instant now, haproxy::RuntimeSession& session)
     const bool is_due = server.check.is_withheld_ && server.observed().present && server.observed().has_check &&
                         crashes_.has_checks(server.backend_number);
     if (!is_due || (backend != Crashes::kNone && server.backend_number != backend)) continue;
-    haproxy::Command command;
-    command.kind = haproxy::CommandKind::kEnableHealth;
-    command.tag = row;
-    command.backend = server.backend;
-    command.server = server.name;
+    const haproxy::Command command{
+        .kind = haproxy::CommandKind::kEnableHealth, .tag = row, .backend = server.backend, .server = server.name};
     if (session.batch_room() < kStepCommandsMax || !session.add(command)) break;
     backend = server.backend_number;
     server.check.is_withheld_ = false;

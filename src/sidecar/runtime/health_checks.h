@@ -2,7 +2,6 @@
 // before its first request, how often their result is polled, and why one fails.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 
 #include "base/time.h"

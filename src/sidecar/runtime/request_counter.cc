@@ -42,9 +42,7 @@ bool RequestCounter::add_queries(Instant now, bool reads_table, const BackendCat
   }
   const bool asks_backends = now >= backends_poll_.due_at() || (reads_table && may_have_traffic_);
   if (asks_backends) {
-    haproxy::Command command;
-    command.kind = haproxy::CommandKind::kShowBackendCounts;
-    may_have_traffic_ = !session.add(command);
+    may_have_traffic_ = !session.add({haproxy::CommandKind::kShowBackendCounts});
     backends_poll_ = {false, now + pause(backends.all().size(), kPausePerRow)};
   }
   return query_servers(now, backends, session) || asks_backends;

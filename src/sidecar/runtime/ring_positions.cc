@@ -1,8 +1,5 @@
 #include "sidecar/runtime/ring_positions.h"
 
-#include <array>
-#include <charconv>
-
 #include "base/hash.h"
 #include "haproxy/server_id.h"
 #include "sidecar/table/server_task.h"

@@ -16,9 +16,7 @@ bool SessionShutdowns::request(const TaskRecord& task, haproxy::RuntimeSession& 
 bool SessionShutdowns::add_commands(haproxy::RuntimeSession& session) {
   bool has_added = false;
   while (!rows_.empty()) {
-    haproxy::Command command;
-    command.kind = haproxy::CommandKind::kShutdownSessions;
-    command.tag = rows_.pop();
+    haproxy::Command command{.kind = haproxy::CommandKind::kShutdownSessions, .tag = rows_.pop()};
     const Server& server = table_[command.tag];
     const TaskRecord* const task = server.used ? task_of(server, registry_) : nullptr;
     const Observed& observed = server.observed();

@@ -1,8 +1,6 @@
 // `shutdown sessions server` for the servers of silent hosts (silent_hosts.h), in one HAProxy and its old processes.
 #pragma once
 
-#include <cstdint>
-
 #include "base/index_set.h"
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/table/server_table.h"

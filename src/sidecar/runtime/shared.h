@@ -3,7 +3,6 @@
 
 #include "base/rng.h"
 #include "base/time.h"
-#include "sidecar/policy/foreign.h"
 #include "sidecar/policy/options.h"
 #include "sidecar/policy/share_rules.h"
 #include "sidecar/table/reporter.h"
@@ -31,7 +30,6 @@ struct Shared {
   Startup startup;
   Registry registry;
   Connects connects;
-  Strangers strangers;
   ShareRules shares;
   Changes changes;
 };

@@ -1,6 +1,5 @@
 #include "sidecar/runtime/slot_allocator.h"
 
-#include <cstdio>
 #include <utility>
 
 #include "base/joined.h"

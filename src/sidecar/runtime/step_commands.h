@@ -6,8 +6,8 @@
 #include "base/containers.h"
 #include "haproxy/runtime/runtime_codec.h"
 #include "haproxy/versions.h"
+#include "sidecar/table/backend_catalog.h"
 #include "sidecar/table/outbox.h"
-#include "sidecar/table/pool_facts.h"
 #include "sidecar/table/server.h"
 #include "sidecar/table/slots.h"
 

@@ -45,10 +45,6 @@ void StepReplies::on_reply(Instant now, const haproxy::SessionEvent& event, Repo
     case Outcome::kWouldCrash:
     case Outcome::kRefused: break;
   }
-  on_refusal(now, server, event, report);
-}
-
-void StepReplies::on_refusal(Instant now, Server& server, const haproxy::SessionEvent& event, Reporter& report) {
   ++counts_.refused;
   if (!server.retry.begin_refusal(batch_.last_sent())) return;
   const haproxy::Traits& traits = session_.traits();

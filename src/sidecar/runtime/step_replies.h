@@ -31,8 +31,6 @@ class StepReplies {
   void refuse(Instant now, Server& server, haproxy::Outcome why, std::string_view text, Reporter& report) const;
 
  private:
-  void on_refusal(Instant now, Server& server, const haproxy::SessionEvent& event, Reporter& report);
-
   const RingPositions& positions_;
   const RetryPolicy& retry_policy_;
   const haproxy::RuntimeSession& session_;

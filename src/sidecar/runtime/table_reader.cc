@@ -14,12 +14,12 @@ TableReader::Result TableReader::read_table(Instant now, std::string_view reply,
   for (Server& server : table_.rows()) server.set_listed(false);
   slots_.begin_table();
   if (std::exchange(has_foreign_, false)) std::fill(foreign_.begin(), foreign_.end(), 0);
-  adoption_.begin_table(report);
+  adoption_.begin_table();
   for (haproxy::ServerRow shown; reader.next(shown);) {
     const std::uint32_t row = find_or_add_row(shown, report);
     if (row != ServerTable::kNone) on_present(now, row, shown, report);
   }
-  adoption_.end_table(report);
+  adoption_.end_table();
   slots_.end_table(report);
   report.counts().malformed_rows += reader.malformed();
 

@@ -23,13 +23,30 @@ std::string_view fix_for_algorithm(std::string_view algorithm) {
   return "add `hash-type consistent` below its `balance`";
 }
 
+/// The files that server options name, by kind. `visit(kind, path)`; what begins with no `/` depends on HAProxy's own
+/// base folders and is left out.
+template <typename Visit>
+void each_tls_file(std::string_view options, Visit&& visit) {
+  constexpr std::array<std::string_view, 3> kWords = {"ca-file", "crl-file", "crt"};  // In the order of TlsFiles.
+  for (std::string_view before; !options.empty();) {
+    const std::string_view word = options.substr(0, options.find(' '));
+    options.remove_prefix(std::min(options.size(), word.size() + 1));
+    for (std::size_t i = 0; i < kWords.size(); ++i) {
+      if (before == kWords[i] && word.substr(0, 1) == "/") visit(static_cast<haproxy::TlsFiles>(i), word);
+    }
+    before = word;
+  }
+}
+
+template <typename Visit>
+void each_tls_file(const Options& options, Visit&& visit) {
+  each_tls_file(options.server_options.text(), visit);
+  for (const PoolOptions& backend : options.pool_options) each_tls_file(backend.server_options.text(), visit);
+}
+
 }  // namespace
 
-void BackendCatalog::query_names() {
-  haproxy::Command command;
-  command.kind = haproxy::CommandKind::kShowBackend;
-  SHOAL_ASSERT(session_.add(command));
-}
+void BackendCatalog::query_names() { SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowBackend})); }
 
 void BackendCatalog::on_names(std::string_view reply, Reporter& report) {
   haproxy::BackendReader reader(reply);
@@ -51,53 +68,62 @@ bool BackendCatalog::may_exist(std::string_view backend) const {
 }
 
 void BackendCatalog::query_configuration() {
-  haproxy::Command command;
-  command.kind = haproxy::CommandKind::kShowPools;
-  SHOAL_ASSERT(session_.add(command));
-  std::array<bool, 3> is_named{};
-  const auto mark = [&](haproxy::TlsFiles files, std::string_view) {
-    is_named[static_cast<std::size_t>(files)] = true;
-  };
-  each_tls_file(options_.server_options.text(), mark);
-  for (const PoolOptions& backend : options_.pool_options) each_tls_file(backend.server_options.text(), mark);
-  command.kind = haproxy::CommandKind::kShowTlsFiles;
-  for (std::uint32_t i = 0; i < is_named.size(); ++i) {
-    command.tag = i;
-    command.files = static_cast<haproxy::TlsFiles>(i);
-    if (is_named[i]) SHOAL_ASSERT(session_.add(command));
-  }
+  SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowPools}));
+  std::array<bool, 3> is_asked{};
+  each_tls_file(options_, [&](haproxy::TlsFiles files, std::string_view) {
+    const auto tag = static_cast<std::uint32_t>(files);
+    if (std::exchange(is_asked[tag], true)) return;
+    SHOAL_ASSERT(session_.add({.kind = haproxy::CommandKind::kShowTlsFiles, .files = files, .tag = tag}));
+  });
 }
 
 /// Looks at every backend, not only shoal's: a crash of HAProxy ends them all.
 void BackendCatalog::on_configuration(std::string_view reply, Reporter& report) {
-  facts_.read(reply);
+  facts_.clear();
+  missing_files_.clear();
+  haproxy::PoolReader reader(reply);
+  has_facts_ = reader.is_table();
+  for (haproxy::PoolRow row; !facts_.full() && reader.next(row);) {
+    const auto name = haproxy::BackendName::parse(row.name);
+    if (name) facts_.push_back({*name, row.id, joined<FixedString<15>>(row.algorithm), !row.cookie.empty()});
+  }
   // The written file has no `hash-key`, and its servers must be where the added ones were.
   needs_hash_key_ = haproxy::hashes_ids_twice(session_.info().version) && !options_.writes_file;
   std::string_view fault;
-  for (const PoolFact& fact : facts_.all()) {
+  for (const PoolFact& fact : facts_) {
     if (fault.empty()) fault = haproxy::fault_of_balance(session_.info().version, fact.algorithm);
   }
   if (std::exchange(balance_fault_, fault) != fault && !fault.empty()) report.log(EventKind::kHaproxyFault, fault);
 }
 
+const PoolFact* BackendCatalog::find(std::string_view backend) const {
+  const auto* found = std::find_if(facts_.begin(), facts_.end(), [&](const PoolFact& f) { return f.name == backend; });
+  return found == facts_.end() ? nullptr : found;
+}
+
+std::uint32_t BackendCatalog::id_of(std::string_view backend) const {
+  const PoolFact* const fact = find(backend);
+  return fact == nullptr ? 0 : fact->id;
+}
+
 std::string_view BackendCatalog::default_options(std::string_view backend) const {
   constexpr std::array<std::string_view, 6> kHashes = {"source", "uri", "url_param", "hdr", "rdp-cookie", "hash"};
-  const PoolFact* const fact = needs_hash_key_ ? facts_.find(backend) : nullptr;
+  const PoolFact* const fact = needs_hash_key_ ? find(backend) : nullptr;
   const bool hashes =
       fact != nullptr && std::find(kHashes.begin(), kHashes.end(), fact->algorithm.view()) != kHashes.end();
   return hashes ? "hash-key addr-port" : session_.traits().server_defaults;
 }
 
 bool BackendCatalog::adds_in_drain(std::string_view backend) const {
-  const PoolFact* const fact = facts_.find(backend);
+  const PoolFact* const fact = find(backend);
   return (fact != nullptr && fact->has_cookie) || backend_options_.config(backend).has_stick_rule;
 }
 
 void BackendCatalog::on_tls_files(haproxy::TlsFiles files, std::string_view reply) {
-  facts_.read_files(files, reply, options_.server_options.text());
-  for (const PoolOptions& backend : options_.pool_options) {
-    facts_.read_files(files, reply, backend.server_options.text());
-  }
+  each_tls_file(options_, [&](haproxy::TlsFiles kind, std::string_view path) {
+    const bool is_missing = kind == files && !haproxy::has_tls_file(reply, path).value_or(true);
+    if (is_missing && !missing_files_.full()) missing_files_.push_back(joined(path));
+  });
 }
 
 ReasonText BackendCatalog::missing_backend_fault(std::string_view backend, std::string_view setting) const {
@@ -116,7 +142,8 @@ ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view s
   if (is_low && !options_.reads_only) return low_level_text(socket_);
   // Debian's own haproxy.cfg has no backend at all.
   if (names_.empty() || !may_exist(backend)) return missing_backend_fault(backend, setting);
-  if (facts_.is_disabled(backend)) {
+  const PoolFact* const fact = find(backend);
+  if (fact == nullptr && has_facts_ && !facts_.full()) {
     return joined<ReasonText>("the backend `", backend, "` is `disabled` in haproxy.cfg; remove that line");
   }
   if (options_.reads_only) return {};  // The written file can give any backend servers.
@@ -126,14 +153,16 @@ ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view s
     return joined<ReasonText>(no_slots_text(backend, options_.registry.server_prefix));
   const haproxy::Traits& traits = session_.traits();
   if (!traits.dynamic_servers) return joined<ReasonText>(traits.fault);
-  const PoolFact* const fact = facts_.find(backend);
   const std::string_view algorithm = fact == nullptr ? std::string_view() : fact->algorithm.view();
   if (slots.no_dynamic || algorithm == "static-rr" || algorithm == "none") {
     return joined<ReasonText>("the backend `", backend,
                               "` takes no servers at run time: ", fix_for_algorithm(algorithm),
                               ", or give it a server-template (haproxy.method)");
   }
-  const std::string_view file = facts_.missing_file(options_.server_options_of(backend).text());
+  std::string_view file;
+  each_tls_file(options_.server_options_of(backend).text(), [&](haproxy::TlsFiles, std::string_view path) {
+    if (file.empty() && std::count(missing_files_.begin(), missing_files_.end(), path) > 0) file = path;
+  });
   if (file.empty()) return {};
   return joined<ReasonText>("haproxy.server_options names ", file, ", which HAProxy has not loaded; ",
                             haproxy::cure_of("' : unable to load "));
@@ -161,7 +190,7 @@ bool BackendCatalog::has_untested_cookies() const {
 }
 
 PoolFact* BackendCatalog::find_untested_cookie(const Server& server) {
-  for (PoolFact& fact : facts_.all()) {
+  for (PoolFact& fact : facts_) {
     if (fact.has_untried_cookie() && fact.name == server.backend) return &fact;
   }
   return nullptr;
@@ -172,12 +201,8 @@ bool BackendCatalog::begin_cookie_test(std::uint32_t row) {
   PoolFact* const fact = find_untested_cookie(server);
   if (fact == nullptr) return false;
   if (!needs_cookie_key(server) || std::exchange(fact->was_given_key, true)) return true;
-  haproxy::Command command;
-  command.backend = server.backend;
-  command.tag = row;
   for (const auto kind : {haproxy::CommandKind::kSetCookieKey, haproxy::CommandKind::kEnableCookies}) {
-    command.kind = kind;
-    static_cast<void>(session_.add(command));
+    static_cast<void>(session_.add({.kind = kind, .tag = row, .backend = server.backend}));
   }
   return true;
 }

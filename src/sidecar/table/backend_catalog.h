@@ -9,12 +9,23 @@
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/policy/options.h"
 #include "sidecar/table/backend_options.h"
-#include "sidecar/table/pool_facts.h"
 #include "sidecar/table/reporter.h"
 #include "sidecar/table/server_table.h"
 #include "sidecar/table/slots.h"
 
 namespace shoal::sidecar {
+
+/// What the runtime socket shows of a backend's configuration.
+struct PoolFact {
+  haproxy::BackendName name;
+  std::uint32_t id = 0;        // See haproxy::Command::backend_id.
+  FixedString<15> algorithm;   // As `balance` has it, without `hash-type`.
+  bool has_cookie = false;     // Of persistence.
+  bool is_tried = false;       // It has been seen whether that keeps clients.
+  bool was_given_key = false;  // Before the look that follows.
+
+  [[nodiscard]] bool has_untried_cookie() const { return has_cookie && !is_tried; }
+};
 
 class BackendCatalog {
  public:
@@ -34,10 +45,10 @@ class BackendCatalog {
   /// Also true when nothing is known yet, or the list was too long: then HAProxy's reply decides.
   [[nodiscard]] bool may_exist(std::string_view backend) const;
   /// Null if it is not known.
-  [[nodiscard]] const PoolFact* find(std::string_view backend) const { return facts_.find(backend); }
+  [[nodiscard]] const PoolFact* find(std::string_view backend) const;
   /// HAProxy's id of it; 0 = not known.
-  [[nodiscard]] std::uint32_t id_of(std::string_view backend) const { return facts_.id_of(backend); }
-  [[nodiscard]] const FixedVector<PoolFact>& all() const { return facts_.all(); }
+  [[nodiscard]] std::uint32_t id_of(std::string_view backend) const;
+  [[nodiscard]] const FixedVector<PoolFact>& all() const { return facts_; }
   /// With which a server is added to it.
   [[nodiscard]] const haproxy::ServerOptions& server_options(std::string_view backend) const {
     return backend_options_.server_options(backend);
@@ -81,7 +92,9 @@ class BackendCatalog {
   FixedVector<haproxy::BackendName> names_{ServerTable::kBackendsMax};
   bool has_more_names_ = false;
   std::uint64_t names_hash_ = 0;
-  PoolFacts facts_;
+  FixedVector<PoolFact> facts_{ServerTable::kBackendsMax};  // Without those that are `disabled`.
+  bool has_facts_ = false;
+  FixedVector<FixedString<255>> missing_files_{16};  // That server options name, and HAProxy has not loaded.
   BackendOptions backend_options_{options_};
   bool needs_hash_key_ = false;  // In backends that hash.
   // Outlives a reload: the next process has the same configuration, as a rule, and clients keep their cookies.

@@ -16,6 +16,16 @@ Event* Reporter::log(EventKind kind, std::string_view text) {
   return &event;
 }
 
+Event* Reporter::log(EventKind kind, const TaskRecord& task, std::string_view text) {
+  Event* const event = log(kind, text);
+  if (event == nullptr) return nullptr;
+  event->node = task.node;
+  event->server = task.server;
+  if (const auto pool = haproxy::BackendName::parse(task.announcement->pool)) event->pool = *pool;
+  event->place = task.endpoint();
+  return event;
+}
+
 Event* Reporter::log(EventKind kind, const Server& server, std::string_view text) {
   Event* const event = log(kind, text);
   if (event == nullptr) return nullptr;

@@ -29,8 +29,9 @@ class Reporter {
   Reporter(std::uint8_t instance, const Registry& registry, Changes& changes, Outbox& out)
       : instance_(instance), registry_(registry), changes_(changes), out_(out) {}
 
-  /// Both return the event, for further fields; null if the outbox is full, which is counted.
+  /// These return the event, for further fields; null if the outbox is full, which is counted.
   Event* log(EventKind kind, std::string_view text = {});
+  Event* log(EventKind kind, const TaskRecord& task, std::string_view text = {});
   Event* log(EventKind kind, const Server& server, std::string_view text = {});
 
   /// Its task, if it has one, may have to be given another answer.

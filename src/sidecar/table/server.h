@@ -3,7 +3,6 @@
 
 #include <array>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -11,7 +10,6 @@
 #include "base/time.h"
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/policy/decide.h"
-#include "sidecar/policy/foreign.h"
 #include "sidecar/policy/outliers.h"
 #include "sidecar/policy/reconciler.h"
 #include "sidecar/table/server_retry.h"
@@ -197,6 +195,13 @@ class GapState {
   bool was_seen_ = false;
   bool is_history_known_ = false;
   bool was_revived_ = false;  // By HAProxy's check, before this sidecar ran. Until that is judged.
+};
+
+enum class Foreign : std::uint8_t {
+  kNo,
+  kStands,  // Nothing replaces it yet: as it is.
+  kGoes,    // Out, then deleted.
+  kOut,     // HAProxy cannot delete it: kept in maintenance.
 };
 
 class AdoptionState {

@@ -80,20 +80,11 @@ ServerView view_of(std::uint8_t instance, const Server& server, const GoalInputs
   view.place = task != nullptr ? task->endpoint() : server.observed().address;
   view.fact = task != nullptr ? server.task.record() : Registry::kNone;
   if (server.slot.exists()) view.slot = name_in_haproxy(server, inputs.registry.server_prefix());
-  view.wanted = server.decision();
   view.observed = server.observed();
-  view.in_flight = server.drain.in_flight() + server.old.in_flight();
-  view.old_in_flight = server.old.in_flight();
-  view.requests_now = server.traffic.in_flight();
-  view.requests = server.traffic.total();
   view.row = &server;
   view.is_ejected = server.ejection.is_active();
   view.is_standby = server.is_on_standby();
-  view.had_predecessor = server.retry.id().had_predecessor();
-  view.refusal = server.retry.refusal_text();
   view.held = server.rotation.is_held();
-  const Instant silent_since = server.probe.silent_since;
-  if (view.held && silent_since != kNever) view.held_until = silent_since + ProbeHistory::kSilenceMax;
   return view;
 }
 

@@ -37,19 +37,11 @@ struct ServerView {
   Endpoint place;            // The server's, or its task's.
   std::uint32_t fact = 0;    // Its task's record; Registry::kNone without a task.
   haproxy::ServerName slot;  // That stands for it in HAProxy; empty = none.
-  Decision wanted;
   Observed observed;
-  std::uint64_t in_flight = 0;
-  std::uint64_t old_in_flight = 0;  // Of those, in processes from before a reload.
-  std::uint64_t requests_now = 0;   // These two are as fresh as RequestCounter::counted_at.
-  std::uint64_t requests = 0;
-  const Server* row = nullptr;  // For its traffic.
+  const Server* row = nullptr;  // For the rest.
   bool is_ejected = false;
   bool is_standby = false;
-  std::string_view refusal;
-  bool had_predecessor = false;  // At its endpoint, when it was added.
-  bool held = false;             // In rotation although its task is suspect, because of the floor.
-  Instant held_until = kNever;   // If it stays silent until then; kNever = without limit.
+  bool held = false;  // In rotation although its task is suspect, because of the floor.
 };
 
 [[nodiscard]] ServerView view_of(std::uint8_t instance, const Server& server, const GoalInputs& inputs);

@@ -1,7 +1,6 @@
 #include "sidecar/table/slots.h"
 
 #include <charconv>
-#include <cstdio>
 #include <tuple>
 #include <utility>
 #include "base/hash.h"

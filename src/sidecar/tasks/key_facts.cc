@@ -39,7 +39,8 @@ std::string KeyFacts::name_of(std::string_view key, std::size_t number) const {
 
 /// One that stood for this place before is taken again, else the first that nobody has.
 std::string KeyFacts::take_node(std::string_view key, const Endpoint& place) {
-  if (nodes_.size() >= options_.nodes_max) static_cast<void>(forget_oldest());
+  const std::size_t limit = std::max(nodes_.size(), options_.nodes_max);
+  while (nodes_.size() == limit && !gone_.empty()) forget_front();  // One makes room.
   std::string name;
   for (std::size_t number = 1; number <= kNamesTried; ++number) {
     std::string tried = name_of(key, number);
@@ -66,19 +67,12 @@ void KeyFacts::remember(std::string_view node, const Endpoint& place) {
 }
 
 bool KeyFacts::put(Instant now, std::string_view key, const KeyValue& value, const KeyTags& tags) {
-  const auto known = keys_.find(key);
-  if (known == keys_.end()) {
-    Entry& entry = keys_[std::string(key)];
-    entry = Entry{take_node(key, value.place), value};
-    nodes_[entry.node].tags = tags;
-    tell(entry.node, MemberStatus::kAlive, value);
-    return true;
-  }
+  const auto [known, is_new] = keys_.try_emplace(std::string(key));
   Entry& entry = known->second;
-  if (entry.value == value && tags_of(entry.node) == tags) return false;
-  const bool moves = !(entry.value.place == value.place);
+  if (!is_new && entry.value == value && tags_of(entry.node) == tags) return false;
+  const bool moves = !is_new && !(entry.value.place == value.place);
   const std::string old_node = entry.node;
-  if (moves) entry.node = take_node(key, value.place);
+  if (is_new || moves) entry.node = take_node(key, value.place);
   entry.value = value;
   nodes_[entry.node].tags = tags;
   tell(entry.node, MemberStatus::kAlive, value);
@@ -112,11 +106,9 @@ bool KeyFacts::is_live(std::string_view node) const {
 }
 
 void KeyFacts::settle(Instant now) {
-  std::vector<std::string> absent;
   for (const auto& [name, node] : nodes_) {
-    if (!node.is_live && node.lives == 0) absent.push_back(name);
+    if (!node.is_live && node.lives == 0) give_up(now, name);
   }
-  for (const std::string& name : absent) give_up(now, name);
 }
 
 void KeyFacts::give_up(Instant now, const std::string& name) {
@@ -128,27 +120,18 @@ void KeyFacts::give_up(Instant now, const std::string& name) {
   tell(name, MemberStatus::kFailed, KeyValue{node.place, {}, 0, false});
 }
 
-/// False: nobody is gone.
-bool KeyFacts::forget_oldest() {
-  while (!gone_.empty()) {
-    if (forget_front()) return true;
-  }
-  return false;
-}
-
-/// False: it was there again since, or is forgotten already.
-bool KeyFacts::forget_front() {
+/// Unless it was there again since, or is forgotten already.
+void KeyFacts::forget_front() {
   const Gone oldest = std::move(gone_.front());
   gone_.pop_front();
   const auto found = nodes_.find(oldest.node);
-  if (found == nodes_.end() || found->second.lives != oldest.lives) return false;
+  if (found == nodes_.end() || found->second.lives != oldest.lives) return;
   tell(oldest.node, MemberStatus::kReaped, KeyValue{found->second.place, {}, 0, false});
   nodes_.erase(found);
-  return true;
 }
 
 void KeyFacts::on_deadline(Instant now) {
-  while (now >= next_deadline()) static_cast<void>(forget_front());
+  while (now >= next_deadline()) forget_front();
 }
 
 Instant KeyFacts::next_deadline() const { return gone_.empty() ? kNever : gone_.front().since + options_.forget_after; }

@@ -90,16 +90,12 @@ class KeyFacts {
   /// Of each key that has moved, and whose new server is in rotation as `serves(node)` says, the old one has left.
   template <typename Serves>
   void end_moves(Serves&& serves) {
-    for (std::size_t i = 0; i < moves_.size();) {
-      const Move& move = moves_[i];
-      const bool is_over = !is_live(move.to) || is_live(move.from);
-      if (!is_over && !serves(std::string_view(move.to))) {
-        ++i;
-        continue;
-      }
-      if (!is_over) tell(move.from, MemberStatus::kLeft, KeyValue{});
-      moves_.erase(moves_.begin() + static_cast<std::ptrdiff_t>(i));
-    }
+    std::erase_if(moves_, [&](const Move& move) {
+      if (!is_live(move.to) || is_live(move.from)) return true;
+      if (!serves(std::string_view(move.to))) return false;
+      tell(move.from, MemberStatus::kLeft, KeyValue{});
+      return true;
+    });
   }
   /// What the core is to be told, in this order; false when there is nothing more.
   [[nodiscard]] bool next(KeyFact& out);
@@ -151,8 +147,7 @@ class KeyFacts {
   [[nodiscard]] std::string take_node(std::string_view key, const Endpoint& place);
   void tell(const std::string& node, MemberStatus status, const KeyValue& value);
   void give_up(Instant now, const std::string& node);
-  bool forget_oldest();
-  bool forget_front();
+  void forget_front();
 
   Options options_;
   std::map<std::string, Entry, std::less<>> keys_;

@@ -16,27 +16,16 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
   announce::Announcement& word = out.word;
   word.weight = 0;
   r.object([&](std::string_view key) {
-    if (key == "node") {
-      r.text(node);
-    } else if (key == "pool") {
-      r.text(pool);
-    } else if (key == "addr") {
-      r.text(addr);
-    } else if (key == "port") {
-      r.number(word.port);
-    } else if (key == "gossip_port") {
-      r.number(out.gossip_port);
-    } else if (key == "weight") {
-      r.number(word.weight);
-    } else if (key == "start_id") {
-      r.text(start);
-    } else if (key == "worker") {
-      r.text(worker);
-    } else if (key == "further") {
-      r.boolean(word.further);
-    } else {
-      r.skip();
-    }
+    if (key == "node") return r.text(node);
+    if (key == "pool") return r.text(pool);
+    if (key == "addr") return r.text(addr);
+    if (key == "port") return r.number(word.port);
+    if (key == "gossip_port") return r.number(out.gossip_port);
+    if (key == "weight") return r.number(word.weight);
+    if (key == "start_id") return r.text(start);
+    if (key == "worker") return r.text(worker);
+    if (key == "further") return r.boolean(word.further);
+    return r.skip();
   });
   if (worker == "child") word.worker = announce::WorkerKind::kChild;
   const auto parsed = IpAddress::parse(addr);
@@ -53,22 +42,17 @@ void read_saved_rule(JsonReader& r, std::vector<share::VersionedRule>& out) {
   std::string text;
   share::VersionedRule rule;
   r.object([&](std::string_view key) {
-    if (key == "backend") {
-      r.text(backend);
-    } else if (key == "version") {
-      r.number(rule.version);
-    } else if (key == "rule") {
-      r.text(text);
-    } else {
-      r.skip();
-    }
+    if (key == "backend") return r.text(backend);
+    if (key == "version") return r.number(rule.version);
+    if (key == "rule") return r.text(text);
+    return r.skip();
   });
   const bool is_whole = r.ok() && rule.backend.assign(backend) && rule.text.assign(text);
   if (is_whole && out.size() < share::RuleBook::kCapacity) out.push_back(rule);
 }
 
-void read_saved_tags(JsonReader& r, std::size_t tasks_max, std::vector<LastTags>& out) {
-  r.object([&](std::string_view node) {
+bool read_saved_tags(JsonReader& r, std::size_t tasks_max, std::vector<LastTags>& out) {
+  return r.object([&](std::string_view node) {
     LastTags task{std::string(node), {}};
     r.object([&](std::string_view name) { r.text(task.tags.emplace_back(name, "").second); });
     if (r.ok() && out.size() < tasks_max) out.push_back(std::move(task));
@@ -136,23 +120,16 @@ std::optional<LastPool> last_pool_from_json(std::string_view bytes, std::size_t 
   LastPool out;
   std::uint32_t version = 0;
   r.object([&](std::string_view key) {
-    if (key == "version") {
-      r.number(version);
-    } else if (key == "written_ms") {
-      r.number(out.written_ms);
-    } else if (key == "rules") {
-      r.array([&] { read_saved_rule(r, out.rules); });
-    } else if (key == "tags") {
-      read_saved_tags(r, servers_max, out.tags);
-    } else if (key == "servers") {
-      r.array([&] {
-        LastServer server;
-        bool good = false;
-        if (read_server(r, server, good) && good && out.servers.size() < servers_max) out.servers.push_back(server);
-      });
-    } else {
-      r.skip();
-    }
+    if (key == "version") return r.number(version);
+    if (key == "written_ms") return r.number(out.written_ms);
+    if (key == "rules") return r.array([&] { read_saved_rule(r, out.rules); });
+    if (key == "tags") return read_saved_tags(r, servers_max, out.tags);
+    if (key != "servers") return r.skip();
+    return r.array([&] {
+      LastServer server;
+      bool good = false;
+      if (read_server(r, server, good) && good && out.servers.size() < servers_max) out.servers.push_back(server);
+    });
   });
   // A torn end takes none of the servers before it away.
   if (version != kVersion || (!r.at_end() && out.servers.empty())) return std::nullopt;

@@ -11,16 +11,14 @@
 namespace shoal::sidecar {
 namespace {
 
-FixedString<20> in_base(std::uint64_t value, int base) {
+/// With zeros in front, up to `width` digits.
+FixedString<20> in_base(std::uint64_t value, int base, std::size_t width = 0) {
   char digits[20];
   const auto [end, error] = std::to_chars(digits, digits + sizeof digits, value, base);
   SHOAL_ASSERT(error == std::errc{});
-  return FixedString<20>(std::string_view(digits, static_cast<std::size_t>(end - digits)));
-}
-
-FixedString<20> sixteen_hex(std::uint64_t value) {
-  const FixedString<20> hex = in_base(value, 16);
-  return joined<FixedString<20>>(std::string_view("0000000000000000").substr(hex.size()), hex);
+  const auto size = static_cast<std::size_t>(end - digits);
+  const std::string_view zeros = std::string_view("0000000000000000").substr(0, width - std::min(width, size));
+  return joined<FixedString<20>>(zeros, std::string_view(digits, size));
 }
 
 Claim::Stage stage_of(const TaskRecord& record) {
@@ -80,7 +78,7 @@ bool Registry::is_announced_twice(const TaskRecord& record) const {
 haproxy::ServerName Registry::server_name(std::string_view node, std::uint64_t start_id, std::uint16_t port) const {
   const FixedString<20> start = start_id == 0 ? in_base(port, 10) : in_base(start_id, 36);
   const std::size_t room = kServerNameMax - server_prefix().size() - 1 - start.size();
-  const auto name = haproxy::is_name(node, room) ? joined(node) : joined(sixteen_hex(hash64(as_bytes(node))));
+  const auto name = haproxy::is_name(node, room) ? joined(node) : joined(in_base(hash64(as_bytes(node)), 16, 16));
   return *haproxy::ServerName::parse(joined(server_prefix(), name, "-", start));
 }
 
@@ -280,10 +278,7 @@ WordVerdict Registry::on_announcement(Instant now, std::string_view node, const 
   if (index == kNone) return WordVerdict::kFull;
   const Freshness judged = starts_.freshness(now, records_[index], word);
   const bool is_late = word.nonce == 0 && (judged == Freshness::kAgain || judged == Freshness::kEarlierStart);
-  if (is_late || judged == Freshness::kStale || judged == Freshness::kDeparted) {
-    ++stale_words_;
-    return WordVerdict::kStale;
-  }
+  if (is_late || judged == Freshness::kStale || judged == Freshness::kDeparted) return WordVerdict::kStale;
   accept(now, index, word);
   return WordVerdict::kTaken;
 }
@@ -292,10 +287,7 @@ WordVerdict Registry::on_departure(Instant now, std::string_view node, const ann
   const std::uint32_t index = find_or_add(node);
   if (index == kNone) return WordVerdict::kFull;
   const Freshness judged = starts_.freshness(now, records_[index], word);
-  if (judged != Freshness::kNews && judged != Freshness::kRepeat) {
-    ++stale_words_;
-    return WordVerdict::kStale;
-  }
+  if (judged != Freshness::kNews && judged != Freshness::kRepeat) return WordVerdict::kStale;
   take(now, index, word);
   return WordVerdict::kTaken;
 }
@@ -315,23 +307,15 @@ void Registry::take(Instant now, std::uint32_t index, const announce::Departure&
   TaskRecord& record = records_[index];
   if (record.confirmation.has_claim_of(word.generation.start_id)) record.confirmation.drop_claim();
   if (!record.announcement.is_of_start(word.generation.start_id)) {
-    announce::Announcement first;
-    first.port = word.port;
-    first.pool = word.pool;
-    first.generation = word.generation;
-    first.state = announce::TaskState::kDeparting;
-    take_word(now, index, first);
+    const auto state = announce::TaskState::kDeparting;
+    take_word(now, index, {.port = word.port, .pool = word.pool, .state = state, .generation = word.generation});
   } else {
     record.announcement.set_departing(word.generation.seq);
   }
   mark_changed(index);
   if (record.announcement.has_departed()) return;
-  if (word.returns) {
-    record.announcement.set_outdated(false);
-  } else {
-    record.announcement.set_departed(true);
-    starts_.bury(now, record);
-  }
+  if (!word.returns) return end_start(now, index);
+  record.announcement.set_outdated(false);
   update_claim(now, index);
 }
 
@@ -344,15 +328,11 @@ bool Registry::is_confirmed(std::uint32_t index, std::uint64_t start_id) const {
            !record.announcement.is_outdated();
   };
   if (start_id == 0) return is_it(records_[index]);
-  bool found = false;
-  each_of_node(first_of(index), [&](std::uint32_t i) { found = found || is_it(records_[i]); });
-  return found;
+  return any_of_node(first_of(index), [&](std::uint32_t i) { return is_it(records_[i]); });
 }
 
 bool Registry::has_claim(std::uint32_t first) const {
-  bool found = false;
-  each_of_node(first, [&](std::uint32_t i) { found = found || records_[i].confirmation.has_claim(); });
-  return found;
+  return any_of_node(first, [&](std::uint32_t i) { return records_[i].confirmation.has_claim(); });
 }
 
 void Registry::drop_other_claims(std::uint32_t first, std::uint64_t start_id) {
@@ -365,14 +345,21 @@ void Registry::revoke_confirmations(std::uint32_t first) {
   each_of_node(first, [&](std::uint32_t i) { records_[i].confirmation.revoke(); });
 }
 
-bool Registry::confirm(Instant now, std::uint32_t first, std::uint64_t start_id, std::uint64_t nonce) {
-  bool is_news = false;
-  each_of_node(first, [&](std::uint32_t i) { is_news = confirm_one(now, i, start_id, nonce) || is_news; });
-  if (nonce != 0) {
-    records_[first].confirmation.set_answered_start(start_id);
-    mend(first);  // Said just now.
-  }
-  return is_news;
+void Registry::confirm(Instant now, std::uint32_t first, std::uint64_t start_id, std::uint64_t nonce) {
+  each_of_node(first, [&](std::uint32_t index) {
+    Confirmation& confirmation = records_[index].confirmation;
+    if (confirmation.has_claim_of(start_id)) {
+      announce::Announcement claim = confirmation.claim();
+      claim.nonce = nonce;
+      confirmation.drop_claim();
+      accept(now, index, claim);
+    }
+    const LastAnnouncement& last = records_[index].announcement;
+    if (last.is_of_start(start_id) && !last.has_departed() && !last.is_outdated()) confirmation.confirm();
+  });
+  if (nonce == 0) return;
+  records_[first].confirmation.set_answered_start(start_id);
+  mend(first);  // Said just now.
 }
 
 bool Registry::cut(Instant now, std::uint32_t first) {
@@ -397,26 +384,17 @@ void Registry::mend(std::uint32_t first) {
   });
 }
 
-bool Registry::confirm_one(Instant now, std::uint32_t index, std::uint64_t start_id, std::uint64_t nonce) {
-  TaskRecord& record = records_[index];
-  if (record.confirmation.has_claim_of(start_id)) {
-    announce::Announcement claim = record.confirmation.claim();
-    claim.nonce = nonce;
-    record.confirmation.drop_claim();
-    accept(now, index, claim);
-  }
-  const bool is_of_word = record.announcement.is_of_start(start_id);
-  if (!is_of_word || record.announcement.has_departed() || record.announcement.is_outdated()) return false;
-  return record.confirmation.confirm();
-}
-
 void Registry::accept(Instant now, std::uint32_t index, const announce::Announcement& word) {
   endpoints_.prove(now, index, now);
   take_word(now, index, word);
-  if (word.state != announce::TaskState::kDeparting) return;
-  TaskRecord& record = records_[index];
-  record.announcement.set_departed(true);
-  starts_.bury(now, record);
+  if (word.state == announce::TaskState::kDeparting) end_start(now, index);
+}
+
+/// It has departed for good.
+void Registry::end_start(Instant now, std::uint32_t index) {
+  records_[index].announcement.set_departed(true);
+  starts_.bury(now, records_[index]);
+  mark_changed(index);
   update_claim(now, index);
 }
 
@@ -464,14 +442,8 @@ std::uint64_t Registry::order_of(std::uint32_t index, std::uint64_t start_id) {
 void Registry::end_other_starts(Instant now, std::uint32_t first) {
   const std::uint64_t start_id = records_[first].announcement->generation.start_id;
   for (std::uint32_t i = records_[first].next; i != kNone; i = records_[i].next) {
-    TaskRecord& record = records_[i];
-    if (!record.announcement.exists() || record.announcement.has_departed() ||
-        record.announcement->generation.start_id == start_id)
-      continue;
-    record.announcement.set_departed(true);
-    starts_.bury(now, record);
-    mark_changed(i);
-    update_claim(now, i);
+    const LastAnnouncement& last = records_[i].announcement;
+    if (last.exists() && !last.has_departed() && !last.is_of_start(start_id)) end_start(now, i);
   }
 }
 

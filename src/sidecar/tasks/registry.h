@@ -75,6 +75,11 @@ class Registry {
   void each_of_node(std::uint32_t first, Visit&& visit) const {
     for (std::uint32_t i = first; i != kNone; i = records_[i].next) visit(i);
   }
+  template <typename Condition>
+  [[nodiscard]] bool any_of_node(std::uint32_t first, Condition&& holds) const {
+    while (first != kNone && !holds(first)) first = records_[first].next;
+    return first != kNone;
+  }
   /// An operator's wish for the node's servers. An unknown node has none.
   void set_wish(std::string_view node, announce::Wish wish);
   /// A server of the last pool: as if its node were there and had announced it, until gossip says otherwise.
@@ -88,9 +93,8 @@ class Registry {
   bool take(Instant now, std::uint32_t index, const announce::Announcement& word);
   void take(Instant now, std::uint32_t index, const announce::Departure& word);
   /// The member has said at its own address that this start is its own, in answer to `nonce` if it is not 0: for all
-  /// its backends. False when that was known, or there is nothing to confirm. REQUIRES: `first` is the node's first
-  /// record.
-  bool confirm(Instant now, std::uint32_t first, std::uint64_t start_id, std::uint64_t nonce);
+  /// its backends. REQUIRES: `first` is the node's first record.
+  void confirm(Instant now, std::uint32_t first, std::uint64_t start_id, std::uint64_t nonce);
   /// The connection that the task held to us has ended: until it shows that it is there, its servers leave rotation if
   /// their places refuse. False when that says nothing: it has no server, or is leaving, or gone. REQUIRES: `first` is
   /// the node's first record.
@@ -157,7 +161,6 @@ class Registry {
   /// Grows with whatever may change what is wanted.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
   [[nodiscard]] std::uint64_t refused_full() const { return refused_full_; }
-  [[nodiscard]] std::uint64_t stale_words() const { return stale_words_; }
 
   [[nodiscard]] std::string_view server_prefix() const { return options_.server_prefix; }
   /// The name that this start of the node has in each of its backends; `port` names the start of a Go peer.
@@ -172,7 +175,7 @@ class Registry {
   std::uint32_t find_or_add(std::string_view node);
   std::uint32_t add_fact(std::string_view node);
   void set_member(Instant now, std::uint32_t index, const IpAddress& addr, MemberStatus status);
-  bool confirm_one(Instant now, std::uint32_t index, std::uint64_t start_id, std::uint64_t nonce);
+  void end_start(Instant now, std::uint32_t index);
   void end_other_starts(Instant now, std::uint32_t first);
   [[nodiscard]] bool is_confirmed(std::uint32_t index, std::uint64_t start_id) const;
   [[nodiscard]] std::uint64_t order_of(std::uint32_t index, std::uint64_t start_id);
@@ -195,7 +198,6 @@ class Registry {
   std::uint64_t announced_ = 0;
   std::uint64_t changes_ = 0;
   std::uint64_t refused_full_ = 0;
-  std::uint64_t stale_words_ = 0;
 };
 
 }  // namespace shoal::sidecar

@@ -47,21 +47,14 @@ void LastAnnouncement::replace(Instant now, const announce::Announcement& value,
     became_ready_ = true;
   }
   value_ = value;
-  state_ = is_same_start && has_departed() ? State::kDeparted : State::kCurrent;
+  exists_ = true;
+  is_outdated_ = false;
+  has_departed_ = has_departed_ && is_same_start;
 }
 
 void LastAnnouncement::set_departing(std::uint64_t seq) {
   value_.generation.seq = seq;
   value_.state = announce::TaskState::kDeparting;
-}
-
-void LastAnnouncement::set_state(bool departed, bool outdated) {
-  if (!exists()) return;
-  if (departed) {
-    state_ = outdated ? State::kDepartedAndOutdated : State::kDeparted;
-  } else {
-    state_ = outdated ? State::kOutdated : State::kCurrent;
-  }
 }
 
 void Confirmation::set_claim(Instant now, const announce::Announcement& claim) {

@@ -50,14 +50,6 @@ class Membership {
 /// The task's last accepted announcement or departure; `->` reads it. Written by the registry.
 class LastAnnouncement {
  public:
-  enum class State : std::uint8_t {
-    kNone,
-    kCurrent,
-    kOutdated,  // The member has failed or left since; only a new announcement counts.
-    kDeparted,  // Final for this start. A task that will return is kCurrent, with TaskState::kDeparting.
-    kDepartedAndOutdated,
-  };
-
   LastAnnouncement() = default;
   /// Nothing is announced yet, but the backend is known.
   explicit LastAnnouncement(std::string_view backend) { value_.pool.assign_cut(backend); }
@@ -69,14 +61,14 @@ class LastAnnouncement {
   /// A departure of the same start.
   void set_departing(std::uint64_t seq);
   /// Both do nothing while there is no announcement.
-  void set_departed(bool departed) { set_state(departed, is_outdated()); }
-  void set_outdated(bool outdated) { set_state(has_departed(), outdated); }
+  void set_departed(bool departed) { has_departed_ = exists_ && departed; }
+  void set_outdated(bool outdated) { is_outdated_ = exists_ && outdated; }
 
-  [[nodiscard]] bool exists() const { return state_ != State::kNone; }
-  [[nodiscard]] bool is_outdated() const { return state_ == State::kOutdated || state_ == State::kDepartedAndOutdated; }
-  [[nodiscard]] bool has_departed() const {
-    return state_ == State::kDeparted || state_ == State::kDepartedAndOutdated;
-  }
+  [[nodiscard]] bool exists() const { return exists_; }
+  /// The member has failed or left since; only a new announcement counts.
+  [[nodiscard]] bool is_outdated() const { return is_outdated_; }
+  /// Final for this start. A task that will return only has TaskState::kDeparting.
+  [[nodiscard]] bool has_departed() const { return has_departed_; }
   [[nodiscard]] bool is_of_start(std::uint64_t start_id) const {
     return exists() && value_.generation.start_id == start_id;
   }
@@ -89,11 +81,11 @@ class LastAnnouncement {
   [[nodiscard]] bool take_became_ready() { return ready_since_ != kNever && std::exchange(became_ready_, false); }
 
  private:
-  void set_state(bool departed, bool outdated);
-
   announce::Announcement value_;
   Instant ready_since_ = kNever;
-  State state_ = State::kNone;
+  bool exists_ = false;
+  bool is_outdated_ = false;
+  bool has_departed_ = false;
   bool became_ready_ = false;
 };
 
@@ -101,16 +93,14 @@ class LastAnnouncement {
 /// the announcement is a claim, and nothing is done for it. Written by the registry.
 class Confirmation {
  public:
-  enum class State : std::uint8_t { kUnconfirmed, kConfirmed };
-
-  /// Of the last announcement's start. True if that is new.
-  bool confirm() { return std::exchange(state_, State::kConfirmed) != State::kConfirmed; }
-  void revoke() { state_ = State::kUnconfirmed; }
+  /// Of the last announcement's start.
+  void confirm() { is_confirmed_ = true; }
+  void revoke() { is_confirmed_ = false; }
   void set_claim(Instant now, const announce::Announcement& claim);
   void drop_claim() { claim_.reset(); }
   void set_answered_start(std::uint64_t start_id) { answered_start_ = start_id; }
 
-  [[nodiscard]] bool is_confirmed() const { return state_ == State::kConfirmed; }
+  [[nodiscard]] bool is_confirmed() const { return is_confirmed_; }
   [[nodiscard]] bool has_claim() const { return claim_.has_value(); }
   [[nodiscard]] bool has_claim_of(std::uint64_t start_id) const {
     return claim_ && claim_->generation.start_id == start_id;
@@ -122,7 +112,7 @@ class Confirmation {
   [[nodiscard]] std::uint64_t answered_start() const { return answered_start_; }
 
  private:
-  State state_ = State::kUnconfirmed;
+  bool is_confirmed_ = false;
   std::uint64_t answered_start_ = 0;
   Instant claimed_at_{};
   std::optional<announce::Announcement> claim_;

@@ -14,24 +14,23 @@ struct Fixture : Parts {
     haproxy::ServerRow shown = shown_at(host);
     shown.backend = "shoal";
     shown.server = name;
-    adoption.begin_table(report);
+    adoption.begin_table();
     const std::uint32_t row = adoption.on_row(shown, report);
-    adoption.end_table(report);
+    adoption.end_table();
     if (row != ServerTable::kNone) table[row].observe(now, shown);
     return row;
   }
 
-  Strangers strangers;
-  Adoption adoption{inputs, table, strangers};
+  Adoption adoption{inputs, table};
   std::uint32_t ours = add_row(1);
 };
 
 TEST_CASE_FIXTURE(Fixture, "A foreign server at a task's address is reported once, and left alone") {
   CHECK(read("elsewhere", 2) == ServerTable::kNone);
-  CHECK(strangers.all().empty());
+  CHECK(adoption.strangers().empty());
   CHECK(read("legacy", 1) == ServerTable::kNone);
   CHECK(read("legacy", 1) == ServerTable::kNone);
-  CHECK(strangers.all().size() == 1);
+  CHECK(adoption.strangers().size() == 1);
   CHECK(logged(EventKind::kForeignServer) == 1);
 }
 

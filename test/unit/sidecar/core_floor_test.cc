@@ -654,7 +654,7 @@ TEST_CASE("A held server is seen as such, with the time when its silence ends") 
   h.core->each_server([&](const ServerView& view) {
     ++seen;
     CHECK(view.held);
-    CHECK(view.held_until == since + 5min);
+    CHECK(view.row->probe.silent_since == since);
   });
   CHECK(seen == 1);
   CHECK(h.core->counts().holds == 1);

@@ -57,14 +57,14 @@ TEST_CASE("One that shoal may not touch is told of once, and left alone") {
   h.serve("web-1", 1);
   h.run(1min);
   CHECK(count(h, EventKind::kForeignServer) == 1);
-  REQUIRE(h.core->strangers().size() == 1);
-  CHECK(h.core->strangers()[0].server == "node-a");
-  CHECK(h.core->strangers()[0].node == "web-1");
+  REQUIRE(h.core->instance(0).strangers().size() == 1);
+  CHECK(h.core->instance(0).strangers()[0].server == "node-a");
+  CHECK(h.core->instance(0).strangers()[0].node == "web-1");
   CHECK(h.sent("node-a") == 0);
   CHECK(h.sent("elsewhere") == 0);
   h.haproxy().find("shoal", "node-a")->weight = 0;  // Nobody is sent there any more.
   h.run(6s);
-  CHECK(h.core->strangers().empty());
+  CHECK(h.core->instance(0).strangers().empty());
 }
 
 TEST_CASE("One that may be taken over goes once shoal's own serves, with the care of any other") {

@@ -257,7 +257,6 @@ TEST_CASE("an announcement is taken when its claim is confirmed, and accepted wh
   CHECK(t.last_server == "shoal-t-1");
   CHECK(t.queries.waiting() == 0);
   CHECK(t.knows_well("t"));
-  CHECK(t.solicits.counters().claims_confirmed == 1);
 }
 
 TEST_CASE("a task whose tags change in the eyes of the rules is asked at once, and so asks what has become of it") {
@@ -293,11 +292,10 @@ TEST_CASE("a claim with a wrong nonce, or answered by somebody else, is not conf
   wrong.nonce = asked.nonce;
   t.solicited(asked, wrong, "other");
   CHECK(t.take() == "");
-  CHECK(t.solicits.counters().answers_bad == 3);
   t.confirm(asked, web());
   CHECK(t.take() == "news t 8080/1");
   t.confirm(asked, web());
-  CHECK(t.solicits.counters().answers_unexpected == 1);
+  CHECK(t.take() == "");
 }
 
 TEST_CASE(
@@ -333,7 +331,6 @@ TEST_CASE("a peer that never answers solicits is believed after five quiet secon
   CHECK(t.take().find("news") == std::string::npos);
   t.after(10s);
   CHECK(t.take().find("news agent 8080/0") != std::string::npos);
-  CHECK(t.solicits.counters().claims_by_silence == 1);
   t.after(120s);
   CHECK(t.take().find("news t") == std::string::npos);
 }
@@ -345,7 +342,7 @@ TEST_CASE("suspicion breaks the quiet time of a silent peer") {
   t.after(3s);
   t.member("agent", 1, MemberStatus::kSuspect, false);
   t.after(60s);
-  CHECK(t.solicits.counters().claims_by_silence == 0);
+  CHECK(t.take().find("news") == std::string::npos);
 }
 
 TEST_CASE(
@@ -408,7 +405,6 @@ TEST_CASE("a retry while one is pending is no news, and both are answered") {
   t.confirm(t.take_one(), web());
   t.standing("t", in_rotation());
   CHECK(t.take() == "news t 8080/1, 1: accepted, 2: accepted");
-  CHECK(t.queries.counters().announces_repeated == 1);
 }
 
 TEST_CASE("a standing from before the news answers nothing") {
@@ -436,8 +432,6 @@ TEST_CASE("stale words are answered with what stands and go no further") {
   t.departs("t", depart(4));
   t.departs("t", depart(9, kStart - 1));
   CHECK(t.take() == "5: pending, 6: pending");
-  CHECK(t.queries.counters().stale == 4);
-  CHECK(t.queries.counters().departs_taken == 0);
 }
 
 TEST_CASE("a depart is taken once, and answered with what is in flight until it is drained") {
@@ -454,7 +448,6 @@ TEST_CASE("a depart is taken once, and answered with what is in flight until it 
   t.standing("t", out(0));
   t.departs("t", depart());
   CHECK(t.take() == "4: accepted, drained");
-  CHECK(t.queries.counters().departs_repeated == 2);
 }
 
 TEST_CASE("a depart that HAProxy has not carried out after four seconds is pending") {
@@ -550,7 +543,6 @@ TEST_CASE("an announcement must come from the member's own address; v4 and v4-ma
   t.query(announce::kAnnounceQuery, "t", {IpAddress::v4(10, 0, 0, 1), 7948}, web());
   t.departs("t", depart(), 2);
   CHECK(t.take() == "2: retry, 3: retry");
-  CHECK(t.queries.counters().refused_source == 3);
   t.query(announce::kAnnounceQuery, "t", {*IpAddress::parse("::ffff:10.0.0.1"), 7947}, web());
   CHECK(t.take() == "");
   CHECK(t.take_asked().size() == 1);
@@ -562,7 +554,7 @@ TEST_CASE("only a member that is here may announce; depart may come in any statu
   t.member("t", 1, MemberStatus::kFailed);
   t.announce("t", web(2));
   CHECK(t.take() == "2: retry");
-  CHECK(t.queries.counters().refused_not_alive == 1);
+  CHECK(t.last_reason.find("as alive") != std::string::npos);
   t.departs("t", depart(3));
   t.standing("t", out(0));
   CHECK(t.take() == "depart t, 3: accepted, drained");
@@ -586,12 +578,10 @@ TEST_CASE("what cannot be served is refused in words") {
   t.queries.on_query(t.now, {78, announce::kDepartQuery, "t", gossip(1), kDamaged}, t.out);
   t.drain();
   CHECK(t.take() == "77: fix, 78: fix");
-  CHECK(t.queries.counters().refused_port == 1);
-  CHECK(t.queries.counters().refused_malformed == 2);
+  CHECK(t.last_reason.starts_with("malformed"));
   t.queries.on_query(t.now, {79, "solicit", "t", gossip(1), {}}, t.out);
   t.drain();
   CHECK(t.take() == "");
-  CHECK(t.queries.counters().unknown_query == 1);
   CHECK(t.queries.waiting() == 0);
   CHECK(t.asked.empty());
 }
@@ -607,7 +597,7 @@ TEST_CASE("an address that no proxy may be sent to is refused as a claim") {
     CHECK(t.asked.empty());  // Nor is anything sent there.
     t.query(announce::kAnnounceQuery, "t", there, web());
     CHECK(t.take() == "1: fix");
-    CHECK(t.queries.counters().refused_address == 1);
+    CHECK(t.last_reason.find("not a valid server address") != std::string::npos);
     CHECK(t.asked.empty());
   }
   Trace loopback({.allow_loopback = true});
@@ -649,7 +639,7 @@ TEST_CASE("a held query of a node that stays unknown is refused after three seco
   CHECK(t.take() == "");
   t.after(1ms);
   CHECK(t.take() == "2: retry, 1: retry");
-  CHECK(t.queries.counters().refused_unknown == 2);
+  CHECK(t.last_reason.find("does not know this node") != std::string::npos);
   CHECK(t.queries.waiting() == 0);
 }
 

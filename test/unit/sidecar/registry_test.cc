@@ -80,7 +80,6 @@ TEST_CASE("Within a start the highest seq wins, and a depart is final") {
   CHECK(r.on_announcement(now, "a", word(2, 1)) == WordVerdict::kTaken);
   CHECK(!r[r.find("a")].announcement.has_departed());
   CHECK(r.on_announcement(now, "a", word(1, 100)) == WordVerdict::kStale);
-  CHECK(r.stale_words() == 4);
 }
 
 TEST_CASE("Of a peer that numbers nothing the last word counts, after a depart too") {
@@ -133,16 +132,19 @@ TEST_CASE("What comes in a node's name is a claim, and changes nothing, until th
   CHECK(!r.take(now, a, word(1, 1)));
   CHECK(!r[a].announcement.exists());
   CHECK(r.starts().freshness(now, r[a], word(1, 1)) == Freshness::kRepeat);
-  CHECK(!r.confirm(now, a, 2, 42));  // Another start answers.
+  r.confirm(now, a, 2, 42);  // Another start answers.
+  CHECK(!r[a].confirmation.is_confirmed());
   CHECK(!r[a].announcement.exists());
-  CHECK(r.confirm(now, a, 1, 42));
+  r.confirm(now, a, 1, 42);
+  CHECK(r[a].confirmation.is_confirmed());
   CHECK(r[a].announcement.exists());
   CHECK(r.take(now, a, word(1, 2)));
   CHECK(!r.take(now, a, word(2, 1)));
   CHECK(r[a].announcement->generation.start_id == 1);
   CHECK(r.starts().freshness(now, r[a], farewell(1, 3)) == Freshness::kNews);  // The claim does not make it stale.
   r.on_member(now, "a", kAddr, MemberStatus::kFailed);
-  CHECK(!r.confirm(now, a, 2, 42));
+  r.confirm(now, a, 2, 42);
+  CHECK(!r[a].confirmation.is_confirmed());
   CHECK(r[a].announcement->generation.start_id == 1);
 }
 
@@ -235,7 +237,7 @@ announce::Announcement further(std::string_view pool, std::uint64_t start, std::
 std::uint32_t confirmed_node(Registry& registry, std::string_view name = "web-1", const IpAddress& addr = kAddr) {
   const std::uint32_t first = registry.on_member(Instant{}, name, addr, MemberStatus::kAlive);
   static_cast<void>(registry.take(Instant{}, first, word(7, 1)));
-  CHECK(registry.confirm(Instant{}, first, 7, 1));
+  registry.confirm(Instant{}, first, 7, 1);
   return first;
 }
 
@@ -274,13 +276,14 @@ TEST_CASE("a further backend that comes before the first one waits for the same 
   CHECK(!registry.take(Instant{}, api, further("api", 7, 1)));
   CHECK(registry.has_claim(first));
   SUBCASE("of its start") {
-    CHECK(registry.confirm(Instant{}, first, 7, 1));
+    registry.confirm(Instant{}, first, 7, 1);
     CHECK(registry[api].announcement.exists());
     CHECK(registry[api].confirmation.is_confirmed());
   }
   SUBCASE("not of another one") {
     registry.drop_other_claims(first, 8);
-    CHECK(!registry.confirm(Instant{}, first, 8, 1));
+    registry.confirm(Instant{}, first, 8, 1);
+    CHECK(!registry[first].confirmation.is_confirmed());
     CHECK(!registry[api].announcement.exists());
   }
   CHECK(!registry.has_claim(first));
@@ -310,7 +313,8 @@ TEST_CASE("a further backend keeps its place while its member is back and only t
   }
   CHECK(registry[mobile].announcement.is_outdated());
   static_cast<void>(registry.take(Instant{}, first, word(7, 1)));
-  CHECK(registry.confirm(Instant{}, first, 7, 2));
+  registry.confirm(Instant{}, first, 7, 2);
+  CHECK(registry[first].confirmation.is_confirmed());
   CHECK(!registry[first].announcement.is_outdated());
   CHECK(registry[mobile].announcement.is_outdated());
   CHECK(!registry.endpoints()[mobile].is_taken());
@@ -325,7 +329,8 @@ TEST_CASE("another start of the node ends the further backends that it does not 
   CHECK(registry.take(Instant{}, old, further("old", 7, 1)));
   static_cast<void>(registry.take(Instant{}, first, word(8, 1)));
   CHECK(!registry.take(Instant{}, api, further("api", 8, 1)));
-  CHECK(registry.confirm(Instant{}, first, 8, 1));
+  registry.confirm(Instant{}, first, 8, 1);
+  CHECK(registry[first].confirmation.is_confirmed());
   CHECK(!registry[api].announcement.has_departed());
   CHECK(registry[api].announcement->generation.start_id == 8);
   CHECK(registry[old].announcement.has_departed());

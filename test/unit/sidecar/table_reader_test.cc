@@ -16,10 +16,9 @@ struct Fixture : DecidingParts {
     return reader.read_table(now, replies.at(0), report);
   }
 
-  Strangers strangers;
   DrainPoller drains{inputs, table};
   SlotAllocator allocator{inputs, table, drains, schedule};
-  Adoption adoption{inputs, table, strangers};
+  Adoption adoption{inputs, table};
   OldProcesses old{inputs, table};
   TableReader reader{inputs, table, backends, allocator, adoption, drains, rotation, old};
 };

@@ -45,8 +45,8 @@ TEST_CASE("A departure is final for its start, and an outdated announcement only
 
 TEST_CASE("A claim that is repeated keeps its time, and leaves what was confirmed") {
   Confirmation confirmation;
-  CHECK(confirmation.confirm());
-  CHECK(!confirmation.confirm());
+  CHECK(!confirmation.is_confirmed());
+  confirmation.confirm();
   announce::Announcement claim;
   claim.generation.start_id = 5;
   confirmation.set_claim(kStart + 1s, claim);
