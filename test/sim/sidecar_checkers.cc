@@ -231,7 +231,7 @@ bool RotationChecker::is_served_by_another_slot(World& world, std::size_t host, 
   return is_served;
 }
 
-/// Notes the slots that a task leaves behind when the sidecar learns that it departs or has another address.
+/// Notes the slots that a task leaves behind when the sidecar learns that it departs, has moved or is replaced.
 void RotationChecker::on_told(World& world, std::size_t node) {
   const Told& told = world.told(node);
   const Told before = std::exchange(told_before_[node], told);
@@ -240,9 +240,18 @@ void RotationChecker::on_told(World& world, std::size_t node) {
   const bool is_same_start = told.start == before.start;
   const bool departs = told.state == TaskState::kDeparting && !(is_same_start && before.state == told.state);
   const bool has_moved = is_same_start && !(told.addr == before.addr);
-  if (!departs && !has_moved) return;
+  const auto slot_for = [&](const Told& one) {
+    return std::pair(world.starts()[one.start].pool, world.starts()[one.start].place.port);
+  };
+  // A later start at the same endpoint and in the same backend takes the slot over.
+  const bool is_replaced = before.start != Node::kNoStart && slot_for(before) != slot_for(told);
+  if (has_moved || is_replaced) note_slots_left(world, before);
+  if (departs) note_slots_left(world, told);
+}
+
+void RotationChecker::note_slots_left(World& world, const Told& told) {
   const Start& start = world.starts()[told.start];
-  const Endpoint place{has_moved ? before.addr : told.addr, start.place.port};
+  const Endpoint place{told.addr, start.place.port};
   for (std::size_t host = 0; host < world.hosts(); ++host) {
     HaproxyProcess* live = world.host(host).live();
     const ModelPool* pool = live == nullptr ? nullptr : live->find_pool(start.pool);

@@ -83,6 +83,7 @@ class RotationChecker final : public WorldObserver {
   [[nodiscard]] const ModelServer* in_last_table(std::size_t host, std::string_view pool, std::string_view name);
   [[nodiscard]] bool was_elsewhere(World& world, std::size_t host, std::string_view pool, std::string_view name,
                                    const Start& start);
+  void note_slots_left(World& world, const Told& told);
   [[nodiscard]] bool is_served_by_another_slot(World& world, std::size_t host, std::string_view pool,
                                                std::string_view name);
   [[nodiscard]] bool was_named_by_a_task(const World& world, const ModelServer& server) const;

@@ -73,7 +73,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       57113,               // A task that had responded was expected to give way to an unready one.
       31325,               // The polls of a server that the floor had released were counted as idle talk.
       50102, 71940, 82980, // A server that accepts connections was expected to go before its task was forgotten.
-      36935,               // A server served on beside its successor, which an operator had closed.
+      36935, 47460,               // A server served on beside its successor, which an operator had closed.
       18290, 40100, 40637, // A drain by hand was expected to stay open while its task was unproven.
       21072,               // A drain was closed just after the operator had undone it.
       26946,               // A free slot was expected to stay closed for its next task.

@@ -319,6 +319,8 @@ std::uint32_t floor_of(std::uint32_t size, std::uint32_t percent) {
   return std::max<std::uint32_t>(1, static_cast<std::uint32_t>((std::uint64_t{size} * percent + 99) / 100));
 }
 
+bool passes_limits(const Candidate& server) { return server.mark == Mark::kNone && wants_rotation(limit_of(server)); }
+
 bool depends_on_others(const Candidate& server) {
   const Rank rank = rank_of(server, limit_of(server));
   if (rank == Rank::kMissing) return server.expiry == Expiry::kForgotten && server.probe == Probe::kAccepts;

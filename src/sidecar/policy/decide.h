@@ -1,8 +1,7 @@
 // What becomes of each server of one backend. Pure. Commands, slots, the written file, restoring and the status all
 // read this one result.
 //
-//   1. Limits    Ownership, the task's intent and an operator's mark each cap a server's access. Nothing later raises
-//   it.
+//   1. Limits    Ownership, the task's intent and an operator's mark each cap a server's access, for good.
 //   2. Rank      The others are ranked, from healthy to silent.
 //   3. Floor     A server below healthy stays only while better ones are fewer than haproxy.removal_floor of the
 //                backend. Healthy standby servers step in first.
@@ -195,6 +194,8 @@ struct BackendSummary {
 /// The share rounded up, and at least 1.
 [[nodiscard]] std::uint32_t floor_of(std::uint32_t size, std::uint32_t percent);
 
+/// No limit keeps new clients from it. The floor and the weights still may.
+[[nodiscard]] bool passes_limits(const Candidate& server);
 /// Without a rule, a backend in which this is false for all can be decided server by server.
 [[nodiscard]] bool depends_on_others(const Candidate& server);
 

@@ -7,6 +7,12 @@
 namespace shoal::sidecar {
 namespace {
 
+Mark mark_on(const Server& server) {
+  if (!server.last_known().is_operators()) return Mark::kNone;
+  if (!server.last_known().in_maintenance()) return Mark::kDrain;
+  return server.rotation.has_closed_drain() ? Mark::kClosedDrain : Mark::kMaintenance;
+}
+
 class CandidateBuilder {
  public:
   CandidateBuilder(Instant now, const Server& server, const GoalInputs& inputs, bool is_atomic)
@@ -115,11 +121,7 @@ class CandidateBuilder {
 
   void add_what_haproxy_shows() {
     const Decision& before = server_.decision();
-    if (last_.is_operators()) {
-      out_.mark = !last_.in_maintenance()               ? Mark::kDrain
-                  : server_.rotation.has_closed_drain() ? Mark::kClosedDrain
-                                                        : Mark::kMaintenance;
-    }
+    out_.mark = mark_on(server_);
     out_.health = health();
     const bool cannot_join =
         !last_.present && (server_.retry.is_refused() || (!server_.rotation.was_open() && !out_.may_open()));
@@ -160,15 +162,23 @@ class CandidateBuilder {
     out_.is_verified = out_.probe == Probe::kAccepts || server_.observed().is_enabled();
   }
 
+  /// Whatever would close the successor's own server, if that were open in this one's place, closes this one.
+  bool could_serve_here(const TaskRecord& successor, const Server* its_own) {
+    const ClaimState& claim = registry_.claim_of(successor);
+    const Reachability& reach = successor.reachability;
+    if (!claim.is_serving() || (reach.has_failed() && reach.result() == ConnectResult::kRefused)) return false;
+    Candidate in_place = candidate_of(now_, successor, claim, options_.policy, server_.gaps.evidence());
+    in_place.position = out_.position;
+    if (its_own != nullptr) in_place.mark = mark_on(*its_own);
+    return passes_limits(in_place) && !has_come(in_place.changes_at);
+  }
+
   /// Another record stands for the same service at this endpoint, or is about to. Until its server is in rotation this
   /// one stays as it is.
   bool awaits_successor(const ServerTable& table) {
     if (out_.position == Position::kClosed || out_.health == Health::kDown) return false;
-    const auto is_ready = [](const TaskRecord& task) {
-      return task.announcement->state == announce::TaskState::kReady;
-    };
-    if (task_ != nullptr && (task_->wish != announce::Wish::kNone || task_->departs() || !is_ready(*task_)))
-      return false;
+    const bool is_ready = task_ != nullptr && task_->announcement->state == announce::TaskState::kReady;
+    if (task_ != nullptr && (task_->wish != announce::Wish::kNone || task_->departs() || !is_ready)) return false;
     const Endpoint endpoint = endpoint_of(server_, registry_);
     const std::uint32_t index = registry_.find_place(server_.backend.view(), endpoint);
     if (index == Registry::kNone) return false;
@@ -180,16 +190,9 @@ class CandidateBuilder {
     const bool is_attached = registry_.node_of(successor).peer.worker == announce::WorkerKind::kAttached;
     const bool may_be_one =
         task_ != nullptr ? task_->by_key || successor.by_key || server_.slot.exists() : !server_.task.is_superseded();
-    const ClaimState& claim = registry_.claim_of(successor);
-    if (!(is_attached || may_be_one) || !claim.is_serving() || successor.wish != announce::Wish::kNone) return false;
-    // Whatever keeps the successor's own server away from this endpoint holds for this one.
-    const Verdict verdict = claim.verdict(now_, server_.gaps.evidence());
-    const Reachability& reach = successor.reachability;
-    if (verdict.ownership >= Ownership::kDoubted || has_come(verdict.changes_at)) return false;
-    if (reach.has_failed() && reach.result() == ConnectResult::kRefused) return false;
     const Server* const next = table.find_server(server_.backend.view(), successor.server.view());
-    if (next != nullptr && next->last_known().is_operators()) return false;
-    if (is_atomic_) return !reach.is_reached() && options_.policy.verify;
+    if (!(is_attached || may_be_one) || !could_serve_here(successor, next)) return false;
+    if (is_atomic_) return !successor.reachability.is_reached() && options_.policy.verify;
     if (next == nullptr) return true;
     return !next->is_on_standby() &&
            !(next->observed().in_rotation() && same_place(next->observed().address, endpoint));
