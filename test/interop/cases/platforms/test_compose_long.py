@@ -3,7 +3,7 @@ import os
 import pathlib
 import re
 
-from rig import PROGRAMS, ROOT, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
+from rig import AS_ROOT, PROGRAMS, ROOT, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
 from rig.clients import Load
 from rig.platforms.container import compiled_worker
 from rig.platforms.engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_requests, wait_serving
@@ -106,7 +106,7 @@ def test_compose_haproxy_and_the_sidecar_in_two_containers_share_the_admin_socke
         wait_serving(admin, 1)
         inside = engine.address(haproxy)
         half = HalfARequest(admin, inside)
-        scene.run("stop", ["podman", "stop", haproxy], env=engine.env)
+        scene.run("stop", [*AS_ROOT, "podman", "stop", haproxy], env=engine.env)
         wait_until(lambda: not accepts_tcp(f"{inside}:8080"), 20, "no new connection", every=0.1)
         engine.podman("kill", "--signal=TERM", sidecar)
         check(half.rest() == 200, "the request in flight was cut")
