@@ -99,7 +99,7 @@ bool CheckGaps::awaits_claims(Instant now) const { return now - kClaimedWithin <
 
 bool CheckGaps::is_claimed(const Server& server) const {
   const TaskRecord* const task = task_of(server, registry_);
-  return task != nullptr && !task->is_remembered();
+  return task != nullptr && !task->is_remembered() && (task->is_present() || !endpoints_[task->index].is_only_found());
 }
 
 void CheckGaps::on_probe_result(Instant now, Server& server, ConnectResult result) {
@@ -174,7 +174,7 @@ Instant CheckGaps::next_poll(Instant now) const {
 void CheckGaps::on_claimed(std::uint32_t row, const TaskRecord& task) {
   LocalEvidence& evidence = table_[row].gaps.evidence_;
   evidence.taken_at = kNever;
-  if (!registry_.claim_of(task).has_doubt()) evidence = {};
+  if (!endpoints_[task.index].has_doubt() && !endpoints_[task.index].is_only_found()) evidence = {};
   unclaimed_.set(row, 0);
 }
 
@@ -182,8 +182,13 @@ void CheckGaps::on_task_changed(const TaskRecord& task) {
   unclaimed_.each(endpoint_hash(task.endpoint()), [this](std::uint32_t row) { schedule_.plan(row); });
 }
 
-void CheckGaps::examine_orphan(Instant now, std::uint32_t row, const TaskRecord* task) {
+void CheckGaps::examine(Instant now, std::uint32_t row, const TaskRecord* task) {
   Server& server = table_[row];
+  if (task != nullptr && endpoints_[task->index].is_only_found()) {
+    const bool was_left_closed = server.observed().is_taken_out() && server.retry.last_batch() == 0;
+    if (was_left_closed || server.gaps.evidence_.doubted_at != kNever) endpoints_.restore_doubt(now, task->index);
+  }
+  if (task != nullptr && task->is_present()) return;
   // Only a file speaks for it, etcd does not, and nobody has watched its endpoint meanwhile.
   const bool lacks_key = inputs_.startup.keys_read_at != kNever && has_name_of_a_key(server, registry_) &&
                          (task == nullptr || !registry_.claim_of(*task).was_proven_since({}));

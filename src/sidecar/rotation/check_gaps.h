@@ -49,8 +49,8 @@ class CheckGaps {
   void on_task_changed(const TaskRecord& task);
   /// The task claims this server.
   void on_claimed(std::uint32_t row, const TaskRecord& task);
-  /// Of a server whose `task` is gone, or null.
-  void examine_orphan(Instant now, std::uint32_t row, const TaskRecord* task);
+  /// Before each decision about the server. `task` may be null.
+  void examine(Instant now, std::uint32_t row, const TaskRecord* task);
   /// The task's host has been silent for seconds, also on its lifeline. That is a gap if HAProxy does not reach it
   /// either.
   void on_long_silence(Instant now, const TaskRecord& task);

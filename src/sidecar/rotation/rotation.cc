@@ -109,7 +109,7 @@ Candidate Rotation::gather(Instant now, std::uint32_t row, Reporter& report) {
   if (!server.adoption.is_foreign()) {
     const TaskRecord* const task = task_of(server, inputs_.registry);
     if (task == nullptr) abandon(now, server, inputs_.registry);
-    if (task == nullptr || !task->is_present()) gaps_.examine_orphan(now, row, task);
+    gaps_.examine(now, row, task);
     if (ejector_.end_if_over(now, server, report)) gaps_.on_ejection_ended(now, server);
     probes_.add_known_silence(now, server);
   }

@@ -174,8 +174,9 @@ std::uint32_t SlotAllocator::find_orphan(std::uint32_t record) const {
   const std::uint32_t backend_number = table_.backend_number(registry_[record].announcement->pool);
   if (slots_.pool(backend_number).slots == 0) return SlotTable::kNone;
   const Endpoint endpoint = registry_[record].endpoint();
+  const bool is_found_key = registry_.endpoints()[record].is_only_found();  // The last sidecar may have closed it.
   const auto is_orphan = [&](const Slot& slot) {
-    if (slot.server == Slot::kNone) return !slot.is_free() || slot.row.weight > 0;
+    if (slot.server == Slot::kNone) return !slot.is_free() || slot.row.weight > 0 || is_found_key;
     const Server& server = table_[slot.server];
     if (!server.task.has_record() || registry_.endpoints()[server.task.record()].is_taken()) return true;
     return server.task.record() == record && task_of(server, registry_) == nullptr;

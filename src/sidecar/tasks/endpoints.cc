@@ -233,6 +233,11 @@ void Endpoints::doubt(Instant now, std::uint32_t index, Doubt doubt) {
   if (states_[index].has_key_) consult_key(now, index);
 }
 
+void Endpoints::restore_doubt(Instant now, std::uint32_t index) {
+  if (!has_watched_) excuse_keys_at_ = earlier(excuse_keys_at_, now + kEtcdAwayAfter);  // Leases are about to be asked.
+  add_doubt(now, index, Doubt::kLocal);
+}
+
 void Endpoints::add_doubt(Instant now, std::uint32_t index, Doubt doubt) {
   ClaimState& state = states_[index];
   const bool needed_proof = state.needs_proof(now);
@@ -241,6 +246,7 @@ void Endpoints::add_doubt(Instant now, std::uint32_t index, Doubt doubt) {
     state.closes_at_ = state.asked_since_ = kNever;
   }
   state.doubted_at_ = now;
+  state.is_only_found_ = false;
   const bool is_unproven = state.claim_.lease_owner != 0 && is_watch_lost() && !can_ask(index);
   if (std::exchange(state.is_unproven_, is_unproven) != is_unproven) changed_.insert(index);
   ask(now, index);
@@ -269,6 +275,7 @@ void Endpoints::prove(Instant now, std::uint32_t index, Instant asked_at) {
   if (!state.was_proven_since(asked_at)) state.proved_at_ = asked_at;
   state.asked_since_ = kNever;
   state.withheld_until_ = {};
+  state.is_only_found_ = !has_watched_;
   if (state.is_duplicate_) rank_claims(now, state.claim_.service);
 }
 

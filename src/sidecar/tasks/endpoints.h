@@ -99,6 +99,8 @@ class ClaimState {
   /// It is from the state file, and its first proof is still waited for.
   [[nodiscard]] bool is_withheld(Instant now) const { return now < withheld_until_; }
   [[nodiscard]] bool was_proven_since(Instant since) const { return proved_at_ != kNever && proved_at_ >= since; }
+  /// Of a leased key: its only proof is that a new sidecar has found it, as it would find a dead task's.
+  [[nodiscard]] bool is_only_found() const { return is_only_found_ && claim_.lease_owner != 0; }
   [[nodiscard]] bool is_asked() const { return asked_since_ != kNever; }
   [[nodiscard]] Instant asked_since() const { return asked_since_; }
   [[nodiscard]] bool awaits_renewal() const { return claim_.is_key && is_asked() && is_live(); }
@@ -131,6 +133,7 @@ class ClaimState {
   std::uint32_t epoch_ = 0;
   bool is_displaced_ = false;
   bool is_unproven_ = false;
+  bool is_only_found_ = false;
   // These follow from the other claims at the endpoint.
   bool is_taken_ = false;
   bool is_duplicate_ = false;  // A key for which a member's claim speaks.
@@ -158,6 +161,8 @@ class Endpoints {
   void doubt(Instant now, std::uint32_t index, Doubt doubt);
   /// The task has answered what was asked at `asked_at`. A later doubt stays.
   void prove(Instant now, std::uint32_t index, Instant asked_at);
+  /// Of a key that is only found: there was a doubt before that.
+  void restore_doubt(Instant now, std::uint32_t index);
   void on_renewal(Instant now, std::uint32_t index);
   /// It has answered at its gossip address, so other members that name that address are not there. False if one of
   /// them has answered a later question: then this answer is out of date.

@@ -452,6 +452,38 @@ TEST_CASE("A key with a lease stays down after a lapse until that is renewed, or
   CHECK(!s.registry().endpoints()[s.registry().find("etcd:k")].awaits_renewal());
 }
 
+TEST_CASE("That a new sidecar finds a key does not answer the last one's doubt") {
+  using Kind = LeaseFact::Kind;
+  enum class Left : std::uint8_t { kOpen, kInMaintenance, kCheckStopped };
+  for (const Left left : {Left::kOpen, Left::kInMaintenance, Left::kCheckStopped}) {
+    for (const Duration etcd_takes : {0ms, 500ms}) {
+      for (const bool is_renewed : {true, false}) {
+        Stage s;
+        s.lease(Kind::kCanAsk);
+        s.key(leased_key("k", "shoal"));
+        s.run(1s);
+        auto& server = *s.haproxy().find("shoal", "shoal-etcd:k-8080");
+        const auto is_open = [&] { return server.admin == 0 && !server.is_check_stopped; };
+        if (left == Left::kInMaintenance)
+          s.registry().endpoints().doubt(s.now, s.registry().find("etcd:k"), Endpoints::Doubt::kCertain);
+        if (left == Left::kCheckStopped) server.check_status = kTimedOut;
+        server.check_down = left == Left::kCheckStopped;
+        s.run(7s);
+        REQUIRE(is_open() == (left == Left::kOpen));
+        s.start_sidecar();
+        s.run(etcd_takes);
+        s.key(leased_key("k", "shoal"));
+        s.lease(Kind::kCanAsk);
+        s.run(7s);
+        CHECK(is_open() == (left == Left::kOpen));
+        s.lease(is_renewed ? Kind::kRenewed : Kind::kCannotAsk, "etcd:k");
+        s.run(4s);
+        CHECK(is_open());
+      }
+    }
+  }
+}
+
 TEST_CASE("A check that passes just after a renewal needs no second one, but after a longer outage it does") {
   Stage s;
   s.lease(LeaseFact::Kind::kCanAsk);

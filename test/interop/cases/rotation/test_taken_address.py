@@ -62,6 +62,24 @@ def test_taken_address_is_not_served_from_a_file_after_its_etcd_key_has_expired(
 
 
 @test(seconds=150)
+def test_taken_address_stays_closed_when_a_new_sidecar_finds_the_dead_tasks_etcd_key(scene):
+    with site_of(scene, 3, modes=("runtime", "slots", "state-file"), with_etcd=True) as site:
+        old = site.task(2, "old", {"etcd": {"ttl": "10m"}}, PORT)
+        site.task(3, "stays")
+        site.wait_serving("old", "stays")
+        set_link(site, 2, "down")
+        old.kill()
+        stranger = PlainServer(site.hosts, 2, PORT, "stranger")
+        site.wait_all(lambda proxy: any(server.port == PORT and server.weight == 0
+                                        for server in proxy.haproxy.servers()), "the silent server closed")
+        with site.without_sidecars():
+            set_link(site, 2, "up")
+        site.task(3, "new")
+        site.wait_answers("stays", "new")
+        check(stranger.requests == 0, f"{stranger.requests} requests were misrouted")
+
+
+@test(seconds=150)
 def test_taken_address_is_not_held_by_the_floor_when_a_host_without_shoal_replaces_the_only_one(scene):
     with site_of(scene, 3, checks=RARE_CHECKS, hold=False) as site:
         set_link(site, 3, "down")
