@@ -68,7 +68,7 @@ void Endpoints::update(Instant now, std::uint32_t index, const Claim& claim) {
   const Claim before = std::exchange(state.claim_, claim);
   const bool is_new = before.order != claim.order || before.service != claim.service;
   if (is_new) {
-    state.arrived_at_ = now;
+    state.arrived_at_ = state.queued_at_ = now;
     state.is_displaced_ = state.is_displaced_ && before.order == claim.order;
     // A key that is put anew is another claim, which `prove` could not know.
     if (claim.is_key && before.order != claim.order && state.is_live()) on_renewal(now, index);
@@ -119,8 +119,9 @@ bool Endpoints::outranks(const ClaimState& rival, const ClaimState& other) {
   const bool is_later = rival.claim_.order > other.claim_.order;
   // Of the keys of one backend the first keeps the server, so that it does not go from one to the other.
   if (rival.claim_.is_key) {
-    return other.claim_.is_key && rival.claim_.backend == other.claim_.backend && !is_later &&
-           rival.claim_.has_server && !rival.claim_.is_refused;
+    const bool is_first = rival.queued_at_ == other.queued_at_ ? !is_later : rival.queued_at_ < other.queued_at_;
+    return other.claim_.is_key && rival.claim_.backend == other.claim_.backend && is_first && rival.claim_.has_server &&
+           !rival.claim_.is_refused;
   }
   if (other.claim_.is_key) return rival.is_live() && !other.is_live();
   // Of members the later one, but one that serves gives way only to another that serves, or still drains.
@@ -144,17 +145,30 @@ void Endpoints::rank_claims(Instant now, std::uint64_t service) {
     const auto speaks_for_it = [&](const ClaimState& member) { return speaks_for(member, key); };
     key.is_duplicate_ =
         key.claim_.is_key && key.stage() >= ClaimStage::kRemembered && find_at(service, speaks_for_it) != kNone;
+    const auto has_answered_first = [&](const ClaimState& next) {
+      return next.claim_.backend == key.claim_.backend && next.stage() == ClaimStage::kServing && !next.has_doubt() &&
+             !next.is_only_found() && next.is_proven_after_doubt_of(key);
+    };
+    if (key.claim_.is_key && key.has_doubt() && find_at(service, has_answered_first) != kNone)
+      key.queued_at_ = now + 1ns;
   });
   by_service_.each(service, [&](std::uint32_t i) {
     ClaimState& state = states_[i];
     const auto outranks_it = [&](const ClaimState& rival) { return outranks(rival, state); };
     const bool is_taken = state.claim_.has_server && (state.is_displaced_ || state.is_duplicate_ ||
                                                       (has_rivals && find_at(service, outranks_it) != kNone));
+    const bool was_queued =
+        std::exchange(state.is_queued_, is_taken && state.claim_.is_key && state.is_live() && !state.is_duplicate_);
     if (std::exchange(state.is_taken_, is_taken) != is_taken) {
       ++state.epoch_;
       changed_.insert(i);
-      // Whoever was there meanwhile has gone, which does not show that this one is back.
-      if (!is_taken && state.claim_.has_server && state.proved_at_ != now) add_doubt(now, i, Doubt::kCertain);
+      // Whoever was there meanwhile has gone, which does not show that this one is back. But the next key of a backend
+      // only goes on with the last one's server, and with its doubts.
+      const auto leaves_doubt = [&](const ClaimState& s) {
+        return s.has_doubt() && !state.is_proven_after_doubt_of(s);
+      };
+      const bool is_sure = state.proved_at_ == now || (was_queued && find_at(service, leaves_doubt) == kNone);
+      if (!is_taken && state.claim_.has_server && !is_sure) add_doubt(now, i, Doubt::kCertain);
     }
     if (!state.claim_.is_key && (has_keys || state.has_key_)) consult_key(now, i);
   });
@@ -170,7 +184,7 @@ void Endpoints::consult_key(Instant now, std::uint32_t member) {
   const bool has_key = key != kNone;
   bool is_excused = false;
   if (has_key && !state.is_live() && state.has_doubt()) {
-    if (states_[key].was_proven_since(state.doubted_at_ + 1ns)) clear_doubt(now, member);
+    if (states_[key].is_proven_after_doubt_of(state)) clear_doubt(now, member);
     if (state.has_doubt() && !states_[key].has_doubt()) add_doubt(now, key, Doubt::kLocal);
     is_excused = !states_[key].needs_proof(now);
   }
@@ -250,6 +264,9 @@ void Endpoints::add_doubt(Instant now, std::uint32_t index, Doubt doubt) {
   const bool is_unproven = state.claim_.lease_owner != 0 && is_watch_lost() && !can_ask(index);
   if (std::exchange(state.is_unproven_, is_unproven) != is_unproven) changed_.insert(index);
   ask(now, index);
+  by_service_.each(state.claim_.service, [&](std::uint32_t next) {
+    if (states_[next].is_queued_) ask(now, next);
+  });
   const Instant closes_at = doubt == Doubt::kLocal ? kNever : doubt == Doubt::kCertain ? now : answer_due(now);
   // Only for news: a change starts a probe, whose result may lead here again.
   if (state.needs_proof(now) && (!needed_proof || closes_at < state.closes_at_)) changed_.insert(index);
@@ -276,7 +293,7 @@ void Endpoints::prove(Instant now, std::uint32_t index, Instant asked_at) {
   state.asked_since_ = kNever;
   state.withheld_until_ = {};
   state.is_only_found_ = !has_watched_;
-  if (state.is_duplicate_) rank_claims(now, state.claim_.service);
+  if (state.is_duplicate_ || state.is_queued_) rank_claims(now, state.claim_.service);
 }
 
 void Endpoints::on_renewal(Instant now, std::uint32_t index) {

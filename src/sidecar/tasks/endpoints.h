@@ -117,6 +117,10 @@ class ClaimState {
   friend class Endpoints;
   [[nodiscard]] Claim::Stage stage() const { return is_displaced_ ? Claim::Stage::kLeft : claim_.stage; }
 
+  [[nodiscard]] bool is_proven_after_doubt_of(const ClaimState& other) const {
+    return was_proven_since(other.doubted_at_ + 1ns);
+  }
+
   Claim claim_;
   Instant arrived_at_{};
   Instant proved_at_ = kNever;
@@ -127,6 +131,7 @@ class ClaimState {
   Instant wait_ended_at_ = kNever;
   Instant withheld_until_{};
   Instant successor_due_{};
+  Instant queued_at_{};  // Of a key: its arrival, or when another of its backend answered a doubt first.
   // Of a key whose endpoint another task's key names for another backend.
   Instant unexcused_until_{};
   Instant barred_until_{};  // The other one was put later, so even a renewal does not help.
@@ -137,6 +142,7 @@ class ClaimState {
   // These follow from the other claims at the endpoint.
   bool is_taken_ = false;
   bool is_duplicate_ = false;  // A key for which a member's claim speaks.
+  bool is_queued_ = false;     // A key that only waits behind another of its backend.
   bool has_key_ = false;
   bool is_excused_by_key_ = false;
 };

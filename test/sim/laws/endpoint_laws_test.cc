@@ -1,4 +1,4 @@
-// Every sequence of events at one address, which two tasks of different backends and a stranger use in turn. The world
+// Every sequence of events at one address, which two tasks and a stranger use in turn. The world
 // knows who listens there, and what evidence the registry was given. SHOAL_LAWS=all goes deeper.
 #include <doctest/doctest.h>
 
@@ -16,6 +16,7 @@ enum class Source : std::uint8_t { kGossip, kEtcd, kStateFile };
 struct Setup {
   std::array<Source, 2> sources;
   bool shares_gossip_port;
+  bool shares_backend = false;  // Of two keys: either one's server will do for both.
 };
 
 // The first six exist for each task.
@@ -61,7 +62,8 @@ class World {
     if (event == kStrangerStarts) listener_ = kStranger;
     for (Task& task : tasks_) {
       if (event != kGapIsSeen || !task.is_known) continue;
-      registry_.endpoints().doubt(now_, task.record, Endpoints::Doubt::kEverywhere);
+      const bool has_server = !setup_.shares_backend || !registry_.endpoints()[task.record].is_taken();
+      if (has_server) registry_.endpoints().doubt(now_, task.record, Endpoints::Doubt::kEverywhere);
       task.add_doubt(now_);
     }
     if (event < kListenerDies) apply_to_task(event / kOfATask, static_cast<Event>(event % kOfATask));
@@ -82,6 +84,11 @@ class World {
       const bool is_last_member = who == 1 && !is_key(who) && !task.is_called_failed && task.doubted_since == kNever;
       if (is_last_member && ownership != Ownership::kOwned) return "taken by its dead predecessor";
       const Task& other = tasks_[1 - who];
+      if (setup_.shares_backend && listener_ == who && !task.is_called_failed && task.doubted_since == kNever) {
+        const bool is_others =
+            other.is_known && registry_.endpoints()[other.record].verdict(now_).ownership == Ownership::kOwned;
+        if (ownership != Ownership::kOwned && !is_others) return "closed although a key of its backend is proven";
+      }
       const bool is_alone = !other.is_known || other.is_called_failed || !is_key(who);
       const bool has_just_proved = listener_ == who && task.proved_at == now_ && !task.is_called_failed;
       if (has_just_proved && is_alone && ownership != Ownership::kOwned)
@@ -119,7 +126,7 @@ class World {
   [[nodiscard]] announce::Announcement announcement(int who) {
     announce::Announcement out;
     out.port = out.bound_port = 8080;
-    out.pool.assign_cut(who == 0 ? "web" : "api");
+    out.pool.assign_cut(who == 0 || setup_.shares_backend ? "web" : "api");
     if (!is_key(who)) out.generation = {1, ++tasks_[who].seq};
     return out;
   }
@@ -139,7 +146,7 @@ class World {
     if (event == kStarts) {
       listener_ = who;
       task.has_started = task.is_known = true;
-      if (who == 1) tasks_[0].add_doubt(now_);
+      if (who == 1 && !setup_.shares_backend) tasks_[0].add_doubt(now_);
       if (setup_.sources[who] == Source::kStateFile) {
         task.record =
             registry_.remember(now_, {announce::NodeName(name(who)), host_, announcement(who), gossip_port(who)});
@@ -222,6 +229,8 @@ TEST_CASE("An address is a task's only while its last proof is newer than the la
       }
     }
   }
+  std::vector<int> events;
+  tried += explore({{Source::kEtcd, Source::kEtcd}, false, true}, events, depth);
   MESSAGE(tried, " sequences of up to ", depth, " events");
   CHECK(tried > 100'000);
 }

@@ -303,6 +303,48 @@ TEST_CASE("A dead task's key that waits behind another of its backend does not s
   CHECK(!s.standing("etcd:second", 0).in_rotation);
 }
 
+TEST_CASE("The next key of a backend at an endpoint needs a proof only after a doubt about the first") {
+  Stage s;
+  s.lease(LeaseFact::Kind::kCanAsk);
+  KeyFact first = leased_key("first", "shoal");
+  s.key(first);
+  s.run(1s);
+  const auto doubt = [&] {
+    s.registry().endpoints().doubt(s.now, s.registry().find("etcd:first"), Endpoints::Doubt::kCertain);
+    s.run(1s);
+  };
+  const auto put_next = [&] {
+    s.key(leased_key("next", "shoal"));
+    s.run(1s);
+  };
+  first.status = MemberStatus::kFailed;
+  SUBCASE("without one it goes on when the first expires") {
+    put_next();
+    s.key(first);
+    for (int ms = 0; ms < 100; ++ms) {
+      REQUIRE(s.haproxy().serving("shoal") >= 2);
+      s.run(1ms);
+    }
+  }
+  SUBCASE("its put is that proof") {
+    doubt();
+    put_next();
+  }
+  SUBCASE("or else its renewal") {
+    put_next();
+    doubt();
+    SUBCASE("before the first expires") {}
+    SUBCASE("after that") { s.key(first); }
+    s.run(5s);
+    CHECK(s.haproxy().serving("shoal") == 1);
+    REQUIRE(s.registry().endpoints()[s.registry().find("etcd:next")].awaits_renewal());
+    s.lease(LeaseFact::Kind::kRenewed, "etcd:next");
+  }
+  s.run(1s);
+  CHECK(s.standing("etcd:next", 0).in_rotation);
+  CHECK(s.haproxy().serving("shoal") == 2);
+}
+
 TEST_CASE("A living key that waits behind another is not compared again each time that etcd returns") {
   Stage s;
   s.key(leased_key("first", "shoal"));

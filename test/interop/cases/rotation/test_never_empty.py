@@ -95,6 +95,32 @@ def test_never_empty_while_the_task_is_cut_off_from_etcd_and_the_sidecar_restart
         restart_the_sidecars(site, servers)
 
 
+@test(seconds=150)
+def test_never_empty_when_the_etcd_key_of_the_last_task_at_the_same_address_expires(scene):
+    with site_of(scene, 2, with_etcd=True, **SITE) as site:
+        PlainServer(site.hosts, 2, PORT, "only")
+        settings = {"role": "task", "task": {"backend": POOL, "attach": PORT}}
+        old = site.shoal(2, "old", settings).start()
+        wait_served(site, {POOL: "only"})
+        site.shoal(2, "new", settings).start()
+        wait_until(lambda: len(site.etcd.get()) == 2, 30, "both keys", every=0.2)
+        with always_served(site, {POOL: "only"}, "when the old key expired"):
+            old.kill()
+            site.wait_all(lambda proxy: serving_nodes(proxy) == {"new"}, "the new task's server")
+
+
+@test(seconds=150)
+def test_a_new_task_serves_before_the_etcd_key_of_a_dead_one_at_its_address_expires(scene):
+    with site_of(scene, 2, with_etcd=True, **SITE) as site:
+        old = site.task(2, "old", {"etcd": {"ttl": "10m"}}, PORT)
+        site.task(2, "stays")
+        site.wait_serving("old", "stays")
+        old.kill()
+        site.wait_all(lambda proxy: serving_nodes(proxy) == {"stays"}, "the dead task's server down")
+        site.task(2, "new", port=PORT)
+        site.wait_answers("new", "stays")
+
+
 def attach(site, host, name, backend, program):
     """It is slow to get ready, so the sidecars see it starting."""
     settings = {"role": "task", "task": {"backend": backend, "attach": PORT}, "worker": {"ready": "delay:1s"}}
