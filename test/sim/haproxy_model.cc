@@ -203,12 +203,15 @@ std::string HaproxyProcess::text(std::string_view words, bool one_line_feed_on_2
 }
 
 /// A real connection keeps its level. Here the level changes at any time, to get refusals in every state, but never
-/// between the two commands that bring a server into rotation: no HAProxy denies the first and takes the second.
+/// between the two commands that bring a server in or take it out: no HAProxy denies the first and takes the second.
 bool HaproxyProcess::denies(const Words& words) {
   const std::size_t slash = words[2].find('/');
   ModelPool* pool = slash == std::string_view::npos ? nullptr : find_pool(words[2].substr(0, slash));
   ModelServer* server = pool == nullptr ? nullptr : pool->find_named(words[2].substr(slash + 1));
   if (server == nullptr) return permission_denied;
+  const bool lacks_first =
+      std::exchange(server->was_denied_weight_0, permission_denied && words[3] == "weight" && words[4] == "0");
+  if (lacks_first && !permission_denied && server->admin == 0 && words[3] == "state") return true;
   const bool enables = (words[0] == "enable" && words[1] == "server") || words[4] == "ready";
   if (server->admin != 0 ? enables : words[4] == "maint") server->was_denied = permission_denied;
   return permission_denied || (server->was_denied && server->admin != 0 && words[3] == "weight" && words[4] != "0");
@@ -248,7 +251,8 @@ std::string HaproxyProcess::execute(Instant now, Hand hand, std::string_view lin
   std::string answer;
   if (words[1] == "health") {
     server->checks = server->has_check && words[0] == "enable";
-    if (!server->has_check && words[0] == "enable") answer = "Health check was not configured on this server, cannot enable.\n";
+    if (!server->has_check && words[0] == "enable")
+      answer = "Health check was not configured on this server, cannot enable.\n";
   } else if (words[0] == "enable") {
     set_admin(now, *server, 0);
   } else if (words[0] == "disable") {

@@ -33,17 +33,17 @@ struct ModelServer {
   std::uint32_t initial_weight = 1;
   std::uint32_t told_weight = 1;  // Of `show stat`: what was set since the add, not what that line said.
   bool has_check = false;
-  bool checks = false;         // `enable health`
-  bool check_down = false;     // HAProxy's own check has failed, or somebody said so.
-  bool check_passed = false;   // The last one that ran.
-  std::uint32_t check_status = 1;  // srv_check_status: none yet; 6 = it has connected, 8 = it has not.
-  std::uint32_t unchanged_sec = 9;  // Since a check has changed its state.
+  bool checks = false;               // `enable health`
+  bool check_down = false;           // HAProxy's own check has failed, or somebody said so.
+  bool check_passed = false;         // The last one that ran.
+  std::uint32_t check_status = 1;    // srv_check_status: none yet; 6 = it has connected, 8 = it has not.
+  std::uint32_t unchanged_sec = 9;   // Since a check has changed its state.
   std::uint32_t check_failures = 0;  // How often a check has taken it down.
-  bool init_down = false;      // `init-state down`: so it is after each maintenance, until a check passes.
-  bool has_slowstart = false;  // So it ramps when it is enabled.
-  bool has_cookie = false;     // A value of the pool's cookie leads to it.
-  std::uint64_t serial = 0;    // Never used twice in one host.
-  std::string next_address;    // 3.x takes it a moment after its answer.
+  bool init_down = false;            // `init-state down`: so it is after each maintenance, until a check passes.
+  bool has_slowstart = false;        // So it ramps when it is enabled.
+  bool has_cookie = false;           // A value of the pool's cookie leads to it.
+  std::uint64_t serial = 0;          // Never used twice in one host.
+  std::string next_address;          // 3.x takes it a moment after its answer.
   std::uint16_t next_port = 0;
   Instant moves_at = kNever;
 
@@ -52,7 +52,8 @@ struct ModelServer {
   std::uint32_t uncounted = 0;  // Given to it by a thread that has not counted them yet.
   std::uint32_t idle = 0;       // Connections kept for reuse.
   bool has_idle_pool = false;
-  bool was_denied = false;  // A command that enables it or takes it out; its state has not been set since.
+  bool was_denied_weight_0 = false;  // As the last command about it.
+  bool was_denied = false;           // A command that enables it or takes it out; its state has not been set since.
 
   Instant maintenance_since = kNever;
   Instant maintenance_before{}, maintenance_left{};  // The one before.

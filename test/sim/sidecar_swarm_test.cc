@@ -73,10 +73,14 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       57113,               // A task that had responded was expected to give way to an unready one.
       31325,               // The polls of a server that the floor had released were counted as idle talk.
       50102, 71940, 82980, // A server that accepts connections was expected to go before its task was forgotten.
-      36935, 47460,               // A server served on beside its successor, which an operator had closed.
+      36935,               // A server served on beside its successor, which an operator had closed.
       18290, 40100, 40637, // A drain by hand was expected to stay open while its task was unproven.
       21072,               // A drain was closed just after the operator had undone it.
       26946,               // A free slot was expected to stay closed for its next task.
+      47460,               // The slot of a start that was replaced was taken for another task's.
+      52941,               // The model denied the first command that takes a server out, and took the second.
+      66749,               // The floor held an unready task's server at the address that the task had left.
+      67370,               // A drain overlooked the requests that came through its predecessor's slot.
   };
   // clang-format on
   for (const std::uint64_t seed : kSeeds) {

@@ -539,9 +539,15 @@ void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord
   sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix());
   if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
   // No event says when this ends: the task repeats its departure until it is drained.
-  if (status.drained && task.departs()) {
-    status.drained = !old_.has_unread() && !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
-  }
+  if (!status.drained || !task.departs()) return;
+  status.drained = !old_.has_unread() && !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
+  // The server of its predecessor at that endpoint has sent it requests too.
+  registry_.endpoints().each_at(task.endpoint(), [&](std::uint32_t index) {
+    const Server* const other = registry_.endpoints()[index].is_taken() ? find(registry_[index]) : nullptr;
+    if (other == nullptr || other->backend != task.announcement->pool.view() || !session_.is_up()) return;
+    const Observed& shown = other->observed();
+    if (same_place(shown.address, task.endpoint()) && !shown.drained) status.drained = false;
+  });
 }
 
 void HaproxyInstance::explain(const TaskRecord& task, announce::Standing& status) const {

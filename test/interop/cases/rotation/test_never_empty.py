@@ -128,7 +128,8 @@ def attach(site, host, name, backend, program):
 
 
 def serving_nodes(proxy):
-    return {row["node"] for row in proxy.sidecar.get("/v1/servers")["servers"] if row["state"] == "serving"}
+    rows = proxy.sidecar.get("/v1/servers")["servers"]
+    return {row["node"] or row["key"].rpartition("/")[2] for row in rows if row["state"] == "serving"}
 
 
 def kill(site, *tasks):
