@@ -36,9 +36,7 @@ void Core::begin_input(Instant now, const Outbox& out) {
 void Core::on_wish(Instant now, std::string_view node, announce::Wish wish, Outbox& out) {
   begin_input(now, out);
   registry_.set_wish(node, wish);
-  if (shared_.shares.is_active()) {
-    registry_.each_of_node(registry_.find(node), [this](std::uint32_t index) { regroup(index); });
-  }
+  registry_.each_of_node(registry_.find(node), [this](std::uint32_t index) { regroup(index); });
   pump(now, out);
 }
 

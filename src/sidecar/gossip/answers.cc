@@ -11,12 +11,14 @@ using announce::TaskState;
 
 /// The part of an answer that all have.
 template <typename AnyAnswer>
-AnyAnswer begin(const announce::Standing& standing) {
+AnyAnswer begin(const announce::Standing& standing, bool is_pending) {
   AnyAnswer answer;
   answer.server = standing.server;
   answer.proxies_up = standing.proxies_up;
   answer.proxies_total = standing.proxies_total;
   answer.watch = standing.watch;
+  answer.pending = is_pending;
+  if (is_pending) answer.reason_text = standing.reason_text;
   return answer;
 }
 
@@ -57,10 +59,13 @@ bool is_settled(const Question& asked, const TaskRecord& record, const announce:
 }
 
 announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord& record,
-                                         const announce::Standing& standing) {
-  auto answer = begin<announce::AnnounceAnswer>(standing);
+                                         const announce::Standing& standing, bool is_pending) {
+  auto answer = begin<announce::AnnounceAnswer>(standing, is_pending);
   answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected + standing.proxies_standby;
-  if (is_claim(asked, record)) {
+  if (is_pending && is_claim(asked, record))
+    answer.reason_text =
+        ReasonText("the task has not answered the sidecar's query; check that its gossip port is open");
+  if (is_pending || is_claim(asked, record)) {
     answer.pending = true;
   } else if (is_another_start(asked, record)) {
     answer.reason = Reason::kRetry;
@@ -83,36 +88,16 @@ announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord
   return answer;
 }
 
-announce::DepartAnswer answer_depart(const announce::Standing& standing) {
-  auto answer = begin<announce::DepartAnswer>(standing);
+announce::DepartAnswer answer_depart(const announce::Standing& standing, bool is_pending) {
+  auto answer = begin<announce::DepartAnswer>(standing, is_pending);
   answer.in_flight = standing.in_flight;
+  if (is_pending) return answer;
   answer.accepted = standing.out;
   answer.drained = standing.out && standing.drained;
   if (standing.out) return answer;
   answer.pending = standing.reason == Reason::kNone;
   answer.reason = standing.reason;
   answer.reason_text = standing.reason_text;
-  return answer;
-}
-
-announce::AnnounceAnswer pending_announce(const Question& asked, const TaskRecord& record,
-                                          const announce::Standing& standing) {
-  auto answer = begin<announce::AnnounceAnswer>(standing);
-  answer.proxies_in_rotation = standing.proxies_in_rotation + standing.proxies_ejected + standing.proxies_standby;
-  answer.pending = true;
-  answer.reason_text = standing.reason_text;
-  if (is_claim(asked, record)) {
-    answer.reason_text =
-        ReasonText("the task has not answered the sidecar's query; check that its gossip port is open");
-  }
-  return answer;
-}
-
-announce::DepartAnswer pending_depart(const announce::Standing& standing) {
-  auto answer = begin<announce::DepartAnswer>(standing);
-  answer.pending = true;
-  answer.reason_text = standing.reason_text;
-  answer.in_flight = standing.in_flight;
   return answer;
 }
 

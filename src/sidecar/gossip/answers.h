@@ -27,14 +27,9 @@ inline constexpr std::string_view kHasDeparted = "this instance of the node has 
 /// HAProxy is as the task wants it, or will not be without a change: there is nothing to wait for.
 [[nodiscard]] bool is_settled(const Question& asked, const TaskRecord& record, const announce::Standing& standing);
 
-/// As it stands now.
+/// As it stands now. `is_pending`: it is not settled, and has waited as long as it may.
 [[nodiscard]] announce::AnnounceAnswer answer_announce(const Question& asked, const TaskRecord& record,
-                                                       const announce::Standing& standing);
-[[nodiscard]] announce::DepartAnswer answer_depart(const announce::Standing& standing);
-
-/// To one that has waited as long as it may.
-[[nodiscard]] announce::AnnounceAnswer pending_announce(const Question& asked, const TaskRecord& record,
-                                                        const announce::Standing& standing);
-[[nodiscard]] announce::DepartAnswer pending_depart(const announce::Standing& standing);
+                                                       const announce::Standing& standing, bool is_pending);
+[[nodiscard]] announce::DepartAnswer answer_depart(const announce::Standing& standing, bool is_pending);
 
 }  // namespace shoal::sidecar

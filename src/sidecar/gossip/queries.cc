@@ -209,23 +209,16 @@ void Queries::wait_or_answer(Instant now, const Question& asked, std::uint64_t r
 }
 
 void Queries::answer(const Question& asked, std::uint64_t ref, const TaskRecord& record,
-                     const announce::Standing& standing, TaskOutbox& out) const {
-  const bool departs = asked.kind == QueryKind::kDepart;
-  out.add(Answer{ref, departs ? out.encode(answer_depart(standing))
-                              : out.encode(with_offer(answer_announce(asked, record, standing)))});
-}
-
-announce::AnnounceAnswer Queries::with_offer(announce::AnnounceAnswer answer) const {
-  answer.takes_lifelines = options_.takes_lifelines;
-  return answer;
+                     const announce::Standing& standing, TaskOutbox& out, bool is_pending) const {
+  if (asked.kind == QueryKind::kDepart) return out.add(Answer{ref, out.encode(answer_depart(standing, is_pending))});
+  announce::AnnounceAnswer reply = answer_announce(asked, record, standing, is_pending);
+  reply.takes_lifelines = options_.takes_lifelines;
+  out.add(Answer{ref, out.encode(reply)});
 }
 
 void Queries::answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record,
                              TaskOutbox& out) const {
-  const announce::Standing standing = standings_.standing(record);
-  const bool departs = asked.kind == QueryKind::kDepart;
-  out.add(Answer{ref, departs ? out.encode(pending_depart(standing))
-                              : out.encode(with_offer(pending_announce(asked, record, standing)))});
+  answer(asked, ref, record, standings_.standing(record), out, true);
 }
 
 void Queries::refuse(QueryKind kind, std::uint64_t ref, Reason reason, std::string_view text, TaskOutbox& out) {

@@ -108,8 +108,7 @@ class Queries final {
   void wait_or_answer(Instant now, const Question& asked, std::uint64_t ref, std::uint32_t index,
                       const announce::Standing& standing, TaskOutbox& out);
   void answer(const Question& asked, std::uint64_t ref, const TaskRecord& record, const announce::Standing& standing,
-              TaskOutbox& out) const;
-  [[nodiscard]] announce::AnnounceAnswer with_offer(announce::AnnounceAnswer answer) const;
+              TaskOutbox& out, bool is_pending = false) const;
   void answer_pending(const Question& asked, std::uint64_t ref, const TaskRecord& record, TaskOutbox& out) const;
   static void refuse(QueryKind kind, std::uint64_t ref, announce::Reason reason, std::string_view text,
                      TaskOutbox& out);

@@ -87,11 +87,7 @@ struct Options {
 }
 
 struct Counts {
-  std::uint64_t malformed_rows = 0;
-  std::uint64_t table_full = 0;
-  std::uint64_t events_dropped = 0;
   std::uint64_t batches = 0;
-  std::uint64_t commands = 0;
   std::uint64_t holds = 0;            // How often the floor began to hold a server.
   std::uint64_t members_refused = 0;  // How often haproxy.backend.NAME.members began to keep a task out.
 };

@@ -21,10 +21,7 @@ std::uint32_t Adoption::on_row(const haproxy::ServerRow& row, Reporter& report) 
       return ServerTable::kNone;
     }
     index = table_.find_or_add(*backend, *name);
-    if (index == ServerTable::kNone) {
-      ++report.counts().table_full;
-      return ServerTable::kNone;
-    }
+    if (index == ServerTable::kNone) return ServerTable::kNone;
     table_[index].adoption.stage_ = Foreign::kStands;
   }
   has_adopted_ = true;

@@ -76,10 +76,7 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   const std::uint32_t slot = has_none ? slots_.find_orphan(record) : SlotTable::kNone;
   const std::uint32_t old_row = has_none && session_.has_old() ? old_.find_unclaimed_slot(task) : ServerTable::kNone;
   const bool needs_row = wants_server || slot != SlotTable::kNone || old_row != ServerTable::kNone;
-  if (row == ServerTable::kNone && needs_row) {
-    row = table_.find_or_add(*backend, task.server);
-    if (row == ServerTable::kNone) ++shared_.changes.counts.table_full;
-  }
+  if (row == ServerTable::kNone && needs_row) row = table_.find_or_add(*backend, task.server);
   if (row == ServerTable::kNone) return;
   Server& server = table_[row];
   // One that was in rotation before its announcement says nothing of how long that takes.
@@ -310,10 +307,8 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   const bool has_counts = has_read_ && requests_.add_queries(now, reads_table, backends_, session_);
   const bool has_shutdowns = has_read_ && shutdowns_.add_commands(session_);
   if (!has_steps && !has_shutdowns && !reads_table && !has_polls && !has_counts) return;
-  const std::size_t commands = batch_.send(now, out.session(number_));
+  counts_.commands += batch_.send(now, out.session(number_));
   sent_at_ = now;
-  counts_.commands += commands;
-  report.counts().commands += commands;
   ++report.counts().batches;
 }
 

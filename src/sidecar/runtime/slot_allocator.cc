@@ -66,16 +66,13 @@ void SlotAllocator::begin_table() {
   for (std::uint32_t i = 0; i < slots_.size(); ++i) slots_[i].seen = false;
 }
 
-bool SlotAllocator::on_row(const haproxy::BackendName& backend, const haproxy::ServerRow& row, Reporter& report) {
+bool SlotAllocator::on_row(const haproxy::BackendName& backend, const haproxy::ServerRow& row) {
   const auto number = slot_number(row.server, registry_.server_prefix());
   if (!number) return false;
   const std::uint32_t backend_number = table_.number_backend(backend);
   const std::uint32_t index =
       backend_number < ServerTable::kBackendsMax ? slots_.find_or_add(backend_number, *number) : SlotTable::kNone;
-  if (index == SlotTable::kNone) {
-    ++report.counts().table_full;
-    return true;
-  }
+  if (index == SlotTable::kNone) return true;
   Slot& slot = slots_[index];
   slot.seen = true;
   slot.row = row;

@@ -34,7 +34,7 @@ class SlotAllocator {
   // Reading HAProxy's table: begin, each row, end, and then `match` for each slot.
   void begin_table();
   /// False if the row is no slot's.
-  [[nodiscard]] bool on_row(const haproxy::BackendName& backend, const haproxy::ServerRow& row, Reporter& report);
+  [[nodiscard]] bool on_row(const haproxy::BackendName& backend, const haproxy::ServerRow& row);
   void end_table(Reporter& report);
   struct Match {
     std::uint32_t row = ServerTable::kNone;  // The server that the slot's row describes.

@@ -21,7 +21,6 @@ TableReader::Result TableReader::read_table(Instant now, std::string_view reply,
   }
   adoption_.end_table();
   slots_.end_table(report);
-  report.counts().malformed_rows += reader.malformed();
 
   Result result = Result::kRead;
   for (std::uint32_t slot = 0; slot < slots_.slots().size(); ++slot) {
@@ -46,10 +45,8 @@ std::uint32_t TableReader::find_or_add_row(const haproxy::ServerRow& shown, Repo
   }
   const auto backend = haproxy::BackendName::parse(shown.backend);
   const auto name = haproxy::ServerName::parse(shown.server);
-  if (!backend || !name || slots_.on_row(*backend, shown, report)) return ServerTable::kNone;
-  const std::uint32_t row = table_.find_or_add(*backend, *name);
-  if (row == ServerTable::kNone) ++report.counts().table_full;
-  return row;
+  if (!backend || !name || slots_.on_row(*backend, shown)) return ServerTable::kNone;
+  return table_.find_or_add(*backend, *name);
 }
 
 bool TableReader::read_row(Instant now, std::uint32_t row, std::string_view reply, Reporter& report) {

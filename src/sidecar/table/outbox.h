@@ -90,7 +90,7 @@ class Outbox {
   [[nodiscard]] haproxy::SessionOutbox& session(std::size_t proxy) { return sessions_[proxy]; }
 
   FixedVector<Connect> connects{Connects::kOpenMax};  // Never full: no more are open at once.
-  FixedVector<Event> events{kEventsMax};  // StandingChanged waits for room; log lines over it are counted, dropped.
+  FixedVector<Event> events{kEventsMax};              // StandingChanged waits for room; log lines over it are dropped.
 
   FixedVector<WouldSend> would_send;  // Empty unless it was made for a dry run. What does not fit comes later.
 

@@ -5,10 +5,7 @@
 namespace shoal::sidecar {
 
 Event* Reporter::log(EventKind kind, std::string_view text) {
-  if (out_.events.full()) {
-    ++changes_.counts.events_dropped;
-    return nullptr;
-  }
+  if (out_.events.full()) return nullptr;
   Event& event = out_.events.emplace_back();
   event.kind = kind;
   event.proxy = instance_;

@@ -29,7 +29,7 @@ class Reporter {
   Reporter(std::uint8_t instance, const Registry& registry, Changes& changes, Outbox& out)
       : instance_(instance), registry_(registry), changes_(changes), out_(out) {}
 
-  /// These return the event, for further fields; null if the outbox is full, which is counted.
+  /// These return the event, for further fields; null if the outbox is full.
   Event* log(EventKind kind, std::string_view text = {});
   Event* log(EventKind kind, const TaskRecord& task, std::string_view text = {});
   Event* log(EventKind kind, const Server& server, std::string_view text = {});

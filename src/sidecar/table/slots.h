@@ -57,7 +57,7 @@ struct PoolNote {
 class SlotTable {
  public:
   static constexpr std::uint32_t kNone = Slot::kNone;
-  static constexpr std::size_t kSlotsMax = 4096;  // Of all pools of one HAProxy. More are left alone, and counted.
+  static constexpr std::size_t kSlotsMax = 4096;  // Of all pools of one HAProxy. More are left alone.
 
   /// `pools_max`: the greatest pool number.
   explicit SlotTable(std::size_t pools_max);

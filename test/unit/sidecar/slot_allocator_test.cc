@@ -16,7 +16,7 @@ struct Fixture : Parts {
   std::uint32_t read(haproxy::ServerRow row) {
     row.server = "shoal-1";
     slots.begin_table();
-    REQUIRE(slots.on_row(backend_named("shoal"), row, report));
+    REQUIRE(slots.on_row(backend_named("shoal"), row));
     slots.end_table(report);
     match = slots.match(now, 0);
     if (match.row != ServerTable::kNone) table[match.row].observe(now, row);
