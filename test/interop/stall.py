@@ -3,45 +3,79 @@
 
     test/interop/stall.py test/interop/run.py --repeat 10 WORD
 
-Rare races show much sooner. The pauses are made with ptrace, so a parent does not see its child stop. Three failures
-are this tool's own: LeakSanitizer cannot run, a core dump may be cut short, and a new HAProxy may get EINTR while it
-takes the sockets over.
+Rare races show much sooner. The pauses are made with ptrace, so a parent does not see its child stop. The last line says
+how long they really were. Without the right to real-time priority, they grow far beyond --max-ms on a busy machine.
+
+LeakSanitizer needs ptrace itself, and is turned off. Except on x86-64, a pause can make `haproxy -x` fail.
 """
 import argparse
 import contextlib
 import ctypes
+import errno
 import os
 import random
+import resource
 import signal
 import subprocess
 import sys
 import time
 
-from rig import children_of
-
+PTRACE_PEEKUSER, PTRACE_POKEUSER = 3, 6
 PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 24, 0x4206, 0x4207
 PTRACE_O_TRACESYSGOOD = 1
 WAIT_ALL_THREADS = 0x40000000
 TICK_SECONDS, SCAN_SECONDS = 0.005, 0.1
 CALLS_MAX = 20
+NO_LEAK_CHECK = "detect_leaks=0"
+ASAN_PAGES_MIN = (16 << 40) // resource.getpagesize()  # It maps 20 TiB.
 ptrace = ctypes.CDLL(None).ptrace
-ptrace.argtypes = [ctypes.c_long] * 4
+ptrace.argtypes, ptrace.restype = [ctypes.c_long] * 4, ctypes.c_long
 
 
-def threads_below(pid):
-    found = []
-    for child in children_of(pid):
-        with contextlib.suppress(OSError):
-            found += map(int, os.listdir(f"/proc/{child}/task"))
-        found += threads_below(child)
-    return found
+def proc_file(pid, name):
+    with open(f"/proc/{pid}/{name}", "rb", buffering=0) as f:
+        return f.read()
 
 
-def reads_unix_socket(thread):
-    """A pause ends such a read with EINTR if it has a timeout, which no busy machine does. `haproxy -x` gives up."""
-    with contextlib.suppress(OSError), open(f"/proc/{thread}/wchan", encoding="ascii") as f:
-        return f.read().startswith("unix_stream")
-    return False
+class Descendants:
+    """Reads each process's parent once. To walk the tree would take a file for each thread in each scan."""
+
+    def __init__(self, root):
+        self._root, self._known = root, {}
+
+    def _has(self, pid):
+        if pid not in self._known:
+            try:
+                parent = int(proc_file(pid, "stat").rpartition(b")")[2].split()[1])
+            except OSError:
+                return False
+            self._known[pid] = parent == self._root or self._has(parent)
+        return self._known[pid]
+
+    def now(self):
+        pids = [int(name) for name in os.listdir("/proc") if name.isdigit()]
+        self._known = {pid: self._known[pid] for pid in pids if pid in self._known}
+        return list(filter(self._has, pids))
+
+
+def is_spared(pid):
+    """Where ptrace does what no busy machine does."""
+    if os.getpriority(os.PRIO_PROCESS, pid) > os.getpriority(os.PRIO_PROCESS, 0):
+        return True  # A build in the background. PTRACE_SEIZE would wait for its exec, and all pauses with it.
+    with contextlib.suppress(PermissionError):
+        if resource.prlimit(pid, resource.RLIMIT_CORE)[0] not in (0, resource.getrlimit(resource.RLIMIT_CORE)[0]):
+            return True  # It wants a core dump, which would be cut short.
+    is_sanitized = int(proc_file(pid, "statm").split()[0]) > ASAN_PAGES_MIN
+    return is_sanitized and NO_LEAK_CHECK.encode() not in proc_file(pid, "environ")
+
+
+def undo_interruption(thread):
+    """PTRACE_INTERRUPT ends a recvmsg that has a timeout with EINTR, and `haproxy -x` gives up. This makes the kernel
+    repeat the call, unless a signal handler runs."""
+    rax, orig_rax, recvmsg, erestartnohand = 80, 120, 47, 514
+    if (os.uname().machine == "x86_64" and ptrace(PTRACE_PEEKUSER, thread, orig_rax, 0) == recvmsg
+            and ptrace(PTRACE_PEEKUSER, thread, rax, 0) == -errno.EINTR):
+        ptrace(PTRACE_POKEUSER, thread, rax, -erestartnohand)
 
 
 class Pauses:
@@ -50,25 +84,31 @@ class Pauses:
     def __init__(self, seconds_max):
         self._seconds_max = seconds_max
         self._steps_left, self._paused_until = {}, {}
+        self.count, self.overrun_max = 0, 0.0
 
-    def _follows_process_of(self, thread):
+    def choose_in(self, pid, chance):
         """One thread of a process at a time. An exec waits until we have reaped the traced ones, and PTRACE_SEIZE
         waits for the exec: a deadlock."""
-        try:
-            threads = map(int, os.listdir(f"/proc/{thread}/task"))
-        except OSError:
-            return True
-        return any(each in self._steps_left or each in self._paused_until for each in threads)
-
-    def choose(self, thread):
-        if self._follows_process_of(thread) or reads_unix_socket(thread):
+        if self._follows(pid):
             return
+        with contextlib.suppress(OSError):
+            threads = list(map(int, os.listdir(f"/proc/{pid}/task")))
+            chosen = next((thread for thread in threads if random.random() < chance), None)
+            if chosen and not any(map(self._follows, threads)) and not is_spared(pid):
+                self._follow(chosen)
+
+    def _follows(self, thread):
+        return thread in self._steps_left or thread in self._paused_until
+
+    def _follow(self, thread):
         if ptrace(PTRACE_SEIZE, thread, 0, PTRACE_O_TRACESYSGOOD) == 0:
             ptrace(PTRACE_INTERRUPT, thread, 0, 0)
             self._steps_left[thread] = 2 * random.randrange(CALLS_MAX)  # It stops before and after each.
 
     def on_status(self, thread, status):
         steps = self._steps_left.pop(thread, 0)
+        if status >> 16 != 0:
+            undo_interruption(thread)
         if not os.WIFSTOPPED(status):
             self._paused_until.pop(thread, None)
         elif os.WSTOPSIG(status) & 0x7f != signal.SIGTRAP:
@@ -80,14 +120,22 @@ class Pauses:
         else:
             self._paused_until[thread] = time.monotonic() + random.uniform(0, self._seconds_max)
 
-    def resume_due(self, now):
+    def resume_due(self):
+        now = time.monotonic()
         for thread in [thread for thread, until in self._paused_until.items() if until <= now]:
-            if ptrace(PTRACE_DETACH, thread, 0, 0) == 0 or not os.path.exists(f"/proc/{thread}"):
+            if ptrace(PTRACE_DETACH, thread, 0, 0) == 0:
+                self.count += 1
+                self.overrun_max = max(self.overrun_max, now - self._paused_until.pop(thread))
+            elif not os.path.exists(f"/proc/{thread}"):
                 del self._paused_until[thread]
 
 
 def run(command, pauses, rate):
-    process = subprocess.Popen(command)
+    process = subprocess.Popen(command, env={**os.environ, "LSAN_OPTIONS": NO_LEAK_CHECK})
+    descendants = Descendants(process.pid)
+    # A followed thread waits for us twice at each system call, so any wait of ours for a processor is multiplied.
+    with contextlib.suppress(PermissionError):
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])
     choose_at = 0
     while True:
@@ -95,13 +143,12 @@ def run(command, pauses, rate):
             if found[0] == process.pid:
                 return os.waitstatus_to_exitcode(found[1])
             pauses.on_status(*found)
-        now = time.monotonic()
-        pauses.resume_due(now)
-        if now >= choose_at:
-            choose_at = now + SCAN_SECONDS
-            for thread in threads_below(process.pid):
-                if random.random() < rate * SCAN_SECONDS:
-                    pauses.choose(thread)
+            pauses.resume_due()
+        pauses.resume_due()
+        if time.monotonic() >= choose_at:
+            for pid in descendants.now():
+                pauses.choose_in(pid, rate * SCAN_SECONDS)
+            choose_at = time.monotonic() + SCAN_SECONDS
         signal.sigtimedwait([signal.SIGCHLD], TICK_SECONDS)
 
 
@@ -113,7 +160,11 @@ def main():
     options = parser.parse_args()
     if not options.command:
         parser.error("no command")
-    return run(options.command, Pauses(options.max_ms / 1000), options.rate)
+    pauses = Pauses(options.max_ms / 1000)
+    status = run(options.command, pauses, options.rate)
+    print(f"stall.py: {pauses.count} pauses, at most {pauses.overrun_max * 1000:.0f} ms longer than drawn; "
+          f"CPU {time.process_time():.1f} s", file=sys.stderr)
+    return status
 
 
 if __name__ == "__main__":

@@ -68,6 +68,8 @@ class SanitizerReports:
         for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS"):
             if name in os.environ:
                 os.environ[name] += f":log_path={self._folder}/report"
+        if "ASAN_OPTIONS" in os.environ and "LSAN_OPTIONS" in os.environ:  # Programs are given only the former.
+            os.environ["ASAN_OPTIONS"] += ":" + os.environ["LSAN_OPTIONS"]
 
     def take(self):
         reports = [rig.Log(path).text() for path in glob.glob(f"{self._folder}/*")]
