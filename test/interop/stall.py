@@ -3,8 +3,8 @@
 
     test/interop/stall.py test/interop/run.py --repeat 10 WORD
 
-Rare races show much sooner. The pauses are made with ptrace, so a parent does not see its child stop. The last line says
-how long they really were. Without the right to real-time priority, they grow far beyond --max-ms on a busy machine.
+Rare races show much sooner. The pauses are made with ptrace, so a parent does not see its child stop. The last line
+says how long they were. Without the right to real-time priority, they grow far beyond --max-ms on a busy machine.
 
 LeakSanitizer needs ptrace itself, and is turned off. Except on x86-64, a pause can make `haproxy -x` fail.
 """

@@ -5,7 +5,7 @@ lease and keeps that alive, over etcd's JSON gateway.
     etcd_backend.py --etcd URL[,URL...] --name NAME [--port N] [--prefix PREFIX] [--ttl SECONDS] [--linger SECONDS]
 
 SIGTERM: the key goes, then it serves on for --linger seconds, so that those who watch can take it out, finishes what is
-in flight, and ends.
+in flight, and ends. A second SIGTERM ends the lingering.
 """
 import argparse
 import base64
@@ -134,7 +134,7 @@ def main():
     signal.sigwait({signal.SIGTERM})
     server.ends = True
     own.end()
-    time.sleep(options.linger)
+    signal.sigtimedwait({signal.SIGTERM}, options.linger)
     server.end()
 
 

@@ -2,11 +2,11 @@
 import json
 import re
 import signal
-import time
+import subprocess
 
-from rig import KEY_TEXT, PYTHON, Say, check, free_port, own_run_directory, test, wait_until
+from rig import KEY_TEXT, PYTHON, SHOAL, Say, check, free_port, own_run_directory, test, wait_until
 from rig.cli.commands import at_the_default_place, said
-from rig.cli.doctor import of, wait_for
+from rig.cli.doctor import CLEAN, of, wait_for
 from rig.gossip.snapshot import alive_in, snapshot_of
 
 
@@ -95,6 +95,12 @@ def test_each_finding_names_its_task_and_a_sidecar_that_has_left_says_nothing(sc
     check(not others, f"a sidecar that has left is repeated: {others}")
 
 
+def unread_questions():
+    """Open Unix connections in this network whose other end has not read what they sent."""
+    rows = subprocess.check_output(["ss", "-xH", "state", "established"], text=True).splitlines()
+    return sum(row.split()[2] != "0" for row in rows)
+
+
 @test(seconds=60)
 def test_several_shoals_are_named_and_asked_at_the_same_time(scene):
     own_run_directory()
@@ -107,10 +113,11 @@ def test_several_shoals_are_named_and_asked_at_the_same_time(scene):
     check(code == 1 and all(f"  from    {name}\n" in text for name in names), f"whose findings are these: {text}")
     for shoal in shoals:
         shoal.signal(signal.SIGSTOP)
-    began = time.monotonic()
-    text = said("doctor")[1]
+    doctor = scene.run("doctor", [SHOAL, "doctor"], env=CLEAN)
+    wait_until(lambda: unread_questions() == 3, 20, "a question to each at the same time", every=0.1)
+    doctor.wait(30)
+    text = doctor.log.text()
     check(text.count("no answer in 5s") == 3 and "not running on this host" not in text, f"the frozen ones: {text}")
-    check(time.monotonic() - began < 9, f"one after the other: {time.monotonic() - began:.1f} s")
 
 
 @test(seconds=60)

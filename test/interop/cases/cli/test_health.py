@@ -146,6 +146,15 @@ def test_health_of_a_stopping_task_is_green_and_of_a_stopped_one_is_that_nobody_
     check(answer.code == 1 and task.settings["control"]["socket"] in answer.why, answer)
 
 
+def check_gives_up(shoal, words, said, least, most):
+    """A busy machine only adds time, so one answer in time shows the deadline."""
+    def is_in_time():
+        answer = health(shoal, *words)
+        check(answer.code == 1 and f"no answer in {said}" in answer.why and answer.seconds > least, answer)
+        return answer.seconds < most
+    wait_until(is_in_time, 10, f"a command that gives up after {said}")
+
+
 @test(seconds=60, alone=True)
 def test_health_answers_at_once_and_within_its_deadline_when_shoal_hangs(scene):
     haproxy = scene.haproxy()
@@ -159,16 +168,14 @@ def test_health_answers_at_once_and_within_its_deadline_when_shoal_hangs(scene):
         check(times[4] < 0.2, f"half of the answers take {times[4]} s and more")
     for shoal in (task, proxy):
         shoal.signal(signal.SIGSTOP)
-        answer = health(shoal)
-        check(answer.code == 1 and "no answer in 1s" in answer.why and 0.9 < answer.seconds < 2.5, answer)
-        answer = health(shoal, "--timeout", "200ms")
-        check(answer.code == 1 and "no answer in 200ms" in answer.why and answer.seconds < 1, answer)
+        check_gives_up(shoal, [], "1s", 0.9, 2.5)
+        check_gives_up(shoal, ["--timeout", "200ms"], "200ms", 0.15, 1)
         shoal.signal(signal.SIGCONT)
         wait_green(shoal)
-    # A sidecar that hangs is not waited for longer than the task's own half second.
+    # A sidecar that hangs is given up by the task before the command gives up the task.
     proxy.signal(signal.SIGSTOP)
     answer = health(task, "--ready")
-    check(answer.code == 1 and "sidecar proxy: it has not answered" in answer.why and answer.seconds < 1.2, answer)
+    check(answer.code == 1 and "sidecar proxy: it has not answered" in answer.why, answer)
     check(is_green(task), "a sidecar that hangs made the task red")
     proxy.signal(signal.SIGCONT)
     wait_green(task, "--ready")

@@ -6,6 +6,7 @@ import re
 import signal
 import socket
 import subprocess
+import time
 
 from rig import POOL, SHOAL, HAProxy, check, freeze, in_flight, test, wait_until
 
@@ -55,7 +56,7 @@ def test_the_status_of_a_task_is_what_its_processes_and_haproxy_say(scene):
     row = of["sidecars"][0]
     check((row["name"], row["address"]) == ("proxy", proxy.gossip), row)
     check((row["member"], row["state"]) == ("alive", "accepted"), row)
-    check(row["server"] == server.name and row["answered_ms"] < 5000, row)
+    check(row["server"] == server.name and row["answered_ms"] <= told["uptime_ms"], row)
     check((row["proxies_up"], row["proxies_total"], row["proxies_in_rotation"]) == (1, 1, 1), row)
 
     text = task.command("status")
@@ -116,7 +117,10 @@ def test_the_status_of_a_sidecar_is_haproxys_own_table(scene):
     row = proxy_of(proxy, first)
     numbers = [row[name] for name in ("in_rotation", "claimed", "missing", "by_hand", "refused")]
     check(numbers == [2, 3, 0, 2, 0], row)
-    check(row["commands"] > 5 and row["compared_ms"] < 2000, row)
+    check(row["commands"] > 5, row)
+    since = time.monotonic()
+    wait_until(lambda: 1000 * (time.monotonic() - since) > proxy_of(proxy, first)["compared_ms"], 10,
+               "a newer comparison")
     told = status(proxy)
     check(told["sidecar"]["tasks"] == 3 and told["alive"] == 4 and told["sidecar"]["held"] == [], told)
     text = proxy.command("status")

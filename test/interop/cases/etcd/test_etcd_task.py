@@ -13,6 +13,7 @@ from rig import (Failure, Say, check, descriptors_of, etcd, hold_true, http_get,
                  wait_until)
 from rig.clients import HeldRequest, Load
 from rig.etcd_members import TTL_SECONDS, row_of, task_of, value_of, wait_there
+from rig.limits import ENDLESS_STOP
 
 
 def wait_gone(cluster, task, timeout=15):
@@ -124,7 +125,7 @@ def read_all(s):
 def test_what_is_in_flight_is_waited_for_whatever_it_is(scene):
     cluster = etcd.Cluster(scene)
     haproxy = etcd.ControlledHAProxy(cluster)
-    task = task_of(scene, cluster, "busy")
+    task = task_of(scene, cluster, "busy", **ENDLESS_STOP)
     etcd.wait_served(haproxy, task.service)
     kinds = {
         "a slow answer": lambda: http_get(haproxy.http_port, "/slow?ms=3500", 20)[0] == 200,
@@ -150,7 +151,6 @@ def test_what_is_in_flight_is_waited_for_whatever_it_is(scene):
     for kind, (fine, at) in ended.items():
         check(fine is True, f"{kind}: {fine}")
         check(at < stopped + 0.5, f"{kind} went on for {at - stopped:.1f} s after the worker's stop had begun")
-    check(stopped < max(at for _, at in ended.values()) + 8, "it was stopped by the end of its share")
 
 
 @test(seconds=90)

@@ -1,6 +1,9 @@
 """etcd between tasks and HAProxies, from the first key to the last; and each part exchanged for one that knows nothing
 of shoal, as people come to it."""
-from rig import check, etcd, hold_true, test, wait_until
+import signal
+import subprocess
+
+from rig import check, children_of, etcd, hold_true, is_running, test, wait_until
 from rig.clients import Load
 from rig.etcd_members import wait_all_serve
 
@@ -23,6 +26,10 @@ def task_of(scene, cluster, name, **more):
     place = wait_until(lambda: cluster.get(task.key).get(task.key), 15, f"{name} stands in etcd", every=0.05)
     task.port = int(place.rsplit(":", 1)[1])
     return task
+
+
+def has_connections(port):
+    return bool(subprocess.check_output(["ss", "-Htn", "state", "established", "dport", "=", str(port)]))
 
 
 def check_no_failure(scene, loads, what):
@@ -108,7 +115,7 @@ def test_every_part_is_exchanged_in_turn_and_no_request_fails(scene):
     """Two HAProxies in front of foreign backends, both with foreign controllers. First one HAProxy gets a sidecar, then
     the backends become tasks, one by one; the other HAProxy never notices."""
     cluster = etcd.Cluster(scene, 3)
-    theirs, backends = etcd.ControlledHAProxy(cluster), [etcd.Backend(cluster, f"old-{n}") for n in (1, 2)]
+    theirs, backends = etcd.ControlledHAProxy(cluster), [etcd.Backend(cluster, f"old-{n}", linger=120) for n in (1, 2)]
     etcd.wait_served(theirs, *backends)
     ours = proxies_of(scene, cluster, 1)[0]
     etcd.wait_served(ours, *backends)
@@ -117,9 +124,12 @@ def test_every_part_is_exchanged_in_turn_and_no_request_fails(scene):
     for number, old in enumerate(backends):
         serving.append(task_of(scene, cluster, f"new-{number + 1}"))
         wait_all_serve([ours, theirs], *serving)
-        old.stop()
+        old.signal(signal.SIGTERM)
         serving.remove(old)
         wait_all_serve([ours, theirs], *serving)
+        wait_until(lambda: sum(map(is_running, children_of(theirs.pid))) == 1, 30, "the end of their old processes")
+        wait_until(lambda port=old.port: not has_connections(port), 30, f"the last request of {old.name}", every=0.1)
+        old.stop()
     check_no_failure(scene, loads, "foreign backends exchanged for tasks")
 
 

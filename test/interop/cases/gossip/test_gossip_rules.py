@@ -69,11 +69,16 @@ def test_a_helper_passes_an_ack_on_and_says_when_it_heard_none(subject):
     check(passed_on, "the target's ack was not passed on")
     check(not passed_on.body["Payload"], f"an ack that is passed on carries {passed_on.body['Payload']}")
     target.silent = True
-    sent = time.monotonic()
-    asker.send(message(1, {**ask, "SeqNo": 72}), subject.port)
-    nack = asker.wait_for(11, where=lambda h: h.body["SeqNo"] == 72, since=mark)
-    check(nack, "no word of a target that is silent")
-    check(0.3 < nack.when - sent < 1.5, f"the nack came after {nack.when - sent:.2f} s, not after the probe's timeout")
+
+    def seconds_to_nack(number):
+        sent = time.monotonic()
+        asker.send(message(1, {**ask, "SeqNo": number}), subject.port)
+        nack = asker.wait_for(11, where=lambda h: h.body["SeqNo"] == number, since=mark)
+        check(nack, "no word of a target that is silent")
+        check(nack.when - sent > 0.3, f"the nack came after {nack.when - sent:.2f} s, before the probe's timeout")
+        return nack.when - sent
+    # A busy machine only adds time.
+    check(any(seconds_to_nack(number) < 1.5 for number in range(72, 76)), "each nack came long after that timeout")
 
 
 @on_every_member(agents_may_say="fallback (TCP )?ping: EOF")

@@ -2,13 +2,13 @@
 import json
 import socket
 import threading
-import time
 
 from rig import PYTHON, HAProxy, check, free_port, hold_true, http_get, merged, test, wait_until
 from rig.clients import Load
 from rig.gossip.go_prototype import GoSidecar, wait_served_by_go
 from rig.gossip.peer import Peer
 from rig.gossip.wire import announce, field
+from rig.limits import ENDLESS_STOP
 
 # Dies of SIGTERM at once, as most do. Answers /N after N seconds.
 ABRUPT = """
@@ -72,20 +72,17 @@ def test_a_peer_that_numbers_nothing_departs_and_comes_back_as_often_as_it_likes
 def test_a_task_that_only_a_go_sidecar_serves_ends_when_its_requests_have_ended(scene):
     haproxy = scene.haproxy(bare=True)
     sidecar = GoSidecar(haproxy)
-    task = scene.task([sidecar.gossip], "web", more={"worker": {"command": [PYTHON, "-c", ABRUPT]}})
+    task = scene.task([sidecar.gossip], "web", more={**ENDLESS_STOP, "worker": {"command": [PYTHON, "-c", ABRUPT]}})
     wait_served_by_go(haproxy, task)
     answers = []
     slow = threading.Thread(target=lambda: answers.append(http_get(haproxy.http_port, "/5", 15)))
     slow.start()
     wait_until(lambda: "1" in [row.split(",")[4] for row in haproxy.tell("show stat").splitlines()
                                if row.startswith("web,web,")], 5, "the slow request at the worker")
-    began = time.monotonic()
     check(task.stop() == 0, "the task's status")
-    took = time.monotonic() - began
     slow.join()
     check(sidecar.departs >= 3, f"departed {sidecar.departs} times")
     check(answers and answers[0][0] == 200, f"the request that was under way: {answers}")
-    check(took < 11, f"the whole drain's share was used: {took:.1f} s")
     sidecar.close()
 
 

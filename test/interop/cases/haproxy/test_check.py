@@ -1,4 +1,5 @@
 """`haproxy.verify = "check"`: HAProxy's own check passes before a server gets its first request."""
+import csv
 import re
 import time
 
@@ -18,6 +19,15 @@ def checked_haproxy(scene):
         check(count == 1, f"{count} backends are called {POOL}")
         f.write(text)
     return haproxy.start()
+
+
+def has_passed_its_check(haproxy, node):
+    """Fails if the server was given a request before that."""
+    rows = csv.DictReader(haproxy.tell(f"show stat {POOL} 4 -1").splitlines())
+    row = next(row for row in rows if row["svname"].startswith(f"shoal-{node}-"))
+    has_passed = "L7OK" in row["check_status"]
+    check(has_passed or row["stot"] == "0", f"{row['stot']} requests went to a worker that did not accept")
+    return has_passed
 
 
 def weights_of(haproxy, node):
@@ -62,20 +72,20 @@ def test_a_worker_that_accepts_late_gets_no_request_before_its_check_has_passed(
                       more={"worker": {"socket": "reserve"}})
     row = wait_until(lambda: haproxy.server_of("late"), 10, "its server in the table")
     begun = time.monotonic()
-    wait_until(lambda: haproxy.server_of("late").weight == 100, 2, "its weight")
+    wait_until(lambda: haproxy.server_of("late").weight == 100, 10, "its weight")
     row = haproxy.server_of("late")
     check(row.admin == 0 and not row.in_rotation, f"enabled, weighted, and not up: {row}")
     hold_true(lambda: not haproxy.in_rotation("late"), 1, "not in rotation while its check cannot pass")
     check(not late.log.find('"event":"accepted"'), "it was told that it is in rotation")
+    wait_until(lambda: has_passed_its_check(haproxy, "late"), 15, "its check to pass")
     haproxy.wait_in_rotation("late", timeout=15)
     up = time.monotonic() - begun
     late.log.wait_for('"event":"accepted"', 6)
     told = time.monotonic() - begun
-    wait_until(lambda: late.worker.log.text() and runtime(haproxy.socket, "show stat").count("late"), 2, "its row")
+    wait_until(lambda: late.worker.log.text() and runtime(haproxy.socket, "show stat").count("late"), 10, "its row")
     haproxy.wait_requests(300)
     result = load.result()
     check(result["failed"] == 0 and result["by_worker"].get("late", 0) > 10, f"{result}")
-    check(result["slowest_ms"] < 900, f"one waited {result['slowest_ms']} ms: it went to a worker that did not accept")
     check(not unexpected_lines(relay), f"{unexpected_lines(relay)}")
     scene.say(f"up {up:.1f} s after its add (it accepts 4 s after its start), its task was told {told - up:.1f} s "
               f"later; {result['ok']} requests, 0 failed")
@@ -94,7 +104,7 @@ def test_a_server_whose_check_never_passes_never_gets_a_request_and_its_task_is_
     hold_true(lambda: not haproxy.in_rotation("bad"), 3, "not in rotation")
     result = load.result()
     check(result["failed"] == 0 and set(result["by_worker"]) == {"good"}, f"{result}")
-    check(result["slowest_ms"] < 900, f"a request waited {result['slowest_ms']} ms")
+    check(not has_passed_its_check(haproxy, "bad"), "its check has passed")
 
 
 @test(seconds=60)

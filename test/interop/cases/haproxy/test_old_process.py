@@ -18,7 +18,7 @@ def depart_after_a_reload(scene, haproxy, proxy, reloads=1):
     held = [HeldRequest(scene, haproxy.http_port) for _ in range(4)]
     check({one.worker for one in held} == {"stay", "go"}, "not both tasks have a request")
     old = haproxy.reload()
-    proxy.log.wait_for(OLD_PROCESS, 3)
+    proxy.log.wait_for(OLD_PROCESS, 10)
     haproxy.wait_in_rotation("stay", "go")
     for _ in range(1, reloads):
         haproxy.reload()
@@ -33,7 +33,7 @@ def depart_after_a_reload(scene, haproxy, proxy, reloads=1):
     begun = time.monotonic()
     wait_until(lambda: not is_running(old), 5, f"the old process {old} to end")
     scene.say(f"the old process was gone {time.monotonic() - begun:.3f} s later")
-    proxy.log.wait_for(OLD_DONE, 3)
+    proxy.log.wait_for(OLD_DONE, 10)
     check(stay.running() and haproxy.in_rotation("stay"), "the other task suffered")
 
 
@@ -109,10 +109,10 @@ def test_a_soft_stop_for_good_ends_when_the_last_request_has(scene):
     haproxy.wait_in_rotation("t")
     held = HeldRequest(scene, haproxy.http_port)
     haproxy.program.signal(signal.SIGUSR1)
-    proxy.log.wait_for(OLD_PROCESS, 3)
+    proxy.log.wait_for(OLD_PROCESS, 10)
     check(held.release() == 200, "the request failed")
-    wait_until(lambda: not haproxy.program.running(), 3, "HAProxy to end")
-    proxy.log.wait_for(Say.HAPROXY_AWAY, 3)
+    wait_until(lambda: not haproxy.program.running(), 10, "HAProxy to end")
+    proxy.log.wait_for(Say.HAPROXY_AWAY, 10)
     haproxy.start()
     haproxy.wait_in_rotation("t")
 

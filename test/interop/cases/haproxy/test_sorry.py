@@ -8,6 +8,7 @@ import time
 from rig import POOL, check, hold_true, http_get, test, wait_until
 from rig.clients import DENSE, Load
 from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy
+from rig.limits import HOLD_SECONDS
 
 
 class SorryServer(http.server.ThreadingHTTPServer):
@@ -75,4 +76,4 @@ def test_a_sorry_page_is_shown_by_an_empty_pool_and_never_by_a_reload(scene):
     begun = time.monotonic()
     status, _, body = http_get(haproxy.http_port)
     check((status, body) == (503, "sorry"), f"an empty pool answers {status}: {body}")
-    check(time.monotonic() - begun < 2, "the page of an empty pool was held back")
+    check(time.monotonic() - begun < HOLD_SECONDS, "the page of an empty pool was held back")

@@ -62,7 +62,7 @@ def test_haproxy_survives_a_worker_that_is_killed_under_load(scene):
     worker = victim.worker.pid
     begun = time.monotonic()
     os.kill(worker, signal.SIGKILL)
-    wait_until(lambda: not is_running(worker), 3, "the worker's death")
+    wait_until(lambda: not is_running(worker), 10, "the worker's death")
     haproxy.wait_out_of_rotation("victim", timeout=3)
     out = time.monotonic() - begun
     check(victim.wait(30) == 128 + signal.SIGKILL, "the task's status is not its worker's")

@@ -4,6 +4,7 @@ import signal
 import time
 
 from rig import SHOAL, check, http_get, is_running, test, wait_until
+from rig.limits import platform_limit
 from rig.platforms.container import Container
 from rig.platforms.release_program import is_static
 
@@ -17,7 +18,7 @@ def test_pid1_serves_reaps_every_orphan_and_stops_as_asked(scene):
     haproxy.wait_in_rotation("first")
     check(http_get(haproxy.http_port)[0] == 200, "no answer")
     wait_until(lambda: len(task.processes()) == 2, 5, "the orphans' ends")
-    wait_until(lambda: not task.processes(zombies=True), 2, "no zombie")
+    wait_until(lambda: not task.processes(zombies=True), 10, "no zombie")
     for number in (signal.SIGUSR1, signal.SIGUSR2, signal.SIGWINCH):
         task.signal(number)
         task.log.wait_for(f"^signal {number:02d}$", 5)
@@ -37,13 +38,12 @@ def test_pid1_ends_a_deaf_worker_and_its_whole_tree_inside_the_budget(scene):
         wait_until(lambda t=task: len(t.processes()) == 4, 5, f"{task.name}: shoal, its worker, a child, a grandchild")
     begun = time.monotonic()
     deaf.signal(signal.SIGTERM)
-    check(tree.stop() == 0, "not 0")
-    check(time.monotonic() - begun < 4, "the tree held its task up")
+    check(tree.stop(platform_limit(4)) == 0, "not 0")
     status = deaf.wait(10)
     took = time.monotonic() - begun  # Before the looks at /proc, whose time is not shoal's.
     check(tree.log.find('"event":"stopped"') and not tree.processes(), f"{tree.processes()} are left")
     check(status == 128 + signal.SIGKILL, f"status {status}")
-    check(took < 4 and not deaf.processes(), f"{took:.1f} s of 4 s, and {deaf.processes()} are left")
+    check(took < platform_limit(4) and not deaf.processes(), f"{took:.1f} s of 4 s, and {deaf.processes()} are left")
     check(deaf.log.find("worker did not stop in time; killed"), "the kill is not in the log")
     # What a container engine does at last: nobody is left to decide anything.
     dead.signal(signal.SIGKILL)

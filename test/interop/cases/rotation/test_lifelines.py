@@ -32,7 +32,7 @@ def wait_out_before_gossip(scene, haproxy, proxy, task):
     wait_until(lambda: not haproxy.in_rotation(task.name), 5, f"{task.name} out of rotation", every=0.001)
     took = time.monotonic() - began
     check(proxy.status_of(task.name) == "alive", "gossip was quicker: this shows nothing")
-    proxy.log.wait_for(rf'"event":"server out of rotation".*"node":"{task.name}".*"reason":"its task exited', 2)
+    proxy.log.wait_for(rf'"event":"server out of rotation".*"node":"{task.name}".*"reason":"its task exited', 10)
     scene.say(f"killed to out of rotation: {took * 1000:.0f} ms")
 
 

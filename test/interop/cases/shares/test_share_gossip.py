@@ -108,10 +108,10 @@ def test_after_a_partition_the_newest_rule_wins(scene):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         earlier = pool.submit(share, tasks[0], POOL, *SWITCHED.split(), "--timeout", "1ms")
         wait_heard(sidecars[0], SWITCHED)
+        wait_for_only(haproxies[0], "new", "old")  # Now: soon gossip calls the other side failed.
         later = share(tasks[1], POOL, *STANDBY.split(), "--timeout", "1ms")
         check_fails(earlier.result(), "proxy-1: it does not answer")
     check("proxy-0" in later.stderr, f"the other side's sidecar is not named: {later}")  # Silent, or failed by now.
-    wait_for_only(haproxies[0], "new", "old")
     check(not sidecars[0].log.find(STANDBY), "the partition lets rules through")
     heal()
     for member in sidecars + tasks:

@@ -18,7 +18,7 @@ def first_of(task):
     return wait_until(lambda: generations(task), 10, "a worker")[0]
 
 
-def renew(task, timeout=10):
+def renew(task, timeout=30):
     """One renewal to its end: the old generation is gone. Gives the new pid."""
     old = generations(task)
     task.signal(signal.SIGHUP)
@@ -41,11 +41,11 @@ def test_twenty_hot_upgrades_under_load_lose_no_request(scene):
     proxy = scene.sidecar(haproxy)
     tasks = [scene.task(proxy, f"t{i}") for i in range(2)]
     haproxy.wait_in_rotation(*(t.name for t in tasks))
-    load = Load(haproxy.http_port, seconds=60, clients=10, pause_ms=1, rate=DENSE)
+    load = Load(haproxy.http_port, seconds=120, clients=10, pause_ms=1, rate=DENSE)
     begun = time.monotonic()
     for number in range(20):
         renew(tasks[number % 2])
-        haproxy.wait_in_rotation(tasks[number % 2].name, timeout=3)
+        haproxy.wait_in_rotation(tasks[number % 2].name)
     took = time.monotonic() - begun
     result = load.result(more_than=2000)
     scene.say(f"20 renewals in {took:.1f} s under {result['ok']} requests, {result['failed']} failed, slowest "

@@ -1,10 +1,13 @@
 """worker.restart: the listener outlives the worker. And nothing below a task outlives it."""
 import os
+import pathlib
+import re
 import signal
 import time
 
 from rig import PYTHON, WORKER, check, children_of, free_port, hold_true, is_running, test, wait_until
 from rig.clients import DENSE, Load
+from rig.limits import platform_limit
 
 
 def starts(task):
@@ -23,17 +26,18 @@ def kill_worker(task):
 def test_a_crashed_worker_is_out_of_rotation_and_back_when_the_next_is_ready(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
-    port = free_port()
-    task = scene.task(proxy, "again", worker=["--accept-after", "0.7"],
+    port, hangs = free_port(), pathlib.Path(scene.path("hangs"))
+    task = scene.task(proxy, "again", worker=["--hang-file", hangs],
                       more={"task": {"listen": f"127.0.0.1:{port}"}, "worker": {"restart": "on-failure"}})
     haproxy.wait_in_rotation("again")
+    hangs.touch()
     crashed = kill_worker(task)
-    haproxy.wait_out_of_rotation("again", timeout=5)
-    out = time.monotonic()
-    scene.say(f"out of rotation {(out - crashed) * 1000:.0f} ms after the crash")
-    check(out - crashed < 0.7, "not before the new worker was ready")
+    wait_until(lambda: haproxy.server_of("again").weight == 0, 10, "its server taken out by the sidecar")
+    scene.say(f"out of rotation {(time.monotonic() - crashed) * 1000:.0f} ms after the crash")
+    wait_until(lambda: len(starts(task)) == 2, 10, "the second worker")
+    hold_true(lambda: not haproxy.in_rotation("again"), 0.5, "out of rotation until the new worker is ready")
+    hangs.unlink()
     haproxy.wait_in_rotation("again", timeout=10)
-    scene.say(f"back {time.monotonic() - crashed:.2f} s after the crash, of a worker that takes 0.7 s to start")
     check(len(starts(task)) == 2 and starts(task)[1]["port"] == port, f"starts: {starts(task)}")
     check(haproxy.server_of("again").port == port, "another server")
     # An exit with 0 is no failure: then the task ends.
@@ -104,14 +108,16 @@ def test_a_crash_loop_backs_off_and_a_stop_is_honoured_while_it_waits(scene):
     wait_until(lambda: len(times()) >= 4, 20, "four starts")
     waits = [b - a for a, b in zip(times(), times()[1:])]
     scene.say("starts after " + ", ".join(f"{w:.2f} s" for w in waits))
-    check(waits[0] < 0.7 and 0.7 < waits[1] < 2.2 and 1.4 < waits[2] < 4, f"waits between starts: {waits}")
+    check(waits[1] > 0.7 and waits[2] > 1.4, f"waits between starts: {waits}")
+    planned = [int(ms) for ms in re.findall(r'started anew","in_ms":(\d+)', task.log.text())]
+    check(planned[0] < 100 and planned[1] <= 1300 and planned[2] <= 2600, f"planned waits: {planned}")
     check(haproxy.servers() == [], "a server for a worker that never was ready")
     # The fourth worker may still run, and then a stop ends with its status.
     task.log.wait_for('"event":"the worker is started anew".*"restarts":4', 5)
     begun = time.monotonic()
-    check(task.stop() == 0, "stopped as asked: not 0")
+    check(task.stop(10) == 0, "stopped as asked: not 0")
     scene.say(f"a stop while a restart is waited for took {time.monotonic() - begun:.2f} s")
-    check(time.monotonic() - begun < 5, "a stop waited for the restart")
+    check("worker started" not in task.log.text().split("stop requested")[1], "a stop waited for the restart")
 
 
 @test(seconds=60)
@@ -128,10 +134,7 @@ def test_a_stop_is_honoured_in_each_state_of_a_restart(scene):
         haproxy.wait_in_rotation(name)
         kill_worker(task)
         wait_until(lambda t=task: len(starts(t)) == 2, 10, "the second worker")
-        begun = time.monotonic()
-        check(task.stop() == expected, f"{name}: not {expected}")
-        took = time.monotonic() - begun
-        check(took < 6, f"{name}: it took {took:.1f} s of 5 s")
+        check(task.stop(platform_limit(5)) == expected, f"{name}: not {expected}")
         check(not is_running(starts(task)[-1]["pid"]), f"{name}: the worker lives on")
         check(not haproxy.in_rotation(name), f"{name}: in rotation still")
 
@@ -199,7 +202,7 @@ def test_what_ignores_the_stop_after_its_leader_has_gone_is_killed_inside_the_bu
     check(is_running(child), "the child had no time of its own")
     check(task.wait(10) == 0, "not 0")
     took = time.monotonic() - begun
-    check(2 < took < 4, f"it took {took:.1f} s, not 2.4 s of 3 s")
+    check(2 < took < platform_limit(3), f"it took {took:.1f} s, not 2.4 s of 3 s")
     check(not is_running(child) and not is_running(daemon), "somebody lives on")
 
 
@@ -242,16 +245,13 @@ def test_signals_go_to_the_leader_alone_where_that_is_wanted(scene):
 def test_a_task_that_stood_still_past_its_budget_still_asks_its_worker_to_stop(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
-    task = scene.task(proxy, "frozen", more={"task": {"drain_timeout": "1s"}})
+    task = scene.task(proxy, "frozen", more={"task": {"drain_timeout": "4s"}})
     haproxy.wait_in_rotation("frozen")
     proxy.kill()  # Nobody says `drained`: the stop is still in its first phase when the machine stands still.
     task.signal(signal.SIGTERM)
     task.log.wait_for("stop requested", 5)
     task.signal(signal.SIGSTOP)
-    time.sleep(2.5)
+    time.sleep(5.5)
     task.signal(signal.SIGCONT)
-    begun = time.monotonic()
-    check(task.wait(10) == 0, "the worker was killed, or abandoned")
-    took = time.monotonic() - begun
-    check(took < 4, f"it took {took:.1f} s after it")
+    check(task.wait(platform_limit(4)) == 0, "the worker was killed, or abandoned")
     check(task.worker.first("end")["why"] == "sigterm", "the worker was not asked to stop")

@@ -169,7 +169,7 @@ class HAProxy:
 
     def tell(self, command):
         """An operator's command; what HAProxy answers."""
-        return runtime(self.socket, command).strip()
+        return runtime(self.socket, command, timeout=15).strip()
 
     def servers(self, pool=POOL):
         return servers_in(self.socket, pool)
