@@ -119,7 +119,7 @@ def test_a_rollout_with_join_goes_back_and_ctrl_c_leaves_no_process(scene):
 def test_a_command_that_cannot_reach_the_cluster_says_why(scene):
     with Hosts(3) as hosts:
         scene.key = KEY_TEXT
-        member_on(scene, hosts, 1, "proxy", allow=["10.77.0.1/32"]).wait_for_control_socket()
+        member_on(scene, hosts, 1, "proxy", allow=["10.77.0.1/32"])
         pipeline = Pipeline(hosts)
         hosts.drop(3, "")
         cases = [(["members"], {"env": {"SHOAL_GOSSIP_KEY": NEW_KEY}}, "SHOAL_GOSSIP_KEY"),
@@ -142,7 +142,7 @@ def test_a_command_that_cannot_reach_the_cluster_says_why(scene):
 def test_seeds_of_the_settings_serve_a_command_only_where_no_shoal_runs(scene):
     with Hosts(2) as hosts:
         scene.key = KEY_TEXT
-        member_on(scene, hosts, 1, "far").wait_for_control_socket()
+        member_on(scene, hosts, 1, "far")
         pipeline = Pipeline(hosts)
         pipeline.key = None
         keyring, settings = scene.path("keyring.json"), scene.path("cluster.toml")

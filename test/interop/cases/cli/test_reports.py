@@ -23,7 +23,6 @@ def told(shoal, *words):
 
 
 def row_of(shoal, name):
-    shoal.wait_for_control_socket()
     return next((row for row in told(shoal, "servers")["servers"] if name in (row["node"], row["key"])), {})
 
 
@@ -179,7 +178,6 @@ def test_no_control_character_from_outside_reaches_a_terminal_or_the_text_log(sc
                                           "worker": {"log": "wrap", "command": ["sh", "-c", says]}})
     peer = Peer(ODD + "\x1b[2J\r", free_port(), tags={ODD: ODD + "\x1b[2J\x7f", "bytes": b"\xff\x9b"})
     try:
-        proxy.wait_for_control_socket()
         wait_until(lambda: peer.join(proxy.port), 20, "the peer joins", every=0.2)
         wait_until(lambda: row_of(proxy, ODD), 20, "the task's true name in JSON", every=0.1)
         check(proxy.members()[peer.name]["tags"][ODD] == peer.tags[ODD], "the true tag in JSON")

@@ -12,8 +12,6 @@ from rig import POOL, SHOAL, HAProxy, check, freeze, in_flight, test, wait_until
 
 
 def status(shoal):
-    """Waits for its control socket, right after its start."""
-    shoal.wait_for_control_socket()
     return json.loads(shoal.command("status", "-o", "json"))
 
 

@@ -55,7 +55,6 @@ def test_the_first_proxy_is_ready_once_its_stale_seeds_were_tried_and_joinedz_fo
     names = network_with_names(scene)
     list_proxies(names, 1, 2, 3)  # Itself, a host that hangs, and nobody.
     hangs = scene.member("hangs", more={"gossip": {"bind": "127.0.0.2:7946"}})
-    hangs.wait_for_control_socket()
     hangs.signal(signal.SIGSTOP)
     first = proxy(scene, 1, timing={"tcp_timeout": "3s"})
     check(answers(first) == {503}, f"before its first attempt has ended: {ask(first, 'health', '--ready')}")

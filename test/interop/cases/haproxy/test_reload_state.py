@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from rig import POOL, check, etcd, free_port, hold_true, http_get, merged, test, wait_until
 from rig.clients import COOKIES, ask
-from rig.haproxy.reloads import ReloadedHAProxy, signal_reload
+from rig.haproxy.reloads import ReloadedHAProxy
 from rig.haproxy.written_file import Reloading
 
 WAY = "SIGUSR2 to the master"
@@ -17,13 +17,6 @@ SELDOM = {"haproxy": {"reconcile_interval": "60s"}}  # So a change by hand is no
 def start(scene, lines="", global_lines=(), **options):
     """A HAProxy with further lines in its backend."""
     return ReloadedHAProxy(scene, WAY, extra_backends=lines, **options).add_global(*global_lines).start()
-
-
-def reload_written(written):
-    haproxy = written.haproxy
-    old = haproxy.info()["Pid"]
-    signal_reload(haproxy.pid)
-    wait_until(lambda: haproxy.info().get("Pid", old) != old, 20, "another process")
 
 
 def serve(scene, proxy, *names, **options):
@@ -163,11 +156,11 @@ def test_reload_keeps_a_server_down_that_fails_its_check_and_so_does_its_first_j
 
 @test(seconds=90)
 def test_reload_keeps_a_server_down_that_stands_in_the_written_file(scene):
-    written = Reloading(scene, extra_backends="    option httpchk GET /primary\n")
+    written = Reloading(scene, kind=ReloadedHAProxy, way=WAY, extra_backends="    option httpchk GET /primary\n")
     haproxy = written.start()
     replica_gets_no_request(scene, haproxy, written.settings())
     wait_until(lambda: " weight 0 disabled " in written.text(), 20, "the replica disabled in the file")
-    reload_written(written)
+    written.haproxy.reload()
     check_served_by(haproxy, "primary")
     wait_state(haproxy, "replica", 0, 100)
     check_served_by(haproxy, "primary")
@@ -347,7 +340,7 @@ def test_reload_keeps_the_servers_that_a_restarted_sidecar_has_taken_over_withou
 
 
 def file_keeps_states(scene, mode):
-    written = Reloading(scene, extra_backends=COOKIES)
+    written = Reloading(scene, kind=ReloadedHAProxy, way=WAY, extra_backends=COOKIES)
     haproxy = written.start()
     proxy = written.sidecar() if mode == "reload" else scene.sidecar(haproxy, more=written.settings(mode))
     serve(scene, proxy, "a", "drained", "wish", "hand")
@@ -360,7 +353,7 @@ def file_keeps_states(scene, mode):
     wait_state(haproxy, "wish", 1, 0)
     wait_state(haproxy, "hand", 1, 100)
     proxy.kill()  # The file alone has to do it.
-    reload_written(written)
+    written.haproxy.reload()
     check_served_by(haproxy, "a")
     check(ask(haproxy.http_port, cookie)[0] == "drained", "the cookie does not lead to the drained server")
     proxy.start()

@@ -126,7 +126,6 @@ def test_tags_from_ecs_reach_the_sidecar_through_etcd(scene):
     settings = merged(etcd.Cluster(scene).settings(), ON)
     proxy = scene.sidecar(scene.haproxy(), more=settings)
     scene.task((), "web", more=merged(settings, {"etcd": {"value": "json"}}), env=ecs.env("web"))
-    proxy.wait_for_control_socket()
     servers = wait_until(lambda: json.loads(proxy.command("servers", "-o", "json"))["servers"], 20, "a server", 0.1)
     check(servers[0].get("tags") == {"zone": "eu-1a", "version": "7"}, f"{servers}")
 

@@ -21,7 +21,7 @@ def test_install_copies_the_program_for_every_user_also_over_one_that_runs(scene
     check(modes == [0o755] * 3 and filecmp.cmp(SHOAL, copy, shallow=False), f"modes {modes}, or other bytes")
     member = scene.member("old", start=False)
     member.binary = copy
-    member.start().wait_for_control_socket()
+    member.start()
     done = run(copy, "install", folder)
     check(done.returncode == 0 and os.listdir(folder) == ["shoal"], f"{done}, {os.listdir(folder)}")
     check(member.status_of("old") == "alive" and filecmp.cmp(SHOAL, copy, shallow=False), "the running one is harmed")

@@ -19,7 +19,6 @@ def while_the_sidecar_is_away(scene, slots=0, is_ready=True):
         old.kill()
         stage.start_other(is_ready)
         stage.proxy.start()
-        stage.proxy.wait_for_control_socket()
         stage.proxy.wait_status("new", "alive", 60)
         wait_until(lambda: not stage.serves(2), 10, "the end of the old server")
         check(set(stage.check_not_reached(1, patience=2)) == {"stays"}, "the backend's other server does not serve")

@@ -173,7 +173,6 @@ def test_a_sidecar_that_forbids_rules_neither_applies_nor_relays_them(scene):
 @test(seconds=60)
 def test_a_command_from_outside_gossip_allow_is_ignored(scene):
     proxy = scene.member("proxy", more={"gossip": {"allow": ["127.0.0.1/32"]}})
-    proxy.wait_for_control_socket()
     outsider = scene.member("outsider", join=[proxy], more={"gossip": {"bind": f"127.0.0.2:{proxy.port}"}})
     outsider.wait_status("proxy", "alive", 20)
     check("does not answer" in ask(outsider, rule=STANDBY)["sidecars"]["proxy"]["error"], "it has answered")
@@ -193,7 +192,6 @@ def test_the_digest_fits_beside_the_longest_tags(scene):
 @test(seconds=120)
 def test_a_command_reaches_more_sidecars_than_are_asked_at_once(scene):
     first = scene.member("first")
-    first.wait_for_control_socket()
     for number in range(35):
         scene.member(f"proxy-{number}", join=[first], more={"log": {"level": "warn"}})
     wait_until(lambda: len(ask(first)["sidecars"]) == 36, 60, "all sidecars are members", every=0.3)

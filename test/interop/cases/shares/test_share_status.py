@@ -2,22 +2,15 @@
 import json
 import re
 import signal
-import subprocess
 from http.client import HTTPConnection
 
 from rig import POOL, check, test, wait_until
-from rig.cli.commands import asking
+from rig.cli.commands import ask
 from rig.cli.http_port import http, sample
 from rig.cli.settings_file import check_reload_refused, config_check
 from rig.clients import Traffic
 from rig.shares.by_gossip import post
 from rig.shares.releases import BadCanary
-
-
-def ask(shoal, *words):
-    """Exit code and output."""
-    done = subprocess.run(asking(shoal, *words), capture_output=True, text=True, timeout=20, check=False, env={})
-    return done.returncode, done.stdout + done.stderr
 
 
 def findings_of(shoal):

@@ -23,7 +23,6 @@ def stop_during_commands(scene, settings, frozen_peer):
         else:
             more = merged(settings, {"haproxy": {"state_file": scene.path(f"pool-{number}.json")}})
             member = scene.sidecar(scene.haproxy(name=f"haproxy-{number}"), f"sidecar-{number}", more=more)
-        member.wait_for_control_socket()
         time.sleep(chance.random() / 2)  # The moments under test.
         frozen_peer.signal(signal.SIGSTOP)
         commands = [subprocess.Popen([SHOAL, *words.split(), "--timeout", "2s", "--control-socket",

@@ -127,7 +127,6 @@ class Versions(Swarm):
 def test_a_switch_of_a_hundred_servers_is_done_when_the_command_returns_and_costs_no_request(scene):
     haproxy = scene.haproxy(bare=True)
     sidecar = scene.sidecar(haproxy, more={"gossip": {"profile": "lan"}, "log": {"level": "info"}})
-    sidecar.wait_for_control_socket()
     swarm = Versions(sidecar.port, 100, POOL)
     swarm.join()
     swarm.announce(swarm.members)
@@ -253,7 +252,6 @@ def test_the_command_says_what_the_algorithm_the_weights_and_other_servers_make_
     for backend in backends:
         for version in ("v1", "v2"):
             start(scene, sidecar, f"{version}-{backend}", more={"task": {"backend": backend}})
-    sidecar.wait_for_control_socket()
     wait_until(lambda: list(states(sidecar).values()) == ["serving"] * 6, 30, "all in rotation", every=0.1)
 
     def notes(backend, share):

@@ -26,7 +26,6 @@ def attached(scene, join, name, where, more=None):
     more = more or {}
     task = scene.task(join, name, more={**more, "task": {"listen": None, "attach": where, **more.get("task", {})},
                                         "worker": {"command": None, **more.get("worker", {})}})
-    task.wait_for_control_socket()
     return task
 
 

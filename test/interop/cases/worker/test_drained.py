@@ -368,7 +368,7 @@ def stop_with_idle_connections(scene, *words, more=None, reloads=False):
         haproxy.wait_gone(haproxy.reload(), 15)
     else:
         sidecar.kill()
-        sidecar.start().wait_for_control_socket()
+        sidecar.start()
     clients = [Client(haproxy.http_port, [5] * 5000, pause=0.005) for _ in range(4)]
     wait_until(lambda: len(go.worker.lines("request")) > 50, 20, "requests at the task")
     wait_until(lambda: "serving" in sidecar.command("servers") and sidecar.status_of("go") == "alive", 20, "the task")

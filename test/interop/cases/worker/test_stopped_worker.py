@@ -5,7 +5,7 @@ import os
 import signal
 
 from rig import PYTHON, WORKER, check, children_of, freeze, hold_true, http_get, test, wait_until
-from rig.cli.health import health_of
+from rig.cli.commands import ask
 
 LONGER_THAN_THE_GRACE = 3.5
 # A master and three children that accept on descriptor 3.
@@ -45,7 +45,7 @@ def test_stopped_workers_leave_rotation_below_the_floor_and_return_when_they_con
              signal.SIGTSTP if task.name == "suspended" else signal.SIGSTOP)
     for task in tasks:
         haproxy.wait_out_of_rotation(task.name)
-        code, said = health_of(task)
+        code, said = ask(task, "health")
         check(code == 1 and "it is stopped" in said, f"{task.name}: {code} {said}")
         workers = json.loads(task.command("status", "-o", "json"))["task"]["workers"]
         check([worker["state"] for worker in workers] == ["stopped"], workers)
@@ -55,7 +55,7 @@ def test_stopped_workers_leave_rotation_below_the_floor_and_return_when_they_con
         os.killpg(task.worker.first("start")["pgid"], signal.SIGCONT)
     haproxy.wait_in_rotation(*names)
     wait_until(lambda: {http_get(haproxy.http_port)[1].get("x-worker") for _ in range(12)} >= set(names), 10, "answers")
-    check(all(health_of(task)[0] == 0 for task in tasks), "not healthy again")
+    check(all(ask(task, "health")[0] == 0 for task in tasks), "not healthy again")
 
 
 @test(seconds=60)

@@ -5,7 +5,7 @@ import signal
 import subprocess
 
 from rig import POOL, PYTHON, SHOAL, check, children_of, free_port, hold_true, is_running, test, wait_until
-from rig.cli.health import health_of
+from rig.cli.commands import ask
 from rig.platforms.container import Container, compiled_worker
 from rig.platforms.release_program import is_static
 from rig.workers import write_status
@@ -39,7 +39,8 @@ def cluster(scene, **options):
 
 
 def wait_reason(task, words):
-    return wait_until(lambda: words in (said := health_of(task)[1]) and said, 15, f"the reason {words!r}", every=0.1)
+    return wait_until(lambda: words in (said := ask(task, "health")[1]) and said, 15, f"the reason {words!r}",
+                      every=0.1)
 
 
 @test(seconds=60)

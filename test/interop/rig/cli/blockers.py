@@ -30,7 +30,6 @@ def warnings_of(shoal):
 
 def wait_for_all(shoal, places, what, timeout):
     """The places change at different moments, and HTTP has a cache: each is waited for."""
-    shoal.wait_for_control_socket()
     for place, look in places.items():
         wait_until(look, timeout, f"{shoal.name}: {what} in {place}", every=0.25)
 

@@ -9,17 +9,21 @@ def asking(shoal, *words):
     return [SHOAL, *words, "--control-socket", shoal.settings["control"]["socket"]]
 
 
+def ask(shoal, *words):
+    """The command's exit code, and all that it prints."""
+    code, out, errors = said(*asking(shoal, *words)[1:])
+    return code, out + errors
+
+
 def with_warning(shoal, *words):
     """The command's exit code, and what it says on stderr."""
-    done = subprocess.run(asking(shoal, *words), capture_output=True, text=True, timeout=20, check=False)
-    return done.returncode, done.stderr
+    code, _, errors = said(*asking(shoal, *words)[1:])
+    return code, errors
 
 
 def begin(member, *words):
     """This build's command, whichever program the member is."""
-    member.wait_for_control_socket()
-    return subprocess.Popen([SHOAL, *words, "--control-socket", member.settings["control"]["socket"]],
-                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    return subprocess.Popen(asking(member, *words), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
 def end(command, code=0, says=()):
@@ -45,7 +49,7 @@ def at_the_default_place(shoal):
 
 
 def said(*words):
-    """(exit code, stdout, stderr) of a command that is told no socket."""
-    env = {"PATH": os.environ["PATH"]}
+    """(exit code, stdout, stderr) of a command with no settings in its environment."""
+    env = {k: v for k, v in os.environ.items() if k in ("PATH", "ASAN_OPTIONS", "UBSAN_OPTIONS")}
     done = subprocess.run([SHOAL, *words], capture_output=True, text=True, timeout=20, check=False, env=env)
     return done.returncode, done.stdout, done.stderr

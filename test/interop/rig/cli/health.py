@@ -2,7 +2,8 @@
 import subprocess
 import time
 
-from rig import SHOAL, Failure
+from rig import Failure
+from rig.cli.commands import asking
 
 
 class Answer:
@@ -21,7 +22,7 @@ def run_health(argv, env=None):
 
 
 def health(shoal, *words):
-    return run_health([SHOAL, "health", *words, "--control-socket", shoal.settings["control"]["socket"]])
+    return run_health(asking(shoal, "health", *words))
 
 
 def is_green(shoal, *words):
@@ -35,9 +36,3 @@ def complaint_of(shoal, *words):
     except Failure as failure:
         return str(failure)
     return None
-
-
-def health_of(task):
-    done = subprocess.run([SHOAL, "health", "--control-socket", task.settings["control"]["socket"]],
-                          capture_output=True, text=True, check=False)
-    return done.returncode, done.stdout + done.stderr

@@ -49,7 +49,6 @@ class Setup(HAProxy):
 
 
 def started(sidecar):
-    sidecar.wait_for_control_socket()
     wait_until(lambda: status_of(sidecar)["proxies"][:1] and status_of(sidecar)["proxies"][0]["connected"], 15,
                "the sidecar's connection")
     return sidecar

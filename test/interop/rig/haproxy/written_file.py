@@ -13,8 +13,8 @@ class Written:
     """A HAProxy whose file a sidecar writes. The template is what the harness has configured, with a marker in each
     backend."""
 
-    def __init__(self, scene, **options):
-        self.scene, self.haproxy = scene, HAProxy(scene, **options)
+    def __init__(self, scene, kind=HAProxy, **options):
+        self.scene, self.haproxy = scene, kind(scene, **options)
         self.file, self.template = self.haproxy.config, scene.path("haproxy.template")
         with open(self.file, encoding="utf-8") as f:
             self.original = re.sub(r"(?m)^(backend .+\n)", rf"\1{MARKER}", f.read())

@@ -14,7 +14,6 @@ SWITCHED = "version=v2 100%"
 
 def post(member, **request):
     """(status, answer) of the request that `shoal share` makes."""
-    member.wait_for_control_socket()
     connection = http.client.HTTPConnection("localhost")
     with socket.socket(socket.AF_UNIX) as connection.sock:
         connection.sock.settimeout(20)
@@ -26,7 +25,6 @@ def post(member, **request):
 
 def share(member, *words):
     """The ended `shoal share`."""
-    member.wait_for_control_socket()
     argv = [*member.inside, member.binary, "share", *words, "--control-socket", member.settings["control"]["socket"]]
     return subprocess.run(argv, capture_output=True, timeout=40, check=False, text=True)
 

@@ -200,7 +200,6 @@ class Pair:
         meanwhile()
         mark = self.sidecar.log.mark()
         self.sidecar.start().log.wait_for('"event":"HAProxy connected"', 20, mark)
-        self.sidecar.wait_for_control_socket()
 
     def tasks_known(self):
         """How many of the running tasks the sidecar has heard from."""
