@@ -19,16 +19,18 @@ def check(condition, message):
         raise Failure(message)
 
 
-def wait_until(question, timeout, what, every=0.01):
-    """Asks until the answer is true (and gives it back) or the time is up (and fails, naming `what`)."""
-    end = time.monotonic() + timeout
+def wait_until(question, timeout, what, every=None):
+    """Asks until the answer is true (and gives it back) or the time is up (and fails, naming `what`). Without
+    `every` it asks each 10 ms at first, and less often in a long wait, which it prolongs by 2 % at most."""
+    begun = time.monotonic()
     while True:
         answer = question()
         if answer:
             return answer
-        if time.monotonic() >= end:
+        waited = time.monotonic() - begun
+        if waited >= timeout:
             raise TimedOut(f"waited {timeout:g} s in vain for: {what}")
-        time.sleep(every)
+        time.sleep(min(max(0.01, waited / 50), 0.05) if every is None else every)
 
 
 def hold_true(question, seconds, what, every=0.02):
