@@ -104,7 +104,7 @@ def test_after_a_partition_the_newest_rule_wins(scene):
     for haproxy in haproxies:
         haproxy.wait_in_rotation("old", "new", timeout=30)
     scene.settle(*sidecars, *tasks)
-    cut()
+    cut(only="th dport 7946")  # A sidecar that cannot reach the worker either takes its server out.
     with concurrent.futures.ThreadPoolExecutor() as pool:
         earlier = pool.submit(share, tasks[0], POOL, *SWITCHED.split(), "--timeout", "1ms")
         wait_heard(sidecars[0], SWITCHED)

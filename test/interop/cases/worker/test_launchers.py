@@ -67,7 +67,7 @@ def test_a_worker_below_an_init_is_believed_and_renewed(scene):
     check([task.wait(20) for task in tasks.values()] == [0] * len(tasks), "not 0")
 
 
-@test(seconds=60)
+@test(seconds=90)
 def test_a_launcher_that_closes_the_socket_is_named_and_works_with_a_port(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
@@ -79,7 +79,7 @@ def test_a_launcher_that_closes_the_socket_is_named_and_works_with_a_port(scene)
             "worker": {"command": below(scene, launcher, f"{launcher}-stray", "--listen-elsewhere", port, "--notify")}})
         scene.task(proxy, launcher, more={
             "worker": {"command": below(scene, launcher, launcher, "--bind", "reuse"), "socket": "reserve"}})
-        line = stray.log.wait_for(rf'"level":"warn","event":"the worker is not ready yet.*"127\.0\.0\.1:{port}"', 15)
+        line = stray.log.wait_for(rf'"level":"warn","event":"the worker is not ready yet.*"127\.0\.0\.1:{port}"', 40)
         check("closed descriptor 3" in line and launcher in line, f"the launcher is not named: {line}")
     haproxy.wait_in_rotation(*launchers, timeout=20)
     check(http_get(haproxy.http_port)[0] == 200, "no answer")

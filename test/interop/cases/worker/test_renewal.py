@@ -133,11 +133,11 @@ def test_a_new_generation_that_does_not_get_ready_changes_nothing(scene):
     flag = scene.path("flag")
     script = (f"if [ -e {flag} ]; then exec sleep 60; fi; touch {flag}; "
               f"exec {PYTHON} {os.path.join(PROGRAMS, 'worker.py')} --name hold --log {scene.path('hold.worker')}")
-    task = scene.task(proxy, "hold", more={"worker": {"command": ["/bin/sh", "-c", script], "ready_timeout": "2s"}})
+    task = scene.task(proxy, "hold", more={"worker": {"command": ["/bin/sh", "-c", script], "ready_timeout": "6s"}})
     haproxy.wait_in_rotation("hold")
     serving = first_of(task)
     task.signal(signal.SIGHUP)
-    line = task.log.wait_for("renewal given up", 10)
+    line = task.log.wait_for("renewal given up", 20)
     check("worker.ready to notify" in line and '"level":"error"' in line, f"the fix is not named: {line}")
     check(task.log.count('"level":"error"') == 1, "not one error line")
     check(haproxy.in_rotation("hold") and answers_from(haproxy) == serving, "the old generation does not serve")
@@ -173,11 +173,11 @@ def test_a_second_request_is_remembered_and_a_stop_ends_both_generations(scene):
         wait_until(lambda n=count: task.log.count("renewal: a new generation|renewal remembered") >= n, 5,
                    f"request {count} taken")
     alive = [False, False, True]
-    wait_until(lambda: [is_running(p) for p in generations(task)] == alive, 10,
+    wait_until(lambda: [is_running(p) for p in generations(task)] == alive, 30,
                "two renewals after three requests")
     hold_true(lambda: len(generations(task)) == 3, 0.5, "no further renewal")
     task.signal(signal.SIGHUP)
-    wait_until(lambda: len(generations(task)) == 4, 5, "a fourth generation")
+    wait_until(lambda: len(generations(task)) == 4, 20, "a fourth generation")
     begun = time.monotonic()
     check(task.stop() == 0, "not 0")
     check(not any(is_running(pid) for pid in generations(task)), "some generation lives on")

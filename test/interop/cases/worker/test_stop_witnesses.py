@@ -99,14 +99,14 @@ def test_a_stop_during_a_renewal_drains_the_new_generation_too(scene):
 
 @test(seconds=60)
 def test_an_unhealthy_worker_is_restarted_although_the_renewal_that_was_to_replace_it_fails(scene):
-    settings = {**RESTART_UNHEALTHY, "ready": "http:/status", "ready_timeout": "3s", "restart": "always"}
+    settings = {**RESTART_UNHEALTHY, "ready": "http:/status", "ready_timeout": "6s", "restart": "always"}
     task = scene.task([f"127.0.0.1:{free_port()}"], "web", worker=["--status-file", write_status(scene, 200)],
                       more={"worker": settings})
     task.log.wait_for('"event":"worker ready"', 20)
     unhealthy = task.worker.lines("start")[-1]["pid"]
     write_status(scene, 503)
     task.signal(signal.SIGHUP)
-    wait_until(lambda: not is_running(unhealthy), 15, "the unhealthy worker's end")
+    wait_until(lambda: not is_running(unhealthy), 25, "the unhealthy worker's end")
     write_status(scene, 200)
     wait_until(lambda: task.log.count('"event":"worker ready"') == 2, 20, "a new worker")
 

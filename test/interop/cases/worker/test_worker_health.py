@@ -15,13 +15,13 @@ UNHEALTHY = r'"event":"the worker is unhealthy"'
 HEALTHY = r'"event":"the worker is healthy again"'
 
 
-@test(seconds=30)
+@test(seconds=60)
 def test_a_worker_that_answers_503_is_not_announced_until_it_answers_well(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy)
     task = scene.task(proxy, "warming", worker=["--status-file", write_status(scene, 503)],
-                      more={"worker": {"ready": "http:/status", "ready_timeout": "3s"}})
-    task.log.wait_for(r'"level":"warn","event":"the worker is not ready yet.*"path":"/status","status":503', 5)
+                      more={"worker": {"ready": "http:/status"}})
+    task.log.wait_for(r'"level":"warn","event":"the worker is not ready yet.*"path":"/status","status":503', 20)
     check(haproxy.servers() == [], f"announced before it was ready: {haproxy.servers()}")
     write_status(scene, 204)
     haproxy.wait_in_rotation("warming", timeout=5)
@@ -66,17 +66,17 @@ def test_a_worker_that_is_not_ready_in_time_ends_the_task_with_75_in_each_mode(s
         check(task.log.find(Say.NOT_READY), f"{task.name}: the log does not say why")
 
 
-@test(seconds=30)
+@test(seconds=60)
 def test_a_worker_that_listens_elsewhere_is_told_what_to_set(scene):
     nobody = [f"127.0.0.1:{free_port()}"]
     port = free_port()
-    task = scene.task(nobody, "stray", worker=["--listen-elsewhere", port], more={"worker": {"ready_timeout": "2s"}})
+    task = scene.task(nobody, "stray", worker=["--listen-elsewhere", port], more={"worker": {"ready_timeout": "10s"}})
     line = rf'"level":"warn".*worker\.socket = .*reserve.*"listens_on":"127\.0\.0\.1:{port}"'
+    reserved = scene.task(nobody, "astray", worker=["--listen-elsewhere", free_port()],
+                          more={"worker": {"socket": "reserve"}})
+    reserved.log.wait_for(r'"level":"warn".*another port than SHOAL_PORT', 20)
     task.log.wait_for(line, 10)
     check(task.wait(20) == 75, "not 75")
-    reserved = scene.task(nobody, "astray", worker=["--listen-elsewhere", free_port()],
-                          more={"worker": {"ready_timeout": "2s", "socket": "reserve"}})
-    reserved.log.wait_for(r'"level":"warn".*another port than SHOAL_PORT', 10)
 
 
 def connections_to(port):

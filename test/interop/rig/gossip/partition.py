@@ -17,13 +17,13 @@ def nft(*rules):
     subprocess.run(["nft", "; ".join(rules)], check=True)
 
 
-def cut():
-    """Between members of even and of odd numbers."""
+def cut(only=""):
+    """Between members of even and of odd numbers. `only`: a match of nft."""
     even, odd = ("{ " + ", ".join(f"127.0.{kind}.{n + 1}" for kind in (1, 2) for n in range(parity, 20, 2)) + " }"
                  for parity in (0, 1))
     nft("add table inet cut", "add chain inet cut out { type filter hook output priority 0; }",
-        f"add rule inet cut out meta skgid {_GROUPS[0]} ip daddr {odd} drop",
-        f"add rule inet cut out meta skgid {_GROUPS[1]} ip daddr {even} drop")
+        f"add rule inet cut out meta skgid {_GROUPS[0]} ip daddr {odd} {only} drop",
+        f"add rule inet cut out meta skgid {_GROUPS[1]} ip daddr {even} {only} drop")
 
 
 def heal():
