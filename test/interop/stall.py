@@ -26,6 +26,8 @@ PTRACE_O_TRACESYSGOOD = 1
 WAIT_ALL_THREADS = 0x40000000
 TICK_SECONDS, SCAN_SECONDS = 0.005, 0.1
 CALLS_MAX = 20
+# Their races are not ours, and runc changes its threads and namespaces in ways that can block a tracer.
+PLATFORM_TOOLS = (b"apt", b"buildah", b"conmon", b"docker", b"dpkg", b"podman", b"runc", b"storage-")
 NO_LEAK_CHECK = "detect_leaks=0"
 ASAN_PAGES_MIN = (16 << 40) // resource.getpagesize()  # It maps 20 TiB.
 ptrace = ctypes.CDLL(None).ptrace
@@ -60,6 +62,8 @@ class Descendants:
 
 def is_spared(pid):
     """Where ptrace does what no busy machine does."""
+    if proc_file(pid, "comm").startswith(PLATFORM_TOOLS):
+        return True
     if os.getpriority(os.PRIO_PROCESS, pid) > os.getpriority(os.PRIO_PROCESS, 0):
         return True  # A build in the background. PTRACE_SEIZE would wait for its exec, and all pauses with it.
     with contextlib.suppress(PermissionError):
@@ -84,6 +88,7 @@ class Pauses:
     def __init__(self, seconds_max):
         self._seconds_max = seconds_max
         self._steps_left, self._paused_until = {}, {}
+        self._pause_left, self._stepped_at = {}, {}
         self.count, self.overrun_max = 0, 0.0
 
     def choose_in(self, pid, chance):
@@ -104,6 +109,7 @@ class Pauses:
         if ptrace(PTRACE_SEIZE, thread, 0, PTRACE_O_TRACESYSGOOD) == 0:
             ptrace(PTRACE_INTERRUPT, thread, 0, 0)
             self._steps_left[thread] = 2 * random.randrange(CALLS_MAX)  # It stops before and after each.
+            self._pause_left[thread] = random.uniform(0, self._seconds_max)
 
     def on_status(self, thread, status):
         steps = self._steps_left.pop(thread, 0)
@@ -115,10 +121,19 @@ class Pauses:
             is_job_control = status >> 16 != 0
             ptrace(PTRACE_DETACH, thread, 0, 0 if is_job_control else os.WSTOPSIG(status))
         elif steps > 0:
-            self._steps_left[thread] = steps - 1
-            ptrace(PTRACE_SYSCALL, thread, 0, 0)
+            self._step(thread, steps)
         else:
-            self._paused_until[thread] = time.monotonic() + random.uniform(0, self._seconds_max)
+            self._paused_until[thread] = time.monotonic() + max(self._pause_left.pop(thread, 0), 0)
+
+    def _step(self, thread, steps):
+        """After each stop the thread waits for a processor, which counts as part of its pause. That can be measured
+        only between two calls, since a call may block."""
+        now, is_before_call = time.monotonic(), steps % 2 == 1
+        if is_before_call:
+            self._pause_left[thread] -= 2 * (now - self._stepped_at[thread])
+        self._steps_left[thread] = 0 if self._pause_left[thread] < 0 else steps - 1
+        self._stepped_at[thread] = now
+        ptrace(PTRACE_SYSCALL, thread, 0, 0)
 
     def resume_due(self):
         now = time.monotonic()
