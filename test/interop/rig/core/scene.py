@@ -19,7 +19,7 @@ from rig.core.constants import GRACE_SECONDS, POOL, PYTHON, WORKER
 from rig.core.haproxy import HAProxy
 from rig.core.ports import free_port
 from rig.core.privileges import drop_for_all_children
-from rig.core.processes import Log, Program, become_subreaper, children_of, is_running
+from rig.core.processes import Log, Program, become_subreaper, children_of
 from rig.core.serf import SerfAgent
 from rig.core.settings import merged
 from rig.core.settle import settle
@@ -134,18 +134,14 @@ class Scene:
             if program.running():
                 program.kill()
             program._out.close()
-        for _ in range(100):  # Orphans came to us because we are the subreaper; end those too.
-            left = [pid for pid in children_of(os.getpid()) if is_running(pid)]
+        # Orphans come to us because we are the subreaper. Those of a dying one have all come once it can be reaped,
+        # which also makes its processor time count as this test's.
+        end = time.monotonic() + 10
+        while (left := children_of(os.getpid())) and time.monotonic() < end:
             for pid in left:
-                try:
+                with contextlib.suppress(ProcessLookupError, ChildProcessError, PermissionError):
                     os.kill(pid, signal.SIGKILL)
-                except ProcessLookupError:
-                    pass
-            if not left:
-                break
-            time.sleep(0.02)
-        for pid in children_of(os.getpid()):  # So that their processor time counts as this test's.
-            with contextlib.suppress(ChildProcessError):
-                os.waitpid(pid, os.WNOHANG)
+                    os.waitpid(pid, os.WNOHANG)
+            time.sleep(0.005)
         if remove:
             shutil.rmtree(self.dir, ignore_errors=True)
