@@ -13,6 +13,7 @@ from rig.released import program_of
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
 LEDGERS = os.environ.get("SHOAL_TEST_CHAOS_LEDGERS")  # A folder to keep them in.
 TO_SETTLE = 300  # The longest that the start, the last faults and the last requests take.
+WITH_VERDICT = 1.5  # Times the length of a run: a busy machine is slow to save and judge a long ledger.
 OF_ETCD = {"leader killed", "leader frozen", "leader moved", "member stops", "user added", "compaction", "token expiry"}
 
 
@@ -68,12 +69,12 @@ def check_promises(scene, seconds, uses_etcd):
     wait_until(cluster.is_whole, 60, "the living tasks in rotation, and no others", every=0.2)
 
 
-@test(seconds=SECONDS + TO_SETTLE)
+@test(seconds=WITH_VERDICT * SECONDS + TO_SETTLE)
 def test_chaos_with_gossip_breaks_no_promise(scene):
     check_promises(scene, SECONDS, uses_etcd=False)
 
 
-@test(seconds=SECONDS / 2 + TO_SETTLE, home="newest")  # Its etcd checks the token of each keep-alive.
+@test(seconds=WITH_VERDICT * SECONDS / 2 + TO_SETTLE, home="newest")  # Its etcd checks the token of each keep-alive.
 def test_chaos_with_etcd_breaks_no_promise(scene):
     check_promises(scene, SECONDS / 2, uses_etcd=True)
 

@@ -8,20 +8,23 @@ from rig.chaos.ledger import Fault, KeyChange, Ledger, Life, Request, Visit
 from rig.chaos.limits import Limit, is_stated
 from rig.chaos.plants import PLANTS, measure, share
 
-CAUGHT_OF_NEW = 0.8  # Of the plants that the run did not have itself.
-CAUGHT_OF_ALL = 0.7
+CAUGHT = 0.8
+LEDGERS = os.path.join(ROOT, "test/vectors/chaos")
+# Its shoal reopened a silent address whenever etcd was away, even if the backend had enough servers.
+BREACHES = {"etcd-1.json.xz": [WRONG_SERVICE]}
 
 
 def check_catches_plants(scene, source):
-    ledgers = [Ledger.load(path) for path in sorted(glob.glob(os.path.join(ROOT, f"test/vectors/chaos/{source}-*")))]
+    ledgers = []
+    for name in sorted(glob.glob(f"{source}-*", root_dir=LEDGERS)):
+        ledgers.append(Ledger.load(os.path.join(LEDGERS, name)))
+        verdict = Verdict(ledgers[-1])  # To condemn everything would catch every plant.
+        check(list(verdict.breaches) == BREACHES.get(name, []), f"{name}: {verdict.report() or 'no breach'}")
     check(ledgers, "no recorded ledger")
-    for verdict in map(Verdict, ledgers):  # To condemn everything would catch every plant.
-        check(not verdict.breaches, f"without a plant: {verdict.report()}")
     scores = list(measure(ledgers, seed=1))
     for score in scores:
         scene.say(score)
-    weak = [score.name for score in scores
-            if len(score.all) < PLANTS or share(score.new) < CAUGHT_OF_NEW or share(score.all) < CAUGHT_OF_ALL]
+    weak = [score.name for score in scores if len(score.all) < PLANTS or share(score.all) < CAUGHT]
     check(not weak, f"too few were planted or caught: {weak}")
 
 
@@ -42,10 +45,11 @@ def test_chaos_judge_excuses_only_limits_that_the_manual_states(_):
     check(not is_stated(Limit.OLD_PROCESS.value[0], Limit.NOT_ABORTED.value[1]), "words of another section count")
 
 
-def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), peers=2, served=(), **fields):
+def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), peers=2, served=(), has_rule=False,
+            **fields):
     """Of a request at second 100. `api` has had the address of `old` since second 91. `served`: (task, second) of
-    further requests."""
-    ledger, taken = Ledger(uses_etcd=bool(etcd_gap)), 90 + (etcd_gap or 1)
+    further requests, and when the task read one if that was later."""
+    ledger, taken = Ledger(uses_etcd=bool(etcd_gap), has_rule=has_rule), 90 + (etcd_gap or 1)
     ledger.lives = {"old": Life("web", "a", 0, 0, 90), "api": Life("api", "a", taken, taken),
                     "web": Life("web", "b", 0, 0), **{f"peer{i}": Life("web", str(i), 0, 0) for i in range(peers)}}
     ledger.faults = [Fault(*fault) for fault in faults]
@@ -55,8 +59,8 @@ def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), pe
     request = Request(**{**usual, **fields})
     request.visits = [Visit(task, request.ended - 0.05) for task in received_by]
     request.cuts = [Visit(task, request.ended) for task in cut_by]
-    ledger.requests = [Request(**{**usual, "sent": at, "ended": at, "task": task}, visits=[Visit(task, at)])
-                       for task, at in [("web", 50), ("peer0", 50), *served]] + [request]
+    ledger.requests = [Request(**{**usual, "sent": at[0], "ended": at[-1], "task": task}, visits=[Visit(task, at[-1])])
+                       for task, *at in [("web", 50), ("peer0", 50), *served] if task in ledger.lives] + [request]
     ledger.requests.sort(key=lambda each: each.sent)
     return [law for law, cases in Verdict(ledger).breaches.items() if request in cases]
 
@@ -76,6 +80,15 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     passed_over, away = [("peer0", 99.9)] * 16, ("sidecar away", None, "p", 94, 105)
     closed, marked = ("closed", "web", None, 95, 105), ("marked", "web", "p", 95, 105)
     dropped = {"ended": 101.1, "retries": 1, "received_by": ["peer0"], "served": [("web", 99)]}
+    cut_off, frozen = ("gossip cut", None, "p", 92, 105), ("frozen worker", "web", None, 98.5, 105)
+    reused = {"etcd_gap": 4, "received_by": ["api"]}
+    ejected, peers_serve = [("web", 97)] * 6 + passed_over, [(task, at) for task, at in in_turn if task != "web"]
+    long_away, late_restart = ("sidecar away", None, "p", 80, 102), ("sidecar away", None, "p", 96, 98)
+    stopped, late = ("stop", "old", None, 82, 90), {"sent": 79, "received_by": ["api"]}
+    retried, thawed = {"ended": 102, "retries": 1, "received_by": ["peer0"]}, ("frozen task", "web", None, 97, 101.5)
+    silent, timed_out = ("silent", "web", None, 99.9, 110), {"status": 503, "task": None, "received_by": []}
+    both_away = [("sidecar away", None, proxy, 96, 99) for proxy in "pq"]
+    held = {"ended": 102.5, "served": [("peer0", 99.9, 102.4)] * 16}
     cases = [
         ([], verdict()),
         ([WRONG_SERVICE], verdict(received_by=["api"])),
@@ -86,9 +99,10 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([WRONG_SERVICE], verdict(etcd_gap=4, received_by=["api"])),
         ([], verdict(etcd_gap=1, received_by=["api"])),
         ([], verdict(("sidecar away", None, "p", 89, 93), etcd_gap=4, received_by=["api"])),
-        ([], verdict(("leader killed", None, None, 92, 95), etcd_gap=4, received_by=["api"])),
-        ([WRONG_SERVICE], verdict(("leader killed", None, None, 92, 93.5), etcd_gap=4, received_by=["api"])),
-        ([WRONG_SERVICE], verdict(("leader moved", None, None, 92, 93), etcd_gap=4, received_by=["api"])),
+        ([], verdict(("leader killed", None, None, 92, 95), peers=0, **reused)),
+        ([WRONG_SERVICE], verdict(("leader killed", None, None, 92, 95), **reused)),
+        ([WRONG_SERVICE], verdict(("leader killed", None, None, 92, 93.5), peers=0, **reused)),
+        ([WRONG_SERVICE], verdict(("leader moved", None, None, 92, 93), peers=0, **reused)),
         ([WRONG_SERVICE], verdict(keys=[("old", True, 100)], **much_later)),
         ([], verdict(keys=[("old", True, 108)], **much_later)),
         ([CUT], verdict(cut_by=["web"], **lost)),
@@ -135,6 +149,36 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([REOPENED], verdict(marked, away)),
         ([REOPENED], verdict(marked, reload)),
         ([], verdict(marked, away, reload)),
+        ([], verdict(stopped, ("reload", None, "p", 80, 81), in_old_process=True, **late)),
+        ([WRONG_SERVICE], verdict(stopped, ("reload", None, "p", 80, 81), **late)),
+        ([WRONG_SERVICE], verdict(stopped, ("reload", None, "p", 88, 89), in_old_process=True, **late)),
+        ([WRONG_SERVICE], verdict(cut_off, served=in_turn, **reused)),
+        ([], verdict(cut_off, served=passed_over, **reused)),
+        ([], verdict(late_restart, served=in_turn, **reused)),
+        ([WRONG_SERVICE], verdict(restart, served=in_turn, **reused)),
+        ([WRONG_SERVICE], verdict(late_restart, served=[("api", 98.5), *passed_over], **reused)),
+        ([WRONG_SERVICE], verdict(late_restart, served=in_turn, keys=[("old", True, 96)], **reused)),
+        ([NOT_EJECTED], verdict(errors, restart, status=500, served=[("web", 96), *peers_serve])),
+        ([], verdict(errors, restart, ("silent", "web", None, 60, 70), status=500, served=[("web", 96), *peers_serve])),
+        ([], verdict(errors, late_restart, status=500, served=ejected + peers_serve)),
+        ([NOT_EJECTED], verdict(errors, long_away, status=500, served=peers_serve)),
+        ([], verdict(errors, long_away, status=500, served=in_turn)),
+        ([NOT_EJECTED], verdict(frozen, served=[("web", 99), *passed_over[:8]])),
+        ([], verdict(frozen, served=[("web", 99), *passed_over[:7]])),
+        ([], verdict(frozen, served=[("web", 99)] + [("peer0", 99.5, 99.9)] * 8)),
+        ([], verdict(frozen, served=passed_over)),
+        ([SILENT_HOST], verdict(("silent", "web", None, 90, 101), long_away, **held)),
+        ([], verdict(("silent", "web", None, 90, 101), long_away, ("reload", None, "p", 98, 99), **held)),
+        ([], verdict(late_restart, ("vanish", "api", None, 99, 99), etcd_gap=4, **retried)),
+        ([SILENT_HOST], verdict(restart, ("vanish", "api", None, 99, 99), etcd_gap=4, **retried)),
+        ([SILENT_HOST], verdict(thawed, **retried)),
+        ([], verdict(thawed, ("kill", "web", None, 101.6, 101.6), **retried)),
+        ([], verdict(thawed, served=[("web", 98, 101.5)] * 50, **retried)),
+        ([], verdict(silent, has_rule=True, ended=101, **timed_out)),
+        ([FAILED], verdict(silent, ended=101, **timed_out)),
+        ([FAILED], verdict(silent, has_rule=True, ended=101, served=peers_serve, **timed_out)),
+        ([], verdict(renewal, *both_away, received_by=[], **lost)),
+        ([CUT], verdict(renewal, *both_away, cut_by=["web"], sent=97, **lost)),
     ]
     wrong = [f"case {number}: {found} instead of {expected}"
              for number, (expected, found) in enumerate(cases, 1) if found != expected]

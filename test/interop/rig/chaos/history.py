@@ -2,12 +2,16 @@
 import bisect
 import collections
 import functools
+import itertools
 import math
 
-from rig.chaos.limits import CONNECT_TIMEOUT, EJECTION, FLOOR, FULL_SYNC, RECONNECT, TAKE_OVER, Limit
+from rig.chaos.limits import CONNECT_TIMEOUT, EJECTION, FLOOR, FULL_SYNC, RECONNECT, SERVER_TIMEOUT, TAKE_OVER, Limit
 
 SLACK = 1    # On each bound, for a busy machine. Its stalls come on top.
-PASSED_OVER = 16  # Requests in a row: four turns of round robin.
+TURN = 4     # Requests, of round robin.
+PASSED_OVER = 4 * TURN
+PASSED_OVER_IN_ORDER = 2 * TURN  # If each was prompt, and so has hardly overtaken another.
+PROMPT = 0.05  # From the client to a worker.
 
 UNREACHABLE = ("vanish", "silent", "partition")
 BROKEN = (*UNREACHABLE, "kill")
@@ -19,14 +23,15 @@ AWAY, CUT_OFF = ("sidecar away",), ("gossip cut",)
 BLIND = (*AWAY, *CUT_OFF)
 LEADERLESS = ("leader killed", "leader frozen")
 # A sidecar may hear nothing of etcd, and a task may be late with its key. Hosts are watched as always.
-UNINFORMED = (*BLIND, *LEADERLESS, "member stops", "member starts")
+ETCD_TROUBLE = (*CUT_OFF, *LEADERLESS, "member stops", "member starts")
+UNINFORMED = (*AWAY, *ETCD_TROUBLE)
 
 
 class History:
     def __init__(self, ledger):
         self.ledger, self.lives = ledger, ledger.lives
         self._of_kinds, self.route = functools.cache(self._of_kinds), functools.cache(self.route)
-        self.first_read = functools.cache(self.first_read)
+        self.first_read, self.key_gone = functools.cache(self.first_read), functools.cache(self.key_gone)
 
     def _of_kinds(self, kinds):
         return sorted((fault for fault in self.ledger.faults if fault.kind in kinds), key=lambda fault: fault.start)
@@ -57,6 +62,12 @@ class History:
         keys = [key for key in self.ledger.keys if key.task == task]
         return keys[-1].at if keys and keys[-1].is_deleted else math.inf
 
+    def predecessors(self, task):
+        """At its address, the latest first."""
+        life = self.lives[task]
+        return [name for name, other in reversed(self.lives.items())
+                if other.address == life.address and other.start < life.start]
+
     def route(self, proxy, backend):
         return Route(self, proxy, backend)
 
@@ -69,14 +80,16 @@ class Route:
         self.ledger, self.lives, self.after = history.ledger, history.lives, history.after
         self._requests = [each for each in self.ledger.requests if (each.proxy, each.backend) == (proxy, backend)]
         self._sent = [request.sent for request in self._requests]
-        self._served = [request.sent for request in self._requests if request.task and not request.retries]
+        served = [request for request in self._requests if request.task and not request.retries]
+        self._served = [request.sent for request in served]
+        self._read = [request.visits[-1].at if request.visits else request.ended for request in served]
         self._troubled = [request.sent for request in self._requests
                           if request.retries or not request.task or request.wait >= CONNECT_TIMEOUT]
         self._visits = collections.defaultdict(list)
         for request in self._requests:
             for visit in request.visits:
                 bisect.insort(self._visits[visit.task], visit.at if request.retries else request.sent)
-        self._is_short = functools.cache(self._is_short)
+        self._count_sound = functools.cache(self._count_sound)
 
     def faults(self, kinds, start, end, task=None):
         return [fault for fault in self.history.faults(kinds, start, end, task) if fault.proxy in (None, self.proxy)]
@@ -94,14 +107,43 @@ class Route:
         times = self._visits[task]
         return times[bisect.bisect_left(times, start):bisect.bisect_left(times, end)]
 
+    def forwarded_by(self, request):
+        """For one that a frozen worker has read late: by then others have read a turn of later requests."""
+        later = bisect.bisect_right(self._served, request.sent + PROMPT)
+        read = [] if request.retries else self._read[later:later + TURN]
+        return min(self.after(request.sent, 0), max(read, default=math.inf))
+
+    def last_visit(self, task, start, end):
+        """`start` without any."""
+        return max([start, *self.visits(task, start, end)[-1:]])
+
     def passed_over(self, start, end):
         """Whether a server that got no request between these times was out of rotation."""
-        return (not self.ledger.has_rule and
-                bisect.bisect_left(self._served, end) - bisect.bisect_right(self._served, start) >= PASSED_OVER)
+        return not self.ledger.has_rule and self._has_served(PASSED_OVER, start, end)
+
+    def _has_served(self, count, start, end):
+        """Sent and read between these times: a request that HAProxy holds shows nothing yet."""
+        sent = range(bisect.bisect_right(self._served, start), bisect.bisect_left(self._served, end))
+        return len(list(itertools.islice((i for i in sent if self._read[i] < end), count))) == count
+
+    def _passed_over_in_order(self, start, end):
+        """A reload starts the turns anew, and a retry takes one."""
+        if self.ledger.has_rule or not self._has_served(PASSED_OVER_IN_ORDER, start, end):
+            return False
+        retries = [each.visits[-1].at if each.task else each.ended
+                   for each in self.requests(start - SERVER_TIMEOUT, end) if each.retries]
+        if self.faults(("reload",), start - SLACK, end) or any(start < at < end + SLACK for at in retries):
+            return False
+
+        def is_prompt(request):
+            return request.task and start < request.sent and request.visits[-1].at < min(end, request.sent + PROMPT)
+        return any(are_prompt and len(list(row)) >= PASSED_OVER_IN_ORDER
+                   for are_prompt, row in itertools.groupby(self.requests(start, end), is_prompt))
 
     def is_out(self, task, since, now):
         """It has left rotation by now: no bound for noticing excuses its return."""
-        return self.passed_over(max([since, *self.visits(task, since, now)]), now)
+        left = self.last_visit(task, since, now)
+        return self.passed_over(left, now) or self._passed_over_in_order(left, now)
 
     def was_calm(self, start, end):
         """For some turns between these times all requests went well, so no broken server was in rotation."""
@@ -128,6 +170,10 @@ class Route:
     def paused(self, kinds, start, end):
         return next(map(self._limit_of, self.pauses(kinds, start, end)), None)
 
+    def restarts(self, start, end):
+        """The absences that ended between these times. A sidecar may act before the ledger says that it runs."""
+        return [pause for pause in self.faults(AWAY, start, end) if pause.end - SLACK < end]
+
     def too_early(self, now, since, seconds, limit, kinds=UNINFORMED, grace=0):
         """What excuses a sidecar that has not acted on an event: `limit` for `seconds`, then the pauses that left it
         no such stretch, each with `grace`. None when it is late."""
@@ -142,19 +188,26 @@ class Route:
                     return self._limit_of(pause)
         return None
 
+    def floor_of_keys(self, now):
+        """A dead task's key counts beside that of its replacement."""
+        keys = sum(self.history.key_change(task, 0) < now + SLACK and now - SLACK < self.history.key_gone(task)
+                   for task in self.lives if self.owns(task))
+        return max(FLOOR, math.ceil(keys / 2))
+
     def is_sound(self, task, start, end):
         life = self.lives[task]
         return self.owns(task) and life.up < start and end < life.end and not self.faults(UNSOUND, start, end, task)
 
-    def _is_short(self, second):
+    def _count_sound(self, second):
         """A task that has just come, or that a blind sidecar may have missed, counts only if it gets requests."""
         was_blind = self.pauses((*BLIND, "stall"), second - FULL_SYNC, second + 1)
 
         def counts(task):
             is_doubtful = was_blind or self.faults(COMING, second - EJECTION, second + 1, task)
             return not is_doubtful or all(self.visits(task, start, start + 1) for start in (second, second + 1))
-        return sum(1 for task in self.lives if self.is_sound(task, second, second + 1) and counts(task)) < FLOOR
+        return sum(1 for task in self.lives if self.is_sound(task, second, second + 1) and counts(task))
 
-    def last_shortage(self, start, end):
+    def last_shortage(self, start, end, floor=FLOOR):
         """Until when the floor may have needed a faulty server between these times; None if never."""
-        return next((second + 1 for second in range(int(end), int(start) - 1, -1) if self._is_short(second)), None)
+        seconds = range(int(end), int(start) - 1, -1)
+        return next((second + 1 for second in seconds if self._count_sound(second) < floor), None)

@@ -1,12 +1,16 @@
 """The laws of the chaos test. Each yields, for every incident of its kind, the Limit that excuses it, or None."""
+import collections
 import functools
 import math
 
-from rig.chaos.history import AWAY, BLIND, BROKEN, CLOSED, CUT_OFF, FROZEN, LEADERLESS, SLACK, UNINFORMED, UNREACHABLE
+from rig.chaos.history import (AWAY, BLIND, BROKEN, CLOSED, CUT_OFF, ETCD_TROUBLE, FROZEN, LEADERLESS, SLACK,
+                               UNINFORMED, UNREACHABLE)
 from rig.chaos.limits import (ABORTED, AT_ONCE, CHECK_FAILS, CHECK_PASSES, CONNECT_TIMEOUT, DECLARED_FAILED, DRAIN,
                               EJECTION, ETCD_AWAY, ETCD_TIMEOUT, FULL_SYNC, KEEP_ALIVE, KEY_GRACE, LEASE, POLL,
                               RECONNECT, RETRIES, SERVER_TIMEOUT, SILENCE, STALE_LEADER, STALLED, SUSPENDED, TAKE_OVER,
                               TO_EJECT, TO_EJECT_AMONG_FAILING, TO_STANDBY, TOLERATED, Limit)
+
+FULL_QUEUE = 50  # Requests. A worker's listen queue holds 100 connections, also those of checks and the other proxy.
 
 
 def first(limits):
@@ -22,9 +26,15 @@ def old_process(route, request, excuse):
     return Limit.OLD_PROCESS if may_be_old and any(excuse(reload.start) for reload in reloads) else None
 
 
+def has_withdrawn(route, fault, now, seconds):
+    """A server that was out anyway may still be opened while its task takes `seconds` to withdraw."""
+    was_in = route.visits(fault.task, fault.start - SLACK, now)
+    return route.is_out(fault.task, fault.start + (0 if was_in else seconds), now)
+
+
 def withdrawal_unheard(route, fault, now, seconds, limit):
     """Of a task that takes itself out. A sidecar that has missed that in etcd takes the key for lost."""
-    if route.is_out(fault.task, fault.start, now):
+    if has_withdrawn(route, fault, now, seconds):
         return None
     return route.too_early(now, fault.start, seconds, limit, grace=KEY_GRACE if route.ledger.uses_etcd else 0)
 
@@ -41,35 +51,71 @@ def wrong_service(route, request):
     for task, at in request.visits:
         if not route.owns(task):
             excuse = functools.partial(reuse_unnoticed, route, task)
-            yield old_process(route, request, excuse) or (excuse(at) if request.wait > SLACK / 2 else None)
+            yield (old_process(route, request, excuse) or (excuse(at) if request.wait > SLACK / 2 else None) or
+                   stopped_after_reload(route, request, task, at))
+
+
+def stopped_after_reload(route, request, new, at):
+    """The old process has kept the server, and may send it a late request or a retry."""
+    reloads = route.faults(("reload",), request.sent - KEEP_ALIVE, at) if request.in_old_process else ()
+    stops = [stop for old in route.history.predecessors(new) if route.owns(old)
+             for stop in route.faults(("stop",), 0, at, old)]
+    return first(Limit.DRAINED_IN_OLD_PROCESS for reload in reloads for stop in stops
+                 if reload.start < route.after(stop.start, AT_ONCE))
 
 
 def reuse_unnoticed(route, new, now):
     """The sidecar has to act on the first of these: the new member, the gap before it, the old task's end."""
     life = route.lives[new]
-    earlier = [task for task, other in route.lives.items()
-               if other.address == life.address and other.start < life.start and route.owns(task)]
     unseen = member_unseen(route, new, now) if life.backend else None
-    if (life.backend and not unseen) or has_left_for_good(route, new, now):
+    if life.backend and not unseen:
         return None
-    limit = first(end_unnoticed(route, old, life, now) for old in earlier)
+    is_out = route.is_out(new, min(life.up + CHECK_PASSES, first_served(route, new)), now)
+    limit = first(end_unnoticed(route, old, life, now) for old in former_owners(route, new)
+                  if not is_out or key_reopens(route, old, new, now))
     return limit and (unseen or limit)
 
 
-def has_left_for_good(route, new, now):
+def first_served(route, task):
+    """By this proxy in the task's own backend. Unless that had the address before, the sidecar knows the task."""
+    backend = route.lives[task].backend
+    own = route.history.route(route.proxy, backend)
+    return math.inf if former_owners(own, task) else min(own.visits(task, 0, math.inf), default=math.inf)
+
+
+def former_owners(route, new):
+    """The backend's tasks that may still have a server at the address. A member that the sidecar has seen there has
+    displaced all before it."""
+    owners = []
+    for task in route.history.predecessors(new):
+        life = route.lives[task]
+        owners += [task] if route.owns(task) else []
+        if life.backend and not member_unseen(route, task, life.end):
+            break
+    return owners
+
+
+def key_reopens(route, old, new, now):
     """The address accepts connections, and gets none. Only a key can bring its server back without a proof."""
-    since = route.lives[new].up + CHECK_PASSES
-    lately = max([since, now - RECONNECT, *route.visits(new, since, now)])
-    return route.is_out(new, since, now) and not (route.ledger.uses_etcd and trusts_keys(route, lately, now))
+    if not route.ledger.uses_etcd:
+        return False
+    end = route.lives[old].end
+    left = route.last_visit(new, end, now)
+    for absence in route.restarts(end, min(now, route.history.key_gone(old))):
+        may_read_later = left < absence.end or route.paused((*ETCD_TROUBLE, "reload"), left, left)
+        if may_read_later and route.too_early(now, absence.end, TAKE_OVER, Limit.NO_GAP_SEEN, ETCD_TROUBLE):
+            return True
+    return floor_trusts_keys(route, max(left, now - RECONNECT), now)
 
 
-def trusts_keys(route, start, end):
-    """The sidecar has restarted, or could not ask etcd about leases for a while."""
-    def is_long(outage):
-        noticed = outage.start + (ETCD_TIMEOUT if outage.kind == "leader frozen" else 0)
-        return min(route.after(outage.end, 0), end) - noticed >= ETCD_AWAY
-    return (any(pause.end - SLACK < end for pause in route.pauses(AWAY, start, end)) or
-            any(map(is_long, route.pauses((*CUT_OFF, *LEADERLESS), start, end))))
+def floor_trusts_keys(route, start, end):
+    """The sidecar could not ask etcd about leases for a while, and too few servers remained."""
+    for outage in route.pauses((*CUT_OFF, *LEADERLESS), start, end):
+        since = outage.start + (ETCD_TIMEOUT if outage.kind == "leader frozen" else 0) + ETCD_AWAY
+        if (since <= min(route.after(outage.end, 0), end) and
+                route.last_shortage(max(start, since), end, route.floor_of_keys(outage.start))):
+            return True
+    return False
 
 
 def member_unseen(route, new, now):
@@ -93,12 +139,10 @@ def end_unnoticed(route, old, newcomer, now):
     has_refused = route.faults(("kill",), end - SLACK, end, old) and route.was_calm(end, min(taken, end + AT_ONCE))
     if has_refused and not route.ledger.uses_etcd and not route.paused(BLIND, end, taken):
         return None
-    if not unseen and now < route.after(newcomer.up, AT_ONCE) and route.last_shortage(taken, now):
-        return Limit.HELD_BY_FLOOR
     if not route.ledger.uses_etcd:
         return unseen and route.too_early(now, end, DECLARED_FAILED, unseen, AWAY)
     gone = max(end, route.history.key_gone(old))
-    if not unseen and not trusts_keys(route, taken, now):
+    if not (unseen or route.restarts(taken - TAKE_OVER, now) or floor_trusts_keys(route, taken, now)):
         return None
     return (route.too_early(now, gone, 2 * AT_ONCE, Limit.KEY_OUTLIVES_TASK, grace=KEY_GRACE) or
             (Limit.HELD_BY_FLOOR if route.last_shortage(now - POLL, now) else None))
@@ -120,18 +164,31 @@ def not_closed(route, fault, reached_by, now):
 
 # --- no request goes to a failing server while enough healthy ones could take it
 
+# A reason for a failing server to be in rotation. A request after `opens` shows that it has been used.
+Chance = collections.namedtuple("Chance", "opens counts_from limit")
+
+
 def failing_server(route, request):
     for task, at in request.visits:
         for fault in route.faults(("500", *FROZEN), request.sent, request.sent, task) if route.owns(task) else ():
             if (request.retries and at > fault.end) or (request.status == 200 and fault.kind == "500"):
                 continue  # It may have come after the fault.
-            # A frozen worker reads late what has reached it.
-            reached_by = at if fault.kind == "500" else route.after(request.sent, 0)
+            reached_by = at if fault.kind == "500" else route.forwarded_by(request)
             excuse = not_suspended if fault.kind == "frozen worker" else not_ejected
             yield old_process(route, request, functools.partial(excuse, route, fault, reached_by))
 
 
+def nobody_opens(route, fault, reached_by, now):
+    """The server is out though its check would pass, and no sidecar runs."""
+    cuts = route.faults(UNREACHABLE, 0, fault.start, fault.task)
+    reachable = route.after(max([route.lives[fault.task].up, *(cut.end for cut in cuts)]), 0)
+    return any(route.is_out(fault.task, max(absence.start, fault.start, reachable) + CHECK_PASSES, now)
+               for absence in route.faults(AWAY, now, now) if reached_by < absence.end - SLACK)
+
+
 def not_suspended(route, fault, reached_by, now):
+    if has_withdrawn(route, fault, now, SUSPENDED):
+        return None  # The floor holds servers, but brings back only ejected ones.
     is_held = route.ledger.uses_etcd and route.last_shortage(now - POLL, reached_by)
     return (withdrawal_unheard(route, fault, now, SUSPENDED, Limit.JUST_SUSPENDED) or
             (Limit.HELD_BY_FLOOR if is_held else None))
@@ -139,22 +196,46 @@ def not_suspended(route, fault, reached_by, now):
 
 def not_ejected(route, fault, reached_by, now):
     """The evidence counts from the fault's start, or from the last reason that the server had to be in rotation."""
-    starts = [(fault.start, None)]
-    starts += [(pause.end + (TAKE_OVER if pause.kind in AWAY else RECONNECT), Limit.EJECTION_FORGOTTEN)
-               for pause in route.pauses(AWAY if route.ledger.uses_etcd else BLIND, fault.start, reached_by)
-               if pause.end - SLACK <= reached_by]
-    if shortage := route.last_shortage(fault.start, reached_by):
-        starts.append((shortage, Limit.HELD_BY_FLOOR))
-    visits = [*route.visits(fault.task, fault.start, now), reached_by]
-    starts += [(back, Limit.EJECTION_OVER) for left, back in zip(visits, visits[1:])
-               if back - left + route.history.stalled(left, back) > EJECTION - SLACK / 2]
-    since, reason = max(starts, key=lambda start: start[0])
-    # One that may return waits for its task's answer, or for a renewal.
-    has_been_in = route.visits(fault.task, since if now < route.after(since, LEASE / 2) else fault.start, now)
-    if has_been_in and route.is_out(fault.task, since, now):
+    chances = list(chances_of(route, fault, reached_by, now))
+    if nobody_opens(route, fault, reached_by, now) or has_no_chance_left(route, fault, chances, now):
         return None
+    _, since, reason = max(chances, key=lambda chance: chance.counts_from)
     limit = too_little_evidence(route, fault, since, now)
     return reason if limit and reason and now < route.after(since, POLL) else limit
+
+
+def chances_of(route, fault, reached_by, now):
+    yield Chance(fault.start, fault.start, None)
+    for pause in route.restarts(fault.start - TAKE_OVER, reached_by):
+        settled = pause.end + TAKE_OVER
+        yield Chance(settled if may_be_doubted(route, fault.task, pause) else pause.end, settled,
+                     Limit.EJECTION_FORGOTTEN)
+    for cut in () if route.ledger.uses_etcd else route.pauses(CUT_OFF, fault.start, reached_by):
+        if cut.end - SLACK <= reached_by:
+            yield Chance(cut.end + RECONNECT, cut.end + RECONNECT, Limit.EJECTION_FORGOTTEN)
+    if shortage := route.last_shortage(fault.start, reached_by):
+        yield Chance(shortage, shortage, Limit.HELD_BY_FLOOR)
+    visits = [*route.visits(fault.task, fault.start, now), reached_by]
+    for left, back in zip(visits, visits[1:]):
+        if back - left + route.history.stalled(left, back) > EJECTION - SLACK / 4:
+            yield Chance(back, back, Limit.EJECTION_OVER)
+
+
+def may_be_doubted(route, task, absence):
+    """The new sidecar may close the server until it has a proof: a check has failed, or a rival has a claim."""
+    def has_claim(rival):
+        end = route.history.key_gone(rival) if route.ledger.uses_etcd else route.lives[rival].end + DECLARED_FAILED
+        return route.lives[rival].backend and end > absence.start
+    return (route.faults((*UNREACHABLE, "renew"), 0, absence.end, task) or
+            route.faults(("reload",), absence.end, absence.end + TAKE_OVER) or
+            any(map(has_claim, route.history.predecessors(task))))
+
+
+def has_no_chance_left(route, fault, chances, now):
+    """It has been in rotation and has left. One that may return waits for its task's answer, or for a renewal."""
+    since = max(chance.opens for chance in chances)
+    may_wait = now < route.after(max(chance.counts_from for chance in chances), LEASE / 2)
+    return route.visits(fault.task, since if may_wait else fault.start, now) and route.is_out(fault.task, since, now)
 
 
 def too_little_evidence(route, fault, since, now):
@@ -179,6 +260,8 @@ def silent_host(route, request):
     was_silent = any(route.faults(UNREACHABLE, request.sent, at + request.seconds, task) for task, at in request.visits)
     if not (request.retries or was_silent) or any(was_slow(route, request, *visit) for visit in request.visits):
         return
+    if any(left_unread(route, request, fault) for fault in route.faults(FROZEN, request.sent, request.sent)):
+        return
     if request.wait - 2 * route.history.stalled(request.sent, request.ended) < CONNECT_TIMEOUT:
         return
     reached_by = route.after(request.sent, request.work)
@@ -187,7 +270,8 @@ def silent_host(route, request):
     limit = old_process(route, request, lambda now: silence_unnoticed(route, now, reached_by))
     if limit and request.wait > ABORTED + SLACK:
         limit = not_aborted(route, request)
-    yield limit or (no_servers(route, request) if request.in_old_process or not request.task else None)
+    may_have_been_held = request.in_old_process or not request.task or not request.retries
+    yield limit or (no_servers(route, request) if may_have_been_held else None)
 
 
 def was_slow(route, request, task, at):
@@ -197,10 +281,22 @@ def was_slow(route, request, task, at):
             route.faults(FROZEN, at - SLACK, at + request.seconds + SLACK, task))
 
 
+def left_unread(route, request, freeze):
+    """A frozen worker has had a full listen queue, or was killed before it could catch up."""
+    if len(route.visits(freeze.task, freeze.start, request.sent)) >= FULL_QUEUE:
+        return True
+    return route.owns(freeze.task) and route.faults(("kill", "vanish"), freeze.end,
+                                                    min(request.ended, route.after(freeze.end, 0)), freeze.task)
+
+
 def breakdowns(route, start, end):
-    """Of the backend's tasks, and of others that were getting its requests."""
+    """Of the backend's tasks, and of others that were getting its requests, or were just about to."""
+    def was_just_opened(fault):
+        return (route.ledger.uses_etcd and route.restarts(fault.start - TAKE_OVER, fault.start) and
+                reuse_unnoticed(route, fault.task, fault.start))
     return [fault for fault in route.faults(BROKEN, start, end)
-            if route.owns(fault.task) or route.visits(fault.task, fault.start - CHECK_FAILS, end)]
+            if route.owns(fault.task) or route.visits(fault.task, fault.start - CHECK_FAILS, end) or
+            was_just_opened(fault)]
 
 
 def in_rotation(route, now, reached_by):
@@ -256,19 +352,19 @@ def cut_by_a_stop(route, request):
 
 
 def renewed_in_rotation(route, request, fault, at):
-    """The old worker is stopped when the time is up. With etcd a task cannot know of a sidecar that has missed its
-    withdrawal, so it also does that in a gap between requests, just as one may come."""
+    """The old worker is stopped when the time is up, or in a gap between requests, just as one may come. With gossip
+    that takes a time without any sidecar; with etcd a task cannot know of one that has missed its withdrawal."""
     if route.is_out(fault.task, fault.start, request.sent):
         return None
-    is_overdue = at - fault.start >= DRAIN
+    is_overdue, has_just_come = at - fault.start >= DRAIN, at < route.after(request.sent, 0)
     if route.ledger.uses_etcd:
         is_unheard = route.paused(UNINFORMED, max(fault.start, request.sent - KEY_GRACE - SLACK), request.sent)
-        has_withdrawn = route.history.key_change(fault.task, fault.start) < at or route.faults(LEADERLESS, at, at)
-        is_excused = is_unheard and (is_overdue or (has_withdrawn and at < route.after(request.sent, 0)))
+        has_said_so = route.history.key_change(fault.task, fault.start) < at or route.faults(LEADERLESS, at, at)
+        is_excused = is_unheard and (is_overdue or (has_said_so and has_just_come))
     else:
         pauses = route.history.faults(BLIND, fault.start, request.sent)
-        is_excused = is_overdue and any(one.proxy != other.proxy and one.overlaps(other.start, other.end)
-                                        for one in pauses for other in pauses)
+        is_excused = (is_overdue or has_just_come) and any(
+            one.proxy != other.proxy and one.overlaps(other.start, other.end) for one in pauses for other in pauses)
     return Limit.RENEWED_IN_ROTATION if is_excused else None
 
 
@@ -314,6 +410,8 @@ def no_servers(route, request):
         if (not route.passed_over(reload.end, request.sent) and
                 route.too_early(request.sent, reload.end, AT_ONCE, Limit.NOT_RESTORED)):
             return Limit.NOT_RESTORED
+    if route.ledger.has_rule and last_active_fell_silent(route, request):
+        return Limit.STANDBY_NOT_OPEN
     last = route.last_to_serve(request.sent)
     if any(route.is_sound(task, request.sent, request.ended) for task in last):
         return None
@@ -321,6 +419,14 @@ def no_servers(route, request):
                                      for fault in in_rotation(route, request.sent, request.ended)):
         return Limit.STANDBY_NOT_OPEN
     return route.paused(BLIND, request.sent - SLACK - (TO_STANDBY if route.ledger.has_rule else 0), request.ended)
+
+
+def last_active_fell_silent(route, request):
+    """The request's connect has timed out, and meanwhile no other server has taken any."""
+    start, end = request.ended - CONNECT_TIMEOUT / 2, request.ended - CONNECT_TIMEOUT / 4
+    return (request.ended - request.sent >= CONNECT_TIMEOUT and
+            not any(start < at < end for other in route.requests(request.sent, end) for _, at in other.visits) and
+            any(request.sent < route.after(fault.in_force, SILENCE) for fault in in_rotation(route, request.sent, end)))
 
 
 # --- no healthy task loses its key

@@ -21,7 +21,7 @@ TOLERATED = 3      # A task that was stopped or cut off for less has the time to
 STALE_LEADER = 6   # A leader that wakes up so long after a renewal was due may revoke the lease: seen on 3.5.16 too.
 KEY_GRACE = 8
 ETCD_TIMEOUT = 3   # Of a call to a frozen member.
-ETCD_AWAY = 3      # Then a passing check is enough for a key whose address was silent.
+ETCD_AWAY = 3      # Then a passing check is enough for a key whose address was silent, if the floor needs it.
 TAKE_OVER = 2      # A new sidecar has heard the tasks.
 TO_STANDBY = 3     # Then it may fall back on standby servers.
 RECONNECT = 5      # After a cut: the longest back-off, and an attempt that began before its end.
@@ -49,6 +49,7 @@ class Limit(enum.Enum):
     MEMBER_NOT_SEEN_YET = REUSE, "until gossip or etcd shows the newcomer"
     NO_GAP_SEEN = REUSE, "the sidecar has seen no gap yet"
     KEY_OUTLIVES_TASK = REUSE, "until it is declared failed, or the key is gone"
+    DRAINED_IN_OLD_PROCESS = "haproxy.md#old-processes", "A later request may still go to a drained task"
 
     COMMAND_UNDER_WAY = "operations.md#take-a-task-out-by-hand-and-back", "`--wait` waits for requests to finish"
     MARK_LOST = "haproxy.md#reloads", "are lost if no sidecar runs during the reload"

@@ -13,7 +13,7 @@ from rig.chaos.judge import (CUT, FAILED, LOST_KEY, NOT_EJECTED, REOPENED, SILEN
                              sentence)
 from rig.chaos.ledger import KeyChange, Visit
 
-PLANTS = 400  # For each law.
+PLANTS = 1000  # For each law.
 TO_DETECT = 2
 TURN = 0.2  # A server in rotation gets a request so often.
 AFTERMATH = 10  # Of a reused or vanished address. Later breaches are easier to find, and would flatter the judge.
@@ -122,6 +122,12 @@ def share(results):
     return sum(results) / max(1, len(results))
 
 
+def evenly_spaced(places):
+    """Neighbours fare alike, so this comes much closer to the share of all places than a random draw."""
+    count = min(PLANTS, len(places))
+    return [places[i * len(places) // count] for i in range(count)]
+
+
 def measure(ledgers, seed):
     """A Score for each kind of breach, over these ledgers together. Only the law that was broken can catch it."""
     rng, pools = random.Random(seed), collections.defaultdict(list)
@@ -131,7 +137,7 @@ def measure(ledgers, seed):
             pools[law, which] += [(history, plant, place) for place in places]
     for (law, which), pool in pools.items():
         score = Score(sentence(law) + which)
-        for history, plant, place in rng.sample(pool, min(PLANTS, len(pool))):
+        for history, plant, place in evenly_spaced(pool):
             entry = plant(*place)
             score.add(excuses(history, law, entry), not has_happened(history, law, entry))
         yield score
