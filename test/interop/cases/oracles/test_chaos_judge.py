@@ -46,7 +46,7 @@ def test_chaos_judge_excuses_only_limits_that_the_manual_states(_):
 
 
 def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), peers=2, served=(), has_rule=False,
-            **fields):
+            retried_at=None, **fields):
     """Of a request at second 100. `api` has had the address of `old` since second 91. `served`: (task, second) of
     further requests, and when the task read one if that was later."""
     ledger, taken = Ledger(uses_etcd=bool(etcd_gap), has_rule=has_rule), 90 + (etcd_gap or 1)
@@ -61,6 +61,9 @@ def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), pe
     request.cuts = [Visit(task, request.ended) for task in cut_by]
     ledger.requests = [Request(**{**usual, "sent": at[0], "ended": at[-1], "task": task}, visits=[Visit(task, at[-1])])
                        for task, *at in [("web", 50), ("peer0", 50), *served] if task in ledger.lives] + [request]
+    if retried_at:
+        ledger.requests.append(Request(**{**usual, "sent": retried_at, "ended": retried_at, "retries": 1},
+                                       visits=[Visit("web", retried_at)]))
     ledger.requests.sort(key=lambda each: each.sent)
     return [law for law, cases in Verdict(ledger).breaches.items() if request in cases]
 
@@ -88,6 +91,8 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     retried, thawed = {"ended": 102, "retries": 1, "received_by": ["peer0"]}, ("frozen task", "web", None, 97, 101.5)
     silent, timed_out = ("silent", "web", None, 99.9, 110), {"status": 503, "task": None, "received_by": []}
     both_away = [("sidecar away", None, proxy, 96, 99) for proxy in "pq"]
+    absence, asleep = ("sidecar away", None, "p", 89, 95), ("frozen task", "api", None, 93, 101)
+    long_cut, misrouted = ("gossip cut", None, "p", 89, 105), {"served": in_turn, "received_by": ["api"]}
     held = {"ended": 102.5, "served": [("peer0", 99.9, 102.4)] * 16}
     cases = [
         ([], verdict()),
@@ -152,6 +157,11 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([], verdict(stopped, ("reload", None, "p", 80, 81), in_old_process=True, **late)),
         ([WRONG_SERVICE], verdict(stopped, ("reload", None, "p", 80, 81), **late)),
         ([WRONG_SERVICE], verdict(stopped, ("reload", None, "p", 88, 89), in_old_process=True, **late)),
+        ([], verdict(absence, asleep, received_by=["api"])),
+        ([WRONG_SERVICE], verdict(absence, received_by=["api"])),
+        ([], verdict(long_cut, retried_at=90, **misrouted)),
+        ([WRONG_SERVICE], verdict(long_cut, **misrouted)),
+        ([WRONG_SERVICE], verdict(long_cut, retried_at=90, sent=97, ended=97.1, **misrouted)),
         ([WRONG_SERVICE], verdict(cut_off, served=in_turn, **reused)),
         ([], verdict(cut_off, served=passed_over, **reused)),
         ([], verdict(late_restart, served=in_turn, **reused)),

@@ -72,7 +72,7 @@ def reuse_unnoticed(route, new, now):
         return None
     is_out = route.is_out(new, min(life.up + CHECK_PASSES, first_served(route, new)), now)
     limit = first(end_unnoticed(route, old, life, now) for old in former_owners(route, new)
-                  if not is_out or key_reopens(route, old, new, now))
+                  if not is_out or (key_reopens if route.ledger.uses_etcd else ejection_ends)(route, old, new, now))
     return limit and (unseen or limit)
 
 
@@ -95,10 +95,16 @@ def former_owners(route, new):
     return owners
 
 
+def ejection_ends(route, old, new, now):
+    """Requests have failed when the address changed hands. Only a server from etcd needs a proof to return."""
+    end = route.lives[old].end
+    left = route.last_visit(new, end, now)
+    return now > left + EJECTION - SLACK and any(
+        request.retries or request.status != 200 for request in route.requests(end, route.after(left, POLL)))
+
+
 def key_reopens(route, old, new, now):
-    """The address accepts connections, and gets none. Only a key can bring its server back without a proof."""
-    if not route.ledger.uses_etcd:
-        return False
+    """The address accepts connections, and gets none. A key can bring its server back without a proof."""
     end = route.lives[old].end
     left = route.last_visit(new, end, now)
     for absence in route.restarts(end, min(now, route.history.key_gone(old))):
@@ -124,6 +130,9 @@ def member_unseen(route, new, now):
         since = route.history.key_change(new, 0)
     elif len({pause.proxy for pause in route.history.faults(BLIND, route.lives[new].start, since)}) > 1:
         since += FULL_SYNC  # It has found no seed.
+    for fault in () if route.ledger.uses_etcd else route.faults(("frozen task", "silent"), since, now, new):
+        if route.too_early(fault.start, since, AT_ONCE, Limit.MEMBER_NOT_SEEN_YET):
+            since = fault.end  # Gossip does not introduce a member that it suspects.
     return route.too_early(now, since, AT_ONCE, Limit.MEMBER_NOT_SEEN_YET)
 
 
