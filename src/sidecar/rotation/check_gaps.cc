@@ -130,7 +130,8 @@ void CheckGaps::on_long_silence(Instant now, const TaskRecord& task) {
 
 void CheckGaps::on_ejection_ended(Instant now, const Server& server) {
   const TaskRecord* const task = task_of(server, registry_);
-  if (task != nullptr && task->owner != 0) endpoints_.doubt(now, task->index, Endpoints::Doubt::kLocal);
+  if (task != nullptr && (task->owner != 0 || endpoints_.can_ask(task->index)))
+    endpoints_.doubt(now, task->index, Endpoints::Doubt::kLocal);
 }
 
 void CheckGaps::doubt(Instant now, Server& server, bool at_once) {

@@ -33,8 +33,7 @@ class CheckGaps {
   void on_history(Instant now, Server& server, std::string_view reply);
   /// A probe has a result, which is not in the server's history yet.
   void on_probe_result(Instant now, Server& server, ConnectResult result);
-  /// No check has watched its endpoint meanwhile, and a dead task's key lasts longer than a pause: it has to be
-  /// renewed.
+  /// No check has watched its endpoint meanwhile, and its task may have died unnoticed: it needs a proof.
   void on_ejection_ended(Instant now, const Server& server);
   static void on_process_replaced(Server& server) { server.gaps.up_seen_at_ = kNever; }
   /// Step::kStopCheck, Step::kStartCheck or Step::kNone. It goes before the server's other steps.

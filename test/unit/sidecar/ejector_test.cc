@@ -51,6 +51,21 @@ TEST_CASE_FIXTURE(Ejecting, "A failing server is out for a pause, and then wante
   CHECK(rotation.ejector().ejections(table[1].backend_number) == 1);
 }
 
+TEST_CASE_FIXTURE(Ejecting, "An ejected server returns only once its task has answered") {
+  const std::uint32_t task = table[1].task.record();
+  registry[task].peer.is_shoal = registry[task].peer.is_task = true;
+  registry.set_gossip_address(now, task, {registry[task].endpoint().addr, 7947});
+  run("gggg", 5s);
+  run("gfgg", 600ms);
+  run("gggg", 13s);
+  REQUIRE(logged(EventKind::kEjectionEnded) == 1);
+  CHECK(goal(1) != Goal::kInRotation);
+  REQUIRE(registry.endpoints()[task].is_asked());
+  registry.endpoints().prove(now, task, now);
+  decide_all();
+  CHECK(goal(1) == Goal::kInRotation);
+}
+
 TEST_CASE_FIXTURE(Ejecting, "A stalled server is ejected beside peers that answer, and only reported without them") {
   run("gggg", 1s);
   run("hhhh", 6s);

@@ -159,7 +159,7 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([WRONG_SERVICE], verdict(stopped, ("reload", None, "p", 88, 89), in_old_process=True, **late)),
         ([], verdict(absence, asleep, received_by=["api"])),
         ([WRONG_SERVICE], verdict(absence, received_by=["api"])),
-        ([], verdict(long_cut, retried_at=90, **misrouted)),
+        ([WRONG_SERVICE], verdict(long_cut, retried_at=90, **misrouted)),
         ([WRONG_SERVICE], verdict(long_cut, **misrouted)),
         ([WRONG_SERVICE], verdict(long_cut, retried_at=90, sent=97, ended=97.1, **misrouted)),
         ([WRONG_SERVICE], verdict(cut_off, served=in_turn, **reused)),

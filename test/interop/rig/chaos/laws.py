@@ -72,7 +72,7 @@ def reuse_unnoticed(route, new, now):
         return None
     is_out = route.is_out(new, min(life.up + CHECK_PASSES, first_served(route, new)), now)
     limit = first(end_unnoticed(route, old, life, now) for old in former_owners(route, new)
-                  if not is_out or (key_reopens if route.ledger.uses_etcd else ejection_ends)(route, old, new, now))
+                  if not is_out or route.ledger.uses_etcd and key_reopens(route, old, new, now))
     return limit and (unseen or limit)
 
 
@@ -93,14 +93,6 @@ def former_owners(route, new):
         if life.backend and not member_unseen(route, task, life.end):
             break
     return owners
-
-
-def ejection_ends(route, old, new, now):
-    """Requests have failed when the address changed hands. Only a server from etcd needs a proof to return."""
-    end = route.lives[old].end
-    left = route.last_visit(new, end, now)
-    return now > left + EJECTION - SLACK and any(
-        request.retries or request.status != 200 for request in route.requests(end, route.after(left, POLL)))
 
 
 def key_reopens(route, old, new, now):
