@@ -103,7 +103,8 @@ def test_no_request_fails_while_the_sidecar_and_then_each_task_is_upgraded_in_it
 @test(seconds=180)
 def test_no_request_fails_while_each_task_is_replaced_by_one_of_today_and_then_the_sidecar_upgraded(scene, commit):
     released = program_of(commit)
-    haproxy = scene.haproxy(bare=True)  # No retry and no hold: nothing hides a wrong order.
+    # No retry and no hold: nothing hides a wrong order. The first release misses a request that another thread has.
+    haproxy = HAProxy(scene, bare=True).add_global("nbthread 1").start()
     sidecar = released_sidecar(scene, commit, haproxy)
     tasks = [task_of(scene, sidecar, f"t{i}", released) for i in range(TASKS)]
     wait_for_pool(haproxy, tasks)
