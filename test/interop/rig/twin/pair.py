@@ -140,6 +140,8 @@ class Pair:
         self.withdrawn = set()  # Running tasks that the written file has to keep out of rotation.
         own = example.server.split()
         base = " ".join(option for option in BASE_OPTIONS if option.split()[0] not in own + example.without.split())
+        if "ssl" in own or "check-ssl" in own:  # A check has only `inter` for its handshake, whatever the timeouts are.
+            base = base.replace("inter 300ms", "inter 2s")
         inherited = way in (DEFAULT_SERVER, INHERIT)
         shared = [f"default-server {example.server}"] if inherited else []
         options = base if inherited else f"{base} {example.server}".strip()
