@@ -94,8 +94,11 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     absence, asleep = ("sidecar away", None, "p", 89, 95), ("frozen task", "api", None, 93, 101)
     long_cut, misrouted = ("gossip cut", None, "p", 89, 105), {"served": in_turn, "received_by": ["api"]}
     held = {"ended": 102.5, "served": [("peer0", 99.9, 102.4)] * 16}
+    stopping = {"keys": [("api", False, 94), ("api", True, 94.2)], **reused}
     cases = [
         ([], verdict()),
+        ([], verdict(("sidecar away", None, "p", 94.3, 94.5), **stopping)),
+        ([WRONG_SERVICE], verdict(**stopping)),
         ([WRONG_SERVICE], verdict(received_by=["api"])),
         ([], verdict(("sidecar away", None, "p", 89, 99), received_by=["api"])),
         ([WRONG_SERVICE], verdict(("sidecar away", None, "p", 89, 93), received_by=["api"])),
