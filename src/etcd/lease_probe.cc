@@ -12,6 +12,7 @@ constexpr Duration kPollGapMin = 300ms;  // It grows to a tenth of the time wait
 constexpr Duration kPollGapMax = 2s;
 constexpr Duration kPollGapPerLease = 5ms;  // 200 calls a second, however many are polled.
 constexpr Duration kClockSlack = 250ms;
+constexpr Duration kElectionTimeout = 1s;  // etcd's default.
 constexpr Duration kPauseAfterFailure = 2s;
 constexpr Duration kPauseAfterFailureMax = 30s;
 constexpr std::int64_t kRenewalsPerTtl = 3;          // As etcd's own client does it.
@@ -80,12 +81,16 @@ LeaseProbe::Poll* LeaseProbe::find(CallId call) {
 
 LeaseProbe::Finding LeaseProbe::judge(Instant now, Poll& poll, const LeaseTimeToLiveResponse& answer) {
   // A follower's term may lag behind the leader that it has asked, but only a new leader leaves the whole TTL.
-  const bool is_new_term = std::exchange(poll.term, answer.header.raft_term) != answer.header.raft_term;
+  const bool is_new_term = poll.term != 0 && poll.term != answer.header.raft_term;
+  const bool is_believed = std::exchange(poll.seems_renewed, false) || now - poll.answered_at < kElectionTimeout;
+  poll.term = answer.header.raft_term;
+  poll.answered_at = now;
   if (is_new_term || answer.ttl >= answer.granted_ttl) poll.expires_by = kNever;
-  if (answer.ttl >= 0 && answer.ttl <= kRemainingMax) {
+  if (!is_new_term && answer.ttl >= 0 && answer.ttl <= kRemainingMax) {
     const Duration remaining = std::chrono::seconds(answer.ttl);
     // 0 is also said of a lease that has just expired.
-    if (answer.ttl > 0 && poll.at + remaining - kClockSlack > poll.expires_by) return Finding::kRenewed;
+    poll.seems_renewed = answer.ttl > 0 && poll.at + remaining - kClockSlack > poll.expires_by;
+    if (poll.seems_renewed && is_believed) return Finding::kRenewed;
     poll.expires_by = earlier(poll.expires_by, now + remaining + 1s);
   }
   const bool is_long = answer.granted_ttl > kRenewalsPerTtl * (kLongWait / 1s);
@@ -106,7 +111,8 @@ void LeaseProbe::on_end(Instant now, CallId call, const CallEnd&) {
   poll->call = 0;
   open_.erase(call);
   next_at_ = now;
-  const Duration gap = std::clamp((now - poll->subject.since) / 10, kPollGapMin, kPollGapMax);
+  const Duration gap =
+      poll->seems_renewed ? kPollGapMin : std::clamp((now - poll->subject.since) / 10, kPollGapMin, kPollGapMax);
   poll->at = now + rng_.jittered(std::max(gap, kPollGapPerLease * static_cast<int>(polls_.size())));
   if (std::exchange(poll->is_answered, false)) {
     failures_ = 0;

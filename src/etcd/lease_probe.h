@@ -2,7 +2,9 @@
 //
 // LeaseTimeToLive gives the remaining time in whole seconds, so each answer brackets the moment when the lease expires.
 // A renewal moves that moment later. So does a new leader, which restarts all leases with their full TTL and its
-// election timeout: only answers of one raft term are compared.
+// election timeout: only answers of one raft term are compared. A member that has missed the election may give the new
+// leader's TTL under the old term, or the reverse. So a renewal that shows after a pause has to show twice, and the
+// answer that brings a new term is not used.
 #pragma once
 
 #include <cstddef>
@@ -60,9 +62,11 @@ class LeaseProbe final : private CallHandler {
     Subject subject;
     Instant at{};                 // When the open call was sent, or the next one is due.
     Instant expires_by = kNever;  // Unless it has been renewed since the first answer of `term`.
+    Instant answered_at{};
     std::uint64_t term = 0;
     CallId call = 0;
     bool is_answered = false;
+    bool seems_renewed = false;  // By the last answer.
   };
 
   void on_message(Instant now, CallId call, Bytes message) override;

@@ -61,6 +61,10 @@ struct Leases final : Calls {
     }
     return found;
   }
+  /// The next one, which must show no renewal.
+  void await_answer() {
+    for (const CallId last = started; started == last || !open.empty();) CHECK(pass(10ms) == 0);
+  }
 
   Rng rng;
   Instant now = Instant{} + 1h;
@@ -125,6 +129,17 @@ TEST_CASE("a new leader's extension is no renewal, and a renewal under it is one
     ++etcd.term;
   }
   SUBCASE("the follower's term lags") { etcd.expires_at = etcd.now + 11s; }
+  SUBCASE("a follower gives the thawed leader's TTL under the new term") {
+    ++etcd.term;
+    etcd.await_answer();
+    etcd.expires_at = etcd.now + 8s;
+  }
+  SUBCASE("the thawed leader gives its successor's TTL under the old term") {
+    etcd.now += 3s;
+    etcd.expires_at = etcd.now + 8s;
+    etcd.await_answer();
+    ++etcd.term;
+  }
   SUBCASE("the old leader has stepped down") {
     etcd.expires_at = etcd.now + 24h * 365 * 200;
     CHECK(etcd.pass(1s) == 0);
