@@ -13,7 +13,9 @@ namespace shoal::etcd {
 class QuorumProbe final : private CallHandler {
  public:
   static constexpr Duration kInterval = 3s;
-  static constexpr Duration kLate = 2s;  // A read that takes this long counts as failed.
+  /// A read that takes this long counts as failed. An outage shorter than the sum of the two can go unnoticed, so the
+  /// sum has to be too short for a lease to expire.
+  static constexpr Duration kLate = 1s;
 
   /// `key`: one that the user may read. `calls` outlives this.
   QuorumProbe(std::string_view key, Calls& calls);

@@ -24,6 +24,10 @@ TEST_CASE("a restored store that hides a key's return from the watch is read aga
   }
 }
 
+TEST_CASE("a freeze that is just long enough for a lease to expire is noticed") {
+  for (const std::uint64_t seed : {34363, 99271}) CHECK(run(seed) == "");
+}
+
 TEST_CASE("each planted fault is found") {
   constexpr std::string_view kRemoved = "a living task's server was removed";
   constexpr std::string_view kStayed = "an ended task's server stayed";

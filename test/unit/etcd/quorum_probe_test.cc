@@ -35,11 +35,11 @@ TEST_CASE("the probe reads at its interval from its start, and finds nothing wro
 TEST_CASE("a member without a quorum fails the probe, and the last failure is remembered") {
   Probed p;
   p.calls.lose_quorum(true);
-  p.pass(1900ms);
+  p.pass(900ms);
   CHECK(p.failed_at() == Instant{});
   p.pass(100ms);
   CHECK(p.failed_at() == p.now);
-  p.pass(1s);
+  p.pass(2s);
   const Instant timed_out = p.now;
   p.calls.lose_quorum(false);
   p.pass(10s);
