@@ -9,6 +9,9 @@ namespace {
 
 constexpr int kTiers = 4;
 
+unsigned bit_of(Rank rank) { return 1U << static_cast<unsigned>(rank); }
+bool is_confirmed(const Candidate& server) { return !server.is_suspect() || server.probe == Probe::kAccepts; }
+
 Goal limit_of(const Candidate& server) {
   if (server.intent == Intent::kIgnore) return Goal::kNone;
   if (server.intent == Intent::kRemove) return Goal::kAbsent;
@@ -78,7 +81,7 @@ class BackendDecision {
   BackendSummary run(share::WeightPlan& plan) {
     each([this](const Candidate& server, Decision& out) {
       out = apply_limits(server);
-      ranks_ |= 1U << static_cast<unsigned>(out.rank);
+      ranks_ |= bit_of(out.rank);
     });
     if (policy_.rule != nullptr) choose_active_tier();
     count_active();
@@ -100,6 +103,8 @@ class BackendDecision {
     for (std::size_t i = 0; i < servers_.size(); ++i) visit(servers_[i], out_[i]);
   }
 
+  /// Some server has a rank in this range.
+  [[nodiscard]] bool has(Rank first, Rank last) const { return (ranks_ & (2 * bit_of(last) - bit_of(first))) != 0; }
   /// 0 for sides with a share; then the standby, in the order in which share/weights.h falls back on it.
   [[nodiscard]] int tier_of(const Candidate& server) const {
     const share::Side side = server.group.side;
@@ -132,6 +137,13 @@ class BackendDecision {
     active_tier_ = policy_.knows_all_sides ? best % kTiers : 0;
   }
 
+  /// No standby server steps in for one that awaits its probe, unless a failing one would have to stay meanwhile.
+  [[nodiscard]] bool is_untroubled(const Candidate& server, Rank rank) const {
+    const bool has_failing = has(Rank::kUnproven, Rank::kUnready) || has(Rank::kOutlier, Rank::kSuspectDown);
+    if (rank == Rank::kUnprobed) return can_serve(server) ? !has(Rank::kUnproven, Rank::kUnready) : !has_failing;
+    return rank == Rank::kHealthy && !needs_peers(server) && (is_confirmed(server) || !has_failing);
+  }
+
   void count_active() {
     std::uint32_t silent = 0;
     each([&](const Candidate& server, const Decision& out) {
@@ -142,7 +154,7 @@ class BackendDecision {
       if (!server.is_uncounted && is_silent) ++silent;
       if (out.rank == Rank::kLost || out.rank == Rank::kUnproven) summary_.has_lost_server = true;
       if (out.rank == Rank::kHealthy) count_healthy(server);
-      if ((out.rank == Rank::kHealthy && !needs_peers(server)) || out.rank == Rank::kUnprobed) {
+      if (is_untroubled(server, out.rank)) {
         ++untroubled_;
       } else if (!is_silent && out.rank != Rank::kUnavailable && !(out.rank == Rank::kMissing && server.is_uncounted)) {
         ++troubled_;
@@ -154,7 +166,7 @@ class BackendDecision {
 
   void count_healthy(const Candidate& server) {
     ++summary_.healthy;
-    if (serves_now(server) && (!server.is_suspect() || server.probe == Probe::kAccepts)) ++serving_;
+    if (serves_now(server) && is_confirmed(server)) ++serving_;
     has_working_ = has_working_ || server.health != Health::kUseless;
   }
 
@@ -163,7 +175,7 @@ class BackendDecision {
     std::uint32_t lacking = std::min(troubled_, summary_.least - std::min(summary_.least, untroubled_));
     for (int tier = active_tier_ + 1; tier < kTiers; ++tier) {
       each([&](const Candidate& server, Decision& out) {
-        if (out.rank != Rank::kHealthy || tier_of(server) != tier) return;
+        if (out.rank != Rank::kHealthy || !is_confirmed(server) || tier_of(server) != tier) return;
         if (summary_.has_lost_server && !server.is_fresh) return;
         if (lacking == 0) {
           ++spare_standby_;
@@ -195,8 +207,9 @@ class BackendDecision {
       const bool is_unproven = rank == Rank::kUnproven;
       const bool is_needed = rank == Rank::kUnprobed || (is_unproven ? summary_.healthy : summary_.staying) < enough;
       const bool is_relieved = (is_unproven ? serving_before : serving_) >= enough;
-      // An ejection can be undone, so it need not wait for HAProxy.
-      if (!is_needed && (is_relieved || is_ejection || server.position == Position::kClosed)) {
+      // An ejection need not wait for HAProxy, since it can be undone; but a suspect that is closed stays closed.
+      if (!is_needed &&
+          (is_relieved || (is_ejection && !server.is_suspect()) || server.position == Position::kClosed)) {
         out.goal = Goal::kOut;
         out.weight = 0;
         if (is_ejection) out.cause = Cause::kEjected;
@@ -207,7 +220,7 @@ class BackendDecision {
       out.is_deferred = !is_needed;
       if (is_needed && out.hold == Hold::kWaiting && rank != Rank::kUnprobed && !is_ejection) out.hold = Hold::kHeld;
       if (is_needed && can_serve(server)) ++summary_.staying;
-      if (serves_now(server)) ++serving_;
+      if (serves_now(server) && (is_needed || tier_of(server) == active_tier_)) ++serving_;
     });
   }
 
@@ -271,7 +284,7 @@ class BackendDecision {
     each([&](const Candidate& server, Decision& out) {
       if (!wants_rotation(out.goal)) return;
       out.weight = plan.weight(group_of(server, out), server.weight);
-      has_serving = has_serving || (out.weight > 0 && is_planned(server, out) && serves_now(server));
+      has_serving |= out.weight > 0 && out.rank < Rank::kSilent && is_planned(server, out) && serves_now(server);
     });
     const bool is_frozen = has_unknown_side && !policy_.knows_all_sides;
     each([&](const Candidate& server, Decision& out) {

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdlib>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sidecar/policy/decide.h"
@@ -272,8 +273,8 @@ TEST_CASE("The laws hold for any one or two servers") {
 
 TEST_CASE("The laws hold for any three servers") {
   if (std::getenv("SHOAL_LAWS") != nullptr) return try_all_policies(3);
-  for (const char* const rule : {kRules[0], kRules[1]}) {
-    Judge judge(50, rule, true);
+  for (const auto& [floor, rule] : {std::pair(50U, kRules[0]), {50U, kRules[1]}, {0U, kRules[1]}}) {
+    Judge judge(floor, rule, true);
     try_combinations(judge, 3);
   }
 }
