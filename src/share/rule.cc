@@ -62,6 +62,11 @@ bool is_pending(std::string_view name, std::string_view pending) {
   return false;
 }
 
+bool Rule::operator==(const Rule& other) const {
+  return moves_clients == other.moves_clients &&
+         std::equal(shares.begin(), shares.end(), other.shares.begin(), other.shares.end());
+}
+
 std::uint16_t Rule::wanted(Side side) const {
   const auto rest = static_cast<std::uint16_t>(kWhole - std::min<std::uint32_t>(kWhole, sum_of_parts(*this)));
   if (side == kOthers) return count_wholes(*this) == 0 ? rest : 0;

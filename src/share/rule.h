@@ -30,6 +30,7 @@ struct Share {
   std::uint16_t amount = 0;
 
   [[nodiscard]] bool has_tag_of(const Share& other) const { return tag == other.tag && value == other.value; }
+  friend bool operator==(const Share&, const Share&) = default;
 };
 
 /// The tasks of one share, by its place in the rule; or those that no share names.
@@ -49,6 +50,7 @@ struct Rule {
   bool moves_clients = false;
 
   [[nodiscard]] bool empty() const { return shares.empty(); }
+  [[nodiscard]] bool operator==(const Rule& other) const;
   /// What that side is to get. All sides add up to kWhole.
   [[nodiscard]] std::uint16_t wanted(Side side) const;
   /// `value_of(name)` gives a task's tag, empty if it has none. Of several shares that fit, the smallest counts.

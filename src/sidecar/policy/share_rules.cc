@@ -6,22 +6,9 @@
 #include "base/hash.h"
 
 namespace shoal::sidecar {
-namespace {
-
-std::int64_t side_bucket_of(Instant now) { return (now - Instant{}) / ServerTraffic::kBucketTime; }
-
-bool is_same_rule(const share::Rule& a, const share::Rule& b) {
-  const auto is_same = [](const share::Share& x, const share::Share& y) {
-    return x.has_tag_of(y) && x.amount == y.amount;
-  };
-  return a.moves_clients == b.moves_clients &&
-         std::equal(a.shares.begin(), a.shares.end(), b.shares.begin(), b.shares.end(), is_same);
-}
-
-}  // namespace
 
 void SideCounters::add(Instant now, const Tally& tally) {
-  const std::int64_t bucket = side_bucket_of(now);
+  const std::uint64_t bucket = ServerTraffic::bucket_number(now);
   if (bucket != bucket_) {
     previous_ = bucket == bucket_ + 1 ? newest_ : Tally{};
     newest_ = {};
@@ -33,7 +20,7 @@ void SideCounters::add(Instant now, const Tally& tally) {
 }
 
 Tally SideCounters::recent(Instant now) const {
-  const std::int64_t age = side_bucket_of(now) - bucket_;
+  const std::uint64_t age = ServerTraffic::bucket_number(now) - bucket_;
   Tally sum = age <= 1 ? newest_ : Tally{};
   if (age == 0) sum += previous_;
   return sum;
@@ -55,7 +42,7 @@ BackendRule* ShareRules::find(std::string_view backend) {
 
 bool ShareRules::set_rule(std::string_view backend, const share::Rule& rule) {
   const BackendRule* const known = find(backend);
-  if (known != nullptr ? is_same_rule(known->rule, rule) : rule.empty() || rules_.full()) return false;
+  if (known != nullptr ? known->rule == rule : rule.empty() || rules_.full()) return false;
   BackendRule next;
   if (!next.backend.assign(backend)) return false;
   if (known != nullptr) rules_.erase(position(backend));

@@ -43,7 +43,7 @@ class SideCounters {
   std::uint64_t requests_ = 0;
   std::uint64_t failures_ = 0;
   std::uint32_t ejections_ = 0;
-  std::int64_t bucket_ = 0;  // The number of `newest_`.
+  std::uint64_t bucket_ = 0;  // The number of `newest_`.
   Tally newest_;
   Tally previous_;
 };

@@ -20,10 +20,6 @@ bool has_restarted(const haproxy::Totals& from, const haproxy::Totals& to) {
          to.broken < from.broken || to.retries < from.retries || to.redispatches < from.redispatches;
 }
 
-std::uint64_t bucket_number(Instant at) {
-  return static_cast<std::uint64_t>(at.time_since_epoch() / ServerTraffic::kBucketTime);
-}
-
 Duration time_in_bucket(Instant at) { return at.time_since_epoch() % ServerTraffic::kBucketTime; }
 
 }  // namespace

@@ -28,6 +28,9 @@ class ServerTraffic {
  public:
   static constexpr Duration kBucketTime = 10s;
   static constexpr std::size_t kBuckets = 18;
+  [[nodiscard]] static std::uint64_t bucket_number(Instant at) {
+    return static_cast<std::uint64_t>(at.time_since_epoch() / kBucketTime);
+  }
 
   /// Takes a reading. The first one of a server that may have had requests before only sets the base.
   void on_counters(Instant now, const haproxy::CountRow& row);

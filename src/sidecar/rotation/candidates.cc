@@ -60,7 +60,7 @@ class CandidateBuilder {
     // Its task has moved, and nothing moves a server that is suspect or has an operator's mark.
     const bool stays_behind = (out_.is_suspect() || (last_.is_operators() && !server_.slot.exists())) &&
                               last_.present && !same_place(last_.address, task.endpoint());
-    if (stays_behind && claim.was_proven_here()) out_.intent = std::max(out_.intent, Intent::kClose);
+    if (stays_behind && claim.is_endpoint_proven()) out_.intent = std::max(out_.intent, Intent::kClose);
     if (stays_behind && endpoints.occupant(last_.address) != Endpoints::kNone) out_.ownership = Ownership::kTaken;
   }
 

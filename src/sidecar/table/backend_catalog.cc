@@ -139,7 +139,7 @@ ReasonText BackendCatalog::missing_backend_fault(std::string_view backend, std::
 ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view setting) const {
   const haproxy::Level level = session_.level();
   const bool is_low = level == haproxy::Level::kUser || level == haproxy::Level::kOperator;
-  if (is_low && !options_.reads_only) return low_level_text(socket_);
+  if (is_low && !options_.reads_only) return needs_admin_level_text(socket_);
   // Debian's own haproxy.cfg has no backend at all.
   if (names_.empty() || !may_exist(backend)) return missing_backend_fault(backend, setting);
   const PoolFact* const fact = find(backend);

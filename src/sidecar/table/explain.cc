@@ -97,7 +97,7 @@ std::string_view why_out(Cause cause) {
   SHOAL_UNREACHABLE();
 }
 
-announce::ReasonText low_level_text(std::string_view socket) {
+announce::ReasonText needs_admin_level_text(std::string_view socket) {
   return joined<announce::ReasonText>("HAProxy's socket ", socket, " is below level admin; write `stats socket ",
                                       socket, " level admin` in haproxy.cfg");
 }
@@ -126,7 +126,7 @@ void explain_refusal(const Server& server, bool has_slots, std::string_view sock
     return because(standing, Reason::kFix, "HAProxy has no backend `", server.backend,
                    "`; add it to haproxy.cfg or set task.backend to one that exists");
   }
-  if (why == Outcome::kPermissionDenied) return because(standing, Reason::kFix, low_level_text(socket));
+  if (why == Outcome::kPermissionDenied) return because(standing, Reason::kFix, needs_admin_level_text(socket));
   // These are shoal's own refusals. Another task's end frees a slot.
   if (why == Outcome::kNoSlot) return because(standing, has_slots ? Reason::kRetry : Reason::kFix, text);
   if (why == Outcome::kLeftOut) return because(standing, Reason::kRetry, text);

@@ -23,7 +23,7 @@ void explain_objection(const TaskRecord& record, const Policy& policy, Objection
                        announce::Standing& standing);
 /// As the reason why a server has left rotation.
 [[nodiscard]] std::string_view why_out(Cause cause);
-[[nodiscard]] announce::ReasonText low_level_text(std::string_view socket);
+[[nodiscard]] announce::ReasonText needs_admin_level_text(std::string_view socket);
 void explain_reach(const TaskRecord& record, announce::Standing& standing);
 void explain_refusal(const Server& server, bool has_slots, std::string_view socket, announce::Standing& standing);
 

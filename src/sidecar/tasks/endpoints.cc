@@ -134,23 +134,27 @@ std::uint32_t Endpoints::find_at(std::uint64_t service, Condition&& is_it) const
   return by_service_.find(service, [&](std::uint32_t i) { return is_it(states_[i]); });
 }
 
+/// Whether a member speaks for this key, and whether another claim has overtaken it by answering a doubt first.
+void Endpoints::rank_key(Instant now, ClaimState& key) {
+  const auto speaks_for_it = [&](const ClaimState& member) { return speaks_for(member, key); };
+  const auto has_answered_first = [&](const ClaimState& next) {
+    return next.claim_.backend == key.claim_.backend && next.stage() == ClaimStage::kServing && !next.has_doubt() &&
+           !next.is_only_found() && next.is_proven_after_doubt_of(key);
+  };
+  const std::uint64_t service = key.claim_.service;
+  key.is_duplicate_ = key.stage() >= ClaimStage::kRemembered && find_at(service, speaks_for_it) != kNone;
+  if (key.has_doubt() && find_at(service, has_answered_first) != kNone) key.queued_at_ = now + 1ns;
+}
+
 void Endpoints::rank_claims(Instant now, std::uint64_t service) {
   // A task that crashes again and again leaves many claims, which need not be compared with each other.
-  bool has_keys = false;
-  bool has_rivals = false;
+  bool has_keys = false, has_rivals = false;
   by_service_.each(service, [&](std::uint32_t i) {
-    ClaimState& key = states_[i];
-    has_keys = has_keys || (key.claim_.is_key && key.is_live());
-    has_rivals = has_rivals || key.stage() >= ClaimStage::kRemembered;
-    const auto speaks_for_it = [&](const ClaimState& member) { return speaks_for(member, key); };
-    key.is_duplicate_ =
-        key.claim_.is_key && key.stage() >= ClaimStage::kRemembered && find_at(service, speaks_for_it) != kNone;
-    const auto has_answered_first = [&](const ClaimState& next) {
-      return next.claim_.backend == key.claim_.backend && next.stage() == ClaimStage::kServing && !next.has_doubt() &&
-             !next.is_only_found() && next.is_proven_after_doubt_of(key);
-    };
-    if (key.claim_.is_key && key.has_doubt() && find_at(service, has_answered_first) != kNone)
-      key.queued_at_ = now + 1ns;
+    ClaimState& state = states_[i];
+    has_keys = has_keys || (state.claim_.is_key && state.is_live());
+    has_rivals = has_rivals || state.stage() >= ClaimStage::kRemembered;
+    state.is_duplicate_ = false;
+    if (state.claim_.is_key) rank_key(now, state);
   });
   by_service_.each(service, [&](std::uint32_t i) {
     ClaimState& state = states_[i];

@@ -101,7 +101,7 @@ class ClaimState {
   [[nodiscard]] bool was_proven_since(Instant since) const { return proved_at_ != kNever && proved_at_ >= since; }
   /// Of a leased key: its only proof is that a new sidecar has found it, as it would find a dead task's.
   [[nodiscard]] bool is_only_found() const { return is_only_found_ && claim_.lease_owner != 0; }
-  [[nodiscard]] bool was_proven_here() const { return was_proven_since(arrived_at_); }
+  [[nodiscard]] bool is_endpoint_proven() const { return was_proven_since(arrived_at_); }
   [[nodiscard]] bool is_asked() const { return asked_since_ != kNever; }
   [[nodiscard]] Instant asked_since() const { return asked_since_; }
   [[nodiscard]] bool awaits_renewal() const { return claim_.is_key && is_asked() && is_live(); }
@@ -218,6 +218,7 @@ class Endpoints {
   [[nodiscard]] bool is_watch_lost() const { return has_watched_ && watched_since_ == kNever; }
   template <typename Condition>
   [[nodiscard]] std::uint32_t find_at(std::uint64_t service, Condition&& is_it) const;
+  void rank_key(Instant now, ClaimState& key);
   void rank_claims(Instant now, std::uint64_t service);
   void consult_key(Instant now, std::uint32_t member);
   void on_arrival(Instant now, std::uint32_t index);
