@@ -19,6 +19,7 @@ bool is_settled(World& world, std::size_t which, const ModelServer& server) {
   const bool is_current = told.start == which && told.is_member && is_there(told.status) && !told.needs_word &&
                           !told.is_mixed && !told.is_cut && !told.is_asked && told.state == announce::TaskState::kReady;
   if (!is_current || server.address != to_text(told.addr).view() || world.is_claimed_by_others(which)) return false;
+  if (told.wish == announce::Wish::kMaint && !server.in_maintenance()) return false;
   if (server.weight > 0) return server.admin != 0 || told.wish == announce::Wish::kNone;
   return server.admin != 0 && told.wish == (server.in_maintenance() ? announce::Wish::kMaint : announce::Wish::kDrain);
 }

@@ -62,6 +62,12 @@ class History:
         keys = [key for key in self.ledger.keys if key.task == task]
         return keys[-1].at if keys and keys[-1].is_deleted else math.inf
 
+    def key_gaps(self, task):
+        """(deleted, put again), as for a renewal or a stop."""
+        keys = [key for key in self.ledger.keys if key.task == task]
+        return [(key.at, later.at if later else math.inf)
+                for key, later in itertools.zip_longest(keys, keys[1:]) if key.is_deleted]
+
     def predecessors(self, task):
         """At its address, the latest first."""
         life = self.lives[task]

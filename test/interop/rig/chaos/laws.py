@@ -119,9 +119,12 @@ def floor_trusts_keys(route, start, end):
 def member_unseen(route, new, now):
     since = route.lives[new].up
     if route.ledger.uses_etcd:
-        since, gone = route.history.key_change(new, 0), route.history.key_gone(new)
-        if since < gone < now and route.restarts(gone, now):
-            return Limit.NO_GAP_SEEN  # It is stopping, and this sidecar has never seen its key.
+        since = route.history.key_change(new, 0)
+        for gone, back in route.history.key_gaps(new):
+            if route.restarts(gone, min(now, back)) and gone < now:  # This sidecar has not seen its earlier key.
+                if now < back:
+                    return Limit.NO_GAP_SEEN
+                since = back
     elif len({pause.proxy for pause in route.history.faults(BLIND, route.lives[new].start, since)}) > 1:
         since += FULL_SYNC  # It has found no seed.
     for fault in () if route.ledger.uses_etcd else route.faults(("frozen task", "silent"), since, now, new):
