@@ -32,6 +32,7 @@ class FakeHaproxy {
     bool is_referred_to = false;  // By something else in the configuration: it cannot be deleted.
     bool init_down = false;       // `init-state down`: DOWN whenever it is enabled, until its check passes.
     bool is_check_stopped = false;
+    bool has_passed_check = false;
     int check_status = 1;  // srv_check_status: none yet; 6 = it has connected, 7 = timed out.
     int unchanged_sec = 0;
   };
@@ -360,7 +361,8 @@ class FakeHaproxy {
         const bool runs = (s.admin & 1) == 0 && !s.check_down;
         out += std::to_string(number) + " " + name + " " + std::to_string(s.id) + " " + s.name + " " + s.addr + " " +
                (runs ? "2 " : "0 ") + std::to_string(s.admin) + " " + std::to_string(s.weight) + " 0 " +
-               std::to_string(s.unchanged_sec) + " " + std::to_string(s.check_status) + " 0 1 " +
+               std::to_string(s.unchanged_sec) + " " + std::to_string(s.check_status) +
+               (s.has_passed_check ? " 3 1 " : " 0 1 ") +
                (!s.has_check         ? "0"
                 : s.is_check_stopped ? "2"
                                      : "6") +

@@ -18,6 +18,8 @@ TEST_CASE("failing servers leave and return, the others stay, and the floor hold
   }
 }
 
+TEST_CASE("a server that was down before a reload, and has recovered, can be ejected") { CHECK(run(568) == ""); }
+
 TEST_CASE("of one of four that fails everything, at most ten errors get through; one that fails 30 % is out in 10 s") {
   std::uint64_t errors = 0, late = 0;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {

@@ -168,6 +168,7 @@ class World {
         // One that is added or enabled is up until its check has failed.
         if (worker.is_down && !server->check_down && plant_ != Plant::kBlindToChecks) disturbed_at_ = stage_.now;
         server->check_down = worker.is_down && plant_ != Plant::kBlindToChecks;
+        server->has_passed_check = !server->check_down;
         if (plant_ == Plant::kKeepsWeight && server->admin != 0) server->weight = 100;
         if (plant_ == Plant::kNeverEnables && worker.out_since != kNever) server->admin = 1, server->weight = 0;
         if (FakeHaproxy::serves(*server) && !worker.is_down) serving.push_back(&worker);
