@@ -5,7 +5,7 @@ from rig import POOL, check, free_port, test, wait_until
 from rig.cli.browser import Browser
 from rig.clients import Traffic
 from rig.shares.releases import BadCanary
-from rig.workers import FailingBackend
+from rig.workers import EJECT, FailingBackend
 
 PICTURES = os.environ.get("SHOAL_TEST_PICTURES")  # A folder for what the page looks like.
 
@@ -71,7 +71,14 @@ def test_the_page_shows_each_servers_errors_with_a_plot(scene):
             browser.picture(os.path.join(PICTURES, "page-traffic.png"))
     check([row[7] for row in rows] == ["100 %", "0 %", "0 %", "0 %"] and "fails requests" in rows[0][-1], f"{rows}")
     check([plot.endswith(" 0 failed") for plot in plots] == [False, True, True, True], f"{plots}")
+    sums = "document.getElementById('sums').textContent"
+    check("Ejected0" in browser.look(sums), f"the sums: {browser.look(sums)}")
     check(browser.errors() == [], f"errors: {browser.errors()}")
+    cluster.sidecar.kill()
+    scene.sidecar(cluster.haproxy, "ejecting", more={**EJECT, "http": {"bind": str(port)},
+                                                     "gossip": {"join": [cluster.tasks["t1"].gossip]}})
+    with cluster.traffic():
+        wait_until(lambda: "Ejected1" in browser.look(sums), 60, "the ejected server in the sums", every=0.5)
 
 
 @test(seconds=120)
