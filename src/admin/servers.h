@@ -58,9 +58,17 @@ struct SidecarServers {
   std::vector<Server> servers;
 };
 
+/// The backends that a task joins, between spaces. Sidecars hear of each only when the worker is ready for it.
+inline constexpr std::string_view kBackendsTag = "shoal_backends";
+/// In that tag, each sidecar's haproxy.backend.
+inline constexpr std::string_view kDefaultBackend = "(default)";
+
+/// How tasks of every release refuse a command while they stop.
+inline constexpr std::string_view kTaskIsStopping = "the task is stopping";
+
 /// Whether shoal sets this tag of a task, and not the operator.
 [[nodiscard]] inline bool is_own_tag(std::string_view name) {
-  return name == "role" || name == "state" || name == "shoal" || name == "wish";
+  return name == "role" || name == "state" || name == "shoal" || name == "wish" || name == kBackendsTag;
 }
 
 /// Whether a sidecar's reason says that somebody has taken the server out on purpose, which is no fault. Sidecars of

@@ -40,6 +40,7 @@ void visit(V& v, SidecarShares& x) {
   v("name", x.name);
   v("error", x.error);
   v("accepts_rules", x.accepts_rules);
+  v("default_backend", x.default_backend);
   v("backends", x.backends);
 }
 

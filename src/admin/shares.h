@@ -51,6 +51,8 @@ struct SidecarShares {
   std::string error;                    // Why nothing is known of it: it is too old, or does not answer.
   bool accepts_rules = true;            // haproxy.accept_shares
   std::vector<BackendShares> backends;  // The one that was asked for; else those with a rule.
+
+  std::optional<std::string> default_backend;  // haproxy.backend; older sidecars do not tell.
 };
 
 struct ShareRequest {

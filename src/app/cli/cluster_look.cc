@@ -35,7 +35,11 @@ Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
   if (!admin::from_json(sidecars.value(), look.sidecars) || !admin::from_json(members.value(), look.members)) {
     return Error{kExitFailed, kNoShoalAnswers};
   }
-  for (admin::SidecarServers& sidecar : look.sidecars) add_tags_of_members(sidecar.servers, look.members);
+  const bool is_lone_task = is_without_gossip(look.members) && is_living_task(look.members[0]);
+  for (admin::SidecarServers& sidecar : look.sidecars) {
+    add_tags_of_members(sidecar.servers, look.members);
+    if (is_lone_task) set_node_of_keys(sidecar.servers, look.members[0].name);
+  }
   return look;
 }
 

@@ -7,6 +7,7 @@
 #include "app/cli/cluster_look.h"
 #include "app/cli/control_answer.h"
 #include "app/cli/control_text.h"
+#include "app/cli/share_client.h"
 #include "app/cli/task_choice.h"
 #include "app/cli/wait_command.h"
 
@@ -34,13 +35,30 @@ Result<void> look_for_tasks(const config::Command& command, const std::string& s
   return {};
 }
 
-/// If it stopped first, nobody would pass the command on to the others.
-void put_asked_task_last(const std::string& socket, std::vector<std::string>& tasks) {
+/// Empty where it does not matter to the choice, or if the running shoal cannot tell.
+std::vector<admin::SidecarShares> look_for_shares(const config::Command& command, const std::string& socket) {
+  if (command.backend.empty() && (command.tags.empty() || command.wish == "ready")) return {};
+  Result<admin::ShareAnswer> answer = ShareClient(socket, {}).look();
+  if (!answer.ok()) return {};
+  return std::move(answer.value().sidecars);
+}
+
+/// If it stopped first, nobody would pass the command on to the others. False if it is not among them.
+bool put_asked_task_last(const std::string& socket, std::vector<std::string>& tasks) {
   const auto body = ask_for(socket, admin::Operation::kStatus);
   admin::Status status;
-  if (!body.ok() || !admin::from_json(body.value(), status)) return;
+  if (!body.ok() || !admin::from_json(body.value(), status)) return false;
   const auto asked = std::find(tasks.begin(), tasks.end(), status.name);
-  if (asked != tasks.end()) std::iter_swap(asked, tasks.end() - 1);
+  if (asked == tasks.end()) return false;
+  std::iter_swap(asked, tasks.end() - 1);
+  return true;
+}
+
+bool is_leaving_or_left(const std::string& socket, const std::string& task) {
+  const std::vector<admin::Member> members = members_at(socket);
+  return std::any_of(members.begin(), members.end(), [&task](const admin::Member& member) {
+    return member.name == task && (member.status == "leaving" || member.status == "left");
+  });
 }
 
 /// What went wrong; empty: it is done. Sets `is_lost` when the shoal at `socket` no longer answers.
@@ -53,7 +71,39 @@ std::string steer_one(const config::Command& command, const std::string& socket,
   is_lost = !reply.ok();
   if (is_lost) return reply.error().message;
   const ControlOutcome told = tell_answer(command, reply.value().status, reply.value().body);
-  return told.errors.empty() ? "" : told.errors[0];
+  if (told.errors.empty()) return {};
+  if (told.errors[0] != admin::kTaskIsStopping && !is_leaving_or_left(socket, task)) return told.errors[0];
+  return std::string(command.wish == "ready" ? admin::kTaskIsStopping : "");
+}
+
+/// Returns the tasks for which it is done.
+std::vector<std::string> steer_each(const config::Command& command, const std::string& socket,
+                                    const std::vector<std::string>& tasks, JsonWriter& json, ControlOutcome& out) {
+  json.key("tasks");
+  json.begin_array();
+  std::vector<std::string> done;
+  bool is_lost = false;
+  for (const std::string& task : tasks) {
+    const std::string error = steer_one(command, socket, task, is_lost);
+    if (error == admin::kTaskIsStopping && command.names.empty()) {
+      out.errors.push_back("note: " + plain_text(task) + " is skipped: " + error);
+      continue;
+    }
+    json.begin_object();
+    json.text("name", task);
+    json.text("error", error);
+    json.end_object();
+    if (error.empty()) {
+      done.push_back(task);
+      out.out += plain_text(task) + ": " + (command.stop ? "stop" : command.wish) + "\n";
+    } else {
+      out.exit_code = kExitFailed;
+      out.errors.push_back(plain_text(task) + ": " + error);
+    }
+  }
+  json.end_array();
+  if (done.empty()) out.exit_code = kExitFailed;
+  return done;
 }
 
 WaitGoal goal_of(const config::Command& command, std::vector<std::string> tasks) {
@@ -79,36 +129,20 @@ ControlOutcome run_steer_set(const config::Command& command, const config::Loade
   std::vector<admin::Server> servers;
   const Result<void> looked = look_for_tasks(command, asked.socket, members, servers);
   if (!looked.ok()) return failed(looked.error().code, looked.error().message);
-  TaskChoice choice = choose_tasks(command, members, servers);
+  TaskChoice choice = choose_tasks(command, members, servers, look_for_shares(command, asked.socket));
+  ControlOutcome out{0, {}, choice.errors};
+  for (const std::string& line : choice.warnings) out.errors.push_back("warning: " + line);
   if (!choice.errors.empty()) {
-    choice.errors.emplace_back("nothing was changed");
-    return {kExitFailed, {}, std::move(choice.errors)};
+    out.exit_code = kExitFailed;
+    out.errors.emplace_back("nothing was changed");
+    return out;
   }
-  if (command.stop) put_asked_task_last(asked.socket, choice.tasks);
-  ControlOutcome out;
+  const bool stops_asked_task = command.stop && put_asked_task_last(asked.socket, choice.tasks);
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  json.key("tasks");
-  json.begin_array();
-  std::vector<std::string> done;
-  bool is_lost = false;
-  for (const std::string& task : choice.tasks) {
-    const std::string error = steer_one(command, asked.socket, task, is_lost);
-    json.begin_object();
-    json.text("name", task);
-    json.text("error", error);
-    json.end_object();
-    if (error.empty()) {
-      done.push_back(task);
-      out.out += plain_text(task) + ": " + (command.stop ? "stop" : command.wish) + "\n";
-    } else {
-      out.exit_code = kExitFailed;
-      out.errors.push_back(plain_text(task) + ": " + error);
-    }
-  }
-  json.end_array();
-  const WaitGoal goal = goal_of(command, std::move(done));
+  WaitGoal goal = goal_of(command, steer_each(command, asked.socket, choice.tasks, json, out));
+  goal.ends_with_asked_task = stops_asked_task && goal.names == std::vector{choice.tasks.back()};
   if (command.wish != "ready") {
     for (const std::string& line : last_server_warnings(servers, goal.names)) out.errors.push_back("warning: " + line);
   }

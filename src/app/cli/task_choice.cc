@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "app/cli/control_exchange.h"
@@ -9,9 +10,18 @@
 #include "app/control/task_names.h"
 #include "base/pattern.h"
 #include "config/text.h"
+#include "share/rule.h"
 
 namespace shoal::app {
 namespace {
+
+/// Taking out a task that is already on its way is no mistake, and neither is stopping a named one twice.
+bool can_be_chosen(const config::Command& command, const admin::Member& member) {
+  if (tag_of(member, "role") != "task") return false;
+  if (member.status == "leaving") return command.wish != "ready";
+  if (member.status == "left") return command.stop && !command.names.empty();
+  return member.status == "alive";
+}
 
 /// Adds the task of that name, or why there is none.
 void choose_by_name(const config::Command& command, const std::string& name, const std::vector<admin::Member>& members,
@@ -29,8 +39,8 @@ void choose_by_name(const config::Command& command, const std::string& name, con
     out.errors.push_back(plain_text(error.empty() ? task.error : error));
     return;
   }
-  const auto is_it = [&task](const admin::Member& member) {
-    return member.name == task.node && is_living_task(member);
+  const auto is_it = [&](const admin::Member& member) {
+    return member.name == task.node && can_be_chosen(command, member);
   };
   if (std::any_of(members.begin(), members.end(), is_it)) {
     out.tasks.push_back(task.node);
@@ -44,7 +54,7 @@ void choose_by_tags(const config::Command& command, const std::vector<admin::Mem
                     const std::vector<admin::Server>& servers, TaskChoice& out) {
   std::set<std::string> addresses;  // Of members.
   for (const admin::Member& member : members) {
-    if (is_living_task(member) && has_all_tags(member.tags, command.tags)) out.tasks.push_back(member.name);
+    if (can_be_chosen(command, member) && has_all_tags(member.tags, command.tags)) out.tasks.push_back(member.name);
   }
   for (const admin::Server& server : servers) {
     if (!server.node.empty()) addresses.insert(server.address);
@@ -56,18 +66,85 @@ void choose_by_tags(const config::Command& command, const std::vector<admin::Mem
   }
 }
 
-void keep_those_of_backend(const config::Command& command, const std::vector<admin::Server>& servers, TaskChoice& out) {
+/// By the task's own word, which it gives before it has a server. Nothing if it or the sidecars do not tell.
+std::optional<bool> joins_backend(const admin::Member& member, const std::string& backend,
+                                  const std::vector<admin::SidecarShares>& shares) {
+  const std::string listed(tag_of(member, admin::kBackendsTag));
+  if (listed.empty()) return std::nullopt;
+  const auto lists = [&listed](std::string_view name) {
+    return (" " + listed + " ").find(" " + std::string(name) + " ") != std::string::npos;
+  };
+  if (lists(backend)) return true;
+  if (!lists(admin::kDefaultBackend)) return false;
+  bool have_all_told = !shares.empty();
+  for (const admin::SidecarShares& sidecar : shares) {
+    if (sidecar.default_backend == backend) return true;
+    have_all_told = have_all_told && sidecar.default_backend.has_value();
+  }
+  return have_all_told ? std::optional(false) : std::nullopt;
+}
+
+void keep_those_of_backend(const config::Command& command, const std::vector<admin::Member>& members,
+                           const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares,
+                           TaskChoice& out) {
   std::set<std::string> of_backend;
+  std::set<std::string> known;  // To be in some backend.
   for (const admin::Server& server : servers) {
+    known.insert(task_name_of(server));
     if (server.pool == command.backend) of_backend.insert(task_name_of(server));
+  }
+  for (const admin::Member& member : members) {
+    const std::optional<bool> joins = joins_backend(member, command.backend, shares);
+    if (joins.has_value()) known.insert(member.name);
+    if (joins.value_or(false)) of_backend.insert(member.name);
   }
   std::erase_if(out.tasks, [&](const std::string& task) {
     if (of_backend.contains(task)) return false;
     if (!command.names.empty()) {
       out.errors.push_back(config::in_quotes(task) + " has no server" + choice_text({}, command.backend));
+    } else if (!known.contains(task)) {
+      out.warnings.push_back(plain_text(task) +
+                             " is skipped: it has no server, and its backend is not known; name it, without --backend");
     }
     return true;
   });
+}
+
+std::string_view value_in(const admin::TagPairs& tags, std::string_view name) {
+  const auto found = std::find_if(tags.begin(), tags.end(), [name](const auto& tag) { return tag.first == name; });
+  return found == tags.end() ? std::string_view() : found->second;
+}
+
+/// Whether the backend's healthy servers are all of these tasks, and all have a share of 0%.
+bool is_served_only_by_standby(const admin::BackendShares& backend, const std::vector<admin::Server>& servers,
+                               const std::vector<std::string>& tasks) {
+  share::Rule rule;
+  if (!share::parse_rule(backend.rule, rule).empty()) return false;
+  bool is_served = false;
+  for (const admin::Server& server : servers) {
+    if (server.pool != backend.backend || server.proxies_in_rotation + server.proxies_standby == 0) continue;
+    if (!server.tags || !std::binary_search(tasks.begin(), tasks.end(), task_name_of(server))) return false;
+    const admin::TagPairs& tags = *server.tags;
+    if (rule.wanted(rule.side_of([&tags](std::string_view name) { return value_in(tags, name); })) > 0) return false;
+    is_served = true;
+  }
+  return is_served;
+}
+
+/// Whoever cleans up after a rollback takes the tasks at 0% for idle. With the old version gone, they are not.
+void refuse_last_standby(const config::Command& command, const std::vector<admin::Server>& servers,
+                         const std::vector<admin::SidecarShares>& shares, TaskChoice& out) {
+  std::set<std::string> refused;
+  for (const admin::SidecarShares& sidecar : shares) {
+    for (const admin::BackendShares& backend : sidecar.backends) {
+      if (!is_served_only_by_standby(backend, servers, out.tasks) || !refused.insert(backend.backend).second) continue;
+      const std::string name = plain_text(backend.backend);
+      std::string& error = out.errors.emplace_back("the tasks" + choice_text(command.tags, {}));
+      error.append(" have a share of 0% but get all requests, because the backend ").append(name);
+      error.append(" has no other healthy task; start the old version first. To empty the backend, name the tasks");
+      if (!backend.is_from_settings) error.append(" or run `shoal share ").append(name).append(" --clear` first");
+    }
+  }
 }
 
 }  // namespace
@@ -75,9 +152,7 @@ void keep_those_of_backend(const config::Command& command, const std::vector<adm
 bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted) {
   return std::all_of(wanted.begin(), wanted.end(), [&tags](std::string_view one) {
     const std::size_t equals = one.find('=');
-    const auto is_named = [name = one.substr(0, equals)](const auto& tag) { return tag.first == name; };
-    const auto found = std::find_if(tags.begin(), tags.end(), is_named);
-    return fits_pattern(one.substr(equals + 1), found == tags.end() ? std::string_view() : found->second);
+    return fits_pattern(one.substr(equals + 1), value_in(tags, one.substr(0, equals)));
   });
 }
 
@@ -89,6 +164,14 @@ void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<
     if (member == members.end()) continue;
     server.tags = member->tags;
     std::erase_if(*server.tags, [](const auto& tag) { return admin::is_own_tag(tag.first); });
+  }
+}
+
+void set_node_of_keys(std::vector<admin::Server>& servers, const std::string& node) {
+  for (admin::Server& server : servers) {
+    if (!server.node.empty() || !server.key.starts_with(node)) continue;
+    const std::string rest = server.key.substr(node.size());
+    if (rest.empty() || rest == ".default" || rest == "." + server.pool) server.node = node;
   }
 }
 
@@ -108,13 +191,16 @@ std::string choice_text(const std::vector<std::string>& tags, const std::string&
 }
 
 TaskChoice choose_tasks(const config::Command& command, const std::vector<admin::Member>& members,
-                        const std::vector<admin::Server>& servers) {
+                        const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares) {
   TaskChoice out;
   for (const std::string& name : command.names) choose_by_name(command, name, members, servers, out);
   if (command.names.empty()) choose_by_tags(command, members, servers, out);
   std::sort(out.tasks.begin(), out.tasks.end());
   out.tasks.erase(std::unique(out.tasks.begin(), out.tasks.end()), out.tasks.end());
-  if (!command.backend.empty()) keep_those_of_backend(command, servers, out);
+  if (!command.backend.empty()) keep_those_of_backend(command, members, servers, shares, out);
+  if (command.names.empty() && !command.tags.empty() && command.wish != "ready") {
+    refuse_last_standby(command, servers, shares, out);
+  }
   if (out.tasks.empty() && out.errors.empty()) {
     out.errors.push_back("there is no task" + choice_text(command.tags, command.backend) +
                          "; `shoal servers` shows the tags");

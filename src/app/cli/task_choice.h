@@ -7,6 +7,7 @@
 
 #include "admin/api.h"
 #include "admin/servers.h"
+#include "admin/shares.h"
 #include "config/cli.h"
 
 namespace shoal::app {
@@ -15,6 +16,8 @@ namespace shoal::app {
 [[nodiscard]] bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted);
 /// For rows without tags, as older sidecars tell them.
 void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members);
+/// For a task without gossip, which sidecars know only by its keys in etcd.
+void set_node_of_keys(std::vector<admin::Server>& servers, const std::string& node);
 
 /// The node, else the key in etcd, else the server.
 [[nodiscard]] const std::string& task_name_of(const admin::Server& server);
@@ -25,10 +28,13 @@ void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<
 struct TaskChoice {
   std::vector<std::string> tasks;   // Sorted, each once.
   std::vector<std::string> errors;  // If there is any, nothing is to be changed.
+  std::vector<std::string> warnings;
 };
-/// For drain, maint and ready. `servers` may hold the lists of several sidecars.
+/// For drain, maint and ready. `servers` may hold the lists of several sidecars. `shares`: what they say of
+/// their rules and their default backends, if anything.
 [[nodiscard]] TaskChoice choose_tasks(const config::Command& command, const std::vector<admin::Member>& members,
-                                      const std::vector<admin::Server>& servers);
+                                      const std::vector<admin::Server>& servers,
+                                      const std::vector<admin::SidecarShares>& shares);
 
 /// Before tasks are taken out of rotation: one line for each backend that then has no server. `names` are sorted, and
 /// those of nodes or servers.

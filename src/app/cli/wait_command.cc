@@ -46,6 +46,7 @@ class GoalWait {
 
   [[nodiscard]] const WaitVerdict& verdict() const { return verdict_; }
   [[nodiscard]] bool is_refused() const { return is_refused_; }
+  [[nodiscard]] bool has_seen_tags() const { return has_seen_tags_; }
   /// Their HAProxies may still send requests.
   [[nodiscard]] const std::vector<std::string>& failed_sidecars() const { return failed_sidecars_; }
 
@@ -59,11 +60,17 @@ class GoalWait {
       is_refused_ = is_first && code != kExitTemporary && goal_.names.empty();
       verdict_ = {false, 0, "cannot query the cluster", {looked.error().message}, {}};
       const ControlChoice choice = choose_control_socket(loaded_, true);
+      const bool is_nobody_left = code == kExitUnavailable && (choice.failure || choice.socket == socket_);
+      if (goal_.ends_with_asked_task && is_nobody_left) {
+        verdict_ = {true, 0, "the task has exited", {}, {}};
+        return 0;
+      }
       if (!choice.failure) socket_ = choice.socket;
       return code;
     }
     ClusterLook& look = looked.value();
     check_sidecars(look);
+    has_seen_tags_ = has_seen_tags_ || are_tags_known(goal_.tags, look);
     if (!goal_.backend.empty() && is_unknown(goal_.backend) && !has_seen_backend_) {
       is_refused_ = true;
       verdict_ = {};
@@ -134,6 +141,7 @@ class GoalWait {
   bool is_first_ = true;
   bool is_refused_ = false;  // To wait on would not help.
   bool has_seen_backend_ = false;
+  bool has_seen_tags_ = false;
   std::map<std::string, Instant> seen_at_;   // Sidecars.
   std::map<std::string, Instant> asked_at_;  // Backends.
   std::set<std::string> absent_backends_;
@@ -161,6 +169,10 @@ void wait_for_goal(const config::Command& command, const config::Loaded& loaded,
     out.errors.push_back("warning: the sidecar " + plain_text(name) + " has failed, so its HAProxy was not checked");
   }
   if (verdict.holds) {
+    if (goal.kind == WaitGoal::Kind::kGone && !goal.tags.empty() && !wait.has_seen_tags()) {
+      out.errors.push_back("note: no task" + choice_text(goal.tags, {}) +
+                           " is known: all have gone, or the tag is misspelled; `shoal servers` shows the tags");
+    }
     out.out += verdict.summary + "\n";
     return;
   }

@@ -177,4 +177,15 @@ std::string backend_at(const std::string& sidecar, const std::string& backend) {
 
 WaitVerdict judge_wait(const WaitGoal& goal, const ClusterLook& look) { return WaitJudge(goal, look).judge(); }
 
+bool are_tags_known(const std::vector<std::string>& tags, const ClusterLook& look) {
+  for (const admin::SidecarServers& sidecar : look.sidecars) {
+    for (const admin::Server& server : sidecar.servers) {
+      if (server.tags && has_all_tags(*server.tags, tags)) return true;
+    }
+  }
+  return std::any_of(look.members.begin(), look.members.end(), [&tags](const admin::Member& member) {
+    return tag_of(member, "role") == "task" && has_all_tags(member.tags, tags);
+  });
+}
+
 }  // namespace shoal::app

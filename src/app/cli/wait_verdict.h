@@ -23,6 +23,8 @@ struct WaitGoal {
   std::string backend;
   std::vector<std::string> tags;
   std::vector<std::string> names;  // Sorted.
+  // The only task is the shoal that is asked, as always without gossip. Nobody may be left to tell of its end.
+  bool ends_with_asked_task = false;
 };
 
 struct ClusterLook {
@@ -41,5 +43,7 @@ struct WaitVerdict {
 };
 
 [[nodiscard]] WaitVerdict judge_wait(const WaitGoal& goal, const ClusterLook& look);
+/// Whether any task has all of them, in any backend, or had them and is still remembered.
+[[nodiscard]] bool are_tags_known(const std::vector<std::string>& tags, const ClusterLook& look);
 
 }  // namespace shoal::app

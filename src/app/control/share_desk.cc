@@ -100,6 +100,7 @@ admin::SidecarShares ShareDesk::own_shares(std::string_view backend) const {
   admin::SidecarShares own;
   own.name = gossip_.name();
   own.accepts_rules = accepts_;
+  if (is_sidecar()) own.default_backend = config_.haproxy.backend;
   own.backends = view_.shares(loop_.now(), backend);
   for (admin::BackendShares& each : own.backends) {
     if (const share::VersionedRule* const rule = rules().find(each.backend)) each.version = rule->version;

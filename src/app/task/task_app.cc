@@ -38,6 +38,23 @@ std::string_view word_of(task::Supervisor::State state) {
   return state == State::kUnhealthy ? "unhealthy" : "starting";
 }
 
+/// Where the operator has not taken the name and there is room.
+void add_optional_tag(Tags& tags, std::string_view name, const std::string& value) {
+  const auto is_taken = [name](const auto& tag) { return tag.first == name; };
+  if (value.empty() || std::any_of(tags.begin(), tags.end(), is_taken)) return;
+  tags.emplace_back(name, value);
+  std::array<std::uint8_t, swim::kMetaBytesMax> memory;
+  if (encode_meta(tags, memory).empty()) tags.pop_back();
+}
+
+std::string backends_tag(const config::Task& task) {
+  std::string out;
+  for (const TaskBackend& backend : backends_of(task)) {
+    out.append(out.empty() ? "" : " ").append(backend.pool.empty() ? admin::kDefaultBackend : backend.pool);
+  }
+  return out;
+}
+
 class TaskApp final : private GossipHandler, private WorkerHandler, private WorkerWatchHandler {
  public:
   TaskApp(SettingsFile& settings, const config::Config& config)
@@ -129,19 +146,17 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     state_tag_ = state;
     Tags all = tags_of(gossip_.operator_tags(), "task", state);
     if (wish_ != announce::Wish::kNone) all.emplace_back(announce::kWishTag, announce::to_text(wish_));
-    // For people, where the operator has not taken the name and there is room.
-    const auto is_taken = [](const auto& tag) { return tag.first == kServicesTag; };
-    const std::string services = services_.tag();
-    if (services.empty() || std::any_of(all.begin(), all.end(), is_taken)) return all;
-    all.emplace_back(kServicesTag, services);
-    std::array<std::uint8_t, swim::kMetaBytesMax> memory;
-    if (encode_meta(all, memory).empty()) all.pop_back();
+    add_optional_tag(all, kServicesTag, services_.tag());
+    add_optional_tag(all, admin::kBackendsTag, backends_tag(config_.task));
     return all;
   }
 
   /// What an operator wants, from whichever member. Empty when it is done, else why not.
   std::string steer(const announce::Steering& wanted, std::string_view from) {
-    if (supervisor_.is_stopping()) return "the task is stopping";
+    if (supervisor_.is_stopping()) {
+      const bool wants_it_out = wanted.stop || wanted.wish != announce::Wish::kNone;
+      return std::string(wants_it_out ? "" : admin::kTaskIsStopping);
+    }
     if (wanted.stop) {
       log_.info("an operator wants this task to stop", {{"asked_by", from}});
       request_stop();

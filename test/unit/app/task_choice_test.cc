@@ -48,8 +48,27 @@ TaskChoice choose(Names names, Names tags = {}, const char* backend = "") {
   command.names = std::move(names);
   command.tags = std::move(tags);
   command.backend = backend;
-  return choose_tasks(command, members(), {server("a", "web"), server("b", "api"), server("c", "web")});
+  return choose_tasks(command, members(), {server("a", "web"), server("b", "api"), server("c", "web")}, {});
 }
+
+/// `shoal drain --tag version=v1` where a has v1 and c has v2.
+struct Drain {
+  Drain() {
+    command.wish = "drain";
+    command.tags = {"version=v1"};
+    add_tags_of_members(servers, all);
+    sidecar.backends.emplace_back().backend = "web";
+  }
+  [[nodiscard]] TaskChoice choice() const { return choose_tasks(command, all, servers, {sidecar}); }
+  bool is_refused_with(const char* rule) {
+    sidecar.backends[0].rule = rule;
+    return !choice().errors.empty();
+  }
+  config::Command command;
+  std::vector<admin::Member> all = {member("a", "v1"), member("c", "v2")};
+  std::vector<admin::Server> servers = {server("a", "web"), server("c", "web")};
+  admin::SidecarShares sidecar;
+};
 
 }  // namespace
 
@@ -82,6 +101,46 @@ TEST_CASE("names are those of nodes or servers, and each wrong one is an error")
   CHECK(good.errors.empty());
   CHECK(choose({"a", "nobody", "ended", "proxy"}).errors.size() == 3);
   CHECK(choose({"a", "b"}, {}, "web").errors == Names{"\"b\" has no server in the backend web"});
+}
+
+TEST_CASE_FIXTURE(Drain, "a task without a server is in the backends of its tag; a warning names one of unknown ones") {
+  command.backend = "web";
+  for (const char* backends : {"api web", "web2 my-web", "(default)"}) {
+    all.emplace_back(member(backends, "v1")).tags.emplace_back(admin::kBackendsTag, backends);
+  }
+  all.push_back(member("older", "v1"));
+  CHECK(choice().tasks == Names{"a", "api web"});
+  CHECK(choice().warnings.size() == 2);
+  sidecar.default_backend = "api";
+  CHECK(choice().tasks == Names{"a", "api web"});
+  REQUIRE(choice().warnings.size() == 1);
+  CHECK(choice().warnings[0].starts_with("older is skipped"));
+  sidecar.default_backend = "web";
+  CHECK(choice().tasks == Names{"(default)", "a", "api web"});
+}
+
+TEST_CASE_FIXTURE(Drain, "a task that is leaving can be taken out, but not put back") {
+  all.push_back(member("b", "v1", "leaving"));
+  CHECK(choice().tasks == Names{"a", "b"});
+  command.wish = "ready";
+  CHECK(choice().tasks == Names{"a"});
+}
+
+TEST_CASE_FIXTURE(Drain, "tags are refused only where tasks at 0% are all that a backend has") {
+  CHECK_FALSE(is_refused_with("version=v1 0%"));
+  command.tags = {"version=*"};
+  CHECK_FALSE(is_refused_with("version=v1 0%"));
+  command.tags = {"version=v1"};
+  servers[1].proxies_in_rotation = 0;
+  CHECK(is_refused_with("version=v1 0% move-clients"));
+  CHECK(is_refused_with("version=v2 100%"));
+  CHECK_FALSE(is_refused_with("version=v1 5%"));
+  CHECK_FALSE(is_refused_with(""));
+  SUBCASE("another stands by") { servers[1].proxies_standby = 1; }
+  SUBCASE("they are out already") { servers[0].proxies_in_rotation = 0; }
+  SUBCASE("the rule is another backend's") { sidecar.backends[0].backend = "api"; }
+  SUBCASE("ready") { command.wish = "ready"; }
+  CHECK_FALSE(is_refused_with("version=v1 0%"));
 }
 
 TEST_CASE("a warning names each backend that loses its last servers") {
