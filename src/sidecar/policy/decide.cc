@@ -154,9 +154,12 @@ class BackendDecision {
       if (!server.is_uncounted && is_silent) ++silent;
       if (out.rank == Rank::kLost || out.rank == Rank::kUnproven) summary_.has_lost_server = true;
       if (out.rank == Rank::kHealthy) count_healthy(server);
+      // One without a task may be what an earlier sidecar had yet to delete of a retired version.
+      const bool leaves_no_gap = out.rank == Rank::kMissing &&
+                                 (server.is_uncounted || (server.weight == 0 && server.probe != Probe::kAccepts));
       if (is_untroubled(server, out.rank)) {
         ++untroubled_;
-      } else if (!is_silent && out.rank != Rank::kUnavailable && !(out.rank == Rank::kMissing && server.is_uncounted)) {
+      } else if (!is_silent && out.rank != Rank::kUnavailable && !leaves_no_gap) {
         ++troubled_;
       }
     });
