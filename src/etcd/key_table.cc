@@ -14,17 +14,24 @@ std::int64_t KeyTable::lease_of(std::string_view name) {
   return key == nullptr ? 0 : key->lease;
 }
 
+Revisions KeyTable::revisions_of(std::string_view name) {
+  const Key* const key = find(name);
+  return key == nullptr ? Revisions{} : key->revisions;
+}
+
 bool KeyTable::has_place(std::size_t more_keys, std::size_t more_bytes) const {
   return size_ + more_keys <= limits_.keys_max && bytes_ + more_bytes <= limits_.bytes_max;
 }
 
-void KeyTable::put(std::string_view name, std::string_view value, bool created, std::int64_t lease) {
+void KeyTable::put(std::string_view name, std::string_view value, bool created, std::int64_t lease,
+                   Revisions revisions) {
   Key* key = find(name);
   const bool too_long = value.size() > limits_.value_bytes_max;
   const std::size_t bytes = too_long ? 0 : value.size();
   if (key != nullptr) {
     const std::size_t before = key->value.size();
     key->lease = lease;
+    key->revisions = revisions;
     return set(*key, value, too_long || (bytes > before && !has_place(0, bytes - before)));
   }
   if (name.size() > kNameBytesMax || !has_place(1, name.size() + bytes)) {
@@ -34,6 +41,7 @@ void KeyTable::put(std::string_view name, std::string_view value, bool created, 
   if (!created && left_out_ > 0) --left_out_;
   key = &add(name);
   key->lease = lease;
+  key->revisions = revisions;
   set(*key, value, too_long);
 }
 
@@ -95,13 +103,14 @@ void KeyTable::begin_reading() {
   seen_ = new_keys_ = new_bytes_ = 0;
 }
 
-void KeyTable::read(std::string_view name, std::string_view value, std::int64_t lease) {
+void KeyTable::read(std::string_view name, std::string_view value, std::int64_t lease, Revisions revisions) {
   Key* const key = find(name);
   bool too_long = value.size() > limits_.value_bytes_max;
   std::size_t bytes = too_long ? 0 : value.size();
   if (key != nullptr) {
     key->reading = reading_;
     key->lease = lease;
+    key->revisions = revisions;
     ++seen_;
     if (key->too_long == too_long && key->value == value.substr(0, bytes)) return;
     too_long = too_long || !has_place(0, new_bytes_ + bytes);
@@ -112,7 +121,7 @@ void KeyTable::read(std::string_view name, std::string_view value, std::int64_t 
     ++new_keys_;
   }
   new_bytes_ += bytes;
-  news_.push_back({std::string(name), too_long ? std::string() : std::string(value), too_long, lease});
+  news_.push_back({std::string(name), too_long ? std::string() : std::string(value), too_long, lease, revisions});
 }
 
 bool KeyTable::has_read_enough() const { return seen_ == size_ && size_ + new_keys_ >= limits_.keys_max; }
@@ -123,6 +132,7 @@ void KeyTable::end_reading(std::size_t total) {
     Key& key = known != nullptr ? *known : add(news.name);
     key.reading = reading_;
     key.lease = news.lease;
+    key.revisions = news.revisions;
     set(key, news.value, news.too_long);
   }
   news_ = {};

@@ -14,6 +14,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "etcd/revisions.h"
 
 namespace shoal::etcd {
 
@@ -33,6 +34,7 @@ class KeyTable {
     bool removed = false;
     bool is_missing = false;  // With `removed`: a reading did not meet it.
     std::int64_t lease = 0;   // 0: none. Another lease alone is no change.
+    Revisions revisions{};    // Likewise.
     // The table's own.
     bool is_queued = false;
     bool was_told = false;
@@ -42,12 +44,13 @@ class KeyTable {
   KeyTable(const Limits& limits, std::uint64_t seed) : limits_(limits), index_(0, Hash{seed}) {}
 
   /// The store has this now. `created`: it had no such key before.
-  void put(std::string_view name, std::string_view value, bool created, std::int64_t lease = 0);
+  void put(std::string_view name, std::string_view value, bool created, std::int64_t lease = 0,
+           Revisions revisions = {});
   void remove(std::string_view name);
 
   // A whole reading: changes nothing until its end. No `put` and no `remove` between begin and end.
   void begin_reading();
-  void read(std::string_view name, std::string_view value, std::int64_t lease = 0);
+  void read(std::string_view name, std::string_view value, std::int64_t lease = 0, Revisions revisions = {});
   /// All that are known have been seen and no other one finds a place: the rest need not be read.
   [[nodiscard]] bool has_read_enough() const;
   /// The store has `total` keys. Those that the reading did not meet are removed.
@@ -59,6 +62,7 @@ class KeyTable {
 
   /// 0: it has none, or there is no such key.
   [[nodiscard]] std::int64_t lease_of(std::string_view name);
+  [[nodiscard]] Revisions revisions_of(std::string_view name);
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::size_t left_out() const { return left_out_; }
   /// Some are left out, and others have gone since: a reading would find some of them a place.
@@ -75,6 +79,7 @@ class KeyTable {
     std::string value;
     bool too_long = false;
     std::int64_t lease = 0;
+    Revisions revisions{};
   };
 
   [[nodiscard]] Key* find(std::string_view name);

@@ -52,6 +52,12 @@ void RuleMirror::update(Instant now, std::uint64_t unix_ms) {
   write_at_ = earlier(write_at_, std::max(denied_until_, now + kWriteBackAfter + rng_.below(kWriteBackSpread)));
 }
 
+std::int64_t RuleMirror::revision_of(std::string_view backend, std::uint64_t version) const {
+  const auto is_it = [&](const Entry& entry) { return entry.backend == backend && entry.stored.version == version; };
+  if (std::none_of(entries_.begin(), entries_.end(), is_it)) return 0;
+  return watcher_.revisions_of(keys_.rule(backend).substr(keys_.watched().size())).modified;
+}
+
 RuleMirror::Entry* RuleMirror::find(std::string_view backend) {
   for (Entry& entry : entries_) {
     if (entry.backend == backend) return &entry;

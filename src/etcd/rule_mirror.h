@@ -53,6 +53,8 @@ class RuleMirror final : private CallHandler {
   [[nodiscard]] bool is_settled() const { return watcher_.has_read() || watcher_.has_old_copy() || is_denied(); }
   [[nodiscard]] bool is_current() const { return watcher_.is_current(); }
   [[nodiscard]] bool is_denied() const { return watcher_.is_denied(); }
+  /// At which etcd got that version of the backend's rule; 0 if it has another.
+  [[nodiscard]] std::int64_t revision_of(std::string_view backend, std::uint64_t version) const;
 
  private:
   struct Entry {

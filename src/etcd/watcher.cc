@@ -177,7 +177,7 @@ bool Watcher::Impl::take_page(RangeResponse& page) {
   bool is_empty = true;
   for (KeyValue kv; page.kvs.next(kv); is_empty = false) {
     if (!is_ours(kv.key) || kv.key < next_key) return false;
-    table.read(name_of(kv.key), kv.value, kv.lease);
+    table.read(name_of(kv.key), kv.value, kv.lease, {kv.create_revision, kv.mod_revision});
     next_key = kv.key;
     next_key += '\0';  // The first one behind it.
   }
@@ -282,7 +282,8 @@ bool Watcher::Impl::take_events(WatchResponse& answer) {
     if (!is_ours(kv.key) || kv.mod_revision <= 0) return false;
     last = kv.mod_revision;
     event.removed ? table.remove(name_of(kv.key))
-                  : table.put(name_of(kv.key), kv.value, kv.create_revision == kv.mod_revision, kv.lease);
+                  : table.put(name_of(kv.key), kv.value, kv.create_revision == kv.mod_revision, kv.lease,
+                              {kv.create_revision, kv.mod_revision});
   }
   // With events the header's revision is the store's, which may be far ahead of what we have been told. A fragment may
   // end within a revision, which is asked for once more then.
@@ -340,6 +341,7 @@ bool Watcher::take_change(Change& change) {
 }
 
 std::int64_t Watcher::lease_of(std::string_view key) const { return impl_->table.lease_of(key); }
+Revisions Watcher::revisions_of(std::string_view key) const { return impl_->table.revisions_of(key); }
 bool Watcher::has_old_copy() const { return impl_->has_old_copy; }
 bool Watcher::has_read() const { return impl_->has_read; }
 bool Watcher::is_current() const { return impl_->is_current; }
