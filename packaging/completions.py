@@ -25,8 +25,9 @@ COMMANDS: list[tuple[str, str, str, bool]] = [
     ("weight", "change the weight of a task", "--join", True),
     ("wait", "wait until tasks serve, or are gone", "--backend --tag --serving --gone --timeout --join", False),
     ("share", "give tasks with a tag a share of the requests", "--clear --move-clients --timeout --join", False),
-    ("rollout", "raise a share in steps, or roll back", "--steps --hold --min-requests --keep-clients --timeout --join",
-     False),
+    ("rollout", "raise a share in steps, or roll back",
+     "--steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above "
+     "--max-crashes --check --check-timeout --keep-clients --timeout --join", False),
     ("config", "check and show the settings", "check print reference", False),
     ("install", "copy this program into a folder", "", False),
     ("help", "show the flags of a command", "", False),

@@ -79,6 +79,14 @@ complete -c shoal -n __fish_use_subcommand -a rollout -d 'raise a share in steps
 complete -c shoal -n '__fish_seen_subcommand_from rollout' -l steps
 complete -c shoal -n '__fish_seen_subcommand_from rollout' -l hold
 complete -c shoal -n '__fish_seen_subcommand_from rollout' -l min-requests
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l max-4xx-rise
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l max-3xx-rise
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l max-abort-rise
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l max-slowdown
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l slow-above
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l max-crashes
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l check
+complete -c shoal -n '__fish_seen_subcommand_from rollout' -l check-timeout
 complete -c shoal -n '__fish_seen_subcommand_from rollout' -l keep-clients
 complete -c shoal -n '__fish_seen_subcommand_from rollout' -l timeout
 complete -c shoal -n '__fish_seen_subcommand_from rollout' -l join
@@ -203,6 +211,7 @@ complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-config-fil
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-config-paths -r -d 'HAProxy\'s -f files and directories, in order, as the sidecar sees them.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-dry-run -x -a 'false true' -d 'Log changes instead of sending them to HAProxy.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-eject -x -a 'false true' -d 'Temporarily eject servers that hang, or fail far more requests than their peers.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-eject-slow -r -d 'Temporarily eject servers slower than this and ten times slower than their peers; 0s: never.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-grace -r -d 'How long a failed task\'s server stays in maintenance before deletion.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-inherit-default-server -x -a 'false true' -d 'Apply the backend\'s default-server options to added servers.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-method -x -a 'auto dynamic slots' -d 'Add dynamic servers, or fill server-template slots; auto prefers dynamic.'

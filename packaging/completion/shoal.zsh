@@ -158,6 +158,7 @@ _shoal() {
         '--haproxy-config-paths[HAProxy'\''s -f files and directories, in order, as the sidecar sees them.]:value:_files' \
         '--haproxy-dry-run[Log changes instead of sending them to HAProxy.]:value:(false true)' \
         '--haproxy-eject[Temporarily eject servers that hang, or fail far more requests than their peers.]:value:(false true)' \
+        '--haproxy-eject-slow[Temporarily eject servers slower than this and ten times slower than their peers; 0s\: never.]:value:_files' \
         '--haproxy-grace[How long a failed task'\''s server stays in maintenance before deletion.]:value:_files' \
         '--haproxy-inherit-default-server[Apply the backend'\''s default-server options to added servers.]:value:(false true)' \
         '--haproxy-method[Add dynamic servers, or fill server-template slots; auto prefers dynamic.]:value:(auto dynamic slots)' \
@@ -203,7 +204,7 @@ _shoal() {
     weight) _arguments --join --help '*:member:_shoal_members' ;;
     wait) _arguments --backend --tag --serving --gone --timeout --join --help ;;
     share) _arguments --clear --move-clients --timeout --join --help ;;
-    rollout) _arguments --steps --hold --min-requests --keep-clients --timeout --join --help ;;
+    rollout) _arguments --steps --hold --min-requests --max-4xx-rise --max-3xx-rise --max-abort-rise --max-slowdown --slow-above --max-crashes --check --check-timeout --keep-clients --timeout --join --help ;;
     config) _arguments --help '1:what:(check print reference)' ;;
     install) _arguments --help ;;
     version) _arguments --help ;;

@@ -10,6 +10,8 @@ void visit(V& v, Traffic& x) {
   v("requests", x.requests);
   v("errors", x.errors);
   v("retries", x.retries);
+  v("aborts", x.aborts);
+  v("status_4xx", x.status_4xx);
   v("response_ms", x.response_ms);
   v("past_requests", x.past_requests);
   v("past_failures", x.past_failures);

@@ -21,6 +21,9 @@ struct Traffic {
   // For each 10 s of the last minutes, the oldest first. Empty without requests, and at other members than the sidecar.
   std::vector<std::uint32_t> past_requests;
   std::vector<std::uint32_t> past_failures;  // Errors and retries.
+  // Among the requests too. Only the sidecar itself has them.
+  std::optional<std::uint32_t> aborts{};
+  std::optional<std::uint32_t> status_4xx{};
 };
 
 using TagPairs = std::vector<std::pair<std::string, std::string>>;

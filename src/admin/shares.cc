@@ -17,6 +17,14 @@ void visit(V& v, ShareSide& x) {
   v("recent_requests", x.recent_requests);
   v("recent_failures", x.recent_failures);
   v("unanswered", x.unanswered);
+  v("aborts", x.aborts);
+  v("status_4xx", x.status_4xx);
+  v("status_3xx", x.status_3xx);
+  v("timed", x.timed);
+  v("time_ms", x.time_ms);
+  v("crashes", x.crashes);
+  v("cold_ejections", x.cold_ejections);
+  v("ejected", x.ejected);
 }
 
 template <typename V>
@@ -33,6 +41,9 @@ void visit(V& v, BackendShares& x) {
   v("counting_id", x.counting_id);
   v("sides", x.sides);
   v("notes", x.notes);
+  v("protocol", x.protocol);
+  v("serving", x.serving);
+  v("previous", x.previous);
 }
 
 template <typename V>

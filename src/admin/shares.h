@@ -29,6 +29,15 @@ struct ShareSide {
   std::uint32_t recent_requests = 0;
   std::uint32_t recent_failures = 0;
   std::uint32_t unanswered = 0;  // Requests in flight, or those since a server's last answer if they are more.
+  // More counters, as in share/counts.h. An older sidecar has none of what follows.
+  std::uint64_t aborts = 0;
+  std::uint64_t status_4xx = 0;
+  std::uint64_t status_3xx = 0;
+  std::uint64_t timed = 0;
+  std::uint64_t time_ms = 0;
+  std::uint64_t crashes = 0;
+  std::uint32_t cold_ejections = 0;
+  std::uint32_t ejected = 0;  // Tasks, now.
 };
 
 struct BackendShares {
@@ -44,6 +53,10 @@ struct BackendShares {
   std::uint64_t counting_id = 0;   // Changes when the counters start from 0: with each rule, and with the sidecar.
   std::vector<ShareSide> sides;    // In the rule's order, and the others last. Without a rule, only those.
   std::vector<std::string> notes;  // Why the requests may not be shared as wanted.
+  // An older sidecar has none of what follows.
+  std::string protocol{};              // To the servers: "http", "h2" or "tcp"; empty: not known.
+  std::vector<std::string> serving{};  // The tags of the tasks that get requests; an empty one: without the rule's tag.
+  std::string previous{};              // Among several unnamed versions, the one that had 100% before.
 };
 
 struct SidecarShares {

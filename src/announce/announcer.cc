@@ -265,6 +265,7 @@ void Announcer::ask(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
     departure.pool = what_.pool;
     departure.timeout_seconds =
         static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::seconds>(depart_timeout_).count());
+    if (departure.timeout_seconds == 0 && depart_timeout_ > Duration{}) departure.timeout_seconds = 1;  // 0: no drain.
     departure.generation = what_.generation;
     departure.returns = returns_;
     departure.further = options_.further;

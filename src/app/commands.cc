@@ -282,6 +282,7 @@ int ask(const Command& asked, config::Loaded loaded) {
     const int code = fail_with(loaded);
     return command.kind == Command::Kind::kHealth ? 1 : code;  // Container platforms know 0 and 1 alone.
   }
+  for (const std::string& note : command.notes) print_problem("", "note: " + note);
   Observer observer;
   if (const Observer::Failure failure = observe_if_needed(command, loaded, observer); failure.exit_code != 0) {
     for (const std::string& error : failure.errors) print_problem("", error);

@@ -13,7 +13,7 @@ namespace shoal::config {
 namespace {
 
 /// In the order of `take`, which has a line for each field.
-constexpr std::array<std::string_view, 18> kCanChange = {"gossip.join",
+constexpr std::array<std::string_view, 19> kCanChange = {"gossip.join",
                                                          "gossip.allow",
                                                          "haproxy.backends",
                                                          "haproxy.adopt",
@@ -24,6 +24,7 @@ constexpr std::array<std::string_view, 18> kCanChange = {"gossip.join",
                                                          "haproxy.grace",
                                                          "haproxy.removal_floor",
                                                          "haproxy.eject",
+                                                         "haproxy.eject_slow",
                                                          kBackendEjectKey,
                                                          kSharesKey,
                                                          kBackendShareKey,
@@ -49,6 +50,7 @@ void take(const Config& from, Config& to) {
   to.haproxy.grace = from.haproxy.grace;
   to.haproxy.removal_floor = from.haproxy.removal_floor;
   to.haproxy.eject = from.haproxy.eject;
+  to.haproxy.eject_slow = from.haproxy.eject_slow;
   to.haproxy.backend_ejects = from.haproxy.backend_ejects;
   to.haproxy.backend_shares = from.haproxy.backend_shares;
   to.haproxy.accept_shares = from.haproxy.accept_shares;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "config/settings.h"
+#include "share/limits.h"
 #include "share/rule.h"
 
 namespace shoal::config {
@@ -83,6 +84,10 @@ struct Command {
   Duration hold = 2min;                       // rollout
   std::optional<std::uint32_t> min_requests;  // rollout; none: the command's own.
   bool keeps_clients = false;                 // rollout
+  share::Limits limits;                       // rollout
+  std::string check;                          // rollout: for the shell; empty: none.
+  Duration check_timeout = 1min;              // rollout
+  std::vector<std::string> notes;             // On arguments that may not mean what was intended.
   bool has_colours = false;                   // The terminal shows them; set by who runs the command.
   Duration timeout{};                         // --timeout; 0 = the command's own.
 };

@@ -75,9 +75,33 @@ std::string take_min_requests(const std::string& value, Command& command) {
   return read_whole_number(value, 0, 1000000000, command.min_requests.emplace()) ? "" : ": write 0 to 1000000000";
 }
 
+void note_fraction(std::string_view amount, Command& command) {
+  if (std::string note = share::note_on_fraction(amount); !note.empty()) command.notes.push_back(std::move(note));
+}
+
+/// A comma is a decimal comma beside semicolons ("2,5;25"), and where the steps would not rise otherwise ("5,5%,25%").
+std::vector<std::string_view> split_steps(std::string_view value) {
+  if (value.find(';') != std::string_view::npos) return split(value, ';');
+  std::vector<std::string_view> steps;
+  for (const std::string_view part : split(value, ',')) {
+    std::uint16_t before = 0;
+    std::uint16_t own = 0;
+    const bool is_decimal = !steps.empty() && part.ends_with('%') && !steps.back().ends_with('%') &&
+                            share::parse_amount(trimmed(steps.back()), before).empty() &&
+                            share::parse_amount(part, own).empty() && (before == 0 || own <= before);
+    if (is_decimal && own < share::kWhole) {
+      steps.back() = {steps.back().data(), steps.back().size() + 1 + part.size()};
+    } else {
+      steps.push_back(part);
+    }
+  }
+  return steps;
+}
+
 std::string take_steps(const std::string& value, Command& command) {
   command.steps.clear();
-  for (const std::string_view text : split(value, ',')) {
+  for (const std::string_view text : split_steps(value)) {
+    note_fraction(trimmed(text), command);
     std::uint16_t step = 0;
     if (const std::string wrong = share::parse_amount(trimmed(text), step); !wrong.empty()) return ": " + wrong;
     if (step <= (command.steps.empty() ? 0 : command.steps.back())) {
@@ -87,6 +111,46 @@ std::string take_steps(const std::string& value, Command& command) {
     command.steps.push_back(step);
   }
   return {};
+}
+
+template <std::optional<std::uint16_t> share::Limits::*kRise>
+std::string take_rise(const std::string& value, Command& command) {
+  (command.limits.*kRise).reset();
+  note_fraction(value, command);
+  const bool is_good = value == "off" || share::parse_amount(value, (command.limits.*kRise).emplace()).empty();
+  return is_good ? "" : ": write 0% to 100% of the requests, or off";
+}
+
+std::string take_slowdown(const std::string& value, Command& command) {
+  command.limits.slowdown.reset();
+  if (value == "off") return {};
+  std::uint16_t hundredths = 0;
+  const std::string_view number = std::string_view(value).substr(0, value.size() - (value.ends_with('x') ? 1 : 0));
+  if (number.ends_with('%') || !share::parse_amount(number, hundredths).empty() || hundredths <= 100) {
+    return ": write a factor above 1 and up to 100, as in 2 or 1.5, or off";
+  }
+  command.limits.slowdown = hundredths / 100.0;
+  return {};
+}
+
+std::string take_slow_above(const std::string& value, Command& command) {
+  return read_time(value, 1h, command.limits.slow_above) ? "" : ": write 1ms to 1h, as in 200ms or 2s";
+}
+
+std::string take_crashes(const std::string& value, Command& command) {
+  command.limits.counts_crashes = value != "off";
+  const bool is_good = value == "off" || read_whole_number(value, 0, 1000000, command.limits.crashes.emplace());
+  return is_good ? "" : ": write 0 to 1000000, or off";
+}
+
+std::string take_check(const std::string& value, Command& command) {
+  if (!command.check.empty()) return ": the flag is given twice; join the commands with &&";
+  command.check = trimmed(value);
+  return command.check.empty() ? " is empty; write a command, as in --check ./smoke-test" : "";
+}
+
+std::string take_check_timeout(const std::string& value, Command& command) {
+  return read_time(value, kLongestWait, command.check_timeout) ? "" : ": write 1ms to 24h, as in 30s or 2m";
 }
 
 constexpr std::array kOptionRows = {
@@ -111,6 +175,14 @@ constexpr std::array kOptionRows = {
     OptionRow{"--serving", nullptr, take_serving},
     OptionRow{"--min-requests", nullptr, take_min_requests},
     OptionRow{"--steps", nullptr, take_steps},
+    OptionRow{"--max-4xx-rise", nullptr, take_rise<&share::Limits::rise_of_4xx>},
+    OptionRow{"--max-3xx-rise", nullptr, take_rise<&share::Limits::rise_of_3xx>},
+    OptionRow{"--max-abort-rise", nullptr, take_rise<&share::Limits::rise_of_aborts>},
+    OptionRow{"--max-slowdown", nullptr, take_slowdown},
+    OptionRow{"--slow-above", nullptr, take_slow_above},
+    OptionRow{"--max-crashes", nullptr, take_crashes},
+    OptionRow{"--check", nullptr, take_check},
+    OptionRow{"--check-timeout", nullptr, take_check_timeout},
 };
 
 // ---- arguments
@@ -170,6 +242,9 @@ std::string take_shares(const Words& words, Command& command) {
   std::string text;
   for (const std::string& word : std::span(words).subspan(1)) text.append(word).append(" ");
   if (std::string wrong = share::parse_rule(text, command.rule); !wrong.empty()) return wrong;
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    if (i + 1 == words.size() || words[i + 1] != "%") note_fraction(words[i], command);
+  }
   if (command.rule.empty()) return "an empty argument; write shoal share BACKEND TAG=VALUE SHARE";
   command.rule.moves_clients = command.rule.moves_clients || command.moves_clients;
   share::Rule alone;
@@ -217,7 +292,9 @@ constexpr std::array kCommandRows = {
     CommandRow{"share", RowKind::kShare, "shoal share [BACKEND [TAG=VALUE SHARE]...] [--clear]", 0, kNamesMost,
                "--clear --move-clients --timeout ", take_shares},
     CommandRow{"rollout", RowKind::kRollout, "shoal rollout BACKEND TAG=VALUE [--steps 5,25,100] [--hold 2m]", 2, 2,
-               "--steps --hold --min-requests --keep-clients --timeout ", take_rollout},
+               "--steps --hold --min-requests --keep-clients --timeout --max-4xx-rise --max-3xx-rise --max-abort-rise "
+               "--max-slowdown --slow-above --max-crashes --check --check-timeout ",
+               take_rollout},
 };
 
 }  // namespace

@@ -241,6 +241,7 @@ struct Haproxy {
                                      // The first socket, a path, is then that HAProxy's.
   std::uint32_t removal_floor = 50;  // Percent, 0 to 100.
   bool eject = false;
+  Duration eject_slow{};                     // 0 = off.
   std::vector<BackendEject> backend_ejects;  // Each backend once.
   std::vector<BackendShare> backend_shares;  // Likewise.
   bool accept_shares = true;                 // From commands.

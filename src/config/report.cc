@@ -263,12 +263,20 @@ constexpr std::string_view kShareHelp =
 
 constexpr std::string_view kRolloutHelp =
     "Usage: shoal rollout BACKEND TAG=VALUE [--steps LIST] [--hold TIME] [-o json]\n\n"
-    "Raises the share of the tasks with that tag step by step. Rolls back to 0% and exits 1 if they fail\n"
-    "significantly more requests than the others. If it is interrupted, the last share stays.\n\n"
+    "Raises the share of the tasks with that tag step by step. Rolls back to 0% and exits 1 if they do\n"
+    "clearly worse than the others. If it is interrupted, the last share stays.\n\n"
     "  --steps LIST                          Increasing shares, in percent. Default: 5,25,100\n"
     "  --hold TIME                           Minimum duration of each step. Default: 2m\n"
     "  --min-requests N                      Minimum requests to the new tasks in each step. Default: 200\n"
     "  --timeout TIME                        How much longer than --hold a step may last. Default: 10m\n"
+    "  --max-4xx-rise PERCENT|off            Extra 4xx responses, in percent of requests. Default: 10%\n"
+    "  --max-3xx-rise PERCENT|off            Extra 3xx responses. Default: 50%\n"
+    "  --max-abort-rise PERCENT|off          Extra requests that clients give up. Default: 10%\n"
+    "  --max-slowdown FACTOR|off             How many times slower the new tasks may be. Default: 10\n"
+    "  --slow-above TIME                     Faster responses never count as slow. Default: 1s\n"
+    "  --max-crashes N|off                   Crashes allowed in a step. Default: one for every 10 tasks\n"
+    "  --check COMMAND                       Run this in each step, and roll back if it fails.\n"
+    "  --check-timeout TIME                  A longer run counts as failed. Default: 1m\n"
     "  --keep-clients                        After a rollback, clients with a cookie stay on the new tasks.\n\n";
 
 constexpr std::string_view kKeygenHelp =
@@ -300,13 +308,23 @@ struct CommandHelp {
   std::string_view text;
   bool can_join = true;
 };
-constexpr CommandHelp kCommandHelps[] = {
-    {"health", kHealthHelp, false}, {"status", kStatusHelp, false}, {"events", kEventsHelp, false},
-    {"doctor", kDoctorHelp, false}, {"members", kMembersHelp},      {"servers", kServersHelp},
-    {"explain", kExplainHelp},      {"keys", kKeysHelp},            {"force-leave", kForceLeaveHelp},
-    {"event", kEventHelp},          {"drain", kSteerHelp},          {"ready", kSteerHelp},
-    {"maint", kSteerHelp},          {"weight", kWeightHelp},        {"wait", kWaitHelp},
-    {"share", kShareHelp},          {"rollout", kRolloutHelp}};
+constexpr CommandHelp kCommandHelps[] = {{"health", kHealthHelp, false},
+                                         {"status", kStatusHelp, false},
+                                         {"events", kEventsHelp, false},
+                                         {"doctor", kDoctorHelp, false},
+                                         {"members", kMembersHelp},
+                                         {"servers", kServersHelp},
+                                         {"explain", kExplainHelp},
+                                         {"keys", kKeysHelp},
+                                         {"force-leave", kForceLeaveHelp},
+                                         {"event", kEventHelp},
+                                         {"drain", kSteerHelp},
+                                         {"ready", kSteerHelp},
+                                         {"maint", kSteerHelp},
+                                         {"weight", kWeightHelp},
+                                         {"wait", kWaitHelp},
+                                         {"share", kShareHelp},
+                                         {"rollout", kRolloutHelp}};
 
 std::string or_dash(const std::string& text) { return text.empty() ? "–" : "`" + text + "`"; }
 

@@ -2,96 +2,186 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
+
+#include "share/rule.h"
 
 namespace shoal::share {
 namespace {
 
-constexpr double kToleratedOdds = 1.5;
-constexpr double kToleratedPoints = 0.01;
-constexpr double kToleratedSkew = 1.25;
-/// The alternatives, as factors on the odds that are tolerated.
-constexpr std::array<double, 3> kEffects = {1.5, 4, 16};
-/// A log likelihood ratio: e^14 is 1.2 million, to be divided among the alternatives.
-constexpr double kAlarm = 14;
-constexpr double kDoubt = 0.25;  // Of an alarm.
+constexpr double kEvidenceToRollBack = 12;
+constexpr double kEvidenceOfTrouble = 7;
+constexpr double kEvidenceOfDoubt = 2;
+constexpr Duration kErrorsLast = 5s;
+constexpr Duration kStatusesLast = 10s;
+constexpr Duration kAloneLast = 20s;
+constexpr Duration kSlowRecovery = 5s;  // What has to last for a minute will have a good second in it.
+
 constexpr double kTrialsPerSecond = 50;
-constexpr double kSecondsToAlarm = 5;
-constexpr double kSecondsToAlarmAlone = 20;
+constexpr double kPeerTrialsPerSecond = 100;
 constexpr Duration kSampleSpanMax = 2s;  // The failures of a longer sample may all be of one moment.
-constexpr double kBaselineMarginMax = 0.05;
-/// Without a control, this part of a long stretch may be outages that would have hit the old side too.
+constexpr Duration kUsualMemory = 30s;   // An outage that lasts longer is the new normal.
+constexpr double kUsualRequestsMin = 20;
+constexpr double kUsualUncertaintyMax = 0.05;
+/// Without a control, this part of a long step may be outages that would have hit the old side too.
 constexpr double kUnseenOutages = 0.12;
 
-double with_odds(double chance, double factor) { return chance * factor / (1 - chance + chance * factor); }
-
-/// The old side's rate may be this high, given how few requests it has had.
-double upper_rate(const Counts& counts) {
-  const double margin =
-      (1 + 2 * std::sqrt(static_cast<double>(counts.failures))) / static_cast<double>(counts.requests + 1);
-  return std::min(1.0, counts.error_rate() + std::min(margin, kBaselineMarginMax));
+Outcomes part_of(const Counts& counts, std::uint64_t Counts::*bad) {
+  return {static_cast<double>(counts.requests), static_cast<double>(std::min(counts.requests, counts.*bad))};
 }
 
-struct Trials {
-  std::uint64_t all;
-  std::uint64_t hits;
-  double chance;  // Of a hit, at most, if all is well.
-};
+constexpr std::array<std::pair<Symptom, std::uint64_t Counts::*>, 4> kCounted = {{
+    {Symptom::kErrors, &Counts::failures},
+    {Symptom::kStatus4xx, &Counts::status_4xx},
+    {Symptom::kStatus3xx, &Counts::status_3xx},
+    {Symptom::kAborts, &Counts::aborts},
+}};
 
-/// Scaling a log likelihood ratio down, or capping it, only makes false alarms rarer.
-void weigh(std::array<double, 3>& evidence, const Trials& trials, double seconds, double seconds_to_alarm) {
-  if (trials.all == 0) return;
-  const auto all = static_cast<double>(trials.all);
-  const double weight = std::min(1.0, kTrialsPerSecond * seconds / all);
-  for (std::size_t i = 0; i < kEffects.size(); ++i) {
-    const double ratio = static_cast<double>(trials.hits) * std::log(kEffects[i]) -
-                         all * std::log(1 - trials.chance + trials.chance * kEffects[i]);
-    const double gain = std::min(weight * ratio, kAlarm * seconds / seconds_to_alarm);
-    // The ceiling lets one test forget soon what the other has not confirmed.
-    evidence[i] = std::clamp(evidence[i] + gain, 0.0, 1.5 * kAlarm);
-  }
+std::optional<Margin> margin_of(std::optional<std::uint16_t> rise) {
+  return rise ? std::optional(Margin{1, static_cast<double>(*rise) / kWhole}) : std::nullopt;
+}
+
+/// The true share may be this high, given how few requests there were.
+double upper_share(const Outcomes& outcomes) {
+  const double uncertainty = (1 + 2 * std::sqrt(outcomes.bad)) / (outcomes.requests + 1);
+  return std::min(1.0, outcomes.share() + std::min(uncertainty, kUsualUncertaintyMax));
 }
 
 }  // namespace
 
-double tolerated_rate(double old_rate) { return std::min(1.0, with_odds(old_rate, kToleratedOdds) + kToleratedPoints); }
-
-void Judge::add(const SideCounts& sample, Duration span, bool has_control) {
-  const Counts& fresh = sample.new_side;
-  const Counts& old = sample.old_side;
-  // What was gathered with a control may be an outage of both sides.
-  if (has_control_ && !has_control) excess_ = {};
-  has_control_ = has_control;
-  baseline_ += old;
-  if (fresh.requests == 0) return;
-  const double seconds = static_cast<double>(to_ms(std::min(span, kSampleSpanMax))) / 1000;
-  const double old_rate = std::max(upper_rate(baseline_), has_control ? 0 : old.error_rate());
-  weigh(excess_, {fresh.requests, fresh.failures, tolerated_rate(old_rate)}, seconds,
-        has_control ? kSecondsToAlarm : kSecondsToAlarmAlone);
-  const double part = static_cast<double>(fresh.requests) / static_cast<double>(fresh.requests + old.requests);
-  weigh(skew_, {fresh.failures + old.failures, fresh.failures, with_odds(part, kToleratedSkew)}, seconds,
-        kSecondsToAlarm);
+bool Judge::Track::is_unusual(const Outcomes& sample) const {
+  if (sample.share() > usual_max && sample.bad >= 2) return true;
+  const double tolerated = sample.requests * margin.value_or(Margin{}).above(usual.share());
+  return usual.requests >= kUsualRequestsMin && sample.bad > tolerated + 3 * std::sqrt(tolerated) + 1;
 }
 
-double Judge::strength() const {
-  const double excess = *std::max_element(excess_.begin(), excess_.end());
-  const double skew = *std::max_element(skew_.begin(), skew_.end());
-  return (has_control_ ? std::min(excess, skew) : excess) / kAlarm;
+void Judge::Track::add(const Outcomes& own, const Outcomes& peers, Duration span, bool has_control) {
+  if (!margin) return;
+  const Duration own_span = std::min(idle_for + span, kSampleSpanMax);
+  idle_for = own.requests > 0 ? Duration{} : own_span;
+  const Outcomes own_trials = own.at_most(kTrialsPerSecond * seconds_of(own_span));
+  Outcomes peer_trials = peers.at_most(kPeerTrialsPerSecond * seconds_of(std::min(span, kSampleSpanMax)));
+  const bool are_peers_unusual = is_unusual(peer_trials);
+  if (peers.requests > 0) {
+    unusual_for = are_peers_unusual ? unusual_for + span : Duration{};
+    if (!are_peers_unusual || unusual_for > kUsualMemory) usual = usual * fading(span, kUsualMemory) + peer_trials;
+  }
+  // A version that mends what the old one fails has to be able to pass.
+  is_common_outage = are_peers_unusual && (own.requests == 0 || 2 * own.share() > peers.share());
+  if (is_common_outage) return;
+  const bool is_passing_trouble = are_peers_unusual && unusual_for <= kUsualMemory;
+  if (!has_control || is_passing_trouble) peer_trials = Outcomes{1, upper_share(usual)} * (4 * own_trials.requests);
+  if (!is_passing_trouble || own.bad == 0) comparison.add(*margin, own_trials, peer_trials, own_span, recovery);
+  for (Sides& period : periods) period = {period.own + own, is_passing_trouble ? period.peers : period.peers + peers};
 }
 
-bool Judge::is_clearly_worse() const { return strength() >= 1; }
-
-bool Judge::is_in_doubt() const { return strength() >= kDoubt; }
-
-bool Judge::tolerates(const SideCounts& counts) const {
-  const double old_rate = std::max(baseline_.error_rate(), counts.old_side.error_rate());
-  return counts.new_side.error_rate() <= tolerated_rate(old_rate);
+bool Judge::Track::is_worse(double evidence, Duration lasting, double bad_min) const {
+  const Margin beyond = margin.value_or(Margin{});
+  return comparison.is_worse({beyond, beyond, evidence, evidence, std::max(bad_min, 5.0), lasting}, usual);
 }
 
-bool Judge::rejects(const SideCounts& counts) const {
-  const double old_rate = std::max(upper_rate(baseline_), counts.old_side.error_rate());
-  const double rate = tolerated_rate(old_rate) + (has_control_ ? 0 : kUnseenOutages);
-  const double tolerated = rate * static_cast<double>(counts.new_side.requests);
-  return static_cast<double>(counts.new_side.failures) > tolerated + 2 * std::sqrt(tolerated + 1);
+double Judge::Track::tolerated(Period period) const {
+  const Sides& sides = periods[static_cast<std::size_t>(period)];
+  const bool has_peers = 4 * sides.peers.requests >= sides.own.requests;
+  return margin.value_or(Margin{}).above(has_peers ? sides.peers.share() : (sides.peers + usual).share());
+}
+
+Judge::Judge(const Limits& limits, const Counts& earlier) : limits_(limits), pace_(earlier) {
+  track(Symptom::kErrors).margin = kErrorMargin;
+  track(Symptom::kErrors).usual_max = 0.5;
+  track(Symptom::kStatus4xx).margin = margin_of(limits.rise_of_4xx);
+  track(Symptom::kStatus3xx).margin = margin_of(limits.rise_of_3xx);
+  track(Symptom::kAborts).margin = margin_of(limits.rise_of_aborts);
+  track(Symptom::kSlow).recovery = track(Symptom::kAborts).recovery = kSlowRecovery;
+  // By Markov's inequality, at most one sample in `slowdown` can be that far above a mean.
+  if (limits.slowdown) track(Symptom::kSlow).margin = Margin{1, std::clamp(1 / *limits.slowdown, 0.3, 0.5)};
+  for (const auto& [symptom, bad] : kCounted) {
+    const Outcomes usual = part_of(earlier, bad).at_most(kPeerTrialsPerSecond * seconds_of(kUsualMemory));
+    if (!track(symptom).is_unusual(usual)) track(symptom).usual = usual;
+  }
+}
+
+void Judge::expect_little() {
+  track(Symptom::kErrors).margin = Margin{1, 0.2};
+  track(Symptom::kStatus3xx).margin = track(Symptom::kSlow).margin = track(Symptom::kAborts).margin = std::nullopt;
+  if (limits_.rise_of_4xx) track(Symptom::kStatus4xx).margin = Margin{1, 0.8};
+}
+
+void Judge::add(const Sample& sample) {
+  // What was gathered without a control may be an outage of both sides.
+  if (std::exchange(has_control_, sample.has_control) != sample.has_control) {
+    for (Track& each : tracks_) each.comparison = {};
+  }
+  for (const auto& [symptom, bad] : kCounted) {
+    track(symptom).add(part_of(sample.ended.new_side, bad), part_of(sample.ended.old_side, bad), sample.span,
+                       has_control_);
+  }
+  pace_.add(sample);
+  // The old side's times are in the limit already. An outage's quick errors say nothing of speed.
+  const Outcomes slow = track(Symptom::kErrors).is_common_outage ? Outcomes{} : pace_.slow_requests(limits_);
+  track(Symptom::kSlow).add(slow, {10 * slow.requests, 0}, sample.span, true);
+}
+
+void Judge::begin(Period period) {
+  for (Track& each : tracks_) std::fill(each.periods.begin() + static_cast<int>(period), each.periods.end(), Sides{});
+}
+
+template <typename Fits>
+std::optional<Symptom> Judge::find(const Fits& fits) const {
+  for (std::size_t i = 0; i < kSymptoms; ++i) {
+    if (tracks_[i].margin && fits(tracks_[i], static_cast<Symptom>(i))) return static_cast<Symptom>(i);
+  }
+  return std::nullopt;
+}
+
+std::optional<Symptom> Judge::clearly_worse(const Patience& patience) const {
+  return find([&](const Track& each, Symptom symptom) {
+    const bool may_be_cold = symptom >= Symptom::kSlow;
+    const Duration lasting = may_be_cold ? patience.time : symptom == Symptom::kErrors ? kErrorsLast : kStatusesLast;
+    return each.is_worse(kEvidenceToRollBack, has_control_ ? lasting : std::max(lasting, kAloneLast),
+                         may_be_cold ? patience.requests : 0);
+  });
+}
+
+std::optional<Symptom> Judge::worse_for(Duration time) const {
+  return find([time](const Track& each, Symptom) { return each.is_worse(kEvidenceOfTrouble, time); });
+}
+
+std::optional<Symptom> Judge::in_doubt() const {
+  return find([](const Track& each, Symptom) {
+    return each.margin.value_or(Margin{}).evidence(each.comparison.own(), each.comparison.peers()) >= kEvidenceOfDoubt;
+  });
+}
+
+std::optional<Symptom> Judge::beyond_margin(Period period) const {
+  return find([period](const Track& each, Symptom) {
+    return each.periods[static_cast<std::size_t>(period)].own.share() > each.tolerated(period);
+  });
+}
+
+std::optional<Symptom> Judge::rejected() const {
+  return find([this](const Track& each, Symptom) {
+    const Sides& step = each.periods[0];
+    const double share = each.margin.value_or(Margin{}).above(upper_share(step.peers + each.usual));
+    const double tolerated = (share + (has_control_ ? 0 : kUnseenOutages)) * step.own.requests;
+    return step.own.bad > tolerated + 2 * std::sqrt(tolerated + 1);
+  });
+}
+
+double Judge::requests(Period period) const {
+  return tracks_[0].periods[static_cast<std::size_t>(period)].own.requests;
+}
+
+bool Judge::is_common_outage() const {
+  return find([](const Track& each, Symptom) { return each.is_common_outage; }).has_value();
+}
+
+std::array<double, 2> Judge::figures(Symptom symptom) const {
+  if (symptom == Symptom::kSlow) return pace_.last_slow_times();
+  const Track& each = tracks_[static_cast<std::size_t>(symptom)];
+  const bool is_marked = each.is_worse(kEvidenceOfTrouble, {});
+  const Sides sides = is_marked ? Sides{each.comparison.own(), each.comparison.peers()} : each.periods[0];
+  return {sides.own.share(), (has_control_ ? sides.peers : each.usual).share()};
 }
 
 }  // namespace shoal::share

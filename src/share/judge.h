@@ -1,80 +1,93 @@
-// Whether a release's new side clearly fails more requests than the old one. It may be asked after every sample.
+// Whether a release's new side is clearly worse than the old one, and whether its requests speak for it.
 //
-// Two sequential likelihood-ratio tests (CUSUM) must agree:
-//
-//   excess   the new side's error rate is above tolerated_rate() of the old side's. This sets the least effect.
-//   skew     more failures fall on the new side than its part of the requests explains. The test is conditional on each
-//            sample's number of failures, so an outage that hits both sides is no evidence.
-//
-// For independent failures each raises a false alarm once in about 400,000 samples at worst, right at its limit. Real
-// failures come in bursts. So a second counts as at most 50 requests, and gives at most a fifth of the evidence.
-// Once the old side has too small a share to compare, the excess alone decides, and takes 20 s instead of 5 s.
+// Each Symptom has its own comparison.h. Real failures are not independent, so a second counts as at most 50 requests.
+// While both sides are far worse than usual, nothing counts for or against either. Without a control the new side is
+// compared with what was usual for the old one, which takes longer.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <optional>
 
 #include "base/time.h"
+#include "share/comparison.h"
+#include "share/counts.h"
+#include "share/limits.h"
+#include "share/pace.h"
 
 namespace shoal::share {
 
-struct Counts {
-  std::uint64_t requests = 0;  // That have ended, the failures among them.
-  std::uint64_t failures = 0;
+enum class Symptom : std::uint8_t { kErrors, kStatus4xx, kStatus3xx, kSlow, kAborts };
+inline constexpr std::size_t kSymptoms = 5;
 
-  Counts& operator+=(const Counts& other) {
-    requests += other.requests;
-    failures += other.failures;
-    return *this;
-  }
-  /// 0 without requests.
-  [[nodiscard]] double error_rate() const {
-    return requests == 0 ? 0 : static_cast<double>(failures) / static_cast<double>(requests);
-  }
-};
-
-struct SideCounts {
-  Counts new_side;
-  Counts old_side;
-
-  SideCounts& operator+=(const SideCounts& other) {
-    new_side += other.new_side;
-    old_side += other.old_side;
-    return *this;
-  }
-};
-
-/// One and a half times the odds of that error rate, and one percentage point.
-[[nodiscard]] double tolerated_rate(double old_rate);
+/// One and a half times the odds, and one percentage point.
+inline constexpr Margin kErrorMargin{1.5, 0.01};
 
 class Judge {
  public:
+  /// What a cold start may explain: slow or aborted requests for so long, and so many of them.
+  struct Patience {
+    Duration time{};
+    double requests = 0;
+  };
+  /// A step that bad requests have held up may still pass by a later stretch.
+  enum class Period : std::uint8_t { kStep, kStretch };
+
   /// `earlier`: the old side before the first sample.
-  explicit Judge(const Counts& earlier) : baseline_(earlier) {}
+  Judge(const Limits& limits, const Counts& earlier);
 
-  /// What has ended on both sides during the same `span`. `has_control`: the old side has a share to compare with.
-  void add(const SideCounts& sample, Duration span, bool has_control);
+  void add(const Sample& sample);
+  /// A step is also its first stretch.
+  void begin(Period period);
+  /// For a service of which nothing is known, and nothing can be learnt: only plain failure counts.
+  void expect_little();
 
-  [[nodiscard]] bool is_clearly_worse() const;
+  /// Reason enough to roll back.
+  [[nodiscard]] std::optional<Symptom> clearly_worse(const Patience& patience) const;
+  /// Too marked for chance, but perhaps a burst, or an outage that would hit the old side too.
+  [[nodiscard]] std::optional<Symptom> worse_for(Duration time) const;
   /// Evidence is building up, so it is no moment to raise the share.
-  [[nodiscard]] bool is_in_doubt() const;
-  /// These counts speak for the new side.
-  [[nodiscard]] bool tolerates(const SideCounts& counts) const;
-  /// These counts are beyond that by two standard deviations. For one look at a long stretch, not for repeated ones.
-  [[nodiscard]] bool rejects(const SideCounts& counts) const;
-  /// All of the old side's so far.
-  [[nodiscard]] const Counts& baseline() const { return baseline_; }
+  [[nodiscard]] std::optional<Symptom> in_doubt() const;
+  /// The period's requests are beyond the margin.
+  [[nodiscard]] std::optional<Symptom> beyond_margin(Period period) const;
+  /// The step's are so by two standard deviations. For one look at a long step, not for repeated ones.
+  [[nodiscard]] std::optional<Symptom> rejected() const;
+  /// The new side's that count.
+  [[nodiscard]] double requests(Period period) const;
+  [[nodiscard]] bool is_common_outage() const;
+  /// Behind the present verdict or doubt, of the new and the old side: shares of bad requests, or seconds.
+  [[nodiscard]] std::array<double, 2> figures(Symptom symptom) const;
+  [[nodiscard]] const Pace& pace() const { return pace_; }
 
  private:
-  /// One sum for each of a small, a large and a huge effect.
-  using Evidence = std::array<double, 3>;
+  struct Sides {
+    Outcomes own;
+    Outcomes peers;
+  };
+  struct Track {
+    std::optional<Margin> margin;  // None: turned off.
+    double usual_max = 1;          // A larger share is an outage, however long it lasts.
+    Duration recovery{};
+    Comparison comparison;
+    Outcomes usual;  // The old side's.
+    Duration unusual_for{};
+    Duration idle_for{};  // Since the new side's last request.
+    bool is_common_outage = false;
+    std::array<Sides, 2> periods{};
 
-  /// Of 1 or more for an alarm.
-  [[nodiscard]] double strength() const;
+    void add(const Outcomes& own, const Outcomes& peers, Duration span, bool has_control);
+    [[nodiscard]] bool is_unusual(const Outcomes& sample) const;
+    [[nodiscard]] bool is_worse(double evidence, Duration lasting, double bad_min = 0) const;
+    [[nodiscard]] double tolerated(Period period) const;
+  };
 
-  Counts baseline_;
-  Evidence excess_{};
-  Evidence skew_{};
+  template <typename Fits>
+  [[nodiscard]] std::optional<Symptom> find(const Fits& fits) const;
+  [[nodiscard]] Track& track(Symptom symptom) { return tracks_[static_cast<std::size_t>(symptom)]; }
+
+  Limits limits_;
+  Pace pace_;
+  std::array<Track, kSymptoms> tracks_{};
   bool has_control_ = true;
 };
 

@@ -1,9 +1,13 @@
 # share: rules that give the tasks with a tag a share of a backend's requests.
 share_sources = files(
+  'comparison.cc',
   'judge.cc',
+  'pace.cc',
   'rollout.cc',
+  'rollout_plan.cc',
   'rule.cc',
   'rule_book.cc',
+  'rule_change.cc',
   'rule_page.cc',
   'rule_sync.cc',
   'weights.cc',

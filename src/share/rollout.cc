@@ -4,48 +4,66 @@
 #include <utility>
 
 #include "base/check.h"
-#include "share/rule.h"
 
 namespace shoal::share {
 namespace {
 
+using Period = Judge::Period;
+
 constexpr Duration kRollbackWait = 10s;
 constexpr Duration kLastingErrors = 1min;  // Longer than one burst.
 constexpr Duration kUnhealthyFor = 3s;     // Longer than a reload of HAProxy hides servers.
-constexpr std::uint32_t kControlShareMin = kWhole / 4;
-// The new side hangs if so many requests wait and none is answered for the longest of these times.
-constexpr std::uint32_t kStalledRequestsMin = 3;
+constexpr Duration kCountedWithin = 3s;    // The sidecars read their counters at their own pace.
+// Whole weights do not give a quarter exactly.
+constexpr std::uint32_t kControlShareMin = kWhole - Rollout::kTrialAmount - 100;
+
+// The new side hangs if it is stalled for the longest of these times.
 constexpr Duration kStalledFor = 10s;
 constexpr Duration kStalledAloneFor = 20s;  // Without an old side that shows a common cause.
 constexpr Duration kStalledPerTask = 20ms;  // A sidecar reads the counters of many servers less often.
-constexpr double kStalledResponseTimes = 20;
 
-bool has_fallen(const Counts& from, const Counts& to) {
-  return to.requests < from.requests || to.failures < from.failures;
+constexpr Duration kSlowFor = 15s;
+constexpr Duration kColdStartMax = 1min;
+constexpr double kColdRequestsPerTask = 10;
+constexpr double kColdRequestsMax = 500;
+
+constexpr Duration kTroubleBeforeTrial = 2s;
+constexpr Duration kTrialStretch = 5s;
+constexpr std::uint64_t kTrialRequests = 50;
+constexpr Duration kRelapseWithin = 10s;
+constexpr std::uint32_t kRelapsesMax = 2;
+
+constexpr Duration kFirstCheckAfter = 10s;
+constexpr Duration kCheckEvery = 30s;
+
+template <typename Fits>
+bool any_sidecar(const RolloutLook& look, const Fits& fits) {
+  return std::any_of(look.sidecars.begin(), look.sidecars.end(), fits);
 }
 
-Counts counts_between(const Counts& from, const Counts& to) {
-  const std::uint64_t requests = to.requests - from.requests;
-  return {requests, std::min(requests, to.failures - from.failures)};
-}
-
-bool lacks_healthy_task(const SidecarLook& sidecar) { return sidecar.new_healthy == 0; }
-
-/// For how long `is_so` has held, by its own `since`.
-Duration lasted(Instant now, bool is_so, Instant& since) {
-  since = is_so ? earlier(since, now) : kNever;
-  return is_so ? now - since : Duration{};
+/// What the old tasks do as well is no fault of the new ones.
+std::uint64_t crashes_allowed(const Limits& limits, const SidecarLook& sidecar, std::uint64_t old_crashes) {
+  const std::uint64_t old_tasks = std::max(sidecar.old_side.tasks, 1U);
+  return limits.crashes.value_or(sidecar.new_side.tasks / 10) +
+         (2 * old_crashes * sidecar.new_side.tasks + old_tasks - 1) / old_tasks;
 }
 
 }  // namespace
 
 Rollout::Rollout(RolloutPlan plan, Instant now)
-    : plan_(std::move(plan)), judge_(plan_.earlier), looked_at_(now), sampled_at_(now) {
+    : plan_(std::move(plan)), judge_(plan_.limits, plan_.earlier), looked_at_(now) {
   SHOAL_ASSERT(!plan_.steps.empty());
+  if (!plan_.has_old_tasks) judge_.expect_little();
   begin_step(now, 0);
 }
 
-const std::string& Rollout::rule() const { return has_failed_ ? plan_.rollback_rule : plan_.steps[step_].rule; }
+std::uint16_t Rollout::amount() const { return has_failed_ ? 0 : is_in_trial() ? kTrialAmount : plan_.steps[step_]; }
+
+std::uint64_t Rollout::crashes() const {
+  std::uint64_t most = 0;  // Every sidecar sees the same ones.
+  for (const Counter& counter : counters_) most = std::max(most, counter.in_step.new_side.crashes);
+  return most;
+}
 
 void Rollout::begin_step(Instant now, std::size_t step) {
   step_ = step;
@@ -55,13 +73,33 @@ void Rollout::begin_step(Instant now, std::size_t step) {
   deadline_ = now + plan_.hold + plan_.timeout;
   counters_.clear();
   passed_counts_ = std::exchange(counts_, {});
-  stretch_ = {};
+  trial_ = {};
+  check_ = {};
+  judge_.begin(Period::kStep);
+}
+
+void Rollout::begin_stretch(Instant now) {
+  judge_.begin(Period::kStretch);
+  stretch_since_ = now;
 }
 
 void Rollout::roll_back(Reason fault) {
   phase_ = Phase::kRollingBack;
   reason_ = fault;
   has_failed_ = must_set_rule_ = true;
+}
+
+bool Rollout::take_due_check(Instant now) {
+  if (phase_ != Phase::kHolding || must_set_rule_ || now < check_.due_at) return false;
+  check_.due_at = kNever;
+  check_.running_since = now;
+  return true;
+}
+
+void Rollout::on_check(Instant now, bool has_passed) {
+  check_.has_failed = !has_passed;
+  check_.is_final = std::exchange(check_.running_since, kNever) >= hold_until_;
+  if (has_passed) check_.due_at = earlier(now + kCheckEvery, check_.is_final ? kNever : hold_until_);
 }
 
 void Rollout::on_look(Instant now, const RolloutLook& look) {
@@ -79,99 +117,168 @@ void Rollout::on_look(Instant now, const RolloutLook& look) {
   }
   if (phase_ == Phase::kApplying && look.is_applied) {
     phase_ = Phase::kHolding;
-    held_since_ = stretch_since_ = now;
-    deadline_ = now + plan_.hold + plan_.timeout;
+    stretch_since_ = now;
+    hold_until_ = now + (plan_.is_rerun ? std::max(plan_.hold, kCountedWithin) : plan_.hold);
+    deadline_ = hold_until_ + plan_.timeout;
+    if (plan_.has_check) check_.due_at = earlier(now + kFirstCheckAfter, hold_until_);
   }
-  if (const Reason fault = find_fault(now, look); fault != Reason::kHold) return roll_back(fault);
-  reason_ = check_step(now, look);
-  // Errors that never came densely enough for an alarm, but have lasted through the whole timeout.
-  const bool has_lasted =
-      now >= deadline_ && plan_.timeout >= kLastingErrors && counts_.new_side.requests >= plan_.min_requests;
-  if (reason_ != Reason::kDone && has_lasted && judge_.rejects(counts_)) return roll_back(Reason::kErrors);
+  if (check_.has_failed) return roll_back(Reason::kCheckFailed);
+  if (!look.sidecars.empty()) {
+    take_sample(now, look);
+    if (const Reason fault = find_fault(now, look); fault != Reason::kHold) return roll_back(fault);
+    if (begin_trial_if_needed(now, look)) return;
+  }
+  reason_ = is_in_trial() ? check_trial(now) : check_step(now, look);
   if (reason_ == Reason::kDone && step_ + 1 < plan_.steps.size()) return begin_step(now, step_ + 1);
-  if (reason_ == Reason::kDone || now >= deadline_) phase_ = Phase::kEnded;
+  if (reason_ == Reason::kDone) phase_ = Phase::kEnded;
+  // The check has a deadline of its own, and so has the hold after a trial.
+  if (now >= deadline_ && reason_ >= Reason::kNotApplied && reason_ <= Reason::kTrial) end_at_deadline();
 }
 
-SideCounts Rollout::take_sample(const RolloutLook& look) {
-  SideCounts sample;
-  for (const SidecarLook& sidecar : look.sidecars) {
-    auto last = std::find_if(counters_.begin(), counters_.end(),
-                             [&sidecar](const Counter& counter) { return counter.sidecar == sidecar.name; });
-    // A first reading only sets the base: it may hold requests of an earlier attempt with the same rule.
-    if (last == counters_.end()) {
-      last = counters_.insert(last, {sidecar.name, 0, {}, 0, 0});
-    } else if (last->id == sidecar.counting_id && !has_fallen(last->counts.new_side, sidecar.counts.new_side) &&
-               !has_fallen(last->counts.old_side, sidecar.counts.old_side)) {
-      sample += {counts_between(last->counts.new_side, sidecar.counts.new_side),
-                 counts_between(last->counts.old_side, sidecar.counts.old_side)};
-      last->ejections_seen += sidecar.new_ejections - std::min(sidecar.new_ejections, last->ejections);
-    }
-    last->id = sidecar.counting_id;
-    last->counts = sidecar.counts;
-    last->ejections = sidecar.new_ejections;
-    // One of many tasks may have a bad host.
-    is_ejected_ = is_ejected_ || (last->ejections_seen > 0 && 2 * last->ejections_seen >= sidecar.new_tasks);
+void Rollout::end_at_deadline() {
+  // Trouble that is still there, or errors that never came densely but have lasted through the whole timeout.
+  std::optional<Symptom> symptom = has_control_ ? judge_.clearly_worse({.time = kTrialStretch}) : std::nullopt;
+  const bool has_lasted = plan_.timeout >= kLastingErrors && counts_.new_side.requests >= plan_.min_requests;
+  if (!symptom && has_lasted) symptom = judge_.rejected();
+  phase_ = Phase::kEnded;
+  if (!symptom) return;
+  symptom_ = symptom;
+  roll_back(Reason::kWorse);
+}
+
+Rollout::Counter& Rollout::counter_of(const SidecarLook& sidecar) {
+  for (Counter& counter : counters_) {
+    if (counter.sidecar == sidecar.name) return counter;
   }
-  return sample;
+  // A first reading only sets the base: it may hold requests of an earlier attempt with the same rule.
+  return counters_.emplace_back(Counter{sidecar.name, ~sidecar.counting_id, {}, {}});
+}
+
+void Rollout::take_sample(Instant now, const RolloutLook& look) {
+  Sample sample;
+  for (const SidecarLook& sidecar : look.sidecars) {
+    Counter& counter = counter_of(sidecar);
+    const SideCounts last = std::exchange(counter.last, {sidecar.new_side.counts, sidecar.old_side.counts});
+    sample.new_in_flight += sidecar.new_side.in_flight;
+    sample.old_in_flight += sidecar.old_side.in_flight;
+    if (std::exchange(counter.id, sidecar.counting_id) != sidecar.counting_id) continue;
+    const SideCounts ended{counter.last.new_side.since(last.new_side), counter.last.old_side.since(last.old_side)};
+    counter.in_step += ended;
+    sample.ended += ended;
+  }
+  counts_ += sample.ended;
+  trial_.counts += sample.ended;
+  in_flight_ = sample.new_in_flight;
+  // Clients with a cookie do not go back to the old side, whatever its weight.
+  const bool is_trial_in_vain =
+      is_in_trial() && trial_.counts.new_side.requests > 20 * (trial_.counts.old_side.requests + 1);
+  const auto has_old_share = [](const SidecarLook& sidecar) { return sidecar.old_side.possible >= kControlShareMin; };
+  sample.has_control = has_control_ = !is_trial_in_vain && any_sidecar(look, has_old_share);
+  sample.span = now - std::exchange(looked_at_, now);
+  judge_.add(sample);
+}
+
+Rollout::Reason Rollout::find_fault_of_tasks(Instant now, const RolloutLook& look) {
+  const bool has_task = any_sidecar(
+      look, [](const SidecarLook& sidecar) { return sidecar.new_side.healthy + sidecar.new_side.ejected > 0; });
+  unhealthy_since_ = has_task ? kNever : earlier(unhealthy_since_, now);
+  if (!has_task && now - unhealthy_since_ >= kUnhealthyFor) return Reason::kNoHealthyTask;
+  for (const SidecarLook& sidecar : look.sidecars) {
+    const SideCounts& seen = counter_of(sidecar).in_step;
+    const std::uint64_t allowed = crashes_allowed(plan_.limits, sidecar, seen.old_side.crashes);
+    if (has_task && plan_.limits.counts_crashes && seen.new_side.crashes > allowed) return Reason::kCrashes;
+    // One of many tasks may have a bad host.
+    const std::uint64_t ejections =
+        seen.new_side.ejections - std::min(seen.new_side.ejections, seen.new_side.cold_ejections);
+    if (ejections > 0 && 2 * ejections >= sidecar.new_side.tasks) return Reason::kEjected;
+  }
+  return Reason::kHold;
 }
 
 Rollout::Reason Rollout::find_fault(Instant now, const RolloutLook& look) {
-  if (look.sidecars.empty()) return Reason::kHold;
-  const bool has_control = std::any_of(look.sidecars.begin(), look.sidecars.end(), [](const SidecarLook& sidecar) {
-    return sidecar.old_possible >= kControlShareMin;
-  });
-  const SideCounts sample = take_sample(look);
-  counts_ += sample;
-  stretch_ += sample;
-  judge_.add(sample, now - sampled_at_, has_control);
-  if (sample.new_side.requests > 0) sampled_at_ = now;
-  if (judge_.is_clearly_worse()) return Reason::kErrors;
-  if (is_ejected_) return Reason::kEjected;
-  const bool is_unhealthy = std::all_of(look.sidecars.begin(), look.sidecars.end(), lacks_healthy_task);
-  if (lasted(now, is_unhealthy, unhealthy_since_) >= kUnhealthyFor) return Reason::kNoHealthyTask;
-  return hangs(now, look, sample, has_control) ? Reason::kHangs : Reason::kHold;
+  const SidecarLook& any = look.sidecars[0];
+  const bool may_be_cold = step_ == 0 && !plan_.is_rerun;
+  symptom_ = judge_.clearly_worse({may_be_cold ? std::clamp(plan_.hold, kSlowFor, kColdStartMax) : kSlowFor,
+                                   std::min(kColdRequestsPerTask * any.new_side.tasks, kColdRequestsMax)});
+  if (symptom_) return Reason::kWorse;
+  const Duration limit = std::max(has_control_ ? kStalledFor : kStalledAloneFor,
+                                  kStalledPerTask * (any.new_side.tasks + any.old_side.tasks));
+  // Without old tasks nothing tells whether the service's requests are meant to stay open.
+  if (plan_.has_old_tasks && judge_.pace().stalled_for() >= limit) return Reason::kHangs;
+  return find_fault_of_tasks(now, look);
 }
 
-bool Rollout::hangs(Instant now, const RolloutLook& look, const SideCounts& sample, bool has_control) {
-  std::uint64_t new_waiting = 0;
-  std::uint64_t old_waiting = 0;
-  Duration limit = has_control ? kStalledFor : kStalledAloneFor;
-  for (const SidecarLook& sidecar : look.sidecars) {
-    new_waiting += sidecar.new_unanswered;
-    old_waiting += sidecar.old_unanswered;
-    limit = std::max(limit, kStalledPerTask * (sidecar.new_tasks + sidecar.old_tasks));
+bool Rollout::begin_trial_if_needed(Instant now, const RolloutLook& look) {
+  if (has_control_ || amount() <= kTrialAmount || phase_ != Phase::kHolding || now >= deadline_) return false;
+  if (!any_sidecar(look, [](const SidecarLook& sidecar) { return sidecar.old_side.healthy > 0; })) return false;
+  symptom_ = judge_.worse_for(kTroubleBeforeTrial);
+  // If nothing is known of the old side, even a few bad requests cannot be judged without it.
+  if (!symptom_ && step_ == 0 && trial_.ended_at == kNever && reason_ == Reason::kInDoubt) {
+    symptom_ = judge_.beyond_margin(Period::kStep);
   }
-  const Duration span = now - std::exchange(looked_at_, now);
-  if (has_control || old_requests_ == 0) {
-    old_waiting_ms_ += static_cast<double>(old_waiting) * static_cast<double>(to_ms(span));
-    old_requests_ += sample.old_side.requests;
+  if (!symptom_ && judge_.pace().stalled_for() < kCountedWithin) return false;
+  const bool is_relapse = !trial_.saw_outage && trial_.ended_at != kNever && now - trial_.ended_at <= kRelapseWithin;
+  trial_ = {.since = now, .counts = {}, .relapses = is_relapse ? trial_.relapses + 1 : 0};
+  begin_stretch(now);
+  reason_ = Reason::kTrial;
+  must_set_rule_ = true;
+  // The new side can carry three quarters of the requests, and no more.
+  if (trial_.relapses >= kRelapsesMax) roll_back(symptom_ ? Reason::kWorse : Reason::kHangs);
+  return true;
+}
+
+Rollout::Reason Rollout::check_trial(Instant now) {
+  if (judge_.is_common_outage()) {
+    trial_.saw_outage = true;
+    judge_.begin(Period::kStep);
+    begin_stretch(now);
+    return Reason::kCommonOutage;
   }
-  const auto is_stalled = [](const Counts& ended, std::uint64_t waiting) {
-    return ended.requests == ended.failures && waiting >= kStalledRequestsMin;
-  };
-  const bool is_common = has_control && is_stalled(sample.old_side, old_waiting);
-  const Duration stalled = lasted(now, is_stalled(sample.new_side, new_waiting) && !is_common, stalled_since_);
-  // Long requests are no hang where the old side has them too.
-  const double old_response_ms = old_waiting_ms_ / static_cast<double>(std::max<std::uint64_t>(old_requests_, 1));
-  return stalled >= limit && static_cast<double>(to_ms(stalled)) >= kStalledResponseTimes * old_response_ms;
+  const bool has_enough =
+      judge_.requests(Period::kStretch) >= static_cast<double>(std::min(plan_.min_requests, kTrialRequests));
+  if (now - stretch_since_ < kTrialStretch || !(has_enough || judge_.pace().has_long_requests())) return Reason::kTrial;
+  const bool is_well =
+      !judge_.in_doubt() && !judge_.beyond_margin(Period::kStretch) && judge_.pace().stalled_for() == Duration{};
+  begin_stretch(now);
+  if (!is_well) return Reason::kTrial;
+  trial_.since = kNever;
+  trial_.ended_at = now;
+  hold_until_ = std::max(hold_until_, now + kRelapseWithin);
+  must_set_rule_ = true;
+  return Reason::kHold;
 }
 
 Rollout::Reason Rollout::check_step(Instant now, const RolloutLook& look) {
   if (!look.is_applied) return Reason::kNotApplied;
-  if (now - held_since_ < plan_.hold) return Reason::kHold;
-  if (std::any_of(look.sidecars.begin(), look.sidecars.end(), lacks_healthy_task)) return Reason::kNotHealthy;
-  if (counts_.new_side.requests < plan_.min_requests) return Reason::kFewRequests;
-  const bool is_stretch_over = now - stretch_since_ >= plan_.hold && stretch_.new_side.requests >= plan_.min_requests;
-  if (judge_.tolerates(counts_) || (is_stretch_over && judge_.tolerates(stretch_))) {
-    // One look without an answer is normal: the sidecars read their counters at their own pace.
-    const bool is_stalling = stalled_since_ != kNever && now - stalled_since_ >= kStalledFor / 4;
-    return judge_.is_in_doubt() || is_stalling ? Reason::kInDoubt : Reason::kDone;
+  if (now < hold_until_) return Reason::kHold;
+  const auto lacks_tasks = [](const SidecarLook& sidecar) {
+    return 2 * sidecar.new_side.healthy < std::max(sidecar.new_side.tasks, 1U);
+  };
+  if (any_sidecar(look, lacks_tasks)) return Reason::kNotHealthy;
+  if (const Reason reason = check_requests(now); reason != Reason::kDone) return reason;
+  const bool awaits_check = plan_.has_check && (!check_.is_final || check_.running_since != kNever);
+  return awaits_check ? Reason::kAwaitsCheck : Reason::kDone;
+}
+
+Rollout::Reason Rollout::check_requests(Instant now) {
+  if (judge_.is_common_outage()) return Reason::kCommonOutage;
+  // Streams and websockets count once they have been answered.
+  const auto open =
+      static_cast<double>(judge_.pace().has_long_requests() ? std::min(in_flight_, counts_.new_side.timed) : 0);
+  const auto needed = static_cast<double>(plan_.min_requests);
+  // A rerun raises no share, so it needs no proof.
+  const bool is_idle = counts_.new_side.requests + in_flight_ == 0;
+  const bool is_excused = plan_.is_rerun && (is_idle || now >= deadline_);
+  if (judge_.requests(Period::kStep) + open < needed && !is_excused) return Reason::kFewRequests;
+  symptom_ = judge_.beyond_margin(Period::kStep);
+  if (symptom_ && now - stretch_since_ >= plan_.hold && judge_.requests(Period::kStretch) >= needed) {
+    symptom_ = judge_.beyond_margin(Period::kStretch);
+    if (symptom_) begin_stretch(now);
   }
-  if (is_stretch_over) {
-    stretch_ = {};
-    stretch_since_ = now;
-  }
-  return Reason::kInDoubt;
+  if (!symptom_) symptom_ = judge_.in_doubt();
+  const bool is_stalled =
+      judge_.pace().stalled_for() >= kCountedWithin && (plan_.has_old_tasks || counts_.new_side.timed == 0);
+  return symptom_ || is_stalled ? Reason::kInDoubt : Reason::kDone;
 }
 
 }  // namespace shoal::share

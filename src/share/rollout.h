@@ -1,67 +1,69 @@
-// The steps of `shoal rollout`. Its driver sets rule() whenever must_set_rule(), else looks about once a second, and
-// hands each answer to on_look() until the phase is kEnded.
+// The steps of `shoal rollout`. Its driver gives the new side amount() whenever must_set_rule(), else looks about once
+// a second, and hands each answer to on_look() until the phase is kEnded.
+//
+// Above 75% the old side is no control: trouble may be an outage that would hit it too. So the rollout then goes back
+// to 75% for a trial, until the new side is clearly worse, or well again.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/time.h"
 #include "share/judge.h"
+#include "share/rollout_plan.h"
 
 namespace shoal::share {
 
-struct RolloutStep {
-  std::uint16_t amount = 0;
-  std::string rule;
-};
-
-struct RolloutPlan {
-  std::vector<RolloutStep> steps;  // Not empty.
-  std::string rollback_rule;
-  Duration hold = 2min;
-  Duration timeout = 10min;          // How much longer than `hold` a step may last.
-  std::uint64_t min_requests = 200;  // Of the new side, in each step.
-  Counts earlier;                    // The old side's, just before.
+/// One side at one sidecar.
+struct SideLook {
+  Counts counts;  // Since SidecarLook::counting_id has changed.
+  std::uint32_t tasks = 0;
+  std::uint32_t healthy = 0;
+  std::uint32_t ejected = 0;
+  std::uint32_t in_flight = 0;
+  std::uint32_t possible = 0;  // Its share by the weights.
 };
 
 /// What a sidecar that has the rollout's rule reports.
 struct SidecarLook {
   std::string name;
   std::uint64_t counting_id = 0;
-  SideCounts counts;  // Since that id has changed.
-  std::uint32_t new_ejections = 0;
-  std::uint32_t new_tasks = 0;
-  std::uint32_t old_tasks = 0;
-  std::uint32_t new_healthy = 0;
-  std::uint32_t new_unanswered = 0;
-  std::uint32_t old_unanswered = 0;
-  std::uint32_t old_possible = 0;  // The old side's share by the weights.
+  SideLook new_side;
+  SideLook old_side;
 };
 
 struct RolloutLook {
-  bool is_replaced = false;  // Somebody else has set a rule since.
+  bool is_replaced = false;  // Somebody else has changed the shares since.
   bool is_applied = false;   // By all sidecars.
   std::vector<SidecarLook> sidecars;
 };
 
 class Rollout {
  public:
+  static constexpr std::uint16_t kTrialAmount = kWhole / 4 * 3;
+
   enum class Phase : std::uint8_t { kApplying, kHolding, kRollingBack, kEnded };
   /// Why the step is not over; at the end, why the rollout is.
   enum class Reason : std::uint8_t {
     kHold,
+    kAwaitsCheck,
     // These end it at the step's timeout. The share stays.
     kNotApplied,
-    kNotHealthy,  // Some sidecar has no healthy task on the new side.
+    kNotHealthy,  // At some sidecar most of the new tasks are not.
     kFewRequests,
-    kInDoubt,
+    kCommonOutage,
+    kInDoubt,  // Of symptom(), or without one: of a stall.
+    kTrial,
     // These roll back.
-    kErrors,
+    kWorse,  // In symptom().
     kNoHealthyTask,
+    kCrashes,
     kEjected,
     kHangs,
+    kCheckFailed,
     // These end it at once.
     kReplaced,
     kDone,
@@ -70,64 +72,87 @@ class Rollout {
   Rollout(RolloutPlan plan, Instant now);
 
   [[nodiscard]] bool must_set_rule() const { return must_set_rule_; }
-  [[nodiscard]] const std::string& rule() const;
+  /// 0 for the rollback.
+  [[nodiscard]] std::uint16_t amount() const;
   /// If must_set_rule(), the answer to setting it.
   void on_look(Instant now, const RolloutLook& look);
+  /// True if the plan's check is to be run now. Its result counts at the next look.
+  [[nodiscard]] bool take_due_check(Instant now);
+  void on_check(Instant now, bool has_passed);
 
   [[nodiscard]] Phase phase() const { return phase_; }
   [[nodiscard]] Reason reason() const { return reason_; }
-  /// rule() is the rollback's.
+  [[nodiscard]] std::optional<Symptom> symptom() const { return symptom_; }
   [[nodiscard]] bool has_failed() const { return has_failed_; }
+  [[nodiscard]] bool is_in_trial() const { return trial_.since != kNever; }
+  [[nodiscard]] bool has_control() const { return has_control_; }
   [[nodiscard]] const RolloutPlan& plan() const { return plan_; }
   [[nodiscard]] std::size_t step() const { return step_; }
   /// Of this step.
   [[nodiscard]] const SideCounts& counts() const { return counts_; }
   /// Of the step before.
   [[nodiscard]] const SideCounts& passed_counts() const { return passed_counts_; }
-  [[nodiscard]] const Counts& baseline() const { return judge_.baseline(); }
+  /// Of new tasks in this step.
+  [[nodiscard]] std::uint64_t crashes() const;
+  [[nodiscard]] const Judge& judge() const { return judge_; }
 
  private:
   struct Counter {
     std::string sidecar;
     std::uint64_t id = 0;
+    SideCounts last;
+    SideCounts in_step;  // Under any id.
+  };
+  struct Trial {
+    Instant since = kNever;
     SideCounts counts;
-    std::uint32_t ejections = 0;
-    std::uint32_t ejections_seen = 0;  // In this step, under any id.
+    bool saw_outage = false;
+    Instant ended_at = kNever;
+    std::uint32_t relapses = 0;  // Trials in a row after which the trouble was back at once.
+  };
+  struct Check {
+    Instant due_at = kNever;
+    Instant running_since = kNever;
+    bool has_failed = false;
+    bool is_final = false;  // One that began after the hold has passed.
   };
 
   void begin_step(Instant now, std::size_t step);
+  void begin_stretch(Instant now);
   void roll_back(Reason fault);
-  /// What has ended since the last look.
-  SideCounts take_sample(const RolloutLook& look);
-  /// kHold if there is no reason to roll back.
+  Counter& counter_of(const SidecarLook& sidecar);
+  void take_sample(Instant now, const RolloutLook& look);
+  // These return kHold if there is no reason to roll back.
+  Reason find_fault_of_tasks(Instant now, const RolloutLook& look);
   Reason find_fault(Instant now, const RolloutLook& look);
-  bool hangs(Instant now, const RolloutLook& look, const SideCounts& sample, bool has_control);
+  /// True if there is trouble, and no control to judge it by.
+  bool begin_trial_if_needed(Instant now, const RolloutLook& look);
+  Reason check_trial(Instant now);
   /// kDone if nothing holds the step.
   Reason check_step(Instant now, const RolloutLook& look);
+  Reason check_requests(Instant now);
+  void end_at_deadline();
 
   RolloutPlan plan_;
   Judge judge_;
   Phase phase_ = Phase::kApplying;
   Reason reason_ = Reason::kNotApplied;
+  std::optional<Symptom> symptom_;
   bool must_set_rule_ = true;
   bool has_failed_ = false;
+  bool has_control_ = true;
   std::size_t step_ = 0;
   Instant deadline_{};  // Of the step, or of the rollback.
-  Instant held_since_{};
-  std::vector<Counter> counters_;
-  bool is_ejected_ = false;
-  SideCounts counts_;
-  SideCounts passed_counts_;
-  // A step that errors have held up may still pass by a later stretch, which is as long as a step.
-  SideCounts stretch_;
+  Instant hold_until_{};
   Instant stretch_since_{};
   Instant looked_at_{};
-  Instant sampled_at_{};  // When the new side last had requests that ended.
   Instant unhealthy_since_ = kNever;
-  Instant stalled_since_ = kNever;
-  // Divided, these give how long the old side takes for a request (Little's law).
-  double old_waiting_ms_ = 0;
-  std::uint64_t old_requests_ = 0;
+  std::vector<Counter> counters_;
+  SideCounts counts_;
+  SideCounts passed_counts_;
+  std::uint64_t in_flight_ = 0;  // Of the new side.
+  Trial trial_;
+  Check check_;
 };
 
 }  // namespace shoal::share

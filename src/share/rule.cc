@@ -24,6 +24,14 @@ std::string_view take_word(std::string_view& text) {
   return word;
 }
 
+/// Also without a space before it, of any kind that locales write there.
+std::string_view without_percent_sign(std::string_view text) {
+  for (const std::string_view sign : {" %", "\u00a0%", "\u202f%", "\u2009%", "%"}) {
+    if (text.ends_with(sign)) return text.substr(0, text.size() - sign.size());
+  }
+  return text;
+}
+
 /// Of all shares but the one of 100%.
 std::uint32_t sum_of_parts(const Rule& rule) {
   std::uint32_t sum = 0;
@@ -67,6 +75,18 @@ bool Rule::operator==(const Rule& other) const {
          std::equal(shares.begin(), shares.end(), other.shares.begin(), other.shares.end());
 }
 
+const Share* Rule::find(const Share& like) const {
+  const Share* const found =
+      std::find_if(shares.begin(), shares.end(), [&like](const Share& share) { return share.has_tag_of(like); });
+  return found == shares.end() ? nullptr : found;
+}
+
+const Share* Rule::whole() const {
+  const Share* const found =
+      std::find_if(shares.begin(), shares.end(), [](const Share& share) { return share.amount == kWhole; });
+  return found == shares.end() ? nullptr : found;
+}
+
 std::uint16_t Rule::wanted(Side side) const {
   const auto rest = static_cast<std::uint16_t>(kWhole - std::min<std::uint32_t>(kWhole, sum_of_parts(*this)));
   if (side == kOthers) return count_wholes(*this) == 0 ? rest : 0;
@@ -75,8 +95,8 @@ std::uint16_t Rule::wanted(Side side) const {
 }
 
 std::string parse_amount(std::string_view text, std::uint16_t& out) {
-  const std::string_view number = text.substr(0, text.size() - (text.ends_with('%') ? 1 : 0));
-  const std::size_t point = std::min(number.find('.'), number.size());
+  const std::string_view number = without_percent_sign(text);
+  const std::size_t point = std::min(number.find_first_of(".,"), number.size());
   const std::string_view whole = number.substr(0, point);
   const std::string_view fraction = number.substr(std::min(point + 1, number.size()));
   const bool is_number = is_digits(whole) && is_digits(fraction) && whole.size() + fraction.size() > 0;
@@ -119,8 +139,8 @@ std::string parse_rule(std::string_view text, Rule& out) {
     const std::string_view amount = take_word(text);
     if (amount.empty()) return quoted(word) + " has no share; write it after the tag, as in version=v2 5%";
     if (std::string wrong = parse_amount(amount, share.amount); !wrong.empty()) return wrong;
-    const auto is_same = [&share](const Share& other) { return other.has_tag_of(share); };
-    if (std::any_of(out.shares.begin(), out.shares.end(), is_same)) return quoted(word) + " is named twice";
+    if (std::string_view rest = text; !amount.ends_with('%') && take_word(rest) == "%") text = rest;
+    if (out.find(share) != nullptr) return quoted(word) + " is named twice";
     if (out.shares.full()) return too_many_shares();
     out.shares.push_back(share);
   }
@@ -132,9 +152,7 @@ std::string change_rule(Rule& rule, const Rule& change) {
   const bool has_new_whole = count_wholes(change) > 0;
   for (std::size_t i = rule.shares.size(); i-- > 0;) {
     const Share& old = rule.shares[i];
-    const bool is_named = std::any_of(change.shares.begin(), change.shares.end(),
-                                      [&old](const Share& share) { return share.has_tag_of(old); });
-    if (is_named || (has_new_whole && old.amount == kWhole)) rule.shares.erase(i);
+    if (change.find(old) != nullptr || (has_new_whole && old.amount == kWhole)) rule.shares.erase(i);
   }
   const std::uint32_t kept = sum_of_parts(rule);
   for (const Share& share : change.shares) {
@@ -147,6 +165,14 @@ std::string change_rule(Rule& rule, const Rule& change) {
     return "the shares add up to more than 100% (" + to_text(rule) + "); set the others to 0%";
   }
   return check_limits(rule);
+}
+
+std::string note_on_fraction(std::string_view amount) {
+  std::uint16_t value = 0;
+  if (amount.ends_with('%') || is_digits(amount) || !parse_amount(amount, value).empty()) return {};
+  if (value == 0 || value > kWhole / 100) return {};
+  return std::string(amount) + " means " + amount_text(value) + "; for " + amount_text(100U * value) + ", write " +
+         amount_text(100U * value);
 }
 
 std::uint32_t tolerance_of(std::uint32_t wanted) { return std::clamp<std::uint32_t>(wanted / 10, 1, 50); }

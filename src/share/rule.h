@@ -45,12 +45,18 @@ inline constexpr std::string_view kPendingTag = "ecs_pending";
 /// `pending`: the value of that tag.
 [[nodiscard]] bool is_pending(std::string_view name, std::string_view pending);
 
+/// How often a task has restarted its worker after a crash. It has the tag from the first time on.
+inline constexpr std::string_view kCrashesTag = "shoal_crashes";
+
 struct Rule {
   InlineVector<Share, kSharesMax> shares;  // The oldest first. Empty: no rule.
   bool moves_clients = false;
 
   [[nodiscard]] bool empty() const { return shares.empty(); }
   [[nodiscard]] bool operator==(const Rule& other) const;
+  /// The share with the same tag, and the one of 100%. Null if there is none.
+  [[nodiscard]] const Share* find(const Share& like) const;
+  [[nodiscard]] const Share* whole() const;
   /// What that side is to get. All sides add up to kWhole.
   [[nodiscard]] std::uint16_t wanted(Side side) const;
   /// `value_of(name)` gives a task's tag, empty if it has none. Of several shares that fit, the smallest counts.
@@ -73,7 +79,7 @@ struct Rule {
 };
 
 // Each of these returns what is wrong and the fix, or nothing. After an error the result may hold anything.
-/// "5%", "0.25%", or the same without the sign.
+/// "5%", "5 %", "0.25%", "0,25%", or the same without the sign.
 [[nodiscard]] std::string parse_amount(std::string_view text, std::uint16_t& out);
 /// "version=v2"
 [[nodiscard]] std::string parse_tag(std::string_view text, Share& out);
@@ -82,6 +88,9 @@ struct Rule {
 /// Sets the shares that `change` names, and takes its `moves_clients`. Other shares stay, but a new one of 100% ends
 /// the previous one of 100%.
 [[nodiscard]] std::string change_rule(Rule& rule, const Rule& change);
+
+/// For "0.5" or "1.0", which other programs take for a half and the whole: what it means here. Else nothing.
+[[nodiscard]] std::string note_on_fraction(std::string_view amount);
 
 /// How far a side may be from what it is to get before people are told: a tenth of it, at most half a percent.
 [[nodiscard]] std::uint32_t tolerance_of(std::uint32_t wanted);

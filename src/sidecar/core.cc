@@ -316,6 +316,7 @@ void Core::take_result(Instant now, const Connects::Question& asked, ConnectResu
       proxy.rotation().on_probe_result(now, asker.row, asked.connect, result);
       const Server& server = proxy.table()[asker.row];
       const TaskRecord* const task = task_of(server, registry_);
+      if (task != nullptr && result == ConnectResult::kRefused) shared_.shares.on_refused(registry_[task->index]);
       const bool is_open = server.decision().goal != Goal::kOut && server.decision().goal != Goal::kAbsent;
       if (task != nullptr && is_open && result == ConnectResult::kConnected) probes_.probe_gossip_port(now, *task);
       continue;

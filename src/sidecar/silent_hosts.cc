@@ -16,7 +16,7 @@ constexpr std::uint8_t kAbortsMax = 3;  // A reload may swallow one.
 
 /// In a way that a silent host would explain.
 bool has_failed(const Server& server) {
-  return server.fails_check() || server.probe.silent_since != kNever || server.traffic.last().retries > 0 ||
+  return server.fails_check() || server.probe.silent_since != kNever || server.traffic().last().retries > 0 ||
          server.ejection.is_active();
 }
 

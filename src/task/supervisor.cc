@@ -253,6 +253,7 @@ void Supervisor::lose_worker(Instant now, SupervisorOutbox& out) {
   explain_end_after_signal(now, out);
   if (input_.exit.in_background) out.note(Kind::kInBackground, now - worker_.since);
   if (!is_restarted_after(input_.exit)) return end_task_with_worker(now, out);
+  if (input_.exit.is_failure()) ++crashes_;
   take_exit(now, out);
   deadline(Timer::kReady) = kNever;
   deadline(Timer::kReturn) = deadline(Timer::kAside) = deadline(Timer::kDrainShare) = kNever;

@@ -203,6 +203,8 @@ class Supervisor final {
   /// The task has withdrawn, and the worker that it has told to stop is still there.
   [[nodiscard]] bool awaits_old_workers_end() const;
   [[nodiscard]] std::uint32_t restarts() const { return restarts_; }
+  /// Of workers that failed by themselves, and were to be restarted.
+  [[nodiscard]] std::uint32_t crashes() const { return crashes_; }
   /// A new generation is on its way, or is to be.
   [[nodiscard]] bool is_renewing() const { return !is_stopping() && (renewal_wanted_ || renewal_.is_coming()); }
 
@@ -349,6 +351,7 @@ class Supervisor final {
   Backoff backoff_;
   std::uint32_t last_generation_ = 0;
   std::uint32_t restarts_ = 0;
+  std::uint32_t crashes_ = 0;
   bool has_run_ = false;  // Some worker could be executed.
   bool was_announced_ = false;
   Said said_ = Said::kNothing;

@@ -4,7 +4,9 @@
 #include <csignal>
 #include <utility>
 
-#include "app/cli/rollout_plan.h"
+#include "app/cli/rollout_check.h"
+#include "app/cli/rollout_look.h"
+#include "app/cli/rollout_notes.h"
 #include "app/cli/rollout_text.h"
 #include "app/cli/share_answer.h"
 #include "app/cli/share_command.h"
@@ -49,11 +51,14 @@ Result<std::vector<PendingSidecar>> await_fit_sidecars(const ShareClient& client
 class RolloutDriver {
  public:
   RolloutDriver(const config::Command& command, const ShareClient& client, share::RolloutPlan plan,
-                admin::ShareAnswer answer, const std::function<int(const std::string&)>& print)
+                share::RolloutRules rules, const share::Fleet& fleet, admin::ShareAnswer answer,
+                const std::function<int(const std::string&)>& print)
       : command_(command),
         client_(client),
         print_(print),
         rollout_(std::move(plan), loop_.now()),
+        rules_(std::move(rules)),
+        notes_(command, rollout_.plan(), fleet),
         answer_(std::move(answer)) {}
 
   ControlOutcome run() {
@@ -65,6 +70,8 @@ class RolloutDriver {
         return rollout_.has_failed() ? rolled_back() : interrupted(stop_);
       }
       const Result<void> looked = look();
+      if (rollout_.has_failed()) check_.stop();
+      if (rollout_.take_due_check(loop_.now())) run_check();
       if (looked.ok()) continue;
       failing_since_ = earlier(failing_since_, loop_.now());
       if (looked.error().code == 1 || loop_.now() - failing_since_ >= kMemberLostAfter) {
@@ -94,85 +101,89 @@ class RolloutDriver {
     loop_.stop();
   }
 
+  void run_check() {
+    std::string share = share::amount_text(rollout_.amount());
+    share.pop_back();
+    check_.run({"ROLLOUT_BACKEND=" + command_.backend, "ROLLOUT_TAG=" + tag(),
+                "ROLLOUT_STEP=" + std::to_string(rollout_.step() + 1), "ROLLOUT_SHARE=" + share});
+  }
+
+  void on_check_ended(std::string failure) {
+    rollout_.on_check(loop_.now(), failure.empty());
+    check_failure_ = std::move(failure);
+  }
+
+  Result<admin::ShareAnswer> set_rule() {
+    const Result<share::Rule> rule = rules_.with_amount(rollout_.amount());
+    if (!rule.ok()) return rule.error();
+    const bool begins_step = rollout_.phase() == Phase::kApplying;
+    if (begins_step) notes_.warn_of_step(rollout_.step());
+    tell_notes();
+    wanted_rule_ = share::to_text(rule.value());
+    Result<admin::ShareAnswer> answer = client_.set(wanted_rule_, std::max(version_, answer_.version));
+    if (!answer.ok()) return answer;
+    version_ = answer.value().version;
+    set_rule_ = wanted_rule_;
+    quick_pause_ = kQuickLookFirst;
+    const std::size_t steps = rollout_.plan().steps.size();
+    if (begins_step) {
+      const std::string which = std::to_string(rollout_.step() + 1) + " of " + std::to_string(steps);
+      tell({"step", rollout_.step(), {}, "step " + which + ": " + plain_text(set_rule_)});
+      notes_.warn_of_step(steps - 1);
+    }
+    return answer;
+  }
+
+  /// Takes over another's change of the rule, if that leaves the rollout's shares alone.
+  void follow_rule() {
+    share::Rule own;
+    share::Rule theirs;
+    if (answer_.version < version_ || answer_.rule == set_rule_) return;
+    if (!share::parse_rule(set_rule_, own).empty() || !share::parse_rule(answer_.rule, theirs).empty()) return;
+    if (rules_.follow(own, theirs)) set_rule_ = answer_.rule;
+  }
+
   /// Sets the rule or looks, and tells what comes of it.
   Result<void> look() {
-    const bool sets = rollout_.must_set_rule();
-    Result<admin::ShareAnswer> answer =
-        sets ? client_.set(rollout_.rule(), std::max(version_, answer_.version)) : client_.look();
+    Result<admin::ShareAnswer> answer = rollout_.must_set_rule() ? set_rule() : client_.look();
     pause({});  // Reads the clock.
     if (!answer.ok()) return answer.error();
     answer_ = std::move(answer.value());
     failing_since_ = kNever;
-    remember_sidecars();
+    follow_rule();
     const std::size_t step = rollout_.step();
     const bool had_failed = rollout_.has_failed();
-    if (sets) {
-      version_ = answer_.version;
-      set_rule_ = rollout_.rule();
-      quick_pause_ = kQuickLookFirst;
-    }
-    if (sets && !had_failed) {
-      tell({"step",
-            step,
-            {},
-            "step " + std::to_string(step + 1) + " of " + std::to_string(rollout_.plan().steps.size()) + ": " +
-                plain_text(set_rule_),
-            {}});
-    }
-    rollout_.on_look(loop_.now(), rollout_look(command_, answer_, set_rule_, version_));
+    const share::RolloutLook seen = rollout_look(command_, answer_, set_rule_, version_);
+    notes_.on_look(answer_, seen);
+    if (seen.is_applied && !had_failed) notes_.note_sidecars(answer_);
+    tell_notes();
+    rollout_.on_look(loop_.now(), seen);
     tell_change(step, had_failed);
     return {};
   }
 
-  void remember_sidecars() {
-    constexpr std::size_t kSidecarsMax = 1000;
-    for (const admin::SidecarShares& sidecar : answer_.sidecars) {
-      if (backend_at(sidecar, command_.backend) == nullptr || sidecars_.size() == kSidecarsMax) continue;
-      if (std::find(sidecars_.begin(), sidecars_.end(), sidecar.name) == sidecars_.end()) {
-        sidecars_.push_back(sidecar.name);
-      }
-    }
-  }
-
-  /// Gossip soon gives up on a frozen sidecar, and then nothing waits for it. Its HAProxy may serve on.
-  void name_gone_sidecars(std::vector<std::string>& lines) const {
-    for (const std::string& name : sidecars_) {
-      const auto is_it = [&name](const admin::SidecarShares& sidecar) { return sidecar.name == name; };
-      if (std::any_of(answer_.sidecars.begin(), answer_.sidecars.end(), is_it)) continue;
-      lines.push_back("note: the sidecar " + plain_text(name) +
-                      " has gone; a HAProxy without a sidecar keeps its current weights");
-    }
-  }
-
   void tell_change(std::size_t step, bool had_failed) {
     if (had_failed) return;
-    if (rollout_.step() != step) return tell({"passed", step, rollout_.passed_counts(), "passed", {}});
+    if (rollout_.step() != step) return tell({"passed", step, rollout_.passed_counts(), "passed"});
     if (rollout_.reason() == share::Rollout::Reason::kDone) {
-      return tell({"passed", step, rollout_.counts(), "passed", {}});
+      return tell({"passed", step, rollout_.counts(), "passed"});
     }
     if (rollout_.has_failed()) {
       fault_ = reason();
-      return tell({"rollback", step, rollout_.counts(), "rolling back: " + fault_, {}});
+      return tell({"rollback", step, rollout_.counts(), "rolling back: " + fault_});
     }
-    tell_notes();
+    if (rollout_.must_set_rule()) {
+      const std::string back =
+          "the new tasks do as well as the old ones; back to " + share::amount_text(rollout_.amount());
+      return tell({"note", step, rollout_.counts(), "note: " + (rollout_.is_in_trial() ? reason() : back)});
+    }
     if (loop_.now() - told_at_ >= std::clamp(command_.hold / 4, kLookEvery, kProgressEveryMost)) {
-      tell({"progress", step, rollout_.counts(), reason(), {}});
+      tell({"progress", step, rollout_.counts(), reason()});
     }
   }
 
-  /// Why the shares are not as wanted; each once.
   void tell_notes() {
-    constexpr std::size_t kNotesMax = 100;
-    if (rollout_.phase() != Phase::kHolding) return;
-    for (const admin::SidecarShares& sidecar : answer_.sidecars) {
-      const admin::BackendShares* const shares = backend_at(sidecar, command_.backend);
-      if (shares == nullptr) continue;
-      for (const std::string& note : shares->notes) {
-        if (notes_.size() == kNotesMax || std::find(notes_.begin(), notes_.end(), note) != notes_.end()) continue;
-        notes_.push_back(note);
-        tell({"note", rollout_.step(), rollout_.counts(), "note: " + plain_text(note), {}});
-      }
-    }
+    for (std::string& note : notes_.take()) tell({"note", rollout_.step(), rollout_.counts(), std::move(note)});
   }
 
   void tell(const RolloutNews& news) {
@@ -193,28 +204,31 @@ class RolloutDriver {
   }
 
   [[nodiscard]] std::string reason() const {
+    if (rollout_.reason() == share::Rollout::Reason::kCheckFailed) return rollout_reason(rollout_, check_failure_);
     const std::string pending = pending_text();
     return rollout_reason(rollout_, pending.empty() ? "no sidecar counts requests" : pending);
   }
 
-  [[nodiscard]] std::string share_command() const {
-    return "`shoal share " + command_.backend + " " + share::tag_text(command_.rule.shares[0]) + " 0%`";
-  }
+  [[nodiscard]] std::string tag() const { return share::tag_text(rules_.share()); }
+
+  [[nodiscard]] std::string share_command() const { return "`shoal share " + command_.backend + " " + tag() + " 0%`"; }
 
   [[nodiscard]] std::string what_stays() const {
     std::string rule = plain_text(set_rule_);
     // The member may have taken the rule before it fell silent.
     if (rollout_.must_set_rule() && failing_since_ != kNever) {
-      rule.append(rule.empty() ? "the earlier one" : "").append(", or perhaps ").append(plain_text(rollout_.rule()));
+      rule.append(rule.empty() ? "the earlier one" : "").append(", or perhaps ").append(plain_text(wanted_rule_));
     }
     return rule.empty() ? "no share was set"
                         : "the last share stays (" + rule + "); " + share_command() + " rolls back";
   }
 
   ControlOutcome finish(int exit_code, std::string_view result, std::string message) {
-    if (command_.json || exit_code == 0) tell({"end", rollout_.step(), rollout_.counts(), message, result});
-    ControlOutcome out = exit_code == 0 ? ControlOutcome{} : failed(exit_code, std::move(message));
-    name_gone_sidecars(out.errors);
+    const std::vector<std::string> serving = serving_tags(answer_, command_.backend);
+    message += (failing_since_ == kNever ? "; " : "; at the last look, ") + serving_text(serving);
+    ControlOutcome out{exit_code, {}, notes_.gone_sidecars(answer_)};
+    if (command_.json || exit_code == 0) tell({"end", rollout_.step(), rollout_.counts(), message, result, serving});
+    if (exit_code != 0) out.errors.push_back(std::move(message));
     return out;
   }
 
@@ -227,9 +241,16 @@ class RolloutDriver {
 
   ControlOutcome rolled_back() {
     const std::string pending = pending_text();
-    ControlOutcome out = finish(1, "rolled_back", "rolled back to " + plain_text(set_rule_) + ": " + fault_);
-    if (!pending.empty()) out.errors.push_back("the rollback is not applied everywhere (" + pending + ")");
-    return out;
+    const std::vector<std::string> serving = serving_tags(answer_, command_.backend);
+    if (pending.empty() && std::find(serving.begin(), serving.end(), tag()) != serving.end()) {
+      return finish(1, "rollback_failed",
+                    "cannot roll back, although " + fault_ +
+                        ": too few other tasks are healthy; start the old version, which then takes over (" +
+                        plain_text(set_rule_) + ")");
+    }
+    return finish(1, "rolled_back",
+                  "rolled back to " + plain_text(set_rule_) + ": " + fault_ +
+                      (pending.empty() ? "" : "; the rollback is not applied everywhere (" + pending + ")"));
   }
 
   ControlOutcome ended() {
@@ -254,13 +275,17 @@ class RolloutDriver {
   const Instant begun_at_ = loop_.now();
   Rng rng_{static_cast<std::uint64_t>(begun_at_.time_since_epoch().count())};
   share::Rollout rollout_;
+  share::RolloutRules rules_;
+  RolloutNotes notes_;
+  RolloutCheck check_{loop_, command_.check, command_.check_timeout,
+                      [this](std::string failure) { on_check_ended(std::move(failure)); }};
+  std::string check_failure_;
   admin::ShareAnswer answer_;  // The last one.
+  std::string wanted_rule_;
   std::string set_rule_;
   std::uint64_t version_ = 0;  // Of `set_rule_`.
   std::string fault_;          // Why it rolls back.
-  std::vector<std::string> notes_;
-  std::vector<std::string> sidecars_;  // All that have had the backend.
-  Error stop_;                         // Its code is 0 until it is to stop.
+  Error stop_;                 // Its code is 0 until it is to stop.
   Duration quick_pause_ = kQuickLookFirst;
   Instant told_at_{};
   Instant failing_since_ = kNever;  // The member does not answer.
@@ -288,10 +313,15 @@ ControlOutcome run_rollout(const config::Command& command, const config::Loaded&
   }
   const Result<std::vector<admin::Server>> servers = client.servers();
   if (!servers.ok()) return failed(servers.error().code, servers.error().message);
-  Result<share::RolloutPlan> plan = plan_rollout(command, answer, servers.value());
-  if (!plan.ok()) return failed(1, plan.error().message + "; nothing was changed");
+  share::RolloutRules rules(rule_in_force(answer, command.backend), command.rule.shares[0], command.keeps_clients,
+                            rule_facts(answer, command.backend));
+  const share::Fleet fleet = fleet_of(command, answer, servers.value());
+  share::RolloutPlan plan = wanted_plan(command, answer);
+  if (const std::string why = fit_plan(plan, rules, fleet, command.backend); !why.empty())
+    return failed(1, why + "; nothing was changed");
   reactor::ignore_sigpipe();
-  return RolloutDriver(command, client, std::move(plan.value()), std::move(looked.value()), print).run();
+  return RolloutDriver(command, client, std::move(plan), std::move(rules), fleet, std::move(looked.value()), print)
+      .run();
 }
 
 }  // namespace shoal::app

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/time.h"
 #include "share/rollout.h"
@@ -14,11 +15,14 @@ struct RolloutNews {
   std::size_t step = 0;
   share::SideCounts counts;
   std::string message;
-  std::string_view result;  // Of the end: done, rolled_back, undecided, replaced, interrupted.
+  // Of the end.
+  std::string_view result{};  // done, rolled_back, rollback_failed, undecided, replaced, interrupted
+  std::vector<std::string> serving{};
 };
 
-/// Why the step goes on, or why the rollout fails. `pending`: the sidecars that have not applied the rule.
-[[nodiscard]] std::string rollout_reason(const share::Rollout& rollout, const std::string& pending);
+/// Why the step goes on, or why the rollout fails. `detail`: the sidecars that have not applied the rule, or how the
+/// check has failed.
+[[nodiscard]] std::string rollout_reason(const share::Rollout& rollout, const std::string& detail);
 
 /// With its line end.
 [[nodiscard]] std::string rollout_line(const share::Rollout& rollout, const RolloutNews& news, Duration elapsed,

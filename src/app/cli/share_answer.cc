@@ -23,11 +23,6 @@ bool has_no_tasks(const share::Share& share, const admin::ShareAnswer& answer, s
   return is_known;
 }
 
-bool names_share(const share::Rule& rule, const share::Share& share) {
-  return std::any_of(rule.shares.begin(), rule.shares.end(),
-                     [&share](const share::Share& other) { return other.has_tag_of(share); });
-}
-
 }  // namespace
 
 const admin::BackendShares* backend_at(const admin::SidecarShares& sidecar, std::string_view backend) {
@@ -103,21 +98,43 @@ share::Rule rule_in_force(const admin::ShareAnswer& answer, std::string_view bac
   return share::parse_rule(text, rule).empty() ? rule : share::Rule();
 }
 
-std::string change_with_room(share::Rule& rule, const share::Rule& change, const admin::ShareAnswer& answer,
-                             std::string_view backend) {
-  const auto is_spare = [&](const share::Share& share) {
-    return share.amount == 0 && !names_share(change, share) && has_no_tasks(share, answer, backend);
-  };
-  std::string first_error;
-  for (share::Rule base = rule;;) {
-    rule = base;
-    const std::string wrong = share::change_rule(rule, change);
-    if (wrong.empty()) return {};
-    if (first_error.empty()) first_error = wrong;
-    const auto* const spare = std::find_if(base.shares.begin(), base.shares.end(), is_spare);
-    if (spare == base.shares.end()) return first_error;
-    base.shares.erase(static_cast<std::size_t>(spare - base.shares.begin()));
+share::RuleFacts rule_facts(const admin::ShareAnswer& answer, std::string_view backend) {
+  share::RuleFacts facts;
+  const share::Rule rule = rule_in_force(answer, backend);
+  for (const share::Share& share : rule.shares) {
+    if (has_no_tasks(share, answer, backend)) facts.without_tasks.push_back(share);
   }
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, backend);
+    if (shares == nullptr || shares->rule != share::to_text(rule)) continue;
+    if (share::Share previous; share::parse_tag(shares->previous, previous).empty()) facts.previous = previous;
+  }
+  return facts;
+}
+
+std::vector<std::string> serving_tags(const admin::ShareAnswer& answer, std::string_view backend) {
+  std::vector<std::string> tags;
+  const auto add = [&tags](const std::string& tag) {
+    std::string text = plain_text(tag.empty() ? kOthersText : tag);
+    const auto at = std::lower_bound(tags.begin(), tags.end(), text);
+    if (at == tags.end() || *at != text) tags.insert(at, std::move(text));
+  };
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, backend);
+    if (shares == nullptr) continue;
+    for (const std::string& tag : shares->serving) add(tag);
+    for (const admin::ShareSide& side : shares->sides) {
+      if (shares->serving.empty() && side.possible > 0) add(side.tag);
+    }
+  }
+  return tags;
+}
+
+std::string serving_text(const std::vector<std::string>& tags) {
+  std::string text;
+  for (const std::string& tag : tags)
+    text.append(text.empty() ? "" : " and ").append(tag == kOthersText ? "the other tasks" : tag);
+  return "serving now: " + (text.empty() ? "no task is known to" : text);
 }
 
 }  // namespace shoal::app

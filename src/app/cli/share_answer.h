@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "admin/shares.h"
-#include "share/rule.h"
+#include "share/rule_change.h"
 
 namespace shoal::app {
 
@@ -40,8 +40,12 @@ std::size_t add_lost(std::vector<PendingSidecar>& pending, const std::vector<Pen
 /// What a command changes: the newest command's rule, or else that of the settings.
 [[nodiscard]] share::Rule rule_in_force(const admin::ShareAnswer& answer, std::string_view backend);
 
-/// As share::change_rule. Where the rule is full, its oldest shares of 0% that no task has make room.
-[[nodiscard]] std::string change_with_room(share::Rule& rule, const share::Rule& change,
-                                           const admin::ShareAnswer& answer, std::string_view backend);
+[[nodiscard]] share::RuleFacts rule_facts(const admin::ShareAnswer& answer, std::string_view backend);
+
+inline constexpr std::string_view kOthersText = "(others)";
+/// The tags of the tasks that get requests at any sidecar, sorted; kOthersText for those whose tag is not known.
+[[nodiscard]] std::vector<std::string> serving_tags(const admin::ShareAnswer& answer, std::string_view backend);
+/// "serving now: version=v1 and version=v2"
+[[nodiscard]] std::string serving_text(const std::vector<std::string>& tags);
 
 }  // namespace shoal::app

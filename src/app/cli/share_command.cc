@@ -19,6 +19,28 @@ constexpr Duration kApplyPollMost = 500ms;
 
 ControlOutcome share_failure(const Error& error) { return failed(error.code, error.message); }
 
+/// The newest rule has all that the command has set, whatever else has changed.
+bool has_shares_of(const config::Command& command, const admin::ShareAnswer& answer) {
+  const share::Rule rule = rule_in_force(answer, command.backend);
+  const auto is_kept = [&rule](const share::Share& share) {
+    return std::find(rule.shares.begin(), rule.shares.end(), share) != rule.shares.end();
+  };
+  return !command.clear && std::all_of(command.rule.shares.begin(), command.rule.shares.end(), is_kept);
+}
+
+/// The last lines after a change.
+void tell_who_serves(const config::Command& command, const admin::ShareAnswer& answer, ControlOutcome& out) {
+  const std::vector<std::string> serving = serving_tags(answer, command.backend);
+  for (const share::Share& share : command.rule.shares) {
+    const std::string tag = share::tag_text(share);
+    if (share.amount > 0 || std::find(serving.begin(), serving.end(), tag) == serving.end()) continue;
+    out.errors.push_back(
+        "warning: " + tag +
+        " has 0% and still gets requests, because too few other tasks are healthy; start those before you stop it");
+  }
+  if (!command.json) out.errors.push_back(serving_text(serving));
+}
+
 /// Polls until the rule that `answer` tells of is applied everywhere, is replaced, or the time is up.
 ControlOutcome await_rule(const config::Command& command, const ShareClient& client, const std::string& rule,
                           const admin::ShareAnswer& before, admin::ShareAnswer answer) {
@@ -30,7 +52,7 @@ ControlOutcome await_rule(const config::Command& command, const ShareClient& cli
   std::vector<PendingSidecar> pending = pending_sidecars(before, command.backend, version);
   std::size_t lost = 0;
   for (Duration pause = kApplyPollFirst;; pause = std::min(2 * pause, kApplyPollMost)) {
-    if (answer.version >= version && answer.rule != rule) {
+    if (answer.version >= version && answer.rule != rule && !has_shares_of(command, answer)) {
       return failed(1, "another command has changed the rule meanwhile; now it is " +
                            (answer.rule.empty() ? "cleared" : config::in_quotes(plain_text(answer.rule))));
     }
@@ -49,6 +71,7 @@ ControlOutcome await_rule(const config::Command& command, const ShareClient& cli
     out.exit_code = 1;
     out.errors.push_back("no sidecar is left to apply it; " + stays);
   }
+  if (pending.empty() && out.exit_code == 0 && !command.clear) tell_who_serves(command, answer, out);
   if (pending.empty()) return out;
   out.exit_code = 1;
   out.errors.push_back(stays + ", but " + std::to_string(pending.size()) + " of " +
@@ -73,8 +96,9 @@ std::string remove_share(share::Rule& rule, const share::Share& named, bool is_f
 Result<std::string> wanted_rule(const config::Command& command, const admin::ShareAnswer& answer) {
   if (command.clear && command.rule.empty()) return std::string();
   share::Rule rule = rule_in_force(answer, command.backend);
-  const std::string wrong = command.clear ? remove_share(rule, command.rule.shares[0], answer.rule.empty())
-                                          : change_with_room(rule, command.rule, answer, command.backend);
+  const std::string wrong = command.clear
+                                ? remove_share(rule, command.rule.shares[0], answer.rule.empty())
+                                : share::apply_change(rule, command.rule, rule_facts(answer, command.backend));
   if (!wrong.empty()) return Error{1, wrong + "; nothing was changed"};
   return share::to_text(rule);
 }

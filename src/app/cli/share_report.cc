@@ -122,11 +122,12 @@ std::string shares_table(const std::vector<BackendSum>& sums) {
   return columns(rows);
 }
 
-void write_sum(JsonWriter& json, const BackendSum& sum) {
+void write_sum(JsonWriter& json, const BackendSum& sum, const admin::ShareAnswer& answer) {
   json.begin_object();
   json.text("backend", sum.newest->backend);
   json.text("rule", sum.newest->rule);
   json.boolean("is_from_settings", sum.newest->is_from_settings);
+  write_serving(json, serving_tags(answer, sum.newest->backend));
   json.key("sides");
   json.begin_array();
   for (const SideSum& each : sum.sides) {
@@ -157,7 +158,7 @@ std::string shares_json(const admin::ShareAnswer& answer, const std::vector<Back
   JsonWriter json(out);
   json.key("backends");
   json.begin_array();
-  for (const BackendSum& sum : sums) write_sum(json, sum);
+  for (const BackendSum& sum : sums) write_sum(json, sum, answer);
   json.end_array();
   json.key("pending");
   json.begin_array();
@@ -172,6 +173,13 @@ std::string shares_json(const admin::ShareAnswer& answer, const std::vector<Back
 }
 
 }  // namespace
+
+void write_serving(JsonWriter& json, const std::vector<std::string>& tags) {
+  json.key("serving");
+  json.begin_array();
+  for (const std::string& tag : tags) json.text(tag);
+  json.end_array();
+}
 
 std::string percent_text(std::uint64_t part, std::uint64_t all) {
   if (all == 0) return "-";

@@ -8,6 +8,7 @@
 #include "admin/shares.h"
 #include "app/cli/control_exchange.h"
 #include "app/cli/share_answer.h"
+#include "base/json.h"
 
 namespace shoal::app {
 
@@ -17,5 +18,8 @@ namespace shoal::app {
 /// Exits with 0. Notes go to stderr, or into the JSON. `pending`: who has not applied the rule that was just set.
 [[nodiscard]] ControlOutcome share_report(const admin::ShareAnswer& answer, const std::vector<PendingSidecar>& pending,
                                           bool json);
+
+/// The field `serving`.
+void write_serving(JsonWriter& json, const std::vector<std::string>& tags);
 
 }  // namespace shoal::app

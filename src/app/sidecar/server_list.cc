@@ -42,7 +42,7 @@ struct Shown {
     by_hand = by_hand || condition.by_hand;
     in_rotation += server.observed.in_rotation() ? 1 : 0;
     requests_now += condition.requests;
-    requests += server.row->traffic.total();
+    requests += server.row->traffic().total();
   }
 
   /// `otherwise`: the word for one that is out of rotation and has no request.
@@ -153,7 +153,7 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
                 !out.by_hand && !server.is_ejected && !server.is_standby;
   // Only a server in maintenance is polled: one in HAProxy's drain is not, and one that is back keeps its last count.
   const std::uint64_t polled = server.observed.is_draining() ? server.row->drain.in_flight() : 0;
-  const std::uint64_t counted = has_counts && server.observed.present ? server.row->traffic.in_flight() : 0;
+  const std::uint64_t counted = has_counts && server.observed.present ? server.row->traffic().in_flight() : 0;
   out.requests = std::max(polled, counted) + server.row->old.in_flight();
   return out;
 }
@@ -200,6 +200,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
     if (shown.report.severity != nullptr) {
       row.reason = row.severity == nullptr ? shown.report.reason : row.reason + "; " + shown.report.reason;
       row.fails_requests = row.severity == nullptr;
+      row.is_slow = shown.report.is_slow;
       if (row.state != "refused") row.severity = shown.report.severity;
     }
     explain_old_process(shown, row);

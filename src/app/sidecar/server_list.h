@@ -41,7 +41,8 @@ struct ServerCondition {
 struct ListedServer : admin::Server {
   const char* severity = nullptr;             // Of `reason`, for `shoal doctor`; null if it is nothing to report.
   const sidecar::TaskRecord* task = nullptr;  // Null: none claims it.
-  bool fails_requests = false;                // That is the reason.
+  bool fails_requests = false;                // That is the reason,
+  bool is_slow = false;                       // or more exactly this.
 };
 
 /// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims. `key_of`: etcd's

@@ -5,7 +5,9 @@
 #include <string>
 
 #include "base/hash.h"
+#include "base/safe_text.h"
 #include "haproxy/words.h"
+#include "sidecar/unnamed_versions.h"
 
 namespace shoal::app {
 namespace {
@@ -17,6 +19,13 @@ std::uint32_t part_of(const SideSums& sums, share::Side side) {
   std::uint64_t all = 0;
   for (const std::uint64_t sum : sums) all += sum;
   return all == 0 ? 0 : static_cast<std::uint32_t>((sums[side] * share::kWhole + all / 2) / all);
+}
+
+std::string_view protocol_of(const sidecar::HaproxyInstance& proxy, const sidecar::Server& server) {
+  if (!server.traffic().is_http()) return "tcp";
+  const std::string& words = proxy.backends().server_options(server.backend.view()).line_text();
+  const auto has = [&words](std::string_view part) { return words.find(part) != std::string::npos; };
+  return has("proto h2") || has("alpn h2") || has(",h2") ? "h2" : "http";
 }
 
 class ShareReport {
@@ -34,7 +43,9 @@ class ShareReport {
     count_tasks();
     for (std::size_t side = 0; side < rule_.shares.size(); ++side) add_side(static_cast<share::Side>(side));
     add_side(share::kOthers);
-    if (!rule_.empty()) add_notes();
+    if (found_ == nullptr) return std::move(out_);
+    add_notes();
+    if (const auto previous = previous_version(core_, *found_)) out_.previous = share::tag_text(*previous);
     return std::move(out_);
   }
 
@@ -85,27 +96,40 @@ class ShareReport {
       if (line.pool != backend_ || index == sidecar::Registry::kNone) continue;
       const share::Side side = rule_.empty() ? share::kOthers : registry[index].group.side;
       healthy_[side] += registry[index].is_present() && registry[index].wish == announce::Wish::kNone ? 1 : 0;
-      add_serving(side, line.is_disabled ? 0 : line.weight);
+      add_serving(registry[index], side, line.is_disabled ? 0 : line.weight);
     }
   }
 
   void count_in_proxies(const sidecar::TaskRecord& task, share::Side side) {
     bool is_healthy = true;
+    bool is_ejected = false;
     for (const sidecar::HaproxyInstance* const proxy : proxies_) {
       const sidecar::Server* const server = proxy->find(task);
       const bool serves = server != nullptr && server->observed().in_rotation();
       is_healthy = is_healthy && (serves || (server != nullptr && server->is_on_standby()));
-      if (serves) add_serving(side, server->observed().weight);
+      if (serves) add_serving(task, side, server->observed().weight);
       if (serves)
-        unanswered_[side] += std::max<std::uint64_t>(server->traffic.in_flight(), server->traffic.unanswered());
+        unanswered_[side] += std::max<std::uint64_t>(server->traffic().in_flight(), server->traffic().unanswered());
       has_slots_ = has_slots_ || (server != nullptr && server->slot.exists());
+      // After an ejection it waits for its task's response.
+      is_ejected = is_ejected || (server != nullptr && !serves && server->ejection.level(now_) > 0 &&
+                                  task.is_present() && !task.departs());
+      if (server != nullptr && server->traffic().is_read() && out_.protocol.empty())
+        out_.protocol = protocol_of(*proxy, *server);
     }
+    ejected_[side] += is_ejected ? 1 : 0;
     healthy_[side] += is_healthy ? 1 : 0;
   }
 
-  void add_serving(share::Side side, std::uint32_t weight) {
+  void add_serving(const sidecar::TaskRecord& task, share::Side side, std::uint32_t weight) {
+    constexpr std::size_t kTagsMax = 16;
     weights_[side] += weight;
     serving_[side] += weight > 0 ? 1 : 0;
+    if (weight == 0 || found_ == nullptr || out_.serving.size() == kTagsMax) return;
+    const std::string_view name = side < rule_.shares.size() ? rule_.shares[side].tag.view() : found_->version_tag();
+    const std::string_view value = core_.shares().tag_of(task, name);
+    const std::string tag = value.empty() ? "" : plain_text(std::string(name).append("=").append(value));
+    if (std::find(out_.serving.begin(), out_.serving.end(), tag) == out_.serving.end()) out_.serving.push_back(tag);
   }
 
   void add_side(share::Side side) {
@@ -118,9 +142,18 @@ class ShareReport {
     row.unanswered = static_cast<std::uint32_t>(unanswered_[side]);
     if (found_ == nullptr) return;
     const sidecar::SideCounters& counters = found_->counters[side];
-    row.requests = counters.requests();
-    row.failures = counters.failures();
-    row.ejections = counters.ejections();
+    const share::Counts& counts = counters.counts();
+    row.requests = counts.requests;
+    row.failures = counts.failures;
+    row.aborts = counts.aborts;
+    row.status_4xx = counts.status_4xx;
+    row.status_3xx = counts.status_3xx;
+    row.timed = counts.timed;
+    row.time_ms = counts.time_ms;
+    row.crashes = counts.crashes;
+    row.ejections = static_cast<std::uint32_t>(counts.ejections);
+    row.cold_ejections = static_cast<std::uint32_t>(counts.cold_ejections);
+    row.ejected = static_cast<std::uint32_t>(ejected_[side]);
     row.recent_requests = counters.recent(now_).requests;
     row.recent_failures = counters.recent(now_).failures();
   }
@@ -132,6 +165,7 @@ class ShareReport {
       out_.notes.push_back((side.tag.empty() ? "no other task" : "no task with " + side.tag) + " is healthy" +
                            (is_anybody_serving ? ", so that share goes to the healthy tasks" : ""));
     }
+    note_vacancies();
     if (out_.notes.empty() && out_.waits_for.empty()) note_weights();
     if (tasks_[share::kUndecided] > 0) {
       out_.notes.push_back("tasks whose tags from ECS are missing (" + std::to_string(tasks_[share::kUndecided]) +
@@ -142,6 +176,18 @@ class ShareReport {
     if (foreign_ > 0) {
       out_.notes.push_back("the backend has static servers in haproxy.cfg (" + std::to_string(foreign_) +
                            "); unless they are backups, they get requests by their own weights, outside these shares");
+    }
+  }
+
+  void note_vacancies() {
+    for (share::Side side = 0; side <= share::kOthers; ++side) {
+      const sidecar::SideHistory& history = found_->history.sides[side];
+      const std::string name =
+          side < rule_.shares.size() ? share::tag_text(rule_.shares[side]) : "the group of the others";
+      if (history.successors > 0)
+        out_.notes.push_back(name + " has lost tasks, and newer ones that the rule does not name take their place");
+      if (history.spilled > 0)
+        out_.notes.push_back(name + " has lost tasks and was overloaded, so its share spills over to idle tasks");
     }
   }
 
@@ -185,7 +231,7 @@ class ShareReport {
   share::Rule rule_;
   admin::BackendShares out_;
   InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;  // That have the backend.
-  SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{};
+  SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{}, ejected_{};
   std::uint32_t foreign_ = 0;
   bool has_slots_ = false;
 };

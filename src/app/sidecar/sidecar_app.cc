@@ -92,7 +92,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         configs_(loop_, config.haproxy, log_, rng_.fork(), core_, *this),
         config_writer_(loop_, config, log_),
         tags_(gossip_, etcd_),
-        shares_(config, log_, tags_,
+        shares_(loop_, config, log_, tags_,
                 [this](std::string_view backend, const SidecarShares::Change& change) {
                   tell_core([&](auto& core, Instant now, auto& out) { core.change_shares(now, backend, out, change); });
                 }),
@@ -506,6 +506,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     using Kind = sidecar::EventKind;
     if (e.kind == Kind::kHaproxyUp || e.kind == Kind::kHaproxyReplaced) away_told_[e.proxy] = false;
     if (e.kind == Kind::kHaproxyDown) tell_haproxy_away(e.proxy, e.text.view(), false);
+    if (e.kind == Kind::kShareLapsed) shares_.on_share_lapsed();
     log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
     if (e.kind == Kind::kHaproxyDown || e.kind == Kind::kOldProcessEnded || e.kind == Kind::kOldProcessGivenUp) {
       if (!any_haproxy()) stop(Stop::Event::kAlone);

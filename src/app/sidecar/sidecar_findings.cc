@@ -32,6 +32,7 @@ admin::Finding finding_of(const ListedServer& server) {
     if (server.proxies_in_rotation > 0) out.matters = "requests to the backend " + server.pool + " fail or wait";
     out.fix = "check the worker's log, and whether the worker is hung or stopped";
     if (server.state != "ejected") out.fix += "; haproxy.eject takes such a server out if its peers do better";
+    if (server.is_slow) out.fix = "check the load of its worker and host; haproxy.eject_slow takes such a server out";
   } else if (server.state == "held") {
     out.matters = "its requests go to a task that may be gone";
     out.fix = "check that UDP is open between this sidecar and the task";

@@ -42,6 +42,11 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
     case Kind::kSideEmpty:
       return log.warn("a share has no healthy server; other servers get its requests", {pool, tag, at});
     case Kind::kSideBack: return log.info("a share has a healthy server again", {pool, tag, at});
+    case Kind::kSideSpills:
+      return log.warn("share spills over",
+                      {pool, tag, at, {"reason", "it has lost tasks, and the rest are overloaded"}});
+    case Kind::kSpillEnded: return log.info("share no longer spills over", {pool, tag, at});
+    case Kind::kShareLapsed: return;  // SidecarShares says what comes of it.
     case Kind::kServerOut: return log.info("server out of rotation", {node, server, pool, addr, at, reason});
     case Kind::kServerDrained: return say_server("server drained");
     case Kind::kServerDeleted: return say_server("server deleted");

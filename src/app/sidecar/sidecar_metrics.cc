@@ -59,10 +59,10 @@ void count(const sidecar::ServerView& server, const ServerCondition& condition, 
 }
 
 void count_traffic(Instant now, const sidecar::Server& server, Backend& out) {
-  const std::uint64_t requests = server.traffic.recent(now).requests;
+  const std::uint64_t requests = server.traffic().recent(now).requests;
   out.failing += is_failing(now, server) ? 1 : 0;
   out.recent_requests += requests;
-  out.response_ms += requests * server.traffic.response_ms();
+  out.response_ms += requests * server.traffic().response_ms();
 }
 
 void add_totals(const sidecar::HaproxyInstance& instance, std::uint32_t backend_number, Backend& out) {

@@ -59,7 +59,9 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
     options.policy.members.add(rules);
   }
   options.eject.by_default = config.haproxy.eject;
+  options.eject.slow_above = config.haproxy.eject_slow;
   for (const config::BackendEject& own : config.haproxy.backend_ejects) {
+    if (!own.eject) options.eject.exempt.push_back(*haproxy::BackendName::parse(own.backend));
     if (own.eject != config.haproxy.eject)
       options.eject.exceptions.push_back(*haproxy::BackendName::parse(own.backend));
   }

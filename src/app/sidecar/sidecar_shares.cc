@@ -3,6 +3,9 @@
 #include <string>
 #include <vector>
 
+#include "reactor/system.h"
+#include "sidecar/unnamed_versions.h"
+
 namespace shoal::app {
 
 void SidecarShares::start(const sidecar::Core& core, ShareDesk& desk) {
@@ -14,6 +17,7 @@ void SidecarShares::start(const sidecar::Core& core, ShareDesk& desk) {
   });
   desk.listen([this](const share::VersionedRule& rule) { update(rule.backend); });
   on_settings_changed();
+  started_ms_ = reactor::wall_clock_ms();
 }
 
 void SidecarShares::on_settings_changed() {
@@ -45,6 +49,22 @@ std::string_view SidecarShares::commanded(std::string_view backend) const {
   return rule == nullptr ? std::string_view() : rule->text.view();
 }
 
+void SidecarShares::end_lapsed_shares() {
+  std::vector<share::VersionedRule> changed;
+  for (const sidecar::BackendRule& rule : core_->shares().all()) {
+    if (!rule.history.has_lapsed_share() || is_from_settings(rule.backend) || config_.haproxy.dry_run) continue;
+    share::VersionedRule next = *desk_->rules().find(rule.backend);
+    const std::string text = share::to_text(without_lapsed_share(*core_, rule));
+    if (next.text == text || !next.text.assign(text)) continue;
+    ++next.version;  // The same at every sidecar, and below that of any later command.
+    log_.info("share ended", {{"backend", rule.backend},
+                              {"rule", share::to_text(rule.rule)},
+                              {"reason", "its tasks are gone, and others have replaced them"}});
+    changed.push_back(next);
+  }
+  for (const share::VersionedRule& rule : changed) desk_->merge(rule, config_.node.name);
+}
+
 void SidecarShares::update(std::string_view backend) {
   std::string_view text = commanded(backend);
   for (const config::BackendShare& share : config_.haproxy.backend_shares) {
@@ -52,8 +72,12 @@ void SidecarShares::update(std::string_view backend) {
   }
   share::Rule rule;
   if (!share::parse_rule(text, rule).empty()) return;  // Both sources have checked it.
+  const std::uint64_t version = is_from_settings(backend) ? 0 : desk_->rules().find(backend)->version;
+  // A new sidecar hears old rules too. Only then does the command's clock have to tell them apart.
+  const bool is_settled = loop_.now() >= core_->shares().all_heard_at() && !core_->shares().is_awaited();
+  const bool is_new = started_ms_ != 0 && (is_settled || version == 0 || version >= started_ms_);
   tell_core_(backend, [&](sidecar::ShareRules& rules) {
-    if (!rules.set_rule(backend, rule)) return false;
+    if (!rules.set_rule(backend, rule, {version, is_new})) return false;
     if (rule.empty()) {
       log_.info("share rule ended", {{"backend", backend}});
     } else {

@@ -8,6 +8,7 @@
 #include "app/sidecar/task_tags.h"
 #include "base/log.h"
 #include "config/config.h"
+#include "reactor/loop.h"
 #include "sidecar/core.h"
 
 namespace shoal::app {
@@ -18,12 +19,19 @@ class SidecarShares {
   /// Gives both to Core::change_shares.
   using TellCore = std::function<void(std::string_view backend, const Change&)>;
 
-  SidecarShares(const config::Config& config, Log& log, const TaskTags& tags, TellCore tell_core)
-      : config_(config), log_(log), tags_(tags), tell_core_(std::move(tell_core)) {}
+  SidecarShares(reactor::Loop& loop, const config::Config& config, Log& log, const TaskTags& tags, TellCore tell_core)
+      : config_(config),
+        log_(log),
+        tags_(tags),
+        tell_core_(std::move(tell_core)),
+        loop_(loop),
+        lapse_timer_(loop, [this] { end_lapsed_shares(); }) {}
 
   /// Before the core hears of any task. Both outlive this object's use.
   void start(const sidecar::Core& core, ShareDesk& desk);
   void on_settings_changed();
+  /// See sidecar/policy/vacancies.h. May be called while the core is busy.
+  void on_share_lapsed() { lapse_timer_.at(loop_.now()); }
   /// While others have rules that this sidecar has not heard yet, no server comes in and no weight changes. The caller
   /// bounds the time. REQUIRES: started.
   void set_awaits_rules(bool awaits);
@@ -34,13 +42,17 @@ class SidecarShares {
  private:
   [[nodiscard]] std::string_view commanded(std::string_view backend) const;
   void update(std::string_view backend);
+  void end_lapsed_shares();
 
   const config::Config& config_;
   Log& log_;
   const TaskTags& tags_;
   TellCore tell_core_;
   const sidecar::Core* core_ = nullptr;
-  const ShareDesk* desk_ = nullptr;
+  ShareDesk* desk_ = nullptr;
+  reactor::Loop& loop_;
+  reactor::Timer lapse_timer_;
+  std::uint64_t started_ms_ = 0;  // Unix time; 0 until the first rules are in force.
 };
 
 }  // namespace shoal::app

@@ -14,6 +14,7 @@ namespace shoal::app {
 struct TrafficReport {
   admin::Traffic traffic;
   bool is_ejected = false;
+  bool is_slow = false;
   std::string reason;              // Empty if nothing is wrong.
   const char* severity = nullptr;  // Of that.
 

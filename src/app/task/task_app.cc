@@ -22,6 +22,7 @@
 #include "app/task/worker_setup.h"
 #include "config/cli.h"
 #include "reactor/signals.h"
+#include "share/rule.h"
 #include "task/supervisor.h"
 
 namespace shoal::app {
@@ -147,7 +148,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     Tags all = tags_of(gossip_.operator_tags(), "task", state);
     if (wish_ != announce::Wish::kNone) all.emplace_back(announce::kWishTag, announce::to_text(wish_));
     add_optional_tag(all, kServicesTag, services_.tag());
-    add_optional_tag(all, admin::kBackendsTag, backends_tag(config_.task));
+    // The sidecars know a ready task's only service; others may become ready later.
+    if (state != "ready" || services_.size() > 1)
+      add_optional_tag(all, admin::kBackendsTag, backends_tag(config_.task));
+    if (crashes_ > 0) add_optional_tag(all, share::kCrashesTag, std::to_string(crashes_));
     return all;
   }
 
@@ -387,6 +391,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     } else if (const auto* note = std::get_if<task::Note>(&effect)) {
       stop_requested_ = stop_requested_ || note->kind == task::Note::Kind::kStopRequested;
       if (supervisor_.is_stopping()) service_manager_.stopping();
+      if (std::exchange(crashes_, supervisor_.crashes()) != supervisor_.crashes()) on_tags_changed();
       announce::Announcer::InFlight left = announcements_.in_flight();
       if (note->kind == task::Note::Kind::kDrainCutShort) left.requests = drain_.on_cut_short();
       log_note(log_, *note,
@@ -541,7 +546,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   void on_tags_changed() override {
     if (!supervisor_.is_stopping()) gossip_.set_tags(tags(state_tag_));
-    etcd_.set_tags(gossip_.operator_tags());
+    std::vector<config::Tag> of_keys(gossip_.operator_tags().begin(), gossip_.operator_tags().end());
+    if (crashes_ > 0) of_keys.push_back({std::string(share::kCrashesTag), std::to_string(crashes_)});
+    etcd_.set_tags(of_keys);
   }
 
   void on_left() override { drain_.on_gossip_left(); }
@@ -568,6 +575,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   reactor::Timer supervisor_timer_;
   TaskDrain drain_;
   announce::Wish wish_ = announce::Wish::kNone;
+  std::uint32_t crashes_ = 0;  // As in its tags. With retries, `shoal rollout` may see no other sign of them.
   std::string_view state_tag_ = "starting";
   struct HealthNews {
     std::uint32_t generation = 0;  // 0 = none.

@@ -25,11 +25,17 @@ enum StatField : std::uint8_t {
   kHrsp5xx,
   kRtime,
   kTtime,
+  kHrspOther,
+  kSrvAbrt,
+  kCliAbrt,
+  kLbtot,
+  kBout,
   kStatFields
 };
 constexpr std::array<std::string_view, kStatFields> kStatNames = {
-    "# pxname", "svname",   "qcur",     "scur",     "stot",     "econ",     "eresp", "wretr", "wredis",
-    "sid",      "hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "rtime", "ttime"};
+    "# pxname", "svname",     "qcur",     "scur",     "stot",     "econ",     "eresp",    "wretr",
+    "wredis",   "sid",        "hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "rtime",
+    "ttime",    "hrsp_other", "srv_abrt", "cli_abrt", "lbtot",    "bout"};
 
 std::string_view take_stat_line(std::string_view& rest) {
   const std::string_view line = rest.substr(0, rest.find('\n'));
@@ -80,12 +86,21 @@ bool CountReader::next(CountRow& row) {
     row.backend = cell[kPxname + 1];
     row.server = cell[kSvname + 1];
     row.in_flight = value[kQcur] + value[kScur];
+    row.queued = value[kQcur];
     row.totals = {.started = value[kStot],
-                  .answered = value[kHrsp1xx] + value[kHrsp2xx] + value[kHrsp3xx] + value[kHrsp4xx],
-                  .status_5xx = value[kHrsp5xx],
-                  .broken = value[kEcon] + value[kEresp],
+                  .answered = value[kHrsp2xx] + value[kHrsp3xx],
+                  .status_1xx = value[kHrsp1xx],
+                  .status_3xx = value[kHrsp3xx],
+                  .status_4xx = value[kHrsp4xx],
+                  .status_5xx = value[kHrsp5xx] + value[kHrspOther],
+                  .refused = value[kEcon],
+                  .broken = value[kEresp],
                   .retries = value[kWretr],
-                  .redispatches = value[kWredis]};
+                  .redispatches = value[kWredis],
+                  .server_aborts = value[kSrvAbrt],
+                  .client_aborts = value[kCliAbrt],
+                  .balanced = value[cell[kLbtot + 1].empty() ? kStot : kLbtot],
+                  .bytes_out = value[kBout]};
     row.id = static_cast<std::uint32_t>(value[kSid]);
     row.is_http = !cell[kHrsp2xx + 1].empty();
     row.response_ms = static_cast<std::uint32_t>(value[row.is_http ? kRtime : kTtime]);

@@ -9,12 +9,22 @@ namespace shoal::haproxy {
 
 /// These only grow, until a reload or `clear counters all`.
 struct Totals {
-  std::uint64_t started = 0;       // stot: requests, or connections in TCP mode. Each attempt counts.
-  std::uint64_t answered = 0;      // hrsp_*: responses below 500.
-  std::uint64_t status_5xx = 0;    // hrsp_5xx. One that was retried is not among them.
-  std::uint64_t broken = 0;        // econ + eresp: no connection, or no whole response, and no retry.
-  std::uint64_t retries = 0;       // wretr
-  std::uint64_t redispatches = 0;  // wredis. A retried response that goes to another server counts in both.
+  std::uint64_t started = 0;     // stot: requests, or connections in TCP mode. Each attempt counts.
+  std::uint64_t answered = 0;    // hrsp_2xx and hrsp_3xx. These five count heads, as they come.
+  std::uint64_t status_1xx = 0;  // An upgrade has no other head.
+  std::uint64_t status_3xx = 0;  // Among the answered.
+  std::uint64_t status_4xx = 0;
+  std::uint64_t status_5xx = 0;     // With hrsp_other. One that was retried is not among them.
+  std::uint64_t refused = 0;        // econ: no connection, and no retry.
+  std::uint64_t broken = 0;         // eresp: no whole response. Once or twice for each, and on 3.x for some retries.
+  std::uint64_t retries = 0;        // wretr. A retried response counts twice in this and the next together.
+  std::uint64_t redispatches = 0;   // wredis
+  std::uint64_t server_aborts = 0;  // srv_abrt: cut or timed out after the head.
+  std::uint64_t client_aborts = 0;  // cli_abrt: once or twice for each. On 3.0 also a server's timeout after the head.
+  std::uint64_t balanced = 0;       // lbtot: chosen by `balance`, and not by a cookie or a stick table.
+  std::uint64_t bytes_out = 0;      // bout
+
+  [[nodiscard]] std::uint64_t heads() const { return answered + status_4xx + status_5xx; }
 };
 
 /// One row; views into the reply.
@@ -22,6 +32,7 @@ struct CountRow {
   std::string_view backend;
   std::string_view server;
   std::uint64_t in_flight = 0;  // Those in its queue too.
+  std::uint64_t queued = 0;
   Totals totals;
   std::uint32_t id = 0;
   /// HAProxy's moving average: until the response's head, or in TCP mode of the whole connection.

@@ -23,15 +23,20 @@ struct PoolOptions {
   haproxy::ServerOptions server_options;
 };
 
-/// haproxy.eject, and haproxy.backend.NAME.eject.
+/// haproxy.eject, haproxy.backend.NAME.eject and haproxy.eject_slow.
 struct EjectOptions {
   bool by_default = false;
   std::vector<haproxy::BackendName> exceptions;
+  Duration slow_above{};                     // 0 = slow servers stay.
+  std::vector<haproxy::BackendName> exempt;  // Those with `eject = false` keep their slow servers too.
 
   [[nodiscard]] bool is_on(std::string_view backend) const {
     return by_default == (std::find(exceptions.begin(), exceptions.end(), backend) == exceptions.end());
   }
-  [[nodiscard]] bool is_on_anywhere() const { return by_default || !exceptions.empty(); }
+  [[nodiscard]] bool is_on_for_slow(std::string_view backend) const {
+    return slow_above > Duration{} && std::find(exempt.begin(), exempt.end(), backend) == exempt.end();
+  }
+  [[nodiscard]] bool is_on_anywhere() const { return by_default || !exceptions.empty() || slow_above > Duration{}; }
 };
 
 /// How a server comes to stand in HAProxy.

@@ -7,15 +7,17 @@
 namespace shoal::sidecar {
 namespace {
 
-// Evidence is a log-likelihood ratio: chance alone reaches x about once in e^x tries. To the first two the logarithm of
-// the number of servers is added, since each of them is tested.
-constexpr double kEvidenceInWindow = 9.5;    // It fails more than its peers have in the same time,
-constexpr double kEvidenceWithHistory = 19;  // and more than they have lately, where that is the larger sample.
-constexpr double kEvidenceOfChange = 2;      // The peers fail more than they used to.
-constexpr double kEvidenceOfRecovery = 6;    // Its latest requests fail less than the rest of its window.
-constexpr double kFailuresMin = 5;
-constexpr double kExcessShareMin = 0.1;
-constexpr double kOddsRatioMin = 3;
+constexpr share::Standard kFailing{
+    .seen = {2, 0.1}, .proven = {}, .evidence_in_window = 9.5, .evidence_with_history = 19};
+// Beside peers that have not failed at all, no steady share of errors has to be ruled out.
+constexpr share::Standard kFailingAlone{
+    .seen = kFailing.seen, .proven = {}, .evidence_in_window = 7.5, .evidence_with_history = 14.5};
+constexpr share::Standard kAborted{.seen = {1, 0.5}, .proven = {}, .evidence_in_window = 19, .bad_min = 10};
+// Of readings. By Markov's inequality a tenth of them can be ten times above the mean.
+constexpr share::Standard kSlower{.seen = {1, 0.5}, .proven = {1, 0.1}, .evidence_with_history = 14};
+constexpr double kSlowdown = 10;
+constexpr Duration kUnevenFor = 1min;
+constexpr Duration kFindingLasts = 10s;
 constexpr double kShareMinByUrl = 0.9;
 constexpr Duration kWindowMax = 5min;
 constexpr Duration kHistoryFadesIn = 10s;
@@ -31,15 +33,19 @@ constexpr Duration kStallMinWithoutPeers = 5s;
 constexpr int kStallResponseTimes = 10;
 constexpr Duration kAnswerCountsFor = 60s;
 
-double log_likelihood(const Outcomes& outcomes) {
-  const auto term = [](double x) { return x > 1e-9 ? x * std::log(x) : 0; };
-  return term(outcomes.failures) + term(outcomes.requests - outcomes.failures) - term(outcomes.requests);
+/// Each of a backend's servers is tested, so chance has as many tries.
+share::Standard for_one_of(std::uint32_t servers, share::Standard standard) {
+  standard.evidence_in_window += std::log(servers);
+  standard.evidence_with_history += std::log(servers);
+  return standard;
 }
 
-bool is_much_worse(const Outcomes& own, const Outcomes& peers) {
-  const double p = own.share();
-  const double q = peers.share();
-  return p >= q + kExcessShareMin && p * (1 - q) >= kOddsRatioMin * q * (1 - p);
+double bound_requests(const ServerTraffic& traffic, const BackendSample& backend) {
+  return backend.hashes_clients ? traffic.last().started : traffic.last().bound;
+}
+
+double log_pace_of(const ServerTraffic& traffic) {
+  return std::log(std::max({1.0, traffic.latest().mean_ms(), static_cast<double>(traffic.response_ms())}));
 }
 
 Outcomes outcomes_of(const Tally& tally) {
@@ -47,10 +53,6 @@ Outcomes outcomes_of(const Tally& tally) {
 }
 
 }  // namespace
-
-double log_likelihood_ratio(const Outcomes& a, const Outcomes& b) {
-  return log_likelihood(a) + log_likelihood(b) - log_likelihood(a + b);
-}
 
 void OutlierDetector::add_to(BackendSample& backend, Instant now, const ServerTraffic& traffic) const {
   backend.last = backend.last + outcomes_of(traffic.last());
@@ -64,62 +66,111 @@ void OutlierDetector::add_to(BackendSample& backend, Instant now, const ServerTr
   }
   backend.timed += has_answered ? 1 : 0;
   backend.response_ms += has_answered ? traffic.response_ms() : 0;
+  backend.log_pace += has_answered ? log_pace_of(traffic) : 0;
+  backend.uneven += now < uneven_until_ ? 1 : 0;
+  backend.aborts += traffic.last().aborts;
+  backend.bound += bound_requests(traffic, backend);
 }
 
 Outlier OutlierDetector::judge(Instant now, const ServerTraffic& traffic, const BackendSample& backend,
                                bool is_on_trial) {
   const Outcomes last = outcomes_of(traffic.last());
   note_latest(now, last);
-  extend_window(now, last, backend.last - last);
-  is_proven_ = fails(last, backend);
-  const Duration elapsed = now - std::exchange(judged_at_, now);
-  const double kept =
-      static_cast<double>(kHistoryFadesIn.count()) / static_cast<double>((kHistoryFadesIn + elapsed).count());
-  history_ = Outcomes{history_.requests * kept, history_.failures * kept} + last;
+  peers_ = std::max(backend.servers, 2U) - 1;
+  is_proven_ = fails(now, traffic, backend);
+  history_ = history_ * share::fading(now - std::exchange(judged_at_, now), kHistoryFadesIn) + last;
+  const Outlier slow = is_slow(now, traffic, backend) ? Outlier::kSlow : Outlier::kNo;
+  const Outlier found = is_aborted(traffic, backend) ? Outlier::kAborts : slow;
+  if (found != Outlier::kNo) {
+    finding_ = found;
+    found_at_ = now;
+  }
   if (stalls(now, traffic, backend, is_on_trial)) return Outlier::kStalls;
-  return is_proven_ ? Outlier::kFails : Outlier::kNo;
+  return is_proven_ ? Outlier::kFails : found;
+}
+
+Outlier OutlierDetector::finding(Instant now) const {
+  const bool is_open = (finding_ == Outlier::kSlow ? slow_ : aborts_).is_open();
+  return is_open && now - found_at_ < kFindingLasts ? finding_ : Outlier::kNo;
 }
 
 void OutlierDetector::note_latest(Instant now, const Outcomes& last) {
   if (last.requests == 0) return;
-  const double kept = std::min(1.0, kLatestRequests / std::max(1.0, latest_.requests));
-  latest_ = Outcomes{latest_.requests * kept, latest_.failures * kept} + last;
-  failures_in_a_row_ = last.share() >= kShareForUseless ? failures_in_a_row_ + last.failures : 0;
-  if (last.failures > 0) failed_at_ = now;
+  latest_ = latest_.at_most(kLatestRequests) + last;
+  failures_in_a_row_ = last.share() >= kShareForUseless ? failures_in_a_row_ + last.bad : 0;
+  if (last.bad > 0) failed_at_ = now;
 }
 
 Health OutlierDetector::health(Instant now) const {
   if (is_stalled_) return Health::kUseless;
   if (now - failed_at_ > kHistoryFadesIn) return Health::kGood;
   if (failures_in_a_row_ >= kLatestFailuresMin) return Health::kUseless;
-  return latest_.failures >= kLatestFailuresMin && latest_.share() >= kShareForErrors ? Health::kErrors : Health::kGood;
+  return latest_.bad >= kLatestFailuresMin && latest_.share() >= kShareForErrors ? Health::kErrors : Health::kGood;
 }
 
-void OutlierDetector::extend_window(Instant now, const Outcomes& last, const Outcomes& peers_last) {
-  if (std::exchange(is_proven_, false) || own_.failures == 0 || now - opened_at_ > kWindowMax) {
-    own_ = peers_ = better_tail_ = {};
+bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const BackendSample& backend) {
+  const Outcomes last = outcomes_of(traffic.last());
+  if ((is_proven_ && !blames_clients()) || !failures_.is_open() ||
+      now - opened_at_ > (is_proven_ ? kHistoryFadesIn : kWindowMax)) {
+    failures_ = {};
+    own_bound_ = peers_bound_ = 0;
     opened_at_ = now;
   }
-  own_ = own_ + last;
-  peers_ = peers_ + peers_last;
-  better_tail_ = better_tail_ + last;
-  if (2 * better_tail_.share() >= own_.share()) better_tail_ = {};
-  const bool has_recovered =
-      better_tail_.requests > 0 && log_likelihood_ratio(own_ - better_tail_, better_tail_) > kEvidenceOfRecovery;
-  if (has_recovered || !is_much_worse(own_, peers_)) own_ = {};
+  // Quick failures overtake the last good responses, which began before the trouble and say nothing of it.
+  const double started = traffic.last().started;
+  const Outcomes own = last.bad > 0 && last.bad == started ? Outcomes{std::max(started, last.good()), last.bad} : last;
+  failures_.add(kFailing.seen, own, backend.last - last);
+  own_bound_ += bound_requests(traffic, backend);
+  peers_bound_ += backend.bound - bound_requests(traffic, backend);
+  if (last.bad == 0 || (backend.hashes_urls && failures_.own().share() < kShareMinByUrl)) return false;
+  const Outcomes usual = backend.history - history_ + backend.last - last;
+  return failures_.is_worse(for_one_of(backend.servers, usual.bad < 0.01 ? kFailingAlone : kFailing), usual);
 }
 
-bool OutlierDetector::fails(const Outcomes& last, const BackendSample& backend) const {
-  if (last.failures == 0 || better_tail_.requests > 0 || own_.failures < kFailuresMin) return false;
-  if (backend.hashes_urls && own_.share() < kShareMinByUrl) return false;
-  const Outcomes history = backend.history - history_ + backend.last - last;
-  // Their past does not speak for peers that fail more now.
-  const bool have_changed =
-      peers_.share() > history.share() && log_likelihood_ratio(peers_, history) > kEvidenceOfChange;
-  const Outcomes& longer = history.requests > peers_.requests && !have_changed ? history : peers_;
-  const double margin = std::log(backend.servers);
-  return is_much_worse(own_, longer) && log_likelihood_ratio(own_, peers_) >= kEvidenceInWindow + margin &&
-         log_likelihood_ratio(own_, longer) >= kEvidenceWithHistory + margin;
+bool OutlierDetector::completes_little(const share::Comparison& window) const {
+  const double of_a_peer = window.peers().good() / peers_;
+  return of_a_peer >= 4 && 4 * window.own().good() < of_a_peer;
+}
+
+bool OutlierDetector::may_blame_clients() const {
+  // A request counts as bound when it begins, which may be before the window.
+  return own_bound_ >= 0.8 * failures_.own().bad - 1 && !completes_little(failures_);
+}
+
+bool OutlierDetector::blames_clients() const {
+  return may_blame_clients() && 2 * (own_bound_ - peers_bound_ / peers_) >= failures_.own().bad;
+}
+
+bool OutlierDetector::is_aborted(const ServerTraffic& traffic, const BackendSample& backend) {
+  const Outcomes last{static_cast<double>(traffic.last().requests), static_cast<double>(traffic.last().aborts)};
+  aborts_.add(kAborted.seen, last, Outcomes{backend.last.requests, backend.aborts} - last);
+  // Clients end streams by aborting them, and an older server has more of those.
+  return last.bad > 0 && completes_little(aborts_) && aborts_.is_worse(for_one_of(backend.servers, kAborted), {});
+}
+
+bool OutlierDetector::is_slow(Instant now, const ServerTraffic& traffic, const BackendSample& backend) {
+  const LedgerEntry& last = traffic.last();
+  const auto waited_ms = static_cast<std::uint32_t>(backend.ejects_slow ? to_ms(traffic.backlog_age(now)) : 0);
+  const std::uint32_t own_ms = std::max(last.mean_ms, waited_ms);
+  const bool is_timed = traffic.answered_at() != kNever;
+  const std::uint32_t timed_peers = backend.timed - (is_timed ? 1 : 0);
+  bool is_late = own_ms > to_ms(backend.slow_above) && timed_peers > 0;
+  if (is_late) {
+    // Their geometric mean, which a second slow server moves little.
+    const double peers_ms = std::exp((backend.log_pace - (is_timed ? log_pace_of(traffic) : 0)) / timed_peers);
+    is_late = own_ms > kSlowdown * peers_ms;
+    own_ms_ = is_late ? own_ms : own_ms_;
+    peers_ms_ = is_late ? static_cast<std::uint32_t>(peers_ms) : peers_ms_;
+  }
+  if (last.timed == 0) {
+    // Where no other server has long requests, a few in a row need not be waited for.
+    const std::uint32_t uneven_peers = backend.uneven - (now < uneven_until_ ? 1 : 0);
+    return is_late && 4 * uneven_peers < peers_ && backend.answering >= backend.waiting;
+  }
+  if (is_late) uneven_until_ = now + kUnevenFor;
+  // One long request makes the whole reading slow, so that counts once.
+  slow_.add(kSlower.seen, {1, is_late ? 1.0 : 0.0}, {backend.last.requests > last.requests ? 100.0 : 0.0, 0});
+  return is_late && slow_.is_worse(for_one_of(backend.servers, kSlower), {});
 }
 
 bool OutlierDetector::stalls(Instant now, const ServerTraffic& traffic, const BackendSample& backend,
@@ -136,9 +187,22 @@ bool OutlierDetector::stalls(Instant now, const ServerTraffic& traffic, const Ba
   return is_outlier;
 }
 
-void Ejection::begin(Instant now, Rng& rng) {
+void EjectionPause::begin(Instant now, Rng& rng, Duration least) {
+  if (now < until) return;
+  const bool is_soon = now - until < Ejection::kForgetOneAfter;
+  length = std::clamp(is_soon ? 2 * length : Duration{}, least, Ejection::kLongestPause);
+  until = now + length + rng.below(length / 4);
+}
+
+OutlierFacts OutlierFacts::of(Outlier cause, const OutlierDetector& seen, const ServerTraffic& traffic) {
+  const share::Comparison& window = cause == Outlier::kAborts ? seen.aborts() : seen.failures();
+  const Outcomes unanswered{static_cast<double>(traffic.unanswered()), 0};
+  return {cause, cause == Outlier::kStalls ? unanswered : window.own(), window.peers(), seen.own_ms(), seen.peers_ms()};
+}
+
+void Ejection::begin(Instant now, Rng& rng, std::uint32_t level_min) {
   constexpr std::uint32_t kLevelMax = 6;
-  level_ = std::min(level(now) + 1, kLevelMax);
+  level_ = std::clamp(level(now) + 1, level_min, kLevelMax);
   const Duration pause = std::min(kFirstPause * (1 << (level_ - 1)), kLongestPause);
   until_ = now + pause + rng.below(pause / 4);
 }

@@ -1,11 +1,8 @@
 // Whether a server is clearly worse than its peers, and for how long it is ejected then. Pure.
 //
-// Failures. A window opens with a server's first failure, and counts its requests and those of its peers over the same
-// time. It closes as soon as the server does not look much worse in it, or has recovered. The server is an outlier when
-// chance explains the difference neither
-//   - against the peers in the window, which keeps all in when they begin to fail together, nor
-//   - with far greater certainty against the peers' last seconds, which keeps all in under a steady share of errors.
-// Both are likelihood-ratio tests, so a server that fails everything is found after a handful of requests at any rate.
+// Failures, aborts and slow responses each have a share/comparison.h, so a server that fails everything is found after
+// a handful of requests at any rate. Clients that are bound to a server bring their own failures: they are not held
+// against one that completes as much as its peers do.
 //
 // Stalls. A server that has answered none of several requests, for much longer than the backend's responses take, is an
 // outlier if at least half of the servers with traffic do answer.
@@ -20,17 +17,7 @@
 
 namespace shoal::sidecar {
 
-struct Outcomes {
-  double requests = 0;
-  double failures = 0;
-
-  [[nodiscard]] double share() const { return requests > 0 ? failures / requests : 0; }
-  Outcomes operator+(const Outcomes& other) const { return {requests + other.requests, failures + other.failures}; }
-  Outcomes operator-(const Outcomes& other) const { return {requests - other.requests, failures - other.failures}; }
-};
-
-/// The logarithm of how much better two shares of failures explain these counts than a common one.
-[[nodiscard]] double log_likelihood_ratio(const Outcomes& a, const Outcomes& b);
+using share::Outcomes;
 
 /// The sum over a backend's servers in rotation, at one reading.
 struct BackendSample {
@@ -41,11 +28,18 @@ struct BackendSample {
   std::uint32_t waiting = 0;      // Have not answered since their last requests.
   std::uint32_t timed = 0;        // Have a response time,
   std::uint64_t response_ms = 0;  // and the sum of those.
+  double log_pace = 0;            // The sum of the logarithms of their latest response times.
+  std::uint32_t uneven = 0;       // Have had slow responses lately.
+  double aborts = 0;              // Among `last`.
+  double bound = 0;               // Requests of bound clients since the last reading.
+  Duration slow_above = 250ms;
+  bool ejects_slow = false;
+  bool hashes_clients = false;  // Every client is bound.
   /// It balances by the URL, so one server gets all requests for a broken one.
   bool hashes_urls = false;
 };
 
-enum class Outlier : std::uint8_t { kNo, kFails, kStalls };
+enum class Outlier : std::uint8_t { kNo, kFails, kAborts, kStalls, kSlow };
 
 class OutlierDetector {
  public:
@@ -59,25 +53,44 @@ class OutlierDetector {
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
   /// By its own latest requests alone: kGood, kErrors or kUseless.
   [[nodiscard]] Health health(Instant now) const;
-  // The open window.
-  [[nodiscard]] const Outcomes& own() const { return own_; }
-  [[nodiscard]] const Outcomes& peers() const { return peers_; }
+  /// What its peers show it to be, for people: kNo, kAborts or kSlow.
+  [[nodiscard]] Outlier finding(Instant now) const;
+  /// Of the last verdict kFails: bound clients may be the cause, or most likely are.
+  [[nodiscard]] bool may_blame_clients() const;
+  [[nodiscard]] bool blames_clients() const;
+  [[nodiscard]] Instant failing_since() const { return opened_at_; }
+  [[nodiscard]] const share::Comparison& failures() const { return failures_; }
+  [[nodiscard]] const share::Comparison& aborts() const { return aborts_; }
+  // Response times when it was last slow.
+  [[nodiscard]] std::uint32_t own_ms() const { return own_ms_; }
+  [[nodiscard]] std::uint32_t peers_ms() const { return peers_ms_; }
 
  private:
   void note_latest(Instant now, const Outcomes& last);
-  void extend_window(Instant now, const Outcomes& last, const Outcomes& peers_last);
-  [[nodiscard]] bool fails(const Outcomes& last, const BackendSample& backend) const;
+  [[nodiscard]] bool completes_little(const share::Comparison& window) const;
+  [[nodiscard]] bool fails(Instant now, const ServerTraffic& traffic, const BackendSample& backend);
+  [[nodiscard]] bool is_aborted(const ServerTraffic& traffic, const BackendSample& backend);
+  [[nodiscard]] bool is_slow(Instant now, const ServerTraffic& traffic, const BackendSample& backend);
   [[nodiscard]] bool stalls(Instant now, const ServerTraffic& traffic, const BackendSample& backend, bool is_on_trial);
 
+  share::Comparison failures_;
+  share::Comparison aborts_;
+  share::Comparison slow_;
   Outcomes history_;  // Fades with time.
-  Outcomes own_;
-  Outcomes peers_;
-  Outcomes better_tail_;  // The end of `own_`, while that has less than half its share of failures.
-  Outcomes latest_;       // Its last few dozen requests.
+  Outcomes latest_;   // Its last few dozen requests.
+  // Requests of bound clients in the window of `failures_`.
+  double own_bound_ = 0;
+  double peers_bound_ = 0;
   double failures_in_a_row_ = 0;
   Instant failed_at_{};
   Instant judged_at_{};
   Instant opened_at_{};
+  Instant uneven_until_{};
+  Instant found_at_{};
+  std::uint32_t peers_ = 1;
+  std::uint32_t own_ms_ = 0;
+  std::uint32_t peers_ms_ = 0;
+  Outlier finding_ = Outlier::kNo;
   bool is_proven_ = false;  // If it stays for want of room, it is judged afresh.
   bool is_stalled_ = false;
 };
@@ -90,7 +103,7 @@ class Ejection {
   static constexpr Duration kForgetOneAfter = 1min;  // In rotation.
   static constexpr Duration kTrial = 5s;
 
-  void begin(Instant now, Rng& rng);
+  void begin(Instant now, Rng& rng, std::uint32_t level_min = 1);
   void end(Instant now);
   /// The server leaves for another reason, and begins afresh if it returns.
   void cancel() { *this = {}; }
@@ -108,11 +121,32 @@ class Ejection {
   std::uint32_t level_ = 0;
 };
 
-/// With what led to the last one. Failures of both kinds are in `errors`.
-struct EjectionState : Ejection {
+/// No ejection for a while: twice as long each time that one is needed again soon. All zero at first.
+struct EjectionPause {
+  Instant until{};
+  Duration length{};
+
+  void begin(Instant now, Rng& rng, Duration least = Ejection::kFirstPause);
+};
+
+/// What makes a server an outlier.
+struct OutlierFacts {
   Outlier cause = Outlier::kNo;
-  Tally own;
-  Tally peers;
+  Outcomes own;  // kStalls: its unanswered requests.
+  Outcomes peers;
+  std::uint32_t own_ms = 0;  // kSlow
+  std::uint32_t peers_ms = 0;
+
+  [[nodiscard]] static OutlierFacts of(Outlier cause, const OutlierDetector& seen, const ServerTraffic& traffic);
+};
+
+/// With what led to the last one.
+struct EjectionState : Ejection, OutlierFacts {
+  EjectionPause for_load;  // The others have done no better without it.
+  Instant began_at{};
+  double harm = 0;           // The part of the backend's requests that it failed.
+  bool may_be_cold = false;  // Its first, and for being slow.
+  bool may_blame_clients = false;
   bool is_proposed = false;  // Until the next decision.
 };
 

@@ -9,20 +9,27 @@ namespace {
 constexpr std::uint32_t kUnansweredRequestsMin = 3;
 constexpr std::uint32_t kUnansweredConnectionsMin = 8;  // A client may just be filling its connection pool.
 constexpr Duration kUnansweredCountFor = 60s;
-constexpr std::uint64_t kGrowthMax = 1 << 24;  // In one reading: sums of these do not overflow.
-
-std::uint32_t growth(std::uint64_t from, std::uint64_t to) {
-  return static_cast<std::uint32_t>(std::min(to - std::min(from, to), kGrowthMax));
-}
-
-bool has_restarted(const haproxy::Totals& from, const haproxy::Totals& to) {
-  return to.started < from.started || to.answered < from.answered || to.status_5xx < from.status_5xx ||
-         to.broken < from.broken || to.retries < from.retries || to.redispatches < from.redispatches;
-}
+constexpr std::uint32_t kUnansweredMax = 1 << 24;
+constexpr Duration kLatestMemory = 1s;
 
 Duration time_in_bucket(Instant at) { return at.time_since_epoch() % ServerTraffic::kBucketTime; }
 
 }  // namespace
+
+TrafficSums TrafficSums::of(const LedgerEntry& entry) {
+  const auto timed = static_cast<double>(entry.timed);
+  return {static_cast<double>(entry.requests), static_cast<double>(entry.failures()),
+          static_cast<double>(entry.aborts + entry.status_4xx), timed, timed * entry.mean_ms};
+}
+
+void TrafficSums::add(const TrafficSums& more, double kept) {
+  if (requests + timed < 1e-3) kept = 0;
+  requests = requests * kept + more.requests;
+  failures = failures * kept + more.failures;
+  refusals = refusals * kept + more.refusals;
+  timed = timed * kept + more.timed;
+  time_ms = time_ms * kept + more.time_ms;
+}
 
 void ServerTraffic::on_added(Instant now) {
   on_process_replaced();
@@ -30,7 +37,7 @@ void ServerTraffic::on_added(Instant now) {
 }
 
 void ServerTraffic::on_process_replaced() {
-  totals_ = {};
+  ledger_ = {};
   in_flight_ = 0;
   id_ = 0;
   read_at_ = kNever;
@@ -39,28 +46,20 @@ void ServerTraffic::on_process_replaced() {
 
 void ServerTraffic::forget_unanswered() {
   unanswered_ = 0;
-  waiting_since_ = kNever;
+  waiting_since_ = backlog_since_ = kNever;
 }
 
 void ServerTraffic::on_counters(Instant now, const haproxy::CountRow& row) {
   const bool has_base = read_at_ != kNever && (id_ == 0 || id_ == row.id);
-  const haproxy::Totals& to = row.totals;
-  const haproxy::Totals from = !has_base ? to : has_restarted(totals_, to) ? haproxy::Totals{} : totals_;
-  const std::uint32_t started = growth(from.started, to.started);
-  const std::uint32_t status_5xx = growth(from.status_5xx, to.status_5xx);
-  last_.errors = status_5xx + growth(from.broken, to.broken);
-  last_.retries = std::max(growth(from.retries, to.retries), growth(from.redispatches, to.redispatches));
-  std::uint32_t good = growth(from.answered, to.answered);
-  if (!row.is_http && has_base) good = growth(row.in_flight + last_.failures(), in_flight_ + started);
-  last_.requests = good + last_.failures();
-
-  totals_ = to;
+  if (!has_base) ledger_.set_base(row);
+  last_ = ledger_.add(row);
+  latest_.add(TrafficSums::of(last_), has_base ? share::fading(now - read_at_, kLatestMemory) : 0);
   in_flight_ = row.in_flight;
   id_ = row.id;
   is_http_ = row.is_http;
   response_ms_ = row.response_ms;
-  // Of a failure in TCP mode, or one that was retried, it is not known whether the server has said anything.
-  note_answers(now, started - std::min(started, last_.failures()), good + status_5xx > 0);
+  note_answers(now, last_.started - std::min(last_.started, last_.failures()), last_.has_answered);
+  backlog_since_ = ledger_.waiting() > 0 ? earlier(backlog_since_, now) : kNever;
   if (last_.requests > 0) record(now);
   read_at_ = now;
 }
@@ -70,10 +69,14 @@ void ServerTraffic::note_answers(Instant now, std::uint32_t started, bool has_an
   if (started > 0) started_at_ = now;
   // Clients that give up leave nothing in flight for a moment.
   if (has_answered || now - started_at_ >= (in_flight_ == 0 ? 1s : kUnansweredCountFor)) return forget_unanswered();
-  unanswered_ = growth(0, std::uint64_t{unanswered_} + started);
+  unanswered_ = std::min(unanswered_ + started, kUnansweredMax);
   if (unanswered_ >= (is_http_ ? kUnansweredRequestsMin : kUnansweredConnectionsMin)) {
     waiting_since_ = earlier(waiting_since_, now);
   }
+}
+
+Duration ServerTraffic::backlog_age(Instant now) const {
+  return ledger_.waiting() >= kUnansweredRequestsMin ? now - earlier(backlog_since_, now) : Duration{};
 }
 
 void ServerTraffic::record(Instant now) {
@@ -84,22 +87,37 @@ void ServerTraffic::record(Instant now) {
   const std::uint64_t fresh =
       std::min<std::uint64_t>(newest - bucket_number(std::exchange(recorded_at_, now)), kBuckets);
   for (std::uint64_t age = 0; age < fresh; ++age) buckets_[(newest + kBuckets - age) % kBuckets] = {};
+  if (fresh > 0) in_detail_ = {Tally{}, fresh == 1 ? in_detail_[0] : Tally{}};
   // The part of the span that lies in the bucket before goes there.
   const auto before = static_cast<std::uint64_t>(to_ms(span - std::min(span, time_in_bucket(now))));
   const auto part = [&](std::uint32_t count) {
     return static_cast<std::uint32_t>(count * before / static_cast<std::uint64_t>(to_ms(span)));
   };
-  Tally older{0, part(last_.errors), part(last_.retries)};
-  older.requests = older.failures() + part(last_.requests - last_.failures());
-  buckets_[(newest + kBuckets - 1) % kBuckets] += older;
-  buckets_[newest % kBuckets] +=
-      {last_.requests - older.requests, last_.errors - older.errors, last_.retries - older.retries};
+  Tally older, newer;
+  std::uint32_t good = last_.requests;
+  for (const auto kind : kBadEndings) {
+    older.requests += older.*kind = part(last_.*kind);
+    newer.*kind = last_.*kind - older.*kind;
+    good -= last_.*kind;
+  }
+  older.requests += part(good);
+  newer.requests = last_.requests - older.requests;
+  for (std::size_t age = 0; age < in_detail_.size(); ++age) {
+    const Tally& sum = in_detail_[age] += age == 0 ? newer : older;
+    buckets_[(newest + kBuckets - age) % kBuckets] = {sum.requests, sum.failures()};
+  }
 }
 
-Tally ServerTraffic::bucket(Instant now, std::size_t age) const {
+Tally ServerTraffic::recent(Instant now) const {
+  const std::uint64_t age = bucket_number(now) - bucket_number(recorded_at_);
+  Tally sum = age <= 1 ? in_detail_[0] : Tally{};
+  return age == 0 ? sum += in_detail_[1] : sum;
+}
+
+ServerTraffic::Bucket ServerTraffic::bucket(Instant now, std::size_t age) const {
   const std::uint64_t wanted = bucket_number(now) + kBuckets - age;
   const std::uint64_t newest = bucket_number(recorded_at_) + kBuckets;
-  return wanted <= newest && newest - wanted < kBuckets ? buckets_[wanted % kBuckets] : Tally{};
+  return wanted <= newest && newest - wanted < kBuckets ? buckets_[wanted % kBuckets] : Bucket{};
 }
 
 Duration ServerTraffic::recent_span(Instant now) const {

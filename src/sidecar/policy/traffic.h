@@ -1,27 +1,27 @@
-// What became of one server's requests, from successive readings of HAProxy's counters. Pure.
+// One server's requests over time, from successive readings of HAProxy's counters. Pure.
 #pragma once
 
 #include <array>
 #include <cstdint>
 
 #include "base/time.h"
-#include "haproxy/runtime/stat_counters.h"
+#include "share/comparison.h"
+#include "sidecar/policy/ledger.h"
 
 namespace shoal::sidecar {
 
-/// Attempts that have ended: requests, or connections in TCP mode.
-struct Tally {
-  std::uint32_t requests = 0;  // The next two among them.
-  std::uint32_t errors = 0;    // The client got a 5xx, or no whole response.
-  std::uint32_t retries = 0;   // It failed here, and HAProxy tried again.
+/// Sums that can fade with time.
+struct TrafficSums {
+  double requests = 0;
+  double failures = 0;
+  double refusals = 0;  // 4xx and aborts. Some services have many, and an overloaded one has more.
+  double timed = 0;
+  double time_ms = 0;
 
-  [[nodiscard]] std::uint32_t failures() const { return errors + retries; }
-  Tally& operator+=(const Tally& other) {
-    requests += other.requests;
-    errors += other.errors;
-    retries += other.retries;
-    return *this;
-  }
+  [[nodiscard]] static TrafficSums of(const LedgerEntry& entry);
+  /// Keeps that part of what it has.
+  void add(const TrafficSums& more, double kept = 1);
+  [[nodiscard]] double mean_ms() const { return timed > 0 ? time_ms / timed : 0; }
 };
 
 class ServerTraffic {
@@ -43,11 +43,14 @@ class ServerTraffic {
 
   // As of the last reading.
   [[nodiscard]] std::uint64_t in_flight() const { return in_flight_; }
-  [[nodiscard]] std::uint64_t total() const { return totals_.started; }
+  [[nodiscard]] std::uint64_t total() const { return ledger_.started(); }
   [[nodiscard]] std::uint32_t response_ms() const { return response_ms_; }
+  [[nodiscard]] bool is_read() const { return id_ != 0; }
   [[nodiscard]] bool is_http() const { return is_http_; }
   /// Between the last two readings.
-  [[nodiscard]] const Tally& last() const { return last_; }
+  [[nodiscard]] const LedgerEntry& last() const { return last_; }
+  /// Of about the last second.
+  [[nodiscard]] const TrafficSums& latest() const { return latest_; }
   /// When it was last seen to have answered; kNever = not yet.
   [[nodiscard]] Instant answered_at() const { return answered_at_; }
   /// Requests that it has been given since then.
@@ -55,10 +58,18 @@ class ServerTraffic {
   /// Since when those are too many for chance; kNever = they are not.
   [[nodiscard]] Instant waiting_since() const { return waiting_since_; }
 
-  /// The bucket `age` places before the one that `now` is in.
-  [[nodiscard]] Tally bucket(Instant now, std::size_t age) const;
+  /// For how long at least the oldest of several requests has waited, with no answer to any since.
+  [[nodiscard]] Duration backlog_age(Instant now) const;
+  [[nodiscard]] bool has_backlog() const { return ledger_.waiting() > 0 && !last_.has_answered; }
+
+  struct Bucket {
+    std::uint32_t requests = 0;
+    std::uint32_t failures = 0;
+  };
+  /// The one `age` places before the one that `now` is in.
+  [[nodiscard]] Bucket bucket(Instant now, std::size_t age) const;
   /// Of the last 10 to 20 seconds; less if its traffic began later.
-  [[nodiscard]] Tally recent(Instant now) const { return bucket(now, 0) += bucket(now, 1); }
+  [[nodiscard]] Tally recent(Instant now) const;
   [[nodiscard]] Duration recent_span(Instant now) const;
   /// So many of its recent requests have failed that people should know.
   [[nodiscard]] bool is_failing(Instant now) const;
@@ -67,20 +78,23 @@ class ServerTraffic {
   void note_answers(Instant now, std::uint32_t started, bool has_answered);
   void record(Instant now);
 
-  haproxy::Totals totals_;
+  Ledger ledger_;
   std::uint64_t in_flight_ = 0;
   Instant read_at_ = kNever;  // kNever = there is no base.
   Instant answered_at_ = kNever;
   Instant started_at_{};  // When it was last seen to have got a request.
   Instant waiting_since_ = kNever;
+  Instant backlog_since_ = kNever;
   Instant busy_since_{};
   Instant recorded_at_{};  // In the newest bucket.
   std::uint32_t id_ = 0;   // Whose counters these are; 0 = not read yet.
   std::uint32_t unanswered_ = 0;
   std::uint32_t response_ms_ = 0;
   bool is_http_ = false;
-  Tally last_;
-  std::array<Tally, kBuckets> buckets_{};
+  LedgerEntry last_;
+  TrafficSums latest_;
+  std::array<Bucket, kBuckets> buckets_{};
+  std::array<Tally, 2> in_detail_{};  // The newest bucket, and the one before.
 };
 
 }  // namespace shoal::sidecar

@@ -116,7 +116,7 @@ class CandidateBuilder {
     // Its check does not run in maintenance, but it has not passed either.
     if (server_.has_failed_check() || (server_.retry.is_refused() && !last_.is_enabled())) return Health::kDown;
     if (server_.ejection.is_proposed) return Health::kOutlier;
-    const Health traffic = last_.is_enabled() ? server_.outlier.health(now_) : Health::kGood;
+    const Health traffic = last_.is_enabled() ? server_.outlier().health(now_) : Health::kGood;
     return std::max(traffic, server_.ejection.is_on_trial(now_) ? Health::kOnTrial : Health::kGood);
   }
 

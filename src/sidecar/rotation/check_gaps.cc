@@ -123,7 +123,7 @@ void CheckGaps::on_long_silence(Instant now, const TaskRecord& task) {
   const std::uint32_t row = table_.find(task.announcement->pool, task.server.view());
   if (row == ServerTable::kNone || !table_[row].decision().is_kept() || table_[row].gaps.evidence_.is_overdue) return;
   Server& server = table_[row];
-  const ServerTraffic& traffic = server.traffic;
+  const ServerTraffic& traffic = server.traffic();
   const bool is_unanswered = traffic.last().retries > 0 || (traffic.is_http() && traffic.unanswered() > 0);
   if (is_unanswered || server.observed().check_reach == haproxy::CheckReach::kUnreachable) doubt(now, server, true);
 }

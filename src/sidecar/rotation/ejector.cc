@@ -9,6 +9,11 @@
 namespace shoal::sidecar {
 namespace {
 
+constexpr double kEvidenceOfOverload = 5;
+constexpr double kHarmMin = 0.05;
+constexpr Duration kDelayOfOverload = 400ms;
+constexpr Duration kClientsMoveWithin = 10s;
+
 bool is_judged(const Server& server) { return server.observed().in_rotation() && !server.ejection.is_active(); }
 
 std::uint32_t whole_number(double count) { return static_cast<std::uint32_t>(std::min(count, 4e9)); }
@@ -21,41 +26,104 @@ void end_ejection(Instant now, Server& server, std::string_view why, Reporter& r
 
 }  // namespace
 
-FixedString<255> ejection_reason(const EjectionState& state) {
-  if (state.cause == Outlier::kStalls)
-    return joined("it answered none of its last ", state.own.requests, " requests, while its peers answered");
-  return joined("it failed ", state.own.errors, " of ", state.own.requests, " requests, its peers ", state.peers.errors,
-                " of ", state.peers.requests);
+FixedString<255> ejection_reason(const OutlierFacts& facts) {
+  const std::uint32_t requests = whole_number(facts.own.requests);
+  if (facts.cause == Outlier::kStalls)
+    return joined("it answered none of its last ", requests, " requests, while its peers answered");
+  if (facts.cause == Outlier::kSlow)
+    return joined("it is slow: its requests waited ", facts.own_ms, " ms, its peers' ", facts.peers_ms, " ms");
+  return joined(facts.cause == Outlier::kAborts ? "it did not complete " : "it failed ", whole_number(facts.own.bad),
+                " of ", requests, " requests, its peers ", whole_number(facts.peers.bad), " of ",
+                whole_number(facts.peers.requests));
 }
 
-void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows) {
-  if (rows.empty()) return;
-  const PoolFact* const fact = catalog_.find(table_[rows[0]].backend.view());
+bool Ejector::is_on_for(Outlier cause, std::string_view backend) const {
+  if (cause != Outlier::kSlow && is_on(backend)) return true;
+  return cause >= Outlier::kStalls && options_.may_change_haproxy() && options_.eject.is_on_for_slow(backend);
+}
+
+BackendSample Ejector::sample(Instant now, std::span<const std::uint32_t> rows) {
+  const std::string_view name = table_[rows[0]].backend.view();
   BackendSample backend;
-  backend.hashes_urls = fact != nullptr && haproxy::is_one_of(fact->algorithm.view(), "uri url_param hash");
+  if (const PoolFact* const fact = catalog_.find(name)) {
+    backend.hashes_urls = haproxy::is_one_of(fact->algorithm.view(), "uri url_param hash");
+    backend.hashes_clients = haproxy::is_one_of(fact->algorithm.view(), "source hdr rdp-cookie");
+  }
+  backend.ejects_slow = is_on_for(Outlier::kSlow, name);
+  if (backend.ejects_slow) backend.slow_above = options_.eject.slow_above;
   for (const std::uint32_t row : rows) {
     Server& server = table_[row];
     if (is_judged(server)) {
-      server.outlier.add_to(backend, now, server.traffic);
+      server.outlier().add_to(backend, now, server.traffic());
     } else {
-      server.outlier = {};
-      server.traffic.forget_unanswered();
+      server.stats->start_afresh();
     }
   }
+  return backend;
+}
+
+void Ejector::pause_if_overloaded(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual) {
+  Backend& backend = backends_[table_[rows[0]].backend_number];
+  double harm = 0;
+  for (const std::uint32_t row : rows) harm += table_[row].ejection.is_active() ? table_[row].ejection.harm : 0;
+  const double before = backend.since_ejection.requests;
+  GroupLoad others(usual, {kEvidenceOfOverload, std::max(harm, kHarmMin), kDelayOfOverload});
+  for (const std::uint32_t row : rows) {
+    if (!is_judged(table_[row])) continue;
+    others.add(table_[row].traffic());
+    backend.since_ejection.add(TrafficSums::of(table_[row].traffic().last()));
+  }
+  if (backend.since_ejection.requests == before || !others.is_overloaded(backend.since_ejection)) return;
+  for (const std::uint32_t row : rows) {
+    EjectionState& state = table_[row].ejection;
+    if (!state.is_active()) continue;
+    // Each further try costs requests, and saves few where the server still does most of its work.
+    const bool serves_most = state.cause != Outlier::kStalls && state.own.share() < 0.7;
+    state.for_load.begin(now, rng_, serves_most ? 1min : Ejection::kFirstPause);
+    schedule_.plan(row);
+  }
+}
+
+bool Ejector::excuse(Instant now, const Server& server, std::span<const std::uint32_t> rows) {
+  if (!server.outlier().may_blame_clients()) return false;
+  EjectionPause& pause = backends_[server.backend_number].for_clients;
+  const auto has_passed_them_on = [&](std::uint32_t row) {
+    const EjectionState& earlier = table_[row].ejection;
+    const Duration later = server.outlier().failing_since() - earlier.began_at;
+    return earlier.is_active() && earlier.may_blame_clients && later > Duration{} && later < kClientsMoveWithin;
+  };
+  if (now >= pause.until && std::any_of(rows.begin(), rows.end(), has_passed_them_on)) {
+    pause.begin(now, rng_);
+    schedule_.plan_all();
+  }
+  return now < pause.until || server.outlier().blames_clients();
+}
+
+void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual) {
+  const BackendSample backend = sample(now, rows);
+  const bool has_ejected =
+      std::any_of(rows.begin(), rows.end(), [this](std::uint32_t row) { return table_[row].ejection.is_active(); });
+  if (has_ejected) pause_if_overloaded(now, rows, usual);
   // A broken URL moves on to the next server, and would take one after the other out.
-  const auto is_ejected = [this](std::uint32_t row) { return table_[row].ejection.is_active(); };
-  bool may_propose = is_on(table_[rows[0]].backend.view()) &&
-                     (!backend.hashes_urls || std::none_of(rows.begin(), rows.end(), is_ejected));
+  bool may_propose = !(backend.hashes_urls && has_ejected);
   for (const std::uint32_t row : rows) {
     Server& server = table_[row];
     if (!is_judged(server)) continue;
-    const Health before = server.outlier.health(now);
-    const Outlier verdict = server.outlier.judge(now, server.traffic, backend, server.ejection.level(now) > 0);
-    if (server.outlier.health(now) != before) schedule_.plan(row);
+    const Health before = server.outlier().health(now);
+    const Outlier verdict = server.stats->outlier.judge(now, server.traffic(), backend, server.ejection.level(now) > 0);
+    if (server.outlier().health(now) != before) schedule_.plan(row);
     // Only one that would be brought back afterwards.
     if (verdict == Outlier::kNo || !may_propose || server.decision().goal != Goal::kInRotation) continue;
-    server.ejection.is_proposed = true;
-    server.ejection.cause = verdict;
+    if (!is_on_for(verdict, server.backend.view()) || (verdict == Outlier::kFails && excuse(now, server, rows)))
+      continue;
+    EjectionState& state = server.ejection;
+    if (now < state.for_load.until) continue;
+    static_cast<OutlierFacts&>(state) = OutlierFacts::of(verdict, server.outlier(), server.traffic());
+    state.harm = verdict == Outlier::kSlow     ? 0
+                 : verdict == Outlier::kStalls ? 1.0 / backend.servers
+                                               : state.own.bad / (state.own + state.peers).requests;
+    state.may_blame_clients = verdict == Outlier::kFails && server.outlier().may_blame_clients();
+    state.is_proposed = true;
     schedule_.plan(row);
     may_propose = !backend.hashes_urls;
   }
@@ -63,14 +131,13 @@ void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows) {
 
 void Ejector::eject(Instant now, Server& server, Reporter& report) {
   EjectionState& state = server.ejection;
-  const OutlierDetector& seen = server.outlier;
-  state.begin(now, rng_);
-  state.own = {whole_number(seen.own().requests), whole_number(seen.own().failures)};
-  state.peers = {whole_number(seen.peers().requests), whole_number(seen.peers().failures)};
-  if (state.cause == Outlier::kStalls) state.own.requests = server.traffic.unanswered();
-  server.outlier = {};
-  server.traffic.forget_unanswered();
-  ++ejections_[server.backend_number];
+  backends_[server.backend_number].since_ejection = {};
+  state.began_at = now;
+  state.may_be_cold = state.cause != Outlier::kFails && state.level(now) == 0;
+  // Each return of a slow server delays some requests, and more often would show in the 99th percentile.
+  state.begin(now, rng_, state.cause == Outlier::kSlow ? 2 : 1);
+  server.stats->start_afresh();
+  ++backends_[server.backend_number].ejections;
   report.status_changed(server);
   if (Event* const event = report.log(EventKind::kServerEjected, server, ejection_reason(state).view())) {
     event->pause = state.until() - now;
@@ -78,9 +145,17 @@ void Ejector::eject(Instant now, Server& server, Reporter& report) {
 }
 
 bool Ejector::end_if_over(Instant now, Server& server, Reporter& report) const {
-  const bool is_due = now >= server.ejection.until();
-  if (!server.ejection.is_active() || (!is_due && is_on(server.backend.view()))) return false;
-  end_ejection(now, server, is_due ? "its ejection time is over" : "haproxy.eject is off now", report);
+  const EjectionState& state = server.ejection;
+  if (!state.is_active()) return false;
+  const Backend& backend = backends_[server.backend_number];
+  std::string_view why;
+  if (now < backend.for_clients.until && state.may_blame_clients) why = "its failures have moved on with its clients";
+  if (now < state.for_load.until) why = "the other servers do no better without it";
+  if (!is_on_for(state.cause, server.backend.view()))
+    why = state.cause == Outlier::kSlow ? "haproxy.eject_slow is off now" : "haproxy.eject is off now";
+  if (now >= state.until()) why = "its ejection time is over";
+  if (why.empty()) return false;
+  end_ejection(now, server, why, report);
   return true;
 }
 

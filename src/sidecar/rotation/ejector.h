@@ -3,6 +3,9 @@
 //
 // An ejected server is taken out like any other, with weight 0 and maintenance. So its requests go on, its bound
 // clients move, it does not look like an operator's, and the next sidecar brings it back.
+//
+// An ejection that does not help is undone: the other servers cannot carry the load, or the failures have moved on with
+// the clients. It is not repeated for a while.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +13,7 @@
 
 #include "base/containers.h"
 #include "base/rng.h"
+#include "sidecar/policy/load.h"
 #include "sidecar/table/backend_catalog.h"
 #include "sidecar/table/plan_schedule.h"
 #include "sidecar/table/reporter.h"
@@ -26,14 +30,27 @@ class Ejector {
     return options_.may_change_haproxy() && options_.eject.is_on(backend);
   }
   /// The counters of these rows, which are one backend's, have been read.
-  void on_counters(Instant now, std::span<const std::uint32_t> rows);
+  void on_counters(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual);
   // Before and after each decision about the server. True if its ejection has just ended.
   [[nodiscard]] bool end_if_over(Instant now, Server& server, Reporter& report) const;
   [[nodiscard]] bool follow_decision(Instant now, Server& server, Reporter& report);
 
-  [[nodiscard]] std::uint64_t ejections(std::uint32_t backend_number) const { return ejections_[backend_number]; }
+  [[nodiscard]] std::uint64_t ejections(std::uint32_t backend_number) const {
+    return backends_[backend_number].ejections;
+  }
 
  private:
+  struct Backend {
+    std::uint64_t ejections;
+    TrafficSums since_ejection;  // Of the servers that stayed.
+    EjectionPause for_clients;
+  };
+
+  [[nodiscard]] bool is_on_for(Outlier cause, std::string_view backend) const;
+  [[nodiscard]] BackendSample sample(Instant now, std::span<const std::uint32_t> rows);
+  void pause_if_overloaded(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual);
+  /// For a server that fails. True if it stays because of its bound clients.
+  [[nodiscard]] bool excuse(Instant now, const Server& server, std::span<const std::uint32_t> rows);
   void eject(Instant now, Server& server, Reporter& report);
 
   const Options& options_;
@@ -41,10 +58,10 @@ class Ejector {
   PlanSchedule& schedule_;
   const BackendCatalog& catalog_;
   Rng rng_;
-  ZeroedArray<std::uint64_t> ejections_{ServerTable::kBackendsMax + 1};
+  ZeroedArray<Backend> backends_{ServerTable::kBackendsMax + 1};
 };
 
-/// Why it was ejected, for people.
-[[nodiscard]] FixedString<255> ejection_reason(const EjectionState& state);
+/// For people.
+[[nodiscard]] FixedString<255> ejection_reason(const OutlierFacts& facts);
 
 }  // namespace shoal::sidecar

@@ -34,6 +34,7 @@ Rotation::Rotation(const GoalInputs& inputs, Endpoints& endpoints, ShareRules& r
       probes_(inputs.registry, table, connects, schedule),
       ejector_(inputs.options, table, schedule, catalog, rng),
       shares_(inputs.registry, rules, table, schedule),
+      succession_(inputs.registry, rules, table, schedule),
       lost_(table.capacity()),
       candidates_(table.capacity()),
       decisions_(table.capacity()) {}
@@ -57,8 +58,16 @@ void Rotation::on_probe_result(Instant now, std::uint32_t row, const Connect& co
   probes_.on_result(now, row, connect, result);
 }
 
-void Rotation::on_counters(Instant now, std::span<const std::uint32_t> rows) {
-  ejector_.on_counters(now, rows);
+void Rotation::on_counters(Instant now, std::span<const std::uint32_t> rows, std::uint64_t queued) {
+  if (rows.empty()) return;
+  TrafficSums sums;
+  for (const std::uint32_t row : rows) {
+    if (table_[row].observed().in_rotation()) sums.add(TrafficSums::of(table_[row].traffic().last()));
+  }
+  UsualLoad& usual = loads_[table_[rows[0]].backend_number];
+  usual.add(now, sums, queued);
+  ejector_.on_counters(now, rows, usual);
+  succession_.on_counters(now, rows, usual);
   shares_.on_counters(now, rows);
 }
 
@@ -148,7 +157,10 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
     decisions_.emplace_back();
   });
   is_coupled_[backend] = is_coupled;
-  const BackendSummary summary = decide(policy, candidates_.view(), {decisions_.begin(), decisions_.size()}, plan_);
+  const std::uint8_t lenders =
+      policy.rule == nullptr ? 0 : succession_.fill(now, backend, {candidates_.begin(), candidates_.size()}, report);
+  BackendSummary summary = decide(policy, candidates_.view(), {decisions_.begin(), decisions_.size()}, plan_);
+  summary.sides |= lenders;
 
   const bool needs_standby = summary.has_lost_server && summary.healthy < summary.least;
   bool has_standby = false;

@@ -12,6 +12,7 @@
 #include "sidecar/rotation/check_gaps.h"
 #include "sidecar/rotation/ejector.h"
 #include "sidecar/rotation/share_progress.h"
+#include "sidecar/rotation/succession.h"
 #include "sidecar/rotation/suspect_probes.h"
 
 namespace shoal::sidecar {
@@ -35,8 +36,8 @@ class Rotation {
   void on_task_changed(Instant now, std::uint32_t row, const TaskRecord& task);
   /// REQUIRES: the row waits for this connect.
   void on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result);
-  /// The counters of these rows, which are one backend's, have been read.
-  void on_counters(Instant now, std::span<const std::uint32_t> rows);
+  /// The counters of these rows, which are one backend's, have been read. `queued`: in the backend's own queue.
+  void on_counters(Instant now, std::span<const std::uint32_t> rows, std::uint64_t queued = 0);
   /// A line that an earlier sidecar has written. Without a HAProxy to ask, it is all that is known of that server.
   void on_file_server(Instant now, const haproxy::FileServer& line);
   /// Whether a server that HAProxy does not have keeps its row: to be added, or to count as missing from its backend.
@@ -46,6 +47,7 @@ class Rotation {
   [[nodiscard]] ShareProgress& shares() { return shares_; }
   [[nodiscard]] const ShareProgress& shares() const { return shares_; }
   [[nodiscard]] const Ejector& ejector() const { return ejector_; }
+  [[nodiscard]] const Succession& succession() const { return succession_; }
 
  private:
   [[nodiscard]] BackendPolicy policy_of(Instant now, std::uint32_t backend) const;
@@ -66,6 +68,8 @@ class Rotation {
   SuspectProbes probes_;
   Ejector ejector_;
   ShareProgress shares_;
+  Succession succession_;
+  ZeroedArray<UsualLoad> loads_{ServerTable::kBackendsMax + 1};  // By backend.
   bool is_seen_ = true;
   bool is_atomic_ = false;
   HashChains lost_;  // By backend: rows that are lost, and not replaced yet.

@@ -13,6 +13,15 @@ constexpr Duration kSharesPollPerServer = 1ms;
 
 }  // namespace
 
+void log_side(EventKind kind, const haproxy::BackendName& backend, const share::Rule& rule, share::Side side,
+              Reporter& report) {
+  Event* const event = report.log(kind);
+  if (event == nullptr) return;
+  event->pool = backend;
+  if (side < rule.shares.size())
+    event->text = joined<announce::ReasonText>(rule.shares[side].tag, "=", rule.shares[side].value);
+}
+
 void ShareProgress::on_rules_changed(std::string_view backend) {
   for (Server& server : table_.rows()) {
     if (!server.used || !(backend.empty() || server.backend == backend)) continue;
@@ -36,11 +45,7 @@ void ShareProgress::on_decided(std::uint32_t backend, const BackendPolicy& polic
     if (is_empty == ((reported & bit) != 0)) continue;
     reported ^= bit;
     if (!is_empty && (rule.empty() || rule.wanted(side) == 0)) continue;  // The rule has changed.
-    Event* const event = report.log(is_empty ? EventKind::kSideEmpty : EventKind::kSideBack);
-    if (event == nullptr) continue;
-    event->pool = table_.backend_name(backend);
-    if (side == share::kOthers) continue;
-    event->text = joined<announce::ReasonText>(rule.shares[side].tag, "=", rule.shares[side].value);
+    log_side(is_empty ? EventKind::kSideEmpty : EventKind::kSideBack, table_.backend_name(backend), rule, side, report);
   }
 }
 
@@ -59,8 +64,8 @@ void ShareProgress::on_counters(Instant now, std::span<const std::uint32_t> rows
     const bool was_ejected = std::exchange(server.share.was_ejected_, server.ejection.is_active());
     if (std::exchange(server.share.has_older_requests_, false) || task == nullptr) continue;
     SideCounters& counters = rule->counters[task->group.side];
-    counters.add(now, server.traffic.last());
-    if (server.ejection.is_active() && !was_ejected) counters.add_ejection();
+    counters.add(now, server.traffic().last());
+    if (server.ejection.is_active() && !was_ejected) counters.add_ejection(server.ejection.may_be_cold);
   }
 }
 

@@ -14,6 +14,10 @@
 
 namespace shoal::sidecar {
 
+/// An event about one side of a backend's rule.
+void log_side(EventKind kind, const haproxy::BackendName& backend, const share::Rule& rule, share::Side side,
+              Reporter& report);
+
 class ShareProgress {
  public:
   ShareProgress(const Registry& registry, ShareRules& rules, ServerTable& table, PlanSchedule& schedule)

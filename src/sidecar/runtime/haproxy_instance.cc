@@ -200,7 +200,7 @@ void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
     OldProcesses::remember_address(server);
     HealthChecks::on_process_replaced(server);
     SlowStart::on_process_replaced(server);
-    server.traffic.on_process_replaced();
+    if (server.stats != nullptr) server.stats->traffic.on_process_replaced();
     CheckGaps::on_process_replaced(server);
     server.observe_absence();
   }
@@ -224,7 +224,10 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kShowBackend: return backends_.on_names(event.text, report);
     case Kind::kShowPools: return backends_.on_configuration(event.text, report);
     case Kind::kShowTlsFiles: return backends_.on_tls_files(static_cast<haproxy::TlsFiles>(event.tag), event.text);
-    case Kind::kShowCounts: return rotation_.on_counters(now, requests_.on_servers(now, event.text));
+    case Kind::kShowCounts: {
+      const RequestCounter::Reading reading = requests_.on_servers(now, event.text);
+      return rotation_.on_counters(now, reading.rows, reading.queued);
+    }
     case Kind::kShowBackendCounts: return requests_.on_backends(now, event.text);
     case Kind::kShowServersState: return on_table(now, event.text, report);
     case Kind::kShowStat: return on_stat_row(now, event, report);
@@ -304,6 +307,7 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   if (reads_table && has_read_) query_details(now);
   const bool polls_all = reads_table || now >= drains_.next_deadline();
   const bool has_polls = (has_steps || polls_all) && drains_.add_polls(now, polls_all, batch_);
+  requests_.set_alert(now, rotation_.succession().is_alert(now));
   const bool has_counts = has_read_ && requests_.add_queries(now, reads_table, backends_, session_);
   const bool has_shutdowns = has_read_ && shutdowns_.add_commands(session_);
   if (!has_steps && !has_shutdowns && !reads_table && !has_polls && !has_counts) return;

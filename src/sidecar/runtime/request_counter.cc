@@ -16,7 +16,12 @@ constexpr std::size_t kRowsPerCommand = 8;
 }  // namespace
 
 Duration RequestCounter::pause(std::size_t rows, Duration per_row) const {
-  return std::max(options_.eject.is_on_anywhere() ? kCountPauseToEject : kCountPause, per_row * static_cast<int>(rows));
+  return std::max(is_alert_ || options_.eject.is_on_anywhere() ? kCountPauseToEject : kCountPause,
+                  per_row * static_cast<int>(rows));
+}
+
+void RequestCounter::set_alert(Instant now, bool is_alert) {
+  if (!std::exchange(is_alert_, is_alert) && is_alert) backends_poll_.not_before = traffic_poll_.not_before = now;
 }
 
 void RequestCounter::on_info(const haproxy::Info& info) {
@@ -80,8 +85,10 @@ void RequestCounter::on_backends(Instant now, std::string_view reply) {
     if (number == ServerTable::kBackendsMax) continue;
     Backend& backend = backends_[number];
     const haproxy::Totals& totals = row.totals;
-    const std::uint64_t failures = totals.status_5xx + totals.broken + totals.retries + totals.redispatches;
-    const std::uint64_t activity = 2 * (totals.started + totals.answered + failures) - row.in_flight;
+    const std::uint64_t failures = totals.status_5xx + totals.refused + totals.broken + totals.server_aborts +
+                                   totals.retries + totals.redispatches;
+    const std::uint64_t activity = 2 * (totals.started + totals.heads() + totals.status_1xx + failures) - row.in_flight;
+    backend.queued = row.queued;
     may_have_traffic_ = may_have_traffic_ || row.in_flight > 0;
     if (std::exchange(backend.activity, activity) != activity) {
       backend.has_traffic = traffic_poll_.is_needed = backends_poll_.is_needed = true;
@@ -96,7 +103,7 @@ void RequestCounter::on_backends(Instant now, std::string_view reply) {
   }
 }
 
-std::span<const std::uint32_t> RequestCounter::on_servers(Instant now, std::string_view reply) {
+RequestCounter::Reading RequestCounter::on_servers(Instant now, std::string_view reply) {
   if (awaited_ > 0 && --awaited_ == 0) counted_at_ = now;
   rows_.clear();
   haproxy::CountReader reader(reply);
@@ -104,9 +111,10 @@ std::span<const std::uint32_t> RequestCounter::on_servers(Instant now, std::stri
   std::uint32_t shown = 0;
   for (; reader.next(counts) && !rows_.full(); ++shown) {
     const std::uint32_t row = table_.find_shown(counts.backend, counts.server, slots_, options_.registry.server_prefix);
-    if (row == ServerTable::kNone || !table_[row].observed().present) continue;
+    if (row == ServerTable::kNone || !table_[row].observed().present || table_.stats_of(table_[row]) == nullptr)
+      continue;
     rows_.push_back(row);
-    ServerTraffic& traffic = table_[row].traffic;
+    ServerTraffic& traffic = table_[row].stats->traffic;
     traffic.on_counters(now, counts);
     Backend& backend = backends_[table_[row].backend_number];
     backend.totals.requests += traffic.last().requests;
@@ -114,9 +122,14 @@ std::span<const std::uint32_t> RequestCounter::on_servers(Instant now, std::stri
     backend.totals.retries += traffic.last().retries;
     // A stall changes no counter.
     if (traffic.waiting_since() != kNever) backend.has_traffic = traffic_poll_.is_needed = true;
+    if ((traffic.latest().failures > 0.7 && options_.eject.is_on(counts.backend)) ||
+        (traffic.has_backlog() && traffic.last().started > 0 && options_.eject.is_on_for_slow(counts.backend))) {
+      backend.has_failures = failures_poll_.is_needed = true;
+    }
   }
-  backends_[table_.backend_number(counts.backend)].rows = shown;
-  return rows_.view();
+  Backend& backend = backends_[table_.backend_number(counts.backend)];
+  backend.rows = shown;
+  return {rows_.view(), backend.queued};
 }
 
 }  // namespace shoal::sidecar

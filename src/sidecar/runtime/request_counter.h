@@ -28,22 +28,27 @@ struct BackendTotals {
 
 class RequestCounter {
  public:
-  /// With more servers nothing is counted: the reply has half a kilobyte for each.
-  static constexpr std::size_t kServersMax = 5000;
+  static constexpr std::size_t kServersMax = ServerTable::kCountedMax;
 
   RequestCounter(const Options& options, ServerTable& table, const SlotTable& slots)
       : options_(options), table_(table), slots_(slots), rows_(table.capacity()) {}
 
   /// Somebody wants to see all servers' counters.
   void set_wanted(bool is_wanted) { is_wanted_ = is_wanted; }
+  /// The counters are read as often as for ejection.
+  void set_alert(Instant now, bool is_alert);
   /// What `show info` has said last.
   void on_info(const haproxy::Info& info);
   /// Adds the queries that are due. True if there are any. `reads_table`: the batch is sent anyway.
   [[nodiscard]] bool add_queries(Instant now, bool reads_table, const BackendCatalog& backends,
                                  haproxy::RuntimeSession& session);
   void on_backends(Instant now, std::string_view reply);
-  /// The reply for one backend's servers. Returns their rows, valid until the next call.
-  std::span<const std::uint32_t> on_servers(Instant now, std::string_view reply);
+  struct Reading {
+    std::span<const std::uint32_t> rows;  // Valid until the next one.
+    std::uint64_t queued = 0;             // In the backend's own queue.
+  };
+  /// The reply for one backend's servers.
+  Reading on_servers(Instant now, std::string_view reply);
   /// kNever while there is no traffic.
   [[nodiscard]] Instant next_deadline() const;
 
@@ -60,6 +65,7 @@ class RequestCounter {
     BackendTotals totals;
     std::uint64_t activity;  // Sums of its own row's counters, to see that they change.
     std::uint64_t failures;
+    std::uint64_t queued;
     std::uint32_t rows;  // In its last reply, with free slots and others' servers.
     bool has_traffic;    // Since its servers were last asked for.
     bool has_failures;
@@ -85,6 +91,7 @@ class RequestCounter {
   std::uint32_t streams_ = 0;      // Of `show info`.
   bool may_have_traffic_ = false;  // Too little to be sure of, or requests that began long ago.
   bool is_wanted_ = false;
+  bool is_alert_ = false;
   std::uint32_t awaited_ = 0;  // Replies until all servers have been counted.
   Instant counted_at_ = kNever;
 };

@@ -22,7 +22,8 @@ void StepReplies::on_reply(Instant now, const haproxy::SessionEvent& event, Repo
   switch (event.outcome) {
     case Outcome::kDone:
       if (event.command == haproxy::CommandKind::kAddServer) report.log(EventKind::kServerAdded, server);
-      if (event.command == haproxy::CommandKind::kAddServer) server.traffic.on_added(now);
+      if (event.command == haproxy::CommandKind::kAddServer && table_.stats_of(server) != nullptr)
+        server.stats->traffic.on_added(now);
       if (event.command == haproxy::CommandKind::kDelServer) report.log(EventKind::kServerDeleted, server);
       if (event.command == haproxy::CommandKind::kSetAddress) slots_.on_address_accepted(now, server);
       return;

@@ -55,6 +55,10 @@ enum class EventKind : std::uint8_t {
   kSideEmpty,        // pool; text: the tag of a share that has no healthy server; empty: the others
   kSideBack,         // The same, and it has one again.
   kWronglyFailed,    // node, place: gossip calls it failed, and it answers there
+  // See vacancies.h
+  kSideSpills,   // As kSideEmpty.
+  kSpillEnded,   // Likewise.
+  kShareLapsed,  // pool
 };
 
 struct Event {

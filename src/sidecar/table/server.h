@@ -223,6 +223,20 @@ class ShareState {
   bool was_ejected_ = false;
 };
 
+/// Half of what is known of a server, and needed for only as many as are counted. See ServerTable::stats_of.
+struct RequestStats {
+  ServerTraffic traffic;
+  OutlierDetector outlier;
+
+  /// Nothing that it has done so far is held against it.
+  void start_afresh() {
+    outlier = {};
+    traffic.forget_unanswered();
+  }
+};
+
+inline constexpr RequestStats kNoRequestStats{};
+
 class Server {
  public:
   bool used = false;
@@ -242,8 +256,7 @@ class Server {
   CheckState check;
   SavedState saved;
   RampState ramp;
-  ServerTraffic traffic;
-  OutlierDetector outlier;
+  RequestStats* stats = nullptr;  // The table's. Set once its counters have been read, if not before.
   EjectionState ejection;
   ShareState share;
   std::uint64_t dry_run_hash = 0;  // Of the commands that a dry run logged last; 0 = none.
@@ -262,6 +275,8 @@ class Server {
   void set_listed(bool is_listed) { is_listed_ = is_listed; }
 
   [[nodiscard]] const Decision& decision() const { return rotation.decision(); }
+  [[nodiscard]] const ServerTraffic& traffic() const { return (stats != nullptr ? *stats : kNoRequestStats).traffic; }
+  [[nodiscard]] const OutlierDetector& outlier() const { return (stats != nullptr ? *stats : kNoRequestStats).outlier; }
   [[nodiscard]] const Observed& observed() const { return observed_; }
   /// The same, but what the previous process showed while that is being restored.
   [[nodiscard]] const Observed& last_known() const { return saved.exists() ? saved.observed() : observed_; }

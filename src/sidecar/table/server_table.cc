@@ -43,8 +43,14 @@ void ServerTable::erase(std::uint32_t row) {
   --used_;
   by_name_.set(row, 0);
   by_backend_.set(row, 0);
+  if (servers_[row].stats != nullptr) stats_.take_away(static_cast<std::uint32_t>(servers_[row].stats - &stats_[0]));
   servers_[row] = Server{};
   servers_.take_away(row);
+}
+
+RequestStats* ServerTable::stats_of(Server& server) {
+  if (server.stats == nullptr && !stats_.full()) server.stats = &stats_[stats_.put({})];
+  return server.stats;
 }
 
 void ServerTable::claim(std::uint32_t row, std::uint32_t record) {

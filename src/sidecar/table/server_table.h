@@ -17,6 +17,8 @@ class ServerTable {
  public:
   static constexpr std::uint32_t kNone = NameIndex::kNone;
   static constexpr std::uint32_t kBackendsMax = 1024;
+  /// With more servers no requests are counted: HAProxy's reply has half a kilobyte for each.
+  static constexpr std::size_t kCountedMax = 5000;
 
   ServerTable(std::size_t capacity, std::size_t records_max);
 
@@ -29,6 +31,8 @@ class ServerTable {
   /// kNone when full.
   std::uint32_t find_or_add(const haproxy::BackendName& backend, const haproxy::ServerName& name);
   void erase(std::uint32_t row);
+  /// Gives it some if it has none. Null if kCountedMax others have.
+  RequestStats* stats_of(Server& server);
 
   /// The task with this record in the registry claims the row.
   void claim(std::uint32_t row, std::uint32_t record);
@@ -58,6 +62,7 @@ class ServerTable {
 
  private:
   Pool<Server> servers_;
+  Pool<RequestStats> stats_{std::min(servers_.capacity(), kCountedMax)};
   HashChains by_name_;
   std::size_t used_ = 0;
   ZeroedArray<std::uint32_t> claimed_;  // By record: the row plus 1.

@@ -314,6 +314,7 @@ void Registry::take(Instant now, std::uint32_t index, const announce::Departure&
   }
   mark_changed(index);
   if (record.announcement.has_departed()) return;
+  record.crashes.has_died = !word.returns && word.timeout_seconds == 0 && word.generation.start_id != 0;
   if (!word.returns) return end_start(now, index);
   record.announcement.set_outdated(false);
   update_claim(now, index);
@@ -409,6 +410,7 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
     starts_.bury(now, record);
     record.cut_since = kNever;  // That was the other one's.
     record.silence.end();
+    record.crashes.has_died = false;
     record.order = order_of(index, word.generation.start_id);
     record.reachability = Reachability{};
   }

@@ -167,6 +167,13 @@ struct GossipPeer {
   Instant wrongly_failed_at = kNever;  // When it last answered although gossip called it failed (failure_reports.h).
 };
 
+/// What ShareRules has counted of a task.
+struct CrashCount {
+  std::optional<std::uint32_t> of_worker;  // By share::kCrashesTag.
+  bool has_died = false;                   // The task has ended without a drain.
+  bool is_death_counted = false;
+};
+
 struct TaskRecord {
   bool used = false;
   bool by_key = false;  // It stands for a key of etcd, not for a member (kKeyNodePrefix).
@@ -182,8 +189,10 @@ struct TaskRecord {
   GossipPeer peer;
   Silence silence;
 
-  std::optional<TagMarks> tags;                 // From gossip; empty before they are known.
-  share::Group group;                           // By its tags, while there are rules or zones.
+  std::optional<TagMarks> tags;  // From gossip; empty before they are known.
+  share::Group group;            // By its tags, while there are rules or zones.
+  std::uint32_t version = 0;     // Likewise: see TaskOrigin.
+  CrashCount crashes;
   announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.
   Instant doubted_until{};  // Until then a missing key proves nothing: the server leaves only if its endpoint refuses.
   bool is_withdrawn = false;   // Its key is gone because its task wants to leave: the floor does not hold it.

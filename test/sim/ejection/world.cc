@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "support/counting_haproxy.h"
 #include "unit/sidecar/harness.h"
 
 namespace shoal::test::ejection {
@@ -41,6 +42,7 @@ struct Worker {
   // As the sidecar has said.
   Instant ejected_until = kNever;
   Instant returned_at{};
+  Instant undone_at = Instant{} - 1h;
   Duration last_pause{};
   Instant out_since = kNever;
 
@@ -138,25 +140,17 @@ class World {
 
   /// The fake has neither counters nor numbers for its backends.
   void amend(const std::string& line, std::string& answer) {
-    if (line == "show info") answer += "ConnRate: 1\nCumReq: " + std::to_string(streams_) + "\n";
-    if (line.starts_with("show stat 3 4 ") && line != "show stat 3 4 -1") {
-      FakeHaproxy& fake = stage_.haproxy();
-      const int connection = fake.open();
-      answer = fake.feed(connection, "show stat shoal" + line.substr(11) + "\n").bytes;
-      fake.close(connection);
-    }
-    if (line != "show stat -1 2 -1" && line != "show stat 3 4 -1") return;
+    if (answer_by_number(stage_.haproxy(), line, streams_, answer)) return;
     answer = "# pxname,svname,iid,qcur,rtime,scur,stot,hrsp_2xx,hrsp_5xx,wretr,wredis,cookie,algo,\n";
     haproxy::Totals sum;
     for (const Worker& worker : workers_) {
       const FakeHaproxy::Server* const server = server_of(worker);
-      if (server != nullptr && line == "show stat 3 4 -1")
-        answer += stat_row(server->name, worker.totals, worker.in_flight);
+      if (server != nullptr && line == kShowServers) answer += stat_row(server->name, worker.totals, worker.in_flight);
       sum.started += worker.totals.started;
       sum.status_5xx += worker.totals.status_5xx;
       sum.redispatches += worker.totals.redispatches;
     }
-    if (line == "show stat -1 2 -1") answer += stat_row("BACKEND", sum, 0);
+    if (line == kShowBackends) answer += stat_row("BACKEND", sum, 0);
   }
 
   void pass(Duration time) {
@@ -198,6 +192,7 @@ class World {
   void begin(Fault fault, const Worker& chosen) {
     const auto common =
         static_cast<std::uint32_t>(fault == Fault::kAllAlike ? (1 + rng_.below(10)) * 100'000 : rng_.below(10'000));
+    all_failed_until_ = fault == Fault::kAllAlike ? kNever : earlier(all_failed_until_, stage_.now);
     for (Worker& worker : workers_) {
       const bool is_faulty = fault == Fault::kSeveral ? rng_.one_in(2) : fault > Fault::kAllAlike && &worker == &chosen;
       worker.errors_ppm = !is_faulty ? common : fault == Fault::kOneFailsSome ? 300'000 : 1'000'000;
@@ -269,9 +264,16 @@ class World {
     const bool is_one = fault > Fault::kAllAlike && fault != Fault::kSeveral;
     const bool has_room = useful() > std::max(2U, least(static_cast<std::uint32_t>(workers_.size())));
     if (!is_one || !has_room || !serves(chosen) || !chosen.is_member()) return;
+    if (stage_.now - chosen.undone_at < 150s) return;  // Its ejection is paused, the second time for so long.
     const Instant end = stage_.now + (fault == Fault::kOneFailsSome ? 20s : 5s);
     while (serves(chosen) && stage_.now < end) pass(kTick);
     if (serves(chosen)) fail("a failing server stays", chosen);
+  }
+
+  void check_undoing(Worker& worker) {
+    worker.undone_at = stage_.now;
+    const auto has_failed = [&](const Worker& w) { return &w != &worker && w.faulty_until > stage_.now - 2s; };
+    if (all_failed_until_ < stage_.now - 2s && count(has_failed) == 0) fail("an ejection that helps is undone", worker);
   }
 
   void check_events() {
@@ -283,6 +285,7 @@ class World {
       if (event.kind == sidecar::EventKind::kEjectionEnded) {
         worker.ejected_until = kNever;
         worker.returned_at = stage_.now;
+        if (event.text == "the other servers do no better without it") check_undoing(worker);
       }
       if (event.kind != sidecar::EventKind::kServerEjected) continue;
       if (worker.faulty_until < stage_.now - kPeriod)
@@ -330,6 +333,7 @@ class World {
   std::uint64_t streams_ = 0;
   std::uint64_t owed_ = 0;  // Thousandths of a request.
   Instant disturbed_at_{};
+  Instant all_failed_until_{};
   Instant below_since_ = kNever;
   std::string failure_;
 };

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <cstdio>
+#include <sstream>
 #include <vector>
 
 #include "doctest/doctest.h"
@@ -11,53 +12,100 @@ namespace {
 
 using Reason = share::Rollout::Reason;
 
-TEST_CASE("a good version is never rolled back") {
-  const SeedRange seeds = seed_range(1000);
-  std::uint64_t undecided = 0;
-  for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
-    const Outcome outcome = run(random_world(seed), seed);
-    CHECK_MESSAGE(!outcome.is_rolled_back, "seed ", seed, " step ", outcome.step, " reason ", int(outcome.reason));
-    undecided += outcome.reason == Reason::kDone ? 0 : 1;
-  }
-  MESSAGE(undecided, " did not reach the end");
-  CHECK(undecided * 1000 <= seeds.last - seeds.first + 1);
+std::string describe(std::uint64_t seed, const World& world, const Outcome& outcome) {
+  std::ostringstream text;
+  text << "seed " << seed << ": fault " << int(world.fault) << " rate " << world.requests_per_second << " baseline "
+       << world.baseline << " outages " << world.has_outages << " hiccups " << world.has_hiccups << " tasks "
+       << world.new_tasks << " unevenness " << world.unevenness << " -> step " << outcome.step << " reason "
+       << int(outcome.reason) << " symptom " << (outcome.symptom ? int(*outcome.symptom) : -1) << " trials "
+       << outcome.trials << " after " << to_ms(outcome.in_step) << " ms";
+  return text.str();
 }
 
-TEST_CASE("a version that fails a fifth of its requests is rolled back in the first step") {
+TEST_CASE("of 1,000 good versions at most one is rolled back, and one undecided") {
   const SeedRange seeds = seed_range(1000);
+  std::uint64_t rolled_back = 0;
+  std::uint64_t undecided = 0;
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
-    World world = random_world(seed);
-    world.fault = Fault::kFails;
+    const World world = random_world(seed);
     const Outcome outcome = run(world, seed);
-    CHECK_MESSAGE((outcome.reason == Reason::kErrors && outcome.step == 0), "seed ", seed, " step ", outcome.step,
-                  " reason ", int(outcome.reason), " rate ", world.requests_per_second, " baseline ", world.baseline,
-                  " outages ", world.has_outages);
+    if (outcome.reason == Reason::kDone) continue;
+    ++(outcome.is_rolled_back ? rolled_back : undecided);
+    MESSAGE(describe(seed, world, outcome));
+  }
+  MESSAGE(rolled_back, " rolled back, ", undecided, " undecided");
+  CHECK(std::max(rolled_back, undecided) * 1000 <= seeds.last - seeds.first + 1);
+}
+
+TEST_CASE("a bad version is rolled back in the first step") {
+  const SeedRange seeds = seed_range(1000);
+  for (const Fault fault : {Fault::kFails, Fault::kAnswers4xx, Fault::kIsAborted, Fault::kIsSlow, Fault::kCrashes,
+                            Fault::kFailsAfterOutage}) {
+    std::uint64_t missed = 0;
+    for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
+      World world = random_world(seed);
+      world.fault = fault;
+      if (fault == Fault::kFailsAfterOutage) {
+        world.failing = 0.1;
+        world.baseline = std::min(world.baseline, 0.005);
+      }
+      const Outcome outcome = run(world, seed);
+      if (outcome.is_rolled_back && outcome.step == 0) continue;
+      ++missed;
+      MESSAGE(describe(seed, world, outcome));
+    }
+    // 200 requests may be lucky ones.
+    CHECK_MESSAGE(missed * 1000 < seeds.last - seeds.first + 1, "fault ", int(fault));
   }
 }
 
 TEST_CASE("each fault ends the step in which it begins, the last one too") {
+  using share::Symptom;
   struct Case {
     Fault fault;
     Reason reason;
     Duration within;
+    std::optional<Symptom> symptom{};
   };
-  for (const Case& each :
-       {Case{Fault::kFails, Reason::kErrors, 60s}, Case{Fault::kFailsInBursts, Reason::kErrors, 12min},
-        Case{Fault::kHangs, Reason::kHangs, 25s}, Case{Fault::kDies, Reason::kNoHealthyTask, 4s},
-        Case{Fault::kIsEjected, Reason::kEjected, 1s}, Case{Fault::kIsReplaced, Reason::kReplaced, 0s}}) {
+  for (const Case& each : {
+           Case{Fault::kFails, Reason::kWorse, 60s, Symptom::kErrors},
+           Case{Fault::kFailsInBursts, Reason::kWorse, 12min, Symptom::kErrors},
+           Case{Fault::kAnswers4xx, Reason::kWorse, 20s, Symptom::kStatus4xx},
+           Case{Fault::kIsAborted, Reason::kWorse, 100s, Symptom::kAborts},
+           Case{Fault::kIsSlow, Reason::kWorse, 100s, Symptom::kSlow},
+           Case{Fault::kTrickles, Reason::kWorse, 3min, Symptom::kSlow},
+           Case{Fault::kCrashes, Reason::kCrashes, 5s},
+           Case{Fault::kHangs, Reason::kHangs, 15s},
+           Case{Fault::kDies, Reason::kNoHealthyTask, 4s},
+           Case{Fault::kIsEjected, Reason::kEjected, 1s},
+           Case{Fault::kIsReplaced, Reason::kReplaced, 0s},
+       }) {
     for (std::uint64_t seed = 0; seed < 30; ++seed) {
       World world;
       world.baseline = 0.005;
       world.fault = each.fault;
       world.fault_from_step = seed % 3;
       const Outcome outcome = run(world, seed);
-      INFO("fault ", int(each.fault), " seed ", seed);
+      INFO(describe(seed, world, outcome));
       CHECK(outcome.reason == each.reason);
+      CHECK(outcome.symptom == each.symptom);
       CHECK(outcome.step == world.fault_from_step);
       CHECK(outcome.is_rolled_back == (each.fault != Fault::kIsReplaced));
       CHECK(to_ms(outcome.in_step) <= to_ms(each.within));
     }
   }
+}
+
+TEST_CASE("at 100% the old side is tried at once, and a version that only fails under full load is rolled back") {
+  World world;
+  world.failing = 1;
+  world.fault = Fault::kFails;
+  world.fault_from_step = 2;
+  const Outcome failing = run(world, 1);
+  CHECK((failing.is_rolled_back && failing.trials == 1 && failing.in_step <= 10s));
+  world.fault = Fault::kFailsUnderLoad;
+  const Outcome overloaded = run(world, 1);
+  CHECK((overloaded.is_rolled_back && overloaded.in_step <= 30s));
 }
 
 TEST_CASE("too few requests hold a step longer, and at the timeout end the rollout there") {

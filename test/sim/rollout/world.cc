@@ -17,11 +17,13 @@ using share::Rollout;
 
 double uniform(Rng& rng) { return static_cast<double>(rng.next() >> 11) * 0x1p-53; }
 
+double normal(Rng& rng) {
+  const double radius = std::sqrt(-2 * std::log(1 - uniform(rng)));
+  return radius * std::cos(6.283185307 * uniform(rng));
+}
+
 std::uint64_t poisson(Rng& rng, double mean) {
-  if (mean > 30) {
-    const double normal = std::sqrt(-2 * std::log(1 - uniform(rng))) * std::cos(6.283185307 * uniform(rng));
-    return static_cast<std::uint64_t>(std::max(0.0, mean + 0.5 + normal * std::sqrt(mean)));
-  }
+  if (mean > 30) return static_cast<std::uint64_t>(std::max(0.0, mean + 0.5 + normal(rng) * std::sqrt(mean)));
   std::uint64_t count = 0;
   double left = std::exp(mean);
   while ((left *= uniform(rng)) > 1) ++count;
@@ -32,6 +34,10 @@ std::uint64_t poisson(Rng& rng, double mean) {
 struct Weather {
   double error_rate = 0;
   bool hangs = false;
+  double status_4xx = 0;
+  double aborts = 0;
+  double seconds = 0;
+  double body_seconds = 0;
 };
 
 class Simulation {
@@ -41,20 +47,26 @@ class Simulation {
   }
 
   Outcome run() {
-    Instant step_began = now_;
+    std::uint32_t trials = 0;
     Instant judged = now_;
     while (rollout_.phase() != Rollout::Phase::kEnded) {
       if (!rollout_.must_set_rule()) {
         pass_second();
       } else if (!rollout_.has_failed()) {
-        step_began = now_;
+        if (rollout_.phase() == Rollout::Phase::kApplying) step_began_ = now_;
+        trials += rollout_.is_in_trial() ? 1 : 0;
         for (Sidecar& sidecar : sidecars_) restart_counters(sidecar);
       }
       if (!rollout_.has_failed()) judged = now_;
       rollout_.on_look(now_, look());
     }
-    return {rollout_.reason(), rollout_.has_failed(), rollout_.step(), judged - step_began,
-            rollout_.counts().new_side.requests};
+    return {rollout_.reason(),
+            rollout_.has_failed(),
+            rollout_.step(),
+            judged - step_began_,
+            rollout_.counts().new_side.requests,
+            rollout_.symptom(),
+            trials};
   }
 
  private:
@@ -65,8 +77,7 @@ class Simulation {
 
   static share::RolloutPlan plan_of(const World& world) {
     share::RolloutPlan plan;
-    plan.steps = {{500, "5%"}, {2500, "25%"}, {share::kWhole, "100%"}};
-    plan.rollback_rule = "0%";
+    plan.steps = {500, 2500, share::kWhole};
     plan.hold = world.hold;
     return plan;
   }
@@ -74,12 +85,11 @@ class Simulation {
   [[nodiscard]] bool has(Fault fault) const {
     return world_.fault == fault && rollout_.step() >= world_.fault_from_step;
   }
-  [[nodiscard]] std::uint16_t amount() const { return rollout_.plan().steps[rollout_.step()].amount; }
+  [[nodiscard]] std::uint16_t amount() const { return rollout_.amount(); }
 
   void restart_counters(Sidecar& sidecar) {
     sidecar.look.counting_id = rng_.next();
-    sidecar.look.counts = {};
-    sidecar.look.new_ejections = 0;
+    sidecar.look.new_side.counts = sidecar.look.old_side.counts = {};
   }
 
   Weather weather(std::uint32_t tasks, Instant& hiccup_until) {
@@ -88,17 +98,63 @@ class Simulation {
     if (now_ < hiccup_until) good *= 1 - 1.0 / tasks;
     const bool is_outage = now_ < outage_until_;
     if (is_outage) good *= 1 - outage_.error_rate;
-    return {1 - good, is_outage && outage_.hangs};
+    if (has(Fault::kFailsAfterOutage) && now_ - step_began_ > 1s && now_ - step_began_ <= 7s) good = 0;
+    const double status_4xx = world_.not_found * (world_.is_noisy ? 0.5 + uniform(rng_) : 1);
+    return {1 - good, is_outage && outage_.hangs, status_4xx, 0.002, world_.response_seconds};
   }
 
-  void serve(const Weather& weather, double mean, Counts& counts, std::uint32_t& unanswered) {
-    if (weather.hangs) {
-      unanswered += static_cast<std::uint32_t>(poisson(rng_, mean));
-      return;
+  Weather new_weather() {
+    Weather fresh = weather(world_.new_tasks, new_hiccup_until_);
+    fresh.seconds *= world_.slowdown;
+    if (now_.time_since_epoch() < world_.cold_start ||
+        new_requests_ < std::uint64_t{world_.cold_requests} * world_.new_tasks) {
+      fresh.seconds += 3;
+      fresh.aborts = 0.3;
     }
-    const std::uint64_t failures = poisson(rng_, mean * weather.error_rate);
-    counts += {failures + poisson(rng_, mean * (1 - weather.error_rate)), failures};
-    unanswered = static_cast<std::uint32_t>(poisson(rng_, mean * world_.response_seconds));
+    if (has(Fault::kFails) || has(Fault::kFailsAfterOutage) || (has(Fault::kFailsUnderLoad) && amount() > 7500)) {
+      fresh.error_rate += (1 - fresh.error_rate) * world_.failing;
+    }
+    if (has(Fault::kFailsInBursts) && now_.time_since_epoch() % 10s < 2s) fresh.error_rate = 1;
+    if (has(Fault::kAnswers4xx)) fresh.status_4xx = 1;
+    if (has(Fault::kIsAborted)) fresh.aborts = 0.9;
+    if (has(Fault::kIsSlow)) fresh.seconds = std::max(3.0, 60 * world_.response_seconds);
+    if (has(Fault::kTrickles)) fresh.body_seconds = std::max(3.0, 60 * world_.response_seconds);
+    fresh.hangs = fresh.hangs || has(Fault::kHangs);
+    return fresh;
+  }
+
+  /// The mean of so many response times, as a factor on their long-run mean.
+  double time_factor(std::uint64_t requests) {
+    const std::uint64_t drawn = std::clamp<std::uint64_t>(requests, 1, 8);  // Fewer draws only make it more uneven.
+    double sum = 0;
+    for (std::uint64_t i = 0; i < drawn; ++i)
+      sum += std::exp(world_.unevenness * (normal(rng_) - world_.unevenness / 2));
+    return sum / static_cast<double>(drawn);
+  }
+
+  /// Returns how many requests have ended.
+  std::uint64_t serve(const Weather& weather, double mean, share::SideLook& side) {
+    if (weather.hangs) {
+      side.in_flight += static_cast<std::uint32_t>(poisson(rng_, mean));
+      return 0;
+    }
+    side.in_flight = static_cast<std::uint32_t>(poisson(rng_, mean * (weather.seconds + weather.body_seconds)));
+    Counts ended;
+    const auto take = [&](double part) {
+      const std::uint64_t count = poisson(rng_, mean * part);
+      mean *= 1 - part;
+      ended.requests += count;
+      return count;
+    };
+    ended.failures = take(weather.error_rate);
+    ended.aborts = take(weather.aborts);
+    ended.status_4xx = take(weather.status_4xx);
+    take(1);
+    ended.timed = ended.requests;
+    ended.time_ms = static_cast<std::uint64_t>(1000 * weather.seconds * time_factor(ended.timed) *
+                                               static_cast<double>(ended.timed));
+    side.counts += ended;
+    return ended.requests;
   }
 
   void pass_second() {
@@ -109,16 +165,14 @@ class Simulation {
       outage_ = {std::min(1.0, 1.5 * uniform(rng_)), rng_.one_in(4)};
     }
     const Weather old = weather(world_.old_tasks, old_hiccup_until_);
-    Weather fresh = weather(world_.new_tasks, new_hiccup_until_);
-    if (has(Fault::kFails)) fresh.error_rate += (1 - fresh.error_rate) * world_.failing;
-    if (has(Fault::kFailsInBursts) && now_.time_since_epoch() % 10s < 2s) fresh.error_rate = 1;
-    fresh.hangs = fresh.hangs || has(Fault::kHangs);
+    const Weather fresh = new_weather();
     const double all = world_.requests_per_second / static_cast<double>(world_.sidecars);
     const double part = has(Fault::kDies) ? 0 : static_cast<double>(amount()) / share::kWhole;
     for (Sidecar& sidecar : sidecars_) {
-      serve(fresh, all * part, sidecar.look.counts.new_side, sidecar.look.new_unanswered);
-      serve(old, all * (1 - part), sidecar.look.counts.old_side, sidecar.look.old_unanswered);
-      if (has(Fault::kIsEjected)) sidecar.look.new_ejections = 1;
+      new_requests_ += serve(fresh, all * part, sidecar.look.new_side);
+      serve(old, all * (1 - part), sidecar.look.old_side);
+      if (has(Fault::kIsEjected)) sidecar.look.new_side.counts.ejections = 1;
+      if (has(Fault::kCrashes) && now_.time_since_epoch() % 5s == 0s) ++sidecar.look.new_side.counts.crashes;
       if (!world_.has_churn || !rng_.one_in(200)) continue;
       sidecar.silent_until = now_ + rng_.below(10s);
       if (rng_.one_in(2)) restart_counters(sidecar);
@@ -128,10 +182,10 @@ class Simulation {
   share::RolloutLook look() {
     share::RolloutLook look{has(Fault::kIsReplaced), true, {}};
     for (Sidecar& sidecar : sidecars_) {
-      sidecar.look.new_tasks = world_.new_tasks;
-      sidecar.look.new_healthy = has(Fault::kDies) ? 0 : world_.new_tasks;
-      sidecar.look.old_tasks = world_.old_tasks;
-      sidecar.look.old_possible = share::kWhole - amount();
+      sidecar.look.new_side.tasks = world_.new_tasks;
+      sidecar.look.new_side.healthy = has(Fault::kDies) ? 0 : world_.new_tasks;
+      sidecar.look.old_side.tasks = sidecar.look.old_side.healthy = world_.old_tasks;
+      sidecar.look.old_side.possible = share::kWhole - amount();
       look.is_applied = look.is_applied && now_ >= sidecar.silent_until;
       if (now_ >= sidecar.silent_until) look.sidecars.push_back(sidecar.look);
     }
@@ -143,6 +197,8 @@ class Simulation {
   Instant now_{};
   Rollout rollout_;
   std::vector<Sidecar> sidecars_;
+  Instant step_began_{};
+  std::uint64_t new_requests_ = 0;
   Weather outage_;
   Instant outage_until_{};
   Instant old_hiccup_until_{};
@@ -166,6 +222,11 @@ World random_world(std::uint64_t seed) {
   world.has_outages = rng.one_in(2);
   world.has_hiccups = rng.one_in(2);
   world.has_churn = rng.one_in(2);
+  world.not_found = rng.one_in(2) ? 0.4 * uniform(rng) : 0;
+  world.unevenness = 2 * uniform(rng);
+  world.slowdown = 0.5 + 1.5 * uniform(rng);
+  if (rng.one_in(2)) world.cold_start = rng.below(std::min<Duration>(world.hold, 1min) * 3 / 4);
+  if (rng.one_in(2)) world.cold_requests = static_cast<std::uint32_t>(rng.below(6));
   return world;
 }
 

@@ -9,7 +9,22 @@
 
 namespace shoal::test::rollout {
 
-enum class Fault : std::uint8_t { kNone, kFails, kFailsInBursts, kHangs, kDies, kIsEjected, kIsReplaced };
+enum class Fault : std::uint8_t {
+  kNone,
+  kFails,
+  kFailsInBursts,
+  kHangs,
+  kDies,
+  kIsEjected,
+  kIsReplaced,
+  kAnswers4xx,
+  kIsAborted,
+  kIsSlow,    // 3 s until the head, or 60 times as long.
+  kTrickles,  // Likewise for the body.
+  kCrashes,
+  kFailsAfterOutage,  // Both sides fail everything for 6 s, early in the step.
+  kFailsUnderLoad,    // Only with more than three quarters of the requests.
+};
 
 struct World {
   double requests_per_second = 100;  // At all sidecars together.
@@ -23,6 +38,11 @@ struct World {
   bool has_outages = false;  // About every 2 minutes, both sides fail up to all requests, or hang, for up to 10 s.
   bool has_hiccups = false;  // About every 10 minutes, each task fails all its requests for a second or two.
   bool has_churn = false;    // Sidecars fall silent for a while, and come back with or without their counters.
+  double not_found = 0;      // The share of 4xx on both sides.
+  double unevenness = 0;     // Of response times: the standard deviation of their logarithm.
+  double slowdown = 1;       // Of the new side.
+  Duration cold_start{};     // For so long at first, the new side takes 3 s more, and a third of its clients give up.
+  std::uint32_t cold_requests = 0;  // So do that many first requests of each new task.
   Fault fault = Fault::kNone;
   double failing = 0.2;  // kFails: of the new side's requests.
   std::size_t fault_from_step = 0;
@@ -37,6 +57,8 @@ struct Outcome {
   std::size_t step;
   Duration in_step;  // Until the verdict.
   std::uint64_t new_requests;
+  std::optional<share::Symptom> symptom;
+  std::uint32_t trials;
 };
 
 [[nodiscard]] Outcome run(const World& world, std::uint64_t seed);

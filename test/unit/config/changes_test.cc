@@ -60,7 +60,7 @@ TEST_CASE("every setting of the list reaches its field") {
            "gossip.join = \"10.0.0.1\"\ngossip.allow = \"10.0.0.0/8\"\nsidecar.solicit_interval = \"7s\"\n"
            "log.level = \"error\"\n[haproxy]\nbackends = \"web\"\nadopt = \"c*\"\nserver_options = \"check\"\n"
            "reconcile_interval = \"9s\"\ngrace = \"11s\"\nremoval_floor = \"1%\"\neject = true\n"
-           "shares = 'api v=2 1%'\naccept_shares = false\nprefer = 'zone'\n"
+           "shares = 'api v=2 1%'\naccept_shares = false\nprefer = 'zone'\neject_slow = '1s'\n"
            "[haproxy.backend.web]\nshare = 'v=3 5%'\n"
            "eject = false\nmembers = \"10.0.0.0/8\"\nserver_options = \"check\"\n"),
       in_force);
@@ -69,6 +69,7 @@ TEST_CASE("every setting of the list reaches its field") {
                                  [](const Setting& s) { return s.same_as.empty() && can_change(s); });
   CHECK(changes.taken.size() == static_cast<std::size_t>(all));
   const Config& now = in_force.config;
+  CHECK(now.haproxy.eject_slow == 1s);
   CHECK(now.gossip.join.size() == 1);
   CHECK(now.gossip.allow.size() == 1);
   CHECK(now.sidecar.solicit_interval == 7s);

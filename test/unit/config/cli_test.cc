@@ -307,6 +307,15 @@ TEST_CASE("share and rollout take a backend, tags and shares") {
   CHECK(good({"rollout", "web", "version=v2"}).steps == std::vector<std::uint16_t>{500, 2500, 10000});
   CHECK(good({"rollout", "web", "version=v2", "--steps", "0.5,50%"}).steps == std::vector<std::uint16_t>{50, 5000});
   CHECK(says({"rollout", "web", "version=v2", "--steps", "25,5"}, "above the one before"));
+  CHECK(good({"rollout", "web", "v=2", "--steps", "5,5%,25 %"}).steps == std::vector<std::uint16_t>{550, 2500});
+  CHECK(good({"rollout", "web", "v=2", "--steps", "5,25%"}).steps == std::vector<std::uint16_t>{500, 2500});
+  CHECK(good({"rollout", "web", "v=2", "--steps", "2,5; 25"}).steps == std::vector<std::uint16_t>{250, 2500});
+  CHECK(good({"share", "web", "v=2", "0.5"}).notes.size() == 1);
+  CHECK(good({"share", "web", "v=2", "0.5", "%"}).notes.empty());
+  const auto limits = good({"rollout", "web", "v=2", "--max-slowdown", "1.5", "--max-4xx-rise", "off"}).limits;
+  CHECK((limits.slowdown == 1.5 && !limits.rise_of_4xx && limits.rise_of_aborts));
+  CHECK(says({"rollout", "web", "v=2", "--max-slowdown", "50%"}, "a factor above 1"));
+  CHECK(says({"rollout", "web", "v=2", "--check", " "}, "is empty"));
 }
 
 TEST_CASE("mistakes in such a command are named, a key never") {

@@ -16,9 +16,9 @@ using namespace shoal::haproxy;
 TEST_CASE("counters are found in any order, among other columns with quoted commas, in HTTP and TCP mode") {
   Rng rng(1);
   for (int round = 0; round < 500; ++round) {
-    std::vector<std::string> names = {"svname", "qcur",     "scur",     "stot",     "econ",     "eresp",
-                                      "wretr",  "wredis",   "sid",      "hrsp_1xx", "hrsp_2xx", "hrsp_3xx",
-                                      "rtime",  "hrsp_4xx", "hrsp_5xx", "ttime"};
+    std::vector<std::string> names = {"svname",   "qcur",       "scur",     "stot",     "econ",     "eresp", "wretr",
+                                      "wredis",   "sid",        "hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "rtime", "hrsp_4xx",
+                                      "hrsp_5xx", "hrsp_other", "srv_abrt", "cli_abrt", "lbtot",    "bout",  "ttime"};
     names.resize(names.size() + rng.below(80), "other");
     rng.shuffle(std::span(names));
     const bool is_http = rng.one_in(2);
@@ -40,9 +40,17 @@ TEST_CASE("counters are found in any order, among other columns with quoted comm
     CHECK(row.in_flight == value["qcur"] + value["scur"]);
     CHECK(row.response_ms == value[is_http ? "rtime" : "ttime"]);
     CHECK(row.totals.started == value["stot"]);
-    CHECK(row.totals.answered == value["hrsp_1xx"] + value["hrsp_2xx"] + value["hrsp_3xx"] + value["hrsp_4xx"]);
-    CHECK(row.totals.status_5xx == value["hrsp_5xx"]);
-    CHECK(row.totals.broken == value["econ"] + value["eresp"]);
+    CHECK(row.totals.answered == value["hrsp_2xx"] + value["hrsp_3xx"]);
+    CHECK(row.totals.status_1xx == value["hrsp_1xx"]);
+    CHECK(row.totals.status_4xx == value["hrsp_4xx"]);
+    CHECK(row.totals.status_3xx == value["hrsp_3xx"]);
+    CHECK(row.totals.status_5xx == value["hrsp_5xx"] + value["hrsp_other"]);
+    CHECK(row.totals.refused == value["econ"]);
+    CHECK(row.totals.broken == value["eresp"]);
+    CHECK(row.totals.server_aborts == value["srv_abrt"]);
+    CHECK(row.totals.client_aborts == value["cli_abrt"]);
+    CHECK(row.totals.balanced == value["lbtot"]);
+    CHECK(row.totals.bytes_out == value["bout"]);
     CHECK(row.totals.retries == value["wretr"]);
     CHECK(row.totals.redispatches == value["wredis"]);
     CHECK(!reader.next(row));

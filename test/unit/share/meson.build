@@ -1,6 +1,8 @@
 # share: one doctest binary; each *_test.cc mirrors a file of src/share/.
 unit_share_sources = files(
+  'comparison_test.cc',
   'judge_test.cc',
+  'rollout_plan_test.cc',
   'rollout_test.cc',
   'rule_book_test.cc',
   'rule_sync_test.cc',

@@ -18,15 +18,17 @@ struct RolloutStage {
     if (rollout.must_set_rule()) look();
     while (now - began < most && !rollout.must_set_rule() && rollout.phase() != Phase::kEnded) {
       now += 1s;
-      sidecar.counts += {new_side, {950, 0}};
+      sidecar.new_side.counts += new_side;
+      sidecar.old_side.counts += old_side;
       look();
     }
     return now - began;
   }
 
   Instant now{};
-  Rollout rollout{{{{500, "5%"}, {10000, "100%"}}, "0%", 30s, 2min, 200, {}}, now};
-  SidecarLook sidecar{"proxy", 1, {}, 0, 2, 4, 2, 0, 0, 9500};
+  Rollout rollout{{{500, 10000}, 30s, 2min, 200}, now};
+  SidecarLook sidecar{"proxy", 1, {{}, 2, 2}, {{}, 4, 4, 0, 0, 9500}};
+  Counts old_side{950, 0};
   bool is_applied = true;
   bool is_replaced = false;
 };
@@ -37,7 +39,7 @@ TEST_CASE_FIXTURE(RolloutStage, "each step is held, from when all sidecars have 
   CHECK(rollout.reason() == Reason::kNotApplied);
   is_applied = true;
   CHECK(serve({50, 0}) == 31s);
-  CHECK(rollout.rule() == "100%");
+  CHECK(rollout.amount() == kWhole);
   CHECK(rollout.passed_counts().new_side.requests == 71 * 50);
   CHECK(serve({50, 0}) == 30s);
   CHECK(rollout.phase() == Phase::kEnded);
@@ -45,19 +47,19 @@ TEST_CASE_FIXTURE(RolloutStage, "each step is held, from when all sidecars have 
 }
 
 TEST_CASE_FIXTURE(RolloutStage, "requests from before the step, or under another id, prove nothing") {
-  sidecar.counts.new_side = {5000, 0};
+  sidecar.new_side.counts = {5000, 0};
   serve({1, 0}, 10s);
   sidecar.counting_id = 2;
-  sidecar.counts.new_side = {9000, 0};
+  sidecar.new_side.counts = {9000, 0};
   CHECK(serve({1, 0}) == 140s);
   CHECK(rollout.reason() == Reason::kFewRequests);
-  CHECK(rollout.rule() == "5%");
+  CHECK(rollout.amount() == 500);
 }
 
 TEST_CASE_FIXTURE(RolloutStage, "a rollback waits for the sidecars, but not for ever") {
   CHECK(serve({50, 25}) < 10s);
-  CHECK(rollout.reason() == Reason::kErrors);
-  CHECK(rollout.rule() == "0%");
+  CHECK(rollout.reason() == Reason::kWorse);
+  CHECK(rollout.amount() == 0);
   is_applied = false;
   CHECK(serve({}) == 10s);
   CHECK(rollout.phase() == Phase::kEnded);
@@ -67,24 +69,91 @@ TEST_CASE_FIXTURE(RolloutStage, "a rollback waits for the sidecars, but not for 
 TEST_CASE_FIXTURE(RolloutStage, "a step with a burst of errors passes by a later stretch") {
   serve({50, 50}, 3s);
   CHECK(serve({50, 0}) == 57s);
-  CHECK(rollout.rule() == "100%");
+  CHECK(rollout.amount() == kWhole);
 }
 
 TEST_CASE_FIXTURE(RolloutStage, "tasks that die, hang or are ejected are rolled back without an error") {
   serve({50, 0}, 2s);
   Reason expected = Reason::kNoHealthyTask;
-  SUBCASE("die") { sidecar.new_healthy = 0; }
+  SUBCASE("die") { sidecar.new_side.healthy = 0; }
   SUBCASE("hang") {
-    sidecar.new_unanswered = 3;
+    sidecar.new_side.in_flight = 3;
     expected = Reason::kHangs;
   }
+  SUBCASE("crash") {
+    sidecar.new_side.counts.crashes = 1;
+    expected = Reason::kCrashes;
+  }
   SUBCASE("are ejected") {
-    sidecar.new_ejections = 1;
+    sidecar.new_side.counts.ejections = 1;
     expected = Reason::kEjected;
   }
   CHECK(serve({}) <= 11s);
   CHECK(rollout.reason() == expected);
-  CHECK(rollout.rule() == "0%");
+  CHECK(rollout.amount() == 0);
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "neither a cold task's ejection nor crashes of both sides roll back") {
+  serve({50, 0}, 2s);
+  sidecar.new_side.counts += {.crashes = 2, .ejections = 2, .cold_ejections = 2};
+  sidecar.old_side.counts.crashes = 4;
+  serve({50, 0});
+  CHECK(rollout.amount() == kWhole);
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "requests that stay open count where the old side's do too, if they are answered") {
+  std::uint64_t answers = 10;
+  SUBCASE("answered") {}
+  SUBCASE("both sides hang") { answers = 0; }
+  sidecar.old_side.in_flight = 5000;
+  old_side = {10, 0};
+  for (int i = 0; i < 60 && rollout.step() == 0; ++i) {
+    sidecar.new_side.in_flight += 10;
+    serve({.timed = answers}, 1s);
+  }
+  CHECK(rollout.amount() == (answers > 0 ? kWhole : 500));
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "a step passes only by a check that began after its hold") {
+  rollout = Rollout({.steps = {500, kWhole}, .hold = 30s, .has_check = true}, now);
+  serve({50, 0}, 9s);
+  CHECK(!rollout.take_due_check(now));
+  serve({50, 0}, 1s);
+  REQUIRE(rollout.take_due_check(now));
+  serve({50, 0}, 25s);
+  CHECK(!rollout.take_due_check(now));
+  rollout.on_check(now, true);
+  serve({50, 0}, 1s);
+  CHECK(rollout.reason() == Reason::kAwaitsCheck);
+  REQUIRE(rollout.take_due_check(now));
+  bool passes = true;
+  SUBCASE("passes") {}
+  SUBCASE("fails") { passes = false; }
+  rollout.on_check(now, passes);
+  look();
+  CHECK(rollout.amount() == (passes ? kWhole : 0));
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "a trial that finds the old side failing too returns to 100% afterwards") {
+  serve({50, 0});
+  sidecar.old_side.possible = 0;
+  old_side = {};
+  CHECK(serve({1000, 1000}) <= 3s);
+  CHECK(rollout.amount() == Rollout::kTrialAmount);
+  sidecar.old_side.possible = 2500;
+  old_side = {250, 250};
+  CHECK(serve({750, 750}, 1min) == 1min);
+  old_side = {250, 0};
+  serve({750, 0});
+  CHECK(rollout.amount() == kWhole);
+  serve({1000, 0});
+  CHECK(rollout.reason() == Reason::kDone);
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "a rerun at 100% needs no requests") {
+  rollout = Rollout({.steps = {kWhole}, .hold = 30s, .is_rerun = true}, now);
+  CHECK(serve({}) == 30s);
+  CHECK(rollout.reason() == Reason::kDone);
 }
 
 TEST_CASE_FIXTURE(RolloutStage, "somebody else's rule is left alone") {

@@ -72,8 +72,8 @@ TEST_CASE("every amount reads back from its text, and nothing else is one") {
     CHECK(parse_amount(text, read) == "");
     CHECK(read == amount);
   }
-  for (const std::string text : {"", "%", ".", "-1", "+5", "100.01", "120%", "0.001", "5%%", "5,5", "1e1", "1.2.3",
-                                 " 5", "65536", "4294967301"}) {
+  for (const std::string text : {"", "%", ".", "-1", "+5", "100.01", "120%", "0.001", "5%%", "5,5,5", "5,000", "1e1",
+                                 "1.2.3", " 5", "65536", "4294967301"}) {
     CHECK_MESSAGE(parse_amount(text, read).ends_with("write 0% to 100%, with at most two decimals"), text);
   }
 }
@@ -192,6 +192,15 @@ TEST_CASE("any change that is taken gives a rule with exactly the shares that we
     rule = next;
   }
   CHECK(taken > 1000);
+}
+
+TEST_CASE("a share may be written as in any locale") {
+  Rule rule;
+  REQUIRE(parse_rule("a=1 5 % b=1 5,5% c=1 0,25\u00a0% d=1 7\u202f% e=1 0.5", rule) == "");
+  CHECK(to_text(rule) == "a=1 5% b=1 5.5% c=1 0.25% d=1 7% e=1 0.5%");
+  CHECK(parse_rule("a=1 5% %", rule) != "");
+  CHECK(note_on_fraction("0.5") == "0.5 means 0.5%; for 50%, write 50%");
+  for (const char* const plain : {"0.5%", "1", "0", "2.5", "a=1"}) CHECK(note_on_fraction(plain) == "");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "harness.h"
+#include "sidecar/unnamed_versions.h"
 #include "written_file.h"
 
 namespace core_shares_test {
@@ -16,10 +17,12 @@ using Shown = test::FakeHaproxy::Server;
 struct TagsInName final : TagSource {
   [[nodiscard]] std::optional<std::string_view> find(const TaskRecord& task, std::string_view name) const override {
     if (task.membership.status() == MemberStatus::kReaped) return std::nullopt;
+    if (name == share::kCrashesTag) return crashes;
     if (name == "version" && task.node == promoted) return "v2";
     return name == "version" ? task.node.view().substr(0, 2) : name == "zone" ? task.node.view().substr(3, 1) : "";
   }
   std::string promoted;
+  std::string crashes;
 };
 
 struct Sharing : Harness {
@@ -31,7 +34,9 @@ struct Sharing : Harness {
   void rule(std::string_view text) {
     share::Rule parsed;
     REQUIRE(share::parse_rule(text, parsed) == "");
-    change_shares("shoal", [&](ShareRules& rules) { return rules.set_rule("shoal", parsed); });
+    change_shares("shoal", [&](ShareRules& rules) {
+      return rules.set_rule("shoal", parsed, {0, now >= rules.all_heard_at()});
+    });
     run(30ms);
   }
   void start(const std::string& node) {
@@ -234,6 +239,66 @@ TEST_CASE_FIXTURE(Sharing, "While rules are awaited no server comes in, and no w
   CHECK(has(50));
 }
 
+TEST_CASE_FIXTURE(Sharing, "Tasks of a later version take the places of those that leave, and then the share") {
+  start_all({"v1-a1", "v2-a1", "v2-a2"});
+  rule("version=v2 100%");
+  start_all({"v1-a2", "v3-a1", "v3-a2"});
+  CHECK(has(100));
+  depart("v2-a1", 1, 2);
+  run(100ms);
+  CHECK((has(50) && has(50, "v3")));
+  depart("v2-a2", 1, 2, true);  // It restarts its worker.
+  run(100ms);
+  CHECK((has(100, "v3") && !saw(EventKind::kShareLapsed)));
+  depart("v2-a2", 1, 3);
+  run(100ms);
+  REQUIRE(saw(EventKind::kShareLapsed));
+  CHECK(to_text(without_lapsed_share(*core, *core->shares().find("shoal"))) == "version=v3 100%");
+}
+
+TEST_CASE_FIXTURE(Sharing, "The places of a scale-down are not kept for ever, nor is a share without tasks") {
+  start_all({"v1-a1", "v2-a1", "v2-a2"});
+  rule("version=v2 100%");
+  depart("v2-a1", 1, 2);
+  run(11min);
+  start_all({"v3-a1"});
+  CHECK(has(100));
+  depart("v3-a1", 1, 2);
+  depart("v2-a2", 1, 2);
+  run(9min);
+  CHECK(!saw(EventKind::kShareLapsed));
+  run(2min);
+  REQUIRE(saw(EventKind::kShareLapsed));
+  CHECK(without_lapsed_share(*core, *core->shares().find("shoal")).empty());
+}
+
+TEST_CASE_FIXTURE(Sharing, "A partial share waits for its first task, and for 10 minutes after its last") {
+  start_all({"v1-a1"});
+  rule("version=v2 50%");
+  run(11min);
+  start("v2-a1");
+  depart("v2-a1", 1, 2);
+  run(9min);
+  CHECK(!saw(EventKind::kShareLapsed));
+  run(2min);
+  CHECK(to_text(without_lapsed_share(*core, *core->shares().find("shoal"))) == "version=v2 0%");
+}
+
+TEST_CASE_FIXTURE(Sharing, "Crashes since the rule count once each") {
+  tags.crashes = "5";
+  start_all({"v1-a1", "v2-a1", "v2-a2"});
+  rule("version=v2 5%");
+  const auto crashes = [this] { return core->shares().find("shoal")->counters[0].counts().crashes; };
+  cut("v2-a2");
+  host_result[hosts["v2-a2"]] = ConnectResult::kRefused;
+  member("v2-a2", hosts["v2-a2"], MemberStatus::kFailed);
+  run(10s);
+  CHECK(crashes() == 1);
+  tags.crashes = "7";
+  for (int i = 0; i < 2; ++i) wish("v2-a1", announce::Wish::kNone);
+  CHECK(crashes() == 3);
+}
+
 TEST_CASE_FIXTURE(Sharing, "A task that changes its tag changes its side") {
   start_all({"v1-a1", "v1-a2", "v2-a1"});
   rule("version=v2 10%");
@@ -299,6 +364,7 @@ TEST_CASE("Through any changes the rule's share holds, or the living get everyth
     Sharing h;
     h.start_all({"v1-a0"});
     std::set<std::string> living = {"v1-a0"};
+    std::set<std::string> older;  // Than the share of 100%.
     std::uint64_t wanted = 50;
     h.rule("version=v2 50%");
     for (int step = 1; step <= 50; ++step) {
@@ -311,6 +377,7 @@ TEST_CASE("Through any changes the rule's share holds, or the living get everyth
         living.erase(node);
         what == 3 ? h.depart(node, 1, 2) : h.member(node, h.hosts[node], MemberStatus::kFailed);
       } else if (what < 7) {
+        if (wanted != 100) older = living;
         wanted = std::array<std::uint64_t, 4>{0, 5, 50, 100}[rng.below(4)];
         h.rule("version=v2 " + std::to_string(wanted) + (rng.below(2) == 0 ? " move-clients" : ""));
       } else {
@@ -320,7 +387,13 @@ TEST_CASE("Through any changes the rule's share holds, or the living get everyth
       h.run(100ms);
       if (living.empty()) continue;
       const bool has_old = living.begin()->starts_with("v1"), has_new = living.rbegin()->starts_with("v2");
-      REQUIRE(h.has(!has_new ? 0 : !has_old ? 100 : static_cast<double>(wanted)));
+      const auto stands_by = [&](const std::string& node) { return node.starts_with("v1") && living.contains(node); };
+      const bool may_have_successors =
+          wanted == 100 && has_new && has_old && std::none_of(older.begin(), older.end(), stands_by);
+      REQUIRE((may_have_successors ? h.percent("v2") > 0
+                                   : h.has(!has_new   ? 0
+                                           : !has_old ? 100
+                                                      : static_cast<double>(wanted))));
       REQUIRE(h.is_applied());
       for (const std::string& node : living) REQUIRE(h.standing(node).in_rotation);
     }
@@ -330,15 +403,15 @@ TEST_CASE("Through any changes the rule's share holds, or the living get everyth
 TEST_CASE("A side's recent requests are those of the last 10 to 20 seconds") {
   SideCounters counters;
   const Instant start{};
-  counters.add(start + 1s, {10, 1, 1});
-  counters.add(start + 11s, {5, 0, 0});
+  counters.add(start + 1s, {{10, 1, 1}});
+  counters.add(start + 11s, {{5, 0, 0}});
   CHECK(counters.recent(start + 19s).requests == 15);
   CHECK(counters.recent(start + 21s).requests == 5);
   CHECK(counters.recent(start + 31s).requests == 0);
-  counters.add(start + 45s, {1, 0, 0});
+  counters.add(start + 45s, {{1, 0, 0}});
   CHECK(counters.recent(start + 45s).requests == 1);
-  CHECK(counters.requests() == 16);
-  CHECK(counters.failures() == 2);
+  CHECK(counters.counts().requests == 16);
+  CHECK(counters.counts().failures == 2);
 }
 
 }  // namespace core_shares_test

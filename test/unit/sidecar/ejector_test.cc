@@ -14,27 +14,40 @@ using namespace shoal::sidecar;
 struct Ejecting : DecidingParts {
   Ejecting() {
     options.eject.by_default = true;
-    for (std::uint32_t host = 1; host <= 4; ++host) table[rows.emplace_back(add_serving(host))].traffic.on_added(now);
+    for (std::uint32_t host = 1; host <= 4; ++host)
+      table.stats_of(table[rows.emplace_back(add_serving(host))])->traffic.on_added(now);
   }
-  /// One letter a server, for each 200 ms: its two requests are good, fail, or hang; or it gets none.
+  /// One letter a server, for each 200 ms: its two requests are good, fail, or hang; or it gets none. `c`: they are
+  /// good, and a bound client's three more fail. `b`: one fails. `s`: they take a second. `a`: their clients give up.
   void run(std::string_view fates, Duration time) {
     for (const Instant end = now + time; now < end;) {
       now += 200ms;
       for (const std::uint32_t row : rows) {
         haproxy::CountRow& counts = counters[row];
         const char fate = is_ejected(row) ? '-' : fates[row];
-        counts.is_http = true;
-        counts.totals.started += fate == '-' ? 0 : 2;
-        if (fate != '-')
-          (fate == 'g' ? counts.totals.answered : fate == 'f' ? counts.totals.status_5xx : counts.in_flight) += 2;
-        table[row].traffic.on_counters(now, counts);
+        count(fate, counts);
+        table[row].stats->traffic.on_counters(now, counts);
       }
       rotation.on_counters(now, rows);
       decide_all();
     }
   }
+  void count(char fate, haproxy::CountRow& counts) const {
+    haproxy::Totals& totals = counts.totals;
+    counts.is_http = true;
+    if (fate == '-') return;
+    const std::uint64_t time_ms = counts.response_ms * totals.heads() + (fate == 's' ? 2000 : 0);
+    totals.started += fate == 'c' ? 5 : 2;
+    totals.balanced += are_all_bound ? 0 : 2;
+    totals.status_5xx += fate == 'c' ? 3 : fate == 'f' ? 2 : fate == 'b' ? 1 : 0;
+    totals.client_aborts += fate == 'a' ? 2 : 0;
+    counts.in_flight += fate == 'h' ? 2 : 0;
+    totals.answered = totals.started - totals.status_5xx - counts.in_flight;
+    counts.response_ms = static_cast<std::uint32_t>(time_ms / std::max<std::uint64_t>(totals.heads(), 1));
+  }
   [[nodiscard]] bool is_ejected(std::uint32_t row) const { return table[row].ejection.is_active(); }
 
+  bool are_all_bound = false;
   std::vector<std::uint32_t> rows;
   std::map<std::uint32_t, haproxy::CountRow> counters;
 };
@@ -70,7 +83,7 @@ TEST_CASE_FIXTURE(Ejecting, "A stalled server is ejected beside peers that answe
   run("gggg", 1s);
   run("hhhh", 6s);
   CHECK(logged(EventKind::kServerEjected) == 0);
-  CHECK(table[0].outlier.is_stalled());
+  CHECK(table[0].outlier().is_stalled());
   run("hggg", 200ms);
   CHECK(ejection_reason(table[0].ejection) == "it answered none of its last 62 requests, while its peers answered");
 }
@@ -103,6 +116,42 @@ TEST_CASE_FIXTURE(Ejecting, "Ejections stop at the floor, and end early when ano
   for (const std::uint32_t row : {0, 1}) table[row].observe(now, shown_at(row + 1, 1, 0));
   run("----", 1s);
   CHECK(logged(EventKind::kEjectionEnded) == 1);
+}
+
+TEST_CASE_FIXTURE(Ejecting, "A bound client's failures are not held against a server that serves the others") {
+  run("gggg", 5s);
+  run("cggg", 1min);
+  CHECK(logged(EventKind::kServerEjected) == 0);
+  run("fggg", 9s);
+  CHECK(logged(EventKind::kServerEjected) == 1);
+}
+
+TEST_CASE_FIXTURE(Ejecting, "An ejection is undone when the failures move on with bound clients") {
+  are_all_bound = true;
+  run("gggg", 5s);
+  run("bggg", 3s);
+  REQUIRE(is_ejected(0));
+  run("gbgg", 4s);
+  CHECK((!is_ejected(0) && !is_ejected(1)));
+}
+
+TEST_CASE_FIXTURE(Ejecting, "A server whose requests are all given up is ejected, unless its peers' are too") {
+  run("aaaa", 5s);
+  CHECK(logged(EventKind::kServerEjected) == 0);
+  run("aggg", 3s);
+  CHECK(is_ejected(0));
+}
+
+TEST_CASE_FIXTURE(Ejecting, "A slow server is named, and ejected only by its own setting") {
+  run("gggg", 5s);
+  run("sggg", 3s);
+  CHECK(table[0].outlier().finding(now) == Outlier::kSlow);
+  CHECK(!is_ejected(0));
+  options.eject = {.exceptions = {}, .slow_above = 250ms, .exempt = {}};
+  run("sggg", 1s);
+  CHECK(is_ejected(0));
+  run("ssss", 5s);
+  CHECK(logged(EventKind::kServerEjected) == 1);
 }
 
 TEST_CASE_FIXTURE(Ejecting, "Where URLs are hashed, one server at most is out") {

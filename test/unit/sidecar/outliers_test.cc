@@ -2,18 +2,10 @@
 
 #include <doctest/doctest.h>
 
-#include <cmath>
-
 namespace outliers_test {
 
 using namespace shoal;
 using namespace shoal::sidecar;
-
-TEST_CASE("The likelihood ratio is that of the textbook") {
-  CHECK(log_likelihood_ratio({5, 5}, {15, 0}) == doctest::Approx(5 * std::log(4.0) + 15 * std::log(4.0 / 3)));
-  CHECK(log_likelihood_ratio({1e6, 1e4}, {3e8, 3e6}) == doctest::Approx(0).epsilon(1e-3));
-  CHECK(log_likelihood_ratio({5, 5}, {}) == doctest::Approx(0));
-}
 
 TEST_CASE("Pauses double up to a limit, with jitter, and shrink while the server serves") {
   Rng rng(1);

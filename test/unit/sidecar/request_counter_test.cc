@@ -43,12 +43,12 @@ TEST_CASE_FIXTURE(Counting, "Requests are counted on demand, in the backends tha
   counter.set_wanted(true);
   CHECK(ask() == Lines{"show stat 3 4 -1"});
   CHECK(counter.counted_at() == kNever);
-  const auto rows = counter.on_servers(
+  const auto reading = counter.on_servers(
       now, "# pxname,svname,qcur,scur,stot,\nshoal,shoal-t1-1,1,2,30,\nshoal,shoal-5,0,4,50,\nshoal,shoal-6,0,9,9,\n");
-  CHECK(rows.size() == 2);
+  CHECK(reading.rows.size() == 2);
   CHECK(counter.counted_at() == now);
-  CHECK(table[dynamic].traffic.in_flight() == 3);
-  CHECK(table[in_slot].traffic.total() == 50);
+  CHECK(table[dynamic].traffic().in_flight() == 3);
+  CHECK(table[in_slot].traffic().total() == 50);
 }
 
 TEST_CASE_FIXTURE(Counting, "Without servers there is nothing to ask, and nothing to wait for") {
@@ -111,6 +111,21 @@ TEST_CASE_FIXTURE(Counting, "A backend's totals only grow, and a server that owe
   CHECK(counter.next_deadline() == kNever);
   counter.on_servers(now, head + "shoal,shoal-t1-1,0,3,6,2,1,\n");
   CHECK(ask() == Lines{"show stat 3 4 -1"});
+}
+
+TEST_CASE("Only as many servers have request statistics as can be counted, and a new one inherits none") {
+  ServerTable table(ServerTable::kCountedMax + 1, 1);
+  for (std::size_t i = 0; i < table.capacity(); ++i) {
+    Server& server =
+        table[table.find_or_add(backend_named("web"), *haproxy::ServerName::parse("s" + std::to_string(i)))];
+    REQUIRE((table.stats_of(server) != nullptr) == (i < ServerTable::kCountedMax));
+  }
+  haproxy::CountRow row;
+  row.in_flight = 3;
+  table[7].stats->traffic.on_counters({}, row);
+  table.erase(7);
+  REQUIRE(table.stats_of(table[ServerTable::kCountedMax]) != nullptr);
+  CHECK(table[ServerTable::kCountedMax].traffic().in_flight() == 0);
 }
 
 }  // namespace request_counter_test

@@ -1,4 +1,4 @@
-// Between the sidecars' answers and share::Rollout: whether a rollout can begin, its rules, and its looks.
+// From the command and the sidecars' answers to what share/rollout_plan.h and share/rollout.h take.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,6 @@
 #include "admin/servers.h"
 #include "admin/shares.h"
 #include "app/cli/share_answer.h"
-#include "base/result.h"
 #include "config/cli.h"
 #include "share/rollout.h"
 
@@ -17,10 +16,11 @@ namespace shoal::app {
 /// The sidecars that cannot apply a rule or count its requests.
 [[nodiscard]] std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend);
 
-/// Steps below the tag's present share are left out. `servers` tell which tasks have the tag. The error says why the
-/// rollout cannot begin.
-[[nodiscard]] Result<share::RolloutPlan> plan_rollout(const config::Command& command, const admin::ShareAnswer& answer,
-                                                      const std::vector<admin::Server>& servers);
+/// `servers` tell which tasks have the tag before a rule names it.
+[[nodiscard]] share::Fleet fleet_of(const config::Command& command, const admin::ShareAnswer& answer,
+                                    const std::vector<admin::Server>& servers);
+
+[[nodiscard]] share::RolloutPlan wanted_plan(const config::Command& command, const admin::ShareAnswer& answer);
 
 /// `rule` and `version`: what the rollout has set last.
 [[nodiscard]] share::RolloutLook rollout_look(const config::Command& command, const admin::ShareAnswer& answer,

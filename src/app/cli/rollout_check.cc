@@ -1,0 +1,70 @@
+#include "app/cli/rollout_check.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <utility>
+
+#include "config/text.h"
+#include "config/values.h"
+#include "reactor/process/process.h"
+
+namespace shoal::app {
+
+RolloutCheck::RolloutCheck(reactor::Loop& loop, std::string command, Duration timeout,
+                           std::function<void(std::string)> on_end)
+    : loop_(loop),
+      command_(std::move(command)),
+      timeout_(timeout),
+      on_end_(std::move(on_end)),
+      deadline_(loop, [this] { on_deadline(); }),
+      reaper_(loop, [this](pid_t pid, const reactor::ExitStatus& status) {
+        if (pid == pid_) end(status.shell_code() == 0 ? "" : "it exited with " + std::to_string(status.shell_code()));
+      }) {}
+
+void RolloutCheck::run(std::vector<std::string> variables) {
+  reactor::SpawnOptions options;
+  options.argv = {"/bin/sh", "-c", command_};
+  options.env = variables;
+  for (char** inherited = environ; *inherited != nullptr; ++inherited) {
+    const std::string_view text = *inherited;
+    const auto is_it = [text](const std::string& own) { return own.starts_with(text.substr(0, text.find('=') + 1)); };
+    if (std::none_of(variables.begin(), variables.end(), is_it)) options.env.emplace_back(text);
+  }
+  options.stdout_fd = STDERR_FILENO;
+  options.without_stdin = true;
+  Result<pid_t> spawned = reactor::spawn(options);
+  // shoal's own image has no shell.
+  if (!spawned.ok() && spawned.error().code == ENOENT &&
+      command_.find_first_of("\"'\\$`|&;<>()\n") == std::string::npos) {
+    options.argv.clear();
+    for (const std::string_view word : config::split(command_, ' ')) {
+      if (!word.empty()) options.argv.emplace_back(word);
+    }
+    spawned = reactor::spawn(options);
+  }
+  if (!spawned.ok()) return end(spawned.error().message);
+  pid_ = spawned.value();
+  is_overdue_ = false;
+  deadline_.at(loop_.now() + timeout_);
+}
+
+void RolloutCheck::stop() {
+  deadline_.stop();
+  if (pid_ != 0) static_cast<void>(reactor::signal_group(std::exchange(pid_, 0), SIGKILL));
+}
+
+void RolloutCheck::on_deadline() {
+  // The loop stands still while the sidecars are asked, so an exit in time may not have been seen yet.
+  if (!std::exchange(is_overdue_, true)) return deadline_.at(loop_.now() + 50ms);
+  end("it did not end within " + config::duration_text(timeout_) + ", see --check-timeout");
+}
+
+void RolloutCheck::end(std::string failure) {
+  stop();
+  on_end_(std::move(failure));
+}
+
+}  // namespace shoal::app

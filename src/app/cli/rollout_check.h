@@ -1,0 +1,43 @@
+// `shoal rollout --check`: one run of the command at a time, in a process group that ends with it.
+#pragma once
+
+#include <sys/types.h>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "reactor/loop.h"
+#include "reactor/process/reaper.h"
+
+namespace shoal::app {
+
+class RolloutCheck {
+ public:
+  /// `on_end` gets how a run has failed, or nothing.
+  RolloutCheck(reactor::Loop& loop, std::string command, Duration timeout, std::function<void(std::string)> on_end);
+  ~RolloutCheck() { stop(); }
+  RolloutCheck(const RolloutCheck&) = delete;
+  RolloutCheck& operator=(const RolloutCheck&) = delete;
+
+  /// `variables`: NAME=VALUE each, beside the inherited ones. Its output goes to stderr.
+  void run(std::vector<std::string> variables);
+  /// No result comes.
+  void stop();
+
+ private:
+  void on_deadline();
+  void end(std::string failure);
+
+  reactor::Loop& loop_;
+  std::string command_;
+  Duration timeout_;
+  std::function<void(std::string)> on_end_;
+  reactor::Timer deadline_;
+  reactor::Reaper reaper_;
+  pid_t pid_ = 0;
+  bool is_overdue_ = false;
+};
+
+}  // namespace shoal::app

@@ -1,0 +1,111 @@
+#include "app/cli/rollout_look.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/safe_text.h"
+
+namespace shoal::app {
+namespace {
+
+share::Counts counts_of(const admin::ShareSide& side) {
+  return {side.requests, side.failures, side.aborts,  side.status_4xx, side.status_3xx,
+          side.timed,    side.time_ms,  side.crashes, side.ejections,  side.cold_ejections};
+}
+
+/// The requests of the other sides; none unless the tag has a side of its own, which keeps it out of them.
+share::Counts earlier_counts(const config::Command& command, const admin::ShareAnswer& answer) {
+  const std::string tag = share::tag_text(command.rule.shares[0]);
+  const auto is_new = [&tag](const admin::ShareSide& side) { return side.tag == tag; };
+  share::Counts counts;
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, command.backend);
+    if (shares == nullptr || std::none_of(shares->sides.begin(), shares->sides.end(), is_new)) continue;
+    for (const admin::ShareSide& side : shares->sides) {
+      if (!is_new(side) && side.possible > 0) counts += counts_of(side);
+    }
+  }
+  return counts;
+}
+
+share::SidecarLook sidecar_look(const std::string& name, const admin::BackendShares& shares, const std::string& tag) {
+  share::SidecarLook look;
+  look.name = name;
+  look.counting_id = shares.counting_id;
+  for (const admin::ShareSide& side : shares.sides) {
+    share::SideLook& sum = side.tag == tag ? look.new_side : look.old_side;
+    // Another version on standby is no part of the old side.
+    if (side.tag != tag && !side.tag.empty() && side.wanted == 0) continue;
+    sum.counts += counts_of(side);
+    sum.tasks += side.tasks;
+    sum.healthy += side.healthy;
+    sum.ejected += side.ejected;
+    sum.in_flight += side.unanswered;
+    sum.possible += side.possible;
+  }
+  return look;
+}
+
+}  // namespace
+
+std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend) {
+  std::vector<PendingSidecar> unfit = pending_sidecars(answer, backend, 0);
+  if (!unfit.empty()) return unfit;
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, backend);
+    if (shares == nullptr || shares->is_counted) continue;
+    unfit.push_back(
+        {plain_text(sidecar.name),
+         "it cannot count requests; that requires a running HAProxy with a runtime socket, and at most 5,000 servers",
+         false});
+  }
+  return unfit;
+}
+
+share::Fleet fleet_of(const config::Command& command, const admin::ShareAnswer& answer,
+                      const std::vector<admin::Server>& servers) {
+  const share::Share& share = command.rule.shares[0];
+  const auto is_the_tag = [&share](const auto& tag) { return share.tag == tag.first && share.value == tag.second; };
+  share::Fleet fleet;
+  std::set<std::string_view> counted;  // Each sidecar lists a server.
+  for (const admin::Server& server : servers) {
+    const bool is_new = server.tags && std::any_of(server.tags->begin(), server.tags->end(), is_the_tag);
+    const bool is_fit = server.proxies_in_rotation > 0 || (is_new && server.state == "standby");
+    if (server.pool == command.backend && is_fit && counted.insert(server.address).second)
+      ++(is_new ? fleet.new_tasks : fleet.old_tasks);
+  }
+  const share::Rule rule = rule_in_force(answer, command.backend);
+  if (rule.whole() == nullptr || !rule.whole()->has_tag_of(share)) return fleet;
+  for (const share::SidecarLook& sidecar : rollout_look(command, answer, share::to_text(rule), 0).sidecars) {
+    fleet.old_tasks = std::max(fleet.old_tasks, sidecar.old_side.healthy);
+  }
+  return fleet;
+}
+
+share::RolloutPlan wanted_plan(const config::Command& command, const admin::ShareAnswer& answer) {
+  share::RolloutPlan plan{.steps = command.steps,
+                          .hold = command.hold,
+                          .limits = command.limits,
+                          .has_check = !command.check.empty(),
+                          .earlier = earlier_counts(command, answer)};
+  if (command.timeout > Duration{}) plan.timeout = command.timeout;
+  if (command.min_requests) plan.min_requests = *command.min_requests;
+  return plan;
+}
+
+share::RolloutLook rollout_look(const config::Command& command, const admin::ShareAnswer& answer,
+                                const std::string& rule, std::uint64_t version) {
+  const std::string tag = share::tag_text(command.rule.shares[0]);
+  share::RolloutLook look;
+  look.is_replaced = answer.version >= version && answer.rule != rule;
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    const admin::BackendShares* const shares = backend_at(sidecar, command.backend);
+    // Without a HAProxy that it can read, its tasks only seem to be unhealthy.
+    if (shares == nullptr || shares->rule != rule || !shares->is_counted) continue;
+    look.sidecars.push_back(sidecar_look(sidecar.name, *shares, tag));
+  }
+  look.is_applied = !look.sidecars.empty() && pending_sidecars(answer, command.backend, version).empty();
+  return look;
+}
+
+}  // namespace shoal::app

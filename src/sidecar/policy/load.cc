@@ -1,0 +1,80 @@
+#include "sidecar/policy/load.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kShiftEvery = 2s;
+constexpr double kKeptAtShift = 0.9;
+constexpr Duration kWorseBecomesUsual = 5min;
+constexpr double kSpotlessRequests = 500;  // A backend that has had no failure counts as having had so many.
+constexpr double kRecent = 0.3;            // What is left of one request after a second or so.
+constexpr double kQueuedMin = 3;
+
+bool is_clearly_worse(const TrafficSums& sums, const TrafficSums& usual) {
+  constexpr double kEvidence = 3;
+  const auto has_more = [&](double TrafficSums::*bad) {
+    return sums.*bad >= 2 &&
+           share::Margin{1.5, 0}.evidence({sums.requests, sums.*bad}, {usual.requests, usual.*bad}) > kEvidence;
+  };
+  const bool is_slower = usual.timed >= 20 && sums.mean_ms() > 2 * usual.mean_ms() + 50;
+  return is_slower || has_more(&TrafficSums::failures) || has_more(&TrafficSums::refusals);
+}
+
+}  // namespace
+
+void UsualLoad::add(Instant now, const TrafficSums& sums, std::uint64_t queued) {
+  queued_ = queued;
+  if (now >= shift_at_ && sums.requests > 0) {
+    shift_at_ = now + kShiftEvery;
+    const TrafficSums oldest = std::exchange(previous_, std::exchange(newest_, {}));
+    // Trouble that begins at the end of a period hardly shows in it.
+    const bool is_worse = is_clearly_worse(oldest, usual_) || is_clearly_worse(previous_, usual_);
+    worse_for_ = is_worse ? worse_for_ + kShiftEvery : Duration{};
+    if (!is_worse || worse_for_ > kWorseBecomesUsual) usual_.add(oldest, kKeptAtShift);
+  }
+  newest_.add(sums);
+}
+
+double UsualLoad::response_ms() const {
+  return (usual_.timed > 0 ? usual_ : previous_.timed > 0 ? previous_ : newest_).mean_ms();
+}
+
+void GroupLoad::add(const ServerTraffic& server) {
+  const TrafficSums& latest = server.latest();
+  if (latest.requests < kRecent && server.in_flight() == 0) return;
+  sums_.add(latest);
+  ++servers_;
+  // One bad server must not speak for peers that have their usual few.
+  const auto is_marked = [&](double TrafficSums::*bad) {
+    const double usual = usual_.sums().*bad / std::max(usual_.sums().requests, 1.0);
+    return latest.*bad >= std::max(kRecent, latest.requests * (usual + limits_.points / 2));
+  };
+  failing_ += is_marked(&TrafficSums::failures) ? 1 : 0;
+  refusing_ += is_marked(&TrafficSums::refusals) ? 1 : 0;
+  const double limit_ms = 2 * usual_.response_ms() + static_cast<double>(to_ms(limits_.delay));
+  // A queue delays every request, and shows in those in flight too. One long request does neither.
+  const bool is_delayed = latest.mean_ms() > limit_ms / 2 && server.last().mean_ms > limit_ms;
+  const double queue = std::max(kQueuedMin, latest.requests * limit_ms / 2000);
+  queueing_ += is_delayed && static_cast<double>(server.in_flight()) >= queue ? 1 : 0;
+}
+
+bool GroupLoad::is_overloaded(const TrafficSums& lately) const {
+  const TrafficSums& usual = usual_.sums();
+  const auto is_worse = [this](const share::Outcomes& now, const share::Outcomes& before) {
+    return now.bad > 2 && now.share() > before.share() + limits_.points &&
+           share::Margin{1.5, 0}.evidence(now, before) >= limits_.evidence;
+  };
+  const double requests = usual.failures < kRecent ? std::max(usual.requests, kSpotlessRequests) : usual.requests;
+  for (const TrafficSums& sums : {sums_, lately}) {
+    if (2 * failing_ > servers_ && is_worse({sums.requests, sums.failures}, {requests, usual.failures})) return true;
+    if (2 * refusing_ > servers_ && is_worse({sums.requests, sums.refusals}, {usual.requests, usual.refusals}))
+      return true;
+  }
+  const double queue = std::max(kQueuedMin, sums_.requests * share::seconds_of(limits_.delay));
+  return 2 * queueing_ > servers_ || (servers_ > 0 && static_cast<double>(usual_.queued()) > queue);
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,67 @@
+#include "sidecar/rotation/succession.h"
+
+#include <algorithm>
+
+#include "sidecar/rotation/share_progress.h"
+
+namespace shoal::sidecar {
+namespace {
+
+// Right after a task has left, little evidence is enough. Later, chance has had many more tries.
+constexpr Duration kAlertFor = 15s;
+constexpr OverloadLimits kWhileAlert{.evidence = 6.5, .points = 0.02, .delay = 100ms};
+constexpr OverloadLimits kAfterAlert{.evidence = 14, .points = 0.02, .delay = 400ms};
+
+}  // namespace
+
+std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Candidate> servers, Reporter& report) {
+  const haproxy::BackendName& name = table_.backend_name(backend);
+  BackendRule* const rule = rules_.find(name.view());
+  if (rule == nullptr || rules_.is_awaited()) return 0;
+  rules_.learn_revisions(*rule);
+  origins_.clear();
+  table_.each_of_backend(backend, [&](std::uint32_t row) {
+    const TaskRecord* const task = task_of(table_[row], registry_);
+    origins_.push_back(task == nullptr ? TaskOrigin{} : rules_.origin_of(*task, *rule));
+  });
+  const bool had_lapsed = rule->history.has_lapsed_share();
+  const VacancyInputs inputs{now, rule->rate.at(now), now >= rules_.all_heard_at()};
+  const std::uint8_t lenders =
+      fill_vacancies(rule->rule, rule->history, inputs, servers, {origins_.begin(), origins_.size()});
+  if (rule->history.has_lapsed_share() && !had_lapsed)
+    log_side(EventKind::kShareLapsed, name, rule->rule, share::kOthers, report);
+  for (share::Side side = 0; side < share::kSidesMax; ++side) {
+    const SideHistory& history = rule->history.sides[side];
+    if (history.may_spill) alert_until_ = std::max(alert_until_, history.shrunk_at + kAlertFor);
+    const auto bit = static_cast<std::uint8_t>(1U << side);
+    if ((history.spilled > 0) == ((spilling_[backend] & bit) != 0)) continue;
+    spilling_[backend] ^= bit;
+    if (rule->rule.wanted(side) == 0) continue;  // The rule has changed.
+    log_side(history.spilled > 0 ? EventKind::kSideSpills : EventKind::kSpillEnded, name, rule->rule, side, report);
+  }
+  return lenders;
+}
+
+void Succession::on_counters(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual) {
+  BackendRule* const rule = rules_.find(table_[rows[0]].backend.view());
+  if (rule == nullptr) return;
+  double started = 0;
+  for (const std::uint32_t row : rows) started += table_[row].traffic().last().started;
+  rule->rate.add(now, started);
+  for (share::Side side = 0; side < share::kSidesMax; ++side) {
+    SideHistory& history = rule->history.sides[side];
+    // Under a load that it has carried before, its trouble has another cause.
+    if (!history.may_spill || history.load <= history.load_when_full) continue;
+    GroupLoad load(usual, now - history.shrunk_at < kAlertFor ? kWhileAlert : kAfterAlert);
+    for (const std::uint32_t row : rows) {
+      const Server& server = table_[row];
+      const TaskRecord* const task = task_of(server, registry_);
+      if (task != nullptr && task->group.side == side && server.observed().in_rotation()) load.add(server.traffic());
+    }
+    if (!load.is_overloaded(TrafficSums::of({rule->counters[side].recent(now)}))) continue;
+    history.spill(now);
+    schedule_.plan_all();
+  }
+}
+
+}  // namespace shoal::sidecar
