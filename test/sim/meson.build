@@ -57,6 +57,7 @@ executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories
   dependencies: sidecar_sim_dep)
 
 # One folder for each further simulator.
-foreach folder : ['address_reuse', 'config_file', 'drain', 'ejection', 'etcd_outage', 'laws', 'rollout', 'rules', 'silent_host']
+foreach folder : ['address_reuse', 'config_file', 'drain', 'ejection', 'etcd_outage', 'laws', 'releases', 'rollout',
+  'rules', 'silent_host']
   subdir(folder)
 endforeach

@@ -1,0 +1,201 @@
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "doctest/doctest.h"
+#include "sim/releases/cluster.h"
+#include "support/seed_range.h"
+
+namespace shoal::test::releases {
+namespace {
+
+Setup random_setup(Rng& rng) { return {static_cast<Overload>(rng.below(3)), rng.one_in(2), rng.one_in(2)}; }
+
+/// A service at five eighths of its capacity, and all the ways in which it gets a new version.
+class Service {
+ public:
+  explicit Service(std::uint64_t seed)
+      : rng_(seed),
+        setup_(random_setup(rng_)),
+        size_(4 + static_cast<std::uint32_t>(rng_.below(5))),
+        cluster_(setup_, rng_.fork()) {
+    start_all(serving_);
+    cluster_.set_rate(rate());
+    cluster_.pass(10s);
+  }
+
+  /// Returns what clients have seen, without the excused failures.
+  Served run() {
+    static constexpr std::array kWays = {&Service::good_canary,      &Service::bad_canary,
+                                         &Service::plain_deployment, &Service::deployment_on_standby,
+                                         &Service::scale_down,       &Service::switch_and_return};
+    for (int release = 0; release < 8; ++release) {
+      const std::size_t way = rng_.below(kWays.size());
+      const std::string rule = cluster_.rule();
+      INFO("release ", release, " way ", way, " under `", rule, "`, overload ", int(setup_.overload), " random ",
+           setup_.has_random_arrivals, " size ", size_);
+      const std::uint64_t failed_before = cluster_.served().failed - excused_;
+      (this->*kWays[way])(++newest_);
+      check_served_by(serving_, 3s);
+      // Less than two seconds' worth, in any one release.
+      CHECK(cluster_.served().failed - excused_ - failed_before <= 2 * rate());
+    }
+    return {cluster_.served().requests, cluster_.served().failed - excused_};
+  }
+
+ private:
+  [[nodiscard]] std::uint32_t rate() const { return size_ * 15 / 2; }
+  void start_all(int version) {
+    while (cluster_.tasks(version) < size_) cluster_.start(version);
+  }
+  void stop_all(int version) {
+    while (cluster_.tasks(version) > 0) cluster_.stop(version);
+  }
+  void stage(int version) {
+    cluster_.share(version, 0);
+    start_all(version);
+  }
+  void maybe_restart_sidecar() {
+    if (!rng_.one_in(8)) return;
+    ++restarts_;
+    cluster_.restart_sidecar();
+    cluster_.pass(5s);
+  }
+
+  /// The part of the requests in the next `time`.
+  double share_of(int version, Duration time) {
+    const std::uint64_t all = cluster_.served().requests;
+    const std::uint64_t own = cluster_.served_by(version).requests;
+    cluster_.pass(time);
+    return static_cast<double>(cluster_.served_by(version).requests - own) /
+           static_cast<double>(cluster_.served().requests - all);
+  }
+  void check_served_by(int version, Duration time) { CHECK(share_of(version, time) == 1); }
+
+  /// The orchestrator's way: one task at a time, as soon as the last new one is healthy.
+  void roll(int version) {
+    const bool stops_first = rng_.one_in(3);
+    const Duration pause = 1s + rng_.below(6s);
+    for (const int old = std::exchange(serving_, version); cluster_.tasks(old) > 0; cluster_.pass(pause)) {
+      maybe_restart_sidecar();
+      if (!stops_first) cluster_.start(version);
+      cluster_.pass(500ms);
+      cluster_.stop(old);
+      if (stops_first) cluster_.start(version);
+    }
+  }
+
+  void good_canary(int version) {
+    stage(version);
+    CHECK(cluster_.rollout(version, false));
+    stop_all(std::exchange(serving_, version));
+  }
+
+  void bad_canary(int version) {
+    cluster_.share(version, 0);
+    for (std::uint32_t i = 0; i < size_; ++i) cluster_.start(version).fail();
+    CHECK(!cluster_.rollout(version, rng_.one_in(2)));
+    const Served before = cluster_.served_by(version);
+    // The next release may come before anybody has stopped it.
+    if (rng_.one_in(2)) rng_.one_in(2) ? plain_deployment(++newest_) : deployment_on_standby(++newest_);
+    CHECK(cluster_.served_by(version).requests == before.requests);
+    excused_ += before.failed;
+    stop_all(version);
+  }
+
+  void plain_deployment(int version) {
+    const int old = serving_;
+    roll(version);
+    cluster_.start(old);  // A host that was away comes back with it.
+    CHECK(share_of(old, 3s) < 1.3 / size_);
+    cluster_.stop(old);
+  }
+
+  void deployment_on_standby(int version) {
+    cluster_.share(version, 0);
+    const int restarts = restarts_;
+    const std::uint64_t failed = cluster_.served().failed;
+    roll(version);
+    // docs/releases.md, Limits: a new sidecar does not know how large a group was.
+    if (restarts_ != restarts) excused_ += cluster_.served().failed - failed;
+    cluster_.share(version, share::kWhole);
+  }
+
+  void scale_down(int version) {
+    stage(version);
+    cluster_.set_rate(10);
+    while (cluster_.tasks(serving_) > 2) cluster_.stop(serving_);
+    check_served_by(serving_, 20s);
+    start_all(serving_);
+    stop_all(version);
+    cluster_.set_rate(rate());
+  }
+
+  /// Two switches by hand, with all three versions running, and a rollback.
+  void switch_and_return(int version) {
+    for (const int next : {version, ++newest_}) {
+      stage(next);
+      cluster_.share(next, share::kWhole);
+      check_served_by(next, 2s);
+    }
+    maybe_restart_sidecar();
+    cluster_.share(newest_, 0);
+    check_served_by(version, 2s);
+    stop_all(newest_);
+    stop_all(std::exchange(serving_, version));
+  }
+
+  Rng rng_;
+  Setup setup_;
+  std::uint32_t size_;
+  Cluster cluster_;
+  int serving_ = 1;
+  int newest_ = 1;
+  std::uint64_t excused_ = 0;  // Failed requests of bad versions, or within a stated limit.
+  int restarts_ = 0;
+};
+
+TEST_CASE("through release after release the right version serves, and under 1% of the requests fail") {
+  const SeedRange seeds = seed_range(40);
+  Served all;
+  for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
+    CAPTURE(seed);
+    const Served served = Service(seed).run();
+    CHECK(100 * served.failed < served.requests);
+    all = {all.requests + served.requests, all.failed + served.failed};
+  }
+  MESSAGE(all.failed, " of ", all.requests, " requests failed");
+}
+
+TEST_CASE("no standby server steps in for the retired servers that a new sidecar finds") { Service(328).run(); }
+
+/// In two minutes in which one of four servers answers 500: always, or with odd seeds to every third request.
+std::uint64_t failed_with_one_broken(const Setup& setup, std::uint32_t rate, std::uint64_t seed) {
+  Cluster cluster(setup, Rng(seed));
+  for (int i = 0; i < 3; ++i) cluster.start(1);
+  Worker& last = cluster.start(1);
+  cluster.set_rate(rate);
+  cluster.pass(10s);
+  last.fail(seed % 2 == 0 ? 1 : 3);
+  cluster.pass(2min);
+  return cluster.served().failed;
+}
+
+TEST_CASE("at any load, no more requests fail with ejection than without") {
+  const SeedRange seeds = seed_range(40);
+  for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
+    Rng rng(seed);
+    Setup setup = random_setup(rng);
+    const auto rate = static_cast<std::uint32_t>(24 + rng.below(21));  // Of 48, and of 36 after an ejection.
+    setup.ejects = false;
+    const std::uint64_t without = failed_with_one_broken(setup, rate, seed);
+    setup.ejects = true;
+    const std::uint64_t with = failed_with_one_broken(setup, rate, seed);
+    INFO("seed ", seed, " rate ", rate, " overload ", int(setup.overload), " random ", setup.has_random_arrivals);
+    // Finding out that the others cannot take over may cost a second's requests.
+    CHECK(with <= (rate < 28 ? without / 2 : without + rate));
+  }
+}
+
+}  // namespace
+}  // namespace shoal::test::releases
