@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """A worker with an HTTP and a gRPC port, by Debian's grpcio, which binds for itself: SHOAL_PORT_HTTP, SHOAL_PORT_GRPC.
 
-    grpc_worker.py NAME
+    grpc_worker.py NAME [--fail]
 
-Both answer with its name. On SIGTERM it finishes what is in flight.
+Both answer with its name. On SIGTERM it finishes what is in flight. With --fail each call ends with status 13
+in its trailers.
 """
 import http.server
 import os
@@ -35,7 +36,10 @@ class Web(http.server.BaseHTTPRequestHandler):
 
 
 def grpc_server(name):
-    def answer(request, _):
+    def answer(request, context):
+        if "--fail" in sys.argv:
+            context.send_initial_metadata(())
+            context.abort(grpc.StatusCode.INTERNAL, name)
         return name.encode() + b" " + request
     handler = grpc.method_handlers_generic_handler("test.Echo", {"Say": grpc.unary_unary_rpc_method_handler(answer)})
     server = grpc.server(futures.ThreadPoolExecutor(max_workers=8))

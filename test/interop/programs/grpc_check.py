@@ -1,0 +1,15 @@
+#!/usr/bin/python3
+"""A smoke test for grpc_worker.py: 20 calls. Exits with 1 and the status of the first that fails.
+
+    grpc_check.py PORT
+"""
+import sys
+
+import grpc
+
+with grpc.insecure_channel(f"127.0.0.1:{sys.argv[1]}", [("grpc.enable_http_proxy", 0)]) as channel:
+    try:
+        for _ in range(20):
+            channel.unary_unary("/test.Echo/Say")(b"hello", timeout=20)
+    except grpc.RpcError as error:
+        sys.exit(str(error.code()))

@@ -1,0 +1,149 @@
+"""Independent cases side by side: each has a backend of its own, behind one HAProxy and one sidecar."""
+import concurrent.futures
+import itertools
+import json
+import os
+import pathlib
+import subprocess
+import traceback
+
+from rig import PROGRAMS, PYTHON, SHOAL, HAProxy, check, etcd, merged, wait_until
+from rig.shares.rollout import Rollout
+from rig.shares.visitors import Visitors, versions_of, visit
+
+LONG = "long-rollouts"
+# With the profile `local`, a busy machine makes members fail, which a rollout would count as crashes.
+CALM = {"gossip": {"profile": "lan"}, "log": {"level": "info"}}
+
+
+class Service:
+    """One backend and its tasks, which run release_worker.py. `mode` is the text of that worker's file."""
+
+    def __init__(self, site, name):
+        self.site, self.scene, self.name = site, site.scene, name
+        self.tasks, self._visitors, self._numbers = {}, [], itertools.count(1)
+
+    def say(self, text):
+        self.scene.say(f"{self.name}: {text}")
+
+    def start(self, version, count=1, mode="", more=None):
+        """Returns the new tasks when they serve or stand by."""
+        tasks = []
+        for number in itertools.islice(self._numbers, count):
+            name = f"{version}-{self.name}-{number}"
+            worker = [PYTHON, "-S", os.path.join(PROGRAMS, "release_worker.py"), name, self._write(name, mode)]
+            own = {"node": {"tags": {"version": version}}, "task": {"backend": self.name},
+                   "worker": {"command": worker}}
+            for table, entries in (more or {}).items():
+                own[table] = {**own.get(table, {}), **entries}  # Unlike `merged`, this keeps a None for the scene.
+            tasks.append(self.scene.task(self.site.sidecar, name, more={**self.site.of_tasks, **own}))
+        for task in tasks:
+            wait_until(lambda t=task: self._is_healthy(t), 60, f"{task.name} is healthy", every=0.2)
+        self.tasks.setdefault(version, []).extend(tasks)
+        return tasks
+
+    def _is_healthy(self, task):
+        return any(row["node"].removeprefix("etcd:") == task.name and row["state"] in ("serving", "standby")
+                   for row in self.site.sidecar.get("/v1/servers")["servers"] if row["pool"] == self.name)
+
+    def stage(self, version, count=1, mode="", more=None):
+        """Starts a version on standby."""
+        self.share(version, "0%")
+        return self.start(version, count, mode, more)
+
+    def _write(self, name, mode):
+        draft = pathlib.Path(self.scene.path(f"{name}.draft"))
+        draft.write_text(mode, encoding="ascii")
+        return str(draft.replace(draft.with_suffix(".mode")))
+
+    def set(self, mode, tasks):
+        for task in tasks:
+            self._write(task.name, mode)
+
+    def stop(self, tasks):
+        for task in tasks:
+            check(task.stop() in (0, 143), f"{task.name} did not stop gracefully")
+
+    def in_rotation(self):
+        return sum(server.in_rotation for server in self.site.haproxy.servers(self.name))
+
+    def visit(self, path="/", **options):
+        haproxy = self.site.haproxy
+        return visit(haproxy.tcp_ports.get(self.name, haproxy.http_port), self.name, path, **options)
+
+    def visitors(self, rate=16, paths=("/",), **options):
+        """They come until the case ends."""
+        self._visitors.append(Visitors(lambda path: self.visit(path, **options), rate, paths))
+        return self._visitors[-1]
+
+    def check_served_by(self, *versions):
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            seen = versions_of(pool.map(self.visit, ["/"] * 12))
+        check(set(seen) == set(versions), f"served by {dict(seen)}, not by {versions}")
+
+    def share(self, version, *words):
+        done = self.site.shoal("share", self.name, f"version={version}", *words, "--timeout", "30s")
+        check(done.returncode == 0, done)
+        return done
+
+    def rule(self):
+        return json.loads(self.site.sidecar.command("share", self.name, "-o", "json"))["rule"]
+
+    def rollout(self, version, *words, steps="50,100", hold=2, requests=20):
+        return Rollout(self.scene, self.name, self.site.argv(
+            "rollout", self.name, f"version={version}", "--steps", steps, "--hold", f"{hold}s",
+            "--min-requests", str(requests), "-o", "json", *words))
+
+    def check_done(self, rollout, version="v2"):
+        rollout.check_ends(0, "done", version)
+        self.check_served_by(version)
+
+    def check_rolled_back(self, rollout, *reasons, percent=50, to="v1"):
+        """For one of these reasons, and without a step above `percent`."""
+        end = rollout.check_ends(1, "rolled_back", to)
+        reached = max(event["share"] for event in rollout.events())
+        check(end["reason"] in reasons and reached == 100 * percent, f"not for {reasons} at {percent}%: {rollout}")
+        self.check_served_by(to)
+        self.say(f"rolled back after {end['elapsed_ms'] / 1000:.0f} s ({end['reason']})")
+
+    def run(self, case):
+        try:
+            return case(self)
+        finally:
+            for visitors in self._visitors:
+                visitors.stop()
+
+
+class Site:
+    def __init__(self, scene, names, by_etcd=False, tcp=(), lines="", more=None):
+        """`tcp`: the backends in that mode. `lines`: for the end of haproxy.cfg, which is in the last backend's
+        section. `more`: the sidecar's settings."""
+        self.scene = scene
+        self.haproxy = HAProxy(scene, pools=[name for name in names if name not in tcp], tcp_pools=tcp,
+                               extra_backends=lines).start()
+        common = merged(CALM, etcd.Cluster(scene).settings() if by_etcd else None)
+        self.of_tasks = merged(common, {"etcd": {"value": "json"}} if by_etcd else None)
+        own = {"haproxy": {"backend": None, "default_backend": names[0], "reconcile_interval": None}}
+        self.sidecar = scene.sidecar(self.haproxy, more={**common, **merged(own, more)})
+
+    def argv(self, *words):
+        return [SHOAL, *words, "--control-socket", self.sidecar.control_socket]
+
+    def shoal(self, *words):
+        return subprocess.run(self.argv(*words), capture_output=True, text=True, timeout=120, check=False)
+
+
+def side_by_side(scene, cases, **options):
+    """`cases`: backend -> function of a Service. Returns their results, or fails naming each case that did."""
+    site = Site(scene, list(cases), **options)
+    # A task dies with the thread that has started it, and a pool keeps its threads.
+    pool = concurrent.futures.ThreadPoolExecutor(len(cases))
+    runs = {name: pool.submit(Service(site, name).run, case) for name, case in cases.items()}
+    failures = [f"{name}: {_describe(run.exception())}" for name, run in runs.items() if run.exception()]
+    check(not failures, "\n".join(failures))
+    return {name: run.result() for name, run in runs.items()}
+
+
+def _describe(error):
+    lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if "/cases/" in frame.filename]
+    return f"{type(error).__name__} at lines {lines}: {error}"
