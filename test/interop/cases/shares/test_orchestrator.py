@@ -70,17 +70,18 @@ def scale_down(service):
 
 
 def rolled_back(service):
-    """v2 was rolled back and stays out; v3 has only waited, and helps."""
+    """v2 was rolled back and stays out; v3 helps, although it starts long after the overload began."""
     mode = "capacity=6 refuse=503"
     old = service.start("v1", 2, mode)
     service.stage("v2")
     service.share("v2", "50%")
     service.share("v2", "0%")
+    service.share("v3", "0%")
     visitors = service.visitors(10)
     visitors.next(30)
     service.stop(old[1:])
     wait_until(lambda: len(failed(visitors.visits)) >= 25, 60, "an overload that lasts", every=0.2)
-    service.stage("v3")
+    service.start("v3")
     wait_until(lambda: "v3" in versions_of(visitors.visits), 30, "v3 helps out", every=0.2)
     done = service.site.shoal("share", service.name)
     check("spill" in done.stdout + done.stderr, done)

@@ -26,7 +26,7 @@ def passes(service):
                             "echo saw $ROLLOUT_BACKEND $ROLLOUT_TAG $ROLLOUT_STEP $ROLLOUT_SHARE")
     service.check_done(rollout)
     seen = {line for line in rollout.stderr.text().splitlines() if line.startswith("saw ")}
-    check(seen == {"saw passes version=v2 1 50%", "saw passes version=v2 2 100%"}, seen)
+    check(seen == {"saw passes version=v2 1 50", "saw passes version=v2 2 100"}, seen)
     check_all_end(pids)
 
 

@@ -55,6 +55,12 @@ def test_rollout_rolls_back_in_the_first_step_a_version_without_successes(scene)
     check(not any(word in rollouts["slow"].notes() for word in ("TCP", "gRPC")), rollouts["slow"].notes())
 
 
+def one_of_three_is_slow(service):
+    canary(service, "delay=4", patience=2)
+    service.start("v2", 2)
+    service.check_rolled_back(service.rollout("v2", requests=40), "slow", "aborts")
+
+
 @test(seconds=180, home=LONG)
 def test_rollout_rolls_back_other_versions_without_successes_by_etcd(scene):
     rollouts = side_by_side(scene, {
@@ -63,6 +69,7 @@ def test_rollout_rolls_back_other_versions_without_successes_by_etcd(scene):
         "half-missing": bad("status=404 every=2", "status_4xx", requests=100, paths=SOME_MISSING),
         "patient-stall": bad("stall=1", "errors", "aborts", "no_answer", patience=60),
         "patient-slow": bad("delay=3", "slow"),
+        "one-slow": one_of_three_is_slow,
         "closes": bad("close=1", "errors"),
     }, by_etcd=True)
     last = rollouts["patient-slow"].events("progress")[-1]
@@ -75,7 +82,7 @@ def crashes(more=None, flags=(), passes=False):
         canary(service, "")
         service.start("v2", 2, "crash=4", more)
         if passes:
-            service.check_done(service.rollout("v2", *flags, hold=10, requests=100))
+            service.rollout("v2", *flags, steps="50", hold=10, requests=100).check_ends(0, "done")
         else:
             service.check_rolled_back(service.rollout("v2", *flags, hold=20), "crashes")
     return case
@@ -133,14 +140,19 @@ def test_rollout_passes_a_cold_start_and_ordinary_404s(scene):
                  more={"haproxy.backend.ejecting": EJECT["haproxy"]})
 
 
+def closes_unwatched(service):
+    canary(service, "close=1")
+    service.rollout("v2", "--max-abort-rise", "off", steps="50").check_ends(0, "done")
+
+
 @test(seconds=180, home=LONG)
 def test_rollout_flags_turn_each_limit_off(scene):
     side_by_side(scene, {
         "not-found": tolerated("status=404", "--max-4xx-rise", "off"),
         "slow": tolerated("delay=1.5", "--max-slowdown", "off"),
         "slow-above": tolerated("delay=1.5", "--slow-above", "5s"),
-        "aborts": tolerated("delay=3", "--max-slowdown", "off", "--max-abort-rise", "off", patience=2),
-    })
+        "aborts": closes_unwatched,
+    }, tcp=("aborts",))
 
 
 def tightened(mode, reason, *flags, requests=20, **traffic):

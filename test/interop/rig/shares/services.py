@@ -43,7 +43,7 @@ class Service:
         return tasks
 
     def _is_healthy(self, task):
-        return any(row["node"].removeprefix("etcd:") == task.name and row["state"] in ("serving", "standby")
+        return any(f"{task.name}-" in row["server"] and row["state"] in ("serving", "standby")
                    for row in self.site.sidecar.get("/v1/servers")["servers"] if row["pool"] == self.name)
 
     def stage(self, version, count=1, mode="", more=None):
