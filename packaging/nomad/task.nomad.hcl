@@ -7,6 +7,12 @@ variable "join" {
   description = "The hosts with HAProxy: names or addresses, with commas between them."
 }
 
+variable "version" {
+  type        = string
+  default     = "v1"
+  description = "The tasks' tag for shares and canary releases. Use it to select your program or image, too."
+}
+
 job "app" {
   update {
     max_parallel     = 1
@@ -54,6 +60,7 @@ job "app" {
         SHOAL_GOSSIP_JOIN = var.join
         SHOAL_GOSSIP_BIND = "${NOMAD_ADDR_gossip}"
         SHOAL_HTTP_BIND   = "${NOMAD_ADDR_admin}"
+        SHOAL_NODE_TAGS   = "version=${var.version}"
         SHOAL_TASK_LISTEN = "${NOMAD_ADDR_http}"
       }
 

@@ -35,13 +35,14 @@ def command(*words):
 
 
 class Nomad:
-    """For `with`. Its tasks find `shoal` on their PATH, and slow_server.py in INSTALLED."""
+    """For `with`. Its tasks find `shoal` on their PATH, and the servers in INSTALLED."""
 
     def __init__(self, scene):
         own_tmpfs("/run")
         pathlib.Path(INSTALLED).mkdir()
         shutil.copy(SHOAL, f"{INSTALLED}/shoal")
-        shutil.copy(f"{PROGRAMS}/slow_server.py", INSTALLED)
+        for server in ("slow_server.py", "limited_server.py"):
+            shutil.copy(f"{PROGRAMS}/{server}", INSTALLED)
         pathlib.Path(scene.path("agent.hcl")).write_text(SETTINGS, encoding="utf-8")
         self.agent = scene.run("nomad",
                                [*AS_ROOT, f"{tools.folder_of('nomad')}/bin/nomad", "agent", "-dev", "-log-level=info",

@@ -1,0 +1,44 @@
+# shellcheck shell=bash
+# What a canary release does on any platform. The recipe sets `backend` and `tag`, and defines `stop_canary`.
+declare backend tag
+
+# finish EXIT_CODE MESSAGE
+finish() {
+  echo "canary: $2" >&2
+  exit "$1"
+}
+
+# Whether every sidecar gives the new tasks this percentage, in its rule and in HAProxy, and has healthy tasks for the
+# rest. The rule alone does not tell: tasks at 0% serve when no others are left.
+has_share() {
+  shoal share "$backend" -o json | jq -e --arg backend "$backend" --arg tag "$tag" --argjson share $(($1 * 100)) '
+    all(.sidecars[]; (.error // "") == "") and (
+      [.sidecars[].backends[] | select(.backend == $backend and .exists)] | length > 0 and all(
+        .waits_for == "" and any(.sides[]; .possible > 0) and
+        any(.sides[]; .tag == $tag and .wanted == $share and .possible == $share)))' >/dev/null
+}
+
+wait_for_new_tasks() {
+  shoal wait --backend "$backend" --tag "$tag" --serving "$1" --timeout "${CANARY_START_TIMEOUT:-5m}"
+}
+
+# roll_out TASKS [FLAG...] returns only if the new tasks have passed and get all requests.
+roll_out() {
+  local code=0
+  wait_for_new_tasks "$1" || code=$?
+  if [ $code = 0 ]; then
+    shoal rollout "$backend" "$tag" "${@:2}" &
+    trap 'kill $!' HUP INT TERM # A cancelled pipeline may signal only this script.
+    wait $! || code=$?
+    trap - HUP INT TERM
+  fi
+  if [ $code = 0 ]; then
+    has_share 100 || finish 75 "$tag has passed, but does not get all requests; nothing was stopped"
+  elif [ $code = 1 ] && has_share 0; then # 1 also means a rule that someone changed, or a rollback that failed.
+    stop_canary
+    shoal wait --backend "$backend" --tag "$tag" --gone
+    finish 1 "$tag is not released, and its tasks are stopped"
+  else
+    finish $code "$tag is unfinished, and nothing was stopped; see \`shoal share $backend\`, and rerun to resume"
+  fi
+}

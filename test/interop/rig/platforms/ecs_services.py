@@ -1,0 +1,77 @@
+"""A mock of ECS's API for services, on loopback. Unlike moto it runs their tasks, as real shoals. Each change is
+complete when its call returns."""
+import http.server
+import itertools
+import json
+import os
+import threading
+
+from rig import PROGRAMS, PYTHON, check
+
+FAMILY = "arn:aws:ecs:eu-central-1:123456789012:task-definition/shoal-worker"
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        body = json.dumps(self.server.call(self.headers["X-Amz-Target"].rpartition(".")[2], request)).encode()
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class Services(http.server.HTTPServer):
+    """The workers of revision N are named N, and fail as the scene's file N.mode says. The tasks of a revision in
+    `unstartable` do not start, and the circuit breaker undoes an update to it."""
+
+    def __init__(self, scene, sidecar):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self._scene, self._sidecar, self._numbers = scene, sidecar, itertools.count()
+        self.services, self.tasks, self.unstartable = {}, {}, set()
+        self.env = {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{self.server_port}", "AWS_EC2_METADATA_DISABLED": "true",
+                    "AWS_ACCESS_KEY_ID": "dummy", "AWS_SECRET_ACCESS_KEY": "dummy", "AWS_MAX_ATTEMPTS": "1",
+                    "AWS_DEFAULT_REGION": "eu-central-1", "HOME": scene.dir}
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def revisions(self):
+        """By active service."""
+        return {name: revision_of(one) for name, one in self.services.items() if one["status"] == "ACTIVE"}
+
+    def call(self, action, request):
+        check(request.pop("cluster") == "shoal", "another cluster")
+        if action == "DescribeServices":
+            return {"services": [self.services[name] for name in request["services"] if name in self.services]}
+        name = request.pop("service", None) or request["serviceName"]
+        check((name in self.revisions()) != (action == "CreateService"), f"{action} of {name} in {self.revisions()}")
+        if action == "CreateService":
+            self._deploy(name, {**request, "status": "ACTIVE", "deployments": [{}]})
+        elif action == "DeleteService":
+            check(self.services[name]["desiredCount"] == 0, f"{name} is scaled above 0")
+            self.services[name]["status"] = "INACTIVE"
+        elif "taskDefinition" not in request or revision_of(request) not in self.unstartable:
+            self._deploy(name, self.services[name] | request)
+        return {"service": self.services[name]}
+
+    def _deploy(self, name, service):
+        revision, old = revision_of(service), self.tasks.get(name, [])
+        count = 0 if revision in self.unstartable else service["desiredCount"]
+        self.tasks[name] = [self._start(revision) for _ in range(count)]
+        for task in old:
+            task.stop()
+        self.services[name] = {**service, "runningCount": count}
+
+    def _start(self, revision):
+        name = f"task-{next(self._numbers)}"
+        worker = [PYTHON, os.path.join(PROGRAMS, "failing_worker.py"), revision, self._scene.path(f"{revision}.mode")]
+        task = self._scene.task(self._sidecar, name, more={
+            "node": {"tags": {"version": revision, "task": name}}, "worker": {"command": worker}})
+        self._sidecar.command("wait", "--tag", f"task={name}", "--serving", "1")
+        return task
+
+
+def revision_of(service):
+    return service["taskDefinition"].removeprefix(f"{FAMILY}:")
