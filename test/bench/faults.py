@@ -8,6 +8,7 @@ import collections
 import contextlib
 import ctypes
 import http.client
+import math
 import os
 import random
 import subprocess
@@ -24,10 +25,14 @@ from rig.hosts import Hosts  # noqa: E402
 NEAR, FAR = "10.77.0.1", "10.77.0.2"
 RATE = 40
 FAULT_SECONDS = 10
+QUICK_ANSWER_SECONDS, SLOW_ANSWER_SECONDS = 0.02, 1
 PATIENCE_SECONDS = 45  # Longer than the proxies' own.
 DELAYED_SECONDS = ANSWER_SECONDS + 0.25  # A request that takes so long has been sent to the silent host first.
 
 Request = collections.namedtuple("Request", "method began seconds ok")
+# `begin(hosts, failing)` causes it; `answer_seconds` is what a healthy server takes.
+Fault = collections.namedtuple("Fault", "begin seconds answer_seconds kinds",
+                               defaults=(FAULT_SECONDS, ANSWER_SECONDS, ways.COMPLETE))
 
 
 class Clients:
@@ -89,8 +94,17 @@ def two_hosts():
         yield hosts
 
 
-def start_servers(way, hosts, failing):
-    """The fourth answers 500 while the file `failing` exists."""
+def set_answer(path, status, seconds):
+    """Of each plain_worker.py that reads this file."""
+    with open(path + ".new", "w", encoding="ascii") as f:
+        f.write(f"{status} {seconds}")
+    os.replace(f.name, path)
+
+
+def start_servers(way, hosts, failing, answer_seconds):
+    """Only the fourth reads the file `failing`."""
+    for path in (failing, failing + ".never"):
+        set_answer(path, 200, answer_seconds)
     for number in (1, 2, 3):
         way.serve_at(f"near{number}", NEAR, [], failing + ".never")
     way.serve_at("far", FAR, hosts.on(2), failing)
@@ -102,19 +116,21 @@ def cut_link(hosts, _):
     subprocess.run(hosts.on(2, "ip", "link", "set", "eth0", "down"), check=True)
 
 
-def answer_500(_, failing):
-    with open(failing, "w", encoding="ascii"):
-        pass
+SILENT = Fault(cut_link)
+ERRORS = Fault(lambda _, failing: set_answer(failing, 500, 0))
+# Long enough for an ejected server to return, and be found slow again.
+SLOW = Fault(lambda _, failing: set_answer(failing, 200, SLOW_ANSWER_SECONDS), 60, QUICK_ANSWER_SECONDS,
+             (ways.ShoalEjectingSlow, ways.Etcd, ways.TraefikLeastTime))
 
 
-def under_load(running, fault):
+def under_load(running, fault, seconds):
     """{kind: its requests from the moment at which `fault()` has returned}."""
     time.sleep(ways.HEALTHY_SECONDS - 3)
     clients = {kind: Clients(way.haproxy.http_port) for kind, way in running.items()}
     time.sleep(3 + random.uniform(0, 2))  # At any moment between two health checks.
     fault()
     since = time.monotonic()
-    time.sleep(FAULT_SECONDS)
+    time.sleep(seconds)
     for one in clients.values():
         one.stop()
     return {kind: one.requests(since) for kind, one in clients.items()}
@@ -130,6 +146,16 @@ def last_delayed(requests):
 
 def slowest_get(requests):
     return max(r.seconds for r in requests if r.method == "GET")
+
+
+def p99(requests, within=math.inf):
+    """By nearest rank, of those that began within so many seconds. A failure counts as the longest wait."""
+    seconds = sorted(r.seconds if r.ok else PATIENCE_SECONDS for r in requests if r.began < within)
+    return seconds[math.ceil(len(seconds) * 99 / 100) - 1]
+
+
+def slow_or_failed(requests):
+    return sum(1 for r in requests if not r.ok or r.seconds >= SLOW_ANSWER_SECONDS)
 
 
 def failed(requests, method=None):

@@ -170,29 +170,29 @@ def fault_round(fault, why):
     """{kind: its requests}; `why` gets the reason for each that is missing."""
     with faults.two_hosts() as hosts, staged() as scene:
         failing, running = scene.path("failing"), {}
-        for kind in ways.COMPLETE:
+        for kind in fault.kinds:
             way, why[kind] = ways.set_up(kind, scene, known=0, address=faults.NEAR)
-            if way and tried(kind, lambda way=way: faults.start_servers(way, hosts, failing)):
+            if way and tried(kind, lambda way=way: faults.start_servers(way, hosts, failing, fault.answer_seconds)):
                 running[kind] = way
-        return faults.under_load(running, lambda: fault(hosts, failing))
+        return faults.under_load(running, lambda: fault.begin(hosts, failing), fault.seconds)
 
 
 def fault_table(quick, fault, rows):
     """`rows`: the words, what is taken from one round's requests, and `times` or `counts`."""
     why = {}
     try:
-        found = [fault_round(fault, why) for _ in rounds(1 if quick else 3, 110)]
+        found = [fault_round(fault, why) for _ in rounds(1 if quick else 3, 90 + 2 * fault.seconds)]
     except Skip as skip:
         return [f"Not measured: {skip}."]
 
     def values(kind, of):
         return [of(one[kind]) if kind in one else None for one in found]
-    return [table(["", *(kind.title for kind in ways.COMPLETE)], [
-        [words, *(why[kind] or shown(values(kind, of)) for kind in ways.COMPLETE)] for words, of, shown in rows])]
+    return [table(["", *(kind.title for kind in fault.kinds)], [
+        [words, *(why[kind] or shown(values(kind, of)) for kind in fault.kinds)] for words, of, shown in rows])]
 
 
 def silent_host(quick):
-    return fault_table(quick, faults.cut_link, [
+    return fault_table(quick, faults.SILENT, [
         ("silent host: the last new request goes there after", faults.last_delayed, times),
         ("the slowest repeatable request (GET)", faults.slowest_get, times),
         ("failed GETs", lambda requests: faults.failed(requests, "GET"), counts),
@@ -200,9 +200,17 @@ def silent_host(quick):
 
 
 def errors(quick):
-    return fault_table(quick, faults.answer_500, [
+    return fault_table(quick, faults.ERRORS, [
         (f"answers 500: errors that got through, in {faults.RATE * faults.FAULT_SECONDS} requests", faults.failed,
          counts)])
+
+
+def slow_server(quick):
+    return fault_table(quick, faults.SLOW, [
+        ("one server of four takes 1 s instead of 20 ms: p99", faults.p99, times),
+        (f"p99 of the first {faults.FAULT_SECONDS} s", lambda requests: faults.p99(requests, faults.FAULT_SECONDS),
+         times),
+        (f"slow or failed, in {faults.RATE * faults.SLOW.seconds:,} requests", faults.slow_or_failed, counts)])
 
 
 def footprint(quick):

@@ -4,10 +4,10 @@
     plain_worker.py FILE         a task's child, on descriptor 3
     plain_worker.py FILE PORT    without a task, at that port of every address
 
-While FILE exists it answers 500 at once, except at /health: the fault is one that a health check does not see.
+FILE holds the status of each answer and the seconds that it takes. /health answers 200 at once: the faults are ones
+that a health check does not see.
 """
 import http.server
-import os
 import socket
 import sys
 import time
@@ -15,16 +15,24 @@ import time
 ANSWER_SECONDS = 0.3  # So that a fault always meets some requests in flight.
 
 
+def next_answer():
+    """(status, seconds)"""
+    try:
+        with open(sys.argv[1], encoding="ascii") as f:
+            status, seconds = f.read().split()
+    except FileNotFoundError:
+        return 200, ANSWER_SECONDS
+    return int(status), float(seconds)
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
 
     def do_GET(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        is_check = self.path == "/health"
-        fails = not is_check and os.path.exists(sys.argv[1])
-        if not is_check and not fails:
-            time.sleep(ANSWER_SECONDS)
-        self.send_response(500 if fails else 200)
+        status, seconds = (200, 0) if self.path == "/health" else next_answer()
+        time.sleep(seconds)
+        self.send_response(status)
         self.send_header("Content-Length", "0")
         self.end_headers()
 

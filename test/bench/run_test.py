@@ -38,6 +38,14 @@ class Written(unittest.TestCase):
         self.assertEqual(faults.slowest_get(requests), 30.3)
         self.assertEqual([faults.failed(requests, method) for method in ("GET", "POST", None)], [0, 1, 1])
 
+    def test_p99_overlooks_one_request_in_a_hundred_and_no_quick_failure(self):
+        quick = [faults.Request("GET", 20, 0.02, True)] * 198
+        slow, refused = faults.Request("GET", 1, 1.1, True), faults.Request("GET", 1, 0.001, False)
+        self.assertEqual(faults.p99([slow, slow, *quick]), 0.02)
+        self.assertEqual(faults.p99([slow, slow, *quick], within=10), 1.1)
+        self.assertEqual(faults.p99([slow, slow, refused, *quick]), 1.1)
+        self.assertEqual(faults.slow_or_failed([slow, refused, *quick]), 2)
+
     def test_traefik_is_named_when_it_is_missing_and_not_started_in_the_machines_network(self):
         with unittest.mock.patch.object(ways.Traefik, "needs", ("/nowhere/traefik",)):
             self.assertEqual(ways.set_up(ways.Traefik, None), (None, "no `traefik` here"))

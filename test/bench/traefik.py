@@ -33,6 +33,7 @@ RETRIES = {
     "traefik/http/middlewares/retry/retry/status/0": "502",
     "traefik/http/middlewares/retry/retry/status/1": "504",
 }
+LEAST_TIME = {f"{SERVICE}/strategy": "leasttime"}
 OPTIONS = [
     "--global.checkNewVersion=false", "--global.sendAnonymousUsage=false", "--api.insecure=true",
     "--api.dashboard=false", "--log.level=ERROR",

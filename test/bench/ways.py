@@ -134,12 +134,12 @@ def serve_plain(scene, name, address="127.0.0.1", inside=(), failing="/nonexiste
 
 
 class Shoal:
-    title, needs = "shoal", ()
+    title, needs, settings = "shoal", (), AS_SHIPPED
 
     def __init__(self, scene, known=KNOWN, members=0, bare=False, address="127.0.0.1"):
         self.scene, self.number = scene, 0
         self.haproxy = scene.haproxy(name="of-shoal", bare=bare)
-        self.proxy = scene.sidecar(self.haproxy, more=merged({**AS_USERS, **AS_SHIPPED}, {
+        self.proxy = scene.sidecar(self.haproxy, more=merged({**AS_USERS, **self.settings}, {
             "gossip": {"bind": f"{address}:{free_port()}"}}))
         self.proxy.log.wait_for(Say.HAPROXY_UP, 10)
         if known or members:
@@ -213,6 +213,10 @@ class Shoal:
         for pid in [task.pid] * whole + workers:
             os.kill(pid, number)
         return row.seconds_until_out(since)
+
+
+class ShoalEjectingSlow(Shoal):
+    title, settings = "shoal with `haproxy.eject_slow`", merged(AS_SHIPPED, {"haproxy": {"eject_slow": "250ms"}})
 
 
 class Serf:
@@ -380,6 +384,15 @@ class Traefik(Etcd):
         time.sleep(random.uniform(0, 2))  # Each change starts its checks' interval anew.
 
 
+class TraefikLeastTime(Traefik):
+    title = "Traefik with `leasttime`"
+
+    @staticmethod
+    def start_proxy(cluster, bare):
+        cluster.put_many(traefik.LEAST_TIME.items())
+        return Traefik.start_proxy(cluster, bare)
+
+
 class Bare:
     title, needs = "the same commands, sent directly", ()
 
@@ -472,7 +485,7 @@ def why_not_here(kind):
     missing = next((program for program in kind.needs if not shutil.which(program)), None)
     if missing:
         return f"no `{os.path.basename(missing)}` here"
-    return "no network namespace here" if kind is Traefik and traefik.has_way_out() else ""
+    return "no network namespace here" if issubclass(kind, Traefik) and traefik.has_way_out() else ""
 
 
 def set_up(kind, *arguments, **options):
