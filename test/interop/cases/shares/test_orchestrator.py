@@ -91,8 +91,13 @@ def rolled_back(service):
 
 @test(seconds=180)
 def test_an_orchestrator_replaces_all_tasks_under_a_rule_without_overloading_the_last(scene):
-    side_by_side(scene, {"released": after_a_release(QUEUES), "queues": onto_standby(QUEUES),
-                         "refuses": onto_standby(REFUSES)})
+    side_by_side(scene, {"released": after_a_release(QUEUES), "queues": onto_standby(QUEUES)})
+
+
+@test(seconds=180, home=LONG)
+def test_an_orchestrator_replaces_tasks_that_refuse_what_they_cannot_carry(scene):
+    """They also refuse the burst after a pause of the machine, so this needs a quiet one."""
+    side_by_side(scene, {"refuses": onto_standby(REFUSES)})
 
 
 @test(seconds=180)
