@@ -54,7 +54,7 @@ class Limit(enum.Enum):
     COMMAND_UNDER_WAY = "operations.md#take-a-task-out-by-hand-and-back", "`--wait` waits for requests to finish"
     MARK_LOST = "haproxy.md#reloads", "are lost if no sidecar runs during the reload"
 
-    TOO_FEW_ERRORS = EJECT, "6 to 10 requests if all fail"
+    TOO_FEW_ERRORS = EJECT, "5 to 10 requests if all fail"
     PEERS_FAIL_TOO = EJECT, "more while peers fail too"
     NOT_STALLED_YET = EJECT, "for 2 s and ten times the backend's response time"
     EJECTION_OVER = EJECT, "An ejection lasts 10 s"
