@@ -430,9 +430,12 @@ def no_servers(route, request):
 def last_active_fell_silent(route, request):
     """The request's connect has timed out, and meanwhile no other server has taken any."""
     start, end = request.ended - CONNECT_TIMEOUT / 2, request.ended - CONNECT_TIMEOUT / 4
-    return (request.ended - request.sent >= CONNECT_TIMEOUT and
-            not any(start < at < end for other in route.requests(request.sent, end) for _, at in other.visits) and
-            any(request.sent < route.after(fault.in_force, SILENCE) for fault in in_rotation(route, request.sent, end)))
+    is_new = any(request.sent < route.after(fault.in_force, SILENCE) for fault in in_rotation(route, request.sent, end))
+    # A frozen task's host falls silent only when the listen queue is full.
+    is_full = any(route.owns(fault.task) and request.sent < route.after(fault.in_force, STALLED)
+                  for fault in route.faults(("frozen task",), request.sent, end))
+    return (request.ended - request.sent >= CONNECT_TIMEOUT and (is_new or is_full) and
+            not any(start < at < end for other in route.requests(request.sent, end) for _, at in other.visits))
 
 
 # --- no healthy task loses its key
