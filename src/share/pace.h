@@ -22,6 +22,7 @@ struct Sample {
   std::uint64_t old_in_flight = 0;
   Duration span = 1s;
   bool has_control = true;  // The old side gets enough requests to compare with.
+  bool is_counted = true;   // False if all counters have just started again: what has ended is not known.
 };
 
 class Pace {

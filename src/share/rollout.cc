@@ -155,7 +155,7 @@ Rollout::Counter& Rollout::counter_of(const SidecarLook& sidecar) {
 }
 
 void Rollout::take_sample(Instant now, const RolloutLook& look) {
-  Sample sample;
+  Sample sample{.ended = {}, .is_counted = false};
   for (const SidecarLook& sidecar : look.sidecars) {
     Counter& counter = counter_of(sidecar);
     const SideCounts last = std::exchange(counter.last, {sidecar.new_side.counts, sidecar.old_side.counts});
@@ -165,6 +165,7 @@ void Rollout::take_sample(Instant now, const RolloutLook& look) {
     const SideCounts ended{counter.last.new_side.since(last.new_side), counter.last.old_side.since(last.old_side)};
     counter.in_step += ended;
     sample.ended += ended;
+    sample.is_counted = true;
   }
   counts_ += sample.ended;
   trial_.counts += sample.ended;

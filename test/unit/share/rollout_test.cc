@@ -56,6 +56,15 @@ TEST_CASE_FIXTURE(RolloutStage, "requests from before the step, or under another
   CHECK(rollout.amount() == 500);
 }
 
+TEST_CASE_FIXTURE(RolloutStage, "counters that start again after a pause are no hang") {
+  sidecar.new_side.in_flight = 5;
+  look();
+  now += 15s;
+  sidecar.counting_id = 2;
+  look();
+  CHECK(!rollout.has_failed());
+}
+
 TEST_CASE_FIXTURE(RolloutStage, "a rollback waits for the sidecars, but not for ever") {
   CHECK(serve({50, 25}) < 10s);
   CHECK(rollout.reason() == Reason::kWorse);
