@@ -69,7 +69,7 @@ LedgerEntry Ledger::add(const haproxy::CountRow& row) {
   const Totals more = growth.value_or(Totals{});
   LedgerEntry entry;
   entry.started = minus(more.started, 0);
-  entry.bound = minus(more.started, more.balanced + minus(more.retries, more.redispatches));
+  bound_ += minus(more.started, more.balanced + minus(more.retries, more.redispatches));
   entry.requests = minus(open_ + entry.started, minus(row.in_flight, row.queued));
   open_ = minus(open_ + entry.started, entry.requests);
 
@@ -79,6 +79,8 @@ LedgerEntry Ledger::add(const haproxy::CountRow& row) {
     left -= entry.*kind = std::min(left, early_.*kind);
     early_.*kind = std::min(open_, early_.*kind - entry.*kind);
   }
+  entry.bound = std::min(bound_, std::max(entry.failures(), minus(bound_, open_)));
+  bound_ -= entry.bound;
   // Of a failure in TCP mode it is not known whether the server has said anything.
   entry.has_answered = row.is_http ? more.heads() + more.status_1xx > 0 : entry.requests > entry.failures();
   entry.status_3xx = minus(more.status_3xx, 0);

@@ -30,7 +30,7 @@ inline constexpr std::array kBadEndings = {&Tally::retries, &Tally::errors, &Tal
 /// Between two readings.
 struct LedgerEntry : Tally {
   std::uint32_t started = 0;
-  std::uint32_t bound = 0;    // Of those, by a cookie or a stick table.
+  std::uint32_t bound = 0;    // Of `requests`, by a cookie or a stick table. In doubt, the failures are.
   std::uint32_t timed = 0;    // Response heads,
   std::uint32_t mean_ms = 0;  // and how long they took.
   std::uint32_t status_3xx = 0;
@@ -54,7 +54,8 @@ class Ledger {
 
   haproxy::Totals totals_;
   std::uint32_t open_ = 0;
-  std::uint32_t headless_ = 0;      // Of those.
+  std::uint32_t bound_ = 0;         // Of those.
+  std::uint32_t headless_ = 0;      // Likewise.
   std::uint32_t tunnels_ = 0;       // Of those, upgraded as far as can be told.
   std::uint32_t maybe_broken_ = 0;  // Or broken already, while open responses hide that they have ended.
   Tally early_;                     // Bad endings that were counted before their attempts have ended.

@@ -41,7 +41,7 @@ share::Standard for_one_of(std::uint32_t servers, share::Standard standard) {
 }
 
 double bound_requests(const ServerTraffic& traffic, const BackendSample& backend) {
-  return backend.hashes_clients ? traffic.last().started : traffic.last().bound;
+  return backend.hashes_clients ? traffic.last().requests : traffic.last().bound;
 }
 
 double log_pace_of(const ServerTraffic& traffic) {
@@ -110,15 +110,18 @@ Health OutlierDetector::health(Instant now) const {
 
 bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const BackendSample& backend) {
   const Outcomes last = outcomes_of(traffic.last());
+  // Successes that excuse it must not hide for long that it has stopped having any.
+  const bool has_excuse = is_proven_ && failures_.own().good() > 0;
   if ((is_proven_ && !blames_clients()) || !failures_.is_open() ||
-      now - opened_at_ > (is_proven_ ? kHistoryFadesIn : kWindowMax)) {
+      now - opened_at_ > (has_excuse ? kHistoryFadesIn : kWindowMax)) {
     failures_ = {};
     own_bound_ = peers_bound_ = 0;
     opened_at_ = now;
   }
   // Quick failures overtake the last good responses, which began before the trouble and say nothing of it.
   const double started = traffic.last().started;
-  const Outcomes own = last.bad > 0 && last.bad == started ? Outcomes{std::max(started, last.good()), last.bad} : last;
+  const bool overtakes = last.bad > 0 && last.bad == started && bound_requests(traffic, backend) == 0;
+  const Outcomes own = overtakes ? Outcomes{std::max(started, last.good()), last.bad} : last;
   failures_.add(kFailing.seen, own, backend.last - last);
   own_bound_ += bound_requests(traffic, backend);
   peers_bound_ += backend.bound - bound_requests(traffic, backend);
@@ -128,13 +131,12 @@ bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const Bac
 }
 
 bool OutlierDetector::completes_little(const share::Comparison& window) const {
-  const double of_a_peer = window.peers().good() / peers_;
-  return of_a_peer >= 4 && 4 * window.own().good() < of_a_peer;
+  constexpr double kByChance = 10;  // `balance random` may pass a server over for a while.
+  return 4 * window.own().good() + kByChance <= window.peers().good() / peers_;
 }
 
 bool OutlierDetector::may_blame_clients() const {
-  // A request counts as bound when it begins, which may be before the window.
-  return own_bound_ >= 0.8 * failures_.own().bad - 1 && !completes_little(failures_);
+  return own_bound_ >= 0.8 * failures_.own().bad && !completes_little(failures_);
 }
 
 bool OutlierDetector::blames_clients() const {

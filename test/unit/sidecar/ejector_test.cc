@@ -126,6 +126,16 @@ TEST_CASE_FIXTURE(Ejecting, "A bound client's failures are not held against a se
   CHECK(logged(EventKind::kServerEjected) == 1);
 }
 
+TEST_CASE_FIXTURE(Ejecting, "Nor are they if their requests began before the last reading") {
+  run("gggg", 5s);
+  haproxy::CountRow& counts = counters[0];
+  counts.totals.started += counts.in_flight = 20;
+  run("gggg", 200ms);
+  counts.totals.status_5xx += std::exchange(counts.in_flight, 0);
+  run("cggg", 2s);
+  CHECK(logged(EventKind::kServerEjected) == 0);
+}
+
 TEST_CASE_FIXTURE(Ejecting, "An ejection is undone when the failures move on with bound clients") {
   are_all_bound = true;
   run("gggg", 5s);
