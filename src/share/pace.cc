@@ -44,12 +44,12 @@ Pace::Pace(const Counts& earlier) {
 }
 
 void Pace::add(const Sample& sample) {
-  if (!std::exchange(has_sample_, true) || !sample.is_counted) {
+  if (!sample.is_counted) {
     new_.in_flight = static_cast<double>(sample.new_in_flight);
     old_.in_flight = static_cast<double>(sample.old_in_flight);
+    new_.ended = new_.requests = 0;
+    return;
   }
-  new_.ended = new_.requests = 0;
-  if (!sample.is_counted) return;
   const Counts& old = sample.ended.old_side;
   new_.add(sample.ended.new_side, sample.new_in_flight, sample.span);
   old_.add(old, sample.old_in_flight, sample.span);

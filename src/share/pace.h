@@ -22,7 +22,7 @@ struct Sample {
   std::uint64_t old_in_flight = 0;
   Duration span = 1s;
   bool has_control = true;  // The old side gets enough requests to compare with.
-  bool is_counted = true;   // False if all counters have just started again: what has ended is not known.
+  bool is_counted = true;   // False at first, and if all counters have restarted: what has ended is not known.
 };
 
 class Pace {
@@ -70,7 +70,6 @@ class Pace {
   Duration stalled_for_{};
   bool is_stalled_ = false;
   bool has_control_ = true;
-  bool has_sample_ = false;
 };
 
 }  // namespace shoal::share

@@ -58,13 +58,7 @@ void SideCounters::add_ejection(bool may_be_cold) {
 }
 
 void SideCounters::add(Instant now, const LedgerEntry& entry) {
-  const std::uint64_t bucket = ServerTraffic::bucket_number(now);
-  if (bucket != bucket_) {
-    previous_ = bucket == bucket_ + 1 ? newest_ : Tally{};
-    newest_ = {};
-    bucket_ = bucket;
-  }
-  newest_ += entry;
+  recent_.add(now, entry);
   counts_ += {entry.requests,
               entry.failures(),
               entry.aborts,
@@ -72,13 +66,6 @@ void SideCounters::add(Instant now, const LedgerEntry& entry) {
               entry.status_3xx,
               entry.timed,
               std::uint64_t{entry.timed} * entry.mean_ms};
-}
-
-Tally SideCounters::recent(Instant now) const {
-  const std::uint64_t age = ServerTraffic::bucket_number(now) - bucket_;
-  Tally sum = age <= 1 ? newest_ : Tally{};
-  if (age == 0) sum += previous_;
-  return sum;
 }
 
 std::size_t ShareRules::position(std::string_view backend) const {

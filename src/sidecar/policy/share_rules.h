@@ -43,13 +43,11 @@ class SideCounters {
 
   [[nodiscard]] const share::Counts& counts() const { return counts_; }
   /// Of the last 10 to 20 seconds.
-  [[nodiscard]] Tally recent(Instant now) const;
+  [[nodiscard]] Tally recent(Instant now) const { return recent_.at(now); }
 
  private:
   share::Counts counts_;
-  std::uint64_t bucket_ = 0;  // The number of `newest_`.
-  Tally newest_;
-  Tally previous_;
+  RecentTally recent_;
 };
 
 /// Requests a second over the last few, in all HAProxies.

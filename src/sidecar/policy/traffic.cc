@@ -31,6 +31,20 @@ void TrafficSums::add(const TrafficSums& more, double kept) {
   time_ms = time_ms * kept + more.time_ms;
 }
 
+const Tally& RecentTally::add(Instant now, const Tally& tally, std::size_t age) {
+  const std::uint64_t number = ServerTraffic::bucket_number(now);
+  if (number != newest_) buckets_ = {Tally{}, number == newest_ + 1 ? buckets_[0] : Tally{}};
+  newest_ = number;
+  return buckets_[age] += tally;
+}
+
+Tally RecentTally::at(Instant now) const {
+  const std::uint64_t age = ServerTraffic::bucket_number(now) - newest_;
+  Tally sum = age <= 1 ? buckets_[0] : Tally{};
+  if (age == 0) sum += buckets_[1];
+  return sum;
+}
+
 void ServerTraffic::on_added(Instant now) {
   on_process_replaced();
   read_at_ = now;
@@ -87,7 +101,6 @@ void ServerTraffic::record(Instant now) {
   const std::uint64_t fresh =
       std::min<std::uint64_t>(newest - bucket_number(std::exchange(recorded_at_, now)), kBuckets);
   for (std::uint64_t age = 0; age < fresh; ++age) buckets_[(newest + kBuckets - age) % kBuckets] = {};
-  if (fresh > 0) in_detail_ = {Tally{}, fresh == 1 ? in_detail_[0] : Tally{}};
   // The part of the span that lies in the bucket before goes there.
   const auto before = static_cast<std::uint64_t>(to_ms(span - std::min(span, time_in_bucket(now))));
   const auto part = [&](std::uint32_t count) {
@@ -102,16 +115,10 @@ void ServerTraffic::record(Instant now) {
   }
   older.requests += part(good);
   newer.requests = last_.requests - older.requests;
-  for (std::size_t age = 0; age < in_detail_.size(); ++age) {
-    const Tally& sum = in_detail_[age] += age == 0 ? newer : older;
+  for (const std::size_t age : {0U, 1U}) {
+    const Tally& sum = recent_.add(now, age == 0 ? newer : older, age);
     buckets_[(newest + kBuckets - age) % kBuckets] = {sum.requests, sum.failures()};
   }
-}
-
-Tally ServerTraffic::recent(Instant now) const {
-  const std::uint64_t age = bucket_number(now) - bucket_number(recorded_at_);
-  Tally sum = age <= 1 ? in_detail_[0] : Tally{};
-  return age == 0 ? sum += in_detail_[1] : sum;
 }
 
 ServerTraffic::Bucket ServerTraffic::bucket(Instant now, std::size_t age) const {

@@ -24,6 +24,18 @@ struct TrafficSums {
   [[nodiscard]] double mean_ms() const { return timed > 0 ? time_ms / timed : 0; }
 };
 
+/// Of the last 10 to 20 seconds: the newest two of ServerTraffic's buckets.
+class RecentTally {
+ public:
+  /// To the bucket that `now` is in, or with an `age` of 1 to the one before. Returns that bucket.
+  const Tally& add(Instant now, const Tally& tally, std::size_t age = 0);
+  [[nodiscard]] Tally at(Instant now) const;
+
+ private:
+  std::uint64_t newest_ = 0;  // The number of the first.
+  std::array<Tally, 2> buckets_{};
+};
+
 class ServerTraffic {
  public:
   static constexpr Duration kBucketTime = 10s;
@@ -69,7 +81,7 @@ class ServerTraffic {
   /// The one `age` places before the one that `now` is in.
   [[nodiscard]] Bucket bucket(Instant now, std::size_t age) const;
   /// Of the last 10 to 20 seconds; less if its traffic began later.
-  [[nodiscard]] Tally recent(Instant now) const;
+  [[nodiscard]] Tally recent(Instant now) const { return recent_.at(now); }
   [[nodiscard]] Duration recent_span(Instant now) const;
   /// So many of its recent requests have failed that people should know.
   [[nodiscard]] bool is_failing(Instant now) const;
@@ -94,7 +106,7 @@ class ServerTraffic {
   LedgerEntry last_;
   TrafficSums latest_;
   std::array<Bucket, kBuckets> buckets_{};
-  std::array<Tally, 2> in_detail_{};  // The newest bucket, and the one before.
+  RecentTally recent_;
 };
 
 }  // namespace shoal::sidecar
