@@ -9,11 +9,12 @@ from rig.names import network_with_names
 WRONG_KEY = base64.b64encode(bytes(32)).decode()
 
 
-def proxy(scene, number, **gossip):
+def proxy(scene, number, timing=None, **gossip):
     """A sidecar at 127.0.0.NUMBER with a HAProxy of its own."""
     haproxy = scene.haproxy(name=f"haproxy{number}")
     own = {"bind": f"127.0.0.{number}:7946", "join": ["proxies.shoal.test"], "key": KEY_TEXT, **gossip}
-    sidecar = scene.sidecar(haproxy, name=f"proxy{number}", more=merged(with_http(), {"gossip": own}))
+    more = merged(with_http(), {"gossip": own, "gossip.timing": timing})
+    sidecar = scene.sidecar(haproxy, name=f"proxy{number}", more=more)
     sidecar.haproxy = haproxy
     sidecar.log.wait_for('"event":"HAProxy connected"', 10)
     return sidecar

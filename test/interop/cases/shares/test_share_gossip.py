@@ -57,7 +57,7 @@ def test_a_command_at_a_task_reaches_two_sidecars_and_bad_ones_change_nothing(sc
     for haproxy in haproxies:
         haproxy.wait_in_rotation("old", "new")
     tags = first.members()["new"]["tags"]
-    check({**tags, "state": ""} == {**tags_before, "state": ""}, "a task has changed its tags")
+    check(tags == tags_before, f"a task has changed its tags from {tags_before} to {tags}")
 
     wait_heard(old, "")  # Until then, the cleared rule takes one of its 64 entries.
     for number in range(64):

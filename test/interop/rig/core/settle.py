@@ -12,18 +12,29 @@ def task_disagreements(task, sidecars, haproxies):
     yield from (f"{task.name} has no answer from {each.name}" for each in sidecars if each.node not in answered)
 
 
+def view_disagreements(views):
+    """`views`: member -> the tags of those that it sees alive, by name. Tags travel slower than announcements."""
+    for member, view in views.items():
+        for other, own_view in views.items():
+            if other.node not in view:
+                yield f"{member.name} does not see {other.name} alive"
+            elif view[other.node] != own_view.get(other.node):
+                yield f"{member.name} has old tags of {other.name}: {view[other.node]}"
+
+
 def disagreements(members, haproxies):
     members = [member for member in members if member.gossips and member.running()]
     sidecars = [member for member in members if member.settings["role"] == "sidecar"]
+    views = {}
     for member in members:
         try:
-            alive = {row["name"] for row in member.get("/v1/members")["members"] if row["status"] == "alive"}
-            yield from (f"{member.name} does not see {other.name} alive" for other in members
-                        if other.node not in alive)
+            rows = member.get("/v1/members")["members"]
+            views[member] = {row["name"]: row["tags"] for row in rows if row["status"] == "alive"}
             if member not in sidecars:
                 yield from task_disagreements(member, sidecars, haproxies)
         except OSError as error:
             yield f"{member.name} does not answer: {error}"
+    yield from view_disagreements(views)
 
 
 def settle(members, haproxies, timeout):

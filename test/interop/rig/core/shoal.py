@@ -44,6 +44,9 @@ class Shoal:
         own = {"control": {"socket": scene.path(f"{name}.control")}}
         if settings["role"] == "sidecar":
             own["gossip"] = {"snapshot_dir": scene.path(f"{name}.snapshots")}
+        if settings.get("gossip", {}).get("profile") == "local":
+            # As in the default profile. With 2, one of four members often misses news until the next push/pull.
+            own["gossip.timing"] = {"retransmit_mult": 4}
         self.scene, self.name, self.settings, self.inside = scene, name, merged(own, settings), inside
         self.config = scene.path(f"{name}.toml")
         self.env, self.folder, self.program = env, None, None
