@@ -46,15 +46,24 @@ def onto_standby(mode, halfway=None):
     return case
 
 
-def across_a_restart():
+def both_deployments(halfway=lambda site: None):
+    """`halfway` is called once, when both have replaced half of their tasks."""
     both = threading.Barrier(2, timeout=60)
 
-    def restart(service):
+    def meet(service):
         if both.wait() == 0:
-            service.site.sidecar.kill()
-            service.site.sidecar.start()
+            halfway(service.site)
         both.wait()
-    return {"released": after_a_release(REFUSES, restart), "standby": onto_standby(QUEUES, restart)}
+    return {"released": after_a_release(REFUSES, meet), "standby": onto_standby(QUEUES, meet)}
+
+
+def restart_sidecar(site):
+    site.sidecar.kill()
+    site.sidecar.start()
+
+
+def reload_haproxy(site):
+    site.haproxy.reload()
 
 
 def scale_down(service):
@@ -114,9 +123,44 @@ def test_an_orchestrator_replaces_and_scales_down_by_etcd(scene):
 
 @test(seconds=180, home=LONG)
 def test_an_orchestrator_goes_on_through_a_sidecar_restart(scene):
-    side_by_side(scene, across_a_restart())
+    side_by_side(scene, both_deployments(restart_sidecar))
 
 
 @test(seconds=180, home=LONG)
 def test_an_orchestrator_goes_on_through_a_sidecar_restart_by_etcd(scene):
-    side_by_side(scene, across_a_restart(), by_etcd=True)
+    side_by_side(scene, both_deployments(restart_sidecar), by_etcd=True)
+
+
+@test(seconds=180, home=LONG)
+def test_an_orchestrator_goes_on_through_a_reload(scene):
+    side_by_side(scene, both_deployments(reload_haproxy), modes=["master"])
+
+
+@test(seconds=180, home=LONG)
+def test_an_orchestrator_goes_on_through_a_reload_of_the_written_file(scene):
+    side_by_side(scene, both_deployments(reload_haproxy), modes=["file"])
+
+
+@test(seconds=180, home=LONG)
+def test_an_orchestrator_replaces_tasks_in_slots(scene):
+    side_by_side(scene, both_deployments(), modes=["slots"])
+
+
+@test(seconds=180, home=LONG)
+def test_an_orchestrator_replaces_tasks_in_mode_reload(scene):
+    side_by_side(scene, both_deployments(), modes=["reload"])
+
+
+@test(seconds=180, home=LONG)
+def test_an_orchestrator_replaces_tasks_behind_two_sidecars(scene):
+    side_by_side(scene, both_deployments(), modes=["runtime"] * 2)
+
+
+@test(seconds=180, home=LONG)
+def test_an_orchestrator_replaces_tasks_behind_two_sidecars_by_etcd(scene):
+    side_by_side(scene, both_deployments(), modes=["runtime"] * 2, by_etcd=True)
+
+
+@test(seconds=180, home=LONG)
+def test_an_orchestrator_replaces_tasks_in_two_zones(scene):
+    side_by_side(scene, both_deployments(), modes=["runtime"] * 2, zones=["a", "b"])

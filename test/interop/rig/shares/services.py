@@ -1,4 +1,4 @@
-"""Independent cases side by side: each has a backend of its own, behind one HAProxy and one sidecar."""
+"""Independent cases side by side: each has a backend of its own, behind the same HAProxy and sidecar."""
 import concurrent.futures
 import itertools
 import json
@@ -8,6 +8,8 @@ import subprocess
 import traceback
 
 from rig import PROGRAMS, PYTHON, SHOAL, HAProxy, check, etcd, merged, wait_until
+from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy
+from rig.haproxy.written_file import Written
 from rig.shares.rollout import Rollout
 from rig.shares.visitors import Visitors, versions_of, visit
 
@@ -22,6 +24,7 @@ class Service:
     def __init__(self, site, name):
         self.site, self.scene, self.name = site, site.scene, name
         self.tasks, self._visitors, self._numbers = {}, [], itertools.count(1)
+        self._haproxies = itertools.cycle(site.haproxies)
 
     def say(self, text):
         self.scene.say(f"{self.name}: {text}")
@@ -32,7 +35,8 @@ class Service:
         for number in itertools.islice(self._numbers, count):
             name = f"{version}-{self.name}-{number}"
             worker = [PYTHON, "-S", os.path.join(PROGRAMS, "release_worker.py"), name, self._write(name, mode)]
-            own = {"node": {"tags": {"version": version}}, "task": {"backend": self.name},
+            zone = {"zone": self.site.zones[number % len(self.site.zones)]} if self.site.zones else {}
+            own = {"node": {"tags": {"version": version, **zone}}, "task": {"backend": self.name},
                    "worker": {"command": worker}}
             for table, entries in (more or {}).items():
                 own[table] = {**own.get(table, {}), **entries}  # Unlike `merged`, this keeps a None for the scene.
@@ -43,7 +47,7 @@ class Service:
         return tasks
 
     def _is_healthy(self, task):
-        return any(f"{task.name}-" in row["server"] and row["state"] in ("serving", "standby")
+        return any(f"{task.name}-" in f"{row['node']}- {row['server']}" and row["state"] in ("serving", "standby")
                    for row in self.site.sidecar.get("/v1/servers")["servers"] if row["pool"] == self.name)
 
     def stage(self, version, count=1, mode="", more=None):
@@ -68,7 +72,7 @@ class Service:
         return sum(server.in_rotation for server in self.site.haproxy.servers(self.name))
 
     def visit(self, path="/", **options):
-        haproxy = self.site.haproxy
+        haproxy = next(self._haproxies)
         return visit(haproxy.tcp_ports.get(self.name, haproxy.http_port), self.name, path, **options)
 
     def visitors(self, rate=16, paths=("/",), **options):
@@ -114,17 +118,37 @@ class Service:
                 visitors.stop()
 
 
+def _haproxy_for(scene, mode, **options):
+    """With its sidecar's [haproxy]. "runtime" and "slots" are single processes. "master", "file" (a written file beside
+    the runtime socket) and "reload" have a master, and can be reloaded."""
+    if mode == "runtime":
+        return HAProxy(scene, **options), {}
+    if mode == "slots":
+        return HAProxy(scene, slots=12, **options), {"method": "slots"}
+    written = Written(scene, ReloadedHAProxy, way=BY_MASTER[0], **options)
+    of_file = {} if mode == "master" else written.settings("runtime" if mode == "file" else mode)["haproxy"]
+    return written.haproxy, {**of_file, "socket": f"master@{written.haproxy.master_socket}"}
+
+
 class Site:
-    def __init__(self, scene, names, by_etcd=False, tcp=(), lines="", more=None):
+    def __init__(self, scene, names, by_etcd=False, tcp=(), lines="", more=None, modes=("runtime",), zones=()):
         """`tcp`: the backends in that mode. `lines`: for the end of haproxy.cfg, which is in the last backend's
-        section. `more`: the sidecar's settings."""
-        self.scene = scene
-        self.haproxy = HAProxy(scene, pools=[name for name in names if name not in tcp], tcp_pools=tcp,
-                               extra_backends=lines).start()
+        section. `more`: the sidecars' settings. `modes`: a HAProxy and a sidecar for each, see `_haproxy_for`; clients
+        take them in turn. `zones`: the tasks take them in turn, and so do the sidecars."""
+        self.scene, self.zones, self.haproxies, self.sidecars = scene, zones, [], []
         common = merged(CALM, etcd.Cluster(scene).settings() if by_etcd else None)
         self.of_tasks = merged(common, {"etcd": {"value": "json"}} if by_etcd else None)
-        own = {"haproxy": {"backend": None, "default_backend": names[0], "reconcile_interval": None}}
-        self.sidecar = scene.sidecar(self.haproxy, more={**common, **merged(own, more)})
+        for number, mode in enumerate(modes):
+            suffix = f"-{number + 1}" if number else ""
+            haproxy, of_mode = _haproxy_for(scene, mode, name=f"haproxy{suffix}", tcp_pools=tcp, extra_backends=lines,
+                                            pools=[name for name in names if name not in tcp])
+            own = {"haproxy": {"backend": None, "default_backend": names[0], "reconcile_interval": None, **of_mode},
+                   "gossip": {**common["gossip"], "join": [sidecar.gossip for sidecar in self.sidecars] or None}}
+            if zones:
+                own["haproxy"]["prefer"], own["node.tags"] = "zone", {"zone": zones[number % len(zones)]}
+            self.haproxies.append(haproxy.start())
+            self.sidecars.append(scene.sidecar(haproxy, f"proxy{suffix}", more={**common, **merged(own, more)}))
+        self.haproxy, self.sidecar = self.haproxies[0], self.sidecars[0]
 
     def argv(self, *words):
         return [SHOAL, *words, "--control-socket", self.sidecar.control_socket]
