@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <csignal>
 #include <utility>
 
@@ -13,10 +12,26 @@
 
 namespace shoal::app {
 
-RolloutCheck::RolloutCheck(reactor::Loop& loop, std::string command, Duration timeout,
+Result<std::vector<std::string>> check_argv(std::string_view command) {
+  const std::string shell = "/bin/sh";
+  if (reactor::is_program(shell)) return std::vector<std::string>{shell, "-c", std::string(command)};
+  const bool sets_variable = command.find('=') < command.find(' ');
+  if (sets_variable || command.find_first_of("\"'\\$`|&;<>()*\t\n") != std::string_view::npos) {
+    return Error{
+        1, "--check " + config::in_quotes(command) +
+               " needs /bin/sh, which is missing; give a program and plain arguments, or use an image with a shell"};
+  }
+  std::vector<std::string> argv;
+  for (const std::string_view word : config::split(command, ' ')) {
+    if (!word.empty()) argv.emplace_back(word);
+  }
+  return argv;
+}
+
+RolloutCheck::RolloutCheck(reactor::Loop& loop, std::vector<std::string> argv, Duration timeout,
                            std::function<void(std::string)> on_end)
     : loop_(loop),
-      command_(std::move(command)),
+      argv_(std::move(argv)),
       timeout_(timeout),
       on_end_(std::move(on_end)),
       deadline_(loop, [this] { on_deadline(); }),
@@ -26,7 +41,7 @@ RolloutCheck::RolloutCheck(reactor::Loop& loop, std::string command, Duration ti
 
 void RolloutCheck::run(std::vector<std::string> variables) {
   reactor::SpawnOptions options;
-  options.argv = {"/bin/sh", "-c", command_};
+  options.argv = argv_;
   options.env = variables;
   for (char** inherited = environ; *inherited != nullptr; ++inherited) {
     const std::string_view text = *inherited;
@@ -35,16 +50,7 @@ void RolloutCheck::run(std::vector<std::string> variables) {
   }
   options.stdout_fd = STDERR_FILENO;
   options.without_stdin = true;
-  Result<pid_t> spawned = reactor::spawn(options);
-  // shoal's own image has no shell.
-  if (!spawned.ok() && spawned.error().code == ENOENT &&
-      command_.find_first_of("\"'\\$`|&;<>()\n") == std::string::npos) {
-    options.argv.clear();
-    for (const std::string_view word : config::split(command_, ' ')) {
-      if (!word.empty()) options.argv.emplace_back(word);
-    }
-    spawned = reactor::spawn(options);
-  }
+  const Result<pid_t> spawned = reactor::spawn(options);
   if (!spawned.ok()) return end(spawned.error().message);
   pid_ = spawned.value();
   is_overdue_ = false;

@@ -5,18 +5,24 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "base/time.h"
 #include "reactor/loop.h"
 #include "reactor/process/reaper.h"
 
 namespace shoal::app {
 
+/// The words that run `command` by the shell. shoal's own image has none, and there only plain words can run.
+[[nodiscard]] Result<std::vector<std::string>> check_argv(std::string_view command);
+
 class RolloutCheck {
  public:
   /// `on_end` gets how a run has failed, or nothing.
-  RolloutCheck(reactor::Loop& loop, std::string command, Duration timeout, std::function<void(std::string)> on_end);
+  RolloutCheck(reactor::Loop& loop, std::vector<std::string> argv, Duration timeout,
+               std::function<void(std::string)> on_end);
   ~RolloutCheck() { stop(); }
   RolloutCheck(const RolloutCheck&) = delete;
   RolloutCheck& operator=(const RolloutCheck&) = delete;
@@ -31,7 +37,7 @@ class RolloutCheck {
   void end(std::string failure);
 
   reactor::Loop& loop_;
-  std::string command_;
+  std::vector<std::string> argv_;
   Duration timeout_;
   std::function<void(std::string)> on_end_;
   reactor::Timer deadline_;

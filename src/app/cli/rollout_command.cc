@@ -52,13 +52,15 @@ class RolloutDriver {
  public:
   RolloutDriver(const config::Command& command, const ShareClient& client, share::RolloutPlan plan,
                 share::RolloutRules rules, const share::Fleet& fleet, admin::ShareAnswer answer,
-                const std::function<int(const std::string&)>& print)
+                std::vector<std::string> check, const std::function<int(const std::string&)>& print)
       : command_(command),
         client_(client),
         print_(print),
         rollout_(std::move(plan), loop_.now()),
         rules_(std::move(rules)),
         notes_(command, rollout_.plan(), fleet),
+        check_(loop_, std::move(check), command.check_timeout,
+               [this](std::string failure) { on_check_ended(std::move(failure)); }),
         answer_(std::move(answer)) {}
 
   ControlOutcome run() {
@@ -277,8 +279,7 @@ class RolloutDriver {
   share::Rollout rollout_;
   share::RolloutRules rules_;
   RolloutNotes notes_;
-  RolloutCheck check_{loop_, command_.check, command_.check_timeout,
-                      [this](std::string failure) { on_check_ended(std::move(failure)); }};
+  RolloutCheck check_;
   std::string check_failure_;
   admin::ShareAnswer answer_;  // The last one.
   std::string wanted_rule_;
@@ -296,6 +297,8 @@ class RolloutDriver {
 
 ControlOutcome run_rollout(const config::Command& command, const config::Loaded& loaded,
                            const std::function<int(const std::string&)>& print) {
+  Result<std::vector<std::string>> check = check_argv(command.check);
+  if (!check.ok()) return failed(1, check.error().message + "; nothing was changed");
   const ControlChoice choice = choose_control_socket(loaded, true);
   if (choice.failure) return *choice.failure;
   const ShareClient client(choice.socket, command.backend);
@@ -320,7 +323,8 @@ ControlOutcome run_rollout(const config::Command& command, const config::Loaded&
   if (const std::string why = fit_plan(plan, rules, fleet, command.backend); !why.empty())
     return failed(1, why + "; nothing was changed");
   reactor::ignore_sigpipe();
-  return RolloutDriver(command, client, std::move(plan), std::move(rules), fleet, std::move(looked.value()), print)
+  return RolloutDriver(command, client, std::move(plan), std::move(rules), fleet, std::move(looked.value()),
+                       std::move(check.value()), print)
       .run();
 }
 

@@ -114,11 +114,6 @@ int end_of_open_fds() {
   return end;
 }
 
-bool is_program(const std::string& path) {
-  struct stat info {};
-  return ::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && ::access(path.c_str(), X_OK) == 0;
-}
-
 // As execvp does it, but before the fork. Gives what to execute; a name that is nowhere is given back as ENOENT, one
 // that is there but not executable as EACCES.
 Result<std::string> find_program(const SpawnOptions& options) {
@@ -168,6 +163,11 @@ int read_outcome(int fd) {
 }
 
 }  // namespace
+
+bool is_program(const std::string& path) {
+  struct stat info {};
+  return ::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && ::access(path.c_str(), X_OK) == 0;
+}
 
 Result<pid_t> spawn(const SpawnOptions& options) {
   SHOAL_ASSERT(!options.argv.empty());

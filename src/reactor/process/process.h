@@ -33,6 +33,9 @@ struct SpawnOptions {
 /// touched.
 [[nodiscard]] Result<pid_t> spawn(const SpawnOptions& options);
 
+/// A file that this process may execute.
+[[nodiscard]] bool is_program(const std::string& path);
+
 /// What a shell would exit with: 127 when there is no such program, 126 when it cannot be executed.
 [[nodiscard]] int exec_exit_code(const Error& error);
 /// Whether `spawn` ran out of descriptors, processes or memory. The command is not to blame then.

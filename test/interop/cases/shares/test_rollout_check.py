@@ -3,7 +3,9 @@ import os
 import shlex
 
 from programs.grpc_load import GrpcLoad
-from rig import PROGRAMS, PYTHON, Log, check, free_port, is_running, test, wait_until
+from rig import PROGRAMS, PYTHON, SHOAL, Log, Skip, check, free_port, is_running, keeping, test, wait_until
+from rig.platforms.release_program import is_static
+from rig.shares.rollout import Rollout
 from rig.shares.services import Service, Site, side_by_side
 
 
@@ -65,6 +67,30 @@ def overtaken(service):
 def test_rollout_check_runs_in_each_step_has_a_deadline_and_leaves_no_process(scene):
     side_by_side(scene, {"passes": passes, "fails-last": fails_last, "hangs": hangs, "interrupted": interrupted,
                          "overtaken": overtaken})
+
+
+@test(seconds=120, home="release")
+def test_rollout_check_without_a_shell_runs_plain_words_and_refuses_the_rest_before_any_change(scene):
+    """As in shoal's own image. The scene's folder is the root."""
+    if not is_static(SHOAL):
+        raise Skip("needs the static program")
+    service = Service(Site(scene, ["web"]), "web")
+    program, socket = (path.removeprefix(scene.dir)
+                       for path in (scene.public_copy(SHOAL), service.site.sidecar.control_socket))
+    service.start("v1")
+    service.stage("v2")
+    service.visitors()
+
+    def rollout(command):
+        return Rollout(scene, "web", [
+            *keeping("sys_chroot"), "chroot", scene.dir, program, "rollout", "web", "version=v2", "--steps", "50,100",
+            "--hold", "2s", "--min-requests", "20", "--control-socket", socket, "-o", "json", "--check", command])
+    for command in (f"{program} version && {program} version", f"A=b {program} version", f"{program} 'version'"):
+        refused = rollout(command)
+        check(refused.process.wait(30) == 1 and "needs /bin/sh" in refused.stderr.text(), refused)
+        check(service.rule() == "version=v2 0%" and not refused.events("step"), refused)
+    service.check_rolled_back(rollout(f"{program} no-such-command"), "check")
+    service.check_done(rollout(f"{program}  status --control-socket={socket}"))
 
 
 @test(seconds=180, home="extra")
