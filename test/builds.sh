@@ -52,6 +52,10 @@ sanitized_interop_of() {  # sanitized_interop_of ARGUMENT...
     interop_with trixie "$(shoal_in "$base/clang")" "$@"
 }
 
+sanitized_tests_of() {  # sanitized_tests_of MESON-TEST-ARGUMENT...
+  need clang && UBSAN_OPTIONS=$sanitizers meson_tests "$base/clang" -t 5 "$@"
+}
+
 # The tests of TLS 1.3 would also pass with a program that says that it lacks it.
 has_tls13() { "$1" version | grep '^tls: 1.2 and 1.3' || { echo "$1 has no TLS 1.3" && false; }; }
 

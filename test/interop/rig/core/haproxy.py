@@ -95,6 +95,8 @@ class HAProxy:
         for pattern, line in lines:
             text, found = re.subn(rf"(?m)^( *){pattern}", rf"\g<1>{line}", text)
             check(found == 1, f"packaging/haproxy.cfg has {found} lines with /{pattern}/")
+        # For a client that it never uses, HAProxy would read all the system's CAs: most of the time of each start.
+        text = text.replace("global\n", "global\n    httpclient.ssl.verify none\n", 1)
         text = text.replace("/var/run/haproxy/handover", self.scene.path(f"{self.name}-next"))
         head, name, rest = text.partition("\nbackend shoal ")
         check(name, "packaging/haproxy.cfg has no backend shoal")
