@@ -520,6 +520,8 @@ bool PoolReader::next(PoolRow& row) {
 }
 
 std::optional<bool> has_tls_file(std::string_view reply, std::string_view path) {
+  if (reply.find_first_not_of('\n') == std::string_view::npos) return false;  // An empty list has no heading.
+  if (reply.starts_with("# transaction\n")) reply.remove_prefix(std::min(reply.find("# filename"), reply.size()));
   if (take_line(reply) != "# filename") return std::nullopt;
   while (!reply.empty()) {  // "/etc/ssl/ca.pem - 1 certificate(s)", and with a `*` in front while it is being changed.
     std::string_view line = take_line(reply);

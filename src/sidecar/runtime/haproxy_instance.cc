@@ -318,6 +318,7 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
 
 /// What `show servers state` does not say: why a check fails, whether one has failed before, and whether cookies work.
 void HaproxyInstance::query_details(Instant now) {
+  backends_.query_missing_files();
   const bool tests_cookies = backends_.has_untested_cookies();
   std::size_t queries = 0;
   for (std::uint32_t row = 0; row < table_.size() && queries < kDetailQueriesMax; ++row) {

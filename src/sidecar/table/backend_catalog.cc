@@ -69,11 +69,20 @@ bool BackendCatalog::may_exist(std::string_view backend) const {
 
 void BackendCatalog::query_configuration() {
   SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowPools}));
+  query_tls_files();
+}
+
+void BackendCatalog::query_missing_files() {
+  if (!missing_files_.empty()) query_tls_files();
+}
+
+/// A batch is full only with steps, and the first one has none.
+void BackendCatalog::query_tls_files() {
   std::array<bool, 3> is_asked{};
   each_tls_file(options_, [&](haproxy::TlsFiles files, std::string_view) {
     const auto tag = static_cast<std::uint32_t>(files);
     if (std::exchange(is_asked[tag], true)) return;
-    SHOAL_ASSERT(session_.add({.kind = haproxy::CommandKind::kShowTlsFiles, .files = files, .tag = tag}));
+    static_cast<void>(session_.add({.kind = haproxy::CommandKind::kShowTlsFiles, .files = files, .tag = tag}));
   });
 }
 
@@ -120,9 +129,12 @@ bool BackendCatalog::adds_in_drain(std::string_view backend) const {
 }
 
 void BackendCatalog::on_tls_files(haproxy::TlsFiles files, std::string_view reply) {
+  for (std::size_t i = missing_files_.size(); i-- > 0;) {
+    if (missing_files_[i].kind == files) missing_files_.erase(i);
+  }
   each_tls_file(options_, [&](haproxy::TlsFiles kind, std::string_view path) {
     const bool is_missing = kind == files && !haproxy::has_tls_file(reply, path).value_or(true);
-    if (is_missing && !missing_files_.full()) missing_files_.push_back(joined(path));
+    if (is_missing && !missing_files_.full()) missing_files_.push_back({kind, joined<FixedString<255>>(path)});
   });
 }
 
@@ -160,8 +172,10 @@ ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view s
                               ", or give it a server-template (haproxy.method)");
   }
   std::string_view file;
-  each_tls_file(options_.server_options_of(backend).text(), [&](haproxy::TlsFiles, std::string_view path) {
-    if (file.empty() && std::count(missing_files_.begin(), missing_files_.end(), path) > 0) file = path;
+  each_tls_file(options_.server_options_of(backend).text(), [&](haproxy::TlsFiles kind, std::string_view path) {
+    for (const TlsFile& missing : missing_files_) {
+      if (file.empty() && missing.kind == kind && missing.path == path) file = path;
+    }
   });
   if (file.empty()) return {};
   return joined<ReasonText>("haproxy.server_options names ", file, ", which HAProxy has not loaded; ",

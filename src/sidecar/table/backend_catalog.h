@@ -40,6 +40,8 @@ class BackendCatalog {
   /// Once for each connection: a process does not change its configuration.
   void query_configuration();
   void on_configuration(std::string_view reply, Reporter& report);
+  /// An operator can load them through the runtime socket.
+  void query_missing_files();
   void on_tls_files(haproxy::TlsFiles files, std::string_view reply);
 
   /// Also true when nothing is known yet, or the list was too long: then HAProxy's reply decides.
@@ -81,6 +83,12 @@ class BackendCatalog {
   }
 
  private:
+  struct TlsFile {
+    haproxy::TlsFiles kind{};
+    FixedString<255> path;
+  };
+
+  void query_tls_files();
   [[nodiscard]] announce::ReasonText missing_backend_fault(std::string_view backend, std::string_view setting) const;
   [[nodiscard]] PoolFact* find_untested_cookie(const Server& server);
 
@@ -94,7 +102,7 @@ class BackendCatalog {
   std::uint64_t names_hash_ = 0;
   FixedVector<PoolFact> facts_{ServerTable::kBackendsMax};  // Without those that are `disabled`.
   bool has_facts_ = false;
-  FixedVector<FixedString<255>> missing_files_{16};  // That server options name, and HAProxy has not loaded.
+  FixedVector<TlsFile> missing_files_{16};  // That server options name, and HAProxy has not loaded.
   BackendOptions backend_options_{options_};
   bool needs_hash_key_ = false;  // In backends that hash.
   // Outlives a reload: the next process has the same configuration, as a rule, and clients keep their cookies.

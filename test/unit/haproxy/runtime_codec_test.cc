@@ -359,6 +359,9 @@ TEST_CASE("The TLS files that HAProxy has loaded") {
   CHECK(has_tls_file(kList, "/etc/ssl/new.pem") == true);
   CHECK(has_tls_file(kList, "/etc/ssl/client.pem") == true);
   CHECK(has_tls_file(kList, "/etc/ssl/ca") == false);
+  CHECK(has_tls_file("\n", "/etc/ssl/ca.pem") == false);
+  CHECK(has_tls_file("", "/etc/ssl/ca.pem") == false);
+  CHECK(has_tls_file("# transaction\n*/a.pem\n# filename\n/a.pem\n", "/b.pem") == false);
   CHECK(!has_tls_file("Unknown command: 'show ssl'\n", "/etc/ssl/ca.pem"));
 }
 

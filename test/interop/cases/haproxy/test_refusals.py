@@ -1,10 +1,11 @@
 """What keeps a task out of a HAProxy because of how that one is configured: said when it is connected, by `shoal health
 --ready`, and to the task, with the cause and what to change."""
 import os
+import pathlib
 import re
 import subprocess
 
-from rig import Failure, check, test, wait_until
+from rig import Failure, check, hold_true, test, wait_until
 
 OFF = "\nbackend off\n    disabled\n"
 RING = "\nbackend ring\n    balance source\n"
@@ -85,6 +86,25 @@ def test_a_ca_file_that_haproxy_has_not_loaded_is_named_and_the_cure_works(scene
     haproxy.start()
     wait_until(lambda: haproxy.server_of("one"), 20, "the server in HAProxy")
     wait_until(lambda: not not_ready(proxy), 10, "health --ready")
+
+
+@test(seconds=60)
+def test_tls_files_that_are_loaded_through_the_runtime_socket_end_the_fault(scene):
+    """HAProxy starts without any file of either kind. One path serves as both."""
+    path = own_certificate(scene)
+    certificate, key = (pathlib.Path(each).read_text("ascii") for each in (path, scene.path("key.pem")))
+    haproxy = scene.haproxy()
+    proxy = scene.sidecar(haproxy, more={"haproxy": {"server_options": f"ssl crt {path} ca-file {path}"}})
+    for kind, text in (("ca-file", certificate), ("cert", certificate + key)):
+        wait_for_reason(proxy, path, "has not loaded")
+        hold_true(lambda: not_ready(proxy), 2, f"not ready without the {kind}", every=0.2)
+        haproxy.tell(f"new ssl {kind} {path}")
+        haproxy.tell(f"set ssl {kind} {path} <<\n{text}")
+        answer = haproxy.tell(f"commit ssl {kind} {path}")
+        check("Success" in answer, answer)
+    wait_until(lambda: not not_ready(proxy), 10, "health --ready")
+    scene.task(proxy, "one")
+    wait_until(lambda: haproxy.server_of("one"), 20, "the server in HAProxy")
 
 
 @test(seconds=60)
