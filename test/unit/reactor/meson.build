@@ -4,12 +4,13 @@ unit_reactor_sources = files('accepted_test.cc', 'adopted_process_test.cc', 'all
   'resolver_test.cc', 'run_state_test.cc', 'system_test.cc', 'tcp_stream_test.cc', 'udp_socket_test.cc', 'unix_listener_test.cc',
   'client_stream_test.cc', 'peer_connections_test.cc', 'socket_lock_test.cc', 'tcp_table_test.cc', 'worker_sockets_test.cc',
   'connection_block_test.cc', 'http2_probe_test.cc', 'resolv_conf_test.cc')
-# What qemu's user mode cannot do: adopt orphans, end with a parent, ask the kernel about TCP connections, and execute
-# itself again.
+# What qemu's user mode cannot do: adopt orphans, end with a parent, ask the kernel about TCP connections, pass on
+# a TCP MD5 key, and execute itself again.
 beyond_qemu = ['a worker*family are those in its group*', 'children that ignore SIGTERM*',
   'children that ended before the loop ran*', 'a child dies with its parent',
   'a child that is stopped*', 'left behind:*', 'the accept queue tells*',
-  'the kernel tells what waits*', 'a blocked listener*', 'this program can be executed again*']
+  'the kernel tells what waits*', 'a blocked listener*', 'a listener on * is blocked*', 'listeners that share a port stay*',
+  'this program can be executed again*']
 test('unit-reactor', executable('unit-reactor', unit_reactor_sources, link_with: doctest_main,
   implicit_include_directories: false, dependencies: reactor_dep,
   cpp_args: doctest_args + ['-I' + meson.current_source_dir()]),
