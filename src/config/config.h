@@ -195,6 +195,13 @@ enum class Method : std::uint8_t {
   kSlots,    // The slots of the pool's `server-template` are filled.
 };
 
+inline constexpr std::string_view kBackendMethodKey = "haproxy.backend.NAME.method";
+/// For one backend, in place of haproxy.method.
+struct BackendMethod {
+  std::string backend;
+  Method method = Method::kAuto;
+};
+
 /// What brings the servers into HAProxy.
 enum class Mode : std::uint8_t {
   kRuntime,  // The runtime socket.
@@ -232,6 +239,7 @@ struct Haproxy {
   bool inherit_default_server = false;
   std::vector<std::string> reload_command;  // argv; empty: shoal tells HAProxy's master.
   Method method = Method::kAuto;
+  std::vector<BackendMethod> backend_methods;  // Each backend once.
   Verify verify = Verify::kConnect;
   std::string server_prefix;
   Duration reconcile_interval{};
@@ -248,6 +256,13 @@ struct Haproxy {
   std::string prefer;                        // A tag's name, which node.tags has; empty: no zones.
   bool dry_run = false;
 };
+
+[[nodiscard]] inline Method method_of(const Haproxy& haproxy, std::string_view backend) {
+  for (const BackendMethod& own : haproxy.backend_methods) {
+    if (own.backend == backend) return own.method;
+  }
+  return haproxy.method;
+}
 
 struct Sidecar {
   Duration solicit_interval{};
@@ -280,6 +295,7 @@ struct Service {
   std::optional<Ready> ready{};  // Not set: worker.ready for the first service, else kAuto.
   std::string ready_path{};
   Check ready_check{};
+  std::optional<std::vector<std::string>> backup_in{};  // Some of `backends`. Not set: all or none, by task.backup.
 };
 
 struct Task {
@@ -288,6 +304,7 @@ struct Task {
   Endpoint listen;                // The first service's.
   std::uint32_t weight = 0;       // 1 to 256; of a service that has none of its own.
   bool adaptive_weight = false;
+  bool backup = false;
   Duration drain_timeout{};
   Duration stop_timeout{};
   std::vector<int> drain_on;                    // Signals that stop the task with a drain, as SIGTERM does.
@@ -296,7 +313,8 @@ struct Task {
 };
 
 struct Health {
-  std::uint32_t min_proxies = 0;  // HAProxies that a task has to be in rotation in; 0 to 64.
+  std::uint32_t min_proxies = 0;    // HAProxies that a task has to be in rotation in; 0 to 64.
+  std::vector<std::string> any_of;  // Backends of the task, of which HAProxy's check has to admit it to only one.
 };
 
 enum class HealthAction : std::uint8_t {

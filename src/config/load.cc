@@ -186,20 +186,27 @@ class Loader {
       if (!is_of_one_backend(*given.setting)) continue;
       if (const std::string wrong = check_pool_name(given.pool); !wrong.empty())
         error(given, in_quotes(given.pool) + " " + wrong);
-      const std::string wrong = is_members(given) ? take_members(given)
-                                : is_eject(given) ? take_eject(given)
-                                : is_share(given) ? take_share(given)
-                                                  : take_server_options(given);
-      if (!wrong.empty()) error(given, wrong);
+      if (const std::string wrong = take_of_backend(given); !wrong.empty()) error(given, wrong);
       out_.values.push_back(given);
     }
   }
 
   [[nodiscard]] static bool is_members(const Given& given) { return main_row(*given.setting).key == kMembersKey; }
 
-  [[nodiscard]] static bool is_eject(const Given& given) { return main_row(*given.setting).key == kBackendEjectKey; }
+  std::string take_of_backend(const Given& given) {
+    const std::string_view key = main_row(*given.setting).key;
+    if (key == kMembersKey) return take_members(given);
+    if (key == kBackendEjectKey) return take_eject(given);
+    if (key == kBackendShareKey) return take_share(given);
+    return key == kBackendMethodKey ? take_method(given) : take_server_options(given);
+  }
 
-  [[nodiscard]] static bool is_share(const Given& given) { return main_row(*given.setting).key == kBackendShareKey; }
+  std::string take_method(const Given& given) {
+    Config read;
+    std::string wrong = find_setting("haproxy.method")->apply(*given.setting, given.words, read);
+    out_.config.haproxy.backend_methods.push_back({given.pool, read.haproxy.method});
+    return wrong;
+  }
 
   /// haproxy.shares wins, for that is what the environment and a flag can say.
   std::string take_share(const Given& given) {
@@ -441,14 +448,13 @@ class Loader {
 
   void check_options_in_use() {
     const Haproxy& haproxy = out_.config.haproxy;
-    const auto check = [&](const Given& value, const std::string& options) {
-      if (const std::string wrong = check_server_options_for(haproxy, options); !wrong.empty()) error(value, wrong);
-    };
-    check(*value_of("haproxy.server_options"), haproxy.server_options);
+    if (const std::string wrong = check_general_server_options(haproxy); !wrong.empty())
+      error(*value_of("haproxy.server_options"), wrong);
     auto next = haproxy.pools.begin();  // In the order of the values.
     for (const Given& value : out_.values) {
-      if (is_of_one_backend(*value.setting) && !is_members(value) && !is_eject(value) && !is_share(value))
-        check(value, (next++)->server_options);
+      if (main_row(*value.setting).key != "haproxy.backend.NAME.server_options") continue;
+      const std::string wrong = check_server_options_for(haproxy, (next++)->server_options, value.pool);
+      if (!wrong.empty()) error(value, wrong);
     }
   }
 

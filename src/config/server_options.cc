@@ -197,19 +197,31 @@ std::string check_server_options(std::string_view said, std::string& clean) {
 
 bool are_built_in(std::string_view clean) { return clean == find_setting("haproxy.server_options")->fallback; }
 
-std::string check_server_options_for(const Haproxy& settings, std::string_view clean) {
+std::string check_server_options_for(const Haproxy& settings, std::string_view clean, std::string_view backend) {
   const haproxy::ServerWords words(clean);
   if (settings.verify == Verify::kCheck && !words.has("check")) {
     return "has no `check`, which haproxy.verify = \"check\" waits for; add it, or set haproxy.verify = \"connect\"";
   }
-  if (settings.mode != Mode::kRuntime || settings.method == Method::kSlots) return {};
+  if (settings.mode != Mode::kRuntime || method_of(settings, backend) == Method::kSlots) return {};
   for (const haproxy::ServerWord& word : words.all()) {
     if (word.use() != haproxy::ServerKeyword::Use::kFileOnly) continue;
+    const std::string method = backend.empty() ? "haproxy.method" : key_of(*find_setting(kBackendMethodKey), backend);
     return "has " + in_quotes(word.keyword) +
            ", which HAProxy refuses for a server that is added at run time; write it on a `server-template` line and "
-           "set haproxy.method = \"slots\", or set haproxy.mode = \"reload\"";
+           "set " +
+           method + " = \"slots\", or set haproxy.mode = \"reload\"";
   }
   return {};
+}
+
+std::string check_general_server_options(const Haproxy& settings) {
+  std::string wrong = check_server_options_for(settings, settings.server_options);
+  for (const BackendMethod& own : settings.backend_methods) {
+    const auto is_its = [&own](const PoolOptions& options) { return options.pool == own.backend; };
+    if (wrong.empty() && std::none_of(settings.pools.begin(), settings.pools.end(), is_its))
+      wrong = check_server_options_for(settings, settings.server_options, own.backend);
+  }
+  return wrong;
 }
 
 }  // namespace shoal::config

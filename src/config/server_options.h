@@ -14,7 +14,11 @@ namespace shoal::config {
 [[nodiscard]] std::string check_server_options(std::string_view text, std::string& clean);
 /// They are the default of haproxy.server_options.
 [[nodiscard]] bool are_built_in(std::string_view clean);
-/// Of options that have passed: what is wrong with them beside the other settings.
-[[nodiscard]] std::string check_server_options_for(const Haproxy& settings, std::string_view clean);
+/// Of options that have passed: what is wrong with them beside the other settings. Without `backend`, for one that has
+/// no method of its own.
+[[nodiscard]] std::string check_server_options_for(const Haproxy& settings, std::string_view clean,
+                                                   std::string_view backend = {});
+/// The same of haproxy.server_options, for every backend that uses them.
+[[nodiscard]] std::string check_general_server_options(const Haproxy& settings);
 
 }  // namespace shoal::config

@@ -176,6 +176,11 @@ std::string check_backend_eject(const Setting&, const Words& words, Config&) {
   return read_bool(words[0], eject);
 }
 
+std::string check_backend_method(const Setting& setting, const Words& words, Config&) {
+  Config unused;
+  return set_choice<&Config::haproxy, &Haproxy::method>(setting, words, unused);
+}
+
 std::string set_advertise_port(const Setting& setting, const Words& words, Config& config) {
   return set_integer<&Config::task, &Task::advertise_port>(setting, words, config);
 }
@@ -394,6 +399,11 @@ constexpr std::array kSettings = {
     Setting{"haproxy.method", "", Type::kChoice, Concerns::kSidecar, false, "auto|dynamic|slots", "auto", "",
             "\"slots\"", "Add dynamic servers, or fill server-template slots; auto prefers dynamic.", 0, 0,
             &set_choice<&Config::haproxy, &Haproxy::method>},
+    Setting{kBackendMethodKey, "-", Type::kChoice, Concerns::kSidecar, false, "auto|dynamic|slots", "",
+            "haproxy.method", "\"slots\"", "Method for one backend; file only.", 0, 0, &check_backend_method},
+    Setting{"haproxy.pool.NAME.method", "-", Type::kChoice, Concerns::kSidecar, false, "auto|dynamic|slots", "",
+            "haproxy.method", "\"slots\"", "Alias of haproxy.backend.NAME.method.", 0, 0, &check_backend_method,
+            kBackendMethodKey},
     Setting{"haproxy.verify", "", Type::kChoice, Concerns::kSidecar, false, "connect|check|none", "connect", "",
             "\"check\"", "Test before enabling a server: one connection, HAProxy's health check, or none.", 0, 0,
             &set_choice<&Config::haproxy, &Haproxy::verify>},

@@ -210,6 +210,10 @@ class Walk {
         const int option_line = static_cast<int>(option.source().begin.line);
         if (const Setting* setting = find_setting(section + ".NAME." + std::string(option.str()))) {
           value(*setting, name, value_node, option_line);
+        } else if (value_node.is_table()) {
+          const std::string dotted = dotted_name(name + "." + std::string(option.str()), *value_node.as_table());
+          problem(option_line, "[" + section + "." + dotted + "]",
+                  "a backend's name with a dot needs quotes; write [" + section + "." + in_quotes(dotted) + "]");
         } else {
           problem(option_line, full + "." + std::string(option.str()),
                   "there is no such setting" + did_you_mean(nearest_option(option.str())));
@@ -218,9 +222,17 @@ class Walk {
     }
   }
 
+  /// To TOML, [haproxy.backend.db.example.org] is a table in a table in that of the backend `db`.
+  static std::string dotted_name(const std::string& start, const toml::table& rest) {
+    for (const auto& [key, node] : rest) {
+      if (node.is_table()) return dotted_name(start + "." + std::string(key.str()), *node.as_table());
+    }
+    return start;
+  }
+
   /// Of one backend's; server_options where none is near.
   static std::string_view nearest_option(std::string_view option) {
-    const std::string_view found = nearest(option, {"server_options", "members", "eject", "share"});
+    const std::string_view found = nearest(option, {"server_options", "members", "method", "eject", "share"});
     return found.empty() ? "server_options" : found;
   }
 

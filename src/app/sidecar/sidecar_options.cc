@@ -39,6 +39,8 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   options.writes_file = !config.haproxy.config_file.empty();
   options.dry_run = config.haproxy.dry_run;
   options.method = method_of(config.haproxy.method);
+  for (const config::BackendMethod& own : config.haproxy.backend_methods)
+    options.backend_methods.push_back({*haproxy::BackendName::parse(own.backend), method_of(own.method)});
   options.needs_default_pool = config.haproxy.is_backend_given;
   options.check_first = is_checked && !options.reads_only;
   for (const std::string& pool : config.haproxy.backends) {

@@ -46,6 +46,12 @@ enum class Method : std::uint8_t {
   kSlots,    // The slots of `server-template` are filled.
 };
 
+/// haproxy.backend.NAME.method
+struct BackendMethod {
+  haproxy::BackendName backend;
+  Method method = Method::kAuto;
+};
+
 struct Options {
   static constexpr std::size_t kProxiesMax = 8;
   InlineVector<FixedString<128>, kProxiesMax> sockets;  // For the words of a refusal; one HAProxy each, at least one.
@@ -57,6 +63,7 @@ struct Options {
   std::vector<PoolOptions> pool_options;  // haproxy.backend.NAME.server_options, in place of the general ones.
   EjectOptions eject;
   Method method = Method::kAuto;
+  std::vector<BackendMethod> backend_methods;
   bool needs_default_pool = false;  // haproxy.backend was given: HAProxy is to have it.
   bool check_first = false;         // haproxy.verify = "check": no request before HAProxy's own check has passed.
   bool has_keys = false;            // A store tells servers too (Core::on_key).
@@ -82,6 +89,12 @@ struct Options {
       if (own.pool == backend) return own.server_options;
     }
     return server_options;
+  }
+  [[nodiscard]] Method method_of(std::string_view backend) const {
+    for (const BackendMethod& own : backend_methods) {
+      if (own.backend == backend) return own.method;
+    }
+    return method;
   }
 };
 

@@ -461,8 +461,8 @@ bool HaproxyInstance::may_add(Instant now, Server& server, Reporter& report) {
 
 bool HaproxyInstance::uses_slots(const Server& server) const {
   if (slots_.uses_slots(server.backend_number, session_.traits())) return true;
-  return options_.method == Method::kAuto && slots_.slots().pool(server.backend_number).slots > 0 &&
-         would_crash_on_add(server);
+  return options_.method_of(server.backend.view()) == Method::kAuto &&
+         slots_.slots().pool(server.backend_number).slots > 0 && would_crash_on_add(server);
 }
 
 bool HaproxyInstance::assign_slot(Instant now, std::uint32_t row, Reporter& report) {

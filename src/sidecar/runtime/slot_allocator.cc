@@ -18,14 +18,16 @@ void retry_differently(Server& server) {
 }  // namespace
 
 bool SlotAllocator::uses_slots(std::uint32_t backend_number, const haproxy::Traits& traits) const {
-  if (options_.method != Method::kAuto) return options_.method == Method::kSlots;
+  const bool has_name = backend_number < ServerTable::kBackendsMax;
+  const Method method = has_name ? options_.method_of(table_.backend_name(backend_number).view()) : options_.method;
+  if (method != Method::kAuto) return method == Method::kSlots;
   const PoolNote& backend = slots_.pool(backend_number);
   return backend.slots > 0 && (backend.no_dynamic || !traits.dynamic_servers);
 }
 
 bool SlotAllocator::may_take_servers(std::string_view backend) const {
   const PoolNote& note = slots_.pool(table_.backend_number(backend));
-  return note.slots > 0 || (!note.no_dynamic && options_.method != Method::kSlots);
+  return note.slots > 0 || (!note.no_dynamic && options_.method_of(backend) != Method::kSlots);
 }
 
 void SlotAllocator::bind_marked_slots(Instant now) {

@@ -160,9 +160,9 @@ ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view s
   }
   if (options_.reads_only) return {};  // The written file can give any backend servers.
   const PoolNote& slots = slots_.pool(table_.backend_number(backend));
-  if (slots.slots > 0 && options_.method != Method::kDynamic) return {};
-  if (options_.method == Method::kSlots)
-    return joined<ReasonText>(no_slots_text(backend, options_.registry.server_prefix));
+  const Method method = options_.method_of(backend);
+  if (slots.slots > 0 && method != Method::kDynamic) return {};
+  if (method == Method::kSlots) return joined<ReasonText>(no_slots_text(backend, options_.registry.server_prefix));
   const haproxy::Traits& traits = session_.traits();
   if (!traits.dynamic_servers) return joined<ReasonText>(traits.fault);
   const std::string_view algorithm = fact == nullptr ? std::string_view() : fact->algorithm.view();

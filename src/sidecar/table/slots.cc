@@ -40,8 +40,10 @@ haproxy::ServerName slot_name(std::uint32_t number, std::string_view prefix) {
 }
 
 FixedString<255> no_slots_text(std::string_view backend, std::string_view prefix) {
-  return joined("the backend `", backend, "` has no slots for haproxy.method = \"slots\"; add `server-template ",
-                prefix, " 1-50 127.0.0.1:1 disabled` to it");
+  const std::string_view quote = backend.find_first_of(".:") == std::string_view::npos ? "" : "\"";  // For TOML.
+  return joined("the backend `", backend, "` has no slots to fill; add `server-template ", prefix,
+                " 1-50 127.0.0.1:1 disabled`, or set method = \"auto\" in [haproxy.backend.", quote, backend, quote,
+                "]");
 }
 
 SlotTable::SlotTable(std::size_t pools_max) : notes_(pools_max + 1) {}

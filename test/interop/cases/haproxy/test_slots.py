@@ -135,11 +135,20 @@ def test_the_method_is_the_operators_where_it_is_given(scene):
 
 
 @test(seconds=60)
+def test_one_backend_has_its_slots_filled_while_another_gets_added_servers(scene):
+    haproxy = scene.haproxy(slots=2, pools=("web", "db.example"))
+    proxy = scene.sidecar(haproxy, more={'haproxy.pool."db.example"': {"method": "slots"}})
+    task = scene.task(proxy, "task", more={"task": {"service": [{"name": "main", "backend": ["web", "db.example"]}]}})
+    task.log.wait_for(r'"accepted".*"server":"shoal-\d".*"pool":"db.example"', 15)
+    task.log.wait_for(r'"accepted".*"server":"shoal-task-\w+".*"pool":"web"', 15)
+
+
+@test(seconds=60)
 def test_a_pool_without_slots_is_told_what_to_write(scene):
     haproxy = scene.haproxy()
     proxy = scene.sidecar(haproxy, more={"haproxy": {"method": "slots"}})
     task = scene.task(proxy, "task")
-    task.log.wait_for(r"the backend `web` has no slots .*server-template shoal- 1-50", 15)
+    task.log.wait_for(r"the backend `web` has no slots .*server-template shoal- 1-50.*\[haproxy.backend.web\]", 15)
     check(not haproxy.servers(), f"{haproxy.servers()}")
 
 
