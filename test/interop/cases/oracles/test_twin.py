@@ -115,5 +115,6 @@ def test_twin_table_has_every_keyword_of_the_installed_haproxy(scene):
     missing = [*servers - twin_table.keywords_of(twin_table.SERVER_ROWS, twin_table.IRRELEVANT_SERVER),
                *backends - twin_table.keywords_of(twin_table.BACKEND_ROWS, twin_table.IRRELEVANT_BACKEND)]
     scene.say(f"{len(servers)} keywords of servers, {len(backends)} of backends; not in the table: {missing}")
-    is_moving = os.environ.get("SHOAL_TEST_PARTNER", "").endswith("/sid")  # Its updates must not break CI.
+    # Their updates must not break CI.
+    is_moving = os.environ.get("SHOAL_TEST_PARTNER", "").endswith(("/sid", "/experimental"))
     check(not missing or is_moving and not RUNS_ALL, f"twin/table.py lacks {sorted(missing)}")

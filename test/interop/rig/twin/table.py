@@ -1,4 +1,4 @@
-"""Every keyword of a `server` line and of a backend in HAProxy 2.6 to 3.2, and what it means for shoal's servers.
+"""Every keyword of a `server` line and of a backend in HAProxy 2.6 to 3.4, and what it means for shoal's servers.
 
 same        Clients and workers cannot tell shoal's servers from static ones, and `shoal doctor` says nothing about it.
 reported    `shoal doctor` names the keyword, or the sidecar refuses to start and names it.
@@ -112,6 +112,7 @@ H2_NOT_SHARED = {"known_limit": (ADDED if VERSION < (3, 0) else (), "start: reus
 FILE_IS_LATE = {"known_limit": ((FILE,), "during `reload`: outcomes")}
 NO_CHECKS = {"never": ("fail", "hand-drain"), "without": "check", "state_file_in": (FILE,)}
 HTTP_CHECK = {"backend": "option httpchk GET /health/{side}/0,", "verify": "check", "sick_state": "out"}
+NAMED_CHECK = {**HTTP_CHECK, "backend": lines(HTTP_CHECK["backend"], "http-check send hdr host twin.test")}
 CHECK_PORT = {"server": "port {check_port}", "verify": "check", "sick_state": "out", "script": "fail a, reload"}
 FILES = "backend files; server files 127.0.0.1:1 disabled ssl verify required ca-file {pem} crl-file {crl} crt {pem}"
 COOKIE = "cookie SRV insert indirect nocache dynamic; dynamic-cookie-key twin"
@@ -151,6 +152,9 @@ SERVER_ROWS = [
     same("check_send_proxy", "check-send-proxy", "send-proxy check-send-proxy", **HTTP_CHECK),
     same("check_reuse_pool", "check-reuse-pool, check-pool-conn-name", "check-reuse-pool check-pool-conn-name twin",
          since=(3, 2), **HTTP_CHECK),
+    same("check_sni_auto", "no-check-sni-auto", TLS + " no-check-sni-auto", since=(3, 3), **NAMED_CHECK),
+    same("healthcheck", "healthcheck", "healthcheck twin", since=(3, 4), verify="check", sick_state="out",
+         sections="healthcheck twin; type httpchk GET /health/{side}/0,", script="fail a, reload, recover a"),
     same("observe", "observe, error-limit, on-error", "observe layer4 error-limit 1 on-error mark-down",
          script="fail a, recover a"),
     same("on_marked_up", "on-marked-up", "on-marked-up shutdown-backup-sessions", script="fail a, recover a"),
@@ -193,6 +197,7 @@ SERVER_ROWS = [
     same("usesrc", "usesrc", "source 127.0.3.1 usesrc clientip"),
     same("tfo", "tfo", "tfo"),
     reported("tcp_ut", "tcp-ut", "tcp-ut 20s"),
+    reported("cc", "cc", "cc reno", since=(3, 3)),
     reported("socks4", "socks4, check-via-socks4", "socks4 {socks} check-via-socks4", **HTTP_CHECK),
     same("send_proxy", "send-proxy", "send-proxy", worker_needs="proxy", **HTTP_CHECK),
     same("send_proxy_v2", "send-proxy-v2", "send-proxy-v2", worker_needs="proxy", **HTTP_CHECK),
@@ -219,6 +224,11 @@ SERVER_ROWS = [
     same("tls_tickets", "tls-tickets", TLS + " no-tls-tickets tls-tickets", cause="tls-tickets, ssl"),
     same("no_ssl_reuse", "no-ssl-reuse", TLS + " no-ssl-reuse"),
     same("allow_0rtt", "allow-0rtt", TLS + " allow-0rtt"),
+    same("no_sni_auto", "no-sni-auto", TLS + " no-sni-auto", since=(3, 3)),
+    same("renegotiate", "renegotiate", TLS + " renegotiate", since=(3, 3)),
+    same("no_renegotiate", "no-renegotiate", TLS + " no-renegotiate", since=(3, 3)),
+    same("ktls", "ktls", TLS + " ktls on", since=(3, 3), global_lines="expose-experimental-directives",
+         sections=f"backend tried; server s 127.0.0.1:1 disabled {TLS} ktls on"),  # Unused, the global line warns.
     same("resolvers", "resolvers, resolve-opts, resolve-prefer, resolve-net, init-addr", is_missed=False,
          server="resolvers dns resolve-opts allow-dup-ip resolve-prefer ipv4 resolve-net 10.0.0.0/8 init-addr none",
          sections="resolvers dns; nameserver none 127.0.0.1:1"),
@@ -228,6 +238,8 @@ SERVER_ROWS = [
     undoes("no_check_ssl", "no-check-ssl", TLS + " no-check-ssl", cause="no-check-ssl, ssl", **HTTP_CHECK),
     undoes("no_check_send_proxy", "no-check-send-proxy", "check-send-proxy no-check-send-proxy", **HTTP_CHECK),
     undoes("no_check_reuse_pool", "no-check-reuse-pool", "check-reuse-pool no-check-reuse-pool", since=(3, 2)),
+    undoes("sni_auto", "sni-auto, check-sni-auto", TLS + " no-sni-auto sni-auto no-check-sni-auto check-sni-auto",
+           cause="sni-auto, ssl", since=(3, 3), **NAMED_CHECK),
     undoes("no_agent_check", "no-agent-check", "no-agent-check"),
     undoes("no_backup", "no-backup, no-tfo", "backup tfo no-backup no-tfo"),
     undoes("no_send_proxy", "no-send-proxy, no-send-proxy-v2",
@@ -339,6 +351,8 @@ BACKEND_ROWS = [
          backend="timeout queue 40s; option abortonclose; max-keep-alive-queue 1"),
     # Retries.
     same("retries", "retries, retry-on", backend="retries 2; retry-on 503 empty-response conn-failure", retries=True),
+    same("small_buffers", "option use-small-buffers", "maxconn 2", backend="option use-small-buffers", since=(3, 4),
+         global_lines="tune.bufsize.small 1024", retries=True, parallel=12),
     same("no_retries", "retries", backend="retries 0", retries=True, script="fail a, restart-sidecar, recover a"),
     same("redispatch", "option redispatch", backend="option redispatch 1; retries 5", retries=True),
     # Connections.
@@ -372,11 +386,13 @@ IRRELEVANT_SERVER = {
     "OpenSSL 3 does not speak these versions; `force-tlsv12` takes the same path":
         "force-sslv3, force-tlsv10, force-tlsv11",
     "needs a second network; like `socks4` it is refused for added servers": "namespace",
+    "needs a worker whose socket has the key; like `cc` it is refused for added servers": "tcp-md5sig",
+    "only for QUIC, and tasks announce TCP ports": "quic-cc-algo",
 }
 IRRELEVANT_BACKEND = {
     "rules, which run before a server is chosen or on its answer":
         "acl, http-request, http-response, http-after-response, redirect, tcp-request content, tcp-response content, "
-        "tcp-request inspect-delay, tcp-response inspect-delay, timeout tarpit, filter, compression",
+        "tcp-request inspect-delay, tcp-response inspect-delay, timeout tarpit, filter, filter-sequence, compression",
     "changes or checks messages for every server alike":
         "option forwardfor, option forwarded, option originalto, option checkcache, option http-buffer-request, "
         "option h1-case-adjust-bogus-server, option accept-invalid-http-response, option http-drop-request-trailers, "
@@ -390,8 +406,8 @@ IRRELEVANT_BACKEND = {
         "description, id, guid, log, log-tag, option tcplog, option log-health-checks, email-alert from, "
         "email-alert level, email-alert mailers, email-alert myhostname, email-alert to, stats admin, stats auth, "
         "stats enable, stats hide-version, stats http-request, stats realm, stats refresh, stats scope, "
-        "stats show-desc, stats show-legends, stats show-node, stats uri",
-    "whether the backend runs at all": "disabled, enabled, bind-process",
+        "stats show-desc, stats show-legends, stats show-node, stats show-version, stats uri, unique-id-format",
+    "whether the backend runs at all": "disabled, enabled, be-unpublished, bind-process",
     "forwards without any server": "dispatch, transparent, option transparent",
     "finds a server by its address and port, which are the same": "persist rdp-cookie",
     "checks SPOE agents, which clients do not reach": "option spop-check",
