@@ -76,6 +76,7 @@ _shoal() {
         '--gossip-timing-suspicion-mult[Minimum suspicion timeout, in probe intervals times log10(members).]:value:_files' \
         '--gossip-timing-tcp-timeout[Timeout of a full state sync.]:value:_files' \
         '--health[Health check; an unhealthy worker leaves rotation until it recovers.]:value:_files' \
+        '--health-any-of[Backends of which only one has to pass HAProxy'\''s check.]:value:_files' \
         '--health-min-proxies[HAProxies that must have the task in rotation before shoal health first passes; 0\: readiness suffices.]:value:_files' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
         '*--join[Seeds\: members to join the cluster through.]:value:_files' \
@@ -94,6 +95,7 @@ _shoal() {
         '*--tag[Additional serf tags; role, state, shoal and wish are reserved.]:value:_files' \
         '--task-adaptive-weight[Lower the weight while connections wait to be accepted.]:value:(false true)' \
         '--task-advertise-port[Port for HAProxy to use, behind a port mapping.]:value:_files' \
+        '--task-backup[Get requests only while no other server can.]:value:(false true)' \
         '--task-drain-on[Signals that start a drain, besides SIGTERM and SIGINT.]:value:_files' \
         '--weight[Server weight in HAProxy.]:value:_files' \
         '--worker[Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.]:value:_files' \

@@ -36,6 +36,8 @@ void visit(V& v, Server& x) {
   v("by_hand", x.by_hand);
   v("proxies_standby", x.proxies_standby);
   v("tags", x.tags);
+  v("backup", x.backup);
+  v("proxies_excused", x.proxies_excused);
 }
 
 template <typename V>

@@ -37,7 +37,8 @@ struct Server {
   std::uint32_t weight = 0;
   // serving; held: by the floor, although its task is called gone; waiting: to be served, and not yet; refused: not
   // before somebody changes something; draining: out, with requests left; out: kept out of rotation; gone: to be
-  // deleted; ejected: out for a while, because it fails requests; standby: healthy, and its share is 0%.
+  // deleted; ejected: out for a while, because it fails requests; standby: healthy, and its share is 0%, or it is an
+  // idle backup, or excused.
   std::string state;
   std::uint32_t proxies = 0;  // HAProxies that answer.
   std::uint32_t proxies_in_rotation = 0;
@@ -50,6 +51,10 @@ struct Server {
   bool by_hand = false;  // Taken out on purpose: `shoal drain` or `maint`, HAProxy's socket, or its key in etcd.
   std::uint32_t proxies_standby = 0;
   std::optional<TagPairs> tags;  // Its task's, without shoal's own. Absent: not known.
+  // Its place among the backups, from 1; 0: it is none.
+  std::uint32_t backup = 0;
+  // Where its check fails, while another backend of its task's health.any_of has admitted it.
+  std::uint32_t proxies_excused = 0;
 };
 
 /// One sidecar's part of the answer to GET /v1/survey.

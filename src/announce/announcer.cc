@@ -45,6 +45,16 @@ std::uint64_t refusal_hash(Reason reason, std::string_view text) {
   return hash64(as_bytes(text), static_cast<std::uint64_t>(reason) + 1) | 1;  // Never 0, which means none.
 }
 
+/// An older sidecar refuses the state "backup" without knowing what it means. Another program may ignore it.
+void explain_unknown_backup(bool is_shoal, AnnounceAnswer& answer) {
+  const std::string_view text = answer.reason_text;
+  if (is_shoal && !text.starts_with("the sidecar is too old") && !text.starts_with("this state word")) return;
+  answer.accepted = answer.pending = false;
+  answer.reason = Reason::kRetry;
+  answer.reason_text = ReasonText(is_shoal ? "the sidecar is too old for task.backup, and adds no server; update it"
+                                           : "the sidecar is not shoal, and may ignore task.backup; replace it");
+}
+
 }  // namespace
 
 Announcer::Announcer(const Options& options, Rng rng, Instant now)
@@ -52,6 +62,7 @@ Announcer::Announcer(const Options& options, Rng rng, Instant now)
   what_.state = TaskState::kUnready;
   what_.generation.start_id = options.start_id;
   what_.further = options.further;
+  what_.role = options.role;
 }
 
 void Announcer::tick(Instant now, const AnnouncerOutbox& out) {
@@ -269,6 +280,7 @@ void Announcer::ask(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
     departure.generation = what_.generation;
     departure.returns = returns_;
     departure.further = options_.further;
+    departure.is_backup = options_.role.is_backup;
     query.query = kDepartQuery;
     query.payload = out.encode(departure);
   } else {
@@ -358,12 +370,13 @@ void Announcer::on_response(Instant now, std::uint64_t token, std::string_view f
     on_depart_answer(now, *sidecar, *answer, out);
     judge_drain(now, out);
   } else {
-    const std::optional<AnnounceAnswer> answer = decode_announce_answer(payload);
+    std::optional<AnnounceAnswer> answer = decode_announce_answer(payload);
     if (!answer) {
       ++counters_.answers_malformed;
       return;
     }
     sidecar->unanswered = 0;
+    if (options_.role.is_backup && is_ready()) explain_unknown_backup(sidecar->is_shoal, *answer);
     on_announce_answer(now, *sidecar, *answer, out);
   }
 }

@@ -46,6 +46,7 @@ class Announcer final {
     std::uint64_t start_id = 0;     // Unix milliseconds at the task's start.
     std::size_t sidecars_max = 64;  // Known at once. When full, one that failed or left makes room; else refused, told.
     bool further = false;           // For a backend beside the task's first one.
+    BackendRole role{};
   };
   struct Counters {
     std::uint64_t queries_sent = 0;

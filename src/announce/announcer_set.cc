@@ -24,7 +24,7 @@ AnnouncerSet::AnnouncerSet(std::span<const Target> targets, std::uint64_t start_
       history_(kSidecarsMax) {
   SHOAL_ASSERT(!targets.empty() && targets.size() <= kBackendsMax);
   for (const Target& target : targets) {
-    const Announcer::Options options{.start_id = start_id, .further = !backends_.empty()};
+    const Announcer::Options options{.start_id = start_id, .further = !backends_.empty(), .role = target.role};
     backends_.push_back({target, std::make_unique<Announcer>(options, rng.fork(), now)});
     outputs_.push_back({AnnouncerOutbox(kSidecarsMax), std::nullopt});
   }

@@ -23,6 +23,7 @@ class AnnouncerSet {
   struct Target {
     std::size_t service = 0;  // A service can be in several backends.
     std::string pool;         // The backend's name; empty for the sidecar's default.
+    BackendRole role{};
   };
   struct Backend {
     Target of;

@@ -39,7 +39,11 @@ constexpr Word kWords[] = {
     {TaskState::kDeparting, "departing"},
 };
 
+/// "ready" of a backup. A sidecar that does not know backups must not make an active server of it.
+constexpr std::string_view kReadyBackup = "backup";
+
 TaskState state_of(std::string_view text) {
+  if (text == kReadyBackup) return TaskState::kReady;
   for (const Word& word : kWords) {
     if (word.text == text) return word.state;
   }
@@ -148,7 +152,10 @@ Bytes encode(const Announcement& message, MutableBytes memory) {
   shoal_v1_AnnounceRequest raw = shoal_v1_AnnounceRequest_init_zero;
   raw.port = message.port;
   set_text(raw.backend, message.pool);
-  set_text(raw.state, text_of(message.state));
+  const bool is_ready_backup = message.role.is_backup && message.state == TaskState::kReady;
+  set_text(raw.state, is_ready_backup ? kReadyBackup : text_of(message.state));
+  raw.backup = message.role.is_backup;
+  raw.alternative = message.role.is_alternative;
   raw.weight = message.weight;
   raw.start_id = message.generation.start_id;
   raw.seq = message.generation.seq;
@@ -175,6 +182,7 @@ std::optional<Announcement> decode_announcement(Bytes payload) {
   out.weight = static_cast<std::uint16_t>(raw.weight == 0 ? kWeightDefault : raw.weight);
   out.generation = {raw.start_id, raw.seq};
   out.nonce = raw.nonce;
+  out.role = {raw.backup || text_in(raw.state) == kReadyBackup, raw.alternative};
   out.further = raw.further;
   out.bound_port = static_cast<std::uint16_t>(raw.bound_port);
   out.backends = static_cast<std::uint16_t>(raw.backends);
@@ -224,6 +232,7 @@ Bytes encode(const Departure& message, MutableBytes memory) {
   raw.seq = message.generation.seq;
   set_text(raw.backend, message.pool);
   raw.returns = message.returns;
+  raw.backup = message.is_backup;
   raw.further = message.further;
   return encode(memory, shoal_v1_DepartRequest_fields, raw);
 }
@@ -240,6 +249,7 @@ std::optional<Departure> decode_departure(Bytes payload) {
   if (!read_pool(raw.backend, out.pool)) return std::nullopt;
   out.timeout_seconds = raw.timeout_seconds;
   out.returns = raw.returns;
+  out.is_backup = raw.backup;
   out.further = raw.further;
   out.generation = {raw.start_id, raw.seq};
   return out;
@@ -371,6 +381,8 @@ Bytes encode(const ServersAnswer& message, MutableBytes memory) {
     to.recent_retries = note.recent_retries;
     to.response_ms_plus_one = note.response_ms_plus_one;
     to.by_hand = note.by_hand;
+    to.backup = note.backup;
+    to.proxies_excused = note.proxies_excused;
     to.proxies_standby = note.proxies_standby;
     const Bytes tags = note.tags.view();
     to.tags.size = static_cast<pb_size_t>(tags.size());
@@ -413,6 +425,8 @@ std::optional<ServersAnswer> decode_servers_answer(Bytes payload) {
     note.recent_retries = from.recent_retries;
     note.response_ms_plus_one = from.response_ms_plus_one;
     note.by_hand = from.by_hand;
+    note.backup = from.backup;
+    note.proxies_excused = from.proxies_excused;
     note.proxies_standby = from.proxies_standby;
     if (!note.tags.assign(Bytes(from.tags.bytes, from.tags.size))) return std::nullopt;
   }

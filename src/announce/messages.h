@@ -39,6 +39,13 @@ enum class TaskState : std::uint8_t {
 /// A child ends with its task; an attached server outlives it.
 enum class WorkerKind : std::uint8_t { kUnknown, kChild, kAttached };
 
+/// What a task is to one of its backends.
+struct BackendRole {
+  bool is_backup = false;       // task.backup
+  bool is_alternative = false;  // The backend is among health.any_of.
+  friend bool operator==(const BackendRole&, const BackendRole&) = default;
+};
+
 struct Announcement {
   std::uint16_t port = 0;
   PoolName pool;  // Empty = the sidecar's default pool.
@@ -51,6 +58,8 @@ struct Announcement {
   std::uint16_t bound_port = 0;  // The port that the task will announce, if `port` is still 0.
   std::uint16_t backends = 0;    // How many it joins.
   WorkerKind worker = WorkerKind::kUnknown;
+
+  BackendRole role{};
 };
 
 struct Departure {
@@ -60,6 +69,7 @@ struct Departure {
   Generation generation;
   bool returns = false;  // Not final for its start: a later announce of it, with a higher seq, counts again.
   bool further = false;  // As in Announcement.
+  bool is_backup = false;
 };
 
 enum class Reason : std::uint8_t { kNone, kRetry, kFix };
@@ -157,6 +167,8 @@ struct ServerNote {
   bool by_hand = false;
   std::uint32_t proxies_standby = 0;
   FixedBytes<512> tags;  // As serf encodes a member's. Empty: not known.
+  std::uint32_t backup = 0;
+  std::uint32_t proxies_excused = 0;
 };
 
 struct ServersAnswer {

@@ -6,6 +6,7 @@
 
 #include "base/stop_time.h"
 #include "config/attach.h"
+#include "config/backend_roles.h"
 #include "config/checks.h"
 #include "config/environment.h"
 #include "config/member_rules.h"
@@ -510,6 +511,7 @@ class Loader {
     if (!has_any) task.services = {Service{{}, {task.backend}, task.listen, task.weight, task.advertise_port, {}, {}}};
     if (task.services.empty()) return;  // They cannot be read, and that is told.
     check_placeholders();
+    report(check_backend_roles(out_.config));
     if (!has_any) return;
     for (const char* key : {"task.backend", "task.listen", "task.advertise_port"}) {
       const Given* const beside = value_of(key);

@@ -11,10 +11,10 @@
 namespace shoal::config {
 namespace {
 
-constexpr std::array<std::string_view, 15> kKeys = {"name",          "backend",        "listen",        "weight",
+constexpr std::array<std::string_view, 16> kKeys = {"name",          "backend",        "listen",        "weight",
                                                     "ready",         "ready_port",     "ready_host",    "ready_status",
                                                     "ready_command", "health",         "health_port",   "health_host",
-                                                    "health_status", "health_command", "advertise_port"};
+                                                    "health_status", "health_command", "advertise_port", "backup"};
 constexpr std::size_t kServiceNameMax = 32;
 constexpr std::string_view kForm = "write name=http,backend=web";
 
@@ -70,6 +70,20 @@ std::string read_backends(std::string_view text, Service& out) {
   return {};
 }
 
+/// true, false, or some of the service's backends.
+std::string read_backup(std::string_view text, Service& out) {
+  std::vector<std::string>& chosen = out.backup_in.emplace();
+  const std::string word = lowered(text);
+  if (word == "true") chosen = out.backends;
+  if (word == "true" || word == "false" || word.empty()) return {};
+  for (const std::string_view part : split(text, ',')) {
+    const std::string& backend = chosen.emplace_back(unquoted(part));
+    if (std::find(out.backends.begin(), out.backends.end(), backend) == out.backends.end())
+      return "backup = " + in_quotes(backend) + " is neither true, false nor a backend of this service";
+  }
+  return {};
+}
+
 std::string read_health_of(std::string_view text, Service& out) {
   Worker read;
   std::string wrong = read_health(text, read);
@@ -109,6 +123,7 @@ std::string read_value(std::string_view key, std::string_view value, Service& ou
     return check_name(value);
   }
   if (key == "backend") return read_backends(value, out);
+  if (key == "backup") return {};  // It is read when the backends are known.
   if (key == "listen") {
     wrong = read_listen(value, out.listen);
   } else if (key == "weight") {
@@ -138,7 +153,8 @@ std::string read_service(std::string_view word, Service& out) {
   if (out.backends.empty()) out.backends.emplace_back();
   if (out.ready.value_or(Ready::kAuto) == Ready::kAuto && !out.ready_check.command.empty()) out.ready = Ready::kCommand;
   if (!out.health && !out.health_check.command.empty()) out.health = WorkerHealth::kCommand;
-  return {};
+  const auto backup = std::find_if(parts.begin(), parts.end(), [](const auto& part) { return part.first == "backup"; });
+  return backup == parts.end() ? std::string() : read_backup(backup->second, out);
 }
 
 /// That HAProxy is told, as far as it is known before the socket is bound.
@@ -246,14 +262,15 @@ std::string service_in_toml(std::string_view word) {
   std::string out;
   for (const auto& [key, value] : parts) {
     out += (out.empty() ? "{ " : ", ") + key + " = ";
+    const bool is_flag = key == "backup" && (value == "true" || value == "false");
     const bool is_number = !value.empty() && value.find_first_not_of("0123456789") == std::string::npos;
-    if (key == "backend" && value.find(',') != std::string::npos) {
+    if ((key == "backend" || key == "backup") && value.find(',') != std::string::npos) {
       std::string list;
       for (const std::string_view backend : split(value, ',')) list += (list.empty() ? "" : ", ") + in_quotes(backend);
       out += "[" + list + "]";
     } else if (Words command; key.ends_with("_command") && parse_json_strings(value, command)) {
       out += toml_value(*find_setting("worker.command"), command);
-    } else if (is_number && (key == "weight" || key.ends_with("_port"))) {
+    } else if (is_flag || (is_number && (key == "weight" || key.ends_with("_port")))) {
       out += value;
     } else {
       out += in_quotes(value);

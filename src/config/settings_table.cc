@@ -468,6 +468,8 @@ constexpr std::array kSettings = {
     Setting{"task.adaptive_weight", "", Type::kChoice, Concerns::kTask, false, kFalseOrTrue, "false", "", "true",
             "Lower the weight while connections wait to be accepted.", 0, 0,
             &set_read<&read_bool, &Config::task, &Task::adaptive_weight>},
+    Setting{"task.backup", "", Type::kChoice, Concerns::kTask, false, kFalseOrTrue, "false", "", "true",
+            "Get requests only while no other server can.", 0, 0, &set_read<&read_bool, &Config::task, &Task::backup>},
     Setting{"task.service", "--service", Type::kServices, Concerns::kTask, false,
             "name=NAME,backend=BACKEND,listen=ADDRESS:PORT,weight=NUMBER,health=HOW", "", "one, from [task]",
             "[{ name = \"http\", backend = [\"web\", \"mobile\"] }, { name = \"grpc\", backend = \"grpc\" }]",
@@ -557,6 +559,9 @@ constexpr std::array kSettings = {
     Setting{"health.min_proxies", "", Type::kInteger, Concerns::kTask, false, "NUMBER", "1", "", "2",
             "HAProxies that must have the task in rotation before shoal health first passes; 0: readiness suffices.", 0,
             64, &set_integer<&Config::health, &Health::min_proxies>},
+    Setting{"health.any_of", "", Type::kList, Concerns::kTask, false, "BACKEND", "", "none",
+            "[\"primary\", \"replica\"]", "Backends of which only one has to pass HAProxy's check.", 0,
+            kTaskBackendsMax, &set_list<&read_pool_name, &Config::health, &Health::any_of>},
 
     Setting{"control.socket", "", Type::kText, Concerns::kBoth, false, "PATH|@NAME|off", "",
             "/run/shoal/<role>-<gossip port>.sock, else @shoal/<role>-<gossip port>", "\"/run/shoal/web.sock\"",

@@ -51,12 +51,13 @@ std::string read_address(std::string_view text, Endpoint& out) {
   return {};
 }
 
-std::string read_state(JsonReader& json, bool& draining) {
+std::string read_state(JsonReader& json, BackendValue& out) {
   std::string state;
-  if (!json.text(state) || (state != "ready" && state != "draining")) {
-    return "has a \"state\" that is neither \"ready\" nor \"draining\"";
+  if (!json.text(state) || (state != "ready" && state != "draining" && state != "backup")) {
+    return "has a \"state\" that is neither \"ready\" nor \"draining\" nor \"backup\"";
   }
-  draining = state == "draining";
+  out.draining = state == "draining";
+  out.is_backup = out.is_backup || state == "backup";
   return {};
 }
 
@@ -89,6 +90,12 @@ void read_tags(JsonReader json, Tags& tags) {
   });
 }
 
+/// Likewise: other programs may have members of these names, and of any type.
+bool is_json_true(JsonReader json) {
+  bool value = false;
+  return json.boolean(value) && value;
+}
+
 std::string read_json(std::string_view text, BackendValue& out) {
   JsonReader json(text);
   std::string wrong;  // The first thing.
@@ -105,9 +112,11 @@ std::string read_json(std::string_view text, BackendValue& out) {
     } else if (key == "weight") {
       problem = read_weight(json, out.weight);
     } else if (key == "state") {
-      problem = read_state(json, out.draining);
+      problem = read_state(json, out);
     } else {
       if (key == "tags") read_tags(json, out.tags);
+      if (key == "backup" && is_json_true(json)) out.is_backup = true;
+      if (key == "alternative") out.is_alternative = is_json_true(json);
       json.skip();
     }
     if (wrong.empty()) wrong = std::move(problem);
@@ -144,7 +153,9 @@ std::string json_text(const BackendValue& value) {
   json.text("address", to_text(value.place));
   if (!value.pool.empty()) json.text("backend", value.pool);
   json.number("weight", value.weight);
-  json.text("state", value.draining ? "draining" : "ready");
+  json.text("state", value.draining ? "draining" : value.is_backup ? "backup" : "ready");
+  if (value.is_backup) json.boolean("backup", true);
+  if (value.is_alternative) json.boolean("alternative", true);
   if (!value.tags.empty()) {
     json.key("tags");
     json.begin_object();

@@ -4,6 +4,9 @@
 //
 // Unknown members of the object are left alone. `state` is "ready" or "draining". Other programs have "tags"
 // of other shapes, so whatever is no tag there is left alone too.
+//
+// A backup has "backup": true, and the state "backup" for "ready": older sidecars refuse that, and so cannot make an
+// active server of it. Either is enough when it is read.
 #pragma once
 
 #include <cstddef>
@@ -28,6 +31,8 @@ struct BackendValue {
   std::uint16_t weight = 100;
   bool draining = false;
   Tags tags;
+  bool is_backup = false;
+  bool is_alternative = false;  // Its backend is among the task's health.any_of.
 };
 
 /// It has only the characters of HAProxy's names.

@@ -22,6 +22,8 @@ ServiceKey::ServiceKey(const Options& options, Calls& calls, Rng rng, Instant no
       registration_({.key = options.key, .ttl = options.ttl}, calls, rng.fork(), now),
       flags_(calls, kFlagCallsMax, rng.fork()) {
   value_.pool = options.backend;
+  value_.is_backup = options.is_backup;
+  value_.is_alternative = options.is_alternative;
 }
 
 void ServiceKey::set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight) {

@@ -63,6 +63,8 @@ class ServiceKey {
     bool is_json = false;
     FixedString<64> backend{};  // Empty: the reader's default.
     Binding binding{};
+    bool is_backup = false;
+    bool is_alternative = false;
   };
   /// `calls` outlives this.
   ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now);

@@ -242,10 +242,11 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   const KeyValue& key = said.value;
   registry_[index].owner = key.owner;
   if (key.draining) {
-    static_cast<void>(registry_.on_departure(now, node, {.port = key.place.port, .pool = key.pool}));
-  } else {
     static_cast<void>(
-        registry_.on_announcement(now, node, {.port = key.place.port, .pool = key.pool, .weight = key.weight}));
+        registry_.on_departure(now, node, {.port = key.place.port, .pool = key.pool, .is_backup = key.role.is_backup}));
+  } else {
+    static_cast<void>(registry_.on_announcement(
+        now, node, {.port = key.place.port, .pool = key.pool, .weight = key.weight, .role = key.role}));
   }
   regroup(index);
   pump(now, out);

@@ -145,7 +145,7 @@ class Core final {
       for (const Server& server : proxies_[proxy].table().rows()) {
         const bool is_memory = !server.observed().present && server.decision().hold >= Hold::kSuspended;
         if (server.used && !is_memory && !server.adoption.is_foreign())
-          visit(view_of(static_cast<std::uint8_t>(proxy), server, shared_.goal_inputs()));
+          visit(view_of(static_cast<std::uint8_t>(proxy), server, proxies_[proxy].table(), shared_.goal_inputs()));
       }
     }
   }

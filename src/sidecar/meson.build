@@ -3,6 +3,7 @@ sidecar_sources = files(
   'file/config_sync.cc', 'file/file_servers.cc',
   'gossip/answers.cc', 'gossip/failure_reports.cc', 'gossip/queries.cc', 'gossip/solicits.cc',
   'gossip/waiting_queries.cc',
+  'policy/backups.cc',
   'policy/decide.cc', 'policy/desired_state.cc', 'policy/ledger.cc', 'policy/load.cc', 'policy/outliers.cc',
   'policy/reconciler.cc', 'policy/share_rules.cc', 'policy/traffic.cc', 'policy/vacancies.cc',
   'rotation/adoption.cc', 'rotation/candidates.cc', 'rotation/check_gaps.cc', 'rotation/ejector.cc',

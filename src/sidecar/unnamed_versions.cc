@@ -21,7 +21,7 @@ std::vector<UnnamedVersion> unnamed_versions(const Core& core, const BackendRule
   for (std::uint32_t i = 0; i < registry.size() && versions.size() < kVersionsMax; ++i) {
     const TaskRecord& task = registry[i];
     if (!task.has_server() || task.announcement->pool != rule.backend || task.group.side != share::kOthers) continue;
-    if (!task.is_present() || task.announcement.has_departed()) continue;
+    if (!task.is_present() || task.announcement.has_departed() || task.announcement->role.is_backup) continue;
     const UnnamedVersion own{core.shares().tag_of(task, tag), task.announcement->generation.start_id};
     auto found =
         std::find_if(versions.begin(), versions.end(), [&own](const auto& each) { return each.value == own.value; });

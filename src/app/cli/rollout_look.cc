@@ -69,6 +69,7 @@ share::Fleet fleet_of(const config::Command& command, const admin::ShareAnswer& 
   share::Fleet fleet;
   std::set<std::string_view> counted;  // Each sidecar lists a server.
   for (const admin::Server& server : servers) {
+    if (server.backup > 0 || server.proxies_excused > 0) continue;
     const bool is_new = server.tags && std::any_of(server.tags->begin(), server.tags->end(), is_the_tag);
     const bool is_fit = server.proxies_in_rotation > 0 || (is_new && server.state == "standby");
     if (server.pool == command.backend && is_fit && counted.insert(server.address).second)

@@ -134,7 +134,7 @@ std::string proxies_text(const admin::SidecarStatus& s) {
       words += plain_text(p.socket) + ": " + number(p.old_processes) + " old processes are finishing their requests\n";
     if (p.by_hand > 0)
       words += plain_text(p.socket) + ": " + number(p.by_hand) + " taken out by an operator; see `shoal servers`\n";
-    if (p.standby > 0) words += plain_text(p.socket) + ": " + number(p.standby) + " on standby, with a share of 0%\n";
+    if (p.standby > 0) words += plain_text(p.socket) + ": " + number(p.standby) + " on standby\n";
     if (!p.method.empty()) words += plain_text(p.socket) + ": servers are set by " + plain_text(p.method) + "\n";
   }
   return "\n" + columns(rows) + words;

@@ -123,6 +123,7 @@ bool is_served_only_by_standby(const admin::BackendShares& backend, const std::v
   bool is_served = false;
   for (const admin::Server& server : servers) {
     if (server.pool != backend.backend || server.proxies_in_rotation + server.proxies_standby == 0) continue;
+    if (server.backup > 0) continue;
     if (!server.tags || !std::binary_search(tasks.begin(), tasks.end(), task_name_of(server))) return false;
     const admin::TagPairs& tags = *server.tags;
     if (rule.wanted(rule.side_of([&tags](std::string_view name) { return value_in(tags, name); })) > 0) return false;

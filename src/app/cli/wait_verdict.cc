@@ -11,7 +11,7 @@ namespace {
 
 bool serves_everywhere(const admin::Server& server) {
   return (server.state == "serving" || server.state == "standby") && server.proxies > 0 &&
-         server.proxies_in_rotation + server.proxies_standby >= server.proxies;
+         server.proxies_in_rotation + server.proxies_standby + server.proxies_excused >= server.proxies;
 }
 
 /// One that is ejected or waiting gets requests again without anybody's doing.
@@ -111,7 +111,9 @@ class WaitJudge {
       for (const std::string& backend : backends) {
         if (!sidecar.error.empty()) continue;
         const admin::Server* const server = best_row(rows, sidecar, backend);
-        if (server != nullptr && serves_everywhere(*server)) {
+        // Whoever names the backend asks about that one.
+        if (server != nullptr && serves_everywhere(*server) &&
+            (goal_.backend.empty() || server->proxies_excused == 0)) {
           serves_somewhere = true;
           continue;
         }

@@ -44,6 +44,8 @@ announce::ServerNote note_of(const admin::Server& server) {
   out.told_by.assign_cut(server.told_by);
   out.by_hand = server.by_hand;
   out.proxies_standby = server.proxies_standby;
+  out.proxies_excused = server.proxies_excused;
+  out.backup = server.backup;
   std::array<std::uint8_t, swim::kMetaBytesMax> memory{};
   if (server.tags) static_cast<void>(out.tags.assign(encode_meta(*server.tags, memory)));
   return out;
@@ -70,6 +72,8 @@ admin::Server server_of(const announce::ServerNote& note) {
   out.told_by = note.told_by.view();
   out.by_hand = note.by_hand;
   out.proxies_standby = note.proxies_standby;
+  out.proxies_excused = note.proxies_excused;
+  out.backup = note.backup;
   admin::TagPairs tags;
   const auto add = [&tags](std::string_view name, std::string_view value) { tags.emplace_back(name, value); };
   if (!note.tags.view().empty() && wire::for_each_tag(note.tags.view(), add)) out.tags = std::move(tags);

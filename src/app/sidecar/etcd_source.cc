@@ -37,6 +37,7 @@ sidecar::KeyValue key_value(const etcd::BackendValue& value) {
   out.place = value.place;
   out.pool = announce::PoolName(value.pool.view());
   out.weight = value.weight;
+  out.role = {value.is_backup, value.is_alternative};
   out.draining = value.draining || value.weight == 0;  // No requests, either way.
   return out;
 }

@@ -21,6 +21,8 @@ struct Shown {
   bool has_old_requests = false;
   std::uint32_t in_rotation = 0;
   std::uint32_t standby = 0;
+  std::uint32_t excused = 0;
+  std::uint32_t backup_number = 0;
   std::uint64_t requests_now = 0;
   std::uint64_t requests = 0;
   TrafficReport report;
@@ -30,6 +32,7 @@ struct Shown {
     is_uncountable = is_uncountable || server.row->old.is_abandoned();
     has_old_requests = has_old_requests || server.row->old.in_flight() > 0;
     is_there = is_there || is_in_old_process;
+    backup_number = std::max<std::uint32_t>(backup_number, server.row->decision().backup_number);
     if (!core.proxy_up(server.proxy)) {  // Of one that is away only the old processes are known.
       requests_now += server.row->old.in_flight();
       return;
@@ -38,9 +41,9 @@ struct Shown {
     report.add(now, *server.row);
     is_there = is_there || server.is_ejected || server.observed.present;
     is_held = is_held || server.held;
-    standby += server.is_standby && !server.observed.in_rotation() ? 1 : 0;
+    (server.is_excused ? excused : standby) += server.is_standby && !server.row->gets_requests() ? 1 : 0;
     by_hand = by_hand || condition.by_hand;
-    in_rotation += server.observed.in_rotation() ? 1 : 0;
+    in_rotation += server.row->gets_requests() ? 1 : 0;
     requests_now += condition.requests;
     requests += server.row->traffic().total();
   }
@@ -50,7 +53,7 @@ struct Shown {
     if (report.is_ejected && in_rotation == 0) return "ejected";
     if (is_held) return "held";
     if (in_rotation > 0) return "serving";
-    if (standby > 0 && otherwise == "waiting") return "standby";
+    if (standby + excused > 0 && otherwise == "waiting") return "standby";
     const bool wants_requests = otherwise == "waiting" || otherwise == "refused";
     return (requests_now > 0 || is_in_old_process) && !wants_requests ? "draining" : otherwise;
   }
@@ -85,6 +88,7 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
   } else if (shown.is_held || needs_a_fix || (is_stuck && !is_leaving) || (is_withdrawn && row.state == "out")) {
     row.severity = admin::kWarning;
   }
+  if (row.reason.empty() && (row.state == "standby" || standing.in_rotation)) row.reason = role_text(core, record);
   if (row.state == "standby" && row.reason.empty()) {
     row.reason = record.group.side == share::kUndecided ? "its tags from ECS are missing, so its share is not known"
                                                         : "its share of the requests is 0% (`shoal share`)";
@@ -93,7 +97,7 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
   }
   if (shown.is_held) {
     row.reason = std::string(core.why_out(record)) + "; haproxy.removal_floor keeps it";
-    if (shown.in_rotation == 0) row.reason += ", but HAProxy's health check has marked it down";
+    if (shown.in_rotation + shown.standby == 0) row.reason += ", but HAProxy's health check has marked it down";
   } else if (row.reason.empty() && is_withdrawn) {
     row.reason = "withdrawn by its task: the worker is stopped, restarting or not listening";
   } else if ((row.reason.empty() && is_leaving) ||
@@ -127,6 +131,20 @@ std::string_view source_of(const sidecar::Core& core, const sidecar::TaskRecord&
   if (record.membership.status() == MemberStatus::kRemembered) return "last pool";
   if (record.by_key) return "etcd";
   return core.registry().claim_of(record).has_key() ? "gossip and etcd" : "gossip";
+}
+
+std::string role_text(const sidecar::Core& core, const sidecar::TaskRecord& record) {
+  if (record.announcement->role == announce::BackendRole{}) return {};
+  for (std::size_t i = 0; i < core.proxies(); ++i) {
+    const sidecar::Server* const server = core.proxy_up(i) ? core.instance(i).find(record) : nullptr;
+    if (server == nullptr) continue;
+    if (is_excused(*server, core.instance(i).table(), core.registry()))
+      return "HAProxy's checks admit it to another of its backends (health.any_of)";
+    if (!server->is_backup()) continue;
+    return "it is backup " + std::to_string(server->decision().backup_number) +
+           (server->gets_requests() ? ", and no active server is available" : "");
+  }
+  return {};
 }
 
 bool is_live_task(const sidecar::Core& core, std::uint32_t index) {
@@ -207,6 +225,8 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
     row.proxies = proxies;
     row.proxies_in_rotation = shown.in_rotation;
     row.proxies_standby = shown.standby;
+    row.proxies_excused = shown.excused;
+    row.backup = shown.backup_number;
     if (!has_counts || !shown.is_there) return;
     row.requests_now = shown.requests_now;
     row.requests = shown.requests;
@@ -235,7 +255,7 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
   for (auto& [name, found] : of_nobody) {
     auto& [row, shown] = found;
     row.by_hand = shown.by_hand;
-    row.state = shown.state("gone");
+    row.state = shown.state(shown.standby > 0 ? "waiting" : "gone");
     if (shown.is_held) row.severity = admin::kWarning;
     row.reason = "no known task owns it";
     finish(row, shown);

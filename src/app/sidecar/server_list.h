@@ -50,4 +50,7 @@ struct ListedServer : admin::Server {
 [[nodiscard]] std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
                                                      const std::function<std::string(std::string_view)>& key_of);
 
+/// What task.backup or health.any_of means for a healthy server now; empty if neither does.
+[[nodiscard]] std::string role_text(const sidecar::Core& core, const sidecar::TaskRecord& record);
+
 }  // namespace shoal::app

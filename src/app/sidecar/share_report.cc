@@ -85,7 +85,7 @@ class ShareReport {
     const sidecar::Registry& registry = core_.registry();
     for (std::uint32_t i = 0; i < registry.size(); ++i) {
       const sidecar::TaskRecord& task = registry[i];
-      if (!task.has_server() || task.announcement->pool != backend_) continue;
+      if (!task.has_server() || task.announcement->pool != backend_ || task.announcement->role.is_backup) continue;
       const share::Side side = rule_.empty() ? share::kOthers : task.group.side;
       if (task.is_present() && !task.announcement.has_departed() && !registry.claim_of(task).is_taken()) ++tasks_[side];
       if (!proxies_.empty()) count_in_proxies(task, side);
@@ -94,6 +94,7 @@ class ShareReport {
     for (const haproxy::FileServer& line : writer_.servers()) {
       const std::uint32_t index = registry.find_server(line.pool.view(), line.name.view());
       if (line.pool != backend_ || index == sidecar::Registry::kNone) continue;
+      if (registry[index].announcement->role.is_backup) continue;
       const share::Side side = rule_.empty() ? share::kOthers : registry[index].group.side;
       healthy_[side] += registry[index].is_present() && registry[index].wish == announce::Wish::kNone ? 1 : 0;
       add_serving(registry[index], side, line.is_disabled ? 0 : line.weight);

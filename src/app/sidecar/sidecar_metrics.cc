@@ -50,7 +50,7 @@ void count(const sidecar::ServerView& server, const ServerCondition& condition, 
   if (!server.observed.present && !server.is_ejected && !server.is_standby) return;
   const auto state = server.is_ejected                              ? kEjected
                      : server.held                                  ? kHeld
-                     : server.observed.in_rotation()                ? kServing
+                     : server.row->gets_requests()                  ? kServing
                      : server.is_standby                            ? kStandby
                      : condition.requests > 0 && !condition.missing ? kDraining
                      : condition.by_hand                            ? kByHand

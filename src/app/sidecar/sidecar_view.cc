@@ -18,7 +18,7 @@ namespace {
 /// `row.by_hand` begins with all tasks that are out by hand, since HAProxy need not have a server for them.
 void count_server(const sidecar::Core& core, const sidecar::ServerView& server, admin::ProxyRow& row) {
   const ServerCondition condition = condition_of(core, server, false);
-  if (server.observed.in_rotation()) {
+  if (server.row->gets_requests()) {
     ++row.in_rotation;
   } else if (server.is_standby) {
     ++row.standby;
@@ -113,6 +113,7 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
     row.proxies_in_rotation = standing.proxies_in_rotation;
     row.reason = standing.reason_text.view();
     if (row.reason.empty() && standing.proxies_ejected > 0) row.reason = "it is temporarily ejected (haproxy.eject)";
+    if (row.reason.empty() && !is_out) row.reason = role_text(*core_, record);
     if (row.reason.empty() && standing.proxies_standby > 0) row.reason = "it is on standby: its share is 0%";
     row.needs_a_fix = standing.reason == announce::Reason::kFix && !admin::is_by_operator(row.reason);
     if (record.by_key && etcd_ != nullptr) row.key = etcd_->key_of(record.node);

@@ -10,9 +10,12 @@ namespace {
 
 static_assert(config::kTaskBackendsMax <= announce::AnnouncerSet::kBackendsMax);
 
-std::vector<announce::AnnouncerSet::Target> announce_targets(const config::Task& task) {
+std::vector<announce::AnnouncerSet::Target> announce_targets(const config::Config& config) {
   std::vector<announce::AnnouncerSet::Target> targets;
-  for (const TaskBackend& backend : backends_of(task)) targets.push_back({backend.service, backend.pool});
+  for (const TaskBackend& backend : backends_of(config.task)) {
+    const announce::BackendRole role{backend.is_backup, config::is_alternative(config.health, backend.pool)};
+    targets.push_back({backend.service, backend.pool, role});
+  }
   return targets;
 }
 
@@ -23,7 +26,7 @@ Announcements::Announcements(reactor::Loop& loop, const config::Config& config, 
       config_(config),
       log_(log),
       gossip_(gossip),
-      set_(announce_targets(config.task), static_cast<std::uint64_t>(reactor::wall_clock_ms()), rng.fork(), loop.now()),
+      set_(announce_targets(config), static_cast<std::uint64_t>(reactor::wall_clock_ms()), rng.fork(), loop.now()),
       lifelines_(loop, gossip, rng.fork()),
       timer_(loop, [this] { apply(set_.on_deadline(loop_.now())); }) {}
 

@@ -24,7 +24,9 @@ Result<void> EtcdKeys::open(ShareDesk& desk) {
                                       .ttl = config_.etcd.ttl,
                                       .is_json = is_json(),
                                       .backend = FixedString<64>(backend.pool),
-                                      .binding = binding_of(config_, backend.service)};
+                                      .binding = binding_of(config_, backend.service),
+                                      .is_backup = backend.is_backup,
+                                      .is_alternative = config::is_alternative(config_.health, backend.pool)};
     if (!keys_.empty()) options.key += "." + (backend.pool.empty() ? std::string("default") : backend.pool);
     keys_.push_back(std::make_unique<EtcdRegistrar>(loop_, log_, *link_, options, rng_.fork()));
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "config/backend_roles.h"
 #include "config/config.h"
 
 namespace shoal::app {
@@ -12,13 +13,15 @@ namespace shoal::app {
 struct TaskBackend {
   std::size_t service = 0;  // Its place in config::Task::services.
   std::string pool;         // Empty: the sidecar's haproxy.backend.
+  bool is_backup = false;
 };
 
 /// The first is the one that every peer knows; the others need a sidecar that knows of several.
 [[nodiscard]] inline std::vector<TaskBackend> backends_of(const config::Task& task) {
   std::vector<TaskBackend> out;
   for (std::size_t i = 0; i < task.services.size(); ++i) {
-    for (const std::string& pool : task.services[i].backends) out.push_back({i, pool});
+    for (const std::string& pool : task.services[i].backends)
+      out.push_back({i, pool, config::is_backup_in(task, task.services[i], pool)});
   }
   return out;
 }

@@ -10,6 +10,7 @@
 #include "base/ascii.h"
 #include "base/saved_text.h"
 
+#include "haproxy/backup_name.h"
 #include "haproxy/server_id.h"
 
 namespace shoal::haproxy {
@@ -213,7 +214,8 @@ RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const Opt
       if (server->is_disabled) out.text += " disabled";
       const std::string own =
           replaced(replaced(marker.words, "{name}", server->name.view()), "{id}", std::to_string(id));
-      for (const std::string& more : {std::string(words), own}) {
+      const std::string backup = is_backup_name(server->name.view()) ? "backup" : "";
+      for (const std::string& more : {std::string(words), backup, own}) {
         if (!more.empty()) (out.text += ' ') += more;
       }
       out.text += marker.line_end;

@@ -200,7 +200,8 @@ class BackendDecision {
   }
 
   void fill_floor(Rank rank) {
-    const std::uint32_t enough = enough_for(rank);
+    const bool yields = policy_.relief != Relief::kNone && summary_.staying == 0 && yields_to_relief(rank);
+    const std::uint32_t enough = yields ? 0 : enough_for(rank);
     const std::uint32_t serving_before = serving_;
     each([&](const Candidate& server, Decision& out) {
       if (out.rank != rank) return;
@@ -209,7 +210,8 @@ class BackendDecision {
       // Unproven servers do not displace each other: their tasks may yet answer.
       const bool is_unproven = rank == Rank::kUnproven;
       const bool is_needed = rank == Rank::kUnprobed || (is_unproven ? summary_.healthy : summary_.staying) < enough;
-      const bool is_relieved = (is_unproven ? serving_before : serving_) >= enough;
+      const bool is_relieved =
+          yields ? policy_.relief == Relief::kServing : (is_unproven ? serving_before : serving_) >= enough;
       // An ejection need not wait for HAProxy, since it can be undone; but a suspect that is closed stays closed.
       if (!is_needed &&
           (is_relieved || (is_ejection && !server.is_suspect()) || server.position == Position::kClosed)) {

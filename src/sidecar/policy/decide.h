@@ -167,11 +167,23 @@ struct Decision {
   bool stands_in = false;    // It would be on standby, and serves in place of a failing one.
   bool is_deferred = false;  // It keeps its present weight for now.
   std::uint16_t weight = 0;
+  // See backups.h.
+  std::uint16_t backup_number = 0;  // 1 = the first backup; 0 = it is none.
+  bool is_idle_backup = false;      // Others get the requests.
+  bool awaits_turn = false;         // It is not opened yet.
 
   /// It is open although it is suspect.
   [[nodiscard]] bool is_kept() const { return hold == Hold::kWaiting || hold == Hold::kHeld; }
   friend bool operator==(const Decision&, const Decision&) = default;
 };
+
+/// Healthy servers beside those that are being decided: the backups of active servers, and the reverse.
+enum class Relief : std::uint8_t { kNone, kReady, kServing };
+
+/// As the last of its kind, such a server still leaves if there is relief. One that is only out of touch does not.
+[[nodiscard]] constexpr bool yields_to_relief(Rank rank) {
+  return rank == Rank::kUnready || (rank >= Rank::kOutlier && rank < Rank::kUnavailable);
+}
 
 struct BackendPolicy {
   std::uint32_t floor_percent = 50;
@@ -180,6 +192,7 @@ struct BackendPolicy {
   bool is_atomic = false;       // All changes take effect together, as with a written file.
   bool knows_all_sides = true;  // False at the start, when a side may only seem to have no servers.
   bool awaits_rules = false;    // No server is opened, and no weight changes.
+  Relief relief = Relief::kNone;
 };
 
 struct BackendSummary {

@@ -33,6 +33,7 @@ struct Observed {
   haproxy::CheckKind check_kind = haproxy::CheckKind::kUnknown;
   haproxy::CheckReach check_reach = haproxy::CheckReach::kUnknown;
   std::uint32_t unchanged_sec = 0;     // Since its state last changed.
+  std::uint32_t line = 0;              // Its place in HAProxy's table, from 1; 0 = not known.
   bool is_slot = false;                // It is not deleted but freed, and need not be quiet for that.
   Instant maintenance_since = kNever;  // First seen in maintenance without a break; kNever when not in it.
   bool drained = false;                // Seen without a request in flight since then.

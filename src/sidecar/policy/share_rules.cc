@@ -149,7 +149,7 @@ void ShareRules::count_crashes(TaskRecord& task, BackendRule& rule, bool is_rule
   std::uint32_t count = said - std::min(said, std::exchange(seen.of_worker, said).value_or(said));
   if (task.is_remembered()) seen.of_worker.reset();
   if (!std::exchange(seen.is_death_counted, seen.has_died) && seen.has_died) ++count;
-  if (!is_rule_new) rule.counters[task.group.side].add_crashes(count);
+  if (!is_rule_new && !task.announcement->role.is_backup) rule.counters[task.group.side].add_crashes(count);
 }
 
 void ShareRules::on_refused(TaskRecord& task) {

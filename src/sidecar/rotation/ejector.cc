@@ -14,7 +14,7 @@ constexpr double kHarmMin = 0.05;
 constexpr Duration kDelayOfOverload = 400ms;
 constexpr Duration kClientsMoveWithin = 10s;
 
-bool is_judged(const Server& server) { return server.observed().in_rotation() && !server.ejection.is_active(); }
+bool is_judged(const Server& server) { return server.gets_requests() && !server.ejection.is_active(); }
 
 std::uint32_t whole_number(double count) { return static_cast<std::uint32_t>(std::min(count, 4e9)); }
 

@@ -10,6 +10,10 @@
 namespace shoal::sidecar {
 namespace {
 
+constexpr Duration kBackupsWaitAtMost = 3s;  // Less than the hold lasts.
+constexpr Duration kBackupPoll = 250ms;
+constexpr Duration kBackupPollPerServer = 1ms;
+
 std::string_view why_hold_ended(const Server& server, const Candidate& candidate) {
   if (candidate.ownership == Ownership::kTaken) return why_out(Cause::kTaken);
   if (!candidate.is_suspect() || server.decision().hold == Hold::kNone)
@@ -130,7 +134,8 @@ void Rotation::update(Instant now, Reporter& report) {
   for (std::size_t i = 0; i < due.size(); ++i) {
     const std::uint32_t backend = table_[due[i]].backend_number;
     if (!table_[due[i]].used || due_backends_.contains(backend)) continue;
-    if (is_coupled_[backend] || (rules_.is_active() && policy_of(now, backend).rule != nullptr)) {
+    if (is_coupled_[backend] || table_[due[i]].is_backup() ||
+        (rules_.is_active() && policy_of(now, backend).rule != nullptr)) {
       due_backends_.insert(backend);
       continue;
     }
@@ -147,32 +152,93 @@ void Rotation::update_foreign(Instant now, std::uint32_t row, Reporter& report) 
   table_[row].rotation.decision_ = decide_alone(gather(now, row, report));
 }
 
+Instant Rotation::next_poll(Instant now) const {
+  const Duration pause = std::max(kBackupPoll, kBackupPollPerServer * static_cast<std::int64_t>(table_.used()));
+  return earlier(shares_.next_poll(now), with_backups_.empty() || table_.used() == 0 ? kNever : now + pause);
+}
+
+/// The active servers, whose number it returns, and then the backups by name.
+std::size_t Rotation::collect_rows(std::uint32_t backend) {
+  rows_.clear();
+  table_.each_of_backend(backend, [this](std::uint32_t row) {
+    if (!table_[row].is_backup()) rows_.push_back(row);
+  });
+  const std::size_t active = rows_.size();
+  table_.each_of_backend(backend, [this](std::uint32_t row) {
+    if (table_[row].is_backup()) rows_.push_back(row);
+  });
+  std::sort(rows_.begin() + active, rows_.end(),
+            [this](std::uint32_t a, std::uint32_t b) { return table_[a].name.view() < table_[b].name.view(); });
+  return active;
+}
+
+/// It is being restored, or has only just come and nothing has failed yet.
+bool Rotation::is_expected(Instant now, Server& server, const Candidate& candidate) {
+  Instant& since = server.rotation.expected_since_;
+  const bool has_arrived = server.observed().in_rotation() || server.is_on_standby();
+  const bool cannot_come = !passes_limits(candidate) || server.decision().awaits_turn || (!is_seen_ && !is_atomic_);
+  since = has_arrived || cannot_come ? kNever : earlier(since, now);
+  if (server.retry.is_refused()) return false;
+  if (server.saved.exists()) {
+    if (candidate.health == Health::kDown) since = now - kBackupsWaitAtMost;  // Its next check is not its first.
+    return candidate.health != Health::kDown;
+  }
+  const TaskRecord* const task = task_of(server, inputs_.registry);
+  if (task != nullptr && task->reachability.has_failed()) return false;
+  const bool awaits_first_check = server.check.is_awaited() && server.check.result().empty();
+  if (candidate.health == Health::kDown && !awaits_first_check) return false;
+  return since == kNever || now - since < kBackupsWaitAtMost;
+}
+
+BackupSummary Rotation::decide_rows(Instant now, const BackendPolicy& policy, std::size_t active) {
+  const std::span<Decision> out(decisions_.begin(), decisions_.size());
+  if (active == rows_.size() || table_[rows_[0]].backend_number == ServerTable::kBackendsMax) {
+    const BackendSummary summary = decide(policy, candidates_.view(), out, plan_);
+    return {summary, summary};
+  }
+  listings_.clear();
+  for (std::size_t i = 0; i < rows_.size(); ++i) {
+    Server& server = table_[rows_[i]];
+    const Observed& shown = server.observed();
+    const bool is_enabled = shown.present && shown.admin == 0;
+    listings_.push_back({.line = shown.line == 0 ? Listing::kLast : shown.line,
+                         .is_slot = server.slot.exists(),
+                         .is_up = is_enabled && shown.is_up(),
+                         .is_expected = is_expected(now, server, candidates_[i]),
+                         .is_new = !is_enabled && !server.saved.exists()});
+  }
+  if (!is_seen_) schedule_.plan_all_at(next_poll(now));  // No table comes that would end a wait.
+  const std::string_view name = table_[rows_[0]].backend.view();
+  const BackupPolicy backups{active, catalog_.options().config(name).uses_all_backups,
+                             has_static_server_ && has_static_server_(name)};
+  return decide_with_backups(policy, backups, candidates_.view(), listings_.view(), out, plan_);
+}
+
 void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& report) {
   const BackendPolicy policy = policy_of(now, backend);
-  bool is_coupled = policy.rule != nullptr;
+  const std::size_t active = collect_rows(backend);
+  active < rows_.size() ? with_backups_.insert(backend) : with_backups_.erase(backend);
+  bool is_coupled = policy.rule != nullptr || active < rows_.size();
   candidates_.clear();
   decisions_.clear();
-  table_.each_of_backend(backend, [&](std::uint32_t row) {
+  for (const std::uint32_t row : rows_) {
     is_coupled = depends_on_others(candidates_.push_back(gather(now, row, report))) || is_coupled;
     decisions_.emplace_back();
-  });
+  }
   is_coupled_[backend] = is_coupled;
   const std::uint8_t lenders =
-      policy.rule == nullptr ? 0 : succession_.fill(now, backend, {candidates_.begin(), candidates_.size()}, report);
-  BackendSummary summary = decide(policy, candidates_.view(), {decisions_.begin(), decisions_.size()}, plan_);
+      policy.rule == nullptr ? 0 : succession_.fill(now, backend, {candidates_.begin(), active}, report);
+  auto [summary, of_backups] = decide_rows(now, policy, active);
   summary.sides |= lenders;
 
   const bool needs_standby = summary.has_lost_server && summary.healthy < summary.least;
   bool has_standby = false;
-  std::size_t i = 0;
-  table_.each_of_backend(backend, [&](std::uint32_t row) {
-    store(now, row, candidates_[i], decisions_[i], summary, report);
-    if (decisions_[i].standby != Standby::kNo) {
-      has_standby = true;
-      if (needs_standby && !candidates_[i].is_fresh) endpoints_.ask(now, table_[row].task.record());
-    }
-    ++i;
-  });
+  for (std::size_t i = 0; i < rows_.size(); ++i) {
+    store(now, rows_[i], candidates_[i], decisions_[i], i < active ? summary : of_backups, report);
+    if (i >= active || decisions_[i].standby == Standby::kNo) continue;
+    has_standby = true;
+    if (needs_standby && !candidates_[i].is_fresh) endpoints_.ask(now, table_[rows_[i]].task.record());
+  }
   if (policy.rule != nullptr && !policy.knows_all_sides) schedule_.plan_all_at(rules_.all_heard_at());
   shares_.on_decided(backend, policy, summary, has_standby, report);
 }
@@ -216,8 +282,9 @@ void Rotation::note_replacement(std::uint32_t row, const Candidate& candidate) {
   lost_.set(row, is_lost && !state.is_replaced_ && backend < ServerTable::kBackendsMax ? backend + 1 : 0);
   state.was_open_ = state.was_open_ || server.last_known().present;
   if (state.decision_.weight == 0 || std::exchange(state.was_open_, true)) return;
-  const std::uint32_t lost =
-      lost_.find(backend + 1, [this](std::uint32_t other) { return table_[other].decision().hold != Hold::kNone; });
+  const std::uint32_t lost = lost_.find(backend + 1, [&](std::uint32_t other) {
+    return table_[other].decision().hold != Hold::kNone && table_[other].is_backup() == server.is_backup();
+  });
   if (lost == ServerTable::kNone) return;
   table_[lost].rotation.is_replaced_ = true;
   lost_.set(lost, 0);

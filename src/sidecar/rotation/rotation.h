@@ -1,13 +1,16 @@
 // Keeps the decision (decide.h) about each of one HAProxy's servers up to date, and logs how it changes.
 //
-// A change of one server costs the same in a backend of any size, unless that has a rule, zones, or a server that the
-// floor has a say about: then all its servers are decided together.
+// A change of one server costs the same in a backend of any size, unless that has a rule, zones, backups, or a server
+// that the floor has a say about: then all its servers are decided together.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <utility>
 
 #include "base/hash_chains.h"
 #include "haproxy/config/config_template.h"
+#include "sidecar/policy/backups.h"
 #include "sidecar/policy/share_rules.h"
 #include "sidecar/rotation/check_gaps.h"
 #include "sidecar/rotation/ejector.h"
@@ -27,6 +30,10 @@ class Rotation {
     is_seen_ = is_seen;
     is_atomic_ = inputs_.options.reads_only || (inputs_.options.writes_file && !is_seen);
   }
+  /// How to learn whether a `server` line of haproxy.cfg serves in a backend.
+  void set_static_check(std::function<bool(std::string_view)> check) { has_static_server_ = std::move(check); }
+  /// When HAProxy's table is to be read, because weights depend on what its checks find.
+  [[nodiscard]] Instant next_poll(Instant now) const;
   /// Begins a pass of the schedule: decides the rows that are due, and adds those whose decision has changed.
   void update(Instant now, Reporter& report);
   /// For a foreign server whose adoption has just advanced.
@@ -53,6 +60,9 @@ class Rotation {
   [[nodiscard]] BackendPolicy policy_of(Instant now, std::uint32_t backend) const;
   [[nodiscard]] Candidate gather(Instant now, std::uint32_t row, Reporter& report);
   void decide_backend(Instant now, std::uint32_t backend, Reporter& report);
+  std::size_t collect_rows(std::uint32_t backend);
+  [[nodiscard]] BackupSummary decide_rows(Instant now, const BackendPolicy& policy, std::size_t active);
+  [[nodiscard]] bool is_expected(Instant now, Server& server, const Candidate& candidate);
   void store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& decision,
              const BackendSummary& summary, Reporter& report);
   void note_replacement(std::uint32_t row, const Candidate& candidate);
@@ -74,9 +84,13 @@ class Rotation {
   bool is_atomic_ = false;
   HashChains lost_;  // By backend: rows that are lost, and not replaced yet.
   ZeroedArray<bool> is_coupled_{ServerTable::kBackendsMax + 1};  // By backend: some server depends on the others.
+  IndexSet with_backups_{ServerTable::kBackendsMax + 1};
+  std::function<bool(std::string_view)> has_static_server_;
 
   // Of one pass.
   IndexSet due_backends_{ServerTable::kBackendsMax + 1};
+  FixedVector<std::uint32_t> rows_{table_.capacity()};
+  FixedVector<Listing> listings_{table_.capacity()};
   FixedVector<Candidate> candidates_;
   FixedVector<Decision> decisions_;
   share::WeightPlan plan_;

@@ -62,7 +62,7 @@ void ShareProgress::on_counters(Instant now, std::span<const std::uint32_t> rows
     Server& server = table_[row];
     const TaskRecord* const task = task_of(server, registry_);
     const bool was_ejected = std::exchange(server.share.was_ejected_, server.ejection.is_active());
-    if (std::exchange(server.share.has_older_requests_, false) || task == nullptr) continue;
+    if (std::exchange(server.share.has_older_requests_, false) || task == nullptr || server.is_backup()) continue;
     SideCounters& counters = rule->counters[task->group.side];
     counters.add(now, server.traffic().last());
     if (server.ejection.is_active() && !was_ejected) counters.add_ejection(server.ejection.may_be_cold);

@@ -21,6 +21,7 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
   rules_.learn_revisions(*rule);
   origins_.clear();
   table_.each_of_backend(backend, [&](std::uint32_t row) {
+    if (table_[row].is_backup()) return;
     const TaskRecord* const task = task_of(table_[row], registry_);
     origins_.push_back(task == nullptr ? TaskOrigin{} : rules_.origin_of(*task, *rule));
   });
@@ -56,7 +57,7 @@ void Succession::on_counters(Instant now, std::span<const std::uint32_t> rows, c
     for (const std::uint32_t row : rows) {
       const Server& server = table_[row];
       const TaskRecord* const task = task_of(server, registry_);
-      if (task != nullptr && task->group.side == side && server.observed().in_rotation()) load.add(server.traffic());
+      if (task != nullptr && task->group.side == side && server.gets_requests()) load.add(server.traffic());
     }
     if (!load.is_overloaded(TrafficSums::of({rule->counters[side].recent(now)}))) continue;
     history.spill(now);

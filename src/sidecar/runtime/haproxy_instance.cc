@@ -57,7 +57,9 @@ HaproxyInstance::HaproxyInstance(Shared& shared, std::size_t number, Rng rng, In
       batch_(options_, session_, table_, backends_),
       replies_(positions_, retry_policy_, session_, table_, slots_, batch_, counts_),
       next_read_at_(now),
-      next_batch_at_(now) {}
+      next_batch_at_(now) {
+  rotation_.set_static_check([this](std::string_view backend) { return reader_.foreign_servers(backend) > 0; });
+}
 
 // ---- inputs
 
@@ -259,7 +261,7 @@ void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& re
   saved_.set_addresses_pending(is_address_pending);
   next_read_at_ =
       is_address_pending ? now + kAddressPoll : earlier(checks_.next_poll(now), now + options_.reconcile_interval);
-  next_read_at_ = std::min({next_read_at_, rotation_.gaps().next_poll(now), rotation_.shares().next_poll(now)});
+  next_read_at_ = std::min({next_read_at_, rotation_.gaps().next_poll(now), rotation_.next_poll(now)});
 }
 
 /// One row of `show stat`: asked for after a step, as a drain poll, or for details.
@@ -337,7 +339,7 @@ bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
   if (crashes_.is_careful()) schedule_.plan_all();
   rotation_.update(now, report);
   old_.poll_soon();
-  next_read_at_ = earlier(next_read_at_, rotation_.shares().next_poll(now));
+  next_read_at_ = earlier(next_read_at_, rotation_.next_poll(now));
   schedule_.run([&](std::uint32_t row) { return plan_server(now, row, report); });
   batch_.add_steps([this](const PlannedStep& planned) { return commands_for(planned); },
                    [&](Server& server, const haproxy::Command& command, bool is_added) {
@@ -370,6 +372,7 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
     if (server.used) schedule_.plan_all();  // Its task has moved, and needs another slot.
     return true;
   }
+  if (brings_in(planned.step) && server.decision().awaits_turn) return true;
   if (brings_in(planned.step) && must_wait_after_crash(now, server, report)) return true;
   const bool needs_slot = planned.step == Step::kAdd && uses_slots(server);
   if (planned.step == Step::kAdd && !needs_slot && !may_add(now, server, report)) return true;
@@ -532,11 +535,14 @@ announce::ReasonText HaproxyInstance::configured_fault() const {
 void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name,
                                     bool is_current) const {
   const Server* server = name.empty() ? nullptr : table_.find_server(task.announcement->pool, name);
-  // An earlier start's backend is not remembered.
+  // An earlier start's backend is not remembered, nor whether it was a backup.
   for (std::uint32_t row = 0; !is_current && server == nullptr && row < table_.size(); ++row) {
-    if (table_[row].used && table_[row].name == name) server = &table_[row];
+    std::string_view own = table_[row].name.view();
+    if (table_[row].is_backup()) own.remove_suffix(haproxy::kBackupSuffix.size());
+    if (table_[row].used && own == name) server = &table_[row];
   }
-  sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix());
+  sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix(),
+                         server != nullptr && is_excused(*server, table_, registry_));
   if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
   // No event says when this ends: the task repeats its departure until it is drained.
   if (!status.drained || !task.departs()) return;
@@ -560,6 +566,7 @@ void HaproxyInstance::explain(const TaskRecord& task, announce::Standing& status
     if (server != nullptr && server->retry.is_refused()) explain_refusal(*server, has_slots, socket, status);
     return;
   }
+  if (server != nullptr && is_excused(*server, table_, registry_)) return;
   const announce::ReasonText fault = backends_.fault_of(task.announcement->pool, pool_setting(task));
   if (fault.empty()) return explain_server(status, task, server, has_slots, socket, options_);
   because(status, announce::Reason::kFix, fault);

@@ -15,9 +15,12 @@ TableReader::Result TableReader::read_table(Instant now, std::string_view reply,
   slots_.begin_table();
   if (std::exchange(has_foreign_, false)) std::fill(foreign_.begin(), foreign_.end(), 0);
   adoption_.begin_table();
+  std::uint32_t line = 0;
   for (haproxy::ServerRow shown; reader.next(shown);) {
     const std::uint32_t row = find_or_add_row(shown, report);
-    if (row != ServerTable::kNone) on_present(now, row, shown, report);
+    if (row == ServerTable::kNone) continue;
+    on_present(now, row, shown, report);
+    table_[row].observe_line(++line);
   }
   adoption_.end_table();
   slots_.end_table(report);

@@ -19,6 +19,7 @@ struct BackendConfig {
   bool lacks_cookie_key = false;        // It has a `cookie`, which gives added servers no value.
   bool has_stick_rule = false;
   bool has_external_check = false;  // HAProxy crashes if a server with `check` is added.
+  bool uses_all_backups = false;    // `option allbackups`
 };
 /// By backend, for those of which there is something to say.
 using BackendConfigs = std::map<std::string, BackendConfig, std::less<>>;

@@ -37,7 +37,10 @@ Event* Reporter::log(EventKind kind, const Server& server, std::string_view text
 }
 
 void Reporter::status_changed(const Server& server) {
-  if (task_of(server, registry_) != nullptr) status_changed(server.task.record());
+  const TaskRecord* const task = task_of(server, registry_);
+  if (task == nullptr) return;
+  if (!task->announcement->role.is_alternative) return status_changed(task->index);
+  registry_.each_of_node(registry_.node_of(*task).index, [this](std::uint32_t index) { status_changed(index); });
 }
 
 void Reporter::all_statuses_changed() {

@@ -8,6 +8,7 @@
 
 #include "base/containers.h"
 #include "base/time.h"
+#include "haproxy/backup_name.h"
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/policy/decide.h"
 #include "sidecar/policy/outliers.h"
@@ -87,6 +88,7 @@ class RotationState {
   friend class Server;
   Decision decision_;
   Endpoint address_;
+  Instant expected_since_ = kNever;  // Backups have waited for it since then.
   Standby standby_ = Standby::kNo;
   bool is_held_ = false;
   bool has_closed_drain_ = false;
@@ -270,6 +272,7 @@ class Server {
   void count_delete_refusal() { ++observed_.delete_refusals; }
   /// What was seen of `other` holds for this one: they are the same slot.
   void inherit_observation(const Server& other);
+  void observe_line(std::uint32_t line) { observed_.line = line; }
   void set_id(std::uint32_t id) { id_ = id; }
   /// Whether the table that is being read has it.
   void set_listed(bool is_listed) { is_listed_ = is_listed; }
@@ -282,7 +285,10 @@ class Server {
   [[nodiscard]] const Observed& last_known() const { return saved.exists() ? saved.observed() : observed_; }
   /// HAProxy shows it, or a slot is reserved for it.
   [[nodiscard]] bool is_in_haproxy() const { return observed_.present || slot.exists(); }
-  /// It gets no requests only because its share is 0%.
+  [[nodiscard]] bool is_backup() const { return haproxy::is_backup_name(name.view()); }
+  /// It is in rotation, and not as a backup that others precede.
+  [[nodiscard]] bool gets_requests() const { return observed_.in_rotation() && !decision().is_idle_backup; }
+  /// It has no weight only because its share is 0%, or because it is not its turn (backups.h).
   [[nodiscard]] bool is_on_standby() const;
   /// HAProxy's check keeps it from rotation, or from standby.
   [[nodiscard]] bool fails_check() const {

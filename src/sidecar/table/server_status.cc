@@ -8,20 +8,45 @@ namespace {
 /// It is about to be restored, and may get requests then.
 bool may_return(const Server& server) { return server.saved.exists() && !server.saved.observed().in_maintenance(); }
 
+bool is_in_reserve(const Server& server) {
+  return server.is_on_standby() || (server.observed().in_rotation() && !server.gets_requests());
+}
+
 void explain_failing_check(announce::Standing& status, const TaskRecord& task, const Server& server, bool check_first) {
   const auto check = joined("HAProxy's health check of ", task.endpoint());
   const std::string_view result = server.check.result();
   const bool is_awaited = check_first || (server.check.is_awaited() && result.empty());
   if (is_awaited) return because(status, announce::Reason::kNone, check, " has not passed yet");
   if (result.empty()) return because(status, announce::Reason::kRetry, check, " fails");
+  const bool may_be_meant =
+      (task.is_further() || task.next != Registry::kNone) && !task.announcement->role.is_alternative;
   because(status, announce::Reason::kRetry, check, " fails: ", result,
-          "; fix the worker, or the check of the backend `", server.backend, "`");
+          "; fix the worker, or the check of the backend `", server.backend, "`",
+          may_be_meant ? "; if one of its backends is enough, set health.any_of" : "");
 }
 
 }  // namespace
 
+bool is_excused(const Server& server, const ServerTable& table, const Registry& registry) {
+  const TaskRecord* const task = server.fails_check() ? task_of(server, registry) : nullptr;
+  if (task == nullptr || !task->announcement->role.is_alternative) return false;
+  const auto is_admitted = [&](std::uint32_t index) {
+    const TaskRecord& other = registry[index];
+    if (!other.has_server() || !other.announcement->role.is_alternative) return false;
+    const Server* const its = table.find_server(other.announcement->pool, other.server.view());
+    return its != nullptr && (its->observed().in_rotation() || its->is_on_standby());
+  };
+  if (!task->by_key) return registry.any_of_node(registry.node_of(*task).index, is_admitted);
+  for (std::uint32_t i = 0; i < registry.size(); ++i) {
+    const bool is_same_task =
+        (task->owner != 0 && registry[i].owner == task->owner) || registry[i].endpoint() == task->endpoint();
+    if (is_same_task && is_admitted(i)) return true;
+  }
+  return false;
+}
+
 void add_to_status(announce::Standing& status, const TaskRecord& task, const Server* server, bool is_current,
-                   Visibility visibility, std::string_view server_prefix) {
+                   Visibility visibility, std::string_view server_prefix, bool has_excuse) {
   if (server != nullptr && server->old.may_exist()) {  // Also while the new process does not answer yet.
     status.drained = false;
     status.in_flight += server->old.in_flight();
@@ -33,12 +58,13 @@ void add_to_status(announce::Standing& status, const TaskRecord& task, const Ser
   }
   const bool is_read = visibility == Visibility::kRead;
   const bool is_present = server != nullptr && server->observed().present;
-  const bool serves = is_read && is_present && server->observed().in_rotation() &&
-                      same_place(server->observed().address, task.endpoint());
+  const bool serves =
+      is_read && is_present && server->gets_requests() && same_place(server->observed().address, task.endpoint());
   // An ejection is between the sidecar and HAProxy: the task's announcement stays accepted.
   const bool is_ejected = is_current && !serves && server != nullptr && server->ejection.is_active();
   // So is standby.
-  const bool stands_by = is_current && is_read && !is_ejected && server != nullptr && server->is_on_standby() &&
+  const bool stands_by = is_current && is_read && !is_ejected && server != nullptr &&
+                         (is_in_reserve(*server) || has_excuse) &&
                          (!is_present || same_place(server->observed().address, task.endpoint()));
   status.in_rotation = status.in_rotation && (serves || is_ejected || stands_by);
   status.proxies_standby += stands_by ? 1 : 0;
@@ -70,7 +96,7 @@ void explain_server(announce::Standing& status, const TaskRecord& task, const Se
   }
 }
 
-ServerView view_of(std::uint8_t instance, const Server& server, const GoalInputs& inputs) {
+ServerView view_of(std::uint8_t instance, const Server& server, const ServerTable& table, const GoalInputs& inputs) {
   const TaskRecord* const task = task_of(server, inputs.registry);
   ServerView view;
   view.proxy = instance;
@@ -83,7 +109,8 @@ ServerView view_of(std::uint8_t instance, const Server& server, const GoalInputs
   view.observed = server.observed();
   view.row = &server;
   view.is_ejected = server.ejection.is_active();
-  view.is_standby = server.is_on_standby();
+  view.is_excused = is_excused(server, table, inputs.registry);
+  view.is_standby = is_in_reserve(server) || view.is_excused;
   view.held = server.rotation.is_held();
   return view;
 }

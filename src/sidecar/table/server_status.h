@@ -19,10 +19,13 @@ enum class Visibility : std::uint8_t {
   kRead,
 };
 
+/// Its check fails, as is to be expected: this HAProxy has admitted its task to another backend of health.any_of.
+[[nodiscard]] bool is_excused(const Server& server, const ServerTable& table, const Registry& registry);
+
 /// Adds one HAProxy to a status over all of them. `server` is null if its table has no row for the task's server.
 /// `is_current`: it is that of the task's present start.
 void add_to_status(announce::Standing& status, const TaskRecord& task, const Server* server, bool is_current,
-                   Visibility visibility, std::string_view server_prefix);
+                   Visibility visibility, std::string_view server_prefix, bool has_excuse = false);
 
 /// Sets the reason why a task that wants requests gets none through `server`, which may be null.
 void explain_server(announce::Standing& status, const TaskRecord& task, const Server* server, bool has_slots,
@@ -40,10 +43,12 @@ struct ServerView {
   Observed observed;
   const Server* row = nullptr;  // For the rest.
   bool is_ejected = false;
-  bool is_standby = false;
+  bool is_standby = false;  // By its share, as a backup, or because of the next.
+  bool is_excused = false;
   bool held = false;  // In rotation although its task is suspect, because of the floor.
 };
 
-[[nodiscard]] ServerView view_of(std::uint8_t instance, const Server& server, const GoalInputs& inputs);
+[[nodiscard]] ServerView view_of(std::uint8_t instance, const Server& server, const ServerTable& table,
+                                 const GoalInputs& inputs);
 
 }  // namespace shoal::sidecar

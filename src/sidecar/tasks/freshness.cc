@@ -9,7 +9,7 @@ namespace {
 
 /// The same statement, its place in time aside.
 bool same_content(const announce::Announcement& a, const announce::Announcement& b) {
-  return a.port == b.port && a.pool == b.pool && a.state == b.state && a.weight == b.weight;
+  return a.port == b.port && a.pool == b.pool && a.state == b.state && a.weight == b.weight && a.role == b.role;
 }
 
 /// Of this start, and for a further backend of that one alone.

@@ -32,6 +32,7 @@ struct KeyValue {
   std::uint16_t weight = 100;
   bool draining = false;
   std::uint64_t owner = 0;  // The same for all keys of one task (owner_of_key); 0 = the key has no lease.
+  announce::BackendRole role{};
   friend bool operator==(const KeyValue&, const KeyValue&) = default;
 };
 

@@ -21,7 +21,9 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
     if (key == "addr") return r.text(addr);
     if (key == "port") return r.number(word.port);
     if (key == "gossip_port") return r.number(out.gossip_port);
-    if (key == "weight") return r.number(word.weight);
+    if (key == "backup_weight") word.role.is_backup = true;
+    if (key == "weight" || key == "backup_weight") return r.number(word.weight);
+    if (key == "alternative") return r.boolean(word.role.is_alternative);
     if (key == "start_id") return r.text(start);
     if (key == "worker") return r.text(worker);
     if (key == "further") return r.boolean(word.further);
@@ -102,7 +104,8 @@ std::string to_json(const LastPool& pool) {
     w.text("start_id", std::to_string(server.word.generation.start_id));
     w.text("addr", to_text(server.addr).view());
     w.number("port", server.word.port);
-    w.number("weight", server.word.weight);
+    w.number(server.word.role.is_backup ? "backup_weight" : "weight", server.word.weight);
+    if (server.word.role.is_alternative) w.boolean("alternative", true);
     if (server.gossip_port != 0) w.number("gossip_port", server.gossip_port);
     if (server.word.worker == announce::WorkerKind::kChild) w.text("worker", "child");
     if (server.word.further) w.boolean("further", true);

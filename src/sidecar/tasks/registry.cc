@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "base/joined.h"
+#include "haproxy/backup_name.h"
 
 namespace shoal::sidecar {
 namespace {
@@ -75,11 +76,13 @@ bool Registry::is_announced_twice(const TaskRecord& record) const {
   return holder != kNone && records_[holder].node == record.node;
 }
 
-haproxy::ServerName Registry::server_name(std::string_view node, std::uint64_t start_id, std::uint16_t port) const {
+haproxy::ServerName Registry::server_name(std::string_view node, std::uint64_t start_id, std::uint16_t port,
+                                          bool is_backup) const {
   const FixedString<20> start = start_id == 0 ? in_base(port, 10) : in_base(start_id, 36);
   const std::size_t room = kServerNameMax - server_prefix().size() - 1 - start.size();
   const auto name = haproxy::is_name(node, room) ? joined(node) : joined(in_base(hash64(as_bytes(node)), 16, 16));
-  return *haproxy::ServerName::parse(joined(server_prefix(), name, "-", start));
+  const std::string_view suffix = is_backup ? haproxy::kBackupSuffix : "";
+  return *haproxy::ServerName::parse(joined(server_prefix(), name, "-", start, suffix));
 }
 
 std::uint32_t Registry::find_or_add(std::string_view node) {
@@ -308,7 +311,9 @@ void Registry::take(Instant now, std::uint32_t index, const announce::Departure&
   if (record.confirmation.has_claim_of(word.generation.start_id)) record.confirmation.drop_claim();
   if (!record.announcement.is_of_start(word.generation.start_id)) {
     const auto state = announce::TaskState::kDeparting;
-    take_word(now, index, {.port = word.port, .pool = word.pool, .state = state, .generation = word.generation});
+    const announce::BackendRole role{.is_backup = word.is_backup};
+    take_word(now, index,
+              {.port = word.port, .pool = word.pool, .state = state, .generation = word.generation, .role = role});
   } else {
     record.announcement.set_departing(word.generation.seq);
   }
@@ -417,7 +422,7 @@ void Registry::take_word(Instant now, std::uint32_t index, const announce::Annou
   const bool had_word = record.announcement.exists();
   if (had_word && !(record.announcement->pool == word.pool)) record.server_changed = true;
   if (!record.announcement.is_of_start(word.generation.start_id)) record.confirmation.revoke();
-  const haproxy::ServerName server = server_name(record.node, word.generation.start_id, word.port);
+  const haproxy::ServerName server = server_name(record.node, word.generation.start_id, word.port, word.role.is_backup);
   const announce::Announcement said = starts_.filled_in(word);
   const bool keeps_name =
       record.server == server && !record.name_taken && had_word && record.announcement->pool == said.pool;

@@ -30,7 +30,7 @@
 
 namespace shoal::sidecar {
 
-/// Of the names that shoal gives its servers.
+/// Of the names that shoal gives its servers, not counting a backup's suffix.
 inline constexpr std::size_t kServerNameMax = 64;
 
 /// What a key of etcd says is kept as if a node of this name and the key's had announced it. Where gossip knows a task
@@ -164,8 +164,8 @@ class Registry {
 
   [[nodiscard]] std::string_view server_prefix() const { return options_.server_prefix; }
   /// The name that this start of the node has in each of its backends; `port` names the start of a Go peer.
-  [[nodiscard]] haproxy::ServerName server_name(std::string_view node, std::uint64_t start_id,
-                                                std::uint16_t port) const;
+  [[nodiscard]] haproxy::ServerName server_name(std::string_view node, std::uint64_t start_id, std::uint16_t port,
+                                                bool is_backup = false) const;
 
  private:
   /// Of the same node.
