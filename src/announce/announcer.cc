@@ -217,6 +217,8 @@ void Announcer::begin(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
   sidecar.last_refusal = 0;
   sidecar.asked.clear();
   sidecar.answered = Answered::kNothing;
+  if (!sidecar.reason_text.view().starts_with("an operator ")) sidecar.reason_text.clear();  // A mark outlasts this.
+  sidecar.reason = Reason::kNone;
   sidecar.next_try = kNever;
   if (was_announced_) ask(now, sidecar, out);
 }

@@ -94,6 +94,13 @@ void Core::count_requests(Instant now, Outbox& out) {
   pump(now, out);
 }
 
+void Core::recheck(Instant now, Outbox& out) {
+  begin_input(now, out);
+  for (std::uint32_t i = 0; i < registry_.size(); ++i) registry_.probe_again(now, i);
+  for (HaproxyInstance& proxy : proxies_) proxy.recheck(now);
+  pump(now, out);
+}
+
 bool Core::has_counted(Instant since) const {
   return std::all_of(proxies_.begin(), proxies_.end(), [since](const HaproxyInstance& proxy) {
     return !proxy.session().is_up() ||

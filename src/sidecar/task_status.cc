@@ -67,7 +67,7 @@ void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxi
   if (!record.departs()) {
     explain_cause(deciding_cause(shared, proxies, record), record, shared.registry.claim_of(record), standing);
     if (!standing.reason_text.empty()) return;
-    if (record.reachability.has_failed() && shared.options.policy.verify) return explain_reach(record, standing);
+    if (record.reachability.was_unreachable() && shared.options.policy.verify) return explain_reach(record, standing);
   }
   for (std::size_t i = 0; i < proxies.size() && standing.reason_text.empty(); ++i) {
     if (!proxies[i].session().is_up()) continue;

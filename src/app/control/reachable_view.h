@@ -42,6 +42,7 @@ class ReachableView final : public RoleView {
   void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override {
     role_.find_trouble(now, since, out);
   }
+  void recheck() override { role_.recheck(); }
   void measure(Instant now, admin::Exposition& out) const override { role_.measure(now, out); }
 
  private:

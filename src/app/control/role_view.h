@@ -45,6 +45,8 @@ class RoleView {
   }
   /// What is wrong now, as far as this role knows.
   virtual void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const = 0;
+  /// Tries again what has failed, so that the next findings do not have what has been mended.
+  virtual void recheck() {}
   /// For a scraper, which comes often: nobody is asked.
   virtual void measure(Instant now, admin::Exposition& out) const = 0;
 

@@ -1,5 +1,6 @@
 #include "app/control/status_desk.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -13,7 +14,7 @@ StatusDesk::StatusDesk(reactor::Loop& loop, RoleView& view, Answers answers)
 
 void StatusDesk::ask(std::uint64_t ref, admin::Operation operation) {
   const Instant now = loop_.now();
-  const Waiting asked{ref, operation, now - kFreshFor, now + kConfirmMost};
+  Waiting asked{ref, operation, now - kFreshFor, now + kConfirmMost};
   const bool is_known = operation == admin::Operation::kHealth && !view_.health_is_open();
   if (operation == admin::Operation::kServers) {
     view_.refresh_servers(now, asked.since);
@@ -21,22 +22,52 @@ void StatusDesk::ask(std::uint64_t ref, admin::Operation operation) {
     view_.refresh(now, asked.since);
   }
   // Full: as many as there are connections are waiting already, some of clients that have gone.
-  if (is_known || waiting_.full() || is_over(asked)) return answer(asked);
-  waiting_.push_back(asked);
+  if (is_known || waiting_.full()) return answer(asked);
+  if (!advance(asked)) waiting_.push_back(asked);
 }
 
 void StatusDesk::settle() {
   view_.observe(loop_.now());
   Instant next = kNever;
   for (std::size_t i = 0; i < waiting_.size();) {
-    if (is_over(waiting_[i])) {
-      answer(waiting_[i]);
+    if (advance(waiting_[i])) {
       waiting_.erase(i);
     } else {
-      next = earlier(next, waiting_[i++].until);
+      next = std::min({next, waiting_[i].until, waiting_[i].second_look_at});
+      ++i;
     }
   }
   timer_.at(next);
+}
+
+bool StatusDesk::advance(Waiting& waiting) {
+  const Instant now = loop_.now();
+  if (waiting.second_look_at != kNever) {
+    if (now < waiting.second_look_at) return false;
+    waiting.second_look_at = kNever;
+    waiting.since = now;
+    view_.refresh(now, now);
+  }
+  if (!is_over(waiting)) return false;
+  if (waiting.operation == admin::Operation::kFindings && !std::exchange(waiting.has_looked, true))
+    return look_for_trouble(waiting);
+  answer(waiting);
+  return true;
+}
+
+/// True if the first look has been enough for the answer.
+bool StatusDesk::look_for_trouble(Waiting& waiting) {
+  const Instant now = loop_.now();
+  std::vector<admin::Finding> found;
+  view_.find_trouble(now, waiting.since, found);
+  const bool has_time = now + 2 * kSecondLookAfter <= waiting.until;
+  if (found.empty() || !has_time) {
+    answers_.findings(waiting.ref, std::move(found));
+    return true;
+  }
+  view_.recheck();
+  waiting.second_look_at = now + kSecondLookAfter;
+  return false;
 }
 
 /// For health and ready one good answer is enough; a status wants everybody's.

@@ -1,5 +1,6 @@
 // Answers `health`, `ready`, `status` and `servers`. What is known is answered at once; what others have to confirm
 // waits for them, kConfirmMost at the longest, and is then answered with what is known.
+// A fault is reported only if it is found twice, with another try in between: its cause may have been mended.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,7 @@ class StatusDesk {
   static constexpr Duration kConfirmMost = 500ms;
   /// What was confirmed so lately is not asked again: several may ask at once.
   static constexpr Duration kFreshFor = 200ms;
+  static constexpr Duration kSecondLookAfter = 150ms;
 
   /// Each answers a request by its ref. All must outlive the desk.
   struct Answers {
@@ -38,10 +40,15 @@ class StatusDesk {
     admin::Operation operation = admin::Operation::kHealth;
     Instant since{};
     Instant until{};
+    Instant second_look_at = kNever;
+    bool has_looked = false;
   };
 
   void settle();
   [[nodiscard]] bool is_over(const Waiting& waiting) const;
+  /// True if it has been answered.
+  [[nodiscard]] bool advance(Waiting& waiting);
+  [[nodiscard]] bool look_for_trouble(Waiting& waiting);
   void answer(const Waiting& waiting);
 
   reactor::Loop& loop_;

@@ -268,9 +268,11 @@ void GossipDriver::start(const Tags& tags) {
 }
 
 void GossipDriver::settings_changed() {
+  troubles_.forget_seeds();  // Those that are left are tried again.
   if (!gate_.is_open()) gate_ = gate_of(config_);
   if (node_ == nullptr || !is_on()) return;
   node_->set_allow(ranges_of(config_.gossip));
+  troubles_.on_allowed(config_.gossip.allow);
   seeds_ = std::make_unique<serf::Seeds>(seed_options(config_), Rng(reactor::entropy_u64()));
   seeds_->start(loop_.now());
   contact_stale_ = true;
@@ -480,6 +482,7 @@ void GossipDriver::on_resolved(const reactor::Resolved& answer) {
   if (!is_on()) return endpoints.empty() ? void() : address_.on_resolved(endpoints);  // etcd's client logs a failure.
   if (answer.token >= config_.gossip.join.size()) return;  // The seeds have changed meanwhile.
   const config::Seed& seed = config_.gossip.join[answer.token];
+  troubles_.forget(GossipTroubles::kSeed + seed.text);
   if (answer.endpoints.empty()) {
     if (node_ != nullptr && answer.is_absent) join_seed(answer.token, {});
     if (node_ != nullptr && !answer.is_absent) gate_.on_lookup_failed(answer.token);

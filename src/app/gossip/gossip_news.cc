@@ -106,6 +106,9 @@ void GossipDriver::on_member(const serf::MemberEvent& event) {
         member == nullptr || member->status == serf::Status::kLeft || member->status == serf::Status::kFailed;
     if (alive) snapshot_.on_member_alive(event.name.view(), member->endpoint());
     if (alive) troubles_.forget_seeds();  // Somebody has reached this node.
+    if (alive && event.kind == serf::MemberEventKind::kJoin)
+      troubles_.on_member_joined(event.name.view(), member->endpoint());
+    if (gone) troubles_.on_member_gone(event.name.view());
     if (gone) snapshot_.on_member_gone(event.name.view());
   }
   if (listener_ != nullptr) listener_->on_member(event.kind, event.name.view(), member);
@@ -163,7 +166,8 @@ void GossipDriver::tell_conflict(const serf::ConflictEvent& conflict) {
       {std::string(conflict.name.view()),
        "two members have this name, at " + std::string(to_text(conflict.existing).view()) + " and " +
            std::string(to_text(conflict.other).view()),
-       "one of them is not seen by the others", "give each its own node.name, or leave it unset", admin::kError});
+       "one of them is not seen by the others", "give each its own node.name, or leave it unset", admin::kError},
+      {.renamed = conflict.other, .member = std::string(conflict.name.view())});
   if (loop_.now() < conflict_after_) return;  // It comes again with every alive message of the other one.
   conflict_after_ = loop_.now() + kConflictPause;
   log_.warn("name conflict: another node uses a member's name; give each node its own node.name",
@@ -201,7 +205,8 @@ void GossipDriver::tell_blocked(const serf::BlockedEvent& blocked) {
                   "it answers over TCP and not over UDP, at " + std::string(to_text(blocked.endpoint).view()) +
                       "; this node advertises " + std::string(to_text(advertise()).view()),
                   "updates spread slowly, and healthy members may be declared failed",
-                  "open UDP as well, both ways; behind NAT set gossip.advertise"});
+                  "open UDP as well, both ways; behind NAT set gossip.advertise"},
+                 {.member = std::string(blocked.name.view())});
   if (loop_.now() < blocked_after_) {
     return log_.debug("a member answers over TCP only", {{"node", blocked.name}, {"addr", to_text(blocked.endpoint)}});
   }
@@ -221,7 +226,8 @@ void GossipDriver::tell_not_allowed(const IpAddress& address) {
   troubles_.note(loop_.now(), "allow " + std::to_string(RefusedNetworks::network_of(address)),
                  {text, "its address is outside gossip.allow, and this node refuses it as a member",
                   "a sidecar that refuses a task's address gives it no requests",
-                  "add its network to gossip.allow, then send shoal SIGHUP"});
+                  "add its network to gossip.allow, then send shoal SIGHUP"},
+                 {.allowed = address});
   if (!refused_networks_.is_news(loop_.now(), address)) return;
   log_.warn("an address outside gossip.allow is refused as a member; add its network there if it belongs here",
             {{"from", text}});
@@ -232,7 +238,8 @@ void GossipDriver::tell_foreign(const serf::ForeignEvent& foreign) {
   troubles_.note(loop_.now(), swim::to_text(foreign.why),
                  {std::string(to_text(foreign.from).view()),
                   "its gossip cannot be read: " + std::string(swim::to_text(foreign.why)),
-                  "the two do not see each other", std::string(hint_at(foreign.why))});
+                  "the two do not see each other", std::string(hint_at(foreign.why))},
+                 {.joined = foreign.from.addr});
   Instant& after = foreign_after_[static_cast<std::size_t>(foreign.why)];
   if (loop_.now() < after) return;
   after = loop_.now() + kForeignPause;

@@ -4,9 +4,30 @@
 
 namespace shoal::app {
 
-void GossipTroubles::note(Instant now, std::string_view what, const admin::Finding& finding) {
+void GossipTroubles::note(Instant now, std::string_view what, const admin::Finding& finding, const Cure& cure) {
   std::erase_if(troubles_, [&](const Trouble& t) { return t.what == what || now - t.at >= kRecent; });
-  if (troubles_.size() < kMost) troubles_.push_back({std::string(what), now, finding});
+  if (troubles_.size() < kMost) troubles_.push_back({std::string(what), now, finding, cure});
+}
+
+void GossipTroubles::forget(std::string_view what) {
+  std::erase_if(troubles_, [what](const Trouble& t) { return t.what == what; });
+}
+
+void GossipTroubles::on_member_joined(std::string_view name, const Endpoint& at) {
+  std::erase_if(troubles_, [&](const Trouble& t) {
+    return t.cure.joined == at.addr || (t.cure.renamed == at && t.cure.member != name);
+  });
+}
+
+void GossipTroubles::on_member_gone(std::string_view name) {
+  std::erase_if(troubles_, [name](const Trouble& t) { return t.cure.member == name; });
+}
+
+void GossipTroubles::on_allowed(const std::vector<Cidr>& ranges) {
+  std::erase_if(troubles_, [&](const Trouble& t) {
+    const auto has_it = [&t](const Cidr& range) { return range.contains(t.cure.allowed); };
+    return !t.cure.allowed.empty() && (ranges.empty() || std::any_of(ranges.begin(), ranges.end(), has_it));
+  });
 }
 
 void GossipTroubles::forget_seeds() {
@@ -15,7 +36,10 @@ void GossipTroubles::forget_seeds() {
 
 void GossipTroubles::tell(Instant now, std::vector<admin::Finding>& out) const {
   for (const Trouble& trouble : troubles_) {
-    if (now - trouble.at < kRecent) out.push_back(trouble.finding);
+    const Duration age = now - trouble.at;
+    if (age >= kRecent) continue;
+    out.push_back(trouble.finding);
+    if (age >= 10s) out.back().seen += " (last seen " + std::to_string(to_ms(age) / 1000) + " s ago)";
   }
 }
 

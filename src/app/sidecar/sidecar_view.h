@@ -23,11 +23,11 @@ namespace shoal::app {
 class SidecarView final : public RoleView {
  public:
   /// `core` is null until gossip begins, `etcd` where it is no source. All are read at each question.
-  /// `count_requests`: has the core ask HAProxy.
+  /// `count_requests` and `recheck` call those of the core.
   SidecarView(const config::Config& config, const sidecar::Core* const& core, const std::unique_ptr<EtcdSource>& etcd,
               const sidecar::Stop& stop, const ConfigMonitor& configs, const ConfigWriter& writer,
               const SidecarShares& shares, const TaskTags& tags, const JoinGate& gate,
-              std::function<void()> count_requests)
+              std::function<void()> count_requests, std::function<void()> recheck)
       : config_(config),
         core_(core),
         etcd_(etcd),
@@ -37,7 +37,8 @@ class SidecarView final : public RoleView {
         shares_(shares),
         tags_(tags),
         gate_(gate),
-        count_requests_(std::move(count_requests)) {}
+        count_requests_(std::move(count_requests)),
+        recheck_(std::move(recheck)) {}
 
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
   [[nodiscard]] std::string_view take_line();
@@ -61,6 +62,9 @@ class SidecarView final : public RoleView {
   [[nodiscard]] std::string_view doubt_about_servers(Instant now) const override;
   [[nodiscard]] std::vector<admin::BackendShares> shares(Instant now, std::string_view backend) const override;
   void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override;
+  void recheck() override {
+    if (core_ != nullptr) recheck_();
+  }
   void measure(Instant now, admin::Exposition& out) const override;
 
  private:
@@ -82,6 +86,7 @@ class SidecarView final : public RoleView {
   const JoinGate& gate_;
   const std::uint64_t start_id_ = reactor::entropy_u64();
   std::function<void()> count_requests_;
+  std::function<void()> recheck_;
   std::uint32_t shown_ = UINT32_MAX;
   FixedString<160> line_;
 };

@@ -181,7 +181,8 @@ std::string TaskView::why_not(const Announcements::Backend& backend, Instant sin
     if (trouble == 3 && !is_late) return;
     least = trouble;
     why = "sidecar " + std::string(sidecar.name) + ": ";
-    if (trouble == 0 || (trouble == 2 && !sidecar.reason_text.empty())) {
+    // A refusal that has not been repeated may be over.
+    if ((trouble == 0 && !is_late) || (trouble == 2 && !sidecar.reason_text.empty())) {
       why += sidecar.reason_text;
     } else if (is_late) {
       why += "it has not answered";
@@ -276,8 +277,9 @@ std::vector<admin::Server> TaskView::servers(Instant now) const {
   return servers_of(task, true);
 }
 
-/// What each sidecar has answered, for each backend.
-std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, bool also_of_gone) const {
+/// What each sidecar has answered, for each backend, except refusals from before `since`.
+std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, bool also_of_gone,
+                                                Instant since) const {
   std::vector<admin::Server> out;
   const Facts facts = source_.facts();
   const std::vector<Announcements::Backend>& backends = announcements_.backends();
@@ -285,6 +287,7 @@ std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, b
     const admin::ServiceRow& service = task.services[i];
     backends[i].announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
       if (!also_of_gone && !is_here(sidecar.status)) return;
+      if (trouble_of(sidecar) == 0 && sidecar.answered_at < since) return;
       admin::Server& row = out.emplace_back();
       row.pool = service.pool;
       row.server = sidecar.server;
@@ -375,7 +378,7 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
     out.push_back(is_served ? rotation_finding(now, since, facts, found.reason) : worker_finding(facts, found.reason));
   }
   // No sidecar can do anything for a worker that does not serve.
-  for (const admin::Server& row : is_served ? servers_of(task, false) : std::vector<admin::Server>()) {
+  for (const admin::Server& row : is_served ? servers_of(task, false, since) : std::vector<admin::Server>()) {
     // What the first line says already is not said again.
     const bool is_intended = admin::is_by_operator(row.reason);
     const bool is_said = found.reason.find(row.reason) != std::string::npos;

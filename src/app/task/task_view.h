@@ -65,7 +65,8 @@ class TaskView final : public RoleView {
   [[nodiscard]] admin::TaskFacts task_facts(Instant since, std::string& why_not) const;
   [[nodiscard]] std::string why_not(Instant since) const;
   [[nodiscard]] std::string why_not(const Announcements::Backend& backend, Instant since) const;
-  [[nodiscard]] std::vector<admin::Server> servers_of(const admin::TaskStatus& task, bool also_of_gone) const;
+  [[nodiscard]] std::vector<admin::Server> servers_of(const admin::TaskStatus& task, bool also_of_gone,
+                                                      Instant since = {}) const;
   [[nodiscard]] admin::Finding worker_finding(const Facts& facts, const std::string& seen) const;
   [[nodiscard]] admin::Finding rotation_finding(Instant now, Instant since, const Facts& facts,
                                                 const std::string& seen) const;

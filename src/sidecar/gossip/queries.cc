@@ -143,6 +143,7 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
       return wait_or_answer(now, asked, ref, index, {}, out);  // What HAProxy shows is from before.
     case Freshness::kRepeat:
       if (record.confirmation.has_claim()) solicits_.want(first, true);
+      registry_.probe_again(now, index);
       return wait_or_answer(now, asked, ref, index, standings_.standing(record), out);
     case Freshness::kEarlierStart:
     case Freshness::kStale:

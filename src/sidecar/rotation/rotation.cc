@@ -184,7 +184,7 @@ bool Rotation::is_expected(Instant now, Server& server, const Candidate& candida
     return candidate.health != Health::kDown;
   }
   const TaskRecord* const task = task_of(server, inputs_.registry);
-  if (task != nullptr && task->reachability.has_failed()) return false;
+  if (task != nullptr && task->reachability.was_unreachable()) return false;
   const bool awaits_first_check = server.check.is_awaited() && server.check.result().empty();
   if (candidate.health == Health::kDown && !awaits_first_check) return false;
   return since == kNever || now - since < kBackupsWaitAtMost;

@@ -98,6 +98,13 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   if (server.observed().is_draining()) drains_.poll_soon(now);
 }
 
+void HaproxyInstance::recheck(Instant now) {
+  next_read_at_ = earlier(next_read_at_, now);
+  for (Server& server : table_.rows()) {
+    if (server.retry.is_refused()) server.retry.retry_at_once();
+  }
+}
+
 void HaproxyInstance::advance(Instant now, Outbox& out) {
   Reporter report = reporter(out);
   const bool is_gone = visibility() == Visibility::kGone;
@@ -359,6 +366,11 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
   PlannedStep planned = choose_step(now, row, report);
   ShareProgress::on_step(server, planned.step);
   if (planned.step == Step::kNone) server.dry_run_hash = 0;
+  if (planned.step == Step::kNone && server.observed().present && server.retry.is_refused()) {
+    server.retry.clear_refusal();  // HAProxy has it as it should be, if not in rotation.
+    report.status_changed(server);
+    schedule_.plan_all();
+  }
   if (planned.step == Step::kNone || options_.reads_only) return true;
   if ((planned.step == Step::kCloseMark || planned.step == Step::kOpenMark) && now - read_at_ > kMarkValidFor) {
     next_read_at_ = now;  // The operator may have changed the mark since.

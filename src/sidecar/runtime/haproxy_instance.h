@@ -51,6 +51,8 @@ class HaproxyInstance final {
   void plan_all() { schedule_.plan_all(); }
   /// Asks HAProxy for its servers' request counts, with the next batch.
   void count_requests() { requests_.set_wanted(session_.is_up()); }
+  /// Reads the table, and tries again what has been refused.
+  void recheck(Instant now);
   /// The whole table is read at most so long after the last time.
   void read_table_within(Duration gap) {
     if (has_read_ && session_.can_begin()) next_read_at_ = earlier(next_read_at_, read_at_ + gap);

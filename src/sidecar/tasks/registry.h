@@ -101,6 +101,12 @@ class Registry {
   bool cut(Instant now, std::uint32_t first);
   /// It is there after all.
   void mend(std::uint32_t first);
+  /// If its endpoint could not be reached, the next probe does not wait.
+  void probe_again(Instant now, std::uint32_t index) {
+    if (!records_[index].reachability.has_failed()) return;
+    records_[index].reachability.end_wait(now);
+    changed_.insert(index);
+  }
   /// Its host has fallen silent, or answers again.
   void on_silence_changed(std::uint32_t index) {
     records_[index].reachability.reset();

@@ -63,6 +63,7 @@ void Confirmation::set_claim(Instant now, const announce::Announcement& claim) {
 }
 
 void Reachability::begin_probe(std::uint64_t connect_id) {
+  is_retry_ = has_failed();
   state_ = State::kProbing;
   connect_id_ = connect_id;
 }

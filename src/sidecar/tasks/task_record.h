@@ -130,12 +130,15 @@ class Reachability {
     if (std::exchange(epoch_, epoch) != epoch) reset();
   }
   void begin_probe(std::uint64_t connect_id);
+  void end_wait(Instant now) { retry_at_ = earlier(retry_at_, now); }
   /// After a failure the next probe waits, longer each time.
   void on_result(Instant now, ConnectResult result, Rng& rng);
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] bool is_reached() const { return state_ == State::kReached; }
   [[nodiscard]] bool has_failed() const { return state_ == State::kFailed; }
+  /// Also while the next probe is under way.
+  [[nodiscard]] bool was_unreachable() const { return has_failed() || (state_ == State::kProbing && is_retry_); }
   [[nodiscard]] bool is_probe_due(Instant now) const {
     return state_ == State::kUnknown || (has_failed() && now >= retry_at_);
   }
@@ -149,6 +152,7 @@ class Reachability {
  private:
   State state_ = State::kUnknown;
   ConnectResult result_ = ConnectResult::kConnected;
+  bool is_retry_ = false;
   std::uint32_t failures_ = 0;
   std::uint32_t epoch_ = 0;
   std::uint64_t connect_id_ = 0;
