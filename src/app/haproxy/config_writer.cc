@@ -24,6 +24,8 @@ constexpr Duration kFilePollInterval = 1s;
 constexpr Duration kCompareInterval = 5s;
 constexpr Duration kKeysPollInterval = 250ms;
 constexpr Duration kMaxWaitForConfig = 1s;
+constexpr Duration kMaxWaitForTable = 10s;
+constexpr Duration kTablePollInterval = 50ms;
 constexpr std::size_t kFileSizeMax = FileCheck::kFileSizeMax;
 constexpr const char* kLastGood = ".last";
 
@@ -42,6 +44,7 @@ void ConfigWriter::follow(const sidecar::Core& core) {
       loop_, [this](pid_t pid, const reactor::ExitStatus& status) { static_cast<void>(on_child_exit(pid, status)); });
   compare_at_ = loop_.now() + kCompareInterval;
   start_at_ = loop_.now() + kMaxWaitForConfig;
+  table_due_at_ = loop_.now() + kMaxWaitForTable;
   prepare(nullptr);
   blockers_.emplace(haproxy_, core, *sync_, reload_ ? &reload_->reloader() : nullptr);
 }
@@ -110,12 +113,25 @@ bool ConfigWriter::keeps_foreign_file() {
   return !core_->has_probed_keys(loop_.now()) && (!config_.gossip.enabled || wanted_servers().empty());
 }
 
+/// Only HAProxy's table tells a new sidecar which of the file's servers are down, or closed by hand.
+bool ConfigWriter::awaits_table() const {
+  if (core_ == nullptr || sync_->file_servers().empty() || loop_.now() >= table_due_at_) return false;
+  bool may_come = false;
+  for (std::size_t i = 0; i < core_->proxies(); ++i) {
+    if (core_->compared_at(i) != kNever) return false;
+    may_come = may_come || core_->session(i).nobody_since() == kNever;
+  }
+  return may_come;
+}
+
 void ConfigWriter::on_timer() {
   const Instant now = loop_.now();
   if (now < start_at_) return timer_.at(start_at_);
   poll_at_ = now + kFilePollInterval;
   if (!sync_->is_writing()) read_changed_files();
   if (keeps_foreign_file()) return timer_.at(start_at_ = now + kKeysPollInterval);
+  if (awaits_table()) return timer_.at(start_at_ = now + kTablePollInterval);
+  table_due_at_ = {};
   const bool is_due = now >= sync_->next_deadline();
   if (is_due && core_ != nullptr && rendered_shares_ != core_->shares().changes()) {
     rendered_shares_ = core_->shares().changes();

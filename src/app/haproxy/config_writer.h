@@ -61,6 +61,7 @@ class ConfigWriter {
   enum class Reread : std::uint8_t { kNone, kRequested, kRendering };
 
   [[nodiscard]] bool keeps_foreign_file();
+  [[nodiscard]] bool awaits_table() const;
   void on_timer();
   void read_changed_files();
   void read_default_servers(const std::string& template_text);
@@ -96,6 +97,7 @@ class ConfigWriter {
   Instant poll_at_{};
   Instant compare_at_{};
   Instant start_at_{};  // Nothing is written before.
+  Instant table_due_at_{};
   Reread reread_ = Reread::kNone;
   bool advised_ = false;
 };

@@ -17,7 +17,12 @@ struct Lines {
   bool is_decided = false;
 };
 
-std::optional<FileServer> line_of(const Core& core, const Server& server, const FileServer* present) {
+/// A new sidecar may hear of a task late. Its disabled line does no harm meanwhile, and dropping it costs two reloads.
+bool awaits_task(Instant now, const Core& core, const FileServer* line) {
+  return line != nullptr && line->is_disabled && !core.knows_all(now);
+}
+
+std::optional<FileServer> line_of(Instant now, const Core& core, const Server& server, const FileServer* present) {
   const Decision& decision = server.decision();
   const Observed& last = server.last_known();
   const TaskRecord* const task = task_of(server, core.registry());
@@ -34,6 +39,8 @@ std::optional<FileServer> line_of(const Core& core, const Server& server, const 
   const bool opens = decision.may_open && decision.goal != Goal::kUnverified;
   if (decision.goal == Goal::kOut) {
     const Cause cause = decision.cause;
+    if ((cause == Cause::kUnclaimed || cause == Cause::kUnconfirmed) && awaits_task(now, core, present))
+      return *present;
     if (cause != Cause::kOperator && cause != Cause::kStandby && cause != Cause::kEjected) return std::nullopt;
   } else if (!opens && !(last.in_rotation() && same_place(last.address, address))) {
     if (present == nullptr) return std::nullopt;
@@ -48,8 +55,10 @@ std::optional<FileServer> line_of(const Core& core, const Server& server, const 
 /// Of a line for which no HAProxy has a row: its task may not have been heard of yet.
 bool may_stay(Instant now, const Core& core, const FileServer& line) {
   const Registry& registry = core.registry();
-  return !core.knows_all(now) && registry.find_server(line.pool.view(), line.name.view()) == Registry::kNone &&
-         registry.endpoints().occupant(line.address) == Endpoints::kNone;
+  const std::uint32_t task = registry.find_server(line.pool.view(), line.name.view());
+  // One in `shoal maint` gets no row until HAProxy shows its server.
+  if (task != Registry::kNone) return registry[task].wish == announce::Wish::kMaint && awaits_task(now, core, &line);
+  return !core.knows_all(now) && registry.endpoints().occupant(line.address) == Endpoints::kNone;
 }
 
 /// The HAProxies that can be seen count. If there is none, the one that was seen last, or else the first.
@@ -76,7 +85,7 @@ std::vector<FileServer> file_servers(Instant now, const Core& core, const std::v
       if (!server.used || server.adoption.is_foreign() || (server.slot.exists() && !server.task.has_record())) continue;
       Lines& lines = by_name[{server.backend.view(), server.name.view()}];
       lines.is_decided = true;
-      const std::optional<FileServer> line = line_of(core, server, lines.present);
+      const std::optional<FileServer> line = line_of(now, core, server, lines.present);
       if (line && (!lines.next || access(*line) > access(*lines.next))) lines.next = line;
     }
   }

@@ -222,6 +222,32 @@ TEST_CASE("With a HAProxy's table, a line that is neither a task's nor in HAProx
   CHECK(p.text.empty());
 }
 
+TEST_CASE("The line of a task in maintenance stays when the task is heard of before its server") {
+  Proxy p(Mode::kNoSocket);
+  p.h.member("a", 1);
+  p.h.wish("a", announce::Wish::kMaint);
+  p.h.announce("a", Harness::word(1, 1));
+  p.h.run(100ms);
+  std::vector lines{line("shoal-a-1", 1)};
+  CHECK(file_servers(p.h.now, *p.h.core, lines).empty());  // It must not stay open.
+  lines[0].weight = 0;
+  lines[0].is_disabled = true;
+  CHECK(file_servers(p.h.now, *p.h.core, lines) == lines);
+}
+
+TEST_CASE("A disabled line of an earlier sidecar stays until all tasks have had their say") {
+  Proxy p(Mode::kNoSocket);
+  p.file.servers = {line("shoal-late-1", 1)};
+  p.file.servers[0].weight = 0;
+  p.file.servers[0].is_disabled = true;
+  p.h.member("a", 2);
+  p.h.announce("a", Harness::word(1, 1));
+  p.put(3);
+  CHECK(p.after(8s) == std::set{1, 2, 3});
+  CHECK(p.file.servers.back().is_disabled);
+  CHECK(p.after(70s) == std::set{2, 3});
+}
+
 TEST_CASE("Of several HAProxies, one in which the server stays is enough for the file") {
   Harness h(Harness::default_options(2));
   WrittenFile file(h);

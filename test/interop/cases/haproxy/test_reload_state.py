@@ -1,11 +1,13 @@
 """A reload keeps all of a server's state, as a state file does for `server` lines."""
 import collections
 import http.server
+import os
+import signal
 import socketserver
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from rig import POOL, check, etcd, free_port, hold_true, http_get, merged, test, wait_until
+from rig import POOL, Say, check, etcd, free_port, freeze, hold_true, http_get, merged, test, wait_until
 from rig.clients import COOKIES, ask
 from rig.haproxy.reloads import ReloadedHAProxy
 from rig.haproxy.written_file import Reloading
@@ -356,8 +358,14 @@ def file_keeps_states(scene, mode):
     written.haproxy.reload()
     check_served_by(haproxy, "a")
     check(ask(haproxy.http_port, cookie)[0] == "drained", "the cookie does not lead to the drained server")
+    text, pid, mark = written.text(), haproxy.serving_pid(), proxy.log.mark()
+    freeze(pid)  # The new sidecar hears the tasks before HAProxy.
     proxy.start()
+    hold_true(lambda: written.text() == text, 1.8, "the file as it was")
+    os.kill(pid, signal.SIGCONT)
+    proxy.log.wait_for(Say.HAPROXY_UP, 30, mark)
     proxy.wait_status("hand", "alive", 30)
+    hold_true(lambda: written.text() == text and haproxy.serving_pid() == pid, 1, "the same file and process")
     set_state(haproxy, haproxy.server_of("hand").name, "ready")
     wait_until(lambda: written.text().count(" disabled ") == 1, 40, "the end of the maintenance in the file")
     haproxy.wait_in_rotation("a", "hand")
