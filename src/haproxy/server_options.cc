@@ -76,6 +76,7 @@ ServerOptions::ServerOptions(const ServerWords& words, bool are_built_in)
     if (word.keyword == "minconn") minconn_ = number_or_zero(word.value);
     if (word.keyword == "slowstart") slowstart_ = time_of(word.value);
     if (word.keyword == "port" || word.keyword == "addr") checks_elsewhere_ = true;
+    if (word.keyword == "healthcheck") names_check_ = true;
   }
 }
 

@@ -43,6 +43,8 @@ class ServerOptions {
   [[nodiscard]] Duration slowstart() const { return slowstart_; }
   /// The check goes to a `port` or `addr` of its own.
   [[nodiscard]] bool checks_elsewhere() const { return checks_elsewhere_; }
+  /// A `healthcheck` section says what the check does, not the backend.
+  [[nodiscard]] bool names_check() const { return names_check_; }
 
  private:
   ServerOptions(const ServerWords& words, bool are_built_in);
@@ -55,6 +57,7 @@ class ServerOptions {
   Duration downinter_{};
   Duration slowstart_{};
   bool checks_elsewhere_ = false;
+  bool names_check_ = false;
   std::uint32_t maxconn_ = 0;
   std::uint32_t minconn_ = 0;
 };

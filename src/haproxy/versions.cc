@@ -15,6 +15,7 @@ constexpr Traits row(Version since, Gate gate, std::string_view fault) {
   traits.sets_cookie = !(since < Version{3, 0});
   traits.serves_first = since < Version{3, 2};
   traits.worker_session = !(since < Version{3, 2});
+  traits.adds_backends = !(since < Version{3, 4});
   if (since < Version{3, 0}) traits.server_defaults = "pool-max-conn -1 pool-purge-delay 5s";
   traits.fault = fault;
   return traits;
@@ -60,6 +61,8 @@ constexpr std::array kRows = {
     // "MAJOR: leastconn; Revamp the way servers are ordered.", "MINOR: master/cli: support bidirectional communications
     // with workers"
     row({3, 2}, Gate::kInitState, ""),
+    // "MEDIUM: proxy: implement dynamic backend creation"
+    row({3, 4}, Gate::kInitState, ""),
 };
 
 bool take_number(std::string_view& text, std::uint16_t& out) {

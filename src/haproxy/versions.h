@@ -39,6 +39,7 @@ struct Traits {
   bool sets_cookie = true;      // A server added at run time gets the cookie of `cookie ... dynamic`.
   bool serves_first = false;    // Before a cookie leads to it, a new server must have had a weight: see kAddServer.
   bool worker_session = false;  // `@@1` on the master's socket: a session with the current worker.
+  bool adds_backends = false;   // `add backend`, `del backend`, `unpublish backend`: they change within one process.
   // What a `server` line has by default and `add server` does not. Without these no connection is reused.
   std::string_view server_defaults = {};
   std::string_view fault = {};  // For people: what is wrong with this version and what to do. Empty: nothing known.

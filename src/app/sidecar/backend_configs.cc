@@ -14,7 +14,7 @@ sidecar::BackendConfigs backend_configs_in(const LocatedConfig& located, bool in
     sidecar::BackendConfig backend;
     if (inherits_default_server) backend.default_server = haproxy::default_server_of(config, section);
     const haproxy::ConfigLine* const check = haproxy::find_application_check(config, section);
-    backend.has_application_check = check != nullptr;
+    backend.has_application_check = check != nullptr || haproxy::slots_have_application_check(config, section);
     backend.has_external_check = check != nullptr && check->word(1) == "external-check";
     backend.has_stick_rule = config.find(section, "stick") != nullptr;
     // A guess must not replace the operator's key.

@@ -1,5 +1,6 @@
 #include "app/sidecar/sidecar_findings.h"
 
+#include <algorithm>
 #include <string>
 
 #include "app/sidecar/server_list.h"
@@ -62,6 +63,21 @@ void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::ve
                  std::string(kOpenGossipPorts)});
 }
 
+void find_unpublished(const sidecar::HaproxyInstance& proxy, const std::string& socket,
+                      std::vector<admin::Finding>& out) {
+  for (const sidecar::PoolFact& backend : proxy.backends().all()) {
+    const auto serves = [&](const sidecar::Server& server) {
+      return server.used && server.backend == backend.name && server.observed().in_rotation();
+    };
+    const auto& rows = proxy.table().rows();
+    if (backend.is_published || std::none_of(rows.begin(), rows.end(), serves)) continue;
+    const std::string name(backend.name.view());
+    out.push_back({socket, "the backend " + name + " is unpublished",
+                   "frontends pass it over, so its tasks get no requests",
+                   "send `publish backend " + name + "` to HAProxy's socket", admin::kWarning, name});
+  }
+}
+
 }  // namespace
 
 void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& haproxy, admin::Blockers& out) {
@@ -89,6 +105,7 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
                      "the file is written, but nothing confirms that HAProxy has its servers",
                      "name a `stats socket` of HAProxy in haproxy.socket"});
     }
+    if (core.proxy_up(i)) find_unpublished(core.instance(i), haproxy.sockets[i].text, out);
     const std::string_view balance = core.proxy_up(i) ? core.instance(i).backends().balance_fault() : "";
     if (balance.empty()) continue;
     out.push_back(

@@ -91,10 +91,14 @@ std::optional<ProcessReport> parse_report(std::string_view answer) {
   return out;
 }
 
-std::string backend_mismatch(const Configuration& config, std::span<const std::string> backends) {
+std::string backend_mismatch(const Configuration& config, std::span<const std::string> backends, bool may_be_added) {
+  // `add backend` copies a `defaults` section, by its name.
+  const auto is_model = [](const ConfigSection& s) { return s.kind == SectionKind::kDefaults && !s.name.empty(); };
+  const bool has_all = config.unresolved().empty() &&
+                       !(may_be_added && std::any_of(config.sections().begin(), config.sections().end(), is_model));
   for (const std::string& name : backends) {
     const bool is_internal = name == "MASTER" || name == "GLOBAL" || name.starts_with('<');
-    if (!is_internal && config.unresolved().empty() && config.backend(name) == nullptr) {
+    if (!is_internal && has_all && config.backend(name) == nullptr) {
       return "HAProxy has a backend " + name + " that the file lacks";
     }
   }

@@ -45,7 +45,9 @@ struct ProcessReport {
 [[nodiscard]] std::optional<ProcessReport> parse_report(std::string_view answer);
 
 /// Why this cannot be the configuration of a process with these backends (sorted); empty if it can.
-[[nodiscard]] std::string backend_mismatch(const Configuration& config, std::span<const std::string> backends);
+/// `may_be_added`: some may come from `add backend`.
+[[nodiscard]] std::string backend_mismatch(const Configuration& config, std::span<const std::string> backends,
+                                           bool may_be_added = false);
 /// Whether both say the same, apart from comments, layout and the `server` lines that shoal writes.
 [[nodiscard]] bool has_same_settings(const Configuration& a, const Configuration& b, std::string_view server_prefix);
 /// Those of the variables (NAME=VALUE) whose names occur in the files. The others may be secrets, and are not kept.

@@ -6,7 +6,7 @@ namespace shoal::haproxy {
 namespace {
 
 struct Cure {
-  std::string_view words;  // Of HAProxy, the same from 2.6 to 3.2 unless a line says otherwise.
+  std::string_view words;  // Of HAProxy, the same from 2.6 to 3.4 unless a line says otherwise.
   std::string_view cure;
 };
 
@@ -24,7 +24,9 @@ constexpr std::array kCures = {
     Cure{"MUX protocol is not usable",
          "`proto` needs a backend with `mode http`: remove it from this backend's server_options"},
     Cure{"unknown MUX protocol", "this HAProxy was built without it: change `proto` in haproxy.server_options"},
-    Cure{"uses mode log", "such a backend serves no requests; set task.backend to another"},  // 3.4
+    Cure{"healthcheck section", "add that section to haproxy.cfg, or correct haproxy.server_options"},     // 3.4
+    Cure{"directive is experimental", "add that line to haproxy.cfg, or correct haproxy.server_options"},  // 3.3
+    Cure{"uses mode log", "such a backend serves no requests; set task.backend to another"},               // 3.4
 };
 
 }  // namespace

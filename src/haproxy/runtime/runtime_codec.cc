@@ -504,15 +504,15 @@ bool BackendReader::next(std::string_view& name) {
 }
 
 PoolReader::PoolReader(std::string_view reply) : rest_(reply) {
-  is_table_ = find_columns(take_line(rest_),
-                           std::array<std::string_view, 5>{"# pxname", "svname", "algo", "cookie", "iid"}, place_);
+  find_columns<6>(take_line(rest_), {"# pxname", "svname", "algo", "cookie", "iid", "status"}, place_);
+  is_table_ = std::count(place_.begin(), place_.end() - 1, std::string_view::npos) == 0;  // It can do without the last.
 }
 
 bool PoolReader::next(PoolRow& row) {
   while (is_table_ && !rest_.empty()) {
     const auto value = take_columns(take_line(rest_), place_);
     if (value[1] != "BACKEND") continue;
-    row = PoolRow{value[0], value[2], value[3], 0};
+    row = PoolRow{value[0], value[2], value[3], 0, value[5].find("(UNPUB)") == std::string_view::npos};
     if (!parse_number(value[4], row.id)) row.id = 0;
     return true;
   }

@@ -251,6 +251,7 @@ struct PoolRow {
   std::string_view algorithm;  // As `balance` has it, without `hash-type`; "none" where nothing is balanced.
   std::string_view cookie;     // Of persistence; empty without.
   std::uint32_t id = 0;        // HAProxy's number of it; 0 = not told.
+  bool is_published = true;    // Since 3.4 frontends can be told to pass it over.
 };
 
 /// The pools of `show stat -1 2 -1`, one by one.
@@ -262,7 +263,7 @@ class PoolReader {
 
  private:
   std::string_view rest_;
-  std::array<std::size_t, 5> place_{};  // Of the columns.
+  std::array<std::size_t, 6> place_{};  // Of the columns.
   bool is_table_ = false;
 };
 

@@ -19,8 +19,9 @@ void HealthChecks::on_table() {
 bool HealthChecks::checks_first(const Server& server) const {
   if (options_.check_first || shows_application_check_[server.backend_number]) return true;
   if (backends_.options().config(server.backend.view()).has_application_check) return true;
-  return server.slot.exists() ? server.observed().checks_elsewhere
-                              : backends_.server_options(server.backend.view()).checks_elsewhere();
+  if (server.slot.exists()) return server.observed().checks_elsewhere;
+  const haproxy::ServerOptions& options = backends_.server_options(server.backend.view());
+  return options.checks_elsewhere() || options.names_check();
 }
 
 bool HealthChecks::only_connects(const Server& server) const {

@@ -254,6 +254,10 @@ FixedString<255> SlotAllocator::why_no_slot(const Server& server) const {
                 "` are taken; enlarge its server-template, and reload HAProxy");
 }
 
+void SlotAllocator::on_added(const Server& server, Reporter& report) {
+  if (std::exchange(slots_.pool(server.backend_number).no_dynamic, false)) report.backends_changed();
+}
+
 void SlotAllocator::on_address_accepted(Instant now, const Server& server) {
   if (server.slot.exists()) slots_[server.slot.index()].address_due = now + kAddressTimeout;
 }

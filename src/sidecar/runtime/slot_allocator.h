@@ -63,6 +63,8 @@ class SlotAllocator {
   void release(Instant now, Server& server);
 
   // HAProxy's replies to batch number `batch`. True = handled: the step is tried again at once, in another way.
+  /// A backend that has refused servers can be replaced at run time by one that takes them.
+  void on_added(const Server& server, Reporter& report);
   void on_address_accepted(Instant now, const Server& server);
   [[nodiscard]] bool on_static_balance(Server& server, std::uint64_t batch, const haproxy::Traits& traits,
                                        std::string_view reply, Reporter& report);

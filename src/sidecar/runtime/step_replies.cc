@@ -24,6 +24,7 @@ void StepReplies::on_reply(Instant now, const haproxy::SessionEvent& event, Repo
       if (event.command == haproxy::CommandKind::kAddServer) report.log(EventKind::kServerAdded, server);
       if (event.command == haproxy::CommandKind::kAddServer && table_.stats_of(server) != nullptr)
         server.stats->traffic.on_added(now);
+      if (event.command == haproxy::CommandKind::kAddServer) slots_.on_added(server, report);
       if (event.command == haproxy::CommandKind::kDelServer) report.log(EventKind::kServerDeleted, server);
       if (event.command == haproxy::CommandKind::kSetAddress) slots_.on_address_accepted(now, server);
       return;

@@ -46,7 +46,11 @@ void each_tls_file(const Options& options, Visit&& visit) {
 
 }  // namespace
 
-void BackendCatalog::query_names() { SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowBackend})); }
+void BackendCatalog::query_names() {
+  SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowBackend}));
+  // The names do not show that a backend was unpublished, or deleted and added again.
+  if (session_.traits().adds_backends) SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowPools}));
+}
 
 void BackendCatalog::on_names(std::string_view reply, Reporter& report) {
   haproxy::BackendReader reader(reply);
@@ -68,7 +72,8 @@ bool BackendCatalog::may_exist(std::string_view backend) const {
 }
 
 void BackendCatalog::query_configuration() {
-  SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowPools}));
+  is_new_connection_ = true;
+  if (!session_.traits().adds_backends) SHOAL_ASSERT(session_.add({haproxy::CommandKind::kShowPools}));
   query_tls_files();
 }
 
@@ -88,14 +93,25 @@ void BackendCatalog::query_tls_files() {
 
 /// Looks at every backend, not only shoal's: a crash of HAProxy ends them all.
 void BackendCatalog::on_configuration(std::string_view reply, Reporter& report) {
-  facts_.clear();
-  missing_files_.clear();
+  if (std::exchange(is_new_connection_, false)) {
+    facts_.clear();
+    missing_files_.clear();
+  }
   haproxy::PoolReader reader(reply);
   has_facts_ = reader.is_table();
-  for (haproxy::PoolRow row; !facts_.full() && reader.next(row);) {
+  std::size_t count = 0;
+  for (haproxy::PoolRow row; count < facts_.capacity() && reader.next(row);) {
     const auto name = haproxy::BackendName::parse(row.name);
-    if (name) facts_.push_back({*name, row.id, joined<FixedString<15>>(row.algorithm), !row.cookie.empty()});
+    if (!name) continue;
+    // HAProxy adds backends at the end, so those that this one has overtaken were deleted.
+    while (count < facts_.size() && (facts_[count].name != *name || facts_[count].id != row.id)) facts_.erase(count);
+    if (count == facts_.size()) facts_.push_back({*name, row.id, {}});
+    PoolFact& fact = facts_[count++];
+    fact.algorithm.assign_cut(row.algorithm);
+    fact.has_cookie = !row.cookie.empty();
+    fact.is_published = row.is_published;
   }
+  while (facts_.size() > count) facts_.pop_back();
   // The written file has no `hash-key`, and its servers must be where the added ones were.
   needs_hash_key_ = haproxy::hashes_ids_twice(session_.info().version) && !options_.writes_file;
   std::string_view fault;

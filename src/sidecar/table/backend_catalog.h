@@ -21,6 +21,7 @@ struct PoolFact {
   std::uint32_t id = 0;        // See haproxy::Command::backend_id.
   FixedString<15> algorithm;   // As `balance` has it, without `hash-type`.
   bool has_cookie = false;     // Of persistence.
+  bool is_published = true;    // Otherwise frontends pass it over.
   bool is_tried = false;       // It has been seen whether that keeps clients.
   bool was_given_key = false;  // Before the look that follows.
 
@@ -35,9 +36,10 @@ class BackendCatalog {
       : options_(options), socket_(socket), session_(session), table_(table), slots_(slots) {}
 
   // Queries, which join the session's next batch, and their replies.
+  /// Also for their configuration, if this HAProxy can add backends at run time.
   void query_names();
   void on_names(std::string_view reply, Reporter& report);
-  /// Once for each connection: a process does not change its configuration.
+  /// Once for each connection, after `query_names`.
   void query_configuration();
   void on_configuration(std::string_view reply, Reporter& report);
   /// An operator can load them through the runtime socket.
@@ -102,6 +104,7 @@ class BackendCatalog {
   std::uint64_t names_hash_ = 0;
   FixedVector<PoolFact> facts_{ServerTable::kBackendsMax};  // Without those that are `disabled`.
   bool has_facts_ = false;
+  bool is_new_connection_ = true;           // Its facts have not come yet.
   FixedVector<TlsFile> missing_files_{16};  // That server options name, and HAProxy has not loaded.
   BackendOptions backend_options_{options_};
   bool needs_hash_key_ = false;  // In backends that hash.

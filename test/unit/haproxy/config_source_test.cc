@@ -64,6 +64,14 @@ TEST_CASE("files fit a HAProxy that has their backends") {
   CHECK(backend_mismatch(read(".if feature(LUA)\nbackend a\n.else\nbackend b\n.endif\n"), Words{"b"}).empty());
 }
 
+TEST_CASE("a backend that the files lack may have been added at run time, from named defaults") {
+  const Configuration config = read("defaults model\nbackend a\n");
+  CHECK(backend_mismatch(config, Words{"a", "late"}, true).empty());
+  CHECK(!backend_mismatch(config, Words{"a", "late"}).empty());
+  CHECK(!backend_mismatch(config, Words{"late"}, true).empty());
+  CHECK(!backend_mismatch(read("defaults\nbackend a\n"), Words{"a", "late"}, true).empty());
+}
+
 TEST_CASE("comments, layout and shoal's own servers are no change of the settings") {
   const Configuration config = read("backend a\n retries 1\n");
   CHECK(has_same_settings(config, read("# New\nbackend 'a'\n\n\tretries  1\n server shoal-x :1\n"), "shoal-"));
