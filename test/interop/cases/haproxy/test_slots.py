@@ -138,7 +138,8 @@ def test_the_method_is_the_operators_where_it_is_given(scene):
 def test_one_backend_has_its_slots_filled_while_another_gets_added_servers(scene):
     haproxy = scene.haproxy(slots=2, pools=("web", "db.example"))
     proxy = scene.sidecar(haproxy, more={'haproxy.pool."db.example"': {"method": "slots"}})
-    task = scene.task(proxy, "task", more={"task": {"service": [{"name": "main", "backend": ["web", "db.example"]}]}})
+    service = {"name": "main", "backend": ["web", "db.example"]}
+    task = scene.task(proxy, "task", more={"task": {"backend": None, "listen": None, "service": [service]}})
     task.log.wait_for(r'"accepted".*"server":"shoal-\d".*"pool":"db.example"', 15)
     task.log.wait_for(r'"accepted".*"server":"shoal-task-\w+".*"pool":"web"', 15)
 
