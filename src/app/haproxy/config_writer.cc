@@ -304,8 +304,9 @@ std::vector<haproxy::FileServer> ConfigWriter::last_pool() const {
   for (const sidecar::LastServer& server : pool->servers) {
     const auto name = haproxy::BackendName::parse(server.word.pool);
     if (!name) continue;
-    out.push_back({*name, names.server_name(server.node, server.word.generation.start_id, server.word.port),
-                   Endpoint{server.addr, server.word.port}, server.word.weight});
+    const auto& word = server.word;
+    out.push_back({*name, names.server_name(server.node, word.generation.start_id, word.port, word.role.is_backup),
+                   Endpoint{server.addr, word.port}, word.weight});
   }
   return out;
 }

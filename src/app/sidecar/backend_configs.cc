@@ -17,12 +17,13 @@ sidecar::BackendConfigs backend_configs_in(const LocatedConfig& located, bool in
     backend.has_application_check = check != nullptr || haproxy::slots_have_application_check(config, section);
     backend.has_external_check = check != nullptr && check->word(1) == "external-check";
     backend.has_stick_rule = config.find(section, "stick") != nullptr;
+    backend.uses_all_backups = config.find(section, "option allbackups") != nullptr;
     // A guess must not replace the operator's key.
     backend.lacks_cookie_key = !located.is_guess && located.edited_file.empty() && config.unresolved().empty() &&
                                config.find(section, "cookie") != nullptr &&
                                !haproxy::has_dynamic_cookie(config, section);
     if (backend.has_application_check || backend.lacks_cookie_key || backend.has_stick_rule ||
-        !backend.default_server.all().empty()) {
+        backend.uses_all_backups || !backend.default_server.all().empty()) {
       out.try_emplace(section.name, std::move(backend));
     }
   }

@@ -1,6 +1,7 @@
 #include "app/sidecar/sidecar_findings.h"
 
 #include <algorithm>
+#include <algorithm>
 #include <string>
 
 #include "app/sidecar/server_list.h"
@@ -48,17 +49,21 @@ void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::ve
   constexpr Duration kShownFor = 5min;
   std::size_t count = 0;
   std::string example;
+  Instant last_at{};
   for (std::uint32_t i = 0; i < registry.size(); ++i) {
     const sidecar::GossipPeer& peer = registry[i].peer;
     if (!registry[i].is_present() || peer.wrongly_failed_at == kNever || now - peer.wrongly_failed_at > kShownFor)
       continue;
+    last_at = std::max(last_at, peer.wrongly_failed_at);
     if (++count == 1)
       example = std::string(registry[i].node.view()) + " at " + std::string(to_text(peer.endpoint).view());
   }
   if (count == 0) return;
+  const std::int64_t age = to_ms(now - last_at) / 1000;
   out.push_back({"gossip",
                  "other members report tasks as failed that answer this sidecar: " + example +
-                     (count > 1 ? ", and " + std::to_string(count - 1) + " more" : ""),
+                     (count > 1 ? ", and " + std::to_string(count - 1) + " more" : "") +
+                     (age < 10 ? "" : " (last seen " + std::to_string(age) + " s ago)"),
                  "they stay in rotation, but commands and changes of tags may not reach all members",
                  std::string(kOpenGossipPorts)});
 }

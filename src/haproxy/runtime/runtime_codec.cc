@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "haproxy/backup_name.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
@@ -91,6 +92,7 @@ void put_add(ByteWriter& out, const Command& command) {
     out.put(command.default_options);
   }
   put_options(out, command);
+  if (is_backup_name(command.server.view())) out.put(" backup");
   if (command.init_down) out.put(" init-state down");
 }
 
