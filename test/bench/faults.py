@@ -117,6 +117,7 @@ def cut_link(hosts, _):
 
 
 SILENT = Fault(cut_link)
+UNPRIVILEGED = Fault(cut_link, kinds=(ways.Shoal, ways.ShoalWithUserTimeout, ways.ShoalWithoutReuse))
 ERRORS = Fault(lambda _, failing: set_answer(failing, 500, 0))
 # Long enough for an ejected server to return, and be found slow again.
 SLOW = Fault(lambda _, failing: set_answer(failing, 200, SLOW_ANSWER_SECONDS), 60, QUICK_ANSWER_SECONDS,

@@ -199,6 +199,12 @@ def silent_host(quick):
         ("failed POSTs", lambda requests: faults.failed(requests, "POST"), counts)])
 
 
+def unprivileged(quick):
+    return fault_table(quick, faults.UNPRIVILEGED, [
+        ("the slowest GET", faults.slowest_get, times),
+        ("failed GETs", lambda requests: faults.failed(requests, "GET"), counts)])
+
+
 def errors(quick):
     return fault_table(quick, faults.ERRORS, [
         (f"answers 500: errors that got through, in {faults.RATE * faults.FAULT_SECONDS} requests", faults.failed,

@@ -15,6 +15,7 @@ address, which may be another host's; the proxy's own host is `address`.
 """
 import base64
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -135,12 +136,17 @@ def serve_plain(scene, name, address="127.0.0.1", inside=(), failing="/nonexiste
 
 class Shoal:
     title, needs, settings = "shoal", (), AS_SHIPPED
+    name, slots, edits = "of-shoal", 0, ()  # Of its HAProxy; the edits are of packaging/haproxy.cfg.
 
     def __init__(self, scene, known=KNOWN, members=0, bare=False, address="127.0.0.1"):
         self.scene, self.number = scene, 0
-        self.haproxy = scene.haproxy(name="of-shoal", bare=bare)
-        self.proxy = scene.sidecar(self.haproxy, more=merged({**AS_USERS, **self.settings}, {
-            "gossip": {"bind": f"{address}:{free_port()}"}}))
+        self.haproxy = HAProxy(scene, name=self.name, bare=bare, slots=self.slots)
+        config = pathlib.Path(self.haproxy.config)
+        for old, new in self.edits:
+            check(old in config.read_text(), f"the configuration has no {old!r}")
+            config.write_text(config.read_text().replace(old, new))
+        self.proxy = scene.sidecar(self.haproxy.start(), f"proxy-{self.name}", more=merged(
+            {**AS_USERS, **self.settings}, {"gossip": {"bind": f"{address}:{free_port()}"}}))
         self.proxy.log.wait_for(Say.HAPROXY_UP, 10)
         if known or members:
             self.swarm = Tasks(self.proxy.port, known or members)
@@ -165,7 +171,7 @@ class Shoal:
         check(task.stop() == 0, f"{task.name} did not stop with 0")
 
     def serve_at(self, name, address, inside, failing):
-        task = self.scene.task(self.proxy, name, start=False, more=merged(AS_USERS, {
+        task = self.scene.task(self.proxy, f"{name}-{self.name}", start=False, more=merged(AS_USERS, {
             "gossip": {"bind": f"{address}:{free_port()}"}, "task": {"listen": f"{address}:0"},
             "worker": {"command": [*PLAIN_WORKER, failing]}}))
         task.inside = inside
@@ -217,6 +223,18 @@ class Shoal:
 
 class ShoalEjectingSlow(Shoal):
     title, settings = "shoal with `haproxy.eject_slow`", merged(AS_SHIPPED, {"haproxy": {"eject_slow": "250ms"}})
+
+
+class ShoalWithoutReuse(Shoal):
+    title, name = "no connection reuse", "without-reuse"
+    edits = (("srvtcpka-idle 2s", "srvtcpka-idle 1s"), ("srvtcpka-cnt 8", "srvtcpka-cnt 3"),
+             ("http-reuse safe", "http-reuse never\n    option http-server-close"))
+
+
+class ShoalWithUserTimeout(Shoal):
+    title, name, slots = "slots with `tcp-ut 4s`", "with-tcp-ut", 8
+    settings = merged(AS_SHIPPED, {"haproxy": {"method": "slots"}})
+    edits = (("check inter 500ms", "check inter 2s tcp-ut 4s"),)
 
 
 class Serf:
