@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "base/rng.h"
+#include "config/backend_roles.h"
 #include "config/load.h"
 #include "config/report.h"
 
@@ -35,6 +36,21 @@ const std::string required = "[gossip]\njoin = \"10.0.0.1\"\n[worker]\ncommand =
 Loaded with(const std::string& services) { return loaded(required + services); }
 
 }  // namespace
+
+TEST_CASE("a service is a backup as task.backup says, or in the backends that it names") {
+  const std::string service = "[task]\nbackup = true\n[[task.service]]\nname = \"sql\"\nbackend = [\"r\", \"w\"]\n";
+  for (const auto& [line, expected] : {std::pair{"", "rw"}, {"backup = false", ""}, {"backup = true", "rw"},
+                                       {"backup = [\"r\"]", "r"}, {"backup = []", ""}}) {
+    const Loaded all = with(service + line);
+    REQUIRE(errors(all) == "");
+    std::string found;
+    for (const char* name : {"r", "w"}) found += is_backup_in(all.config.task, all.config.task.services[0], name) ? name : "";
+    CHECK(found == std::string(expected));
+  }
+  CHECK(errors(with(service + "backup = \"x\"")).find("nor a backend of this service") != std::string::npos);
+  CHECK(errors(with(service + "[health]\nany_of = [\"r\", \"x\"]")).find("not a backend") != std::string::npos);
+  CHECK(errors(with("[task]\nbackup = true\n[etcd]\nendpoints = \"10.0.0.1\"")).find("etcd.value") != std::string::npos);
+}
 
 TEST_CASE("[task] alone is one service without a name") {
   const Loaded all = with("[task]\nbackend = \"web\"\nlisten = \"0.0.0.0:80\"\nweight = 7\nadvertise_port = 81\n");

@@ -15,6 +15,17 @@ from rig.shares.by_gossip import (STANDBY, check_fails, check_never_in_rotation,
 
 
 @test(seconds=60)
+def test_a_released_sidecar_adds_no_backup_and_the_task_says_why(scene):
+    for release in ("de8c104", "a81b911", "50a9a1b"):
+        haproxy = scene.haproxy(name=f"haproxy-{release}")
+        proxy = start(scene.sidecar(haproxy, release, start=False), program_of(release))
+        backup = scene.task(proxy, f"backup-{release}", more={"task": {"backup": True}})
+        backup.log.wait_for("too old for task.backup", 20)
+        check(not haproxy.servers(), f"{release} has added it: {haproxy.servers()}")
+        check(backup.stop() == 0, "the task did not stop with 0")
+
+
+@test(seconds=60)
 def test_released_tasks_get_shares_and_a_released_sidecar_is_named(scene):
     haproxy, of_released, fresh = (scene.haproxy(name=name) for name in ("haproxy", "of-released", "fresh"))
     proxy = scene.sidecar(haproxy)
