@@ -61,7 +61,8 @@ foreach folder : ['base', 'share', 'config', 'wire', 'swim', 'serf', 'rpc', 'ann
     include_roots, folder, meson.project_source_root(), check: true)
   set_variable(folder + '_root', ['-I' + include_roots_from_build / folder])
 endforeach
-app_folders = ['common', 'gossip', 'control', 'etcd', 'worker', 'task', 'inspect', 'haproxy', 'sidecar', 'keeper', 'cli', 'observer']
+app_folders = ['common', 'gossip', 'control', 'etcd', 'worker', 'task', 'inspect', 'haproxy', 'sidecar', 'keeper', 'cli',
+  'doctor', 'observer']
 foreach folder : app_folders
   run_command('sh', '-c', 'mkdir -p "$1/app-$2/app" && ln -sfn "$3/src/app/$2" "$1/app-$2/app/$2"', 'sh',
     include_roots, folder, meson.project_source_root(), check: true)

@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "app/cli/control_client.h"
-#include "app/cli/doctor.h"
 #include "app/cli/install_command.h"
 #include "app/cli/look_commands.h"
 #include "app/cli/rollout_command.h"
@@ -26,6 +25,8 @@
 #include "app/common/process_limits.h"
 #include "app/common/settings_file.h"
 #include "app/common/settings_input.h"
+#include "app/doctor/doctor.h"
+#include "app/doctor/doctor_diff.h"
 #include "app/etcd/etcd_files.h"
 #include "app/etcd/etcd_tls.h"
 #include "app/gossip/gossip_driver.h"
@@ -57,14 +58,15 @@ namespace {
 using config::Command;
 
 /// 0, or 69 when stdout cannot take it (a full disk, a closed pipe): a cut answer must not look whole.
-int print(const std::string& raw) {
-  // Also for JSON that an older shoal wrote. ESC is left for colours: `plain_text` and JSON never let one through.
-  const std::string text = escape_unsafe(raw, "\n\t\x1b");
+int print_exactly(const std::string& text) {
   const bool written = std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
   if (written) return 0;
   std::fprintf(stderr, "shoal: cannot write to stdout: %s\n", std::strerror(errno));
   return kExitUnavailable;
 }
+
+/// Also for JSON that an older shoal wrote. ESC is left for colours: `plain_text` and JSON never let one through.
+int print(const std::string& raw) { return print_exactly(escape_unsafe(raw, "\n\t\x1b")); }
 
 void print_problem(const char* kind, const std::string& text) {
   std::fprintf(stderr, "shoal: %s%s\n", kind, escape_unsafe(text, "\n").c_str());
@@ -269,12 +271,19 @@ int print_outcome(const ControlOutcome& outcome) {
   return outcome.exit_code != 0 ? outcome.exit_code : printed;
 }
 
+/// `patch` needs the files' own bytes; a terminal must not get them.
+int print_diff(const ControlOutcome& diff) {
+  const int printed = print_exactly(reactor::is_terminal(STDOUT_FILENO) ? escape_unsafe(diff.out, "\n\t") : diff.out);
+  for (const std::string& error : diff.errors) print_problem("", error);
+  return printed != 0 ? printed : diff.exit_code;
+}
+
 int ask(const Command& asked, config::Loaded loaded) {
   if (!ensure_descriptors(kDescriptorsToAsk)) return asked.kind == Command::Kind::kHealth ? 1 : kExitSystemLimit;
   Command command = asked;
   command.has_colours = shows_colours();
-  if (command.kind == Command::Kind::kDoctor) {
-    const ControlOutcome found = run_doctor(command, loaded, check_written_file);
+  if (command.kind == Command::Kind::kDoctor && !command.diff) {
+    const ControlOutcome found = run_doctor(command, loaded);
     const int printed = print(found.out);
     return printed != 0 ? printed : found.exit_code;
   }
@@ -282,6 +291,7 @@ int ask(const Command& asked, config::Loaded loaded) {
     const int code = fail_with(loaded);
     return command.kind == Command::Kind::kHealth ? 1 : code;  // Container platforms know 0 and 1 alone.
   }
+  if (command.diff) return print_diff(run_doctor_diff(command, loaded));
   for (const std::string& note : command.notes) print_problem("", "note: " + note);
   Observer observer;
   if (const Observer::Failure failure = observe_if_needed(command, loaded, observer); failure.exit_code != 0) {

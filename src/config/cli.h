@@ -64,13 +64,15 @@ struct Command {
   bool coalesce = false;  // event
   std::string wish;       // kSteer: "drain", "ready" or "maint", the command itself.
   bool stop = false;      // drain, maint
+  bool diff = false;      // doctor
   bool ready = false;     // health: the strict question.
   bool follow = false;    // events --follow, status and servers --watch.
   std::string status;     // members: that have it; empty: any. So is the next.
   std::string of_role;
   std::vector<std::string> tags;   // --tag NAME=VALUE: only those that have all of them.
-  std::vector<std::string> names;  // drain, ready, maint, weight. Empty: `tags` choose the tasks.
+  std::vector<std::string> names;  // drain, ready, maint, weight. Empty: `tags` choose the tasks. doctor: backends.
   std::string backend;             // share, rollout, --backend; empty: all.
+  std::vector<std::string> paths;  // doctor: HAProxy's files and directories.
   bool waits = false;              // drain, ready, maint: --wait.
   std::uint32_t weight = 0;
   std::uint32_t serving = 0;  // wait: this or `gone`.

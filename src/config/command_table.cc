@@ -51,6 +51,10 @@ std::string take_tag(const std::string& value, Command& command) {
 }
 
 std::string take_backend(const std::string& value, Command& command) {
+  if (command.kind == Command::Kind::kDoctor) {
+    for (const std::string_view name : split(value, ',')) command.names.emplace_back(trimmed(name));
+    return {};
+  }
   if (!command.backend.empty()) return ": the flag is given twice; it takes one backend";
   command.backend = value;
   return {};
@@ -154,6 +158,7 @@ std::string take_check_timeout(const std::string& value, Command& command) {
 }
 
 constexpr std::array kOptionRows = {
+    OptionRow{"--diff", &Command::diff, nullptr},
     OptionRow{"--prune", &Command::prune, nullptr},
     OptionRow{"--coalesce", &Command::coalesce, nullptr},
     OptionRow{"--stop", &Command::stop, nullptr},
@@ -191,6 +196,12 @@ std::string take_subject(const Words& words, Command& command) {
   if (!words.empty()) command.subject = words[0];
   if (words.size() > 1) command.payload = words[1];
   return {};
+}
+
+std::string take_paths(const Words& words, Command& command) {
+  command.paths = words;
+  if (command.diff && command.json) return "--diff prints a patch, not JSON; leave out -o json";
+  return command.names.empty() || command.diff || !words.empty() ? "" : "--backend needs --diff, or HAProxy's file";
 }
 
 std::string take_task_names(const Words& words, Command& command) {
@@ -271,7 +282,8 @@ constexpr std::array kCommandRows = {
                "--watch --tag ", take_subject},
     CommandRow{"events", RowKind::kEvents, "shoal events [--follow]", 0, 0, "--follow -f ", take_subject},
     CommandRow{"explain", RowKind::kExplain, "shoal explain NAME", 1, 1, "", take_subject},
-    CommandRow{"doctor", RowKind::kDoctor, "shoal doctor [-c FILE]", 0, 0, "", take_subject},
+    CommandRow{"doctor", RowKind::kDoctor, "shoal doctor [-c FILE] [--diff] [--backend BACKEND]... [HAPROXY.CFG]...", 0,
+               kNamesMost, "--diff --backend ", take_paths},
     CommandRow{"keygen", RowKind::kKeygen, "shoal keygen", 0, 0, "", take_subject},
     CommandRow{"install", RowKind::kInstall, "shoal install DIR", 1, 1, "", take_subject},
     CommandRow{"keys list", RowKind::kKeysList, "shoal keys list", 0, 0, "", take_subject},

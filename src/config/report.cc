@@ -185,10 +185,15 @@ constexpr std::string_view kExplainHelp =
     "task's node name, its server name in HAProxy, or ADDRESS:PORT. A sidecar has the events of all tasks.\n\n";
 
 constexpr std::string_view kDoctorHelp =
-    "Usage: shoal doctor [-c FILE] [-o json]\n\n"
+    "Usage: shoal doctor [-c FILE] [-o json] [HAPROXY.CFG]...\n"
+    "       shoal doctor --diff [-c FILE] [--backend BACKEND]... [HAPROXY.CFG]...\n\n"
     "Checks the settings, each shoal on this host and HAProxy's configuration, and reports every problem with its\n"
     "effect and its fix. If no shoal is running, it tests the seeds and HAProxy's socket directly. It changes\n"
-    "nothing. Exits 0 if nothing is wrong (a drain is not a problem), otherwise 1.\n\n";
+    "nothing. Exits 0 if nothing is wrong (a drain is not a problem), otherwise 1.\n\n"
+    "Given HAProxy's files or directories, it checks only those, and nothing has to run.\n\n"
+    "  --diff             Print the fixes to HAProxy's files and shoal's settings as a diff for `patch -p0`, checked\n"
+    "                     with `haproxy -c`. What needs your decision goes to stderr.\n"
+    "  --backend BACKEND  A backend that tasks will fill; default: those that the settings name, or else all.\n\n";
 
 constexpr std::string_view kKeysHelp =
     "Usage: shoal keys list [-o json]\n"

@@ -63,4 +63,10 @@ bool hashes_ids_twice(std::string_view version) {
   return release && *release >= Release{3, 0, 0} && *release < Release{3, 2, 7};
 }
 
+// "BUG/MINOR: backend: make be_usable_srv() consistent when stopping", of April 2023.
+bool counts_no_servers_while_stopping(std::string_view version) {
+  const std::optional<Release> release = parse_release(version);
+  return release && (*release <= Release{2, 6, 12} || (*release >= Release{2, 7, 0} && *release <= Release{2, 7, 6}));
+}
+
 }  // namespace shoal::haproxy

@@ -10,5 +10,7 @@ namespace shoal::haproxy {
 /// This release may place servers on the ring of a consistent hash otherwise than ServerId expects, so that a restarted
 /// task gets other keys. `hash-key addr-port` avoids that.
 [[nodiscard]] bool hashes_ids_twice(std::string_view version);
+/// `nbsrv` is 0 for every backend once a process of this release has been told to stop.
+[[nodiscard]] bool counts_no_servers_while_stopping(std::string_view version);
 
 }  // namespace shoal::haproxy

@@ -40,7 +40,8 @@ APP_LAYERS = {  # Each may also include base, config, reactor, share and app/com
     "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "app/inspect", "sidecar", "haproxy",
                     "etcd", "admin"},
     "app/keeper": {"app/haproxy", "keeper", "task"},
-    "app/cli": {"app/control", "app/inspect", "admin", "haproxy"},
+    "app/cli": {"app/control", "admin"},
+    "app/doctor": {"app/cli", "app/haproxy", "app/inspect", "admin", "haproxy"},
     "app/observer": {"app/gossip", "app/control", "app/etcd", "wire", "serf", "announce", "admin"},
 }
 LAYERS |= {folder: more | {"base", "config", "reactor", "share", "app/common"}

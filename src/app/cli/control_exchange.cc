@@ -58,9 +58,10 @@ class Exchange final : private reactor::ClientStreamHandler {
   }
 
   /// After a connect: it is a process of our own container, as far as pid namespaces tell.
-  [[nodiscard]] bool sees_peer() const {
+  [[nodiscard]] bool sees_peer() const { return peer() != 0; }
+  [[nodiscard]] pid_t peer() const {
     const Result<pid_t> pid = stream_.peer_pid();
-    return pid.ok() && pid.value() != 0;
+    return pid.ok() ? pid.value() : 0;
   }
 
   /// Whether anybody is there, and whether it is somebody to be trusted with a key.
@@ -326,6 +327,12 @@ bool is_one_cluster(const std::vector<std::vector<admin::Member>>& views) {
   return std::all_of(views.begin(), views.end(), [&](const std::vector<admin::Member>& view) {
     return std::any_of(view.begin(), view.end(), [&](const admin::Member& m) { return m.status == "alive" && has(m); });
   });
+}
+
+pid_t process_at(const std::string& socket) {
+  reactor::Loop loop;
+  Exchange exchange(loop, kLookWait, [] {});
+  return exchange.connect(socket).ok() ? exchange.peer() : 0;
 }
 
 }  // namespace shoal::app

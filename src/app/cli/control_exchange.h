@@ -57,6 +57,9 @@ struct ControlChoice {
 /// Those of all shoals that run here and fit the settings; where these name one, that one.
 [[nodiscard]] std::vector<std::string> control_sockets_here(const config::Loaded& loaded);
 
+/// The process that listens there; 0 if it cannot be seen from here.
+[[nodiscard]] pid_t process_at(const std::string& socket);
+
 /// HTTP's.
 struct ControlReply {
   int status = 0;

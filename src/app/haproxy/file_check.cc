@@ -32,6 +32,18 @@ bool is_refusal(const ShortCommand::Answer& answer) {
 
 }  // namespace
 
+std::vector<std::string> variables_for_check(std::span<const haproxy::ConfigFile> files,
+                                             std::span<const std::string> all) {
+  std::vector<std::string> variables = haproxy::variables_named_in(files, all);
+  // HAProxy's own variables, and those that say which code a process runs, stay as we have them.
+  std::erase_if(variables, [](std::string_view text) {
+    constexpr std::array<std::string_view, 7> kOurs = {
+        "HAPROXY_MWORKER", "HAPROXY_PROCESSES", "PATH=", "LD_", "LUA_", "OPENSSL_", "GCONV_"};
+    return std::any_of(kOurs.begin(), kOurs.end(), [text](std::string_view start) { return text.starts_with(start); });
+  });
+  return variables;
+}
+
 FileCheck::FileSet FileCheck::file_set_of(const ConfigPaths& paths) const {
   const std::string& written = settings_.config_file;
   const std::string name = base_name(written);
@@ -148,14 +160,8 @@ void FileCheck::run(const FileSet& files, const std::string& written, ShortComma
   }
   std::vector<std::string> variables;
   if (const Result<ConfigFiles> read = ConfigFiles::read(checked); read.ok()) {
-    variables = haproxy::variables_named_in(read.value().files, environment_.variables);
+    variables = variables_for_check(read.value().files, environment_.variables);
   }
-  // HAProxy's own variables, and those that say which code a process runs, stay as we have them.
-  std::erase_if(variables, [](std::string_view text) {
-    constexpr std::array<std::string_view, 7> kOurs = {
-        "HAPROXY_MWORKER", "HAPROXY_PROCESSES", "PATH=", "LD_", "LUA_", "OPENSSL_", "GCONV_"};
-    return std::any_of(kOurs.begin(), kOurs.end(), [text](std::string_view start) { return text.starts_with(start); });
-  });
   command_.start(command, kTimeout, std::move(done), variables);
 }
 

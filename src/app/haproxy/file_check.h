@@ -13,6 +13,10 @@
 
 namespace shoal::app {
 
+/// Those of a running HAProxy's variables that `haproxy -c` needs for these files, and can safely be given.
+[[nodiscard]] std::vector<std::string> variables_for_check(std::span<const haproxy::ConfigFile> files,
+                                                           std::span<const std::string> all);
+
 class FileCheck {
  public:
   static constexpr Duration kTimeout = 30s;  // 10,000 servers take a second; names to resolve may take longer.

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "app/inspect/hold_script.h"
 #include "config/server_options.h"
-#include "haproxy/advice/config_advice.h"
 #include "haproxy/config/backend_settings.h"
 #include "haproxy/config/config_source.h"
 #include "haproxy/server_options.h"
@@ -23,6 +23,50 @@ const char* severity_name(haproxy::Severity severity) {
   if (severity == haproxy::Severity::kError) return admin::kError;
   return severity == haproxy::Severity::kWarning ? admin::kWarning : admin::kInfo;
 }
+
+/// Errors first, so that the limit drops none of them for a warning.
+std::vector<Finding> advise(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
+                            const LocatedConfig& located) {
+  const std::string& version = located.environment.version;
+  haproxy::SidecarUse use = use_of(config, setup, version);
+  use.reads_config = !located.is_hidden_from_sidecar;
+  HoldScript::find(located, config).tell(use);
+  const std::vector<haproxy::ConfigAdvice> all = haproxy::advise_on_config(config, use);
+  std::vector<Finding> out;
+  bool can_crash = false;
+  for (const auto severity : {haproxy::Severity::kError, haproxy::Severity::kWarning, haproxy::Severity::kInfo}) {
+    for (const haproxy::ConfigAdvice& advice : all) {
+      if (advice.severity != severity || out.size() == kMaxFindings) continue;
+      out.push_back(finding_of(advice));
+      can_crash = can_crash || advice.can_crash_haproxy;
+    }
+  }
+  if (all.size() > kMaxFindings) {
+    out.push_back({setup.socket, std::to_string(all.size() - kMaxFindings) + " more findings are not listed", "",
+                   "correct the listed ones first", admin::kInfo});
+  }
+  if (const std::string_view fault = haproxy::traits_of(version).fault;
+      can_crash && !fault.empty() && !version.empty()) {
+    out.push_back({"HAProxy " + version, std::string(fault), "HAProxy itself can crash", ""});
+  }
+  add_unresolved(config, out);
+  return out;
+}
+
+void add_doubts(const LocatedConfig& config, const admin::SidecarSetup& setup, std::vector<Finding>& out) {
+  if (!config.problem.empty()) {
+    out.push_back({setup.socket, config.problem, "HAProxy's own " + config.loaded.summary() + " is checked instead",
+                   "correct the setting, or leave it out"});
+  }
+  if (config.is_guess) {
+    out.push_back({config.loaded.summary(),
+                   "HAProxy's process cannot be seen from here, so its own copy is not checked",
+                   "the file of that name here is checked instead: it has the same backends, but may differ otherwise",
+                   kNameTheFiles, admin::kInfo});
+  }
+}
+
+}  // namespace
 
 haproxy::SidecarUse use_of(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
                            const std::string& version) {
@@ -46,51 +90,19 @@ haproxy::SidecarUse use_of(const haproxy::Configuration& config, const admin::Si
   return use;
 }
 
-/// Errors first, so that the limit drops none of them for a warning.
-std::vector<Finding> advise(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
-                            const std::string& version) {
-  const std::vector<haproxy::ConfigAdvice> all = haproxy::advise_on_config(config, use_of(config, setup, version));
-  std::vector<Finding> out;
-  bool can_crash = false;
-  for (const auto severity : {haproxy::Severity::kError, haproxy::Severity::kWarning, haproxy::Severity::kInfo}) {
-    for (const haproxy::ConfigAdvice& advice : all) {
-      if (advice.severity != severity || out.size() == kMaxFindings) continue;
-      out.push_back({advice.location.empty() ? setup.socket : advice.location, advice.seen, std::string(advice.matters),
-                     advice.fix, severity_name(severity), advice.backend});
-      can_crash = can_crash || advice.can_crash_haproxy;
-    }
-  }
-  if (all.size() > kMaxFindings) {
-    out.push_back({setup.socket, std::to_string(all.size() - kMaxFindings) + " more findings are not listed", "",
-                   "correct the listed ones first", admin::kInfo});
-  }
-  if (const std::string_view fault = haproxy::traits_of(version).fault;
-      can_crash && !fault.empty() && !version.empty()) {
-    out.push_back({"HAProxy " + version, std::string(fault), "HAProxy itself can crash", ""});
-  }
+Finding finding_of(const haproxy::ConfigAdvice& advice) {
+  return {advice.location, advice.seen, std::string(advice.matters), advice.fix, severity_name(advice.severity),
+          advice.backend};
+}
+
+void add_unresolved(const haproxy::Configuration& config, std::vector<Finding>& out) {
   if (!config.unresolved().empty()) {
     std::string lines;
     for (const std::string& location : config.unresolved()) lines.append(lines.empty() ? "" : ", ").append(location);
     out.push_back({config.unresolved().front(), "a condition or variable cannot be resolved from here: " + lines,
                    "lines that depend on it may be checked incorrectly, or not at all", "", admin::kInfo});
   }
-  return out;
 }
-
-void add_doubts(const LocatedConfig& config, const admin::SidecarSetup& setup, std::vector<Finding>& out) {
-  if (!config.problem.empty()) {
-    out.push_back({setup.socket, config.problem, "HAProxy's own " + config.loaded.summary() + " is checked instead",
-                   "correct the setting, or leave it out"});
-  }
-  if (config.is_guess) {
-    out.push_back({config.loaded.summary(),
-                   "HAProxy's process cannot be seen from here, so its own copy is not checked",
-                   "the file of that name here is checked instead: it has the same backends, but may differ otherwise",
-                   kNameTheFiles, admin::kInfo});
-  }
-}
-
-}  // namespace
 
 admin::SidecarSetup setup_of(const config::Haproxy& settings, const std::string& socket) {
   admin::SidecarSetup out;
@@ -106,6 +118,7 @@ admin::SidecarSetup setup_of(const config::Haproxy& settings, const std::string&
   if (allowed.empty()) backend_in(out, settings, settings.backend);
   for (const std::string& name : allowed) backend_in(out, settings, name);
   for (const config::PoolOptions& of_backend : settings.pools) backend_in(out, settings, of_backend.pool);
+  for (const config::BackendMethod& own : settings.backend_methods) backend_in(out, settings, own.backend);
   for (const config::PoolMembers& of_backend : settings.members) backend_in(out, settings, of_backend.pool);
   return out;
 }
@@ -114,7 +127,8 @@ admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haprox
   const auto at = std::partition_point(setup.backends.begin(), setup.backends.end(),
                                        [name](const admin::BackendSetup& row) { return row.name < name; });
   if (at != setup.backends.end() && at->name == name) return *at;
-  admin::BackendSetup row{std::string(name), settings.server_options, settings.method == config::Method::kSlots};
+  admin::BackendSetup row{std::string(name), settings.server_options,
+                          config::method_of(settings, name) == config::Method::kSlots};
   row.options_are_built_in = config::are_built_in(settings.server_options);
   for (const config::PoolOptions& of_backend : settings.pools) {
     if (of_backend.pool != name) continue;
@@ -145,7 +159,7 @@ std::vector<Finding> check_loaded_config(const LocatedConfig& config, const admi
     }
     return out;
   }
-  out = advise(config.parse(), setup, config.environment.version);
+  out = advise(config.parse(), setup, config);
   add_doubts(config, setup, out);
   if (!config.edited_file.empty()) {
     out.push_back({config.edited_file,
@@ -173,7 +187,7 @@ std::vector<Finding> check_config_on_disk(const LocatedConfig& config, const adm
   const haproxy::Configuration edited = haproxy::Configuration::read(now.value().files, environment);
   const haproxy::Configuration running = haproxy::Configuration::read(config.loaded.files, environment);
   if (haproxy::has_same_settings(running, edited, setup.server_prefix)) return loaded;
-  std::vector<Finding> out = advise(edited, setup, config.environment.version);
+  std::vector<Finding> out = advise(edited, setup, config);
   add_doubts(config, setup, out);
   for (Finding& finding : loaded) {
     const auto is_same = [&](const Finding& other) { return other.seen == finding.seen; };

@@ -7,6 +7,7 @@
 #include "admin/findings.h"
 #include "app/inspect/config_locator.h"
 #include "config/config.h"
+#include "haproxy/advice/config_advice.h"
 
 namespace shoal::app {
 
@@ -15,6 +16,12 @@ namespace shoal::app {
 /// The row of that backend, which is added if there is none. `setup.backends` is sorted by name.
 admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haproxy& settings, std::string_view name);
 void count_task(admin::BackendSetup& backend, std::uint16_t weight);
+
+[[nodiscard]] haproxy::SidecarUse use_of(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
+                                         const std::string& version);
+[[nodiscard]] admin::Finding finding_of(const haproxy::ConfigAdvice& advice);
+/// Adds a finding if some lines depend on conditions or variables that could not be resolved.
+void add_unresolved(const haproxy::Configuration& config, std::vector<admin::Finding>& out);
 
 /// About the files as they were read. Where none were, that is the one finding, and it carries `setup`.
 [[nodiscard]] std::vector<admin::Finding> check_loaded_config(const LocatedConfig& config,

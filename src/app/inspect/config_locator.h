@@ -46,6 +46,7 @@ struct LocatedConfig {
   std::string edited_file;                 // One that is younger than the process: HAProxy may run something else.
   bool is_guess = false;                   // HAProxy may be in another container, with other files of these names.
   std::string problem;                     // Why nothing was found; or else why haproxy.config_paths was not used.
+  bool is_hidden_from_sidecar = false;     // Only `shoal doctor` has read it.
 
   [[nodiscard]] bool is_found() const { return !loaded.files.empty(); }
   [[nodiscard]] haproxy::Configuration parse() const { return haproxy::Configuration::read(loaded.files, environment); }

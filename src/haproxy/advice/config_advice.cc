@@ -1,44 +1,13 @@
-// The entry point, and the findings about the process as a whole.
 #include "haproxy/advice/config_advice.h"
 
 #include "haproxy/advice/config_review.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 namespace {
 
-constexpr AdviceText kNoExposeFd = {Severity::kWarning, "no `stats socket` line has `expose-fd listeners`",
-                                    "a reload can reset queued connections", "add it after `level admin`"};
-constexpr AdviceText kNoHardStop = {Severity::kWarning, "`global` has no `hard-stop-after`",
-                                    "after a reload an old process stays for as long as a client keeps its connection",
-                                    "write `hard-stop-after 60s` there, or as long as your longest request"};
-constexpr AdviceText kNoIdleClose = {Severity::kWarning, "no frontend has `option idle-close-on-response`",
-                                     "a reload can close a keep-alive connection just as a request arrives",
-                                     "add it to `defaults`"};
 constexpr AdviceText kTooManyDefaults = {Severity::kInfo, "too many sections inherit too many lines from `defaults`",
                                          "the configuration was not checked", "shorten the `defaults` sections"};
-
-void review_process(ConfigReview& review) {
-  const ConfigSection* global = &review.config.sections().front();
-  const ConfigLine* socket = nullptr;
-  const ConfigSection* http_frontend = nullptr;
-  bool passes_sockets = false;
-  bool closes_idle = false;
-  for (const ConfigSection& section : review.config.sections()) {
-    if (section.is_frontend()) {
-      if (review.value(section, "mode") == "http") http_frontend = &section;
-      closes_idle |= review.config.find(section, "option idle-close-on-response") != nullptr;
-    }
-    if (section.kind != SectionKind::kGlobal) continue;
-    global = &section;
-    for (const ConfigLine* line : review.config.find_all(section, "stats socket")) {
-      if (socket == nullptr) socket = line;
-      passes_sockets |= word_after(*line, "expose-fd") == "listeners";
-    }
-  }
-  if (!passes_sockets) review.report(kNoExposeFd, *global, socket != nullptr ? *socket : global->header);
-  if (review.config.find_global("hard-stop-after") == nullptr) review.report(kNoHardStop, *global, global->header);
-  if (http_frontend != nullptr && !closes_idle) review.report(kNoIdleClose, *global, http_frontend->header);
-}
 
 /// Each section is read together with its defaults, which a file could use to make the work quadratic.
 bool inherits_too_much(const Configuration& config) {
@@ -54,7 +23,50 @@ bool inherits_too_much(const Configuration& config) {
   return inherited > kInheritedWordsMax;
 }
 
+/// A task can take its place: it is no UNIX socket, and no way into another frontend of this HAProxy.
+bool leads_to_a_worker(const ServerLine& server, const std::set<std::string>& binds) {
+  const std::string key = socket_key(server.line->word(server.line->word(0) == "server" ? 2 : 3));
+  return server.is_foreign() && key.find_first_of("/@") == std::string::npos && !binds.contains(key);
+}
+
+CandidateBackend candidate_of(const ReviewedBackend& backend, const std::set<std::string>& binds) {
+  CandidateBackend out{backend.section->name};
+  bool has_others = false;
+  for (const ServerLine& server : backend.servers) {
+    out.has_servers |= leads_to_a_worker(server, binds);
+    out.is_prepared |= !server.is_foreign();
+    has_others |= server.shares_load();
+  }
+  for (const ConfigLine& line : backend.section->lines) {
+    out.is_prepared |= is_one_of(line.word(0), "balance default-server cookie http-check tcp-check stick") ||
+                       line.starts_with("option httpchk") || line.mentions("lua.shoal_hold");
+  }
+  out.is_prepared &= !has_others;
+  return out;
+}
+
 }  // namespace
+
+std::vector<CandidateBackend> candidate_backends(const Configuration& config, const SidecarUse& sidecar) {
+  if (inherits_too_much(config)) return {};
+  ConfigReview review(config, sidecar);
+  review.read_backends();
+  std::set<std::string> binds;
+  for (const ConfigSection& section : config.sections()) {
+    for (const ConfigLine* bind : config.find_all(section, "bind")) binds.insert(socket_key(bind->word(1)));
+  }
+  std::vector<CandidateBackend> out;
+  for (const ReviewedBackend& backend : review.backends) {
+    const ConfigSection& section = *backend.section;
+    if (config.find(section, "disabled") != nullptr || is_one_of(review.value(section, "mode"), "log spop")) continue;
+    CandidateBackend candidate = candidate_of(backend, binds);
+    const ConfigLine* const page = config.find(section, "errorfile 503");
+    const bool waits = backend.servers.empty() && review.forwards_requests(backend) &&
+                       (page == nullptr || !section.has(*page)) && !review.routes_elsewhere(section);
+    if (waits || candidate.has_servers || candidate.is_prepared) out.push_back(std::move(candidate));
+  }
+  return out;
+}
 
 std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar) {
   if (config.sections().empty()) return {};
@@ -64,12 +76,15 @@ std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const Si
     return std::move(review.findings);
   }
   review.read_backends();
-  review_process(review);
+  review_options(review);
   review_servers(review);
+  review_persistence(review);
   review_hand_over(review);
   review_routing(review);
-  review_hold(review);
+  review_process(review);
   review_retries(review);
+  review_hold(review);
+  review_old_process(review);
   return std::move(review.findings);
 }
 

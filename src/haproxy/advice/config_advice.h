@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "haproxy/config/config_edit.h"
 #include "haproxy/config/config_reader.h"
 
 namespace shoal::haproxy {
@@ -19,8 +20,14 @@ struct ConfigAdvice {
   std::string backend;   // Empty if it is about no single backend.
   std::string seen;
   std::string_view matters;
-  std::string fix;
+  std::string fix;                 // The edits in words, and then the note.
+  std::string note;                // What a person has to decide, or to know about the edits.
   bool can_crash_haproxy = false;  // In the releases that have Traits::fault.
+  std::vector<ConfigEdit> edits;
+  std::vector<SettingEdit> settings;
+  bool creates_hold_script = false;
+
+  [[nodiscard]] bool has_edits() const { return !edits.empty() || !settings.empty() || creates_hold_script; }
 };
 
 /// A backend that has tasks, or that the settings name.
@@ -33,6 +40,8 @@ struct BackendUse {
   std::uint16_t weight_max = 0;
   bool options_are_built_in = true;  // Nobody has set server_options, so they override nothing on purpose.
   bool has_restarted_task = false;   // One has been added while the server of its last start had the same address.
+  bool replaces_servers = false;     // Tasks are yet to come, in place of its `server` lines.
+  bool may_use_slots = true;         // Its method is not "dynamic".
 };
 
 struct SidecarUse {
@@ -44,7 +53,26 @@ struct SidecarUse {
   bool reloads_for_changes = false;  // The mode is reload or render.
   std::vector<std::string> adopt;
   std::vector<BackendUse> backends;
+  bool reads_config = true;  // False: only `shoal doctor` can.
+  bool has_lua = true;
+  std::string hold_script = "/usr/share/shoal/hold.lua";  // Where it is, or is to be.
+  bool has_hold_script = true;
+  std::string old_hold_script;   // One from an earlier release.
+  std::string socket;            // haproxy.socket, if it is to be looked for in the configuration.
+  bool is_socket_given = false;  // It is not the default.
+  std::string default_backend;   // What the settings should name, and do not.
 };
+
+/// The line that loads hold.lua, or null.
+[[nodiscard]] const ConfigLine* hold_script_line(const Configuration& config);
+
+/// A backend that tasks could fill.
+struct CandidateBackend {
+  std::string name;
+  bool has_servers = false;  // Static ones, on the network.
+  bool is_prepared = false;  // It has none, but slots, a hold, or lines that say how to choose or check them.
+};
+[[nodiscard]] std::vector<CandidateBackend> candidate_backends(const Configuration& config, const SidecarUse& sidecar);
 
 /// A backend of `sidecar` that the configuration lacks is skipped.
 [[nodiscard]] std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const SidecarUse& sidecar);

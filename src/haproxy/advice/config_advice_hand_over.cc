@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "haproxy/advice/config_review.h"
+#include "haproxy/advice/hand_over_socket.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
@@ -11,43 +12,37 @@ namespace {
 constexpr std::string_view kBackendHeader = "Shoal-Backend";
 constexpr const char* kLostAtReloads = "requests fail when one reload quickly follows another";
 constexpr const char* kMisroutedAtReloads = "when one reload quickly follows another, requests reach another service";
-constexpr const char* kOwnSocket =
-    "give each backend a socket and a frontend of its own, or use the one `frontend next` of packaging/haproxy.cfg";
 
-constexpr AdviceText kNoHandOverServer = {
-    Severity::kWarning, "the backend %0 has the rules of the hand-over, but no `use-server next` and `server next`",
-    kLostAtReloads, "copy these two lines from the backend in packaging/haproxy.cfg"};
 constexpr AdviceText kHandOverHasWeight = {Severity::kError, "`server %1` of the backend %0 has a `weight`",
-                                           "ordinary requests loop through the hand-over", "add `weight 0`"};
-constexpr AdviceText kNobodyListens = {Severity::kError,
-                                       "`server %1` of the backend %0 leads to %2, which no `bind` has", kLostAtReloads,
-                                       "write a frontend with `bind %2 accept-proxy` and `default_backend %0`"};
+                                           "ordinary requests loop through the hand-over"};
+constexpr AdviceText kNobodyListens = {
+    Severity::kError, "`server %1` of the backend %0 leads to %2, which no `bind` has", kLostAtReloads};
 constexpr AdviceText kOutsideChroot = {
-    Severity::kError, "`server %1` of the backend %0 cannot reach %2 from within the `chroot`", kLostAtReloads,
-    "write `bind unix@%3/next-%0.sock user haproxy mode 600 accept-proxy` in %4, and `unix@/next-%0.sock` here"};
-constexpr AdviceText kNotPermitted = {
-    Severity::kWarning, "`server %1` of the backend %0 may not connect to %2 as the `user` of `global`", kLostAtReloads,
-    "add `%3` to the `bind` at %4, and restart HAProxy: a reload keeps the socket as it is"};
-constexpr AdviceText kSharedSocket = {Severity::kError,
-                                      "`server %1` of the backend %0 leads to %2, which both %3 and %4 `bind`",
-                                      kMisroutedAtReloads, kOwnSocket};
+    Severity::kError, "`server %1` of the backend %0 cannot reach %2 from within the `chroot`", kLostAtReloads};
+constexpr AdviceText kNotPermitted = {Severity::kWarning,
+                                      "`server %1` of the backend %0 may not connect to %2 as the `user` of `global`",
+                                      kLostAtReloads};
+constexpr AdviceText kSharedSocket = {
+    Severity::kError, "`server %1` of the backend %0 leads to %2, which both %3 and %4 `bind`", kMisroutedAtReloads,
+    "give each of the two a socket of its own, or remove them with the hand-over's lines: `shoal doctor --diff` writes "
+    "it anew"};
 constexpr AdviceText kLeadsElsewhere = {
     Severity::kError, "`server %1` of the backend %0 leads through %2 and the frontend %3 to the backend %4",
-    kMisroutedAtReloads, kOwnSocket};
+    kMisroutedAtReloads};
 constexpr AdviceText kLeadsNowhere = {
     Severity::kError, "`server %1` of the backend %0 leads to the frontend %2, which does not route back",
-    kLostAtReloads, "write `default_backend %0` there"};
+    kLostAtReloads};
 constexpr AdviceText kHeaderNotSet = {
     Severity::kError, "`server %1` of the backend %0 leads to the frontend %2 without setting Shoal-Backend",
-    "when one reload quickly follows another, requests fail, or reach the backend that the client names",
-    "write `backend %0 from shoal-http` and `use-server %1 if { var(txn.shoal_next) -m found }` as in "
-    "packaging/haproxy.cfg; a TCP backend needs a socket of its own"};
+    "when one reload quickly follows another, requests fail, or reach the backend that the client names"};
 constexpr AdviceText kOpenToClients = {
     Severity::kError, "the frontend %0 routes by the header Shoal-Backend and has the `bind` %1",
     "a client that connects there can choose any backend", "keep one `bind` there, on a UNIX socket or 127.0.0.1"};
-constexpr AdviceText kHandOverMismatch = {Severity::kError,
-                                          "`server %1` of the backend %0 has `%2`, which its frontend %3 cannot answer",
-                                          kLostAtReloads, "add `%4`"};
+constexpr AdviceText kFallsToDefault = {
+    Severity::kError, "the frontend %0 has a `default_backend`, and no `force-be-switch`",
+    "a request that is handed over for a disabled or unpublished backend reaches another service"};
+constexpr AdviceText kHandOverMismatch = {
+    Severity::kError, "`server %1` of the backend %0 has `%2`, which its frontend %3 cannot answer", kLostAtReloads};
 
 struct Listener {
   const ConfigSection* frontend = nullptr;
@@ -62,23 +57,6 @@ struct FrontendRoutes {
   bool expects_proxy = false;  // By a rule instead of `accept-proxy`.
   std::set<std::string_view> backends;
 };
-
-/// One spelling for each socket: a path, `abns@NAME`, or HOST:PORT with no host for loopback and wildcards.
-std::string socket_key(std::string_view address, std::string_view root = {}) {
-  for (const std::string_view family : {"unix@", "uxst@", "ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@"}) {
-    if (address.starts_with(family)) address.remove_prefix(family.size());
-  }
-  const std::size_t colon = address.rfind(':');
-  if (!address.starts_with('/') && colon != std::string_view::npos) {
-    const bool is_local = is_one_of(address.substr(0, colon), "* 0.0.0.0 127.0.0.1 localhost :: [::] ::1 [::1]");
-    return std::string(address.substr(is_local ? colon : 0));
-  }
-  if (address.find('@') != std::string_view::npos) return std::string(address);
-  std::string path(root);
-  path.append(root.empty() ? "" : "/").append(address);
-  path.erase(std::unique(path.begin(), path.end(), [](char a, char b) { return a == '/' && b == '/'; }), path.end());
-  return path.starts_with("/var/run/") ? path.substr(4) : path;
-}
 
 /// On a UNIX socket or on loopback.
 bool is_private(const ConfigLine& bind) {
@@ -107,13 +85,14 @@ class HandOverReview {
     const std::string_view address = server.line->word(2);
     const std::string key = socket_key(address, chroot_ == nullptr ? "" : chroot_->word(1));
     is_certain_ = true;
-    if (server.weight > 0) report(kHandOverHasWeight, backend, server, {name});
+    if (server.weight > 0) report(kHandOverHasWeight, backend, server, {name}).append(*server.line, "weight 0");
     auto found = listeners_.find(key);
     const bool is_reachable = found != listeners_.end();
     if (!is_reachable) found = listeners_.find(socket_key(address));
     if (found == listeners_.end()) {
       const bool is_local = key.starts_with('/') || key.starts_with(':') || key.starts_with("abns");
-      if (is_local && review_.config.unresolved().empty()) report(kNobodyListens, backend, server, {name, address});
+      if (is_local && review_.config.unresolved().empty())
+        start_anew(report(kNobodyListens, backend, server, {name, address}), server);
       return;
     }
     const Listener& listener = found->second;
@@ -123,26 +102,40 @@ class HandOverReview {
     is_certain_ = frontend.is_certain && listener.bind->is_certain;
     if (!is_reachable) {
       is_certain_ &= chroot_->is_certain;
-      report(kOutsideChroot, backend, server, {name, address, chroot_->word(1), frontend.name});
+      const HandOverSocket socket(review_, frontend.name);
+      Fix fix = report(kOutsideChroot, backend, server, {name, address});
+      fix.replace_word(*listener.bind, 1, socket.bind).replace_word(*server.line, 2, socket.server);
+      if (!socket.note.empty()) fix.note(socket.note);
     } else if (key.starts_with('/') && !user_may_connect(*listener.bind)) {
-      report(kNotPermitted, backend, server, {name, address, user_->text(), review_.config.location(*listener.bind)});
+      report(kNotPermitted, backend, server, {name, address})
+          .append(*listener.bind, concat({user_->word(0), " ", config_word(user_->word(1))}))
+          .note("restart HAProxy: a reload keeps the socket as it is");
     }
     if (listener.rival != nullptr) {
       is_certain_ &= listener.rival->is_certain;
-      return report(kSharedSocket, backend, server, {name, address, frontend.name, listener.rival->name});
+      report(kSharedSocket, backend, server, {name, address, frontend.name, listener.rival->name});
+      return;
     }
     const FrontendRoutes& routes = routes_of(frontend, *listener.bind);
     check_protocol(backend, server, listener, routes);
     if (routes.reads_header) {
-      if (!sets_header(backend, *server.chosen_by)) report(kHeaderNotSet, backend, server, {name, frontend.name});
+      if (!sets_header(backend, *server.chosen_by))
+        start_anew(report(kHeaderNotSet, backend, server, {name, frontend.name}), server);
     } else if (routes.backends.empty() && !routes.is_computed) {
-      report(kLeadsNowhere, backend, server, {name, frontend.name});
+      start_anew(report(kLeadsNowhere, backend, server, {name, frontend.name}), server);
     } else if (!routes.is_computed && !routes.backends.contains(section.name)) {
-      report(kLeadsElsewhere, backend, server, {name, address, frontend.name, *routes.backends.begin()});
+      start_anew(report(kLeadsElsewhere, backend, server, {name, address, frontend.name, *routes.backends.begin()}),
+                 server);
     }
   }
 
  private:
+  static void start_anew(Fix fix, const ServerLine& server) {
+    fix.remove(*server.line)
+        .remove(*server.chosen_by)
+        .note("`shoal doctor --diff` writes a new hand-over in their place");
+  }
+
   void add_listeners(const ConfigSection& frontend, const ConfigLine& bind) {
     const std::string_view prefix = unix_bind_ == nullptr ? "" : word_after(*unix_bind_, "prefix");
     for (std::string_view rest = bind.word(1); !rest.empty();) {
@@ -182,6 +175,10 @@ class HandOverReview {
     const ConfigLine* const fallback = review_.config.find(frontend, "default_backend");
     if (!is_decided && fallback != nullptr) routes.backends.insert(fallback->word(1));
     if (!is_decided && fallback == nullptr && frontend.is_backend()) routes.backends.insert(frontend.name);
+    if (routes.reads_header && fallback != nullptr && review_.is_at_least({3, 4}) &&
+        review_.config.find(frontend, "force-be-switch") == nullptr) {
+      review_.report(kFallsToDefault, frontend, frontend.header).write(frontend, "force-be-switch if TRUE");
+    }
     for (const ConfigLine* bind : review_.config.find_all(frontend, "bind")) {
       if (!routes.reads_header || (bind == &hand_over_bind && is_private(*bind))) continue;
       review_.report(kOpenToClients, frontend, *bind, {bind->word(1)});
@@ -201,24 +198,25 @@ class HandOverReview {
   /// Most of these come from `default-server`, which applies to this server too.
   void check_protocol(const ReviewedBackend& backend, const ServerLine& server, const Listener& listener,
                       const FrontendRoutes& routes) {
-    const auto mismatch = [&](std::string_view has, std::string_view fix) {
-      report(kHandOverMismatch, backend, server, {server.line->word(1), has, listener.frontend->name, fix});
+    const auto mismatch = [&](std::string_view has) {
+      return report(kHandOverMismatch, backend, server, {server.line->word(1), has, listener.frontend->name});
     };
     const std::vector<std::string>& bind = listener.bind->words;
-    if (server.words.has("ssl") && std::find(bind.begin(), bind.end(), "ssl") == bind.end()) mismatch("ssl", "no-ssl");
+    if (server.words.has("ssl") && std::find(bind.begin(), bind.end(), "ssl") == bind.end())
+      mismatch("ssl").append(*server.line, "no-ssl");
     if (server.words.has("check") && routes.reads_header &&
         review_.config.find(*backend.section, "option httpchk") != nullptr) {
-      mismatch("check", "no-check");
+      mismatch("check").append(*server.line, "no-check");
     }
     if (server.line->mentions("send-proxy") && !listener.bind->mentions("accept-proxy") && !routes.expects_proxy) {
-      mismatch("send-proxy-v2", "accept-proxy` to the `bind");
+      mismatch("send-proxy-v2").append(*listener.bind, "accept-proxy");
     }
   }
 
-  void report(AdviceText text, const ReviewedBackend& backend, const ServerLine& server,
-              std::initializer_list<std::string_view> arguments) {
+  Fix report(AdviceText text, const ReviewedBackend& backend, const ServerLine& server,
+             std::initializer_list<std::string_view> arguments) {
     if (!is_certain_) text.severity = Severity::kWarning;
-    review_.report(text, *backend.section, *server.line, arguments);
+    return review_.report(text, *backend.section, *server.line, arguments);
   }
 
   ConfigReview& review_;
@@ -235,15 +233,8 @@ class HandOverReview {
 void review_hand_over(ConfigReview& review) {
   HandOverReview hand_over(review);
   for (ReviewedBackend& backend : review.backends) {
-    bool has_server = false;
     for (const ServerLine& server : backend.servers) {
-      if (server.kind != ServerLine::Kind::kHandOver) continue;
-      has_server = true;
-      hand_over.check(backend, server);
-    }
-    if (has_server || !backend.is_empty_at_start) continue;
-    if (review.config.find(*backend.section, "http-request set-var(txn.shoal_next)") != nullptr) {
-      review.report(kNoHandOverServer, *backend.section, backend.section->header);
+      if (server.kind == ServerLine::Kind::kHandOver) hand_over.check(backend, server);
     }
   }
 }

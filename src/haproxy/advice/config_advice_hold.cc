@@ -1,158 +1,288 @@
-// Findings about the moment after a start or reload in which HAProxy has none of shoal's servers.
+// Findings about the moment after a start or reload in which HAProxy has none of shoal's servers, or only some.
+#include <algorithm>
 #include <utility>
 
 #include "haproxy/advice/config_review.h"
-#include "haproxy/words.h"
+#include "haproxy/advice/server_counts.h"
+#include "haproxy/advice/shipped_rules.h"
+#include "haproxy/config/config_words.h"
+#include "haproxy/faults.h"
 
 namespace shoal::haproxy {
 namespace {
 
 constexpr const char* kEmptyAfterReload =
     "for a few milliseconds after each start and reload HAProxy has no servers there, and requests fail";
-constexpr const char* kNotWrittenYet =
-    "requests fail when HAProxy starts from a file that has no servers yet, until shoal has added them";
+constexpr const char* kClientsStray = "right after a reload a client can reach another server than its own";
+constexpr const char* kHeldWithoutSidecar = "while no sidecar runs, requests then wait in the first 5 s after a reload";
 constexpr AdviceText kNoHold = {
-    Severity::kError, "the backend %0 has no hold, the rule that makes requests wait for a server", kEmptyAfterReload,
-    "write `lua-load /usr/share/shoal/hold.lua` into `global`, and into the backend `%1 "
-    "lua.shoal_hold if { nbsrv le 1 } "
-    "{ be_conn_free eq 0 } !{ stopping } { be_conn lt 1000 }`"};
-constexpr AdviceText kNoInspectDelay = {Severity::kError,
-                                        "the hold in %0 cannot wait without `tcp-request inspect-delay`",
-                                        kEmptyAfterReload, "write `tcp-request inspect-delay 6s` above it"};
+    Severity::kError, "the backend %0 has no hold, the rule that makes requests wait for a server", kEmptyAfterReload};
+constexpr AdviceText kNoHoldUntilWritten = {
+    Severity::kWarning, kNoHold.seen,
+    "requests fail when HAProxy starts from a file that has no servers yet, until shoal has added them"};
+constexpr AdviceText kHoldEndsEarly = {
+    Severity::kWarning, "the backend %0 has persistence by `%1`, and its hold ends at the first restored server",
+    kClientsStray};
+constexpr AdviceText kOldHoldScript = {
+    Severity::kWarning, "%1 is from an earlier release, and ends the hold at the first server", kClientsStray};
+constexpr AdviceText kNoInspectDelay = {
+    Severity::kError, "the hold in %0 cannot wait without `tcp-request inspect-delay`", kEmptyAfterReload};
 constexpr AdviceText kBackupAnswers = {
     Severity::kError, "the backend %0 has the `backup` server %1",
-    "it gets all requests after each start and reload, until shoal has added its servers again",
-    "move it into a backend `sorry`, and write into the frontend `%2 lua.shoal_hold_at_start %0 if { nbsrv(%0) lt 1 } "
-    "!{ stopping }` and `use_backend sorry if { nbsrv(%0) lt 1 } !{ stopping }`"};
+    "it gets all requests after each start and reload, until shoal has added its servers again"};
+constexpr AdviceText kBackupIsReplaced = {Severity::kWarning, "the `server` %1 of the backend %0 is a `backup`",
+                                          "a task in its place would get its share of all requests",
+                                          "set `task.backup = true` for that task, or keep the line"};
+constexpr AdviceText kStaticServerRebinds = {
+    Severity::kWarning, "the backend %0 has persistence by `%2`, and the static `server` %1 beside shoal's",
+    "right after a reload only that server exists, so clients move to it"};
 constexpr AdviceText kCountsTooEarly = {
     Severity::kError, "`%1` in %0 depends on `%2` of the backend %3, and no hold comes before it",
-    "after each start and reload the backend looks empty until shoal has added its servers again",
-    "write `%4 lua.shoal_hold_at_start %3 if { nbsrv(%3) lt 1 } !{ stopping }` as the first rule there"};
+    "after each start and reload the backend looks empty until shoal has added its servers again"};
+constexpr AdviceText kCountsNoneAtStop = {Severity::kWarning,
+                                          "`%1` in %0 depends on `nbsrv`, which is 0 in a stopping HAProxy %2",
+                                          "after a reload the backend looks empty to the clients of the old process"};
 
-constexpr const char* kHttpRule = "http-request";
-constexpr const char* kTcpRule = "tcp-request content";
-constexpr const char* kTcpRuleWithDelay = "tcp-request inspect-delay 6s` and `tcp-request content";
+/// The first rule of a section that waits for a backend.
+struct Hold {
+  std::pair<Stage, std::size_t> position;
+  const ConfigLine* line = nullptr;
+};
+using Holds = std::map<std::string_view, Hold>;
 
-/// A sample fetch that counts the servers of a backend, or their free connections.
-struct ServerCount {
-  std::string_view fetch;
-  std::string_view backend;
+/// The holds of one section, and the rules that need one.
+class SectionHolds {
+ public:
+  SectionHolds(ConfigReview& review, const ConfigSection& section)
+      : review_(review),
+        section_(section),
+        lines_(review.lines_of(section)),
+        is_http_(review.value(section, "mode") == "http"),
+        has_delay_(review.config.find(section, "tcp-request inspect-delay") != nullptr),
+        keeps_idle_clients_(is_http_ && review.config.find(section, "option idle-close-on-response") != nullptr) {}
+
+  /// `first_empty`: one of the backends that are empty at the start, or null.
+  Holds check(const ReviewedBackend* first_empty) {
+    find_holds();
+    for (const CountingRule& rule : counting_rules(review_, section_, lines_)) {
+      // The sidecar ends a hold when it has restored all backends, so that any one stands for a computed name.
+      const ReviewedBackend* const backend = rule.count.backend != nullptr ? rule.count.backend : first_empty;
+      if (backend != nullptr && backend->is_empty_at_start) check_at_start(rule, backend->section->name);
+      if (rule.count.fetch == "nbsrv" && counts_no_servers_while_stopping(review_.sidecar.version)) check_at_stop(rule);
+    }
+    return std::move(holds_);
+  }
+
+ private:
+  /// The backend that the rule waits for; empty if it is no hold.
+  std::string_view held_backend(const ConfigLine& line, std::size_t action) {
+    if (line.word(action) == "lua.shoal_hold") return section_.name;
+    if (line.word(action) == "lua.shoal_hold_at_start") return line.word(action + 1);
+    if (line.word(action) != "pause") return {};
+    const std::vector<ServerCount> counts = counts_in(review_, section_, line);
+    return counts.empty() || counts[0].backend == nullptr ? std::string_view() : counts[0].backend->section->name;
+  }
+
+  void find_holds() {
+    std::set<Stage> ended;  // By a rule that lets some requests skip those below.
+    for (std::size_t i = 0; i < lines_.size(); ++i) {
+      const ConfigLine& line = *lines_[i];
+      const Stage stage = stage_of(line);
+      if (ended.contains(stage) || (stage != Stage::kContent && (stage != Stage::kRequest || !is_http_))) continue;
+      const std::size_t action = stage == Stage::kContent ? 2 : 1;
+      if ((line.word(action) == "allow" || line.word(action) == "accept") && !line.mentions("txn.shoal_backend"))
+        ended.insert(stage);
+      const std::string_view backend = held_backend(line, action);
+      if (backend.empty()) continue;
+      if (stage == Stage::kContent && !std::exchange(has_delay_, true)) {
+        review_.report(kNoInspectDelay, section_, line).write(section_, "tcp-request inspect-delay 6s");
+      }
+      add_hold(backend, {{stage, i + 1}, &line});
+    }
+  }
+
+  void add_hold(std::string_view backend, const Hold& hold) {
+    Hold& first = holds_.emplace(backend, hold).first->second;
+    if (hold.position < first.position) first = hold;
+  }
+
+  static std::string_view rule_name(const ConfigLine& line) {
+    return stage_of(line) == Stage::kMonitor ? "monitor fail" : line.word(0);
+  }
+
+  void check_at_start(const CountingRule& rule, std::string_view backend) {
+    const ConfigLine& line = *lines_[rule.index];
+    const Stage stage = stage_of(line);
+    const auto hold = rule.count.backend == nullptr ? holds_.begin() : holds_.find(backend);
+    if (hold != holds_.end() && hold->second.position <= std::pair(stage, rule.index)) return;
+    Fix fix = review_.report(
+        kCountsTooEarly, section_, line,
+        {rule_name(line), rule.count.fetch, rule.count.backend != nullptr ? backend : "that it computes"});
+    if (stage == Stage::kConnection) {
+      fix.note("make it a `tcp-request content` rule: nothing can wait before that");
+      return;
+    }
+    const Stage hold_stage = is_http_ && stage >= Stage::kRequest ? Stage::kRequest : Stage::kContent;
+    write_hold(review_, fix, review_.owner_of(line, section_), {hold_stage, backend, has_delay_});
+    add_hold(backend, {{hold_stage, 0}, nullptr});
+  }
+
+  void check_at_stop(const CountingRule& rule) {
+    const ConfigLine& line = *lines_[rule.index];
+    const ServerCount& count = rule.count;
+    if (!keeps_idle_clients_ || stage_of(line) == Stage::kConnection || stage_of(line) == Stage::kMonitor) return;
+    if (line.mentions("stopping") || count.line->mentions("stopping")) return;
+    if (count.backend == nullptr) {
+      if (!section_.is_frontend()) return;
+      review_.report(kCountsNoneAtStop, section_, line, {rule_name(line), review_.sidecar.version})
+          .write_instead(section_, review_.config.find(section_, "option idle-close-on-response"),
+                         "no option idle-close-on-response")
+          .note(
+              "a reload then closes idle connections at once, and a request that is just arriving can still go wrong: "
+              "update HAProxy");
+      keeps_idle_clients_ = false;
+      return;
+    }
+    // be_conn_free still sees the servers. The variable is 0 until the process stops.
+    const std::string& backend = count.backend->section->name;
+    std::string variable = "txn.shoal_stopping_";
+    for (const char c : backend) variable += is_in_variable_name(c) ? c : '.';
+    Fix fix = review_.report(kCountsNoneAtStop, section_, line, {rule_name(line), review_.sidecar.version});
+    fix.write(review_.owner_of(line, section_),
+              concat({"tcp-request content set-var(", variable, ") int(0)\ntcp-request content set-var(", variable,
+                      ") int(1000) if { stopping } !{ be_conn_free(", backend, ") eq 0 }"}));
+    const std::string corrected = concat({count.text, ",add(", variable, ")"});
+    const std::vector<std::string>& words = count.line->words;
+    const bool is_bare = count.text == count.fetch && std::find(words.begin(), words.end(), count.text) != words.end();
+    is_bare ? fix.replace(*count.line, count.text, 0, corrected) : fix.replace_text(*count.line, count.text, corrected);
+  }
+
+  ConfigReview& review_;
+  const ConfigSection& section_;
+  const std::vector<const ConfigLine*> lines_;
+  const bool is_http_;
+  bool has_delay_;
+  bool keeps_idle_clients_;
+  Holds holds_;
 };
 
-/// The first of the line's counts that is about a backend that starts empty; no fetch if there is none.
-ServerCount find_server_count(ConfigReview& review, const ConfigSection& section, const ConfigLine& line) {
-  for (const std::string_view word : line.words) {
-    const std::size_t open = word.find('(');
-    ServerCount count{word.substr(0, open), section.name};
-    if (!is_one_of(count.fetch, "nbsrv connslots be_conn_free")) continue;
-    if (open != std::string_view::npos) count.backend = word.substr(open + 1, word.find(')') - open - 1);
-    const ReviewedBackend* const backend = review.backend(count.backend);
-    if (backend != nullptr && backend->is_empty_at_start) return count;
+/// The keyword by which clients have their own server across reloads; empty if there is none.
+std::string_view persistence_of(const ConfigReview& review, const ReviewedBackend& backend) {
+  const ConfigSection& section = *backend.section;
+  if (review.sidecar.writes_file || (backend.uses_slots && review.loads_state(section))) return {};
+  if (backend.is_http && review.config.find(section, "cookie") != nullptr) return "cookie";
+  const ConfigLine* const table = review.config.find(section, "stick-table");
+  // Without `peers` a reload empties the table anyway.
+  if (review.config.find(section, "stick") != nullptr && (table == nullptr || !word_after(*table, "peers").empty()))
+    return "stick";
+  const std::string balance = review.value(section, "balance");
+  for (const char* hash : {"source", "uri", "url_param", "hdr", "rdp-cookie", "hash"}) {
+    if (balance.starts_with(hash)) return "balance";
   }
   return {};
 }
 
-/// The backend that the rule waits for; empty if it is no hold.
-std::string_view held_backend(ConfigReview& review, const ConfigSection& section, const ConfigLine& line) {
-  const std::size_t action = line.starts_with(kTcpRule) ? 2 : 1;
-  if (action == 1 && line.word(0) != kHttpRule) return {};
-  if (line.word(action) == "lua.shoal_hold") return section.name;
-  if (line.word(action) == "lua.shoal_hold_at_start") return line.word(action + 1);
-  return line.word(action) == "pause" ? find_server_count(review, section, line).backend : std::string_view();
+bool is_static_backup(const ServerLine& server) {
+  return server.is_foreign() && server.weight > 0 && server.words.has("backup") && !server.words.has("disabled");
 }
 
-/// When HAProxy evaluates a rule that decides where a request goes or whether it is answered; 0 for other lines.
-int stage_of(const ConfigLine& line) {
-  constexpr std::string_view kFinalActions = "deny reject return redirect tarpit silent-drop use-service";
-  if (line.starts_with(kTcpRule)) return is_one_of(line.word(2), kFinalActions) ? 1 : 0;
-  if (line.starts_with("monitor fail")) return 2;
-  if (line.word(0) == kHttpRule) return is_one_of(line.word(1), kFinalActions) ? 3 : 0;
-  return is_one_of(line.word(0), "redirect use_backend use-server") ? 4 : 0;
-}
-
-/// For each backend that a section's rules wait for, the first such rule: its stage and line.
-using Holds = std::map<std::string_view, std::pair<int, std::size_t>>;
-
-Holds find_holds(ConfigReview& review, const ConfigSection& section, const std::vector<const ConfigLine*>& lines) {
-  Holds holds;
-  const bool is_http = review.value(section, "mode") == "http";
-  bool lacks_delay = review.config.find(section, "tcp-request inspect-delay") == nullptr;
-  for (std::size_t i = 0; i < lines.size(); ++i) {
-    const std::string_view backend = held_backend(review, section, *lines[i]);
-    const bool is_tcp_rule = lines[i]->starts_with(kTcpRule);
-    if (backend.empty() || (!is_tcp_rule && !is_http)) continue;
-    if (is_tcp_rule && std::exchange(lacks_delay, false)) review.report(kNoInspectDelay, section, *lines[i]);
-    const std::pair<int, std::size_t> position{is_tcp_rule ? 1 : 3, i};
-    auto& first = holds.emplace(backend, position).first->second;
-    first = std::min(first, position);
-  }
-  return holds;
-}
-
-void review_server_counts(ConfigReview& review, const ConfigSection& section,
-                          const std::vector<const ConfigLine*>& lines, const Holds& holds) {
-  const bool is_http = review.value(section, "mode") == "http";
-  std::map<std::string_view, ServerCount> acls;
-  for (std::size_t i = 0; i < lines.size(); ++i) {
-    const ConfigLine& line = *lines[i];
-    const int stage = stage_of(line);
-    if (stage == 0 && line.word(0) != "acl") continue;
-    ServerCount count = find_server_count(review, section, line);
-    if (stage == 0) {
-      if (!count.fetch.empty()) acls[line.word(1)] = count;
-      continue;
-    }
-    if (line.word(0) == "use-server" && line.mentions("stopping")) continue;  // The hand-over.
-    bool is_condition = false;
-    for (const std::string_view word : line.words) {
-      const auto acl = acls.find(word.substr(word.starts_with('!') ? 1 : 0));
-      if (is_condition && acl != acls.end()) count = acl->second;
-      is_condition |= word == "if" || word == "unless";
-    }
-    const auto hold = holds.find(count.backend);
-    if (count.fetch.empty() || (hold != holds.end() && hold->second < std::pair(stage, i))) continue;
-    review.report(kCountsTooEarly, section, line,
-                  {stage == 2 ? "monitor fail" : line.word(0), count.fetch, count.backend,
-                   is_http && stage > 2 ? kHttpRule : kTcpRuleWithDelay});
-  }
-}
-
-void review_empty_backend(ConfigReview& review, const ReviewedBackend& backend, const std::vector<Holds>& holds) {
-  const ConfigSection& section = *backend.section;
-  const auto holds_in = [&](const ConfigSection* at) {
-    return holds[at - review.config.sections().data()].contains(section.name);
-  };
-  bool is_held_by_frontends = !backend.frontends.empty();
-  for (const ConfigSection* frontend : backend.frontends) is_held_by_frontends &= holds_in(frontend);
-  const std::string_view rule = backend.is_http ? kHttpRule : kTcpRuleWithDelay;
+/// A static server that would take the requests of shoal's until they are restored, or null.
+const ServerLine* find_stand_in(const ConfigReview& review, const ReviewedBackend& backend) {
+  const bool has_bound_clients = !backend.is_empty_at_start && !persistence_of(review, backend).empty();
   for (const ServerLine& server : backend.servers) {
-    if (!backend.is_empty_at_start || !server.is_foreign() || !server.words.has("backup") ||
-        server.words.has("disabled"))
-      continue;
-    if (server.weight > 0) return review.report(kBackupAnswers, section, *server.line, {server.line->word(1), rule});
+    if (backend.is_empty_at_start && is_static_backup(server)) return &server;
+    if (has_bound_clients && server.kind == ServerLine::Kind::kStatic && server.shares_load()) return &server;
   }
-  // Rules do not run for the connections of SPOE, Lua or the log.
-  const bool gets_requests = backend.is_http || !backend.frontends.empty() || !review.dynamic_frontends.empty();
-  if (!gets_requests || holds_in(&section) || is_held_by_frontends) return;
-  const AdviceText until_written = {Severity::kWarning, kNoHold.seen, kNotWrittenYet, kNoHold.fix};
-  review.report(backend.is_empty_at_start ? kNoHold : until_written, section, section.header, {rule});
+  return nullptr;
+}
+
+/// The backend's own hold, or that of each frontend that leads to it; none if requests can pass without.
+std::vector<Hold> holds_for(const ConfigReview& review, const ReviewedBackend& backend, const std::vector<Holds>& all) {
+  std::vector<Hold> out;
+  const auto add = [&](const ConfigSection* section) {
+    const Holds& holds = all[section - review.config.sections().data()];
+    const auto found = holds.find(backend.section->name);
+    if (found != holds.end()) out.push_back(found->second);
+    return found != holds.end();
+  };
+  // The hand-over and a computed name lead past the frontends' holds.
+  const bool has_other_ways = backend.hand_over_frontend != nullptr || !review.dynamic_frontends.empty();
+  const bool is_held =
+      add(backend.section) || (!has_other_ways && std::all_of(backend.frontends.begin(), backend.frontends.end(), add));
+  return is_held ? out : std::vector<Hold>();
+}
+
+void complete_hold(const ConfigReview& review, Fix& fix, const ReviewedBackend& backend,
+                   const std::vector<Hold>& holds) {
+  const ConfigSection& section = *backend.section;
+  if (holds.empty()) {
+    // A `listen` section also sees the requests that it answers itself or sends elsewhere.
+    const bool serves_others = review.routes_elsewhere(section) || review.config.find(section, "stats uri") != nullptr;
+    return write_hold(
+        review, fix, section,
+        {backend.is_http ? Stage::kRequest : Stage::kContent, serves_others ? std::string_view(section.name) : "",
+         review.config.find(section, "tcp-request inspect-delay") != nullptr});
+  }
+  for (const Hold& hold : holds) {
+    if (hold.line == nullptr || hold.line->mentions("shoal_hold_until") || word_after(*hold.line, "if").empty())
+      continue;
+    fix.append(*hold.line, hold.line->mentions("at_start") ? concat({"|| ", kIsFilling})
+                                                           : concat({"|| ", kIsFilling, " ", kHasRoom}));
+  }
+  write_steering_variable(review, fix);
+}
+
+void review_backend_hold(ConfigReview& review, const ReviewedBackend& backend, const std::vector<Hold>& holds) {
+  const ConfigSection& section = *backend.section;
+  const std::string_view persistence = persistence_of(review, backend);
+  const auto ends_early = [&](const Hold& hold) {
+    return hold.line != nullptr &&
+           (review.config.find_global(kSteeringLine) == nullptr ||
+            (!hold.line->mentions("shoal_hold_until") && !word_after(*hold.line, "if").empty()));
+  };
+  const bool is_complete = !holds.empty() && std::none_of(holds.begin(), holds.end(), ends_early);
+  if (const ServerLine* const stand_in = find_stand_in(review, backend)) {
+    const std::string_view name = stand_in->line->word(1);
+    if (backend.use->replaces_servers) review.report(kBackupIsReplaced, section, *stand_in->line, {name});
+    if (is_complete && starts_held(review)) return;
+    Fix fix = review.report(backend.is_empty_at_start ? kBackupAnswers : kStaticServerRebinds, section, *stand_in->line,
+                            {name, persistence});
+    complete_hold(review, fix, backend, holds);
+    if (review.findings.back().has_edits()) fix.note(kHeldWithoutSidecar);
+    return;
+  }
+  if (!review.gets_requests(backend) || !(backend.is_empty_at_start || review.sidecar.writes_file)) return;
+  if (!holds.empty() && (is_complete || persistence.empty() || hold_script_line(review.config) == nullptr)) return;
+  const AdviceText& text = !holds.empty() ? kHoldEndsEarly : backend.is_empty_at_start ? kNoHold : kNoHoldUntilWritten;
+  Fix fix = review.report(text, section, section.header, {persistence});
+  complete_hold(review, fix, backend, holds);
 }
 
 }  // namespace
 
 void review_hold(ConfigReview& review) {
+  const ReviewedBackend* first_empty = nullptr;
+  bool needs_all_servers = false;
+  for (const ReviewedBackend& backend : review.backends) {
+    if (backend.use == nullptr) continue;
+    if (first_empty == nullptr && backend.is_empty_at_start) first_empty = &backend;
+    review.must_start_held |= find_stand_in(review, backend) != nullptr;
+    needs_all_servers |= review.must_start_held || !persistence_of(review, backend).empty();
+  }
   std::vector<Holds> holds;
   for (const ConfigSection& section : review.config.sections()) {
-    Holds& own = holds.emplace_back();
-    if (!section.is_frontend() && !section.is_backend()) continue;
-    const std::vector<const ConfigLine*> lines = review.lines_of(section);
-    own = find_holds(review, section, lines);
-    review_server_counts(review, section, lines, own);
+    holds.push_back(section.is_frontend() || section.is_backend() ? SectionHolds(review, section).check(first_empty)
+                                                                  : Holds());
   }
+  if (review.sidecar.reloads_for_changes) return;
   for (const ReviewedBackend& backend : review.backends) {
-    const bool is_written_late =
-        backend.use != nullptr && review.sidecar.writes_file && !review.sidecar.reloads_for_changes;
-    if (backend.is_empty_at_start || is_written_late) review_empty_backend(review, backend, holds);
+    if (backend.use != nullptr) review_backend_hold(review, backend, holds_for(review, backend, holds));
+  }
+  const ConfigLine* const script = hold_script_line(review.config);
+  if (script != nullptr && needs_all_servers && script->word(1) == review.sidecar.old_hold_script) {
+    Fix fix = review.report(kOldHoldScript, *review.config.globals().front(), *script, {script->word(1)});
+    fix.replace_word(*script, 1, config_word(review.sidecar.hold_script));
+    if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
   }
 }
 

@@ -8,18 +8,15 @@ namespace shoal::haproxy {
 namespace {
 
 constexpr AdviceText kNoRedispatch = {Severity::kWarning, "the backend %0 has no `option redispatch`",
-                                      "a request to a dead worker is retried on the same server, and can fail",
-                                      "write `option redispatch 1` into `defaults`", true};
+                                      "a request to a dead worker is retried on the same server, and can fail", nullptr,
+                                      true};
 constexpr AdviceText kNoConnectTimeout = {Severity::kWarning, "the backend %0 has no `timeout connect`",
-                                          "requests to an unresponsive address hang indefinitely",
-                                          "write `timeout connect 1s` into `defaults`"};
-constexpr AdviceText kNoRetryOn = {
-    Severity::kWarning, "the backend %0 has no `retry-on`", "requests in flight on a killed worker fail",
-    "write `retry-on conn-failure empty-response response-timeout` into the backend, and with it `%1`"};
+                                          "requests to an unresponsive address hang indefinitely"};
+constexpr AdviceText kNoRetryOn = {Severity::kWarning, "the backend %0 has no `retry-on`",
+                                   "requests in flight on a killed worker fail"};
 constexpr AdviceText kUnguardedRetry = {
     Severity::kError, "the backend %0 has an unguarded `retry-on`: it repeats %1",
-    "a request that is not idempotent can run several times when a server is slow or dies",
-    "write `%2` as the backend's first `http-request` rule"};
+    "a request that is not idempotent can run several times when a server is slow or dies"};
 
 constexpr std::array kUnsafeMethods = {"POST", "PATCH", "LOCK", "unknown methods"};  // No rule can name the last.
 
@@ -32,26 +29,31 @@ unsigned unguarded_methods(const ConfigReview& review, const ConfigSection& sect
   return bits;
 }
 
-/// It has servers, or waits for them: it is no statistics page and no fixed answer.
-bool forwards_requests(const ConfigReview& review, const ReviewedBackend& backend) {
-  if (backend.use != nullptr || !backend.servers.empty()) return true;
-  for (const char* keyword : {"stats", "redirect", "http-request return", "http-request deny", "http-request redirect",
-                              "http-request use-service", "stick-table"}) {
-    if (review.config.find(*backend.section, keyword) != nullptr) return false;
+void review_redispatch(ConfigReview& review, const ConfigSection& section) {
+  const ConfigLine* last = nullptr;
+  for (const ConfigLine* line : review.lines_of(section)) {
+    if (line->starts_with("option redispatch") || line->starts_with("no option redispatch")) last = line;
   }
-  return true;
+  if (last == nullptr) {
+    review.report(kNoRedispatch, section, section.header).write(section, "option redispatch 1");
+  } else if (last->word(0) == "no" || last->word(2) == "0") {
+    review.report(kNoRedispatch, section, *last)
+        .note("write `option redispatch 1`, unless a client must never change its server");
+  }
 }
 
 void review_missing_retries(ConfigReview& review, const ReviewedBackend& backend) {
   const ConfigSection& section = *backend.section;
-  const auto require = [&](std::string_view keyword, const AdviceText& text) {
-    if (review.config.find(section, keyword) == nullptr) review.report(text, section, section.header, {kRetryGuard});
-  };
-  require("option redispatch", kNoRedispatch);
-  const ConfigLine* const redispatch = review.config.find(section, "option redispatch");
-  if (redispatch != nullptr && redispatch->word(2) == "0") review.report(kNoRedispatch, section, *redispatch);
-  require("timeout connect", kNoConnectTimeout);
-  if (backend.is_http) require("retry-on", kNoRetryOn);
+  if (review.config.find(section, "timeout connect") == nullptr) {
+    review.report(kNoConnectTimeout, section, section.header).write(section, "timeout connect 1s");
+  }
+  if (review.value(section, "retries") == "0") return;
+  review_redispatch(review, section);
+  if (!backend.is_http || review.config.find(section, "retry-on") != nullptr) return;
+  // Not `response-timeout`: whether a slow request may run four times is for the operator to say.
+  Fix fix = review.report(kNoRetryOn, section, section.header);
+  if (unguarded_methods(review, section) != 0) fix.write(section, kRetryGuard);
+  fix.write(section, "retry-on conn-failure empty-response");
 }
 
 }  // namespace
@@ -74,7 +76,7 @@ void review_retries(ConfigReview& review) {
     // A `retry-on` in `defaults` also reaches the backends that have no task.
     const ConfigLine* const retry_on = review.config.find(section, "retry-on");
     if (retry_on == nullptr || !backend.is_http || !repeats_sent_requests(*retry_on)) continue;
-    if (review.value(section, "retries") == "0" || !forwards_requests(review, backend)) continue;
+    if (review.value(section, "retries") == "0" || !review.forwards_requests(backend)) continue;
     // The guard may stand in the backend, or in every frontend that leads to it.
     unsigned by_frontends = backend.frontends.empty() && review.dynamic_frontends.empty() ? ~0U : by_dynamic_frontends;
     for (const ConfigSection* frontend : backend.frontends) by_frontends |= unguarded_in(frontend);
@@ -83,7 +85,7 @@ void review_retries(ConfigReview& review) {
     for (std::size_t i = 0; i < kUnsafeMethods.size(); ++i) {
       if ((unguarded_in(&section) & by_frontends & 1U << i) != 0) add_to_list(methods, kUnsafeMethods[i]);
     }
-    if (!methods.empty()) review.report(kUnguardedRetry, section, *retry_on, {methods, kRetryGuard});
+    if (!methods.empty()) review.report(kUnguardedRetry, section, *retry_on, {methods}).write(section, kRetryGuard);
   }
 }
 

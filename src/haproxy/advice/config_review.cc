@@ -32,6 +32,12 @@ std::string fill_in(std::string_view text, std::string_view name, std::initializ
 
 }  // namespace
 
+std::string concat(std::initializer_list<std::string_view> parts) {
+  std::string out;
+  for (const std::string_view part : parts) out += part;
+  return out;
+}
+
 std::string_view word_after(const ConfigLine& line, std::string_view keyword) {
   for (std::size_t i = line.words.size(); i-- > 0;) {
     if (line.words[i] == keyword) return line.word(i + 1);
@@ -41,12 +47,59 @@ std::string_view word_after(const ConfigLine& line, std::string_view keyword) {
 
 void add_to_list(std::string& list, std::string_view item) { list.append(list.empty() ? "" : ", ").append(item); }
 
+void add_keyword(std::string& list, std::string_view keyword) {
+  add_to_list(list, "`");
+  list.append(keyword).append("`");
+}
+
+std::string config_word(std::string_view text) {
+  if (text.find_first_of(" \t\r\n#'\"\\$") == std::string_view::npos) return std::string(text);
+  std::string out = "\"";
+  for (const char c : text) {
+    if (c == '"' || c == '\\' || c == '\n' || c == '\r') out += '\\';
+    out += c == '\n' ? 'n' : c == '\r' ? 'r' : c;
+  }
+  return out + '"';
+}
+
+std::string_view socket_path(std::string_view address) {
+  if (address.starts_with("unix@") || address.starts_with("uxst@")) return address.substr(5);
+  return address.find('/') != std::string_view::npos && address.find('@') == std::string_view::npos ? address : "";
+}
+
+std::string socket_key(std::string_view address, std::string_view root) {
+  for (const std::string_view family : {"unix@", "uxst@", "ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@"}) {
+    if (address.starts_with(family)) address.remove_prefix(family.size());
+  }
+  const std::size_t colon = address.rfind(':');
+  if (!address.starts_with('/') && colon != std::string_view::npos) {
+    const bool is_local = is_one_of(address.substr(0, colon), "* 0.0.0.0 127.0.0.1 localhost :: [::] ::1 [::1]");
+    return std::string(address.substr(is_local ? colon : 0));
+  }
+  if (address.find('@') != std::string_view::npos) return std::string(address);
+  std::string path(root);
+  path.append(root.empty() ? "" : "/").append(address);
+  path.erase(std::unique(path.begin(), path.end(), [](char a, char b) { return a == '/' && b == '/'; }), path.end());
+  return path.starts_with("/var/run/") ? path.substr(4) : path;
+}
+
+std::uint64_t milliseconds_of(std::string_view time) {
+  const std::string_view unit = time.substr(std::min(time.find_first_not_of("0123456789"), time.size()));
+  const std::uint64_t number = leading_number(time);
+  if (unit == "us") return (number + 999) / 1000;
+  return number * (unit == "d" ? 86'400'000 : unit == "h" ? 3'600'000 : unit == "m" ? 60'000 : unit == "s" ? 1000 : 1);
+}
+
 bool ServerLine::shares_load() const {
   return is_foreign() && weight > 0 && !words.has("backup") && !words.has("disabled");
 }
 
 void ConfigReview::read_backends() {
   for (const ConfigSection& section : config.sections()) {
+    if (first_section_ == nullptr && section.kind != SectionKind::kOther) first_section_ = &section;
+    if (section.kind == SectionKind::kGlobal) {
+      for (const ConfigLine* line : config.find_all(section, "stats socket")) stats_sockets.push_back(line);
+    }
     if (!section.is_backend()) continue;
     index_.emplace(section.name, backends.size());
     ReviewedBackend& backend = backends.emplace_back();
@@ -60,7 +113,14 @@ void ConfigReview::read_backends() {
     ReviewedBackend& backend = backends[found->second];
     backend.use = &use;
     backend.is_empty_at_start = !sidecar.writes_file;
-    for (const ServerLine& server : backend.servers) backend.is_empty_at_start &= !server.shares_load();
+    for (const ServerLine& server : backend.servers) {
+      backend.is_empty_at_start &= use.replaces_servers || !server.shares_load();
+      if (server.kind == ServerLine::Kind::kShoal) backend.in_file = &server;
+    }
+    const bool needs_slots = !has_dynamic_balance(*backend.section) || !traits_of(sidecar.version).dynamic_servers ||
+                             config.find(*backend.section, "option external-check") != nullptr;
+    backend.uses_slots =
+        use.uses_slots || (needs_slots && use.may_use_slots && backend.in_file != nullptr && !sidecar.writes_file);
   }
 }
 
@@ -122,8 +182,53 @@ std::vector<const ConfigLine*> ConfigReview::lines_of(const ConfigSection& secti
   return lines;
 }
 
-void ConfigReview::report(const AdviceText& text, const ConfigSection& section, const ConfigLine& line,
-                          std::initializer_list<std::string_view> arguments) {
+bool ConfigReview::loads_state(const ConfigSection& section) const {
+  return is_one_of(value(section, "load-server-state-from-file"), "global local");
+}
+
+bool ConfigReview::has_dynamic_balance(const ConfigSection& section) const {
+  const std::string balance = value(section, "balance");
+  const std::string algorithm = balance.substr(0, balance.find_first_of(" ("));
+  return algorithm.empty() || algorithm[0] == '$' || is_one_of(algorithm, "roundrobin leastconn random first") ||
+         (algorithm != "static-rr" && value(section, "hash-type").starts_with("consistent"));
+}
+
+bool ConfigReview::forwards_requests(const ReviewedBackend& backend) const {
+  if (backend.use != nullptr || !backend.servers.empty()) return true;
+  for (const char* keyword : {"stats", "redirect", "http-request return", "http-request deny", "http-request redirect",
+                              "http-request use-service", "http-request tarpit", "http-request silent-drop",
+                              "http-request reject", "tcp-request content reject", "stick-table", "monitor-uri"}) {
+    if (config.find(*backend.section, keyword) != nullptr) return false;
+  }
+  return true;
+}
+
+bool ConfigReview::routes_elsewhere(const ConfigSection& section) const {
+  return section.is_frontend() &&
+         (config.find(section, "use_backend") != nullptr || config.find(section, "default_backend") != nullptr);
+}
+
+const ConfigSection& ConfigReview::owner_of(const ConfigLine& line, const ConfigSection& section) const {
+  return section.has(line) || section.defaults == ConfigSection::kNone
+             ? section
+             : owner_of(line, config.sections()[section.defaults]);
+}
+
+bool ConfigReview::is_at_least(Version version) const {
+  return !(parse_version(sidecar.version).value_or(Version()) < version);
+}
+
+void ConfigReview::write_global(Fix& fix, std::string_view lines) const {
+  const ConfigSection& first = first_section_ != nullptr ? *first_section_ : config.sections().front();
+  if (first.kind == SectionKind::kGlobal) {
+    fix.write(first, lines);
+  } else {
+    fix.add_section_above(first, "global\n" + std::string(lines));
+  }
+}
+
+Fix ConfigReview::report(const AdviceText& text, const ConfigSection& section, const ConfigLine& line,
+                         std::initializer_list<std::string_view> arguments) {
   bool is_certain = line.is_certain && section.header.is_certain;
   for (const ConfigSection* at = &section;; at = &config.sections()[at->defaults]) {
     is_certain &= at->is_certain;
@@ -136,7 +241,9 @@ void ConfigReview::report(const AdviceText& text, const ConfigSection& section, 
   advice.seen = fill_in(text.seen, section.name, arguments);
   advice.matters = text.matters;
   advice.can_crash_haproxy = text.can_crash_haproxy;
-  advice.fix = fill_in(text.fix, section.name, arguments);
+  Fix fix(advice, line, places_);
+  if (text.choice != nullptr) fix.note(fill_in(text.choice, section.name, arguments));
+  return fix;
 }
 
 }  // namespace shoal::haproxy

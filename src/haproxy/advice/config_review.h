@@ -9,16 +9,17 @@
 #include <vector>
 
 #include "haproxy/advice/config_advice.h"
+#include "haproxy/advice/fix.h"
 #include "haproxy/server_keywords.h"
 
 namespace shoal::haproxy {
 
-/// The text of a finding. In `seen` and `fix`, %0 stands for the section's name and %1 to %9 for the arguments.
+/// The text of a finding. In `seen` and `choice`, %0 stands for the section's name and %1 to %9 for the arguments.
 struct AdviceText {
   Severity severity;
   const char* seen;
   const char* matters;
-  const char* fix;
+  const char* choice = nullptr;    // The fix, where it takes a person. Otherwise it is made of edits.
   bool can_crash_haproxy = false;  // In the releases that have Traits::fault.
 };
 
@@ -49,7 +50,9 @@ struct ReviewedBackend {
   std::vector<ServerLine> servers;
   ServerWords default_server;
   bool is_http = false;
-  bool is_empty_at_start = false;  // A new process has no active server here until shoal has acted.
+  bool uses_slots = false;
+  const ServerLine* in_file = nullptr;  // A slot, or a server that shoal has written.
+  bool is_empty_at_start = false;       // A new process has no active server here until shoal has acted.
   // The frontends that name it; a `listen` with a `bind` is among its own.
   std::vector<const ConfigSection*> frontends;
   const ConfigSection* hand_over_frontend = nullptr;
@@ -67,33 +70,71 @@ class ConfigReview {
   [[nodiscard]] std::string value(const ConfigSection& section, std::string_view keyword) const;
   /// The section's lines, after those of its defaults.
   [[nodiscard]] std::vector<const ConfigLine*> lines_of(const ConfigSection& section) const;
+  [[nodiscard]] bool loads_state(const ConfigSection& section) const;
+  /// Whether its `balance` lets HAProxy add servers and change weights at run time.
+  [[nodiscard]] bool has_dynamic_balance(const ConfigSection& section) const;
+  /// It has servers, or waits for them: it is no statistics page and no fixed answer.
+  [[nodiscard]] bool forwards_requests(const ReviewedBackend& backend) const;
+  /// Rules do not run for the connections of SPOE, Lua or the log.
+  [[nodiscard]] bool gets_requests(const ReviewedBackend& backend) const {
+    return backend.is_http || !backend.frontends.empty() || !dynamic_frontends.empty();
+  }
+  /// It is a `listen` section that also leads to other backends.
+  [[nodiscard]] bool routes_elsewhere(const ConfigSection& section) const;
+  /// The section, or the one of its defaults that has the line.
+  [[nodiscard]] const ConfigSection& owner_of(const ConfigLine& line, const ConfigSection& section) const;
+  /// False if the version is not known.
+  [[nodiscard]] bool is_at_least(Version version) const;
+  /// Writes into the `global` section that comes before all proxies, or begins one.
+  void write_global(Fix& fix, std::string_view lines) const;
   /// An error becomes a warning if the section or its defaults could not be read for certain.
-  void report(const AdviceText& text, const ConfigSection& section, const ConfigLine& line,
-              std::initializer_list<std::string_view> arguments = {});
+  Fix report(const AdviceText& text, const ConfigSection& section, const ConfigLine& line,
+             std::initializer_list<std::string_view> arguments = {});
 
   const Configuration& config;
   const SidecarUse& sidecar;
   std::vector<ReviewedBackend> backends;
   std::set<const ConfigLine*> hand_over_binds;
   std::vector<const ConfigSection*> dynamic_frontends;  // They compute a backend's name, so they may lead to any.
+  std::vector<const ConfigLine*> stats_sockets;
+  bool lacks_admin_socket = false;
+  bool must_start_held = false;  // A static server would answer in place of shoal's.
   std::vector<ConfigAdvice> findings;
 
  private:
   void read_servers(ReviewedBackend& backend) const;
 
   std::map<std::string_view, std::size_t> index_;
+  const ConfigSection* first_section_ = nullptr;  // Of `global`, `defaults` and the proxies.
+  LinePlaces places_;
 };
 
+[[nodiscard]] std::string concat(std::initializer_list<std::string_view> parts);
 /// The word after the last `keyword` of the line; empty if there is none.
 [[nodiscard]] std::string_view word_after(const ConfigLine& line, std::string_view keyword);
 /// Adds to a list for people: "a, b".
 void add_to_list(std::string& list, std::string_view item);
+/// The same in backticks.
+void add_keyword(std::string& list, std::string_view keyword);
+/// As one word of haproxy.cfg. A variable that could not be resolved stays one.
+[[nodiscard]] std::string config_word(std::string_view text);
+/// The path of a UNIX socket's address; empty for any other.
+[[nodiscard]] std::string_view socket_path(std::string_view address);
+/// One spelling for each socket: a path, `abns@NAME`, or HOST:PORT with no host for loopback and wildcards.
+[[nodiscard]] std::string socket_key(std::string_view address, std::string_view root = {});
+/// HAProxy's times are milliseconds unless they have a unit.
+[[nodiscard]] std::uint64_t milliseconds_of(std::string_view time);
 
 // The parts, each in the file config_advice_SUBJECT.cc.
+void review_options(ConfigReview& review);
 void review_servers(ConfigReview& review);
+void review_persistence(ConfigReview& review);
 void review_hand_over(ConfigReview& review);
 void review_routing(ConfigReview& review);  // After the hand-over, whose frontends are no routes for clients.
-void review_hold(ConfigReview& review);     // After the routing.
-void review_retries(ConfigReview& review);  // After the routing.
+// After the routing:
+void review_process(ConfigReview& review);
+void review_retries(ConfigReview& review);
+void review_hold(ConfigReview& review);
+void review_old_process(ConfigReview& review);  // After the hold and the retries, whose rules come first.
 
 }  // namespace shoal::haproxy

@@ -329,6 +329,13 @@ const ConfigLine* Configuration::find_global(std::string_view keyword) const {
   return nullptr;
 }
 
+std::vector<const ConfigSection*> Configuration::globals() const {
+  std::vector<const ConfigSection*> out;
+  out.reserve(globals_.size());
+  for (const std::size_t index : globals_) out.push_back(&sections_[index]);
+  return out;
+}
+
 std::string Configuration::location(const ConfigLine& line) const {
   return (line.file < file_names_.size() ? file_names_[line.file] : "") + ":" + std::to_string(line.number);
 }

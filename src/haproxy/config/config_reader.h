@@ -58,6 +58,11 @@ struct ConfigSection {
 
   [[nodiscard]] bool is_backend() const { return kind == SectionKind::kBackend || kind == SectionKind::kListen; }
   [[nodiscard]] bool is_frontend() const { return kind == SectionKind::kFrontend || kind == SectionKind::kListen; }
+  /// It is the section's own, and not one of its defaults.
+  [[nodiscard]] bool has(const ConfigLine& line) const {
+    return !lines.empty() && line.file == header.file && line.number > header.number &&
+           line.number <= lines.back().number;
+  }
 };
 
 class Configuration {
@@ -75,6 +80,7 @@ class Configuration {
   [[nodiscard]] std::vector<const ConfigLine*> find_all(const ConfigSection& section, std::string_view keyword) const;
   /// The last line with that keyword in any `global` section, or null.
   [[nodiscard]] const ConfigLine* find_global(std::string_view keyword) const;
+  [[nodiscard]] std::vector<const ConfigSection*> globals() const;
   /// "FILE:LINE"
   [[nodiscard]] std::string location(const ConfigLine& line) const;
   /// "FILE:LINE" of the first few conditions and variables that could not be resolved, and of limits that were hit.

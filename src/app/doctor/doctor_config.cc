@@ -1,4 +1,4 @@
-#include "app/cli/doctor_config.h"
+#include "app/doctor/doctor_config.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,34 +11,6 @@
 
 namespace shoal::app {
 namespace {
-
-std::optional<RunningHaproxy> ask_haproxy(const config::RuntimeSocket& socket) {
-  reactor::Loop loop;
-  std::optional<RunningHaproxy> out;
-  ReportQuery query(loop, socket, [&](std::optional<RunningHaproxy> running) {
-    out = std::move(running);
-    loop.stop();
-  });
-  query.start();
-  loop.run();
-  return out;
-}
-
-/// The socket may be closed to this user, or its path may lead to another HAProxy from here.
-LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Haproxy& settings) {
-  config::RuntimeSocket socket;
-  std::optional<RunningHaproxy> running;
-  if (config::read_runtime_socket(proxy.socket, socket).empty()) running = ask_haproxy(socket);
-  if (!running || running->report.info.pid != static_cast<std::uint64_t>(proxy.pid)) {
-    haproxy::Info& info = running.emplace().report.info;
-    info.pid = static_cast<std::uint64_t>(proxy.pid);
-    info.version.assign_cut(proxy.version);
-  }
-  LocatedConfig out = locate_config(*running, settings);
-  // Without HAProxy's own word, a process with its number is only likely to be it.
-  if (!running->report.backends && settings.config_paths.empty()) out.is_guess = true;
-  return out;
-}
 
 std::vector<admin::Finding> all_findings(const LocatedConfig& config, const admin::SidecarSetup& setup) {
   std::vector<admin::Finding> out = check_config_on_disk(config, setup, check_loaded_config(config, setup));
@@ -73,6 +45,35 @@ void check_for_older_sidecar(const std::string& control_socket, const admin::Sid
 }
 
 }  // namespace
+
+std::optional<RunningHaproxy> ask_haproxy(const config::RuntimeSocket& socket) {
+  reactor::Loop loop;
+  std::optional<RunningHaproxy> out;
+  ReportQuery query(loop, socket, [&](std::optional<RunningHaproxy> running) {
+    out = std::move(running);
+    loop.stop();
+  });
+  query.start();
+  loop.run();
+  return out;
+}
+
+/// The socket may be closed to this user, or its path may lead to another HAProxy from here.
+LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Haproxy& settings) {
+  config::RuntimeSocket socket;
+  std::optional<RunningHaproxy> running;
+  if (config::read_runtime_socket(proxy.socket, socket).empty()) running = ask_haproxy(socket);
+  if (!running || running->report.info.pid != static_cast<std::uint64_t>(proxy.pid)) {
+    haproxy::Info& info = running.emplace().report.info;
+    info.pid = static_cast<std::uint64_t>(proxy.pid);
+    info.version.assign_cut(proxy.version);
+  }
+  LocatedConfig out = locate_config(*running, settings);
+  // Without HAProxy's own word, a process with its number is only likely to be it.
+  if (!running->report.backends && settings.config_paths.empty()) out.is_guess = true;
+  out.is_hidden_from_sidecar = proxy.config_files.empty();
+  return out;
+}
 
 void complete_config_findings(const std::string& control_socket, const std::string& status_json,
                               const config::Haproxy& settings, std::vector<admin::Finding>& findings) {

@@ -1,4 +1,4 @@
-#include "app/cli/doctor.h"
+#include "app/doctor/doctor.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -6,8 +6,10 @@
 
 #include "admin/findings.h"
 #include "app/cli/control_text.h"
-#include "app/cli/doctor_config.h"
 #include "app/common/haproxy_look.h"
+#include "app/doctor/doctor_config.h"
+#include "app/doctor/doctor_diff.h"
+#include "app/haproxy/file_preflight.h"
 #include "config/config.h"
 #include "reactor/dns/resolver.h"
 #include "reactor/net/connect_probe.h"
@@ -194,7 +196,8 @@ Tone tone_of(const Finding& finding) {
   return finding.severity == admin::kInfo ? Tone::kQuiet : Tone::kWarn;
 }
 
-std::string text_of(const Findings& findings, std::size_t shoals, bool has_colours) {
+std::string text_of(const Findings& findings, std::size_t shoals, const config::Command& command) {
+  const bool has_colours = command.has_colours;
   std::string out;
   for (const Finding& finding : findings) {
     out += toned(plain_text(finding.about), tone_of(finding), has_colours) + ": " + plain_text(finding.seen) + " [" +
@@ -205,7 +208,9 @@ std::string text_of(const Findings& findings, std::size_t shoals, bool has_colou
     const bool is_clear = shoals < 2 || finding.node.empty() || finding.node == finding.about;
     if (!is_clear) out += "  from    " + plain_text(finding.node) + "\n";
   }
-  const std::string asked = std::to_string(shoals) + (shoals == 1 ? " shoal checked\n" : " shoals checked\n");
+  const std::string asked = !command.paths.empty()
+                                ? "only the files were checked\n"
+                                : std::to_string(shoals) + (shoals == 1 ? " shoal checked\n" : " shoals checked\n");
   if (std::all_of(findings.begin(), findings.end(), [](const Finding& f) { return f.intended; }))
     return out + (out.empty() ? "" : "\n") + toned("nothing is wrong", Tone::kGood, has_colours) + "; " + asked;
   if (has_only_info(findings)) return out + "\nno fault was found, but not everything was checked; " + asked;
@@ -214,23 +219,24 @@ std::string text_of(const Findings& findings, std::size_t shoals, bool has_colou
 
 }  // namespace
 
-ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded,
-                          void (*check_files)(config::Loaded&)) {
+ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded) {
   Findings found;
   Asked asked;
   look_at_settings(loaded, found);
-  if (loaded.errors.empty()) {
+  if (loaded.errors.empty() && !command.paths.empty()) {
+    check_named_files(command, loaded, found);
+  } else if (loaded.errors.empty()) {
     asked = look_at_shoals(control_sockets_here(loaded), loaded.config.haproxy, found);
     if (asked.answered + asked.silent == 0) {
       look_without_a_shoal(loaded, found);
       config::Loaded files = loaded;
       files.warnings.clear();
-      check_files(files);
+      check_written_file(files);
       add_problems(files, "HAProxy gets no servers", found);
     }
   }
   return {has_only_info(found) ? 0 : 1,
-          command.json ? admin::to_json(found) + "\n" : text_of(found, asked.answered, command.has_colours),
+          command.json ? admin::to_json(found) + "\n" : text_of(found, asked.answered, command),
           {}};
 }
 

@@ -8,8 +8,6 @@
 namespace shoal::app {
 
 /// The exit code is 1 when there is an error or a warning, else 0. `loaded` may have errors: they are findings.
-/// `check_files` adds the problems that a sidecar would have with its files; it is asked where none runs.
-[[nodiscard]] ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded,
-                                        void (*check_files)(config::Loaded&));
+[[nodiscard]] ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded);
 
 }  // namespace shoal::app

@@ -6,9 +6,15 @@
 #include <vector>
 
 #include "admin/findings.h"
+#include "admin/status.h"
+#include "app/inspect/config_locator.h"
 #include "config/config.h"
 
 namespace shoal::app {
+
+[[nodiscard]] std::optional<RunningHaproxy> ask_haproxy(const config::RuntimeSocket& socket);
+/// Of one of a running sidecar's HAProxies.
+[[nodiscard]] LocatedConfig locate_config_of(const admin::ProxyRow& proxy, const config::Haproxy& settings);
 
 /// `settings`: doctor's own. `findings`: those of the shoal at `control_socket`; where they say that a configuration
 /// is not checked and doctor can read it, the findings about it take that one's place.

@@ -1,0 +1,124 @@
+#include "app/doctor/doctor_diff.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "app/common/process.h"
+#include "app/doctor/patch_inputs.h"
+#include "app/inspect/config_findings.h"
+#include "config/text.h"
+#include "reactor/fs/directory.h"
+
+namespace shoal::app {
+namespace {
+
+/// A patch ends up in reviews and logs.
+bool may_hold_a_secret(std::string_view line) {
+  const std::string text = config::lowered(line);
+  for (const char* word : {"key", "passw", "secret", "token", "auth", "setenv", "=\"", "='"}) {
+    if (text.find(word) != std::string::npos) return true;
+  }
+  return config::trimmed(text).starts_with('"');  // An entry of a list, such as gossip's keys.
+}
+
+std::string name_for_patch(const std::string& name) {
+  if (config::has_control_bytes(name) || name.starts_with('"')) return config::in_quotes(name);
+  return name.find(' ') == std::string::npos ? name : name + '\t';
+}
+
+std::string hunks_of(const PatchFile& file) {
+  if (!file.is_new) return file.text.hunks(may_hold_a_secret);
+  EditedText whole;
+  for (std::size_t number = 1; number <= file.text.lines(); ++number) whole.insert_after(0, file.text.line(number));
+  whole.commit();
+  return whole.hunks(may_hold_a_secret);
+}
+
+/// `patch` takes names below its working directory only, so they are absolute unless all are below ours.
+std::string diff_of(const PatchInputs& patched, std::vector<std::string>& notes) {
+  std::vector<const PatchFile*> changed;
+  std::string here = reactor::real_path(".") + "/";
+  bool changes_settings = false;
+  for (std::size_t i = 0; i < patched.files.size(); ++i) {
+    const PatchFile& file = patched.files[i];
+    const bool is_settings = patched.settings_file == i;
+    if ((is_settings || !file.is_new) && file.text.hunks(may_hold_a_secret).empty()) continue;
+    changed.push_back(&file);
+    changes_settings |= is_settings;
+    if (!file.path.starts_with(here)) here.clear();
+    if (file.is_new) {
+      notes.push_back(file.path +
+                      (is_settings ? " is new: start the sidecar with it (-c), and add gossip.join or etcd.endpoints"
+                                   : " is new: if HAProxy sees it at another path, correct `lua-load`"));
+    }
+  }
+  std::string out;
+  for (const PatchFile* file : changed) {
+    const std::string name = name_for_patch(file->path.substr(here.size()));
+    out.append("--- ")
+        .append(file->is_new ? "/dev/null" : name)
+        .append("\n+++ ")
+        .append(name)
+        .append("\n")
+        .append(hunks_of(*file));
+  }
+  if (out.empty()) return out;
+  notes.push_back(std::string("apply it with `patch -p0") + (here.empty() ? " -d /`" : "`") +
+                  (changes_settings ? ", restart the sidecar" : "") + " and reload HAProxy");
+  return out;
+}
+
+/// True if something is left to a person.
+bool add_choices(const Patch& patch, std::vector<std::string>& notes) {
+  for (const haproxy::ConfigAdvice& advice : patch.fixed) {
+    if (!advice.note.empty()) notes.push_back("fixed: " + advice.seen + "\n  note    " + advice.note);
+  }
+  std::vector<admin::Finding> left;
+  left.reserve(patch.left.size());
+  for (const haproxy::ConfigAdvice& advice : patch.left) left.push_back(finding_of(advice));
+  for (const PatchTarget& target : patch.result.targets) add_unresolved(patch.result.configuration_of(target), left);
+  for (const admin::Finding& finding : left) {
+    notes.push_back("by hand: " + finding.about + ": " + finding.seen + " [" + finding.severity + "]\n  impact  " +
+                    finding.matters + (finding.fix.empty() ? "" : "\n  fix     " + finding.fix));
+  }
+  return !patch.left.empty();
+}
+
+}  // namespace
+
+ControlOutcome run_doctor_diff(const config::Command& command, const config::Loaded& loaded) {
+  ControlOutcome out;
+  const HaproxyProgram program = HaproxyProgram::find(loaded.config.haproxy);
+  const Result<PatchInputs> inputs = gather_patch_inputs(command, loaded, program, out.errors);
+  const Result<Patch> patch = inputs.ok() ? plan_patch(inputs.value()) : inputs.error();
+  if (!patch.ok()) return failed(kExitUnavailable, patch.error().message);
+  const bool has_choices = add_choices(patch.value(), out.errors);
+  for (const PatchTarget& target : inputs.value().targets) {
+    if (patch.value().fixed.empty() || program.accepts(inputs.value(), patch.value().result, target, out.errors))
+      continue;
+    out.errors.emplace_back(
+        "no patch is printed, because HAProxy refuses the result; `shoal doctor` without --diff describes the fixes");
+    out.exit_code = kExitUnavailable;
+    return out;
+  }
+  out.out = diff_of(patch.value().result, out.errors);
+  out.exit_code = out.out.empty() && !has_choices ? 0 : kExitFailed;
+  std::set<std::string> said;  // Several HAProxies may load one file.
+  std::erase_if(out.errors, [&](const std::string& note) { return !said.insert(note).second; });
+  return out;
+}
+
+void check_named_files(const config::Command& command, const config::Loaded& loaded, std::vector<admin::Finding>& out) {
+  std::vector<std::string> notes;
+  const Result<PatchInputs> inputs =
+      gather_patch_inputs(command, loaded, HaproxyProgram::find(loaded.config.haproxy), notes);
+  if (!inputs.ok())
+    return out.push_back({command.paths.front(), inputs.error().message, "it was not checked", "", admin::kError});
+  const PatchTarget& target = inputs.value().targets.front();
+  for (const haproxy::ConfigAdvice& advice : inputs.value().review(target)) out.push_back(finding_of(advice));
+  add_unresolved(inputs.value().configuration_of(target), out);
+  for (const std::string& note : notes) out.push_back(admin::intended_finding(command.paths.front(), note, ""));
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,155 @@
+#include "app/doctor/haproxy_program.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "app/haproxy/file_check.h"
+#include "app/haproxy/short_command.h"
+#include "haproxy/config/config_source.h"
+#include "haproxy/versions.h"
+#include "haproxy/words.h"
+#include "reactor/fs/input_file.h"
+
+namespace shoal::app {
+namespace {
+
+ShortCommand::Answer run_to_end(const std::vector<std::string>& argv, const std::vector<std::string>& variables = {}) {
+  reactor::Loop loop;
+  ShortCommand command(loop);
+  const reactor::Reaper reaper(loop, [&](pid_t pid, const reactor::ExitStatus& status) {
+    static_cast<void>(command.on_child_exit(pid, status));
+  });
+  ShortCommand::Answer out;
+  const auto done = [&](const ShortCommand::Answer& answer) {
+    out = answer;
+    loop.stop();
+  };
+  command.start(argv, FileCheck::kTimeout, done, variables);
+  loop.run();
+  return out;
+}
+
+/// Files that a child can open through /proc.
+class MemoryFiles {
+ public:
+  std::string add(const std::string& name, std::string_view text) {
+    Result<reactor::OwnedFd> file = reactor::make_memory_file(text);
+    std::string path = "/proc/" + std::to_string(getpid()) + "/fd/" + std::to_string(file.ok() ? file->get() : -1);
+    if (file.ok()) files_.push_back(std::move(file.value()));
+    names_.emplace_back(path, name);
+    return path;
+  }
+
+  [[nodiscard]] std::string with_real_names(std::string text) const {
+    for (auto one = names_.rbegin(); one != names_.rend(); ++one) {  // 10 before 1.
+      for (std::size_t at = 0; (at = text.find(one->first, at)) != std::string::npos; at += one->second.size()) {
+        text.replace(at, one->first.size(), one->second);
+      }
+    }
+    return text;
+  }
+
+ private:
+  std::vector<reactor::OwnedFd> files_;
+  std::vector<std::pair<std::string, std::string>> names_;
+};
+
+/// What has to change in a file that HAProxy reads from memory.
+std::vector<haproxy::ConfigEdit> edits_for_check(const haproxy::Configuration& config, const PatchInputs& inputs,
+                                                 std::uint32_t file, const std::string& path, MemoryFiles& memory) {
+  std::vector<haproxy::ConfigEdit> edits;
+  const auto rewrite = [&](const haproxy::ConfigLine& line, std::string text) {
+    edits.push_back({haproxy::ConfigEdit::Kind::kRewrite, file, line.number, std::move(text)});
+  };
+  const haproxy::ConfigLine* const script = haproxy::hold_script_line(config);
+  for (const PatchFile& created : inputs.files) {
+    if (script == nullptr || script->file != file || created.path != script->word(1)) continue;
+    rewrite(*script, "lua-load " + memory.add(created.path, created.text.text()));
+  }
+  const haproxy::ConfigLine* const origin = config.find_global("default-path");
+  if (origin != nullptr && origin->file == file && haproxy::is_one_of(origin->word(1), "config parent")) {
+    rewrite(*origin,
+            "default-path origin '" + path.substr(0, path.rfind('/')) + (origin->word(1) == "config" ? "/'" : "/..'"));
+  }
+  return edits;
+}
+
+struct CheckResult {
+  bool has_passed = false;
+  std::vector<std::string> messages;
+};
+
+CheckResult check_with(const std::string& program, const PatchInputs& inputs, const PatchTarget& target) {
+  const std::vector<haproxy::ConfigFile> files = inputs.files_of(target);
+  const haproxy::Configuration config = haproxy::Configuration::read(files, target.environment);
+  MemoryFiles memory;
+  std::vector<std::string> argv = {program, "-c", "-dr"};  // Servers' names need not resolve from here.
+  if (!target.directory.empty()) argv.insert(argv.end(), {"-C", target.directory});
+  for (std::uint32_t i = 0; i < files.size(); ++i) {
+    EditedText text(files[i].text);
+    haproxy::apply_edits(edits_for_check(config, inputs, i, files[i].name, memory), text);
+    argv.insert(argv.end(), {"-f", memory.add(files[i].name, text.text())});
+  }
+  const ShortCommand::Answer answer = run_to_end(argv, variables_for_check(files, target.environment.variables));
+  CheckResult out{answer.status == 0 && !answer.timed_out, {}};
+  for (const std::string& line : haproxy::split_list(memory.with_real_names(answer.said), '\n')) {
+    if (line.starts_with("[WARNING]") || line.starts_with("[ALERT]")) out.messages.push_back(line);
+  }
+  if (!out.has_passed)
+    out.messages.push_back(answer.timed_out ? "[ALERT] it timed out"
+                                            : "[ALERT] exit status " + std::to_string(answer.status));
+  return out;
+}
+
+/// Line numbers and the pid differ between two runs.
+std::string without_digits(std::string text) {
+  std::erase_if(text, [](char c) { return c >= '0' && c <= '9'; });
+  return text;
+}
+
+}  // namespace
+
+HaproxyProgram HaproxyProgram::find(const config::Haproxy& settings) {
+  constexpr std::string_view kBeforeVersion = "roxy version ";
+  std::vector<std::string> paths = {"haproxy", "/usr/local/sbin/haproxy", "/usr/sbin/haproxy"};
+  if (const auto own = haproxy::haproxy_in_command(settings.command); !own.empty()) paths = {own.front()};
+  for (const std::string& path : paths) {
+    const std::string said = run_to_end({path, "-vv"}).said;
+    const std::size_t at = said.find(kBeforeVersion);
+    if (at == std::string::npos) continue;
+    const std::size_t begin = at + kBeforeVersion.size();
+    return {path, said.substr(begin, said.find_first_of(" \n", begin) - begin),
+            said.find(" -LUA") == std::string::npos};
+  }
+  return {};
+}
+
+bool HaproxyProgram::accepts(const PatchInputs& before, const PatchInputs& after, const PatchTarget& target,
+                             std::vector<std::string>& notes) const {
+  const auto unchecked = [&](const std::string& why) {
+    notes.push_back("the result is not checked, so run `haproxy -c` before you reload: " + why);
+    return true;
+  };
+  if (path.empty()) return unchecked("there is no haproxy in PATH");
+  if (haproxy::parse_version(version) != haproxy::parse_version(target.environment.version)) {
+    return unchecked("HAProxy " + target.environment.version + " runs, and the program here is " + version);
+  }
+  if (!target.is_trusted) return unchecked("the files are another user's, and the check would run their Lua");
+  const CheckResult patched = check_with(path, after, target);
+  const CheckResult original = patched.messages.empty() ? CheckResult() : check_with(path, before, target);
+  std::set<std::string> known;
+  for (const std::string& message : original.messages) known.insert(without_digits(message));
+  for (const std::string& message : patched.messages) {
+    if (known.insert(without_digits(message)).second) notes.push_back("with the patch HAProxy says: " + message);
+  }
+  if (patched.has_passed) notes.push_back("`haproxy -c` of " + version + " accepts the result");
+  if (patched.has_passed || original.has_passed) return patched.has_passed;
+  const auto alert = std::find_if(original.messages.begin(), original.messages.end(),
+                                  [](const std::string& one) { return one.starts_with("[ALERT]"); });
+  return unchecked("here it refuses the files without the patch too: " + *alert);
+}
+
+}  // namespace shoal::app

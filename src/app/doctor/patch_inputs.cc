@@ -1,0 +1,293 @@
+#include "app/doctor/patch_inputs.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <set>
+#include <utility>
+
+#include "admin/servers.h"
+#include "admin/status.h"
+#include "app/cli/control_exchange.h"
+#include "app/doctor/doctor_config.h"
+#include "app/inspect/config_findings.h"
+#include "config/limits.h"
+#include "config/text.h"
+#include "haproxy/words.h"
+#include "reactor/fs/directory.h"
+#include "reactor/fs/input_file.h"
+#include "reactor/process/process_info.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+struct RunningSidecar {
+  std::string socket;
+  admin::SidecarStatus status;
+};
+
+std::vector<RunningSidecar> running_sidecars(const config::Loaded& loaded) {
+  const std::vector<std::string> sockets = control_sockets_here(loaded);
+  const auto answers = ask_each_for(sockets, admin::Operation::kStatus);
+  std::vector<RunningSidecar> out;
+  for (std::size_t i = 0; i < sockets.size(); ++i) {
+    admin::Status status;
+    if (answers[i].ok() && from_json(answers[i].value(), status) && status.sidecar)
+      out.push_back({sockets[i], std::move(*status.sidecar)});
+  }
+  return out;
+}
+
+std::vector<admin::BackendSetup> backends_in_use(const RunningSidecar& sidecar, const config::Haproxy& settings) {
+  std::vector<admin::Server> servers;
+  const Result<std::string> body = ask_for(sidecar.socket, admin::Operation::kServers);
+  if (!body.ok() || !from_json(body.value(), servers)) return {};
+  admin::SidecarSetup setup;
+  const std::vector<std::string>& allowed = settings.backends;
+  for (const admin::Server& server : servers) {
+    if (!allowed.empty() && std::find(allowed.begin(), allowed.end(), server.pool) == allowed.end()) continue;
+    admin::BackendSetup& backend = backend_in(setup, settings, server.pool);
+    if (server.state != "gone") count_task(backend, static_cast<std::uint16_t>(server.weight));
+  }
+  return setup.backends;
+}
+
+/// The path by which `patch` reaches the file, which it does not through a link; empty if it is in another container.
+std::string patchable_path(const std::string& path) {
+  const std::string real = reactor::real_path(path);
+  return !real.starts_with("/proc/") && reactor::is_same_file(real, path) ? real : "";
+}
+
+std::string listed(const std::vector<std::string>& names) {
+  std::string out;
+  for (const std::string& name : names) out.append(out.empty() ? "" : ", ").append(name);
+  return config::abridged(out);
+}
+
+class InputFinder {
+ public:
+  InputFinder(const config::Command& command, const config::Loaded& loaded, const HaproxyProgram& program,
+              std::vector<std::string>& notes)
+      : command_(command), program_(program), notes_(notes) {
+    out_.settings = loaded;
+    for (const std::string_view variable : reactor::environment()) out_.variables.emplace_back(variable);
+  }
+
+  Result<PatchInputs> find() {
+    const std::vector<RunningSidecar> sidecars =
+        command_.paths.empty() ? running_sidecars(out_.settings) : std::vector<RunningSidecar>();
+    if (sidecars.size() > 1) return Error{EINVAL, "several sidecars run here; choose one with -c or --control-socket"};
+    if (!sidecars.empty()) sidecar_ = sidecars.front();
+    find_settings();
+    const std::size_t count = sidecar_                 ? sidecar_->status.proxies.size()
+                              : command_.paths.empty() ? settings().sockets.size()
+                                                       : 1;
+    for (std::size_t i = 0; i < count; ++i) {
+      if (Result<void> added = add_target(i); !added.ok()) return added.error();
+    }
+    return std::move(out_);
+  }
+
+ private:
+  [[nodiscard]] const config::Haproxy& settings() const { return out_.settings.config.haproxy; }
+
+  void find_settings() {
+    std::string path = command_.file;
+    if (sidecar_) follow_sidecar(path);
+    if (!command_.paths.empty() && path.empty()) {
+      path = reactor::real_path(command_.paths.front());
+      path = path.substr(0, path.rfind('/')) + "/shoal.toml";
+      if (!reactor::owner_of(path)) return use_settings({path, EditedText("role = \"sidecar\"\n"), true});
+    }
+    const std::string real = reactor::descriptor_named(path) ? "" : patchable_path(path);
+    const Result<std::string> text = reactor::read_file(real, config::kFileBytesMax);
+    if (text.ok()) return use_settings({real, EditedText(text.value())});
+    if (config::Loaded without_file = out_.load_settings(); path.empty() && without_file.errors.empty())
+      out_.settings = std::move(without_file);
+  }
+
+  void use_settings(PatchFile file) {
+    out_.settings_file = out_.files.size();
+    out_.files.push_back(std::move(file));
+    config::Loaded loaded = out_.load_settings();
+    if (loaded.errors.empty()) {
+      out_.settings = std::move(loaded);
+      return;
+    }
+    notes_.push_back("the settings are left alone, because a sidecar would refuse them: " + loaded.errors.front().text);
+    out_.settings_file.reset();
+    out_.files.pop_back();
+  }
+
+  /// Takes the file, the flags and the variables that it was started with.
+  void follow_sidecar(std::string& path) {
+    const pid_t pid = process_at(sidecar_->socket);
+    std::vector<std::string> words = haproxy::split_list(reactor::text_of(pid, "cmdline"), '\0');
+    // Its name, and what a supervising shoal tells it.
+    while (!words.empty() && !std::holds_alternative<config::Command>(config::parse_command_line(words)))
+      words.erase(words.begin());
+    const auto parsed = config::parse_command_line(words);
+    const auto* const started = std::get_if<config::Command>(&parsed);
+    const std::string process = "/proc/" + std::to_string(pid);
+    const std::string file =
+        started == nullptr || started->file.empty()
+            ? ""
+            : patchable_path(process + (started->file.starts_with('/') ? "/root" : "/cwd/") + started->file);
+    if (started == nullptr || file.empty() != started->file.empty()) {
+      if (path.empty()) notes_.emplace_back("the sidecar's settings cannot be seen from here; name its file with -c");
+      return;
+    }
+    if (!path.empty() && !reactor::is_same_file(path, file)) return;
+    path = file;
+    out_.flags = started->flags;
+    if (const std::string all = reactor::text_of(pid, "environ"); !all.empty())
+      out_.variables = haproxy::split_list(all, '\0');
+  }
+
+  LocatedConfig locate(std::size_t index, bool& is_running) const {
+    config::Haproxy named = settings();
+    if (command_.paths.empty()) {
+      is_running = true;
+      if (sidecar_ && sidecar_->status.proxies[index].connected)
+        return locate_config_of(sidecar_->status.proxies[index], named);
+      const auto running = index < named.sockets.size() ? ask_haproxy(named.sockets[index]) : std::nullopt;
+      if (running) return locate_config(*running, named);
+    }
+    is_running = false;
+    if (!command_.paths.empty()) named.config_paths = command_.paths;
+    LocatedConfig out = locate_config(named);
+    if (!out.is_found() && command_.paths.empty() && !named.template_file.empty()) {
+      named.config_paths = {named.template_file};
+      out = locate_config(named);
+    }
+    out.environment.version = program_.version;
+    out.environment.variables = out_.variables;
+    return out;
+  }
+
+  Result<void> add_target(std::size_t index) {
+    bool is_running = false;
+    const LocatedConfig located = locate(index, is_running);
+    if (!located.is_found() && !command_.paths.empty()) return Error{ENOENT, located.problem};
+    if (!located.is_found()) {
+      return Error{ENOENT, (located.problem.empty() ? "HAProxy does not answer" : located.problem) +
+                               "; name its files: shoal doctor --diff /etc/haproxy/haproxy.cfg"};
+    }
+    PatchTarget target;
+    target.environment = located.environment;
+    target.directory = patchable_path(located.paths.directory);
+    target.has_lua = program_.has_lua || program_.version != located.environment.version;
+    target.is_hidden_from_sidecar = located.is_hidden_from_sidecar;
+    const bool is_other_socket = sidecar_ && (index >= settings().sockets.size() ||
+                                              settings().sockets[index].text != sidecar_->status.proxies[index].socket);
+    target.socket = is_other_socket ? settings().sockets.size() : index;
+    const Result<std::vector<std::string>> names = located.paths.file_names();
+    if (!names.ok()) return names.error();
+    for (const std::string& name : names.value()) {
+      if (Result<void> added = add_file(located.paths.path_of(name), target); !added.ok()) return added;
+      const std::optional<uid_t> owner = reactor::owner_of(out_.files[target.files.back()].path);
+      target.is_trusted &= !(is_running || sidecar_) || (owner && reactor::is_trusted_uid(*owner));
+    }
+    target.is_trusted &= !is_running || reactor::is_trusted_uid(reactor::owner_of(target.directory).value_or(0));
+    const haproxy::Configuration config = out_.configuration_of(target);
+    if (config.sections().empty())
+      return Error{EINVAL, located.loaded.summary() + " has no section of HAProxy's; shoal's settings go after -c"};
+    target.hold_script = HoldScript::find(located, config);
+    if (sidecar_) target.in_use = backends_in_use(*sidecar_, settings());
+    if (Result<void> chosen = choose_backends(config, target); !chosen.ok()) return chosen;
+    out_.targets.push_back(std::move(target));
+    return {};
+  }
+
+  /// In place of the written file it takes the template.
+  Result<void> add_file(const std::string& name, PatchTarget& target) {
+    constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+    const bool is_template =
+        reactor::is_same_file(name, settings().config_file) || reactor::is_same_file(name, settings().template_file);
+    const std::string path = patchable_path(is_template ? settings().template_file : name);
+    if (path.empty())
+      return Error{ENOENT, (is_template ? settings().template_file : name) +
+                               " cannot be patched from here; name your copy: shoal doctor --diff FILE"};
+    const auto known =
+        std::find_if(out_.files.begin(), out_.files.end(), [&](const PatchFile& file) { return file.path == path; });
+    target.files.push_back(known - out_.files.begin());
+    if (known != out_.files.end()) return {};
+    const Result<ConfigFiles> read = ConfigFiles::read({{path}});
+    if (!read.ok()) return read.error();
+    const std::string& bytes = read.value().files.front().text;
+    EditedText text(bytes);
+    if (bytes.find('\0') != std::string::npos || (text.lines() == 1 && text.line(1).find('\r') != std::string::npos)) {
+      return Error{
+          EINVAL,
+          path + " is in UTF-16, has CR alone between its lines, or is no text; save it as UTF-8 with LF or CR LF"};
+    }
+    if (!is_template && bytes.starts_with(kByteOrderMark)) {
+      text.replace(1, text.line(1).substr(kByteOrderMark.size()));
+      notes_.push_back(path +
+                       " begins with a byte order mark, which HAProxy refuses; `shoal doctor --diff` removes it");
+    }
+    out_.files.push_back({path, std::move(text), false, is_template});
+    return {};
+  }
+
+  Result<void> choose_backends(const haproxy::Configuration& config, PatchTarget& target) {
+    haproxy::SidecarUse use;
+    use.server_prefix = settings().server_prefix;
+    const std::vector<haproxy::CandidateBackend> candidates = haproxy::candidate_backends(config, use);
+    std::vector<std::string> all;
+    all.reserve(candidates.size());
+    for (const haproxy::CandidateBackend& candidate : candidates) all.push_back(candidate.name);
+    std::set<std::string> chosen(command_.names.begin(), command_.names.end());
+    for (const std::string& name : chosen) {
+      if (config.backend(name) == nullptr)
+        return Error{EINVAL,
+                     "--backend " + config::in_quotes(name) + ": there is none of that name, only " + listed(all)};
+    }
+    if (target.in_use.empty()) {
+      for (const admin::BackendSetup& named : setup_of(settings(), "").backends) {
+        if (config.backend(named.name) != nullptr) chosen.insert(named.name);
+      }
+      if (all.size() == 1 && settings().backends.empty()) target.only_backend = all.front();
+      if (command_.names.empty() && settings().backends.empty()) guess_backends(candidates, chosen);
+      if (chosen.empty()) notes_.emplace_back("no backend is prepared for tasks; name one with --backend");
+    }
+    target.to_fill.assign(chosen.begin(), chosen.end());
+    std::vector<std::string> with_servers;
+    for (const haproxy::CandidateBackend& candidate : candidates) {
+      if (candidate.has_servers && chosen.contains(candidate.name)) with_servers.push_back(candidate.name);
+    }
+    if (!with_servers.empty())
+      notes_.push_back("the `server` lines of " + listed(with_servers) +
+                       " stay; delete each once tasks have taken its place");
+    return {};
+  }
+
+  /// An empty backend waits for tasks. Those with servers are meant only if nothing else says which are.
+  void guess_backends(const std::vector<haproxy::CandidateBackend>& candidates, std::set<std::string>& chosen) {
+    const std::size_t named = chosen.size();
+    const bool takes_all = named == 0 && std::none_of(candidates.begin(), candidates.end(),
+                                                      [](const auto& one) { return one.is_prepared; });
+    for (const haproxy::CandidateBackend& candidate : candidates) {
+      if (takes_all || candidate.is_prepared || !candidate.has_servers) chosen.insert(candidate.name);
+    }
+    if (chosen.size() > std::max<std::size_t>(named, 1)) {
+      notes_.push_back("tasks are taken to fill " + listed({chosen.begin(), chosen.end()}) +
+                       "; choose otherwise with --backend");
+    }
+  }
+
+  const config::Command& command_;
+  const HaproxyProgram& program_;
+  std::vector<std::string>& notes_;
+  std::optional<RunningSidecar> sidecar_;
+  PatchInputs out_;
+};
+
+}  // namespace
+
+Result<PatchInputs> gather_patch_inputs(const config::Command& command, const config::Loaded& loaded,
+                                        const HaproxyProgram& program, std::vector<std::string>& notes) {
+  return InputFinder(command, loaded, program, notes).find();
+}
+
+}  // namespace shoal::app

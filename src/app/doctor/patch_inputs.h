@@ -1,0 +1,17 @@
+// Finds what `shoal doctor --diff` works on: the sidecar's settings, each HAProxy's files, and the backends for tasks.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "app/doctor/haproxy_program.h"
+#include "app/doctor/patch_plan.h"
+#include "config/cli.h"
+
+namespace shoal::app {
+
+/// `loaded`: doctor's own settings, without errors. `notes` get what was assumed.
+[[nodiscard]] Result<PatchInputs> gather_patch_inputs(const config::Command& command, const config::Loaded& loaded,
+                                                      const HaproxyProgram& program, std::vector<std::string>& notes);
+
+}  // namespace shoal::app

@@ -1,0 +1,229 @@
+#include "app/doctor/patch_plan.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "app/inspect/config_findings.h"
+#include "config/settings_edit.h"
+#include "haproxy/config/config_template.h"
+
+namespace shoal::app {
+namespace {
+
+using haproxy::ConfigAdvice;
+
+constexpr int kPatchRoundsMax = 16;
+constexpr int kPatchAttemptsMax = 16;
+
+std::string with_written_servers(const std::string& text, const config::Haproxy& settings) {
+  const auto parsed = haproxy::ConfigTemplate::parse(text, settings.server_prefix);
+  const auto name = haproxy::ServerName::parse(settings.server_prefix + "task");
+  if (!parsed.ok() || !name) return text;
+  const haproxy::ConfigFile file{"", text};
+  const auto config = haproxy::Configuration::read({&file, 1}, {.version = {}, .variables = {}, .is_known = false});
+  std::vector<haproxy::FileServer> servers;
+  for (const haproxy::ConfigSection& section : config.sections()) {
+    const auto backend = haproxy::BackendName::parse(section.name);
+    if (section.is_backend() && backend)
+      servers.push_back({*backend, *name, Endpoint::parse("127.0.0.1:1").value_or(Endpoint()), 1});
+  }
+  admin::SidecarSetup setup;
+  const haproxy::RenderedConfig rendered = parsed.value().render(std::move(servers), [&](std::string_view backend) {
+    return std::string_view(backend_in(setup, settings, backend).server_options);
+  });
+  const EditedText lines(rendered.text);
+  std::string out;
+  for (std::size_t i = 0, number = 1; i < rendered.lines.size(); ++i) {
+    if (i + 1 < rendered.lines.size() && rendered.lines[i + 1] == rendered.lines[i]) continue;  // The marker.
+    out.append(rendered.lines[i] - number, '\n').append(lines.line(i + 1)) += '\n';
+    number = rendered.lines[i] + 1;
+  }
+  return out;
+}
+
+/// The same in every round, although lines move.
+std::string identity_of(const ConfigAdvice& advice, std::size_t target) { return std::to_string(target) + advice.seen; }
+
+/// "BACKEND KEY"
+std::string setting_name(std::string_view backend, std::string_view key) {
+  return std::string(backend).append(" ").append(key == "default_backend" ? "backend" : key);
+}
+
+/// One attempt, from the original files.
+class PatchAttempt {
+ public:
+  PatchAttempt(const PatchInputs& inputs, std::set<std::string>& ineffective)
+      : patch_{inputs, {}, {}}, ineffective_(ineffective) {}
+
+  /// Nothing if it has found an ineffective fix.
+  std::optional<Patch> run() {
+    const std::size_t known = ineffective_.size();
+    for (int round = 0; round < kPatchRoundsMax; ++round) {
+      const std::size_t fixed = patch_.fixed.size();
+      patch_.left.clear();
+      for (std::size_t target = 0; target < patch_.result.targets.size(); ++target) {
+        fix_once(target);
+        if (ineffective_.size() != known) return std::nullopt;
+      }
+      if (patch_.fixed.size() == fixed) return std::move(patch_);
+    }
+    return std::nullopt;
+  }
+
+ private:
+  void fix_once(std::size_t index) {
+    PatchInputs& now = patch_.result;
+    const PatchTarget& target = now.targets[index];
+    std::vector<std::vector<haproxy::ConfigEdit>> edits(target.files.size());
+    std::set<std::string> applied;
+    for (ConfigAdvice& advice : now.review(target)) {
+      const std::string identity = identity_of(advice, index);
+      if (!advice.has_edits() || ineffective_.contains(identity) || !can_change(advice.settings)) {
+        patch_.left.push_back(std::move(advice));
+        continue;
+      }
+      // A finding may return once: another fix can put a rule above its own.
+      if (times_applied_[identity] == 2) ineffective_.insert(identity);
+      if (!reserve(advice.settings, identity)) continue;
+      applied.insert(identity);
+      for (haproxy::ConfigEdit& edit : advice.edits) edits[edit.file].push_back(std::move(edit));
+      if (advice.creates_hold_script) create_hold_script(target.hold_script.path);
+      patch_.fixed.push_back(std::move(advice));
+    }
+    for (const std::string& identity : applied) ++times_applied_[identity];
+    for (std::size_t i = 0; i < edits.size(); ++i)
+      haproxy::apply_edits(std::move(edits[i]), now.files[target.files[i]].text);
+    if (!settings_.empty()) change_settings();
+  }
+
+  [[nodiscard]] bool can_change(const std::vector<haproxy::SettingEdit>& edits) const {
+    return std::all_of(edits.begin(), edits.end(), [&](const haproxy::SettingEdit& edit) {
+      return patch_.result.settings_file &&
+             (edit.key != "socket" || patch_.result.settings.config.haproxy.sockets.size() == 1);
+    });
+  }
+
+  /// False if another fix changes one of these settings first: this one then builds on that in the next round.
+  bool reserve(const std::vector<haproxy::SettingEdit>& edits, const std::string& identity) {
+    for (const haproxy::SettingEdit& edit : edits) {
+      const auto other = settings_.find(setting_name(edit.backend, edit.key));
+      if (other != settings_.end() && other->second.edit.value != edit.value) return false;
+    }
+    for (const haproxy::SettingEdit& edit : edits) {
+      Reservation& reservation = settings_[setting_name(edit.backend, edit.key)];
+      reservation.edit = edit;
+      reservation.findings.push_back(identity);
+    }
+    return true;
+  }
+
+  void create_hold_script(const std::string& path) {
+    std::vector<PatchFile>& files = patch_.result.files;
+    if (std::any_of(files.begin(), files.end(), [&](const PatchFile& file) { return file.path == path; })) return;
+    files.push_back({path, EditedText(hold_script_text()), true});
+  }
+
+  /// A value may be refused, or overridden by a variable or a flag.
+  void change_settings() {
+    PatchInputs& now = patch_.result;
+    std::vector<haproxy::SettingEdit> edits;
+    edits.reserve(settings_.size());
+    for (const auto& [name, reservation] : settings_) edits.push_back(reservation.edit);
+    config::edit_settings(edits, now.files[now.settings_file.value_or(0)].text);
+    now.settings = now.load_settings();
+    std::set<std::string> refused;
+    for (const config::Problem& error : now.settings.errors) refused.insert(error.key);
+    std::map<std::string, Reservation> failed = settings_;
+    for (const config::Given& given : now.settings.values) {
+      const std::string_view key = given.setting->key;
+      const auto found = failed.find(setting_name(given.pool, key.substr(key.rfind('.') + 1)));
+      if (!key.starts_with("haproxy.") || found == failed.end() || refused.contains(key_of(*given.setting, given.pool)))
+        continue;
+      if (given.words == config::Words{found->second.edit.value}) failed.erase(found);
+    }
+    if (failed.empty() && !refused.empty()) failed = settings_;
+    for (const auto& [name, reservation] : failed)
+      ineffective_.insert(reservation.findings.begin(), reservation.findings.end());
+    settings_.clear();
+  }
+
+  struct Reservation {
+    haproxy::SettingEdit edit;
+    std::vector<std::string> findings;
+  };
+
+  Patch patch_;
+  std::set<std::string>& ineffective_;
+  std::map<std::string, int> times_applied_;
+  std::map<std::string, Reservation> settings_;  // Of this round.
+};
+
+}  // namespace
+
+config::Loaded PatchInputs::load_settings() const {
+  config::Sources sources;
+  if (settings_file) {
+    sources.file_name = files[*settings_file].path;
+    sources.file_text = files[*settings_file].text.text();
+  }
+  sources.environment = variables;
+  sources.flags = flags;
+  sources.role = config::Role::kSidecar;
+  sources.hostname = "doctor";
+  sources.random_hex = "00000";
+  return config::load(sources);
+}
+
+std::vector<haproxy::ConfigFile> PatchInputs::files_of(const PatchTarget& target) const {
+  std::vector<haproxy::ConfigFile> out;
+  for (const std::size_t index : target.files) {
+    out.push_back({files[index].path, files[index].text.text()});
+    if (files[index].is_template) out.back().text = with_written_servers(out.back().text, settings.config.haproxy);
+  }
+  return out;
+}
+
+haproxy::Configuration PatchInputs::configuration_of(const PatchTarget& target) const {
+  return haproxy::Configuration::read(files_of(target), target.environment);
+}
+
+std::vector<ConfigAdvice> PatchInputs::review(const PatchTarget& target) const {
+  const config::Haproxy& own = settings.config.haproxy;
+  admin::SidecarSetup setup = setup_of(own, target.socket < own.sockets.size() ? own.sockets[target.socket].text : "");
+  for (const std::string& name : target.to_fill) backend_in(setup, own, name);
+  for (const admin::BackendSetup& used : target.in_use) {
+    admin::BackendSetup& backend = backend_in(setup, own, used.name);
+    backend.tasks = used.tasks;
+    backend.weight_min = used.weight_min;
+    backend.weight_max = used.weight_max;
+  }
+  const haproxy::Configuration config = configuration_of(target);
+  haproxy::SidecarUse use = use_of(config, setup, target.environment.version);
+  for (haproxy::BackendUse& backend : use.backends) {
+    backend.replaces_servers = std::binary_search(target.to_fill.begin(), target.to_fill.end(), backend.name);
+    backend.may_use_slots = config::method_of(own, backend.name) != config::Method::kDynamic;
+  }
+  target.hold_script.tell(use);
+  use.has_lua = target.has_lua;
+  use.reads_config = !target.is_hidden_from_sidecar;
+  use.socket = setup.socket;
+  for (const config::Given& given : settings.values) {
+    use.is_socket_given |=
+        given.setting->key == "haproxy.socket" && given.origin.kind != config::Origin::Kind::kDefault;
+  }
+  if (!own.is_backend_given && target.only_backend != own.backend) use.default_backend = target.only_backend;
+  return haproxy::advise_on_config(config, use);
+}
+
+Result<Patch> plan_patch(const PatchInputs& inputs) {
+  std::set<std::string> ineffective;
+  for (int attempt = 0; attempt < kPatchAttemptsMax; ++attempt) {
+    if (std::optional<Patch> patch = PatchAttempt(inputs, ineffective).run()) return std::move(*patch);
+  }
+  return Error{EINVAL, "the fixes get in each other's way; `shoal doctor` without --diff describes them"};
+}
+
+}  // namespace shoal::app

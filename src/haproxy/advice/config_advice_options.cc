@@ -1,0 +1,377 @@
+// Findings about the options of shoal's servers: those of `default-server` and of the `server` lines that they lack,
+// and those that only slots can have.
+#include <algorithm>
+
+#include "haproxy/advice/config_review.h"
+#include "haproxy/config/backend_settings.h"
+#include "haproxy/server_options.h"
+#include "haproxy/words.h"
+
+namespace shoal::haproxy {
+namespace {
+
+constexpr const char* kConnectsOtherwise = "workers that rely on these options fail every request or check";
+constexpr const char* kBehavesOtherwise = "they do not apply to servers that are added at run time";
+
+constexpr AdviceText kLacksWords = {Severity::kWarning, "shoal's servers in the backend %0 do not get %1 from %2",
+                                    kBehavesOtherwise};
+constexpr AdviceText kCannotHave = {Severity::kWarning, "shoal's servers in the backend %0 cannot have %1 of %2",
+                                    kBehavesOtherwise};
+constexpr AdviceText kUnlikeStaticServers = {
+    Severity::kWarning, "every `server` line of the backend %0 has %1, and shoal's servers do not", kConnectsOtherwise};
+constexpr AdviceText kServersDiffer = {
+    Severity::kWarning, "the `server` lines of the backend %0 differ in %1",
+    "shoal gives all servers of a backend the same options",
+    "write into its server_options what suits all tasks, or give them several backends"};
+constexpr AdviceText kNoSlots = {Severity::kError, "the backend %0 needs slots, and has no `server-template` for them",
+                                 "its tasks are refused"};
+constexpr AdviceText kFileNotLoaded = {Severity::kError,
+                                       "the server options of the backend %0 have `%1`, which no line that stays has",
+                                       "HAProxy opens no file after its start, and refuses every task"};
+constexpr AdviceText kCutsAtStops = {Severity::kError, "`on-marked-down` applies to shoal's servers in the backend %0",
+                                     "a graceful stop puts the server into maintenance, which then cuts its requests"};
+constexpr AdviceText kKeepsSessions = {
+    Severity::kWarning, kCannotHave.seen,
+    "their connections stay open when a check fails; the option would cut them at every graceful stop too"};
+constexpr const char* kWhoClosesSessions =
+    "a worker that must lose its clients when its check fails, such as a demoted primary, has to close their "
+    "connections itself";
+constexpr AdviceText kOptionTooNew = {Severity::kError,
+                                      "the server options of the backend %0 have `%1`, which HAProxy %2 does not know",
+                                      "HAProxy refuses every task"};
+constexpr AdviceText kExternalCheck = {
+    Severity::kError, "the backend %0 has `option external-check`, which a server added at run time cannot run",
+    "HAProxy crashes when it checks such a server; a sidecar that can read this file uses slots or refuses the tasks"};
+
+// Without these a worker does not understand the connection, or is not reached.
+constexpr std::string_view kProtocolKeywords =
+    "ssl proto send-proxy send-proxy-v2 send-proxy-v2-ssl send-proxy-v2-ssl-cn";
+constexpr std::string_view kOtherVitalKeywords = "sni crt verify ca-file proxy-v2-options namespace socks4 healthcheck";
+// Without these a check that speaks a protocol fails, and takes every server out.
+constexpr std::string_view kVitalCheckKeywords = "port addr check-ssl check-send-proxy";
+constexpr std::string_view kTlsKeywords =
+    "verify verifyhost ca-file crl-file crt sni alpn npn ciphers ciphersuites ssl-min-ver ssl-max-ver ktls renegotiate "
+    "no-renegotiate no-sni-auto no-check-sni-auto";
+constexpr std::string_view kTimeKeywords = "inter fastinter downinter slowstart pool-purge-delay";
+// Each server has its own, or other findings are about them.
+constexpr std::string_view kOwnKeywords = "weight id guid cookie disabled enabled on-marked-down";
+
+/// One spelling for equal values.
+std::string plain_value(const ServerWord& word) {
+  return is_one_of(word.keyword, kTimeKeywords) ? std::to_string(milliseconds_of(word.value)) : word.value;
+}
+
+bool has_same(const ServerWords& words, const ServerWord& word) {
+  const ServerWord* const other = words.find(word.keyword);
+  return other != nullptr && plain_value(*other) == plain_value(word);
+}
+
+/// Whether a server without this word of `default-server` behaves like one with it.
+bool makes_no_difference(const ServerWord& word, const ServerWords& defaults, const ServerWords& own) {
+  constexpr std::string_view kBuiltIn =
+      "inter=2000 rise=2 fall=3 maxconn=0 minconn=0 maxqueue=0 slowstart=0 pool-purge-delay=5000 enabled= no-backup= "
+      "no-send-proxy= no-send-proxy-v2= no-tfo= tls-tickets=";
+  const auto either_has = [&](std::string_view keyword) { return defaults.has(keyword) || own.has(keyword); };
+  if (word.use() == ServerKeyword::Use::kNotNeeded || is_one_of(word.keyword, kOwnKeywords)) return true;
+  if (is_one_of(word.keyword + '=' + plain_value(word), kBuiltIn)) return true;
+  if (is_one_of(word.keyword, kTlsKeywords)) return !either_has("ssl") && !either_has("check-ssl");
+  return is_one_of(word.keyword, "inter fastinter downinter rise fall") && !either_has("check");
+}
+
+/// It can be written without quotes, also on the runtime socket.
+bool is_plain(const ServerWord& word) {
+  return ServerWords(word.text()).all().size() == 1 && ServerOptions::parse(word.text()).ok();
+}
+
+/// The options that a backend's static servers agree on.
+struct StaticWords {
+  explicit StaticWords(const ReviewedBackend& backend) {
+    std::vector<const ServerLine*> servers;
+    for (const ServerLine& server : backend.servers) {
+      if (server.shares_load()) servers.push_back(&server);
+    }
+    if (servers.empty()) return;
+    first = servers.front()->line;
+    count = servers.size();
+    ServerWords any;
+    for (const ServerLine* server : servers) {
+      for (const ServerWord& word : server->words.all()) {
+        const bool is_own_address = word.keyword == "addr" && server->line->word(2).starts_with(word.value + ':');
+        if (!is_own_address && any.find_setting(word.keyword) == nullptr) any.set(word);
+      }
+    }
+    for (const ServerWord& word : any.all()) {
+      const auto has_it = [&](const ServerLine* server) { return has_same(server->words, word); };
+      (std::all_of(servers.begin(), servers.end(), has_it) ? shared : differing).set(word);
+    }
+  }
+
+  const ConfigLine* first = nullptr;
+  std::size_t count = 0;
+  ServerWords shared;
+  ServerWords differing;
+};
+
+/// Options of one kind that shoal's servers lack.
+struct MissingWords {
+  std::string keywords;
+  bool is_vital = false;
+};
+
+class OptionsReview {
+ public:
+  OptionsReview(ConfigReview& review, const ReviewedBackend& backend)
+      : review_(review),
+        backend_(backend),
+        section_(*backend.section),
+        statics_(backend),
+        is_added_(!backend.uses_slots && !review.sidecar.reloads_for_changes),
+        follows_statics_(backend.use->replaces_servers && statics_.first != nullptr),
+        own_(is_added_ || backend.in_file == nullptr ? ServerWords(backend.use->server_options)
+                                                     : backend.in_file->words),
+        advised_(own_) {}
+
+  void check(const std::set<std::string>& loaded_files) {
+    const bool lacks_slots = backend_.in_file == nullptr && !review_.sidecar.reloads_for_changes &&
+                             (backend_.uses_slots || !traits_of(review_.sidecar.version).dynamic_servers);
+    if (is_added_ || lacks_slots || follows_statics_) compare();
+    const ConfigLine* const check = find_application_check(review_.config, section_, own_);
+    if (lacks_slots) return use_slots(review_.report(kNoSlots, section_, section_.header));
+    if (is_added_ && check != nullptr && check->word(1) == "external-check") {
+      AdviceText text = kExternalCheck;
+      if (!own_.has("check"))
+        text = {Severity::kWarning, text.seen, "a worker that would fail the check gets requests"};
+      advised_.set({"check", ""});
+      return use_slots(review_.report(text, section_, *check));
+    }
+    if (!unusable_.keywords.empty()) {
+      report(kCannotHave, unusable_).note("a check of each worker can take their place: see worker.health");
+    }
+    if (!for_slots_.keywords.empty()) use_slots(report(kCannotHave, for_slots_));
+    if (!for_slots_.keywords.empty() && !review_.sidecar.writes_file) return;
+    if (!lacking_.keywords.empty()) give_options(report(kLacksWords, lacking_));
+    follows_statics_ ? check_differing() : check_static_protocol();
+    if (is_added_) check_own(loaded_files);
+  }
+
+ private:
+  void compare() {
+    const ServerWords& wanted = follows_statics_ ? statics_.shared : backend_.default_server;
+    const bool runs_application_check =
+        own_.has("check") && find_application_check(review_.config, section_, own_) != nullptr;
+    for (const ServerWord& word : wanted.all()) {
+      const ServerWord* const other = own_.find_setting(word.keyword);
+      if (is_one_of(word.keyword, kOwnKeywords) || has_same(own_, word)) continue;
+      if (other == nullptr && makes_no_difference(word, wanted, own_)) continue;
+      // The operator's options override `default-server`, as the words of a `server` line do.
+      if (other != nullptr &&
+          (!backend_.use->options_are_built_in || (backend_.uses_slots && backend_.in_file != nullptr)))
+        continue;
+      if (word.keyword == "init-state" && (review_.sidecar.check_first || runs_application_check)) continue;
+      MissingWords& missing = kind_of(word);
+      add_keyword(missing.keywords, word.keyword);
+      missing.is_vital |= other == nullptr &&
+                          (is_one_of(word.keyword, kProtocolKeywords) || is_one_of(word.keyword, kOtherVitalKeywords) ||
+                           (runs_application_check && is_one_of(word.keyword, kVitalCheckKeywords)));
+      if (&missing != &unusable_) advised_.set(word);
+    }
+  }
+
+  MissingWords& kind_of(const ServerWord& word) {
+    // An agent can end a maintenance, and so open the address of a task that is gone. A tracked server may be replaced.
+    if (word.keyword.starts_with("agent-") || (word.keyword == "track" && follows_statics_)) return unusable_;
+    return is_added_ && !suits_added_servers(word) ? for_slots_ : lacking_;
+  }
+
+  static bool suits_added_servers(const ServerWord& word) {
+    return word.use() != ServerKeyword::Use::kFileOnly && word.use() != ServerKeyword::Use::kReserved && is_plain(word);
+  }
+
+  Fix report(AdviceText text, const MissingWords& missing) {
+    if (missing.is_vital) text = {Severity::kError, text.seen, kConnectsOtherwise};
+    if (follows_statics_)
+      return review_.report(text, section_, *statics_.first, {missing.keywords, "its `server` lines"});
+    return review_.report(text, section_, *review_.config.find(section_, "default-server"),
+                          {missing.keywords, review_.sidecar.writes_file
+                                                 ? "`default-server` until a reload reads them from the written file"
+                                                 : "`default-server`"});
+  }
+
+  /// The advised options that `present` lacks, for a line of haproxy.cfg. Each has a space before it.
+  [[nodiscard]] std::string advised_beyond(const ServerWords& present) const {
+    std::string out;
+    for (const ServerWord& word : advised_.all()) {
+      if (has_same(present, word) || (advised_.has("track") && is_one_of(word.keyword, "check observe"))) continue;
+      out.append(" ").append(is_plain(word) ? word.text() : word.keyword + ' ' + config_word(word.value));
+    }
+    return out;
+  }
+
+  void give_options(Fix fix) const {
+    if (const std::string more = advised_beyond(own_); !is_added_ && backend_.in_file != nullptr && !more.empty()) {
+      fix.append(*backend_.in_file->line, std::string_view(more).substr(1));
+      return;
+    }
+    ServerWords options;
+    for (const ServerWord& word : advised_.all()) {
+      if (suits_added_servers(word)) options.set(word);
+    }
+    fix.set(section_.name, "server_options", options.text());
+  }
+
+  void use_slots(Fix fix) const {
+    constexpr std::size_t kSlotsMin = 50;
+    if (review_.sidecar.writes_file && !backend_.uses_slots) {
+      fix.note("set `haproxy.mode = \"reload\"`, or use slots in place of the written file");
+      return;
+    }
+    // Twice the servers, because two versions overlap in a deployment.
+    const std::string slots = std::to_string(std::max(kSlotsMin, 2 * (statics_.count + backend_.use->tasks)));
+    if (backend_.in_file == nullptr) {
+      fix.write(section_, "server-template " + review_.sidecar.server_prefix + " 1-" + slots + " 127.0.0.1:1 disabled" +
+                              advised_beyond(backend_.default_server));
+    }
+    if (!backend_.uses_slots) fix.set(section_.name, "method", "slots");
+    if (backend_.in_file == nullptr) fix.note("write more slots if it can have more than " + slots + " tasks");
+  }
+
+  void check_differing() {
+    std::string keywords;
+    for (const ServerWord& word : statics_.differing.all()) {
+      if (own_.find_setting(word.keyword) == nullptr && !makes_no_difference(word, statics_.shared, own_))
+        add_keyword(keywords, word.keyword);
+    }
+    if (!keywords.empty()) review_.report(kServersDiffer, section_, *statics_.first, {keywords});
+  }
+
+  /// How the `server` lines beside shoal's connect, where they all agree.
+  void check_static_protocol() {
+    std::string keywords;
+    for (const ServerWord& word : statics_.shared.all()) {
+      if (own_.find_setting(word.keyword) != nullptr || backend_.default_server.has(word.keyword)) continue;
+      if (is_one_of(word.keyword, kProtocolKeywords)) add_keyword(keywords, word.keyword);
+      if (is_one_of(word.keyword, kProtocolKeywords) || is_one_of(word.keyword, kTlsKeywords)) advised_.set(word);
+    }
+    if (keywords.empty() || (!is_added_ && backend_.in_file == nullptr)) return;
+    give_options(review_.report(kUnlikeStaticServers, section_, *statics_.first, {keywords}));
+  }
+
+  void check_own(const std::set<std::string>& loaded_files) {
+    const std::string& version = review_.sidecar.version;
+    const bool is_release = parse_version(version) && version.find("-dev") == std::string::npos;
+    ServerWords known, too_new, files;
+    const ServerWord* unloaded = nullptr;
+    for (const ServerWord& word : own_.all()) {
+      const ServerKeyword keyword = find_server_keyword(word.keyword).value_or(ServerKeyword{});
+      (is_release && keyword.use != ServerKeyword::Use::kNotNeeded && !review_.is_at_least(keyword.since) ? too_new
+                                                                                                          : known)
+          .set(word);
+      if (!is_one_of(word.keyword, "ca-file crl-file crt") || word.value.starts_with('@')) continue;
+      files.set(word);
+      if (!loaded_files.contains(word.text()) && review_.config.unresolved().empty()) unloaded = &word;
+    }
+    for (const ServerWord& word : too_new.all()) {
+      review_.report(kOptionTooNew, section_, section_.header, {word.keyword, version})
+          .set(section_.name, "server_options", known.text())
+          .note("or update HAProxy");
+    }
+    // A running sidecar asks HAProxy, which also knows the files of directories and lists.
+    if (unloaded == nullptr || review_.sidecar.socket.empty()) return;
+    review_.report(kFileNotLoaded, section_, section_.header, {unloaded->text()})
+        .write(section_, std::string("server tls-files 127.0.0.1:1 disabled weight 0 no-check ssl verify ") +
+                             (files.has("ca-file") ? "required " : "none ") + files.text());
+  }
+
+  ConfigReview& review_;
+  const ReviewedBackend& backend_;
+  const ConfigSection& section_;
+  const StaticWords statics_;
+  const bool is_added_;         // At run time.
+  const bool follows_statics_;  // Their options are the wanted ones, and not those of `default-server` alone.
+  const ServerWords own_;
+  ServerWords advised_;
+  MissingWords lacking_;
+  MissingWords for_slots_;
+  MissingWords unusable_;
+};
+
+/// "ca-file PATH" and the like, of the lines that tasks do not replace.
+std::set<std::string> loaded_tls_files(const ConfigReview& review) {
+  std::set<std::string> out;
+  for (const char* keyword : {"ca-file", "crl-file", "crt"}) {
+    for (const ReviewedBackend& backend : review.backends) {
+      const bool is_replaced = backend.use != nullptr && backend.use->replaces_servers;
+      const ServerWord* const of_defaults = backend.default_server.find(keyword);
+      // HAProxy reads a certificate only for a real server.
+      if (of_defaults != nullptr && of_defaults->keyword != "crt") out.insert(of_defaults->text());
+      for (const ServerLine& server : backend.servers) {
+        const bool stays = server.is_foreign() && !(is_replaced && server.weight > 0);
+        if (const ServerWord* const word = server.words.find(keyword); word != nullptr && stays)
+          out.insert(word->text());
+      }
+    }
+    for (const ConfigSection& section : review.config.sections()) {
+      for (const ConfigLine* bind : review.config.find_all(section, "bind"))
+        out.insert(std::string(keyword).append(" ").append(word_after(*bind, keyword)));
+    }
+  }
+  return out;
+}
+
+/// A line with `on-marked-down`, and whom it applies to.
+struct MarkedDownLine {
+  const ConfigLine* line = nullptr;
+  const ReviewedBackend* backend = nullptr;  // One of shoal's.
+  bool cuts = false;
+  std::vector<const ConfigLine*> heirs;  // Static servers, which are to keep the option.
+};
+
+/// HAProxy also shuts the sessions down when a server enters maintenance, and no keyword takes the option back.
+void review_marked_down(ConfigReview& review) {
+  constexpr std::string_view kKeyword = "on-marked-down";
+  const auto has_it = [&](const ConfigLine* line) { return !word_after(*line, kKeyword).empty(); };
+  std::map<std::pair<std::uint32_t, std::uint32_t>, MarkedDownLine> found;
+  for (const ReviewedBackend& backend : review.backends) {
+    std::vector<const ConfigLine*> lines = review.config.find_all(*backend.section, "default-server");
+    std::vector<const ConfigLine*> heirs;
+    for (const ServerLine& server : backend.servers) {
+      if (server.kind == ServerLine::Kind::kShoal) lines.push_back(server.line);
+      if (server.is_foreign() && server.words.has(kKeyword) && !has_it(server.line)) heirs.push_back(server.line);
+    }
+    for (const ConfigLine* line : lines) {
+      if (!has_it(line)) continue;
+      MarkedDownLine& entry = found[{line->file, line->number}];
+      entry.line = line;
+      entry.heirs.insert(entry.heirs.end(), heirs.begin(), heirs.end());
+      heirs.clear();
+      if (backend.use == nullptr || entry.cuts) continue;
+      entry.backend = &backend;
+      entry.cuts = backend.uses_slots || review.sidecar.writes_file;
+    }
+    if (backend.use == nullptr || !backend.use->replaces_servers || backend.default_server.has(kKeyword)) continue;
+    if (const StaticWords statics(backend); statics.shared.has(kKeyword)) {
+      review.report(kKeepsSessions, *backend.section, *statics.first, {"`on-marked-down`", "its `server` lines"})
+          .note(kWhoClosesSessions);
+    }
+  }
+  for (const auto& [place, entry] : found) {
+    if (entry.backend == nullptr) continue;
+    Fix fix = review.report(entry.cuts ? kCutsAtStops : kKeepsSessions, *entry.backend->section, *entry.line,
+                            {"`on-marked-down`", "`default-server`"});
+    fix.replace(*entry.line, kKeyword, 1, "");
+    for (const ConfigLine* heir : entry.heirs) fix.append(*heir, "on-marked-down shutdown-sessions");
+    fix.note(kWhoClosesSessions);
+  }
+}
+
+}  // namespace
+
+void review_options(ConfigReview& review) {
+  const std::set<std::string> loaded_files = loaded_tls_files(review);
+  for (const ReviewedBackend& backend : review.backends) {
+    if (backend.use != nullptr) OptionsReview(review, backend).check(loaded_files);
+  }
+  if (!review.sidecar.reloads_for_changes) review_marked_down(review);
+}
+
+}  // namespace shoal::haproxy

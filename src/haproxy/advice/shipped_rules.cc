@@ -1,0 +1,67 @@
+#include "haproxy/advice/shipped_rules.h"
+
+namespace shoal::haproxy {
+namespace {
+
+void load_hold_script(const ConfigReview& review, Fix& fix) {
+  if (hold_script_line(review.config) != nullptr) return;
+  std::string lines = "lua-load " + config_word(review.sidecar.hold_script);
+  const bool has_lua =
+      review.config.find_global("lua-load") != nullptr || review.config.find_global("lua-load-per-thread") != nullptr;
+  // It must come before every script, and changes what others do. With those, HAProxy warns already.
+  if (!has_lua && review.config.find_global("tune.lua.bool-sample-conversion") == nullptr) {
+    lines.insert(0, ".if version_atleast(3.1)\ntune.lua.bool-sample-conversion normal\n.endif\n");
+  }
+  review.write_global(fix, lines);
+  if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
+}
+
+void write_hold_without_lua(const ConfigReview& review, Fix& fix, const ConfigSection& section, const HoldRule& rule) {
+  if (!review.is_at_least({3, 2}) || rule.stage != Stage::kRequest || !rule.at_start_for.empty()) {
+    fix.note("this HAProxy has no Lua: use one that has, or set haproxy.template and haproxy.config_file");
+    return;
+  }
+  for (int pause = 25; pause <= 1600; pause *= 2) {
+    fix.write(section,
+              concat({"http-request pause ", std::to_string(pause), "ms if { nbsrv eq 0 } !{ stopping } ", kHasRoom}));
+  }
+}
+
+}  // namespace
+
+const ConfigLine* hold_script_line(const Configuration& config) {
+  for (const ConfigSection* global : config.globals()) {
+    for (const ConfigLine& line : global->lines) {
+      const std::string_view name = line.word(1).substr(line.word(1).rfind('/') + 1);
+      if (line.word(0).starts_with("lua-load") && (name == "hold.lua" || name.ends_with("-hold.lua"))) return &line;
+    }
+  }
+  return nullptr;
+}
+
+bool starts_held(const ConfigReview& review) {
+  const ConfigLine* const line = review.config.find_global(kSteeringLine);
+  return line != nullptr && line->word(2).starts_with("date(");
+}
+
+void write_steering_variable(const ConfigReview& review, Fix& fix) {
+  const std::string_view value = review.must_start_held ? "date(5000,ms)" : "int(0)";
+  const ConfigLine* const line = review.config.find_global(kSteeringLine);
+  if (line == nullptr) return review.write_global(fix, concat({kSteeringLine, " ", value}));
+  if (review.must_start_held && !starts_held(review)) fix.replace_word(*line, 2, value);
+}
+
+void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& section, const HoldRule& rule) {
+  if (!review.sidecar.has_lua) return write_hold_without_lua(review, fix, section, rule);
+  const std::string_view keyword = rule.stage == Stage::kRequest ? "http-request" : "tcp-request content";
+  const std::string_view backend = rule.at_start_for;
+  if (rule.stage != Stage::kRequest && !rule.has_inspect_delay) fix.write(section, "tcp-request inspect-delay 6s");
+  fix.write(section, backend.empty() ? concat({keyword, " lua.shoal_hold if ", kIsEmpty, " ", kHasRoom, " || ",
+                                               kIsFilling, " ", kHasRoom})
+                                     : concat({keyword, " lua.shoal_hold_at_start ", backend, " if { nbsrv(", backend,
+                                               ") lt 1 } !{ stopping } || ", kIsFilling}));
+  write_steering_variable(review, fix);
+  load_hold_script(review, fix);
+}
+
+}  // namespace shoal::haproxy

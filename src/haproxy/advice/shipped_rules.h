@@ -1,0 +1,34 @@
+// The hold and the hand-over as packaging/haproxy.cfg has them, for the fixes that write them into other files.
+#pragma once
+
+#include <string_view>
+
+#include "haproxy/advice/config_review.h"
+
+namespace shoal::haproxy {
+
+/// The sidecar steers the hold and the hand-over of a process that has this variable.
+inline constexpr std::string_view kSteeringLine = "set-var proc.shoal_hold_until";
+// Conditions.
+inline constexpr std::string_view kIsEmpty = "{ nbsrv le 1 } { be_conn_free eq 0 } !{ stopping }";
+inline constexpr std::string_view kIsFilling = "{ date(0,ms),sub(proc.shoal_hold_until) lt 0 }";
+inline constexpr std::string_view kHasRoom = "{ be_conn lt 1000 }";
+inline constexpr std::string_view kIsStale =
+    "{ stopping } !{ date(0,ms),sub(proc.shoal_serve_until) lt 0 } || { stopping } { be_conn_free eq 0 }";
+inline constexpr std::string_view kGoesToNext = "{ var(txn.shoal_next) -m found }";
+inline constexpr std::string_view kCameFromOld = "{ var(txn.shoal_backend) -m found }";
+
+/// Whether a new process holds requests until the sidecar releases them, whatever servers it has.
+[[nodiscard]] bool starts_held(const ConfigReview& review);
+/// Unless the configuration has it as it is needed.
+void write_steering_variable(const ConfigReview& review, Fix& fix);
+
+struct HoldRule {
+  Stage stage = Stage::kRequest;  // Or kContent.
+  std::string_view at_start_for;  // The backend of a hold that ends after the start; empty for a backend's own hold.
+  bool has_inspect_delay = false;
+};
+/// With all that it needs in `global`.
+void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& section, const HoldRule& rule);
+
+}  // namespace shoal::haproxy
