@@ -11,7 +11,7 @@ namespace shoal::haproxy {
 inline constexpr std::string_view kSteeringLine = "set-var proc.shoal_hold_until";
 // Conditions.
 inline constexpr std::string_view kIsEmpty = "{ nbsrv le 1 } { be_conn_free eq 0 } !{ stopping }";
-inline constexpr std::string_view kIsFilling = "{ date(0,ms),sub(proc.shoal_hold_until) lt 0 }";
+inline constexpr std::string_view kIsFilling = "{ var(proc.shoal_hold_until) -m int gt 0 }";
 inline constexpr std::string_view kHasRoom = "{ be_conn lt 1000 }";
 inline constexpr std::string_view kIsStale =
     "{ stopping } !{ date(0,ms),sub(proc.shoal_serve_until) lt 0 } || { stopping } { be_conn_free eq 0 }";
