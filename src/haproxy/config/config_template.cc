@@ -180,7 +180,8 @@ bool ConfigTemplate::has_pool(std::string_view pool) const {
 
 RenderedConfig ConfigTemplate::render(std::vector<FileServer> servers, const OptionsOf& options) const {
   std::sort(servers.begin(), servers.end(), [](const FileServer& a, const FileServer& b) {
-    return std::pair(a.pool.view(), a.name.view()) < std::pair(b.pool.view(), b.name.view());
+    return std::pair(a.pool.view(), order_of_server(a.name.view())) <
+           std::pair(b.pool.view(), order_of_server(b.name.view()));
   });
   RenderedConfig out;
   std::uint32_t line = 1;

@@ -167,8 +167,9 @@ std::size_t Rotation::collect_rows(std::uint32_t backend) {
   table_.each_of_backend(backend, [this](std::uint32_t row) {
     if (table_[row].is_backup()) rows_.push_back(row);
   });
-  std::sort(rows_.begin() + active, rows_.end(),
-            [this](std::uint32_t a, std::uint32_t b) { return table_[a].name.view() < table_[b].name.view(); });
+  std::sort(rows_.begin() + active, rows_.end(), [this](std::uint32_t a, std::uint32_t b) {
+    return haproxy::order_of_server(table_[a].name.view()) < haproxy::order_of_server(table_[b].name.view());
+  });
   return active;
 }
 

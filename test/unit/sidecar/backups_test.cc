@@ -5,6 +5,7 @@
 #include <array>
 
 #include "announce/codec.h"
+#include "haproxy/backup_name.h"
 #include "sidecar/tasks/last_pool.h"
 
 namespace backups_test {
@@ -88,6 +89,13 @@ TEST_CASE_FIXTURE(Database, "the floor holds the last active server unless it fa
   fail_check(1);
   fail_check(2);
   CHECK(weights()[0] == 9);
+}
+
+TEST_CASE("backups are ordered by node or key, whatever their start") {
+  using haproxy::order_of_server;
+  CHECK(order_of_server("shoal-db-zzz.backup") < order_of_server("shoal-db-2-aaa.backup"));
+  CHECK(order_of_server("shoal-etcd:db1:2-80.backup") < order_of_server("shoal-etcd:db10-80.backup"));
+  CHECK(order_of_server("shoal-etcd:1:2-80.backup") < order_of_server("shoal-etcd:2-80.backup"));
 }
 
 TEST_CASE("a backup is announced and saved so that an older sidecar does not serve it") {

@@ -80,7 +80,7 @@ class Database:
         self.wait_only("main")
         for haproxy in (each for mode, each in self.proxies.items() if mode == "file"):
             path = pathlib.Path(haproxy.config)
-            wait_until(lambda: re.search(r"main-.* weight 100", path.read_text("utf-8")), 20, "main in the file")
+            wait_until(lambda: re.search(r"main\b.* weight 100", path.read_text("utf-8")), 20, "main in the file")
         self.check_reloads("main", reloads)
         self.stop("b1", "main")
         self.stop("main", "b2")
