@@ -1,5 +1,5 @@
 // haproxy.cfg, and what HAProxy says about itself. Whatever they hold, the reader keeps its promises, the findings can
-// be made, and the words that it has read are read again when they are written out.
+// be made and their edits applied, and the words that it has read are read again when they are written out.
 #include <array>
 #include <string>
 #include <vector>
@@ -39,18 +39,32 @@ void read(const std::string& text) {
   const Configuration config = Configuration::read(files, environment);
   ConfigFile written;
   SidecarUse use;
+  use.version = "2.6.12";
+  if (text.size() % 5 == 0) use.socket = "/run/admin.sock";
   for (std::size_t i = 0; i < config.sections().size(); ++i) {
     const ConfigSection& section = config.sections()[i];
     SHOAL_ASSERT(section.defaults == ConfigSection::kNone || section.defaults < i);
     if (section.is_backend()) {
       SHOAL_ASSERT(config.backend(section.name) != nullptr);
       use.backends.push_back({section.name, "check inter 2s"});
+      use.backends.back().replaces_servers = i % 2 == 0;
     }
     write_line(section.header, written.text);
     for (const ConfigLine& line : section.lines) write_line(line, written.text);
   }
   SHOAL_ASSERT(has_same_settings(config, Configuration::read({&written, 1}, {}), "shoal-"));
-  for (const ConfigAdvice& advice : advise_on_config(config, use)) SHOAL_ASSERT(!advice.seen.empty());
+  std::array<std::vector<ConfigEdit>, 2> edits;
+  for (const ConfigAdvice& advice : advise_on_config(config, use)) {
+    SHOAL_ASSERT(!advice.seen.empty());
+    for (const ConfigEdit& edit : advice.edits) edits.at(edit.file).push_back(edit);
+  }
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    shoal::EditedText edited(files[i].text);
+    apply_edits(edits[i], edited);
+    SHOAL_ASSERT(edited.hunks([](std::string_view line) { return line.size() == 9; }).empty() ==
+                 (edited.text() == files[i].text));
+  }
+  static_cast<void>(candidate_backends(config, use));
 
   static_cast<void>(parse_command_line(split_list(text, ' ')));
   if (const auto report = parse_report(text); report && report->backends) {

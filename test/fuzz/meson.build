@@ -32,7 +32,7 @@ fuzz_targets = {
   'rpc': [rpc_dep, 'rpc'],
   'rules': [announce_dep, ''],
   'serf_state': [wire_dep, 'gossip'],
-  'settings': [config_dep, 'settings'],
+  'settings': [[config_dep, haproxy_dep], 'settings'],
   'share': [[share_dep, admin_dep], ''],
   'snapshot': [serf_dep, ''],
   'stream': [wire_dep, 'gossip'],

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "config/load.h"
 #include "config/report.h"
+#include "config/settings_edit.h"
 #include "config/text.h"
 #include "config/toml_loader.h"
 #include "input.h"
@@ -118,6 +119,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::vector<Problem> problems;
   load_toml("shoal.toml", text.file, given, problems);
   for (const Given& one : given) SHOAL_ASSERT(one.setting != nullptr);
+  EditedText edited(text.file);
+  edit_settings(std::vector<haproxy::SettingEdit>{{"", "socket", "/s"}, {"web", "method", "slots"}}, edited);
+  SHOAL_ASSERT(edited.text().find("\"slots\"") != std::string::npos || !problems.empty());
   // Always in the role that the input names: in another one a seed is an error, and most checks are skipped.
   const Loaded result = loaded(text, std::nullopt, false);
   check(result);

@@ -4,6 +4,7 @@
 
 #include "haproxy/advice/config_review.h"
 #include "haproxy/advice/hand_over_socket.h"
+#include "haproxy/advice/shipped_rules.h"
 #include "haproxy/words.h"
 
 namespace shoal::haproxy {
@@ -92,7 +93,7 @@ class HandOverReview {
     if (found == listeners_.end()) {
       const bool is_local = key.starts_with('/') || key.starts_with(':') || key.starts_with("abns");
       if (is_local && review_.config.unresolved().empty())
-        start_anew(report(kNobodyListens, backend, server, {name, address}), server);
+        remove_hand_over(report(kNobodyListens, backend, server, {name, address}), server);
       return;
     }
     const Listener& listener = found->second;
@@ -120,22 +121,16 @@ class HandOverReview {
     check_protocol(backend, server, listener, routes);
     if (routes.reads_header) {
       if (!sets_header(backend, *server.chosen_by))
-        start_anew(report(kHeaderNotSet, backend, server, {name, frontend.name}), server);
+        remove_hand_over(report(kHeaderNotSet, backend, server, {name, frontend.name}), server);
     } else if (routes.backends.empty() && !routes.is_computed) {
-      start_anew(report(kLeadsNowhere, backend, server, {name, frontend.name}), server);
+      remove_hand_over(report(kLeadsNowhere, backend, server, {name, frontend.name}), server);
     } else if (!routes.is_computed && !routes.backends.contains(section.name)) {
-      start_anew(report(kLeadsElsewhere, backend, server, {name, address, frontend.name, *routes.backends.begin()}),
-                 server);
+      remove_hand_over(
+          report(kLeadsElsewhere, backend, server, {name, address, frontend.name, *routes.backends.begin()}), server);
     }
   }
 
  private:
-  static void start_anew(Fix fix, const ServerLine& server) {
-    fix.remove(*server.line)
-        .remove(*server.chosen_by)
-        .note("`shoal doctor --diff` writes a new hand-over in their place");
-  }
-
   void add_listeners(const ConfigSection& frontend, const ConfigLine& bind) {
     const std::string_view prefix = unix_bind_ == nullptr ? "" : word_after(*unix_bind_, "prefix");
     for (std::string_view rest = bind.word(1); !rest.empty();) {

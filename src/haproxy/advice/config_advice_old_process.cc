@@ -69,8 +69,9 @@ class OldProcessReview {
     const ConfigLine& rule = decision != nullptr ? *decision : *server->chosen_by;
     if (!has_idle_clients || !rule.mentions("be_conn_free") || rule.mentions("||")) return;
     Fix fix = report(kHandsOverLate, rule);
+    if (decision == nullptr) return remove_hand_over(fix, *server);  // With that form, rules would run twice.
     fix.append(rule, concat({"|| ", kIsStale.substr(0, kIsStale.find(" ||"))}));
-    if (decision != nullptr && backend.hand_over_frontend == shared_) write_http_rules(fix, backend);
+    if (backend.hand_over_frontend == shared_) write_http_rules(fix, backend);
     write_steering_variable(review_, fix);
   }
 

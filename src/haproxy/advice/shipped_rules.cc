@@ -64,4 +64,10 @@ void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& secti
   load_hold_script(review, fix);
 }
 
+void remove_hand_over(Fix fix, const ServerLine& server) {
+  fix.remove(*server.line)
+      .remove(*server.chosen_by)
+      .note("`shoal doctor --diff` writes a new hand-over in their place");
+}
+
 }  // namespace shoal::haproxy

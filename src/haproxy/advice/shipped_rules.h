@@ -31,4 +31,7 @@ struct HoldRule {
 /// With all that it needs in `global`.
 void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& section, const HoldRule& rule);
 
+/// The next review then finds that it is missing.
+void remove_hand_over(Fix fix, const ServerLine& server);
+
 }  // namespace shoal::haproxy

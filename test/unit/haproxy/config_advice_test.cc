@@ -26,7 +26,7 @@ std::string packaged() {
 /// One task of weight 100 in each of these backends, with a check.
 SidecarUse sidecar_with(const std::vector<std::string>& backends) {
   SidecarUse sidecar;
-  sidecar.version = "2.6.12";
+  sidecar.version = "2.6.20";
   for (const std::string& name : backends)
     sidecar.backends.push_back({name, "check inter 2s rise 1", false, 1, 100, 100});
   return sidecar;
@@ -84,6 +84,7 @@ std::string with_frontend(const std::string& lines, const std::string& text = pa
 }
 
 void checks_first(SidecarUse& sidecar) { sidecar.check_first = true; }
+void cannot_read(SidecarUse& sidecar) { sidecar.reads_config = false; }
 void uses_slots(SidecarUse& sidecar) { sidecar.backends[0].uses_slots = true; }
 void writes_file(SidecarUse& sidecar) { sidecar.writes_file = true; }
 void reloads(SidecarUse& sidecar) { sidecar.writes_file = sidecar.reloads_for_changes = true; }
@@ -99,7 +100,7 @@ const std::string hold_rule = " lua.shoal_hold if { nbsrv le 1 }\n";
 const std::string tcp_hold = "tcp-request inspect-delay 6s\ntcp-request content" + hold_rule;
 const std::string start_hold = " lua.shoal_hold_at_start shoal if { nbsrv(shoal) lt 1 }\n";
 const std::string to_api = "use_backend api if { path /api }";
-const std::string old_rule = "use-server next if { stopping } { be_conn_free eq 0 }\n";
+const std::string old_rule = "use-server next if { stopping }\n";
 const std::string new_rule = "use-server next if { var(txn.shoal_next) -m found }\n";
 
 std::string next_server(const std::string& address) { return "server next " + address + " send-proxy-v2 weight 0\n"; }
@@ -158,9 +159,7 @@ TEST_CASE("each line that docs/haproxy.md asks for is missed, and no other") {
     CHECK_FALSE(found[0].fix.empty());
   }
   check_cases({{with("option redispatch 0"), "no `option redispatch`"}, {with("no option redispatch"), "redispatch"}});
-  const auto found = advise(changed("", "    option httpchk GET /health\n"));
-  REQUIRE(found.size() == 1);
-  CHECK(found[0].seen.find("option httpchk") != std::string::npos);
+  check_cases({{changed("", "    option httpchk GET /health\n"), "option httpchk", cannot_read}});
 }
 
 TEST_CASE("sections, their defaults and comments are read as HAProxy does") {
@@ -168,8 +167,8 @@ TEST_CASE("sections, their defaults and comments are read as HAProxy does") {
       "global\n stats socket /s expose-fd listeners # x\n hard-stop-after 60s\n"
       "defaults a\n mode tcp\n timeout connect 1s\n option redispatch 1\n"
       "defaults b\n mode tcp\n timeout connect 1s\n #option redispatch 1\n"
-      "frontend f\n bind :1\n use_backend %[src]\nbackend one from a\n balance roundrobin\n" +
-      tcp_hold + "backend two\n server \"a # b\" 10.0.0.1:1 weight 100\n";
+      "frontend f\n bind :1\n use_backend %[src]\nbackend one from a\n balance roundrobin\n"
+      " server a 10.0.0.1:1 weight 100\nbackend two\n server \"a # b\" 10.0.0.1:1 weight 100\n";
   CHECK(advise(text, {"one"}).empty());
   const auto found = advise(text, {"two", "none"});
   REQUIRE(found.size() == 1);
@@ -271,7 +270,12 @@ TEST_CASE("the words of default-server that added servers lack are named") {
       {with("default-server check inter 2000 fall 3 weight 5 init-addr none no-ssl verify none"), ""},
       {with("default-server ssl inter 3s"), "", own_options},
       {with("default-server inter 3s"), "", [](SidecarUse& sidecar) { set_options(sidecar, "maxconn 5"); }},
-      {with("default-server tcp-ut 5s on-marked-down shutdown-sessions"), "cannot have `tcp-ut`, `on-marked-down`"},
+      {with("default-server tcp-ut 5s"), "`method = \"slots\"` under [haproxy.backend.shoal]"},
+      {with("default-server on-marked-down shutdown-sessions"), "; remove `on-marked-down` from this line"},
+      {with("default-server on-marked-down shutdown-sessions\n" + slot_line), "error: `on-marked-down` applies",
+       uses_slots},
+      {with("default-server on-marked-down shutdown-sessions"), "error: `on-marked-down` applies", writes_file},
+      {with("default-server on-marked-down shutdown-sessions"), "", reloads},
       {with("default-server socks4 10.0.0.1:1"), "error: shoal's servers in the backend shoal cannot have `socks4`"},
       {with("default-server ssl\n" + slot_line), "", uses_slots},
       {with("default-server ssl"), "", reloads},
@@ -292,13 +296,16 @@ TEST_CASE("a check that decides who serves is kept, and has to pass first") {
   const std::string advice = "; set `haproxy.verify = \"check\"`";
   const Change no_check = [](SidecarUse& sidecar) { set_options(sidecar, "maxconn 5"); };
   check_cases({
-      {with("option httpchk GET /primary"), advice},
-      {with("option httpchk GET /primary"), "", checks_first},
-      {with("option pgsql-check user a"), "selects its servers by `option pgsql-check`"},
-      {with("option redis-check\n" + slot_line), advice, uses_slots},
-      {with("option httpchk\noption tcp-check\ntcp-check connect"), ""},
-      {with("option tcp-check\ntcp-check expect string master"), "selects its servers by `option tcp-check`"},
-      {with("tcp-check expect string master\noption tcp-check"), "selects its servers by `option tcp-check`"},
+      {with("option httpchk GET /primary"), advice, cannot_read},
+      {with("option httpchk GET /primary"), ""},
+      {with("option httpchk GET /primary"), "", [](SidecarUse& use) { cannot_read(use), checks_first(use); }},
+      {with("option pgsql-check user a"), "selects its servers by `option pgsql-check`", cannot_read},
+      {with("option redis-check\n" + slot_line), advice, [](SidecarUse& use) { cannot_read(use), uses_slots(use); }},
+      {with("option httpchk\noption tcp-check\ntcp-check connect"), "", cannot_read},
+      {with("option tcp-check\ntcp-check expect string master"), "selects its servers by `option tcp-check`",
+       cannot_read},
+      {with("tcp-check expect string master\noption tcp-check"), "selects its servers by `option tcp-check`",
+       cannot_read},
       {with("server shoal-a-1 10.0.0.1:1 check port 9000"), "selects its servers by `port`", reloads},
       {with("option httpchk\nserver shoal-a-1 10.0.0.1:1 check"), "each reload starts with all servers up", reloads},
       {with("option httpchk\nserver shoal-a-1 10.0.0.1:1 check\nload-server-state-from-file global"), "is UP at once",
@@ -330,7 +337,8 @@ TEST_CASE("weights that give other shares than expected are reported") {
       {with("option httpchk"), "lags behind that check", writes_file},
       {with("balance first\n" + three), ""},
       {with("balance first"), "`balance first` ignores", weights_differ},
-      {with("balance hdr(host)"), "`balance hdr(host)` ignores", weights_differ},
+      {with("balance hdr(host)"), "cannot add servers; write `hash-type consistent`"},
+      {with("balance hdr(host)\n" + slot_line), "`balance hdr(host)` ignores", weights_differ},
       {with("balance uri\nhash-type consistent"), "", weights_differ},
       {with("balance random(3)"), "", weights_differ},
   });
@@ -340,6 +348,11 @@ TEST_CASE("persistence that does not work with shoal's servers is reported") {
   const std::string table = slot_line + "stick on src\nstick-table type ip size 1k peers all";
   check_cases({
       {with("cookie S insert indirect"), ""},  // The sidecar makes it dynamic.
+      {with("cookie S insert\noption persist"), "error: the backend shoal has `option persist`"},
+      {with("option persist"), ""},
+      {with("cookie S insert\nforce-persist if TRUE"), "`force-persist` applies to all"},
+      {with("cookie S insert\nforce-persist if LOCALHOST"), ""},
+      {changed("set-var proc.") + "cookie S insert\n", "its hold ends at the first restored server"},
       {with("cookie S"), "write `cookie S insert"},
       {with("cookie S insert\nserver shoal-a-1 10.0.0.1:1 cookie a"), "the written `cookie` values", writes_file},
       {with("cookie S insert\nserver shoal-a-1 10.0.0.1:1 cookie a"), "", reloads},
@@ -359,7 +372,7 @@ TEST_CASE("persistence that does not work with shoal's servers is reported") {
       {with(table + "\nserver a 10.0.0.1:1 weight 100"), "by `stick`"},
       {with("stick on src\nstick-table type ip size 1k\nserver a 10.0.0.1:1 weight 100"), ""},
       {with("balance uri\nhash-type consistent"), "", writes_file},
-      {with("balance uri\nhash-type consistent"), "add `hash-key addr-port`",
+      {with("balance uri\nhash-type consistent"), "rise 1 hash-key addr-port\"",
        [](SidecarUse& sidecar) {
          writes_file(sidecar);
          sidecar.version = "3.0.11";
@@ -370,7 +383,7 @@ TEST_CASE("persistence that does not work with shoal's servers is reported") {
 TEST_CASE("slots that a reload changes are reported") {
   const std::string state = "load-server-state-from-file global\n";
   check_cases({
-      {with(state + slot_line), "write `1-4 slot.invalid:1 init-addr last,127.0.0.1` in place of `1-4 127.0.0.1:1`",
+      {with(state + slot_line), "write `slot.invalid:1 init-addr last,127.0.0.1` in place of `127.0.0.1:1`",
        uses_slots},
       {with(state + "server-template shoal- 4 slot.invalid:1 init-addr last,127.0.0.1"), "", uses_slots},
       {with(state + "server-template shoal- 4 slot.invalid:1 init-addr last slowstart 9s"), "have `slow", uses_slots},
@@ -382,7 +395,7 @@ TEST_CASE("slots that a reload changes are reported") {
       {with(state + "server shoal-a-1 10.0.0.1:1"), "have no `check`", reloads},
       {with(state + "server shoal-a-1 10.0.0.1:1"), "", writes_file},
       {with("default-server slowstart 9s\n" + slot_line), "have `slowstart`", uses_slots},
-      {with(slot_line + "server a 10.0.0.1:1 weight 100 send-proxy"), "add `send-proxy` to the `server-template`",
+      {with(slot_line + "server a 10.0.0.1:1 weight 100 send-proxy"), "add `send-proxy` to `server-template shoal-`",
        uses_slots},
   });
 }
@@ -402,6 +415,7 @@ TEST_CASE("lines that name a server of shoal's are reported") {
 }
 
 TEST_CASE("whatever sees the empty backend after a reload is reported") {
+  const Change old_release = [](SidecarUse& sidecar) { sidecar.version = "2.6.12"; };
   const std::string no_hold = changed("http-request lua.shoal_hold ");
   const std::string sorry = "use_backend sorry if { nbsrv(shoal) lt 1 }\n";
   const std::string monitor = "acl dead nbsrv(shoal) lt 1\nmonitor fail if dead\n";
@@ -412,24 +426,34 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
       {no_hold, "", reloads},
       {no_hold + "server a 10.0.0.1:1 weight 100\n", ""},
       {no_hold + "http-request pause 50ms if { nbsrv eq 0 }\n", ""},
-      {with_frontend("http-request" + start_hold, no_hold), ""},
+      {with_frontend("http-request" + start_hold, no_hold), "has no hold"},  // For the hand-over.
+      {no_hold + "http-request allow if LOCALHOST\nhttp-request" + hold_rule, "has no hold"},
+      {with_frontend("use_backend sorry if { str(shoal),nbsrv lt 1 }"), "`nbsrv` of the backend shoal"},
+      {with_frontend("use_backend sorry if { str(other),nbsrv lt 1 }"), ""},
+      {with_frontend("use_backend sorry if { path,map(/m),nbsrv() lt 1 }"), "of the backend that it computes"},
+      {with_frontend("http-request set-var(txn.n) nbsrv(shoal),add(1)"), "`http-request` in www depends"},
+      {with_frontend("use_backend b%[nbsrv(shoal)]"), "`use_backend` in www depends"},
+      {with_frontend("tcp-request connection reject if { nbsrv(shoal) 0 }"), "nothing can wait"},
+      {with_frontend(sorry + "http-request" + start_hold), "is 0 in a stopping HAProxy", old_release},
       {with("server a 10.0.0.1:1 backup"), "error: the backend shoal has the `backup` server a"},
       {with("server a 10.0.0.1:1 backup"), "", writes_file},
       {with_frontend(sorry), "error: `use_backend` in www depends on `nbsrv` of the backend shoal"},
       {with_frontend(sorry + "http-request" + start_hold), ""},
       {with_frontend("use_backend sorry if { nbsrv(other) lt 1 }\nacl unused nbsrv(shoal) lt 1"), ""},
-      {with_frontend("http-request" + start_hold + monitor), "and `tcp-request content lua.shoal_hold_at_start"},
+      {with_frontend("http-request" + start_hold + monitor), "write `tcp-request content lua.shoal_hold_at_start"},
       {with_frontend("tcp-request inspect-delay 6s\ntcp-request content" + start_hold + monitor), ""},
       {with_frontend(deny + "http-request" + start_hold), "`connslots`"},
       {with_frontend("http-request" + start_hold + deny), ""},
       {with("http-request return status 503 if { nbsrv eq 0 }"), ""},
   });
-  const std::string db = "listen db\nmode tcp\nbind :5432\n";
-  check_cases({{with(db), "`tcp-request inspect-delay 6s` and `tcp-request content lua.shoal_hold if"},
-               {with(db + "http-request" + hold_rule), "has no hold"},
-               {with(db + "tcp-request content" + hold_rule), "error: the hold in db cannot wait"},
-               {with(db + tcp_hold), ""}},
-              {"db"});
+  const std::string db =
+      "listen db\nmode tcp\nbind :5432\nbind /run/db.sock accept-proxy\n" + old_rule + next_server("/run/db.sock");
+  check_cases(
+      {{with(db), "`tcp-request inspect-delay 6s` into `listen db`; write `tcp-request content lua.shoal_hold if"},
+       {with(db + "http-request" + hold_rule), "has no hold"},
+       {with(db + "tcp-request content" + hold_rule), "error: the hold in db cannot wait"},
+       {with(db + tcp_hold), ""}},
+      {"db"});
 }
 
 TEST_CASE("a hand-over that does not lead back to its backend is reported") {
@@ -443,6 +467,10 @@ TEST_CASE("a hand-over that does not lead back to its backend is reported") {
           {with_old_api("127.0.0.1:81", next_frontend("n", ":80,:81", "api")), ""},
           {with_old_api("abns@a", next_frontend("n", "abns@a", "api")), ""},
           {with_old_api("10.0.0.9:81", ""), ""},
+          {replaced(with_old_api("/run/api.sock", own), old_rule,
+                    "use-server next if { stopping } { be_conn_free eq 0 }\n"),
+           "only if the old process has no server"},
+          {with_frontend(to_api, with("backend api\nretry-on none\nhttp-request" + hold_rule)), "has no hand-over"},
           {replaced(with_old_api("/run/b.sock", own), old_rule, "acl old stopping\nuse-server next if old\n"),
            "no `bind`"},
           {replaced(packaged(), "send-proxy-v2 weight 0", "send-proxy-v2"), "add `weight 0`"},
@@ -471,7 +499,7 @@ TEST_CASE("a hand-over socket that HAProxy cannot reach is reported") {
   check_cases({
       {with_global("chroot /var/lib/haproxy"), "error: `server next` of the backend shoal cannot reach"},
       {with_global("chroot /run/haproxy/", replaced(packaged(), server, "server next unix@/")), ""},
-      {with_global("user haproxy"), "add `user haproxy` to the `bind` at haproxy.cfg:"},
+      {with_global("user haproxy"), "add `user haproxy` to `bind unix@"},
       {with_global("uid 99\nunix-bind uid 99"), ""},
       {with_global("user root"), ""},
       {with_global("user haproxy", replaced(packaged(), "mode 600", "mode 660 group haproxy")), ""},

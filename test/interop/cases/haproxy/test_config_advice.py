@@ -7,7 +7,7 @@ import signal
 import threading
 
 from rig import POOL, HAProxy, check, free_port, http_get, test, wait_until
-from rig.cli.doctor import of, wait_for
+from rig.cli.doctor import apply_diff, of, wait_for
 from rig.haproxy.hand_over import HTTP_BACKENDS, answers_across_a_reload, use_earlier_form, with_servers
 from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy, wait_for_master
 
@@ -58,6 +58,10 @@ def reload(haproxy):
     haproxy.wait_gone(haproxy.reload(), 20)
 
 
+def patch(scene, haproxy):
+    apply_diff(scene.dir, haproxy.config)
+
+
 def hand_over(haproxy, backends=(POOL,)):
     """The answers to requests that wait during a reload. Afterwards HAProxy runs with the file as it was."""
     config = pathlib.Path(haproxy.config)
@@ -69,11 +73,12 @@ def hand_over(haproxy, backends=(POOL,)):
 
 
 @test(seconds=60)
-def test_doctor_finds_nothing_in_either_form_of_several_backends(scene):
+def test_doctor_finds_nothing_in_several_backends_as_shipped_or_patched_from_the_earlier_form(scene):
     for name in ("shipped", "earlier"):
         haproxy = HAProxy(scene, name=name, pools=HTTP_BACKENDS, tcp_pools=["db"])
         if name == "earlier":
             use_earlier_form(haproxy, HTTP_BACKENDS)
+            patch(scene, haproxy)
         sidecar = scene.sidecar(haproxy.start(), name=f"{name}-proxy")
         for backend in (*HTTP_BACKENDS, "db"):
             scene.task(sidecar, f"{name}-{backend}", more={"task": {"backend": backend}})
@@ -89,6 +94,10 @@ def test_doctor_finds_the_copied_hand_over_that_leads_to_another_service(scene):
     finding_of(scene, haproxy.start(), "`server next` of the backend api leads .* to the backend web", "error")
     answers = hand_over(haproxy, HTTP_BACKENDS)
     check(answers == ["web:", "web:"], f"answers: {answers}")
+    patch(scene, haproxy)
+    reload(haproxy)
+    answers = hand_over(haproxy, HTTP_BACKENDS)
+    check(answers == ["web:", "api:"], f"answers with the patch: {answers}")
 
 
 @test(seconds=60)
@@ -110,8 +119,7 @@ def test_doctor_finds_a_hand_over_that_user_and_chroot_keep_from_its_socket(scen
     reload(haproxy.add_global(f"chroot {jail}"))
     finding = finding_of(scene, haproxy, "cannot reach .* `chroot`", "error")
     check(hand_over(haproxy) == [503], "the request got through")
-    edit(haproxy, f"bind unix@{socket} user haproxy mode 600 accept-proxy", quoted(finding, "bind")[0])
-    edit(haproxy, f"unix@{socket}", quoted(finding, "unix@")[0])
+    patch(scene, haproxy)
     reload(haproxy)
     check(hand_over(haproxy) == ["web:"], f"{finding['fix']} does not help")
     sidecar = scene.sidecar(haproxy)
@@ -145,12 +153,10 @@ def test_doctor_gives_the_server_options_that_default_server_would_have_given(sc
 
 
 @test(seconds=60)
-def test_doctor_never_advises_removing_the_check_that_selects_the_primary(scene):
+def test_doctor_says_nothing_about_a_check_that_the_sidecar_can_read(scene):
     haproxy = HAProxy(scene)
     append(haproxy, "option httpchk GET /status")
-    finding = finding_of(scene, haproxy.start(), "`option httpchk`", "warning")
-    check(finding["fix"] == 'set `haproxy.verify = "check"`', finding["fix"])
-    sidecar = scene.sidecar(haproxy, name="advised", more={"haproxy": {"verify": "check"}})
+    sidecar = scene.sidecar(haproxy.start())
     scene.task(sidecar, "a")
     expect_nothing(sidecar)
 
@@ -208,7 +214,7 @@ def test_the_advised_hold_keeps_monitor_fail_from_seeing_the_empty_backend(scene
     check(status_when_a_server_comes(haproxy, haproxy.http_port, "/up", POOL) == 503, "an HTTP rule holds it")
     finding = finding_of(scene, haproxy, "`monitor fail` in www", "error")
     haproxy.kill()
-    edit(haproxy, "frontend www\n", "\n    ".join(["frontend www", *quoted(finding, "tcp-request")]) + "\n")
+    patch(scene, haproxy)
     check(status_when_a_server_comes(haproxy, haproxy.http_port, "/up", POOL) == 200, finding["fix"])
 
 

@@ -32,3 +32,21 @@ def wait_for(shoal, pattern, timeout=20):
     fitting, others = wait_until(look, timeout, f"a finding like /{pattern}/; there are {of(shoal)}", every=0.2)
     check(all(f["matters"] or f["fix"] for f in fitting), f"{pattern}: no consequence and no fix")
     return fitting[0], others
+
+
+def diff(folder, *words):
+    return subprocess.run([SHOAL, "doctor", "--diff", *words], cwd=folder, capture_output=True, timeout=90, check=False,
+                          env=CLEAN)
+
+
+def apply_diff(folder, *words):
+    """As its notes say. It must fit exactly, and leave nothing for a second one."""
+    said = diff(folder, *words)
+    check(said.returncode == 1 and said.stdout, f"no diff in {folder}: {said.stderr.decode(errors='replace')}")
+    command = re.search(rb"apply it with `(.*?)`", said.stderr)[1].decode().split()
+    done = subprocess.run([*command, "--fuzz=0", "--batch"], cwd=folder, input=said.stdout, capture_output=True,
+                          timeout=30, check=False)
+    check(done.returncode == 0 and b"Hunk" not in done.stdout, f"in {folder}: {done.stdout} {done.stderr}")
+    again = diff(folder, *words)
+    check(again.returncode in (0, 1) and not again.stdout, f"a second diff in {folder}: {again}")
+    return said

@@ -1,0 +1,174 @@
+#include "app/doctor/patch_plan.h"
+
+#include <doctest/doctest.h>
+
+#include <fstream>
+#include <iterator>
+
+#include "config/settings_edit.h"
+#include "haproxy/words.h"
+#include "support/source_path.h"
+
+namespace patch_plan_test {
+
+using namespace shoal;
+using namespace shoal::app;
+
+namespace {
+
+const std::string global = "global\n  stats socket /var/run/haproxy/admin.sock level admin\n";
+const std::string defaults = "defaults\n  mode http\n  timeout connect 1s\n  timeout client 9s\n  timeout server 9s\n";
+const std::string frontend = "frontend www\n  bind :80\n  default_backend web\n";
+const std::string plain = global + defaults + frontend + "backend web\n";
+
+PatchInputs inputs_for(const std::string& text, const std::string& settings = "", const char* version = "3.2.26") {
+  PatchInputs inputs;
+  inputs.files = {{"/etc/haproxy.cfg", EditedText(text)}, {"/etc/shoal.toml", EditedText(settings)}};
+  inputs.settings_file = 1;
+  inputs.settings = inputs.load_settings();
+  REQUIRE(inputs.settings.errors.empty());
+  inputs.files[0].is_template = !inputs.settings.config.haproxy.template_file.empty();
+  PatchTarget& target = inputs.targets.emplace_back();
+  target.files = {0};
+  target.environment.version = version;
+  target.hold_script = {"/etc/hold.lua", true};
+  target.to_fill = {"db.example", "web"};
+  return inputs;
+}
+
+/// Both patched files, and a line for each finding that is left. A second patch must be empty.
+std::string patched(const PatchInputs& inputs) {
+  const Result<Patch> patch = plan_patch(inputs);
+  REQUIRE(patch.ok());
+  const Result<Patch> second = plan_patch(patch.value().result);
+  CHECK((second.ok() && second.value().fixed.empty()));
+  std::string out;
+  for (const PatchFile& file : patch.value().result.files) out += file.text.text();
+  for (const haproxy::ConfigAdvice& advice : patch.value().left) out.append("left: ").append(advice.seen) += '\n';
+  return out;
+}
+
+/// It has the texts in this order, and none of those that begin with `~`.
+void expect(const PatchInputs& inputs, const std::vector<std::string>& texts) {
+  const std::string result = patched(inputs);
+  CAPTURE(result);
+  std::size_t at = 0;
+  for (const std::string& text : texts) {
+    CAPTURE(text);
+    if (text[0] != '~') at = result.find(text, at);
+    CHECK((text[0] == '~' ? result.find(text.substr(1)) == std::string::npos : at != std::string::npos));
+  }
+}
+
+void expect(const std::string& text, const std::vector<std::string>& texts) { expect(inputs_for(text), texts); }
+
+}  // namespace
+
+TEST_CASE("the rules that a patch writes are those of the packaged configuration") {
+  std::ifstream file(source_path("packaging/haproxy.cfg"));
+  const std::string packaged(std::istreambuf_iterator<char>(file), {});
+  std::size_t rules = 0;
+  for (const std::string& line : haproxy::split_list(patched(inputs_for(plain + "  cookie S insert\n")), '\n')) {
+    if (line.find("shoal_") == std::string::npos && line.find("http-request") == std::string::npos) continue;
+    CAPTURE(line);
+    CHECK(packaged.find(line) != std::string::npos);
+    ++rules;
+  }
+  CHECK(rules > 10);
+}
+
+TEST_CASE("hard-stop-after is derived from the file") {
+  expect(plain, {"hard-stop-after 60s", "~left:"});
+  expect(plain + "  timeout server 5m\n", {"hard-stop-after 300s"});
+  expect(plain + "  timeout tunnel 60000s\n", {"hard-stop-after 60000s"});
+  expect(plain + "backend other\n  http-request set-timeout tunnel 2d\n", {"hard-stop-after 48h"});
+  expect(plain + "backend other\n  mode tcp\n", {"hard-stop-after 1h"});
+  expect(plain + "  timeout tunnel 0\n", {"~  hard-stop-after", "left: `global` has no `hard-stop-after`"});
+}
+
+TEST_CASE("slots are for one backend, and never have on-marked-down") {
+  const std::string cuts = " on-marked-down shutdown-sessions";
+  expect(plain + "  default-server" + cuts + "\n", {"  #default-server", "~server-template", "~slots"});
+  expect(global + defaults + "  default-server tcp-ut 5s" + cuts +
+             " # why\nbackend other\n  server a 10.0.0.1:1\nlisten db.example\n  mode tcp\n  bind :1\n",
+         {"default-server tcp-ut 5s # why", "10.0.0.1:1" + cuts, "server-template shoal- 1-50",
+          "[haproxy.backend.\"db.example\"]\nmethod = \"slots\"", "~[haproxy]", "~idle-close-on-response", "~left:"});
+}
+
+TEST_CASE("new rules keep HAProxy's order, and stay out of conditions and comments") {
+  expect(
+      plain +
+          "\t.if 1\n\t# Ours.\n\thttp-request allow if LOCALHOST\n\t.endif\n\t# TLS\n\tredirect scheme https unless { "
+          "ssl_fc }\n\t.if 1\n\tbalance random\n\t.endif\n\n# Next\n",
+      {"\thttp-request disable-l7-retry unless", "\thttp-request lua.shoal_hold", "allow if { var(txn.shoal_backend)",
+       "\t.if 1\n\t# Ours.\n\thttp-request allow", "# TLS\n\tredirect scheme https unless { ssl_fc } || { var(",
+       "\t.endif\n\tuse-server next", "no-ssl\n\n# Next"});
+  expect(defaults + frontend + "backend web",
+         {"global\n  stats socket /var/run/haproxy-admin.sock", "lua-load", "\ndefaults\n", "~\nglobal"});
+}
+
+TEST_CASE("the hand-over's socket can be reached") {
+  const std::string rest = defaults + frontend + "backend web\n";
+  expect(global + "  chroot /jail/\n  uid 9\n" + rest,
+         {"bind unix@/jail/handover-", "mode 600 uid 9", "server next unix@/handover-", "~left:"});
+  expect(global + "  chroot auto\n" + rest, {"bind abns@handover-", "server next abns@handover-", "~left:"});
+  expect(global + "  unix-bind prefix /p/\n" + rest, {"bind unix@/handover-", "server next unix@/p/", "~left:"});
+}
+
+TEST_CASE("a socket that others may open does not become an admin socket") {
+  const std::string text = "global\n  stats socket /run/a.sock mode 666\n" + defaults + "backend web\n";
+  expect(inputs_for(text, "haproxy.socket = [\n  \"/run/a.sock\",\n] # Mine.\n"),
+         {"mode 666\n  stats socket /run/haproxy-admin.sock mode 660 level admin",
+          "haproxy.socket = \"/run/haproxy-admin.sock\" # Mine.\n"});
+}
+
+TEST_CASE("tasks get the options that the server lines agree on") {
+  expect(plain +
+             "  server a a:1 ssl ca-file /ca maxconn 5 weight 2\n  server b b:1 ssl ca-file /ca maxconn 9\n  server c "
+             "c:1 backup\n",
+         {"date(5000,ms)", "maxconn 5 weight 100", "maxconn 9 weight 50", "server tls-files", " ssl ca-file /ca\"",
+          "differ in `maxconn`", "differ in `weight`", "is a `backup`"});
+}
+
+TEST_CASE("a template is patched at its marker, and nothing comes between that and the written servers") {
+  expect(
+      inputs_for(
+          plain + "  cookie S insert\n  # shoal: servers cookie {id}\n  server shoal-a-1 10.0.0.1:1 id 7 weight 100\n",
+          "[haproxy]\ntemplate = \"/t\"\nconfig_file = \"/c\"\n"),
+      {"cookie S insert dynamic", "server next", "  # shoal: servers\n  server shoal-a-1", "~left:"});
+}
+
+TEST_CASE("a fix that has no effect is left to a person") {
+  const std::string allows =
+      "defaults open\n  mode http\n  retry-on 503\n  http-request allow if LOCALHOST\nbackend other\n  server a a:1\n";
+  expect(plain + allows, {"backend other\n  server a a:1\n", "left: the backend other has an unguarded `retry-on`"});
+  PatchInputs overridden = inputs_for(plain + "  option httpchk\n  default-server maxconn 5\n");
+  overridden.targets[0].is_hidden_from_sidecar = true;
+  overridden.variables = {"SHOAL_HAPROXY_VERIFY=connect"};
+  expect(overridden, {"maxconn 5\"", "~verify =", "left: the backend web selects"});
+  expect(plain + "  default-server maxconn 9999999\nbackend db.example\n  default-server maxconn 5\n",
+         {"maxconn 5\"", "left: shoal's servers in the backend web"});
+}
+
+TEST_CASE("a setting is written in the way of its file") {
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"", "[haproxy.backend.web]\nmethod = \"slots\"\n"},
+      {"[haproxy]\r\nbackend = 'web'",
+       "[haproxy]\r\ndefault_backend = 'web'\r\n\r\n[haproxy.backend.web]\r\nmethod = \"slots\"\r\n"},
+      {"[ haproxy.pool.'web' ] # x\n  eject = true\n\n[log]\n",
+       "[ haproxy.pool.'web' ] # x\n  eject = true\n  method = \"slots\"\n\n[log]\n"},
+      {"[haproxy]\nbackend.web.eject = true\n",
+       "[haproxy]\nbackend.web.eject = true\nbackend.web.method = \"slots\"\n"},
+      {"haproxy = { eject = true }\n", "haproxy = { eject = true, backend.web.method = \"slots\" }\n"},
+      {"haproxy.backend.web.method = \"\"\"\nauto\"\"\" # ]\n", "haproxy.backend.web.method = \"slots\" # ]\n"},
+  };
+  const haproxy::SettingEdit edit{"web", "method", "slots"};
+  for (const auto& one : cases) {
+    EditedText text(one.first);
+    config::edit_settings({&edit, 1}, text);
+    CHECK(text.text() == one.second);
+    CHECK(config::method_of(inputs_for("", text.text()).settings.config.haproxy, "web") == config::Method::kSlots);
+  }
+}
+
+}  // namespace patch_plan_test
