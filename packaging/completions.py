@@ -14,7 +14,7 @@ COMMANDS: list[tuple[str, str, str, bool]] = [
     ("servers", "show every server, and why it does not serve", "--watch --tag --join", True),
     ("events", "show recent events", "--follow", False),
     ("explain", "show why a server is in its state", "", True),
-    ("doctor", "find problems and their fixes", "", False),
+    ("doctor", "find problems and their fixes", "--diff --backend", False),
     ("keys", "change the keys of the cluster", "list install use remove", False),
     ("keygen", "generate a key", "", False),
     ("event", "send an event to every member", "--coalesce", False),
@@ -34,6 +34,7 @@ COMMANDS: list[tuple[str, str, str, bool]] = [
     ("version", "show the version", "", False),
 ]
 NAMED = [name for name, _, _, named in COMMANDS if named]
+WITH_FILES = ["doctor"]
 # Prints the members' names, one a line, and nothing where no shoal runs.
 NAMES = "shoal members 2>/dev/null | sed '1d; s/ .*//'"
 
@@ -108,6 +109,7 @@ def zsh(settings: list[Setting]) -> str:
         options = " ".join(word for word in words.split() if word.startswith("-"))
         plain = " ".join(word for word in words.split() if not word.startswith("-"))
         rest = "'*:member:_shoal_members'" if named else f"'1:what:({plain})'" if plain else ""
+        rest += "'*:file:_files'" if name in WITH_FILES else ""
         cases.append(f"    {name}) _arguments {' '.join(filter(None, [options, '--help', rest]))} ;;\n")
     return f"""#compdef shoal
 # zsh completion of shoal
@@ -156,6 +158,8 @@ def fish(settings: list[Setting]) -> str:
         seen = f"complete -c shoal -n '__fish_seen_subcommand_from {name}'"
         for word in words.split():
             lines.append(f"{seen} -l {word[2:]}" if word.startswith("--") else f"{seen} -a {word}")
+        if name in WITH_FILES:
+            lines.append(f"{seen} -F")
         if named:
             lines.append(f"{seen} -a {in_fish('(' + NAMES + ')')}")
     for role in ("task", "sidecar"):

@@ -41,7 +41,7 @@ _shoal() {
     servers) words="--watch --tag --join --help" ;;
     events) words="--follow --help" ;;
     explain) words="--help" ;;
-    doctor) words="--help" ;;
+    doctor) words="--diff --backend --help" ;;
     keys) words="list install use remove --help" ;;
     keygen) words="--help" ;;
     event) words="--coalesce --help" ;;

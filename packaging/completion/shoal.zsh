@@ -195,7 +195,7 @@ _shoal() {
     servers) _arguments --watch --tag --join --help '*:member:_shoal_members' ;;
     events) _arguments --follow --help ;;
     explain) _arguments --help '*:member:_shoal_members' ;;
-    doctor) _arguments --help ;;
+    doctor) _arguments --diff --backend --help '*:file:_files' ;;
     keys) _arguments --help '1:what:(list install use remove)' ;;
     keygen) _arguments --help ;;
     event) _arguments --coalesce --help ;;
