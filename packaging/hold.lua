@@ -2,7 +2,12 @@
 -- servers, and `shoal sidecar` needs a moment to add them again. Without this, requests get a 503 meanwhile.
 --
 --   global:   lua-load /etc/haproxy/hold.lua
+--             set-var proc.shoal_hold_until int(0)
 --   backend:  http-request lua.shoal_hold if { nbsrv le 1 } { be_conn_free eq 0 } !{ stopping } { be_conn lt 1000 }
+--                                         || { var(proc.shoal_hold_until) -m int gt 0 } { be_conn lt 1000 }
+--
+-- Write each rule on one line. While the sidecar restores servers it keeps proc.shoal_hold_until in the future, so that
+-- a hash, a cookie or a stick table chooses among all of them. Afterwards it sets -1.
 --
 -- The rule may also stand in a named `defaults` section for backends. HAProxy evaluates the condition, so Lua does not
 -- run while a server is free. What a frontend answers itself (monitor-uri, stats, a redirect) is not held.
@@ -10,12 +15,14 @@
 -- A frontend that sends requests elsewhere while the backend is empty (a sorry page) waits before it chooses:
 --
 --   frontend: http-request lua.shoal_hold_at_start BACKEND if { nbsrv(BACKEND) lt 1 } !{ stopping }
+--                                                          || { var(proc.shoal_hold_until) -m int gt 0 }
 --             use_backend sorry if { nbsrv(BACKEND) lt 1 } !{ stopping }
 --
--- That holds only right after HAProxy's start. Later an empty backend shows the page at once.
+-- That holds only until the servers are restored. Later an empty backend shows the page at once.
 
 local LONGEST_MS = 5000 -- Then the request goes on, to the 503 it would have got at once.
 local SETTLE_MS = 10 -- The servers get their weights one by one. Otherwise the first could get all that have waited.
+local RESTORED = -1
 
 local function now_ms()
   local now = core.now()
@@ -30,26 +37,43 @@ local function has_server(txn, pool)
   return txn.f:be_conn_free(pool) ~= 0 or core.backends[pool]:get_stats().weight > 0
 end
 
+-- A deadline that has passed is cleared here. With `date` in its condition, a TCP rule would wait for `inspect-delay`.
+local function hold_until(txn)
+  local deadline = tonumber(txn:get_var("proc.shoal_hold_until") or 0) or 0
+  if deadline <= 0 or deadline > now_ms() then return deadline end
+  txn:set_var("proc.shoal_hold_until", 0)
+  return 0
+end
+
+-- In this order: the sidecar sets the variable before it adds the first server.
+local function is_filled(txn, pool)
+  return has_server(txn, pool) and hold_until(txn) <= 0
+end
+
+local function is_restored(txn, pool)
+  return hold_until(txn) == RESTORED or is_filled(txn, pool)
+end
+
 -- A process that is stopping takes no more servers, so nothing comes by waiting there.
-local function has_to_wait(txn, pool)
+local function has_to_wait(txn, pool, is_ready)
   local stopping = txn.f:stopping() -- 2.6 gives a number.
-  return (stopping == false or stopping == 0) and not has_server(txn, pool)
+  return (stopping == false or stopping == 0) and not is_ready(txn, pool)
 end
 
 --- How long to wait before the next look, or nil. Looks often as long as a rebuild takes, then seldom.
-local function next_pause_ms(txn, pool, begun)
+local function next_pause_ms(txn, pool, begun, is_ready)
   local waited = now_ms() - begun
-  if waited < LONGEST_MS and has_to_wait(txn, pool) then return waited < 500 and 10 or 50 end
+  if has_to_wait(txn, pool, is_ready) and waited < LONGEST_MS then return waited < 500 and 10 or 50 end
 end
 
-local function wait_for_server(txn, pool, begun)
-  local pause = next_pause_ms(txn, pool, begun)
+local function wait_for_server(txn, pool, begun, is_ready)
+  local pause = next_pause_ms(txn, pool, begun, is_ready)
   if not pause then return end
   while pause do
     core.msleep(pause)
-    pause = next_pause_ms(txn, pool, begun)
+    pause = next_pause_ms(txn, pool, begun, is_ready)
   end
-  core.msleep(SETTLE_MS)
+  if hold_until(txn) ~= RESTORED then core.msleep(SETTLE_MS) end
 end
 
 --- The same without core.msleep, whose timer a busy HAProxy 2.6 or 2.7 loses in a `tcp-request` rule: the connection
@@ -58,7 +82,7 @@ end
 --- short would make a later HTTP action yield for ever.
 local function yield_for_server(txn, pool)
   local begun = txn:get_var("txn.shoal_held_since") or now_ms()
-  local pause = next_pause_ms(txn, pool, begun)
+  local pause = next_pause_ms(txn, pool, begun, is_filled)
   if not pause and txn:get_var("txn.shoal_waits") ~= 1 then return act.CONTINUE end
   txn:set_var("txn.shoal_held_since", begun)
   txn:set_var("txn.shoal_waits", pause and 1 or 0)
@@ -71,9 +95,9 @@ core.register_init(function() started_ms = now_ms() end)
 
 core.register_action("shoal_hold", { "tcp-req", "http-req" }, function(txn)
   if not txn.http then return yield_for_server(txn, txn.f:be_name()) end
-  wait_for_server(txn, txn.f:be_name(), now_ms())
+  wait_for_server(txn, txn.f:be_name(), now_ms(), is_filled)
 end)
 
 core.register_action("shoal_hold_at_start", { "tcp-req", "http-req" }, function(txn, pool)
-  wait_for_server(txn, pool, started_ms)
+  wait_for_server(txn, pool, started_ms, is_restored)
 end, 1)

@@ -53,7 +53,7 @@ struct Line {
     if (changes()) return !pool().empty() && !server().empty();
     return is("prompt", "") || is("show", "info") || is("show", "backend") || is("show", "stat") || is("show", "fd") ||
            (is("show", "servers") && ((*this)[2] == "state" || (*this)[2] == "conn")) || is("wait", (*this)[1]) ||
-           (is("show", "cli") && (*this)[2] == "level") || is("experimental-mode", "on") ||
+           (is("show", "cli") && (*this)[2] == "level") || is("experimental-mode", "on") || is("get", "var") ||
            (is("enable", "dynamic-cookie") && (*this)[2] == "backend") ||
            (is("set", "dynamic-cookie-key") && (*this)[2] == "backend") ||
            (is("set", "maxconn") && (*this)[2] == "server");

@@ -210,6 +210,7 @@ class FakeHaproxy {
     if (words.empty()) return "Unknown command.\n";
     if (line == "show cli level") return admin_level ? "admin\n" : "operator\n";
     if (words[0] == "show") return show(process, words);
+    if (words[0] == "get") return "Variable not found.\n";
     commands.push_back(line);
     if (!admin_level) return "Permission denied\n";
     if (words.size() >= 4 && words[0] == "add" && words[1] == "server") return add(process, words);

@@ -12,6 +12,9 @@ constexpr Duration kTickGapMin = 300ms;
 constexpr Duration kTickGapMax = 1s;
 constexpr Duration kConnectionQuietFor = 2500ms;  // Longer than srvtcpka-idle in the shipped haproxy.cfg.
 constexpr Duration kWarnAgainAfter = 1min;
+constexpr std::string_view kFixWithoutAborts =
+    "let HAProxy give up after 4 s: `tcp-ut 4s` on slots or in mode reload, else no connection reuse; or grant "
+    "CAP_NET_ADMIN. See \"A silent host\" in docs/haproxy.md";
 
 }  // namespace
 
@@ -76,12 +79,7 @@ void SilenceMonitor::abort_requests(std::uint32_t record) {
   }
   if (warned_at_ != kNever && loop_.now() < warned_at_ + kWarnAgainAfter) return;
   warned_at_ = loop_.now();
-  log_.warn("requests may wait for a silent host until HAProxy gives up",
-            {node,
-             addr,
-             {"fix",
-              "run the sidecar with CAP_NET_ADMIN in HAProxy's network namespace, or see \"A silent host\" in "
-              "docs/haproxy.md"}});
+  log_.warn("requests may wait for a silent host until HAProxy gives up", {node, addr, {"fix", kFixWithoutAborts}});
 }
 
 }  // namespace shoal::app

@@ -37,7 +37,8 @@ void RetiredProcess::take_over(Instant now, const Info& process, std::uint32_t u
   watched_.clear();
   poll_ = options_.poll_min;
   unanswered_ = unanswered;
-  wants_table_ = false;
+  wants_table_ = keeps_lease_ = has_lost_server_ = false;
+  has_successor_ = true;
   listings_left_ = 0;
   reply_size_ = 0;
   stage_ = unanswered > 0 ? Stage::kSkipping : Stage::kIdle;
@@ -62,6 +63,7 @@ void RetiredProcess::on_connected(Instant now, ByteWriter& out) {
 bool RetiredProcess::watch(Instant now, const BackendName& backend, const ServerName& server, std::uint32_t id,
                            std::uint32_t tag, std::uint32_t backend_id) {
   SHOAL_ASSERT(is_active());
+  has_lost_server_ = true;
   for (std::size_t i = 0; watched_.full() && i < watched_.size() && stage_ != Stage::kAsking; ++i) {
     if (watched_[i].is_done) watched_.swap_erase(i--);
   }
@@ -115,7 +117,15 @@ void RetiredProcess::put_prefix(ByteWriter& out) const {
   out.put(" ");
 }
 
-/// A round: the counters of some watched servers, once its threads have ended what they do, then the process itself.
+void RetiredProcess::put_unread(const Command& command, ByteWriter& out) {
+  std::uint8_t memory[32];
+  ByteWriter prefix{MutableBytes(memory)};
+  put_prefix(prefix);
+  SHOAL_ASSERT(encode_for(as_text(prefix.written()), command, out));
+  ++unread_;
+}
+
+/// A round: the lease; the counters of some watched servers, once its threads have ended what they do; the process.
 void RetiredProcess::ask(Instant now, ByteWriter& out) {
   stage_ = Stage::kAsking;
   answer_until_ = now + options_.answer_deadline;
@@ -134,19 +144,19 @@ void RetiredProcess::ask(Instant now, ByteWriter& out) {
     put_prefix(out);
     return out.put("show sess\n");
   }
-  answered_ = asked_ = 0;
+  answered_ = asked_ = unread_ = 0;
   for (std::size_t i = watched_.size(); i > 0; --i) {
     if (watched_[i - 1].is_done) watched_.swap_erase(i - 1);
   }
   round_size_ = watched_.size();
   if (first_asked_ >= round_size_) first_asked_ = 0;
   asked_ = std::min(round_size_, RetiredEffects::kQuestionsMax);
-  command.kind = CommandKind::kWaitForThreads;
-  waits_for_threads_ = asked_ > 0;
-  if (waits_for_threads_) {
-    put_prefix(out);
-    SHOAL_ASSERT(encode(command, out));
+  if (keeps_lease_) {
+    const Assignment lease = has_lost_server_ && has_successor_ ? Assignment::kEndLease : Assignment::kRenewLease;
+    put_unread({CommandKind::kUnlockVariables}, out);
+    put_unread({.kind = CommandKind::kSetVariable, .assignment = lease}, out);
   }
+  if (asked_ > 0) put_unread({CommandKind::kWaitForThreads}, out);
   command.kind = CommandKind::kShowStat;
   for (std::size_t i = 0; i < asked_; ++i) {
     const Watched& watched = watched_[(first_asked_ + i) % round_size_];
@@ -207,7 +217,10 @@ void RetiredProcess::take_reply(Instant now, std::string_view reply, ByteWriter&
     return become_idle(now);
   }
   if (stage_ == Stage::kListing) return take_sessions(now, reply, out);
-  if (std::exchange(waits_for_threads_, false)) return;
+  if (unread_ > 0) {
+    --unread_;
+    return;
+  }
   if (answered_ < asked_) return take_count(now, reply, effects);
   take_info(now, reply, effects);
 }

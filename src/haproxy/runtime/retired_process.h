@@ -69,6 +69,10 @@ class RetiredProcess {
 
   /// Asks for `show servers state` with the next deadline. There is no second try.
   void read_table() { wants_table_ = true; }
+  /// Renews the lease under which the process uses its own servers. Once one of them is watched, which means that it
+  /// has left, the lease is ended, and the process hands its requests over to its successor, if it has one.
+  void keep_lease() { keeps_lease_ = true; }
+  void set_has_successor(bool has_successor) { has_successor_ = has_successor; }
   /// Counts this server's requests from now on, until none is left. False when it is full: again after a count of 0.
   /// `backend_id`: see Command.
   [[nodiscard]] bool watch(Instant now, const BackendName& backend, const ServerName& server, std::uint32_t id,
@@ -106,6 +110,7 @@ class RetiredProcess {
   };
 
   void ask(Instant now, ByteWriter& out);
+  void put_unread(const Command& command, ByteWriter& out);
   void put_prefix(ByteWriter& out) const;
   void take_reply(Instant now, std::string_view reply, ByteWriter& out, RetiredEffects& effects);
   void take_sessions(Instant now, std::string_view reply, ByteWriter& out);
@@ -125,12 +130,15 @@ class RetiredProcess {
   Duration poll_;
   std::uint32_t unanswered_ = 0;  // Of the commands before ours.
   bool wants_table_ = false;
+  bool keeps_lease_ = false;
+  bool has_successor_ = true;
+  bool has_lost_server_ = false;
   std::uint32_t listings_left_ = 0;  // Of `show sess`; each ends as many sessions as fit into one write.
 
   FixedVector<Watched> watched_;
   std::size_t first_asked_ = 0;  // Of the round under way; it wraps around at round_size_.
   std::size_t round_size_ = 0;
-  bool waits_for_threads_ = false;  // The answer that comes next is of kWaitForThreads.
+  std::size_t unread_ = 0;  // Answers that come before the counts, and say nothing.
   std::size_t asked_ = 0;
   std::size_t answered_ = 0;
 

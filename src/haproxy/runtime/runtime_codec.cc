@@ -16,8 +16,9 @@ constexpr std::string_view kStateHead =
 constexpr std::size_t kStateColumns = 19;      // Up to srv_port: all versions have these.
 constexpr std::size_t kStateColumnsRead = 22;  // Up to srv_check_port.
 constexpr std::string_view kWorkerEnd = "\n> ";
-constexpr std::string_view kMasterEnd = "\nmaster";  // Then kReloadFailed or nothing, then "> ".
+constexpr std::string_view kMasterEnd = "\nmaster";  // Then either or both of the next, or nothing, then "> ".
 constexpr std::string_view kReloadFailed = "[ReloadFailed]";
+constexpr std::string_view kExperimentalMark = "(x)";
 
 /// Returns how many there are. Most have one character, for which a search costs several times as much as this loop.
 std::size_t split_columns(std::string_view line, std::array<std::string_view, kStateColumnsRead>& column) {
@@ -46,6 +47,9 @@ void read_check_columns(const std::array<std::string_view, kStateColumnsRead>& c
   constexpr std::uint32_t kFirstResult = 4, kUnreachable = 1U << 4 | 1U << 5 | 1U << 7 | 1U << 8 | 1U << 18 | 1U << 19;
   if (status >= kFirstResult && status < 32)
     row.check_reach = (kUnreachable >> status & 1U) != 0 ? CheckReach::kUnreachable : CheckReach::kConnected;
+  // By the status, since the result is cleared while a check runs: layers 4, 6 and 7, and an external program.
+  constexpr std::uint32_t kOk = 1U << 6 | 1U << 9 | 1U << 15 | 1U << 16 | 1U << 20;
+  row.has_failed_check = row.check_reach != CheckReach::kUnknown && (kOk >> status & 1U) == 0;
 }
 
 void put_server(ByteWriter& out, const Command& command) {
@@ -123,6 +127,17 @@ std::string_view word_of(TlsFiles files) {
   SHOAL_UNREACHABLE();
 }
 
+std::string_view line_of(Assignment assignment) {
+  switch (assignment) {
+    case Assignment::kHold: return "set var proc.shoal_hold_until date(3000,ms)";
+    case Assignment::kEndHold: return "set var proc.shoal_hold_until int(0)";
+    case Assignment::kRestored: return "set var proc.shoal_hold_until int(-1)";
+    case Assignment::kRenewLease: return "set var proc.shoal_serve_until date(2000,ms)";
+    case Assignment::kEndLease: return "set var proc.shoal_serve_until int(0)";
+  }
+  SHOAL_UNREACHABLE();
+}
+
 void put_command(ByteWriter& out, const Command& command) {
   switch (command.kind) {
     case CommandKind::kShowInfo: return out.put("show info");
@@ -141,11 +156,15 @@ void put_command(ByteWriter& out, const Command& command) {
       if (command.backend_id != 0) put_decimal(out, command.backend_id);
       out.put(" 4 ");
       return put_decimal(out, command.id);
+    case CommandKind::kShowQueues:
     case CommandKind::kShowCounts:
       if (command.backend_id == 0) return out.fail();
       out.put("show stat ");
       put_decimal(out, command.backend_id);
-      return out.put(" 4 -1");
+      return out.put(command.kind == CommandKind::kShowQueues ? " 6 -1" : " 4 -1");
+    case CommandKind::kGetHold: return out.put("get var proc.shoal_hold_until");
+    case CommandKind::kUnlockVariables: return out.put("experimental-mode on");
+    case CommandKind::kSetVariable: return out.put(line_of(command.assignment));
     case CommandKind::kWaitForThreads: return out.put("show fd 0");
     case CommandKind::kShowBackendCounts:
     case CommandKind::kShowPools: return out.put("show stat -1 2 -1");
@@ -313,13 +332,15 @@ std::optional<Framing::End> Framing::find(std::string_view text, std::size_t fro
   for (std::size_t at = text.find(kMasterEnd, from); at != std::string_view::npos; at = text.find(kMasterEnd, at + 1)) {
     std::string_view rest = text.substr(at + kMasterEnd.size());
     if (rest.substr(0, kReloadFailed.size()) == kReloadFailed) rest.remove_prefix(kReloadFailed.size());
+    if (rest.starts_with(kExperimentalMark)) rest.remove_prefix(kExperimentalMark.size());
     if (rest.substr(0, 2) == "> ") return End{at, text.size() - rest.size() + 2};
   }
   return std::nullopt;
 }
 
 std::size_t Framing::resume_at(std::string_view text, std::size_t from) const {
-  const std::size_t overlap = is_master ? kMasterEnd.size() + kReloadFailed.size() + 1 : kWorkerEnd.size() - 1;
+  const std::size_t overlap =
+      is_master ? kMasterEnd.size() + kReloadFailed.size() + kExperimentalMark.size() + 1 : kWorkerEnd.size() - 1;
   return std::max(from, text.size() < overlap ? 0 : text.size() - overlap);
 }
 
@@ -339,7 +360,11 @@ bool ends_with_master_prompt(std::string_view text) {
   return at != std::string_view::npos && parse_greeting(text.substr(at)) == Greeting::kMaster;
 }
 
-bool is_no_such_worker(std::string_view reply) { return reply.substr(0, 26) == "Can't find the target PID "; }
+bool is_no_such_worker(std::string_view reply) {
+  const std::size_t prompt = reply.starts_with("master") ? reply.find("> ") : std::string_view::npos;  // encode_for
+  if (prompt != std::string_view::npos) reply.remove_prefix(prompt + 2);
+  return reply.starts_with("Can't find the target PID ");
+}
 
 Level parse_level(std::string_view reply) {
   const std::string_view text = without_line_feeds(reply);
@@ -373,6 +398,15 @@ bool encode(const Command& command, ByteWriter& out) {
   return true;
 }
 
+bool encode_for(std::string_view worker, const Command& command, ByteWriter& out) {
+  // The master keeps the mode itself, and answers with a bare prompt. A question to the worker gives that an end.
+  const bool is_masters = !worker.empty() && command.kind == CommandKind::kUnlockVariables;
+  if (is_masters) out.put(kExperimentalLine);
+  out.put(worker);
+  if (is_masters) out.put(kShowLevelLine);
+  return (is_masters || encode(command, out)) && out.ok();
+}
+
 std::string_view to_text(Outcome outcome) {
   switch (outcome) {
     case Outcome::kDone: return "done";
@@ -398,6 +432,10 @@ Outcome judge(CommandKind kind, std::string_view reply) {
   const std::string_view text = without_line_feeds(reply);
   switch (kind) {
     case CommandKind::kShowInfo: return parse_info(reply) ? Outcome::kDone : judge_refusal(text);
+    case CommandKind::kGetHold: return text.find("type=sint") != text.npos ? Outcome::kDone : Outcome::kRefused;
+    case CommandKind::kUnlockVariables: return Outcome::kDone;
+    case CommandKind::kSetVariable: return text.empty() ? Outcome::kDone : judge_refusal(text);
+    case CommandKind::kShowQueues: return CountReader(reply).is_table() ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kShowBackend: return BackendReader(reply).is_table() ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kShowServersState:
       if (ServerStateReader(reply).is_table()) return Outcome::kDone;

@@ -112,7 +112,14 @@ enum class CommandKind : std::uint8_t {
   kSetAddress,  // Of a slot: a server that HAProxy had from its start.
   kDelServer,
   kShutdownSessions,  // See retries_after_shutdown.
+  kShowQueues,        // The counters of the backend with `backend_id`, and of its servers.
+  kGetHold,           // Done if the configuration sets proc.shoal_hold_until.
+  kUnlockVariables,   // Once on a connection, before the next.
+  kSetVariable,       // A stopping process takes it too.
 };
+
+/// Of a variable that packaging/haproxy.cfg reads.
+enum class Assignment : std::uint8_t { kHold, kEndHold, kRestored, kRenewLease, kEndLease };
 
 enum class AdminState : std::uint8_t { kReady, kDrain, kMaint };
 enum class Health : std::uint8_t { kDown, kUp, kStopping };
@@ -126,6 +133,7 @@ struct Command {
   AdminState state = AdminState::kReady;  // kSetState
   Health health = Health::kDown;          // kSetHealth
   TlsFiles files = TlsFiles::kCa;         // kShowTlsFiles
+  Assignment assignment{};                // kSetVariable
   std::uint16_t weight = 0;               // kSetWeight, 0-256
   std::uint32_t maxconn = 0;              // kSetMaxconn
   std::uint32_t id = 0;                   // kAddServer (0 = HAProxy's choice), kShowStat
@@ -145,6 +153,8 @@ struct Command {
 void put_decimal(ByteWriter& out, std::uint64_t value);
 /// Writes the command and its newline. False when a part is missing or it does not fit: then nothing has been written.
 [[nodiscard]] bool encode(const Command& command, ByteWriter& out);
+/// The same for the master's socket, where `worker` ("@1 ") leads to a worker; empty on a worker's own socket.
+[[nodiscard]] bool encode_for(std::string_view worker, const Command& command, ByteWriter& out);
 
 /// What an answer to a changing command means. Texts that are in no list are refusals: nothing is taken for success.
 enum class Outcome : std::uint8_t {
@@ -208,6 +218,7 @@ struct ServerRow {
   bool has_check = false;           // It was added with `check`.
   bool is_check_disabled = false;   // It has one, which was never enabled or has been disabled.
   bool has_passed_check = false;    // The last one.
+  bool has_failed_check = false;    // The last one that has ended.
   bool checks_elsewhere = false;    // At another port than the server's.
   CheckKind check_kind = CheckKind::kUnknown;
   CheckReach check_reach = CheckReach::kUnknown;

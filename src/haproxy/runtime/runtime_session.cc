@@ -26,7 +26,7 @@ Stream stream_of(std::size_t slot) { return static_cast<Stream>(slot + static_ca
 bool is_table(CommandKind kind) {
   return kind == CommandKind::kShowBackend || kind == CommandKind::kShowServersState ||
          kind == CommandKind::kShowStat || kind == CommandKind::kShowCounts || kind == CommandKind::kShowPools ||
-         kind == CommandKind::kShowBackendCounts;
+         kind == CommandKind::kShowBackendCounts || kind == CommandKind::kShowQueues;
 }
 
 }  // namespace
@@ -404,7 +404,7 @@ bool RuntimeSession::has_unanswered_changes() const {
   const std::size_t end = in_batch_ ? std::min(lines_sent_, batch_.size() + 1) : 0;
   for (std::size_t line = std::max<std::size_t>(lines_answered_, 1); line < end; ++line) {
     const CommandKind kind = batch_[line - 1].kind;
-    if (!is_table(kind) && kind != CommandKind::kWaitForThreads) return true;
+    if (!is_table(kind) && kind != CommandKind::kWaitForThreads && kind != CommandKind::kGetHold) return true;
   }
   return false;
 }
@@ -480,8 +480,8 @@ void RuntimeSession::send_more(Instant now, SessionOutbox& out) {
       send_line(kShowInfoLine, out);
     } else {
       ByteWriter line(space);
-      if (framing_.is_master) line.put(kCurrentWorker);
-      SHOAL_ASSERT(encode(batch_[lines_sent_ - 1], line));  // `add` has tried it.
+      const std::string_view worker = framing_.is_master ? kCurrentWorker : "";
+      SHOAL_ASSERT(encode_for(worker, batch_[lines_sent_ - 1], line));  // `add` has tried it.
       out.at(Stream::kMain).size_bytes += line.size();
     }
     ++lines_sent_;
@@ -579,6 +579,7 @@ void RuntimeSession::on_deadline(Instant now, SessionOutbox& out) {
     if (now < retired_[slot].next_deadline()) continue;
     RetiredEffects effects;
     ByteWriter lines(out.free_space(stream_of(slot)));
+    retired_[slot].set_has_successor(nobody_since_ == kNever || !is_same_process(retired_[slot].process()));
     retired_[slot].on_deadline(now, lines, effects);
     out.grow(stream_of(slot), lines.size());
     apply(slot, effects, out);

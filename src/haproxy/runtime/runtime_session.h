@@ -178,6 +178,8 @@ class RuntimeSession final {
   [[nodiscard]] std::uint32_t processes() const;
   /// On kRetired: asks that process for its table, once. kOldTable follows, if it answers.
   void read_old_table(std::size_t slot) { retired_[slot].read_table(); }
+  /// On kRetired: see RetiredProcess::keep_lease.
+  void keep_old_lease(std::size_t slot) { retired_[slot].keep_lease(); }
   /// Counts the server's requests in an old process from the next deadline on: kOldCount, until none is left. False
   /// when that process is asked about too many already. REQUIRES: has_old(slot).
   [[nodiscard]] bool watch_old(Instant now, std::size_t slot, const BackendName& backend, const ServerName& server,

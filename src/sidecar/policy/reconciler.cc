@@ -53,6 +53,7 @@ void Observed::copy_from(const haproxy::ServerRow& row) {
   has_check = row.has_check;
   is_check_disabled = row.is_check_disabled;
   has_passed_check = row.has_passed_check;
+  has_failed_check = row.has_failed_check;
   checks_elsewhere = row.checks_elsewhere;
   check_kind = row.check_kind;
   check_reach = row.check_reach;

@@ -29,6 +29,7 @@ struct Observed {
   bool has_check = false;
   bool is_check_disabled = false;
   bool has_passed_check = false;
+  bool has_failed_check = false;
   bool checks_elsewhere = false;
   haproxy::CheckKind check_kind = haproxy::CheckKind::kUnknown;
   haproxy::CheckReach check_reach = haproxy::CheckReach::kUnknown;
@@ -55,6 +56,8 @@ struct Observed {
   [[nodiscard]] bool in_rotation() const { return is_enabled() && is_up(); }
   /// HAProxy checks it, and has it as up.
   [[nodiscard]] bool passes_check() const { return present && has_check && !is_check_disabled && is_up(); }
+  /// And it is not on its way down.
+  [[nodiscard]] bool has_full_health() const { return passes_check() && !has_failed_check; }
   /// It is down because HAProxy's check got no connection.
   [[nodiscard]] bool is_unreachable() const { return is_down() && check_reach == haproxy::CheckReach::kUnreachable; }
   [[nodiscard]] bool fails_check() const { return is_enabled() && !in_rotation(); }

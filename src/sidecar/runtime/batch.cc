@@ -13,7 +13,7 @@ void Batch::clear() {
 }
 
 bool Batch::has_room_for_step() const {
-  constexpr std::size_t kOtherQueries = 4;  // The backends, the table, and waiting for the threads.
+  constexpr std::size_t kOtherQueries = 6;  // The hold, the backends, the table, and waiting for the threads.
   return session_.batch_room() >= step_commands_ + kStepCommandsMax + kOtherQueries + kRowQueriesMax + kDrainPollsMax;
 }
 

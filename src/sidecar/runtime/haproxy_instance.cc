@@ -139,8 +139,9 @@ Instant HaproxyInstance::next_deadline() const {
   if (!session_.can_begin()) return next;
   Instant batch_at = batch_not_before();
   if (has_read_ && !schedule_.has_work() && !shutdowns_.is_wanted()) {
-    batch_at = std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
-                                            requests_.next_deadline()}));
+    batch_at =
+        std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
+                                     requests_.next_deadline(), queues_.next_deadline(), variables_.next_deadline()}));
   }
   return earlier(next, batch_at);
 }
@@ -166,6 +167,7 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
         old_.on_retired(event, backends_, read_at_ != kNever, report);
         slots_.bind_marked_slots(now);
         saved_.on_retired(now, event.slot, session_);
+        if (variables_.may_lease()) session_.keep_old_lease(event.slot);
         break;
       case Kind::kOldCount: old_.on_count(event, report); break;
       case Kind::kOldTable: saved_.on_old_table(now, event.slot, event.text); break;
@@ -199,6 +201,7 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
   positions_.on_reconnect();
   if (event.replaced) slots_.bind_marked_slots(now);
   saved_.on_up(now, event.replaced);
+  variables_.on_up(event.replaced);
   event.replaced ? on_replaced(now, report) : crashes_.still_there();
   report.all_statuses_changed();
 }
@@ -214,6 +217,7 @@ void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
     server.observe_absence();
   }
   slots_.reset();
+  queues_.on_replaced();
   report.backends_changed();
   const auto log = [&](EventKind kind, std::uint32_t backend) {
     Event* const event = backend < ServerTable::kBackendsMax ? report.log(kind) : nullptr;
@@ -229,7 +233,11 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
   switch (event.command) {
     case Kind::kShowInfo:
     case Kind::kShutdownSessions:
+    case Kind::kUnlockVariables:
+    case Kind::kSetVariable:
     case Kind::kWaitForThreads: return;
+    case Kind::kGetHold: return variables_.on_answer(event.outcome == haproxy::Outcome::kDone);
+    case Kind::kShowQueues: return queues_.on_reply(now, event.tag, event.text, report);
     case Kind::kShowBackend: return backends_.on_names(event.text, report);
     case Kind::kShowPools: return backends_.on_configuration(event.text, report);
     case Kind::kShowTlsFiles: return backends_.on_tls_files(static_cast<haproxy::TlsFiles>(event.tag), event.text);
@@ -306,6 +314,7 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   const bool reads_table = !has_read_ || now >= next_read_at_;
   if (reads_table) backends_.query_names();
   if (!has_read_) backends_.query_configuration();
+  if (!has_read_ && !options_.dry_run) variables_.query();
   // After a crash only the whole table counts.
   if (has_steps && !reads_table && !crashes_.is_careful() && batch_.can_query_rows()) {
     batch_.query_rows();
@@ -319,7 +328,13 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   requests_.set_alert(now, rotation_.succession().is_alert(now));
   const bool has_counts = has_read_ && requests_.add_queries(now, reads_table, backends_, session_);
   const bool has_shutdowns = has_read_ && shutdowns_.add_commands(session_);
-  if (!has_steps && !has_shutdowns && !reads_table && !has_polls && !has_counts) return;
+  if (has_read_) {
+    queues_.add_polls(now, session_);
+    variables_.renew_lease(now);
+    saved_.restore_health(session_);
+  }
+  const bool has_commands = session_.batch_room() < options_.session.batch_commands_max;
+  if (!has_commands && !has_steps && !has_shutdowns && !has_polls && !has_counts) return;
   counts_.commands += batch_.send(now, out.session(number_));
   sent_at_ = now;
   ++report.counts().batches;
@@ -348,6 +363,8 @@ bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
   old_.poll_soon();
   next_read_at_ = earlier(next_read_at_, rotation_.next_poll(now));
   schedule_.run([&](std::uint32_t row) { return plan_server(now, row, report); });
+  if (!schedule_.has_work()) queues_.end_pass();
+  variables_.on_pass(summarize_pass());
   batch_.add_steps([this](const PlannedStep& planned) { return commands_for(planned); },
                    [&](Server& server, const haproxy::Command& command, bool is_added) {
                      if (is_added) SlowStart::on_command(now, server, command);
@@ -356,6 +373,16 @@ bool HaproxyInstance::plan_steps(Instant now, Reporter& report) {
                      server.retry.refuse(now, haproxy::Outcome::kRefused, kCommandTooLong, retry_policy_);
                    });
   return !batch_.steps().empty() || (options_.may_change_haproxy() && checks_.start_withheld(now, session_));
+}
+
+ProcessVariables::Pass HaproxyInstance::summarize_pass() const {
+  ProcessVariables::Pass pass;
+  pass.waits = schedule_.has_work() || saved_.are_addresses_pending() || backends_.options().is_awaited();
+  for (const PlannedStep& planned : batch_.steps()) {
+    pass.adds = pass.adds || brings_in(planned.step);
+    pass.restores = pass.restores || (brings_in(planned.step) && table_[planned.row].saved.exists());
+  }
+  return pass;
 }
 
 /// Adds the server's next step to the batch, if it has one and nothing holds it up. False if the batch is full.
@@ -400,6 +427,7 @@ bool HaproxyInstance::plan_server(Instant now, std::uint32_t row, Reporter& repo
     schedule_.plan_all_at(server.retry.not_before());
     return true;
   }
+  if (queues_.delays(now, server, planned.step)) return true;
   if (!batch_.has_room_for_step()) return false;
   add_step(now, planned);
   return true;
@@ -553,8 +581,14 @@ void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord
     if (table_[row].is_backup()) own.remove_suffix(haproxy::kBackupSuffix.size());
     if (table_[row].used && own == name) server = &table_[row];
   }
+  const bool is_out_elsewhere = status.out;
   sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix(),
                          server != nullptr && is_excused(*server, table_, registry_));
+  // Its drain has begun. A task whose departure is not accepted drops new connections, which the queue needs.
+  if (const std::uint64_t left = server != nullptr && has_read_ ? queues_.requests_left(*server) : 0; left > 0) {
+    status.out = is_out_elsewhere && task.departs() && !task.by_key;
+    status.in_flight += static_cast<std::uint32_t>(left);
+  }
   if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
   // No event says when this ends: the task repeats its departure until it is drained.
   if (!status.drained || !task.departs()) return;

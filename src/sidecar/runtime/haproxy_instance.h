@@ -14,6 +14,8 @@
 #include "sidecar/runtime/drain_poller.h"
 #include "sidecar/runtime/health_checks.h"
 #include "sidecar/runtime/old_processes.h"
+#include "sidecar/runtime/process_variables.h"
+#include "sidecar/runtime/queue_drains.h"
 #include "sidecar/runtime/request_counter.h"
 #include "sidecar/runtime/ring_positions.h"
 #include "sidecar/runtime/saved_states.h"
@@ -59,7 +61,7 @@ class HaproxyInstance final {
   }
   /// Ends the requests of the task's server so that HAProxy retries them. False if this HAProxy would not.
   bool shut_down_sessions(const TaskRecord& task) {
-    return options_.may_change_haproxy() && shutdowns_.request(task, session_);
+    return !options_.dry_run && session_.level() == haproxy::Level::kAdmin && shutdowns_.request(task, session_);
   }
   /// Ends every input: sends the next batch, if one is due.
   void advance(Instant now, Outbox& out);
@@ -111,6 +113,7 @@ class HaproxyInstance final {
   void send_batch(Instant now, Outbox& out, Reporter& report);
   void query_details(Instant now);
   [[nodiscard]] bool plan_steps(Instant now, Reporter& report);
+  [[nodiscard]] ProcessVariables::Pass summarize_pass() const;
   [[nodiscard]] bool plan_server(Instant now, std::uint32_t row, Reporter& report);
   [[nodiscard]] PlannedStep choose_step(Instant now, std::uint32_t row, Reporter& report);
   [[nodiscard]] bool must_wait_after_crash(Instant now, Server& server, Reporter& report);
@@ -143,6 +146,8 @@ class HaproxyInstance final {
   RequestCounter requests_;
   RingPositions positions_;
   TableReader reader_;
+  QueueDrains queues_{shared_.goal_inputs(), table_, backends_, reader_, schedule_};
+  ProcessVariables variables_{session_};
   Batch batch_;
   ProxyCounts counts_;
   StepReplies replies_;

@@ -141,6 +141,8 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   const bool has_new_mark =
       server.saved.is_added_ && observed.is_operators() && !server.saved.observed().is_operators();
   if (!step || has_new_mark || is_restored(server, *step)) {
+    const bool is_from_file = step && !server.saved.is_added_ && !server.slot.exists();
+    if (is_from_file && server.saved.observed().has_full_health()) healthy_.insert(row);
     server.saved.observed_ = {};
     report.status_changed(server);
     report.file_changed();
@@ -153,6 +155,18 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   const bool awaits_probe = !server.is_in_haproxy() && goal.is_kept() && !server.probe.connected() && !was_serving;
   if (awaits_probe || (are_addresses_pending_ && server.slot.exists() && observed.present)) step->step = Step::kNone;
   return step;
+}
+
+void SavedStates::restore_health(haproxy::RuntimeSession& session) {
+  while (!healthy_.empty() && session.batch_room() > 0) {
+    haproxy::Command command{.kind = haproxy::CommandKind::kSetHealth, .health = haproxy::Health::kUp};
+    command.tag = healthy_.pop();
+    const Server& server = table_[command.tag];
+    if (!server.used || !server.observed().has_full_health() || server.retry.is_in_doubt()) continue;
+    command.backend = server.backend;
+    command.server = server.name;
+    SHOAL_ASSERT(session.add(command));
+  }
 }
 
 }  // namespace shoal::sidecar

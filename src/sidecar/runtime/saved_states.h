@@ -19,6 +19,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/index_set.h"
 #include "base/time.h"
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/table/plan_schedule.h"
@@ -32,7 +33,7 @@ namespace shoal::sidecar {
 class SavedStates {
  public:
   SavedStates(const GoalInputs& inputs, ServerTable& table, const SlotTable& slots, PlanSchedule& schedule)
-      : inputs_(inputs), table_(table), slots_(slots), schedule_(schedule) {}
+      : inputs_(inputs), table_(table), slots_(slots), schedule_(schedule), healthy_(table.capacity()) {}
 
   // The session's events.
   void on_down(Instant now) { down_since_ = earlier(down_since_, now); }
@@ -48,11 +49,15 @@ class SavedStates {
   [[nodiscard]] Instant refill_at() const { return refill_at_; }
   /// While HAProxy takes the addresses of some slots, the others wait: all are to begin serving together.
   void set_addresses_pending(bool are_pending) { are_addresses_pending_ = are_pending; }
+  [[nodiscard]] bool are_addresses_pending() const { return are_addresses_pending_; }
 
   /// The next step towards the saved state, which may be Step::kNone. Nothing when the server needs no restoring (any
   /// more). `endpoint` is where `goal` wants it.
   [[nodiscard]] std::optional<PlannedStep> next_step(Instant now, std::uint32_t row, const Decision& goal,
                                                      const Endpoint& endpoint, Reporter& report);
+  /// Servers from a written file need no step, but start one failed check away from down. Gives them the health that
+  /// they had.
+  void restore_health(haproxy::RuntimeSession& session);
 
  private:
   /// `process`: the old process that the present one becomes, if it goes on. True if any state was saved.
@@ -66,6 +71,7 @@ class SavedStates {
   ServerTable& table_;
   const SlotTable& slots_;
   PlanSchedule& schedule_;
+  IndexSet healthy_;  // Rows for `restore_health`.
   Instant down_since_ = kNever;
   Instant refill_at_{};
   std::uint8_t last_retired_ = SavedState::kNoProcess;

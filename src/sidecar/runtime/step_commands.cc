@@ -120,7 +120,10 @@ class StepWriter {
     if (drains) set_state(AdminState::kDrain);
     close_gate();
     // A slot's check may have failed at the template's address.
-    if (slot_ != nullptr && saved_.is_up() && server_.observed().is_down()) set_health(haproxy::Health::kUp);
+    const bool is_wrongly_down = slot_ != nullptr && saved_.is_up() && server_.observed().is_down();
+    // HAProxy enables a server one failed check away from down, whatever its `fall`.
+    const bool had_full_health = has_check_ && saved_.has_full_health() && !server_.observed().is_down();
+    if (is_wrongly_down || had_full_health) set_health(haproxy::Health::kUp);
   }
 
   void close_gate() {

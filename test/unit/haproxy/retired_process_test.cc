@@ -95,6 +95,36 @@ TEST_CASE("An old process is only ever asked, and its connection is closed once 
   CHECK(b.process.next_deadline() == kNever);
 }
 
+TEST_CASE("The lease is renewed until a server has left and there is a successor, and ends before the count") {
+  Bench b;
+  const std::string lease = "experimental-mode on\nset var proc.shoal_serve_until ";
+  const std::string count = "show fd 0\nshow stat web 4 7\nshow info\n";
+  b.process.take_over(b.now, b.info, 0);
+  b.process.keep_lease();
+  CHECK(b.pass(0ms) == lease + "date(2000,ms)\nshow info\n");
+  b.say("\n> \n> " + info_of(4) + "\n> ");
+  b.process.set_has_successor(false);
+  CHECK(b.watch("s1", 7, 70));
+  CHECK(b.pass(0ms) == lease + "date(2000,ms)\n" + count);
+  b.say("\n> \n> " + std::string(kHead) + row_of("s1", 1, 2) + "\n> " + info_of(4) + "\n> ");
+  CHECK(b.counts() == Counts{{70, 3}});
+  b.process.set_has_successor(true);
+  CHECK(b.pass(250ms) == lease + "int(0)\n" + count);
+}
+
+TEST_CASE("The master's prompt for experimental mode hides neither an answer nor the worker's exit") {
+  Bench b;
+  b.process.reach(b.now, b.info);
+  b.process.keep_lease();
+  b.during([&](ByteWriter& out) { b.process.on_connected(b.now, out); });
+  CHECK(b.say("master> ").starts_with("experimental-mode on\n@!15625 show cli level\n@!15625 set var "));
+  const std::string prompt = "master[ReloadFailed](x)> ";
+  for (const char& byte : prompt + "admin\n\n" + prompt + "\n" + prompt + info_of(4) + "\n" + prompt) b.say({&byte, 1});
+  CHECK(!b.pass(250ms).empty());
+  b.say(prompt + "Can't find the target PID matching the prefix '@!15625'\n" + prompt);
+  CHECK(b.effects.is_finished);
+}
+
 TEST_CASE("A process without connections that is not stopping yet is not done: it may still accept") {
   Bench b;
   b.process.take_over(b.now, b.info, 0);

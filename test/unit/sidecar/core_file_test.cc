@@ -31,7 +31,7 @@ TEST_CASE("Who serves is in the file; who departs is out of it at once") {
   CHECK(file.write() == "shoal-b-1");
 }
 
-TEST_CASE("A restarted HAProxy that has its servers from the file is told nothing") {
+TEST_CASE("A restarted HAProxy that has its servers from the file is told only their health") {
   Harness h;
   WrittenFile file(h);
   h.serve("a", 1);
@@ -40,7 +40,8 @@ TEST_CASE("A restarted HAProxy that has its servers from the file is told nothin
   h.haproxy().commands.clear();
   file.reload();
   h.run(30s);
-  CHECK(h.haproxy().commands.empty());
+  CHECK(!h.haproxy().commands.empty());
+  for (const std::string& command : h.haproxy().commands) CHECK(command.ends_with(" health up"));
   CHECK(h.standing("a").in_rotation);
   CHECK(h.haproxy().serving("shoal") == 2);
 }

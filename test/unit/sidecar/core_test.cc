@@ -817,10 +817,10 @@ TEST_CASE("Servers that come together are all there before the first has its wei
   h.haproxy().commands.clear();
   h.run(1s);
   const auto& said = h.haproxy().commands;
-  REQUIRE(said.size() == 12);
+  REQUIRE(said.size() == 15);
   for (std::size_t i = 0; i < said.size(); ++i) {
     INFO(said[i]);
-    CHECK((said[i].find(" weight 100") != std::string::npos) == (i >= 9));
+    CHECK((said[i].find(" weight 100") != std::string::npos) == (i >= 12));
   }
 }
 

@@ -68,6 +68,16 @@ def test_a_request_for_a_full_server_is_queued_and_not_held(scene):
         wait_until(lambda: column(2) == "1", 4, "the second in the queue, before a hold would end")  # qcur
 
 
+@test(seconds=30)
+def test_a_hold_that_no_sidecar_ends_expires(scene):
+    haproxy = haproxy_with_server(scene, ["web"], "")
+    haproxy.tell("experimental-mode on; set var proc.shoal_hold_until date(500,ms)")
+    with connect(haproxy) as client:
+        send(client, "web")
+        check(b" 200 " in client.recv(4096), "the request failed")
+    check("<0>" in haproxy.tell("get var proc.shoal_hold_until"), "Lua goes on running for every request")
+
+
 def held_by_a_slow_haproxy(scene, mode, server_port):
     """HAProxy loses 30 ms right before the hold, as on a busy machine. Returns it and a client that is held."""
     port, rule = free_port(), {"tcp": "tcp-request content", "http": "http-request"}[mode]

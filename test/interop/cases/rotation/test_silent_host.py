@@ -17,6 +17,7 @@ from programs.websocket import TEXT, frame, new_key, read_frame
 from rig import (POOL, PYTHON, WORKER, Worker, can_abort_connections, check, etcd, freeze, hold_true, keeping, merged,
                  test, wait_until)
 from rig.haproxy.reloads import ReloadedHAProxy
+from rig.haproxy.written_file import Reloading
 from rig.hosts import Hosts, inside, run, shoal_on
 
 REASON = "its host does not answer"
@@ -27,16 +28,20 @@ ANSWERED_WITHIN = 7.5  # The goal is 5 s, on a machine that has time. HAProxy's 
 class RemoteBackend:
     """One task on each of the hosts 2, 3 and so on, named after it: t2, t3."""
 
-    def __init__(self, scene, hosts, privileged=False, by_etcd=False, net="10.77.0.", way="-sf with -x", **options):
+    def __init__(self, scene, hosts, privileged=False, by_etcd=False, net="10.77.0.", way="-sf with -x",
+                 reloads=False, **options):
         self.scene, self.hosts = scene, hosts
         with open(f"/run/netns/{hosts.names[0]}", "rb") as f:
             check(ctypes.CDLL(None).setns(f.fileno(), 0) == 0, "cannot enter host 1")
-        self.haproxy = ReloadedHAProxy(scene, way, **options).start()
+        written = Reloading(scene, **options) if reloads else None
+        self.haproxy = (written or ReloadedHAProxy(scene, way, **options)).start()
         self.frees_requests = self.haproxy.version().startswith("2.6.12") or (privileged and can_abort_connections())
         at = (lambda host, port: f"[{net}{host}]:{port}") if ":" in net else (lambda host, port: f"{net}{host}:{port}")
         settings = {"role": "sidecar", "node": {"name": "proxy"}, "gossip": {"bind": at(1, 7946)},
                     "haproxy": {"socket": self.haproxy.socket, "backend": POOL,
                                 "method": "slots" if options.get("slots") else "auto"}}
+        if written:
+            settings = merged(settings, written.settings("reload", socket=f"master@{written.master}"))
         store = etcd.Cluster(scene) if by_etcd else None
         self.proxy = shoal_on(scene, hosts, 1, "proxy", merged(settings, store.settings() if store else {}))
         self.proxy.inside = keeping("net_admin") if privileged else []
@@ -219,6 +224,30 @@ def test_requests_in_an_old_process_are_freed_too(scene):
 def test_requests_in_an_old_process_are_freed_without_capabilities(scene):
     with Hosts(3) as hosts:
         silence_after_a_reload(scene, RemoteBackend(scene, hosts, way="SIGUSR2 to the master"))
+
+
+def silence_in_mode_reload(scene, privileged):
+    with Hosts(4) as hosts:
+        cluster = RemoteBackend(scene, hosts, privileged, reloads=True)
+        clients = Clients(cluster.haproxy.http_port).steadily("/slow?ms=200")
+        hosts.drop(2, "")
+        wait_until(lambda: cluster.enabled() == {3, 4}, 20, "that server alone taken out")
+        if not cluster.frees_requests:
+            cluster.proxy.log.wait_for("requests may wait for a silent host", 20)
+            return
+        slowest = clients.slowest()
+        scene.say(f"HAProxy {cluster.haproxy.version()}: the slowest request took {slowest:.1f} s")
+        check(slowest < ANSWERED_WITHIN, f"a request took {slowest:.1f} s")
+
+
+@test(seconds=90)
+def test_requests_are_freed_in_mode_reload_without_capabilities(scene):
+    silence_in_mode_reload(scene, privileged=False)
+
+
+@test(seconds=90, home="long-pairs")
+def test_requests_are_freed_in_mode_reload_by_the_kernel(scene):
+    silence_in_mode_reload(scene, privileged=True)
 
 
 @test(seconds=60)

@@ -119,7 +119,7 @@ class HAProxy:
         without = ["option redispatch", "retry-on", "http-request disable-l7-retry"] if bare else []
         if bare or not hold:
             without += ["lua-load", r"\S+-request (content )?lua\.shoal_hold", "(use-)?server next",
-                        r"http-request .*txn\.shoal_next"]
+                        r"http-\S+ .*txn\.shoal_(next|backend)", r"(set-var|ignore-persist) .*proc\.shoal_"]
         for line in without:
             text = re.sub(rf"(?m)^ *{line}.*\n", "", text)
         with open(self.config, "w", encoding="utf-8") as f:

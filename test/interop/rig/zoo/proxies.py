@@ -34,6 +34,7 @@ backend web @FROM@
     @HOLD_LINES@
     @BACKEND@
 """
+# As earlier releases advised it; the other tests have the rule of packaging/haproxy.cfg.
 HOLD = "lua.shoal_hold if { nbsrv le 1 } { be_conn_free eq 0 } !{ stopping } { be_conn lt 1000 }"
 HOLD_LINES = {"http": f"http-request {HOLD}", "tcp": f"tcp-request inspect-delay 6s\n    tcp-request content {HOLD}"}
 CHECK = "check inter 500ms fastinter 200 downinter 200 rise 1 fall 3"

@@ -1,0 +1,51 @@
+#include "sidecar/runtime/process_variables.h"
+
+namespace shoal::sidecar {
+namespace {
+
+constexpr Duration kLeaseRenewalGap = 1s;  // Half of the lease.
+
+}  // namespace
+
+void ProcessVariables::on_up(bool is_replaced) {
+  stage_ = Stage::kUnused;
+  has_predecessor_ = has_predecessor_ || is_replaced;
+  is_unlocked_ = false;
+  renew_at_ = {};
+}
+
+void ProcessVariables::query() {
+  const haproxy::Traits& traits = session_.traits();
+  if (session_.level() != haproxy::Level::kAdmin || !traits.dynamic_servers || traits.experimental) return;
+  SHOAL_ASSERT(session_.add({haproxy::CommandKind::kGetHold}));
+}
+
+void ProcessVariables::on_pass(const Pass& pass) {
+  if (stage_ == Stage::kNew && pass.adds) {
+    stage_ = Stage::kHeld;
+    set(haproxy::Assignment::kHold);
+    return;
+  }
+  if (stage_ == Stage::kUnused || stage_ == Stage::kFilled || pass.restores || pass.waits) return;
+  const bool was_held = stage_ == Stage::kHeld;
+  stage_ = Stage::kFilled;
+  // Only a predecessor tells which servers there are: the first process may still wait for tasks to answer.
+  if (has_predecessor_ || was_held)
+    set(has_predecessor_ ? haproxy::Assignment::kRestored : haproxy::Assignment::kEndHold);
+}
+
+Instant ProcessVariables::next_deadline() const {
+  const bool has_clients = session_.info().connections > 0U || session_.info().connection_rate > 0;
+  return may_lease() && has_clients ? renew_at_ : kNever;
+}
+
+void ProcessVariables::renew_lease(Instant now) {
+  if (now >= next_deadline() && set(haproxy::Assignment::kRenewLease)) renew_at_ = now + kLeaseRenewalGap;
+}
+
+bool ProcessVariables::set(haproxy::Assignment assignment) {
+  is_unlocked_ = is_unlocked_ || session_.add({haproxy::CommandKind::kUnlockVariables});
+  return session_.add({.kind = haproxy::CommandKind::kSetVariable, .assignment = assignment});
+}
+
+}  // namespace shoal::sidecar
