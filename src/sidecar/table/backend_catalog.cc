@@ -58,6 +58,7 @@ void BackendCatalog::on_names(std::string_view reply, Reporter& report) {
   const std::uint64_t hash = hash64(as_bytes(reply));
   if (std::exchange(names_hash_, hash) == hash) return;
   report.backends_changed();
+  has_facts_ = false;  // Until they are read again, a backend without them is new, not disabled.
   names_.clear();
   has_more_names_ = false;
   for (std::string_view text; reader.next(text);) {
@@ -68,6 +69,10 @@ void BackendCatalog::on_names(std::string_view reply, Reporter& report) {
 }
 
 bool BackendCatalog::may_exist(std::string_view backend) const {
+  return has_facts_ && !facts_.full() ? find(backend) != nullptr : may_be_listed(backend);
+}
+
+bool BackendCatalog::may_be_listed(std::string_view backend) const {
   return names_.empty() || has_more_names_ || std::find(names_.begin(), names_.end(), backend) != names_.end();
 }
 
@@ -169,9 +174,9 @@ ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view s
   const bool is_low = level == haproxy::Level::kUser || level == haproxy::Level::kOperator;
   if (is_low && !options_.reads_only) return needs_admin_level_text(socket_);
   // Debian's own haproxy.cfg has no backend at all.
-  if (names_.empty() || !may_exist(backend)) return missing_backend_fault(backend, setting);
+  if (names_.empty() || !may_be_listed(backend)) return missing_backend_fault(backend, setting);
   const PoolFact* const fact = find(backend);
-  if (fact == nullptr && has_facts_ && !facts_.full()) {
+  if (!may_exist(backend)) {
     return joined<ReasonText>("the backend `", backend, "` is `disabled` in haproxy.cfg; remove that line");
   }
   if (options_.reads_only) return {};  // The written file can give any backend servers.
@@ -201,7 +206,7 @@ ReasonText BackendCatalog::fault_of(std::string_view backend, std::string_view s
 ReasonText BackendCatalog::configured_fault() const {
   const std::string_view backend = options_.registry.default_pool.view();
   // A sidecar whose tasks all name their backend needs no default one.
-  const bool is_needed = options_.needs_default_pool || may_exist(backend);
+  const bool is_needed = options_.needs_default_pool || may_be_listed(backend);
   ReasonText out = is_needed ? fault_of(backend, "haproxy.backend") : ReasonText();
   for (std::size_t i = 0; i < options_.policy.pools.size() && out.empty(); ++i) {
     out = fault_of(options_.policy.pools[i].view(), "haproxy.backends");

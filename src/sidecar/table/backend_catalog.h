@@ -46,7 +46,8 @@ class BackendCatalog {
   void query_missing_files();
   void on_tls_files(haproxy::TlsFiles files, std::string_view reply);
 
-  /// Also true when nothing is known yet, or the list was too long: then HAProxy's reply decides.
+  /// Also true when nothing is known yet, or the list was too long: then HAProxy's reply decides. False for one that
+  /// is `disabled`: adding a server to that can crash HAProxy.
   [[nodiscard]] bool may_exist(std::string_view backend) const;
   /// Null if it is not known.
   [[nodiscard]] const PoolFact* find(std::string_view backend) const;
@@ -91,6 +92,7 @@ class BackendCatalog {
   };
 
   void query_tls_files();
+  [[nodiscard]] bool may_be_listed(std::string_view backend) const;
   [[nodiscard]] announce::ReasonText missing_backend_fault(std::string_view backend, std::string_view setting) const;
   [[nodiscard]] PoolFact* find_untested_cookie(const Server& server);
 

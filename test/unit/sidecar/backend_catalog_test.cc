@@ -19,6 +19,28 @@ TEST_CASE_FIXTURE(ConnectedParts, "Any backend may exist until HAProxy has liste
   CHECK(backends.fault_of("nope", "task.backend").view().ends_with("task.backend to one that exists: other, shoal"));
 }
 
+TEST_CASE_FIXTURE(ConnectedParts, "A disabled backend is offered no server") {
+  haproxy.add_backend("shoal").is_disabled = true;
+  read_backends();
+  CHECK(!backends.may_exist("shoal"));
+  CHECK(backends.configured_fault().view().find("is `disabled`") != std::string_view::npos);
+}
+
+TEST_CASE_FIXTURE(ConnectedParts, "Backends that come and go in one process leave what is known of the others") {
+  const std::string head = "# pxname,svname,status,iid,cookie,algo,\n", kept = "shoal,BACKEND,UP,4,WHO,random,\n";
+  backends.on_configuration(head + "gone,BACKEND,UP,3,,first,\n" + kept + "late,BACKEND,UP,5,,first,\n", report);
+  const Server& server = table[add_serving(1)];
+  backends.on_cookie_row(server, "# pxname,svname,cookie,\nshoal," + std::string(server.name.view()) + ",c,\n", report);
+  backends.on_configuration(head + kept + "late,BACKEND,UP (UNPUB),6,,random,\n", report);
+  REQUIRE(backends.all().size() == 2);
+  CHECK(!backends.has_untested_cookies());
+  CHECK(backends.id_of("late") == 6);
+  CHECK(backends.all()[0].is_published);
+  CHECK(!backends.all()[1].is_published);
+  backends.on_configuration(head + kept, report);
+  CHECK(!backends.may_exist("late"));
+}
+
 TEST_CASE_FIXTURE(ConnectedParts, "A fault of the configured backend is logged once, and again when it returns") {
   const auto check_with = [&](const char* algorithm) {
     haproxy.add_backend("shoal").algorithm = algorithm;
