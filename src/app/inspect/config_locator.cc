@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "haproxy/config/config_source.h"
+#include "haproxy/versions.h"
 #include "haproxy/words.h"
 #include "reactor/fs/directory.h"
 #include "reactor/process/process_info.h"
@@ -85,8 +86,14 @@ std::string root_of(const VisibleProcess& process) {
 /// Where HAProxy was when it read its files. Empty if that is not known.
 std::string directory_of(const VisibleProcess& process, const std::string& root, const haproxy::ProcessReport& report) {
   if (std::string cwd = proc_path(process.master, "cwd"); reactor::owner_of(cwd)) return cwd;
-  // `chroot` has moved the process.
-  if (reactor::is_same_file(root, proc_path(process.pid, "root"))) return proc_path(process.pid, "cwd");
+  // `chroot` has moved the process. Of `chroot /`, which 3.4 recommends over none, only the missing files tell.
+  std::string cwd = proc_path(process.pid, "cwd");
+  const auto is_missing = [&](const std::string& path) {
+    return path[0] != '/' && !reactor::owner_of(cwd + "/" + path);
+  };
+  const std::vector<std::string>& paths = process.command.paths;
+  const bool has_moved = reactor::is_same_file(root, cwd) && std::any_of(paths.begin(), paths.end(), is_missing);
+  if (reactor::is_same_file(root, proc_path(process.pid, "root")) && !has_moved) return cwd;
   const std::string& change = process.command.directory;
   if (change.starts_with('/')) return root + change;
   const std::string started_in(report.variable("PWD"));
@@ -164,8 +171,12 @@ class Locator {
       const bool is_younger = report_.info.start_time_sec != 0 && changed_sec > report_.info.start_time_sec;
       if (is_younger && !reactor::is_same_file(paths.path_of(name), settings_.config_file)) found.edited_file = name;
     }
-    const std::string mismatch =
-        is_certain || !report_.backends ? "" : haproxy::backend_mismatch(found.parse(), *report_.backends);
+    // In another container, a file of the same name with fewer backends is more likely this one's own.
+    const bool may_be_added = haproxy::traits_of(report_.info.version).adds_backends &&
+                              (process_.shares_our_pids || paths.names == settings_.config_paths);
+    const std::string mismatch = is_certain || !report_.backends
+                                     ? ""
+                                     : haproxy::backend_mismatch(found.parse(), *report_.backends, may_be_added);
     if (!mismatch.empty()) {
       out_.problem = found.loaded.summary() + " is not what HAProxy runs" +
                      (found.edited_file.empty() ? ": " : ", perhaps because it was edited since: ") + mismatch;

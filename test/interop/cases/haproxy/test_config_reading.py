@@ -64,6 +64,8 @@ way_to_start("behind_two_dashes", lambda h: h.run("-db", "--", h.first, h.second
 way_to_start("by_relative_paths", lambda h: relative(h, "-db"))
 way_to_start("outside_a_chroot", lambda h: (h.jail(), h.run()))
 way_to_start("outside_a_chroot_by_relative_paths", lambda h: (h.jail(), relative(h, "-db")))
+way_to_start("by_relative_paths_after_a_chroot_to_the_top",
+             lambda h: (h.as_root().add_global("chroot /"), relative(h, "-db")), "sys_ptrace")
 # Without PWD, only the working directory of root's master says where they are.
 way_to_start("outside_a_chroot_with_a_master", lambda h: (h.jail(), h.run("-W", "-db", "-f", h.folder.name)),
              "sys_ptrace")
