@@ -371,7 +371,10 @@ std::string HaproxyProcess::add(Instant now, Hand hand, const Words& words) {
   ModelPool* pool = find_pool(words[2].substr(0, slash));
   if (pool == nullptr) return text("No such backend.", true);
   if (!pool->takes_dynamic_servers) {
-    return text("Backend must use a dynamic load balancing to support dynamic servers.", true);
+    if (!facts_.names_static_pool)
+      return text("Backend must use a dynamic load balancing to support dynamic servers.", true);
+    return "Backend does not support dynamic servers : backend '" + pool->name +
+           "' uses a non dynamic load balancing method.\n";
   }
   ModelServer server;
   server.name = words[2].substr(slash + 1);
@@ -401,6 +404,7 @@ std::string HaproxyProcess::add(Instant now, Hand hand, const Words& words) {
     if (word == "id") server.id = number_of(words[i + 1]), server.has_own_id = true;
     i += known->values;
   }
+  if (facts_.tells_first_weight) server.told_weight = server.weight;
   const auto has_id = [&](std::uint32_t id) {
     return std::find_if(pool->servers.begin(), pool->servers.end(), [id](const ModelServer& s) { return s.id == id; });
   };
@@ -478,7 +482,7 @@ std::string HaproxyProcess::show_info() const {
   out += "Start_time_sec: ";
   put(out, start_seconds_);
   out += "\nTainted: 0\n";
-  return out += facts_.more_info;
+  return (out += facts_.more_info) += facts_.newest_info;
 }
 
 std::string HaproxyProcess::show_state(std::string_view only_pool) const {
@@ -556,7 +560,8 @@ std::string HaproxyProcess::show_stat(const Words& words) const {
   return out;
 }
 
-/// Also after the maintenance has begun.
-bool HaproxyProcess::keeps_connection(const ModelServer& server) const { return server.has_idle_pool && !stopping; }
+bool HaproxyProcess::keeps_connection(const ModelServer& server) const {
+  return server.has_idle_pool && !stopping && (facts_.idles_late || !server.in_maintenance());
+}
 
 }  // namespace shoal::test

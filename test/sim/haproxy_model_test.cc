@@ -120,6 +120,7 @@ void compare(HaproxyVersion version) {
 TEST_CASE("the simulator's HAProxy 2.6 answers shoal's lines as the recorded one did") { compare(HaproxyVersion::k26); }
 TEST_CASE("the simulator's HAProxy 3.0 answers shoal's lines as the recorded one did") { compare(HaproxyVersion::k30); }
 TEST_CASE("the simulator's HAProxy 3.2 answers shoal's lines as the recorded one did") { compare(HaproxyVersion::k32); }
+TEST_CASE("the simulator's HAProxy 3.4 answers shoal's lines as the recorded one did") { compare(HaproxyVersion::k34); }
 
 TEST_CASE("the simulator has each version of HAProxy that is recorded") {
   std::size_t recordings = 0;

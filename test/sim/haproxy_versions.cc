@@ -34,7 +34,21 @@ constexpr VersionFacts v32() {
   return facts;
 }
 
-constexpr VersionFacts kFacts[] = {v26(), v30(), v32()};
+constexpr VersionFacts v34() {
+  VersionFacts facts = v32();
+  facts.release = "3.4.7";
+  facts.closes_idle = facts.idles_late = false;
+  facts.tells_first_weight = facts.names_static_pool = true;
+  facts.newest_info = "PatternsAdded: 0\nPatternsFreed: 0\nNbThreadGroups: 1\n";
+  facts.more_columns =
+      "srid,sess_other,h1sess,h2sess,h3sess,req_other,h1req,h2req,h3req,proto,priv_idle_cur,reqbin,reqbout,resbin,"
+      "resbout,";
+  facts.more_of_servers = "0,,,,,,,,,,0,0,0,0,0,";
+  facts.more_of_pools = ",,,,,,,,,,,0,0,0,0,";
+  return facts;
+}
+
+constexpr VersionFacts kFacts[] = {v26(), v30(), v32(), v34()};
 
 }  // namespace
 

@@ -413,7 +413,9 @@ SidecarSwarmOptions sidecar_swarm_options(std::uint64_t seed) {
   for (std::uint64_t i = 0; i < hosts; ++i) {
     core.sockets.push_back(FixedString<128>("/run/haproxy-" + std::to_string(i) + ".sock"));
     HostOptions host;
-    host.version = kHaproxyVersions[rng.below(std::uint64_t{kHaproxyVersions.size()})];
+    // 3.2 and 3.4 share a draw, so that a seed that has once found a fault keeps its kind of HAProxy.
+    host.version = kHaproxyVersions[rng.below(std::uint64_t{3})];
+    if (host.version == HaproxyVersion::k32 && seed % 2 == 0) host.version = HaproxyVersion::k34;
     host.latency_max = rng.one_in(3) ? rng.below(Duration(20ms)) + 10us : Duration(200us);
     if (rng.one_in(3)) {
       host.late_ppm = static_cast<std::uint32_t>(rng.below(std::uint64_t{50'000}));
