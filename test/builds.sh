@@ -68,7 +68,7 @@ build_mbedtls() { "$root/packaging/release/mbedtls" "$mbedtls"; }
 build_gcc() { need mbedtls && BUILD_OPTIONS=$as_released need_test_build "$gcc"; }
 build_released() { "$root/test/released"; }
 build_tidy() { "$root/test/lint" --tidy; }
-build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true; }
+build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true && "$root/test/with" experimental true; }
 
 build_platform_tools() {
   local name

@@ -1,7 +1,7 @@
 """Which interop tests run where. A subject is the name of a file of tests without `test_` and `.py`.
 
-Each test has one home: the suite that runs it on the build and the versions that suit it. In CI only ZERO_FAILURE and
-SANITIZED_AGAIN run a second time. test/long has all other repeats.
+Each test has one home: the suite that runs it on the build and the versions that suit it. In CI only ZERO_FAILURE,
+EXPERIMENTAL_AGAIN and SANITIZED_AGAIN run a second time. test/long has all other repeats.
 """
 
 # A test's home is the one that its `@test` names, else that of its subject, else that of its folder.
@@ -16,6 +16,8 @@ SUBJECTS = {
     "newest": """address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults etcd_modes etcd_proxy
         etcd_shares etcd_tls hold operator refusals releases reload_state reports retries server_options shares slots
         sorry storm twin""",
+    # With experimental's HAProxy, which alone has what they try.
+    "experimental": "haproxy_3_4",
     # With ASan, UBSan and Debian 13's programs: bytes of other programs come in.
     "sanitized": "events gossip_rules hostile serf_rules snapshot",
     # With the static programs for both architectures.
@@ -26,11 +28,13 @@ SUBJECTS = {
 }
 # What `test/run --all` runs, with whatever is installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
-CI_HOMES = (*ORDINARY_HOMES, "platforms")
+CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms")
 LONG_HOMES = ("long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-zoo")
 
 # No request fails while tasks come and go, or HAProxy reloads: on the oldest versions, and again on the newest.
 ZERO_FAILURE = "churn etcd_walk hand_over old_process reload zero_drop".split()
+# The few of those that run on experimental's HAProxy, too.
+EXPERIMENTAL_AGAIN = "hand_over zero_drop".split()
 # Between them they pass through most of src/app, which unit tests do not reach.
 SANITIZED_AGAIN = "attach etcd_sidecar reread rotation share_stops status".split()
 # Worth the sanitizers however long they take.
@@ -70,6 +74,7 @@ def needs_released_programs(test):
 SUITES = {name: lambda test, name=name: home(test) == name for name in (*CI_HOMES, *LONG_HOMES)} | {
     "all": is_ordinary,
     "zero-failure": lambda test: subject(test) in ZERO_FAILURE,
+    "experimental-again": lambda test: subject(test) in EXPERIMENTAL_AGAIN and is_ordinary(test),
     "sanitized-again": lambda test: subject(test) in SANITIZED_AGAIN and can_be_sanitized(test),
     "all-sanitized": can_be_sanitized,
     "etcd": lambda test: is_ordinary(test) and "etcd" in subject(test) + test.__name__,

@@ -6,7 +6,7 @@ from rig import check, test
 from rig.clients import Load
 from rig.haproxy.hand_over import (HTTP_BACKENDS, TCP_BACKENDS, answers_across_a_reload, ask, use_earlier_form,
                                    with_servers)
-from rig.haproxy.reloads import BY_HAND, BY_MASTER, ReloadedHAProxy
+from rig.haproxy.reloads import ABOUT_ROOT, BY_HAND, BY_MASTER, ReloadedHAProxy
 
 
 @test(seconds=60)
@@ -17,7 +17,8 @@ def test_a_waiting_request_reaches_its_own_backend_whatever_header_the_client_se
     answers = answers_across_a_reload(haproxy, backends, filled, {"Shoal-Backend": "db"})
     check(answers == [f"{name}:" for name in backends], f"answers: {answers}")
     check(ask(haproxy, "web", {"Shoal-Backend": "api"}).startswith("web:"), "a header chose the backend")
-    check("WARNING" not in haproxy.program.log.tail().partition("Reloading")[0], haproxy.program.log.tail())
+    said = haproxy.program.log.text().partition("Reloading")[0]
+    check(said.count("WARNING") == said.count(ABOUT_ROOT), said)
 
 
 @test(seconds=60)

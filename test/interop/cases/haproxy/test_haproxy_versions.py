@@ -29,13 +29,13 @@ def table():
 class QuestionedHAProxy:
     def __init__(self, scene):
         self.scene = scene
-        self.haproxy = HAProxy(scene).start()
+        self.haproxy = HAProxy(scene, extra_backends="backend plain\n").start()
 
     def add(self, name, port, options=""):
         return self.haproxy.tell(f"add server {POOL}/{name} 127.0.0.1:{port} {options}")
 
     def delete_with_an_idle_connection(self):
-        """Maintenance closes those that are idle; a request that ends afterwards leaves one."""
+        """Maintenance closes those that are idle; a request that ends afterwards leaves one before 3.3."""
         with KeptConnections() as worker, socket.create_connection(("127.0.0.1", self.haproxy.http_port), 5) as client:
             self.add("idle", worker.port, "pool-max-conn 10 pool-purge-delay 60s")
             self.haproxy.tell(f"enable server {POOL}/idle")
@@ -45,7 +45,10 @@ class QuestionedHAProxy:
             self.haproxy.tell(f"set server {POOL}/idle state maint")
             worker.hold.set()
             check(client.recv(1000), "no answer")
-            wait_until(lambda: self.column("idle", "idle_conn_cur") == "1", 5, "an idle connection")
+            wait_until(lambda: self.column("idle", "idle_conn_cur") == "1" or worker.has_ended, 5,
+                       "an idle or closed connection")
+            if worker.has_ended:
+                return "none stays"
             return "done" if "deleted" in self.haproxy.tell(f"del server {POOL}/idle") else "refused"
 
     def column(self, name, column):
@@ -76,6 +79,14 @@ class QuestionedHAProxy:
             s.sendall(b"@@1\n")
             return "yes" if s.recv(1000) == b"\n> " else "no"
 
+    def default_balance(self):
+        head, row = self.haproxy.tell("show stat plain 2 -1").splitlines()
+        return f"`{dict(zip(head.split(','), row.split(',')))['algo']}`"
+
+    def adds_a_backend(self):
+        said = self.haproxy.tell("experimental-mode on; add backend late from common")
+        return "yes" if "registered" in said else "no"
+
     def says_that_a_file_is_valid(self):
         done = subprocess.run(["haproxy", "-c", "-f", self.haproxy.config], capture_output=True, text=True, check=True)
         return "yes" if "valid" in done.stdout + done.stderr else "with `-V`"
@@ -85,7 +96,7 @@ class KeptConnections:
     """A worker that keeps its connections open, and counts them. `hold`: no answer before it is set."""
 
     def __init__(self):
-        self.connections, self.hold = 0, None
+        self.connections, self.hold, self.has_ended = 0, None, False
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.port = self._listener.getsockname()[1]
         threading.Thread(target=self._accept, daemon=True).start()
@@ -105,6 +116,7 @@ class KeptConnections:
                 if self.hold is not None:
                     self.hold.wait(10)
                 connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+        self.has_ended = True
 
     def __enter__(self):
         return self
@@ -120,6 +132,8 @@ QUESTIONS = {
     "`init-state` for a server added at run time": lambda stage: stage.taken("check init-state down"),
     "a session with the worker over the master's socket": QuestionedHAProxy.session_with_the_worker,
     "`haproxy -c` says that a file is valid": QuestionedHAProxy.says_that_a_file_is_valid,
+    "default `balance`": QuestionedHAProxy.default_balance,
+    "`add backend`": QuestionedHAProxy.adds_a_backend,
 }
 
 

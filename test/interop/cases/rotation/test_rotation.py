@@ -4,6 +4,7 @@ import time
 
 from rig import GRACE_SECONDS, POOL, check, hold_true, http_get, is_running, row_of, test, wait_until
 from rig.clients import HeldRequest, Load
+from rig.haproxy.reloads import ABOUT_ROOT
 from rig.limits import ENDLESS_STOP
 
 
@@ -30,7 +31,8 @@ def test_three_tasks_answer_through_haproxy(scene):
 @test(seconds=60)
 def test_haproxy_has_nothing_to_say_about_the_packaged_configuration(scene):
     haproxy = scene.haproxy(pools=["shoal"])
-    check(haproxy.program.log.text() == "", f"HAProxy has something to say about it: {haproxy.program.log.text()}")
+    said = [line for line in haproxy.program.log.text().splitlines() if "NOTICE" not in line and ABOUT_ROOT not in line]
+    check(not said, f"HAProxy has something to say about it: {said}")
     proxy = scene.sidecar(haproxy, more={"haproxy": {"backend": None}})
     scene.task(proxy, "task", more={"task": {"backend": None}})
     haproxy.wait_in_rotation("task", pool="shoal")

@@ -7,6 +7,7 @@ from rig import HAProxy, check, descriptors_of, handles, is_running, wait_until
 
 BY_HAND = ("-sf", "-sf with -x")
 BY_MASTER = ("SIGUSR2 to the master", "reload on the master CLI")
+ABOUT_ROOT = "HAProxy was started as"  # Since 3.3 it warns root at each start; tests run as whoever starts them.
 ACCEPTS_CONNECTIONS = 0x10000  # A flag in /proc/net/unix.
 
 
