@@ -11,9 +11,9 @@
 namespace shoal::config {
 namespace {
 
-constexpr std::array<std::string_view, 16> kKeys = {"name",          "backend",        "listen",        "weight",
-                                                    "ready",         "ready_port",     "ready_host",    "ready_status",
-                                                    "ready_command", "health",         "health_port",   "health_host",
+constexpr std::array<std::string_view, 16> kKeys = {"name",          "backend",        "listen",         "weight",
+                                                    "ready",         "ready_port",     "ready_host",     "ready_status",
+                                                    "ready_command", "health",         "health_port",    "health_host",
                                                     "health_status", "health_command", "advertise_port", "backup"};
 constexpr std::size_t kServiceNameMax = 32;
 constexpr std::string_view kForm = "write name=http,backend=web";

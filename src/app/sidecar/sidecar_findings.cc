@@ -1,7 +1,6 @@
 #include "app/sidecar/sidecar_findings.h"
 
 #include <algorithm>
-#include <algorithm>
 #include <string>
 
 #include "app/sidecar/server_list.h"

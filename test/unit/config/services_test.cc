@@ -39,17 +39,22 @@ Loaded with(const std::string& services) { return loaded(required + services); }
 
 TEST_CASE("a service is a backup as task.backup says, or in the backends that it names") {
   const std::string service = "[task]\nbackup = true\n[[task.service]]\nname = \"sql\"\nbackend = [\"r\", \"w\"]\n";
-  for (const auto& [line, expected] : {std::pair{"", "rw"}, {"backup = false", ""}, {"backup = true", "rw"},
-                                       {"backup = [\"r\"]", "r"}, {"backup = []", ""}}) {
+  for (const auto& [line, expected] : {std::pair{"", "rw"},
+                                       {"backup = false", ""},
+                                       {"backup = true", "rw"},
+                                       {"backup = [\"r\"]", "r"},
+                                       {"backup = []", ""}}) {
     const Loaded all = with(service + line);
     REQUIRE(errors(all) == "");
     std::string found;
-    for (const char* name : {"r", "w"}) found += is_backup_in(all.config.task, all.config.task.services[0], name) ? name : "";
+    for (const char* name : {"r", "w"})
+      found += is_backup_in(all.config.task, all.config.task.services[0], name) ? name : "";
     CHECK(found == std::string(expected));
   }
   CHECK(errors(with(service + "backup = \"x\"")).find("nor a backend of this service") != std::string::npos);
   CHECK(errors(with(service + "[health]\nany_of = [\"r\", \"x\"]")).find("not a backend") != std::string::npos);
-  CHECK(errors(with("[task]\nbackup = true\n[etcd]\nendpoints = \"10.0.0.1\"")).find("etcd.value") != std::string::npos);
+  CHECK(errors(with("[task]\nbackup = true\n[etcd]\nendpoints = \"10.0.0.1\"")).find("etcd.value") !=
+        std::string::npos);
 }
 
 TEST_CASE("[task] alone is one service without a name") {

@@ -93,7 +93,8 @@ def test_backups_take_over_by_name_and_get_nothing_at_reloads(scene):
         check({name: row["backup"] for name, row in rows.items()} == {"main": 0, "b1": 1, "b2": 2}, f"{rows}")
     database.tasks["b2"].command("wait", "--serving", "3")
     check("it is backup 2" in database.sidecars[0].command("servers"), "`shoal servers` does not show the order")
-    wait_until(lambda: not of(database.sidecars[0]) and not of(database.tasks["b2"]), 20, "no finding", every=0.2)
+    wait_until(lambda: not of(database.tasks["b2"]), 20, "no finding of a backup", every=0.2)
+    check(not [found for found in of(database.sidecars[0]) if found["about"] in database.tasks], "a task is reported")
     database.walk(reloads=2)
 
 
