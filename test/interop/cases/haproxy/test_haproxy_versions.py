@@ -81,7 +81,8 @@ class QuestionedHAProxy:
 
     def default_balance(self):
         head, row = self.haproxy.tell("show stat plain 2 -1").splitlines()
-        return f"`{dict(zip(head.split(','), row.split(',')))['algo']}`"
+        shown = dict(zip(head.split(","), row.split(",")))["algo"]
+        return "`random`" if shown == "unknown" else f"`{shown}`"  # `show stat` has no name for that one.
 
     def adds_a_backend(self):
         said = self.haproxy.tell("experimental-mode on; add backend late from common")
@@ -127,11 +128,11 @@ class KeptConnections:
 
 QUESTIONS = {
     "`del server` with an idle connection": QuestionedHAProxy.delete_with_an_idle_connection,
-    "connections used again without `pool-max-conn`": QuestionedHAProxy.reuse_without_a_pool_option,
-    "`cookie` for a server added at run time": lambda stage: stage.taken("cookie c"),
-    "`init-state` for a server added at run time": lambda stage: stage.taken("check init-state down"),
-    "a session with the worker over the master's socket": QuestionedHAProxy.session_with_the_worker,
-    "`haproxy -c` says that a file is valid": QuestionedHAProxy.says_that_a_file_is_valid,
+    "connections reused without `pool-max-conn`": QuestionedHAProxy.reuse_without_a_pool_option,
+    "`cookie` on `add server`": lambda stage: stage.taken("cookie c"),
+    "`init-state` on `add server`": lambda stage: stage.taken("check init-state down"),
+    "worker sessions over the master's socket": QuestionedHAProxy.session_with_the_worker,
+    "`haproxy -c` confirms validity": QuestionedHAProxy.says_that_a_file_is_valid,
     "default `balance`": QuestionedHAProxy.default_balance,
     "`add backend`": QuestionedHAProxy.adds_a_backend,
 }
