@@ -96,9 +96,10 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
                 [this](std::string_view backend, const SidecarShares::Change& change) {
                   tell_core([&](auto& core, Instant now, auto& out) { core.change_shares(now, backend, out, change); });
                 }),
-        view_(config, core_, etcd_, stop_, configs_, config_writer_, shares_, tags_, gossip_.gate(),
-              [this] { tell_core([](auto& core, Instant now, auto& out) { core.count_requests(now, out); }); },
-              [this] { tell_core([](auto& core, Instant now, auto& out) { core.recheck(now, out); }); }),
+        view_(
+            config, core_, etcd_, stop_, configs_, config_writer_, shares_, tags_, gossip_.gate(),
+            [this] { tell_core([](auto& core, Instant now, auto& out) { core.count_requests(now, out); }); },
+            [this] { tell_core([](auto& core, Instant now, auto& out) { core.recheck(now, out); }); }),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
                  [](const announce::Steering&) { return std::string("this is a sidecar"); }),

@@ -278,8 +278,7 @@ std::vector<admin::Server> TaskView::servers(Instant now) const {
 }
 
 /// What each sidecar has answered, for each backend, except refusals from before `since`.
-std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, bool also_of_gone,
-                                                Instant since) const {
+std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, bool also_of_gone, Instant since) const {
   std::vector<admin::Server> out;
   const Facts facts = source_.facts();
   const std::vector<Announcements::Backend>& backends = announcements_.backends();
