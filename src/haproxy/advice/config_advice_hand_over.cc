@@ -1,6 +1,7 @@
 // Findings about the hand-over: a `server` that leads from a stopping process to the same backend of the next one.
 // Its frontend either leads to one backend, or chooses by a header that the old process has set.
 #include <algorithm>
+#include <utility>
 
 #include "haproxy/advice/config_review.h"
 #include "haproxy/advice/hand_over_socket.h"
@@ -44,6 +45,11 @@ constexpr AdviceText kFallsToDefault = {
     "a request that is handed over for a disabled or unpublished backend reaches another service"};
 constexpr AdviceText kHandOverMismatch = {
     Severity::kError, "`server %1` of the backend %0 has `%2`, which its frontend %3 cannot answer", kLostAtReloads};
+constexpr AdviceText kHandOverDisabled = {Severity::kError, "`server %1` of the backend %0 is `disabled`",
+                                          kLostAtReloads};
+constexpr AdviceText kHandOverBySocks = {
+    Severity::kError, "`server %1` of the backend %0 gets `socks4` from `default-server`",
+    "requests that are handed over go to the SOCKS proxy, and not to the next process"};
 
 struct Listener {
   const ConfigSection* frontend = nullptr;
@@ -87,6 +93,9 @@ class HandOverReview {
     const std::string key = socket_key(address, chroot_ == nullptr ? "" : chroot_->word(1));
     is_certain_ = true;
     if (server.weight > 0) report(kHandOverHasWeight, backend, server, {name}).append(*server.line, "weight 0");
+    if (server.words.has("disabled") && backend.default_server.has("disabled"))
+      report(kHandOverDisabled, backend, server, {name}).append(*server.line, "enabled");
+    check_socks(backend, server);
     auto found = listeners_.find(key);
     const bool is_reachable = found != listeners_.end();
     if (!is_reachable) found = listeners_.find(socket_key(address));
@@ -131,6 +140,26 @@ class HandOverReview {
   }
 
  private:
+  /// No keyword takes `socks4` back, so it moves to the other servers' lines, once shoal's have one.
+  void check_socks(const ReviewedBackend& backend, const ServerLine& server) {
+    const auto inherits = [](const ServerLine& one) {
+      return one.words.has("socks4") && word_after(*one.line, "socks4").empty();
+    };
+    if (!inherits(server) || backend.in_file == nullptr || std::exchange(has_moved_socks_, true)) return;
+    Fix fix = report(kHandOverBySocks, backend, server, {server.line->word(1)});
+    for (const ConfigSection& section : review_.config.sections()) {
+      for (const ConfigLine& line : section.lines) {
+        if (line.word(0) == "default-server" && !word_after(line, "socks4").empty()) fix.replace(line, "socks4", 1, "");
+      }
+    }
+    for (const ReviewedBackend& other : review_.backends) {
+      for (const ServerLine& heir : other.servers) {
+        if (heir.kind != ServerLine::Kind::kHandOver && inherits(heir))
+          fix.append(*heir.line, "socks4 " + config_word(heir.words.find("socks4")->value));
+      }
+    }
+  }
+
   void add_listeners(const ConfigSection& frontend, const ConfigLine& bind) {
     const std::string_view prefix = unix_bind_ == nullptr ? "" : word_after(*unix_bind_, "prefix");
     for (std::string_view rest = bind.word(1); !rest.empty();) {
@@ -220,6 +249,7 @@ class HandOverReview {
   const ConfigLine* user_;
   std::map<std::string, Listener> listeners_;
   std::map<const ConfigSection*, FrontendRoutes> routes_;
+  bool has_moved_socks_ = false;
   bool is_certain_ = true;  // Of the frontend that the server under review leads to.
 };
 

@@ -50,6 +50,25 @@ struct Hold {
 };
 using Holds = std::map<std::string_view, Hold>;
 
+void find_idle_clients(ConfigReview& review) {
+  std::set<const ConfigSection*> keepers;
+  for (const ConfigSection& section : review.config.sections()) {
+    if (section.is_frontend() && review.config.find(section, "option idle-close-on-response") != nullptr)
+      keepers.insert(&section);
+  }
+  const auto any_keeps = [&](const std::vector<const ConfigSection*>& frontends) {
+    return std::any_of(frontends.begin(), frontends.end(), [&](const auto* one) { return keepers.contains(one); });
+  };
+  const bool all_have = any_keeps(review.dynamic_frontends);
+  for (ReviewedBackend& backend : review.backends) backend.has_idle_clients = all_have || any_keeps(backend.frontends);
+}
+
+/// Whether requests still come there when the process has been replaced. That is up to the frontends.
+bool gets_idle_clients(ConfigReview& review, const ConfigSection& section) {
+  if (section.is_frontend() && review.config.find(section, "option idle-close-on-response") != nullptr) return true;
+  return section.is_backend() && review.backend(section.name)->has_idle_clients;
+}
+
 /// The holds of one section, and the rules that need one.
 class SectionHolds {
  public:
@@ -59,7 +78,7 @@ class SectionHolds {
         lines_(review.lines_of(section)),
         is_http_(review.value(section, "mode") == "http"),
         has_delay_(review.config.find(section, "tcp-request inspect-delay") != nullptr),
-        keeps_idle_clients_(is_http_ && review.config.find(section, "option idle-close-on-response") != nullptr) {}
+        keeps_idle_clients_(is_http_ && gets_idle_clients(review, section)) {}
 
   /// `first_empty`: one of the backends that are empty at the start, or null.
   Holds check(const ReviewedBackend* first_empty) {
@@ -171,10 +190,7 @@ std::string_view persistence_of(const ConfigReview& review, const ReviewedBacken
   const ConfigSection& section = *backend.section;
   if (review.sidecar.writes_file || (backend.uses_slots && review.loads_state(section))) return {};
   if (backend.is_http && review.config.find(section, "cookie") != nullptr) return "cookie";
-  const ConfigLine* const table = review.config.find(section, "stick-table");
-  // Without `peers` a reload empties the table anyway.
-  if (review.config.find(section, "stick") != nullptr && (table == nullptr || !word_after(*table, "peers").empty()))
-    return "stick";
+  if (sticks_across_reloads(review.config, section)) return "stick";
   const std::string balance = review.value(section, "balance");
   for (const char* hash : {"source", "uri", "url_param", "hdr", "rdp-cookie", "hash"}) {
     if (balance.starts_with(hash)) return "balance";
@@ -260,7 +276,13 @@ void review_backend_hold(ConfigReview& review, const ReviewedBackend& backend, c
 
 }  // namespace
 
+bool sticks_across_reloads(const Configuration& config, const ConfigSection& section) {
+  const ConfigLine* const table = config.find(section, "stick-table");
+  return config.find(section, "stick") != nullptr && (table == nullptr || !word_after(*table, "peers").empty());
+}
+
 void review_hold(ConfigReview& review) {
+  find_idle_clients(review);
   const ReviewedBackend* first_empty = nullptr;
   bool needs_all_servers = false;
   for (const ReviewedBackend& backend : review.backends) {

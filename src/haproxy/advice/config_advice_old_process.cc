@@ -1,9 +1,11 @@
 // Findings about requests that reach a process after a reload has replaced it. Their fixes write the hand-over.
 #include <algorithm>
+#include <utility>
 
 #include "haproxy/advice/config_review.h"
 #include "haproxy/advice/hand_over_socket.h"
 #include "haproxy/advice/shipped_rules.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 namespace {
@@ -17,6 +19,17 @@ constexpr const char* kLacksHandOver =
 constexpr const char* kLacksHandOverServer =
     "the backend %0 has the rules of the hand-over, but no `use-server next` and `server next`";
 constexpr const char* kHandsOverLate = "the backend %0 hands requests over only if the old process has no server";
+constexpr const char* kIdleClientStrays =
+    "after a reload an idle keep-alive client can reach another server than its own";
+constexpr AdviceText kLosesCookie = {Severity::kWarning, "the backend %0 can hand a request over without its `cookie`",
+                                     kIdleClientStrays};
+constexpr AdviceText kLosesTable = {
+    Severity::kWarning, "the backend %0 serves requests in a replaced process, which empties its `stick-table`",
+    kIdleClientStrays};
+constexpr AdviceText kRepeatsAddress = {
+    Severity::kWarning, "`option forwardfor` of the backend %0 runs again for a request that is handed over",
+    "workers get the client's address twice, which misleads those that count proxies"};
+constexpr std::string_view kAddsNoAddress = "option forwardfor except 0.0.0.0/0";
 
 /// Rules that the next process has to run as well, and those of the hand-over itself.
 bool runs_in_both_processes(const ConfigLine& line) {
@@ -36,6 +49,22 @@ std::string undo_defaults(const ServerWords& defaults) {
   return out;
 }
 
+/// Where a request can leave the rules without a current copy of its cookies: at an `allow`, or at their end (null).
+std::vector<const ConfigLine*> exits_without_cookies(const ConfigReview& review, const ConfigSection& section) {
+  std::vector<const ConfigLine*> exits;
+  if (review.config.find(section, "cookie") == nullptr) return exits;
+  bool is_copied = false;
+  for (const ConfigLine* line : review.lines_of(section)) {
+    if (stage_of(*line) != Stage::kRequest) continue;
+    if (is_one_of(line->word(2), "Shoal-Cookie Cookie cookie"))
+      is_copied = line->starts_with("http-request set-header Shoal-Cookie");
+    if (line->word(1) == "allow" && !runs_in_both_processes(*line) && !std::exchange(is_copied, true))
+      exits.push_back(line);
+  }
+  if (!is_copied) exits.push_back(nullptr);
+  return exits;
+}
+
 class OldProcessReview {
  public:
   explicit OldProcessReview(ConfigReview& review) : review_(review) {
@@ -43,17 +72,15 @@ class OldProcessReview {
       const bool is_proxy = section.kind != SectionKind::kGlobal && section.kind != SectionKind::kOther;
       if (first_proxy_ == nullptr && is_proxy) first_proxy_ = &section;
       if (!section.is_frontend()) continue;
-      if (review.config.find(section, "option idle-close-on-response") != nullptr) keep_idle_clients_.insert(&section);
       if (review.config.find(section, "http-request set-var(txn.shoal_backend)") != nullptr &&
           review.config.find(section, "bind") != nullptr)
         shared_ = &section;
     }
-    any_keeps_idle_clients_ = keep_idle_clients(review.dynamic_frontends);
   }
 
   void check(const ReviewedBackend& backend) {
     const ConfigSection& section = *backend.section;
-    const bool has_idle_clients = backend.is_http && (any_keeps_idle_clients_ || keep_idle_clients(backend.frontends));
+    const bool has_idle_clients = backend.is_http && backend.has_idle_clients;
     if (!review_.gets_requests(backend) || !(has_idle_clients || backend.is_empty_at_start)) return;
     const auto server = std::find_if(backend.servers.begin(), backend.servers.end(),
                                      [](const ServerLine& one) { return one.kind == ServerLine::Kind::kHandOver; });
@@ -67,7 +94,8 @@ class OldProcessReview {
       return write_hand_over(fix, backend, decision);
     }
     const ConfigLine& rule = decision != nullptr ? *decision : *server->chosen_by;
-    if (!has_idle_clients || !rule.mentions("be_conn_free") || rule.mentions("||")) return;
+    if (!has_idle_clients) return;
+    if (!rule.mentions("be_conn_free") || rule.mentions("||")) return check_existing(backend, rule);
     Fix fix = report(kHandsOverLate, rule);
     if (decision == nullptr) return remove_hand_over(fix, *server);  // With that form, rules would run twice.
     fix.append(rule, concat({"|| ", kIsStale.substr(0, kIsStale.find(" ||"))}));
@@ -76,9 +104,53 @@ class OldProcessReview {
   }
 
  private:
-  [[nodiscard]] bool keep_idle_clients(const std::vector<const ConfigSection*>& frontends) const {
-    return std::any_of(frontends.begin(), frontends.end(),
-                       [&](const ConfigSection* one) { return keep_idle_clients_.contains(one); });
+  [[nodiscard]] bool passes_cookies() const {
+    return shared_ == nullptr || review_.config.find(*shared_, "http-request del-header Shoal-Cookie") != nullptr;
+  }
+
+  /// Of a hand-over that is there: the operator's lines may have come later.
+  void check_existing(const ReviewedBackend& backend, const ConfigLine& decision) {
+    const ConfigSection& section = *backend.section;
+    if (shared_ == nullptr || backend.hand_over_frontend != shared_) return;
+    check_stick_table(section, decision);
+    if (const auto exits = exits_without_cookies(review_, section); passes_cookies() && !exits.empty()) {
+      Fix fix = review_.report(kLosesCookie, section, exits.front() != nullptr ? *exits.front() : section.header);
+      copy_cookies(fix, section);
+    }
+    const ConfigLine* const adds = review_.config.find(section, "option forwardfor");
+    const ConfigLine* const own = review_.config.find(*shared_, "option forwardfor");
+    if (adds == nullptr || adds->mentions("if-none") || (own != nullptr && shared_->has(*own))) return;
+    review_.report(kRepeatsAddress, section, *adds).write(*shared_, kAddsNoAddress);
+  }
+
+  /// HAProxy frees the entries once the next process has them. A `cookie` binds the clients without, and a stop with
+  /// no successor needs retries.
+  void check_stick_table(const ConfigSection& section, const ConfigLine& decision) {
+    const Configuration& config = review_.config;
+    if (!sticks_across_reloads(config, section) || config.find(section, "cookie") != nullptr ||
+        !decision.mentions("shoal_serve_until") || decision.text().ends_with("|| { stopping }") ||
+        is_one_of(review_.value(section, "retries"), "0 1") || config.find(section, "option redispatch 1") == nullptr)
+      return;
+    Fix fix = review_.report(kLosesTable, section, *config.find(section, "stick"));
+    if (section.has(decision)) {
+      fix.append(decision, "|| { stopping }");
+      return;
+    }
+    std::string rules = "http-request set-var(txn.shoal_next) be_name if { stopping }";
+    for (const char* action : {"set-header Shoal-Backend %[be_name]", "del-header Shoal-Cookie", "disable-l7-retry"})
+      rules += concat({"\nhttp-request ", action, " if ", kGoesToNext});
+    fix.write(section, rules);
+  }
+
+  /// The old process removes the backend's cookie from the request.
+  void copy_cookies(Fix& fix, const ConfigSection& section) const {
+    const std::string copy = concat({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
+                                     " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 7000 }"});
+    const std::vector<const ConfigLine*> exits = exits_without_cookies(review_, section);
+    for (const ConfigLine* line : exits)
+      line == nullptr ? fix.write_last(section, copy) : fix.write_above(review_.owner_of(*line, section), *line, copy);
+    const std::string ignore = concat({"ignore-persist if ", kIsStale});
+    if (!exits.empty() && review_.config.find(section, ignore) == nullptr) fix.write(section, ignore);
   }
 
   void write_hand_over(Fix& fix, const ReviewedBackend& backend, const ConfigLine* decision) {
@@ -131,9 +203,9 @@ class OldProcessReview {
          "reach.\nfrontend shoal-next",
          common,
          "mode http\n"
-         "option idle-close-on-response\n"
-         "option forwardfor except 0.0.0.0/0\n"
-         "http-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend)\n"
+         "option idle-close-on-response\n",
+         kAddsNoAddress,
+         "\nhttp-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend)\n"
          "http-request del-header Shoal-Backend\n"
          "http-request set-header Cookie %[req.fhdr(Shoal-Cookie)] if { req.fhdr(Shoal-Cookie) -m found }\n"
          "http-request del-header Shoal-Cookie\n"
@@ -178,9 +250,7 @@ class OldProcessReview {
       if (review_.config.find(section, rule) != nullptr) return;
       stage == Stage::kRequest ? write_request_rule(fix, section, rule) : static_cast<void>(fix.write(section, rule));
     };
-    const bool passes_cookie =
-        shared_ == nullptr || review_.config.find(*shared_, "http-request del-header Shoal-Cookie") != nullptr;
-    if (passes_cookie) write(Stage::kRequest, "http-request del-header Shoal-Cookie", kGoesToNext);
+    if (passes_cookies()) write(Stage::kRequest, "http-request del-header Shoal-Cookie", kGoesToNext);
     write(Stage::kRequest, "http-request disable-l7-retry", kGoesToNext);
     for (const auto& [stage, action] : {std::pair(Stage::kRequest, "http-request allow"),
                                         {Stage::kResponse, "http-response allow"},
@@ -189,19 +259,12 @@ class OldProcessReview {
     }
     skip_content_rules(fix, section);
     for (const ConfigLine* redirect : review_.config.find_all(section, "redirect")) skip_redirect(fix, *redirect);
-    if (!passes_cookie || review_.config.find(section, "cookie") == nullptr ||
-        review_.config.find(section, "http-request set-header Shoal-Cookie") != nullptr)
-      return;
-    fix.write_last(section, concat({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
-                                    " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 7000 }"}));
-    write(Stage::kOption, "ignore-persist", kIsStale);
+    if (passes_cookies()) copy_cookies(fix, section);
   }
 
   ConfigReview& review_;
   const ConfigSection* first_proxy_ = nullptr;  // Or `defaults`.
   const ConfigSection* shared_ = nullptr;       // The frontend that receives the hand-over of all HTTP backends.
-  std::set<const ConfigSection*> keep_idle_clients_;
-  bool any_keeps_idle_clients_ = false;  // Of the frontends that may lead to any backend.
 };
 
 }  // namespace

@@ -48,7 +48,7 @@ constexpr std::string_view kProtocolKeywords =
     "ssl proto send-proxy send-proxy-v2 send-proxy-v2-ssl send-proxy-v2-ssl-cn";
 constexpr std::string_view kOtherVitalKeywords = "sni crt verify ca-file proxy-v2-options namespace socks4 healthcheck";
 // Without these a check that speaks a protocol fails, and takes every server out.
-constexpr std::string_view kVitalCheckKeywords = "port addr check-ssl check-send-proxy";
+constexpr std::string_view kVitalCheckKeywords = "port addr check-ssl no-check-ssl check-send-proxy";
 constexpr std::string_view kTlsKeywords =
     "verify verifyhost ca-file crl-file crt sni alpn npn ciphers ciphersuites ssl-min-ver ssl-max-ver ktls renegotiate "
     "no-renegotiate no-sni-auto no-check-sni-auto";
@@ -72,6 +72,7 @@ bool makes_no_difference(const ServerWord& word, const ServerWords& defaults, co
       "inter=2000 rise=2 fall=3 maxconn=0 minconn=0 maxqueue=0 slowstart=0 pool-purge-delay=5000 enabled= no-backup= "
       "no-send-proxy= no-send-proxy-v2= no-tfo= tls-tickets=";
   const auto either_has = [&](std::string_view keyword) { return defaults.has(keyword) || own.has(keyword); };
+  if (word.keyword == "no-check-ssl") return !either_has("ssl");
   if (word.use() == ServerKeyword::Use::kNotNeeded || is_one_of(word.keyword, kOwnKeywords)) return true;
   if (is_one_of(word.keyword + '=' + plain_value(word), kBuiltIn)) return true;
   if (is_one_of(word.keyword, kTlsKeywords)) return !either_has("ssl") && !either_has("check-ssl");
@@ -179,8 +180,16 @@ class OptionsReview {
 
   MissingWords& kind_of(const ServerWord& word) {
     // An agent can end a maintenance, and so open the address of a task that is gone. A tracked server may be replaced.
-    if (word.keyword.starts_with("agent-") || (word.keyword == "track" && follows_statics_)) return unusable_;
+    if (word.keyword.starts_with("agent-") || (word.keyword == "track" && is_replaced(word.value))) return unusable_;
     return is_added_ && !suits_added_servers(word) ? for_slots_ : lacking_;
+  }
+
+  /// "BACKEND/SERVER", or a server of this backend.
+  [[nodiscard]] bool is_replaced(std::string_view server) const {
+    const std::size_t slash = server.find('/');
+    const ReviewedBackend* const owner =
+        slash == std::string_view::npos ? &backend_ : review_.backend(server.substr(0, slash));
+    return follows_statics_ && (owner == nullptr || owner->use != nullptr);
   }
 
   static bool suits_added_servers(const ServerWord& word) {

@@ -48,6 +48,8 @@ constexpr AdviceText kUnevenWeights = {Severity::kWarning,
 constexpr AdviceText kWeightsIgnored = {Severity::kWarning,
                                         "the tasks of the backend %0 differ in `weight`, which `balance %1` ignores%2",
                                         "requests are not distributed by task.weight"};
+constexpr AdviceText kWeightOfTemplate = {Severity::kWarning, "the template's marker in the backend %0 has a `weight`",
+                                          "it replaces the weight that shoal writes, also the 0 of a drain"};
 constexpr AdviceText kNamesServer = {Severity::kWarning, "`%1` names the server %2, which shoal %3",
                                      "the line stops working, or applies to another worker, when tasks come and go",
                                      "give those tasks a backend of their own, and use `use_backend` or `nbsrv`"};
@@ -222,10 +224,20 @@ void scale_weights(Fix& fix, const ReviewedBackend& backend, std::uint32_t facto
   }
 }
 
+/// A `weight` behind the template's marker comes after the task's on the line, and stays if nothing corrects it.
+bool has_weight_of_template(const ConfigReview& review, const ReviewedBackend& backend) {
+  if (!review.sidecar.reloads_for_changes || backend.in_file == nullptr) return false;
+  const std::vector<std::string>& words = backend.in_file->line->words;
+  return std::count(words.begin(), words.end(), "weight") > 1;
+}
+
 void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
   constexpr std::uint32_t kDefaultTaskWeight = 100;
   const ConfigSection& section = *backend.section;
   const BackendUse& use = *backend.use;
+  if (has_weight_of_template(review, backend)) {
+    review.report(kWeightOfTemplate, section, *backend.in_file->line).replace(*backend.in_file->line, "weight", 1, "");
+  }
   const std::uint64_t tasks = std::max<std::uint32_t>(use.tasks, 1);  // Or the first one that will come.
   const std::uint32_t task_weight = use.tasks == 0 ? kDefaultTaskWeight : use.weight_max;
   const ServerLine* heaviest = nullptr;

@@ -53,6 +53,7 @@ struct ReviewedBackend {
   bool uses_slots = false;
   const ServerLine* in_file = nullptr;  // A slot, or a server that shoal has written.
   bool is_empty_at_start = false;       // A new process has no active server here until shoal has acted.
+  bool has_idle_clients = false;        // A frontend that leads here keeps them when its process is replaced.
   // The frontends that name it; a `listen` with a `bind` is among its own.
   std::vector<const ConfigSection*> frontends;
   const ConfigSection* hand_over_frontend = nullptr;
@@ -124,6 +125,8 @@ void add_keyword(std::string& list, std::string_view keyword);
 [[nodiscard]] std::string socket_key(std::string_view address, std::string_view root = {});
 /// HAProxy's times are milliseconds unless they have a unit.
 [[nodiscard]] std::uint64_t milliseconds_of(std::string_view time);
+/// It has `stick` rules, and their table is not one that a reload empties for lack of `peers`.
+[[nodiscard]] bool sticks_across_reloads(const Configuration& config, const ConfigSection& section);
 
 // The parts, each in the file config_advice_SUBJECT.cc.
 void review_options(ConfigReview& review);

@@ -345,7 +345,7 @@ TEST_CASE("weights that give other shares than expected are reported") {
 }
 
 TEST_CASE("persistence that does not work with shoal's servers is reported") {
-  const std::string table = slot_line + "stick on src\nstick-table type ip size 1k peers all";
+  const std::string table = slot_line + "retries 1\nstick on src\nstick-table type ip size 1k peers all";
   check_cases({
       {with("cookie S insert indirect"), ""},  // The sidecar makes it dynamic.
       {with("cookie S insert\noption persist"), "error: the backend shoal has `option persist`"},
@@ -537,6 +537,26 @@ TEST_CASE("ten thousand backends are reviewed") {
   const auto found = advise(replaced(with(backends), "defaults common\n", "defaults common\n" + routes), names);
   REQUIRE(found.size() == 1);
   CHECK(found[0].severity == Severity::kInfo);
+}
+
+TEST_CASE("config advice: what a request would lose in a replaced process") {
+  const std::string cookie = "cookie S insert dynamic\ndynamic-cookie-key k\n";
+  const std::string table = "stick on src\nstick-table type ip size 1k";
+  const auto above = [](const std::string& lines, const std::string& text = packaged()) {
+    return replaced(text, "backend shoal from shoal-http\n", "backend shoal from shoal-http\n" + lines + "\n");
+  };
+  check_cases({
+      {above(cookie + "http-request allow if METH_GET"), "can hand a request over without its `cookie`"},
+      {with(cookie + "http-request allow if METH_GET"), ""},
+      {with(cookie + "http-request del-header Cookie"), "without its `cookie`"},
+      {above("http-request allow if METH_GET"), ""},
+      {with(table + " peers all"), "write `http-request set-var(txn.shoal_next) be_name if { stopping }`"},
+      {with(table), ""},
+      {with("option forwardfor"), "runs again for a request that is handed over"},
+      {with("option forwardfor if-none"), ""},
+      {above("default-server disabled"), "add `enabled` to this line"},
+      {above("default-server socks4 10.0.0.1:1080", with(slot_line)), "add `socks4 10.0.0.1:1080` to", uses_slots},
+  });
 }
 
 }  // namespace config_advice_test
