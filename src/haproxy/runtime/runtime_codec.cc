@@ -133,6 +133,7 @@ std::string_view line_of(Assignment assignment) {
     case Assignment::kEndHold: return "set var proc.shoal_hold_until int(0)";
     case Assignment::kRestored: return "set var proc.shoal_hold_until int(-1)";
     case Assignment::kRenewLease: return "set var proc.shoal_serve_until date(2000,ms)";
+    case Assignment::kLongLease: return "set var proc.shoal_serve_until date(3600000,ms)";
     case Assignment::kEndLease: return "set var proc.shoal_serve_until int(0)";
   }
   SHOAL_UNREACHABLE();

@@ -119,7 +119,7 @@ enum class CommandKind : std::uint8_t {
 };
 
 /// Of a variable that packaging/haproxy.cfg reads.
-enum class Assignment : std::uint8_t { kHold, kEndHold, kRestored, kRenewLease, kEndLease };
+enum class Assignment : std::uint8_t { kHold, kEndHold, kRestored, kRenewLease, kLongLease, kEndLease };
 
 enum class AdminState : std::uint8_t { kReady, kDrain, kMaint };
 enum class Health : std::uint8_t { kDown, kUp, kStopping };

@@ -3,7 +3,13 @@
 namespace shoal::sidecar {
 namespace {
 
-constexpr Duration kLeaseRenewalGap = 1s;  // Half of the lease.
+constexpr Duration kLeaseRenewalGap = 1s;  // Half of the lease, as is the next.
+constexpr Duration kLongLeaseRenewalGap = 30min;
+
+bool leaks_at_set_var(std::string_view version) {
+  constexpr haproxy::Version kFirst{3, 4};
+  return !(haproxy::parse_version(version).value_or(kFirst) < kFirst);
+}
 
 }  // namespace
 
@@ -12,6 +18,7 @@ void ProcessVariables::on_up(bool is_replaced) {
   has_predecessor_ = has_predecessor_ || is_replaced;
   is_unlocked_ = false;
   renew_at_ = {};
+  if (is_replaced) renewals_ = 0;
 }
 
 void ProcessVariables::query() {
@@ -40,7 +47,11 @@ Instant ProcessVariables::next_deadline() const {
 }
 
 void ProcessVariables::renew_lease(Instant now) {
-  if (now >= next_deadline() && set(haproxy::Assignment::kRenewLease)) renew_at_ = now + kLeaseRenewalGap;
+  if (now < next_deadline()) return;
+  const bool is_long = renewals_ >= kShortLeasesMax && leaks_at_set_var(session_.info().version.view());
+  if (!set(is_long ? haproxy::Assignment::kLongLease : haproxy::Assignment::kRenewLease)) return;
+  ++renewals_;
+  renew_at_ = now + (is_long ? kLongLeaseRenewalGap : kLeaseRenewalGap);
 }
 
 bool ProcessVariables::set(haproxy::Assignment assignment) {

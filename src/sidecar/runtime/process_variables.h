@@ -25,6 +25,9 @@ class ProcessVariables {
     bool waits = false;     // Others have to wait for a later pass.
   };
 
+  /// HAProxy 3.4 loses 32 bytes at each `set var`. After a day of short leases, which is 3 MB, it gets long ones.
+  static constexpr std::uint32_t kShortLeasesMax = 86400;
+
   explicit ProcessVariables(haproxy::RuntimeSession& session) : session_(session) {}
 
   void on_up(bool is_replaced);
@@ -48,7 +51,8 @@ class ProcessVariables {
   haproxy::RuntimeSession& session_;
   Stage stage_ = Stage::kUnused;
   bool has_predecessor_ = false;
-  bool is_unlocked_ = false;  // This connection may use `set var`.
+  bool is_unlocked_ = false;    // This connection may use `set var`.
+  std::uint32_t renewals_ = 0;  // In the present process.
   Instant renew_at_{};
 };
 
