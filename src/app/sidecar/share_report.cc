@@ -66,6 +66,7 @@ class ShareReport {
       foreign_ = std::max(foreign_, proxy.reader().foreign_servers(backend_));
       if (const sidecar::PoolFact* const fact = proxy.backends().find(backend_)) {
         out_.algorithm = fact->algorithm.view();
+        if (out_.algorithm == "unknown") out_.algorithm = "random";  // `show stat` has no name for the default of 3.3.
         out_.has_cookie = out_.has_cookie || fact->has_cookie;
       }
       const sidecar::Server* const open = options.reads_only ? nullptr : proxy.shares().find_unsettled(backend_);
@@ -200,7 +201,7 @@ class ShareReport {
       if (worst == nullptr || side.possible - side.wanted > worst->possible - worst->wanted) worst = &side;
     }
     if (worst == nullptr) return;
-    const bool is_fixed = has_slots_ && out_.algorithm != "roundrobin";
+    const bool is_fixed = has_slots_ && !haproxy::is_one_of(out_.algorithm, "roundrobin random");
     out_.notes.push_back((worst->tag.empty() ? "the other tasks get " : worst->tag + " gets ") +
                          share::amount_text(worst->possible) + ", not " + share::amount_text(worst->wanted) +
                          (is_fixed ? ": HAProxy cannot change weights in this backend; use `balance roundrobin` or "

@@ -113,6 +113,19 @@ def test_a_task_for_a_disabled_backend_does_not_crash_haproxy(scene):
     haproxy.wait_in_rotation("b")
 
 
+@test()
+def test_shares_under_the_default_balance_are_not_said_to_be_of_hash_keys(scene):
+    need_3_4()
+    haproxy = edit(HAProxy(scene), r"(?m)^ *balance .*\n", "").start()
+    sidecar = scene.sidecar(haproxy)
+    for version in ("v1", "v2"):
+        scene.task(sidecar, version, more={"node.tags": {"version": version}})
+    haproxy.wait_in_rotation("v1", "v2")
+    scene.settle()
+    said = sidecar.command("share", POOL, "version=v2", "25%", "-o", "json")
+    check('"random"' in said and "hash keys" not in said, said)
+
+
 def waits_for_its_healthcheck(scene, lines, **settings):
     """The worker does not answer its first check in time to be marked down, so only shoal keeps requests away."""
     need_3_4()
