@@ -1,32 +1,37 @@
 """The twin test on the rows of rig/twin/table.py: a sample in CI, and every row in every way in test/long.
 
-With SHOAL_TEST_TWIN=all random events also follow a row's own: SHOAL_TEST_SEED chooses them, and
-SHOAL_TEST_TWIN_EVENTS how many.
+With SHOAL_TEST_TWIN=all random events also follow a row's own: SHOAL_TEST_TWIN_EVENTS says how many. SHOAL_TEST_SEED
+chooses them, the order of the rules, and what `default-server` supplies.
 """
 import dataclasses
 import os
+import pathlib
 import re
 
 from rig import SEED, check, test
+from rig.chaos.limits import is_stated
 from rig.released import program_of
-from rig.twin import compare as twin, keywords as twin_keywords, table as twin_table
+from rig.twin import keywords as twin_keywords, table as twin_table
+from rig.twin.compare import Twin
 from rig.twin.events import random_script
+from rig.twin.limits import Limit
 from rig.twin.pair import Pair
-from rig.twin.table import DEFAULT_SERVER, EXAMPLES, FILE, INHERIT, OPTIONS, RELOAD, SLOTS
+from rig.twin.table import DEFAULT_SERVER, EXAMPLES, FILE, INHERIT, OPTIONS, PLAIN, RELOAD, SLOTS
 
 RUNS_ALL = os.environ.get("SHOAL_TEST_TWIN") == "all"
 EVENTS = int(os.environ.get("SHOAL_TEST_TWIN_EVENTS", "3"))
 PATIENCE = float(os.environ.get("SHOAL_TEST_TWIN_PATIENCE", "30"))  # Seconds. Only a failing case uses them up.
+HANDS_OVER = "reload, stop a"  # The script of a row that has none. The old process then passes its clients on.
 
 # Faults of the release a81b911: (row, way) -> what the twin test says about it.
 RELEASED_FAULTS = {
     ("slowstart", OPTIONS): "right at `reload`: capacity",
-    ("check_port", OPTIONS): "during `reload`: outcomes",
+    ("check_port", OPTIONS): "during `reload`: requests reach a",
     ("httpchk_unverified", OPTIONS): "during `start-sick d`",
     ("httpchk", OPTIONS): "a needless finding",
     ("dynamic_cookie", OPTIONS): "reload: affinity",
     ("stick_on", OPTIONS): "reload: affinity",
-    ("by_hand", OPTIONS): "reload: shares",
+    ("by_hand", OPTIONS): "reload: requests reach a",
     ("state_file", SLOTS): "no finding names",
     ("cut", OPTIONS): "reload: status",
     ("ssl", DEFAULT_SERVER): "no finding names ssl",
@@ -41,9 +46,11 @@ RELEASED_FAULTS = {
     ("no_ssl", OPTIONS): "not on the list",
     ("hash_uri", OPTIONS): "restart a: keys moved",
 }
-SAMPLE = [*RELEASED_FAULTS, ("ssl", INHERIT), ("state_file_for_slots", SLOTS), ("tcp", OPTIONS),
-          ("maxconn", FILE), ("no_retries", OPTIONS),
-          *(("shipped", way) for way in (OPTIONS, SLOTS, FILE, RELOAD))]
+# The rows that only show that a keyword is accepted are left to test/long.
+SAMPLE = [*(case for case, fault in RELEASED_FAULTS.items() if fault != "not on the list"), ("hash_key", OPTIONS),
+          ("ssl", INHERIT), ("tcp", PLAIN), ("maxconn", FILE), ("no_retries", OPTIONS),
+          ("on_marked_down_with_slots", DEFAULT_SERVER),
+          *(("shipped", way) for way in (OPTIONS, SLOTS, FILE, RELOAD, PLAIN))]
 
 
 def add(name, function, **marks):
@@ -53,23 +60,38 @@ def add(name, function, **marks):
 
 def case(example, way):
     def run(scene):
-        count = EVENTS if RUNS_ALL or not example.script else 0
-        script = random_script(f"{SEED} {example.name} {way}", count, example.script,
+        count = EVENTS if RUNS_ALL and example.has_random_events else 0
+        script = random_script(f"{SEED} {example.name} {way}", count, example.script or HANDS_OVER,
                                example.random_events_without(way))
         scene.say(f"seed {SEED}: {script}")
-        faults = twin.run(Pair(scene, example, way), script, PATIENCE)
-        check(not faults, "\n".join(f"FAULT {fault}" for fault in faults))
+        twin = Twin(Pair(scene, example, way), PATIENCE)
+        for _ in twin.stages(script):
+            if twin.has_differed:
+                break  # From here on the two have different pasts.
+        check(not twin.faults, "\n".join(f"FAULT {fault}" for fault in twin.faults))
     return run
 
 
-def expect_fault(faults, pattern):
-    check(any(re.search(pattern, fault) for fault in faults), f"/{pattern}/ was not found: {faults}")
+def expect_faults(twin, script, *patterns, plant=None):
+    """Runs until all are found. `plant` is called before the first comparison."""
+    for stage in twin.stages(script):
+        if plant and stage == "patch":
+            plant(twin.pair)
+        patterns = [pattern for pattern in patterns if not any(re.search(pattern, fault) for fault in twin.faults)]
+        if not patterns:
+            break
+    check(not patterns, f"{patterns} not found in: {twin.faults}")
+
+
+def rewrite(path, pattern, replacement):
+    text, found = re.subn(pattern, replacement, pathlib.Path(path).read_text("utf-8"))
+    check(found, f"{path} has no /{pattern}/")
+    pathlib.Path(path).write_text(text, "utf-8")
 
 
 def released_case(example, way, pattern):
     def run(scene):
-        pair = Pair(scene, example, way, program_of("a81b911"))
-        expect_fault(twin.run(pair, example.script, 5), pattern)
+        expect_faults(Twin(Pair(scene, example, way, program_of("a81b911")), 5), example.script, pattern)
     return run
 
 
@@ -87,24 +109,74 @@ add_cases()
 
 
 @test(seconds=120)
-def test_twin_finds_words_that_only_the_static_lines_have(scene):
-    example = dataclasses.replace(EXAMPLES["shipped"], static_words="maxconn 2 send-proxy")
-    faults = twin.run(Pair(scene, example, OPTIONS), "", PATIENCE)
-    for pattern in ("start: connection", "start: capacity"):
-        expect_fault(faults, pattern)
+def test_twin_finds_words_that_only_the_static_lines_have_whatever_the_limits(scene):
+    example = dataclasses.replace(EXAMPLES["shipped"], static_words="maxconn 2 send-proxy",
+                                  limits=dict.fromkeys(Limit, (OPTIONS,)))
+    expect_faults(Twin(Pair(scene, example, OPTIONS), PATIENCE), "", "start: connection", "start: capacity")
 
 
 @test(seconds=120)
-def test_twin_finds_a_server_that_only_one_side_has_lost(scene):
+def test_twin_finds_a_server_that_only_one_side_has_lost_in_either_backend(scene):
     def plant(pair):
-        pair.shoal.by_hand("set server {} state maint", pair.shoal.server_of("a").name)
-    expect_fault(twin.run(Pair(scene, EXAMPLES["shipped"], OPTIONS), "", PATIENCE, plant), "start: shares")
+        for server in (pair.shoal.server_of("a"), *pair.shoal.servers(twin_table.SECOND)):
+            pair.shoal.tell(f"set server {server.backend}/{server.name} state maint")
+    expect_faults(Twin(Pair(scene, EXAMPLES["shipped"], OPTIONS), PATIENCE), "", "start: shares",
+                  "start: second backend", plant=plant)
 
 
 @test(seconds=120)
 def test_twin_finds_a_row_that_is_reported_only_in_the_table(scene):
     example = dataclasses.replace(EXAMPLES["maxconn"], reported=(OPTIONS,))
-    expect_fault(twin.run(Pair(scene, example, OPTIONS), "", 10), "no finding names maxconn")
+    expect_faults(Twin(Pair(scene, example, OPTIONS), 5), "", "no finding names maxconn", "the finding has no patch")
+
+
+@test(seconds=120)
+def test_twin_finds_a_patch_that_warns_and_cuts_requests_although_a_finding_says_so(scene):
+    def spoil(pair):
+        rewrite(pair.shoal.config, r"(?m)^ +server-template .*",
+                r"\g<0> on-marked-down shutdown-sessions\n    http-request deny if FALSE")
+    twin = Twin(Pair(scene, EXAMPLES["on_marked_down"], SLOTS), PATIENCE, spoil)
+    expect_faults(twin, "stop a", "a new warning", "a second diff", "stop a: requests that were cut",
+                  "stop a: websockets that were cut")
+
+
+@test(seconds=120)
+def test_twin_finds_rules_that_run_twice_for_an_idle_client(scene):
+    def spoil(pair):
+        rewrite(pair.shoal.config, r"http-response allow if .*", r"\g<0> FALSE")
+    twin = Twin(Pair(scene, EXAMPLES["replaced"], PLAIN), PATIENCE, spoil)
+    expect_faults(twin, twin.example.script, "connection of idle clients.*third, third")
+
+
+@test(seconds=120, home="long-twin")
+def test_twin_finds_an_old_process_that_keeps_its_clients_from_the_new_tasks(scene):
+    example = dataclasses.replace(EXAMPLES["replaced"], edits=((r"use-server next if", r"\g<0> FALSE"),))
+    expect_faults(Twin(Pair(scene, example, OPTIONS), PATIENCE), example.script, "end: status of idle clients.*503")
+
+
+@test(seconds=120, home="long-twin")
+def test_twin_finds_a_patch_that_ends_the_old_process_too_soon(scene):
+    twin = Twin(Pair(scene, EXAMPLES["hard_stop"], OPTIONS), PATIENCE,
+                lambda pair: rewrite(pair.shoal.config, r"hard-stop-after \S+", "hard-stop-after 1s"))
+    expect_faults(twin, "reload, wait 3", "websockets that were cut", "status of idle clients.*no answer")
+
+
+@test(seconds=120, home="long-twin")
+def test_twin_finds_a_patch_that_leaves_clients_with_a_stopped_task(scene):
+    twin = Twin(Pair(scene, EXAMPLES["persist"], OPTIONS), PATIENCE,
+                lambda pair: rewrite(pair.shoal.config, "no option persist", "option persist"))
+    expect_faults(twin, "stop b", "stop b: affinity")
+
+
+@test(seconds=60)
+def test_twin_limits_are_in_the_manual_and_in_the_table(scene):
+    missing = [f"{limit.section}: {limit.words}" for limit in Limit if not is_stated(limit.section, limit.words)]
+    check(not missing, f"the manual does not say: {missing}")
+    unused = set(Limit).difference(*(example.limits for example in EXAMPLES.values()))
+    check(not unused, f"no row has {unused}")
+    cases = [set(row.limits_in(way)) for row in EXAMPLES.values() for way in row.ways(twin_keywords.VERSION)]
+    refusals = sum(bool(limits & {Limit.RESERVED_OPTION, Limit.FILE_ONLY_OPTION}) for limits in cases)
+    scene.say(f"of {len(cases)} cases {refusals} are refused, and {sum(map(bool, cases)) - refusals} have a limit")
 
 
 @test(seconds=60)

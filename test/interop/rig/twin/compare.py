@@ -1,27 +1,23 @@
 """The twin test: clients cannot tell a server that shoal added from the same server written in haproxy.cfg.
 
-A script of events runs on both HAProxies of a `Pair`. What clients and workers see during and after each event is
-compared. A difference fails unless `shoal doctor` has named its cause: before the first event, unless the table says
-otherwise.
+The patch of `shoal doctor --diff` is applied to shoal's side of a `Pair`. Then a script of events runs on both sides,
+and what clients and workers see during and after each event is compared. Every difference is a fault, unless it is the
+very one that a limit of the row describes.
 """
 import collections
 import contextlib
-import re
 
-from rig import check
+from rig import SHOAL, check
 from rig.twin import observations as observe
+from rig.twin.advice import Advice, names
 from rig.twin.events import FIRST_TASKS, Events
 from rig.twin.keywords import VERSION
+from rig.twin.lasting import idle_clients
+from rig.twin.limits import NO_START, NO_TASKS
 from rig.twin.pair import DRAINING, OUT, SERVING, eventually
-from rig.twin.table import RELOAD, REPORTED, SAME
+from rig.twin.table import PLAIN, RELOAD, SAME, TASKS
 
 SHARE_TOLERANCE = 4  # Requests of 36. Round robin is off by one or two after a change of weights.
-
-
-def names(text, keywords):
-    """Whether one of the keywords is quoted in it: in backticks by shoal, in other quotes by HAProxy or a refusal."""
-    quoted = re.findall(r"`([^`]*)`", text) + re.findall(r"""(?<!\w)['"]([\w -]+)\\?['"]""", text)
-    return any(re.search(rf"(?<![\w-]){re.escape(keyword)}(?![\w-])", span) for keyword in keywords for span in quoted)
 
 
 def shares_differ(spread, static, shoal):
@@ -42,14 +38,31 @@ def needless_moves(before, now):
 
 
 class Twin:
-    def __init__(self, pair, patience):
+    def __init__(self, pair, patience, spoil=None):
         self.pair, self.example, self.events = pair, pair.example, Events(pair, patience)
+        self.advice = Advice(pair, patience, spoil)
         self.bound = {side: observe.BoundClients(side) for side in self.pair.sides}
         self.history = []  # (step, the static side's outcomes by key, shoal's)
-        self.differences = []
+        self.static_now = {}  # Its last observations.
+        self.idle = []  # Keep-alive clients of shoal's side.
+        self.faults, self.has_differed = [], False
+
+    def note(self, difference):
+        limit = next((one for one in self.example.limits_in(self.pair.way) if one.excuses(difference)), None)
+        if limit:
+            self.pair.scene.say(f"excused by {limit.name}: {difference}")
+        else:
+            self.faults.append(difference)
+            self.has_differed = True
 
     def differ(self, step, what, static, shoal):
-        self.differences.append(f"{step}: {what}: static {static}, shoal {shoal}")
+        self.note(f"{step}: {what}: static {static}, shoal {shoal}")
+
+    def note_outcomes(self, step, further):
+        """Those that only shoal's side has, each by itself."""
+        for outcome in sorted(further):
+            event = self.events.last.get(outcome)
+            self.note(f"{step}: requests " + (f"reach {outcome} after `{event}`" if event else f"get {outcome}"))
 
     def compare(self, step, static, shoal):
         for what in static:
@@ -69,6 +82,7 @@ class Twin:
             side.wait_for_stick_tables()
             pid = side.serving_pid()
             found = {**observe.traffic(side, not self.history), "checks": observe.checks(side, self.events.patience)}
+            found["second backend"] = observe.second_backend(side)
             outcomes = observe.new_clients(side)
             if self.example.retries:
                 found["retries"] = observe.retries(side)
@@ -81,7 +95,11 @@ class Twin:
     def compare_settled(self, step):
         (static, ours), (shoal, theirs) = (self._observe(side) for side in self.pair.sides)
         self.compare(step, static, shoal)
-        if shares_differ(self.example.spread, ours, theirs):
+        self.static_now = static
+        further = set() if self.example.spread == "first" else set(theirs) - set(ours)
+        self.note_outcomes(step, further)
+        rest = [outcome for outcome in theirs if outcome not in further]
+        if shares_differ(self.example.spread, ours[:len(ours) - len(theirs) + len(rest)], rest):
             self.differ(step, "shares", *(dict(sorted(collections.Counter(each).items())) for each in (ours, theirs)))
         elif self.example.spread in ("hash", "first"):
             self._compare_keys(step, ours, theirs)
@@ -97,6 +115,32 @@ class Twin:
             if not needless_moves(static_then, static) and (moved := needless_moves(shoal_then, shoal)):
                 self.differ(step, f"keys moved since `{earlier}`", 0, f"{moved} of {len(shoal)}")
 
+    def _reached(self, side):
+        """The tasks' workers that get new clients on that side."""
+        return set(self.history[-1][1 + self.pair.sides.index(side)]) & set(TASKS)
+
+    def _connect_lasting_clients(self):
+        for side, streams in self.events.streams.items():
+            streams.renew_websockets(self._reached(side))
+        self.idle = idle_clients(self.pair.shoal, self.bound[self.pair.shoal].clients.values())
+
+    def _wake(self, step, clients):
+        """Idle clients must be served like the static side's new ones. Its idle ones are no measure: an old process
+        knows nothing of later events. Nor does it check, so a worker that has died since is met by chance."""
+        pair, answers = self.pair, {}
+        if not any(worker.is_sick for worker in pair.farm.workers.values()) or self.example.sick_state != "closed":
+            with pair.farm.without(set(TASKS) - set(pair.tasks)):
+                answers = {client: client.ask() for client in clients}
+        for client in clients:
+            client.http.close()
+        for what, seen in observe.described([answer for client, answer in answers.items() if client.key == 1]).items():
+            if further := seen - self.static_now[what]:
+                self.differ(step, f"{what} of idle clients", sorted(self.static_now[what] - seen), sorted(further))
+        workers = {key: worker for worker, (key, _) in self.bound[pair.shoal].clients.items()}
+        for client, answer in answers.items():
+            if workers.get(client.key, answer.outcome) != answer.outcome:
+                self.differ(step, "worker of an idle client", workers[client.key], answer.outcome)
+
     def _apply(self, side, event, name):
         """What is seen while it happens: (the watch, observations right at a reload)."""
         at_once = {}
@@ -108,9 +152,11 @@ class Twin:
             clients = {worker: (2 + key, None) for key, worker in enumerate(outcomes)}
         if self.example.sticky == "table" and (event == "reload" or self.pair.way == RELOAD):
             clients = {}  # The new process learns the table a moment after its start.
+        if event in ("stop", "restart"):
+            self.events.is_awaited = name in self._reached(side) and self.events.streams[side].begin_request(name)
         watch = observe.Watch(side, clients)
         # Requests would count against the capacity; and which of them meet a worker that has just failed is chance.
-        is_quiet = event == "fail" or event == "reload" and self.example.parallel
+        is_quiet = event in ("fail", "wait") or event == "reload" and self.example.parallel
         with contextlib.nullcontext() if is_quiet else watch:
             self.events.apply(side, event, name)
             if event == "reload" and self._can_measure_capacity():
@@ -120,78 +166,62 @@ class Twin:
 
     def step(self, text):
         event, _, name = text.partition(" ")
+        earlier = []
+        if event == "reload" or len(self.history) == 1:
+            earlier = self.idle
+            self._connect_lasting_clients()
         (ours, static), (theirs, shoal) = (self._apply(side, event, name) for side in self.pair.sides)
         self.compare(f"right at `{text}`", static, shoal)
         self.compare_settled(text)
+        self.compare(text, *(streams.observe() for streams in self.events.streams.values()))
+        if name in self.events.ended_early:
+            self.note(f"{text}: the worker was stopped with a request in flight")
+        # An old process closes a connection after one answer, so some clients are kept for later.
+        self._wake(text, earlier + ([self.idle.pop()] if sum(client.key == 1 for client in self.idle) > 2 else []))
         # Which of the possible outcomes a request gets during an event is chance, so only further ones count.
         possible = {*self.history[-2][1], *self.history[-1][1]}
         if event != "start-sick":  # The static line was there before, and known to be down.
             possible |= ours.outcomes
         if self.example.spread == "first":
             possible |= {worker for worker, state in self.events.expected.items() if state != OUT} | {name}
-        if theirs.outcomes - possible:
-            self.differ(f"during `{text}`", "outcomes", sorted(possible), sorted(theirs.outcomes))
+        self.note_outcomes(f"during `{text}`", theirs.outcomes - possible)
+        if further := theirs.of_second - self.static_now["second backend"]:
+            self.differ(f"during `{text}`", "second backend", sorted(ours.of_second), sorted(further))
         if theirs.moved - ours.moved:
             self.differ(f"during `{text}`", "clients that lost their worker", sorted(ours.moved), sorted(theirs.moved))
 
-    def start(self, verdict):
-        """The findings when the first tasks have joined, or the sidecar's reason not to start."""
-        pair = self.pair
+    def _note_refusal(self):
+        said = self.pair.sidecar.log.text()
+        check(self.pair.sidecar.wait(1) == 78, f"the sidecar has ended: {said}")
+        self.note(NO_START)
+        if self.has_differed or not names(said, self.example.causes):
+            self.faults.append(f"of {' or '.join(self.example.causes)} the sidecar says: {said}")
+
+    def stages(self, script):
+        """Runs it, and pauses after each stage with the stage's name, so that the caller can look at `faults`."""
+        pair, events, verdict = self.pair, self.events, self.example.verdict(self.pair.way)
+        if pair.way == PLAIN:
+            self.faults += self.advice.patch_plain_file()
         if not pair.start(FIRST_TASKS):
-            return [pair.sidecar.log.text()]
-        self.events.settle(pair.static)
-        findings = []
-
-        def is_reported():
-            findings[:] = pair.findings()
-            return any(names(finding, self.example.causes) for finding in findings)
-
-        def is_as_in_the_table():
-            if verdict == REPORTED:
-                return is_reported()
-            return verdict != SAME or not is_reported() and not (self.example.is_healthy and findings)
-
-        patience = self.events.patience
-        eventually(lambda: pair.shoal.states() == self.events.expected or verdict != SAME and is_reported(), patience,
-                   every=0.1)
-        is_reported()
-        eventually(is_as_in_the_table, patience / 4, every=0.3)
-        return findings
-
-
-def run(pair, script, patience, plant=None):
-    """What is against the law or against the table, as lines of text. `plant` may spoil the pair after its start."""
-    twin, scene, example, verdict = Twin(pair, patience), pair.scene, pair.example, pair.example.verdict(pair.way)
-    findings = twin.start(verdict)
-    causes = [finding for finding in findings if names(finding, example.causes)]
-    faults = []
-    if verdict == REPORTED and not causes:
-        faults.append(f"no finding names {' or '.join(example.causes)}: {findings}")
-    for finding in set(findings) - set(causes):
-        scene.say(f"other finding: {finding[:200]}")
-    if verdict == SAME:
-        faults += [f"a needless finding: {finding}" for finding in (findings if example.is_healthy else causes)]
-    if not pair.sidecar.running():
-        check(pair.sidecar.wait(1) == 78, f"the sidecar has ended: {findings}")
-        return faults if causes else faults + [f"the sidecar does not start: {findings}"]
-    if causes:
-        twin.events.patience = 1  # A difference that comes of this is as good as any other.
-        twin.events.settle(pair.shoal)
-    if plant:
-        plant(pair)
-    twin.compare_settled("start")
-    for text in filter(None, script.split(", ")):
-        if twin.differences:
-            break  # From here on the two have different pasts.
-        twin.step(text)
-    if twin.differences and not causes and pair.way in example.reported_later:
-        causes = eventually(lambda: [f for f in pair.findings() if names(f, example.causes)], patience / 4, every=0.3)
-    if causes:
-        scene.say(f"reported: {causes[0][:160]}")
-        scene.say(f"which explains: {twin.differences[0][:300]}" if twin.differences else "no difference was seen")
-        return faults
-    ways, pattern = example.known_limit
-    known = [text for text in twin.differences if pair.way in ways and re.match(pattern, text)]
-    for text in known:
-        scene.say(f"a known limit: {text}")
-    return faults + [text for text in twin.differences if text not in known]
+            self._note_refusal()
+            yield "refusal"
+            return
+        events.settle(pair.static)
+        events.settle(pair.shoal) if verdict == SAME else eventually(pair.has_answered_tasks, events.patience)
+        self.faults += self.advice.check_findings(verdict)
+        yield "findings"
+        if pair.sidecar.binary == SHOAL:  # The released programs write no patch.
+            self.faults += self.advice.patch_running(verdict, lambda: events.settle(pair.shoal))
+        if self.example.is_by_hand(pair.way) and not pair.shoal.servers():
+            self.note(NO_TASKS)
+            return
+        if verdict != SAME:
+            events.settle(pair.shoal)
+        yield "patch"
+        self.compare_settled("start")
+        yield "start"
+        for text in filter(None, script.split(", ")):
+            self.step(text)
+            yield text
+        self._wake("end", self.idle)
+        yield "end"

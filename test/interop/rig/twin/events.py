@@ -4,10 +4,12 @@ A script is text: `drain a, reload, ready a`. It begins with the tasks of FIRST_
 """
 import random
 import signal
+import time
 
-from rig import TimedOut, check, wait_until
-from rig.twin.pair import DRAINING, OUT, SERVING, TASKS, eventually, state_of
-from rig.twin.table import RELOAD
+from rig import TimedOut, check, children_of, wait_until
+from rig.twin.lasting import Streams
+from rig.twin.pair import DRAINING, OUT, SERVING, eventually, state_of
+from rig.twin.table import RELOAD, TASKS
 
 FIRST_TASKS = "abc"
 # Event -> the state in which it leaves the worker's server, and the event that undoes it.
@@ -46,6 +48,10 @@ class Events:
     def __init__(self, pair, patience):
         self.pair, self.patience = pair, patience  # Seconds that shoal has to follow an event.
         self.expected = {name: SERVING if name in FIRST_TASKS else OUT for name in TASKS}
+        self.last = {}  # Worker -> its last event.
+        self.streams = {side: Streams(side) for side in pair.sides}
+        self.is_awaited = False  # The task that is to stop has a request in flight.
+        self.ended_early = set()  # Tasks that did not wait for it.
 
     def apply(self, side, event, name=""):
         """The static side comes first."""
@@ -58,6 +64,8 @@ class Events:
                 serving = [name for name, state in self.expected.items() if state == SERVING]
                 eventually(lambda: pair.is_file_current(serving), self.patience)
             side.reload()
+        elif event == "wait":  # So many seconds, for a timer of HAProxy's.
+            time.sleep(int(name) if side is pair.shoal else 0)
         elif side is pair.static:
             self._on_static(event, name)
         else:
@@ -67,7 +75,10 @@ class Events:
         pair = self.pair
         if not name:
             return
-        worker = pair.farm.workers[name]
+        worker, self.last[name] = pair.farm.workers[name], event
+        if event == "stop":  # Gracefully.
+            pair.static.by_hand("set server {} state drain", name)
+            self.streams[pair.static].finish({name})
         if event in ("fail", "recover"):
             worker.is_sick = event == "fail"
             if pair.example.sick_state == "closed":
@@ -87,7 +98,7 @@ class Events:
             if event == "start-sick":  # Out is also what a server is that has not been added yet.
                 eventually(lambda: any(not row.admin & 1 for row in pair.shoal.rows_of(name)), self.patience)
         elif event == "stop":
-            pair.tasks.pop(name).stop()
+            self._stop_task(name)
         elif event in ("drain", "maint", "ready"):
             pair.tasks[name].command(event, name)
             pair.withdrawn.discard(name) if event == "ready" else pair.withdrawn.add(name)
@@ -111,6 +122,15 @@ class Events:
         else:
             check(event in ("fail", "recover"), f"no such event: {event}")
 
+    def _stop_task(self, name):
+        shoal, task = self.pair.shoal, self.pair.tasks.pop(name)
+        task.signal(signal.SIGTERM)
+        eventually(lambda: all(state_of(row) == OUT for row in shoal.rows_of(name)), min(self.patience, 10))
+        if self.is_awaited and eventually(lambda: not children_of(task.pid), 0.1):
+            self.ended_early.add(name)
+        self.streams[shoal].finish({name})
+        task.wait(40)
+
     def _signal_tasks(self, number):
         for task in self.pair.tasks.values():
             task.signal(number)
@@ -118,10 +138,15 @@ class Events:
     def _wait_for_tasks(self):
         wait_until(lambda: self.pair.tasks_known() >= len(self.pair.tasks), 40, "the sidecar to know the tasks", 0.1)
 
+    def _has_settled(self, side):
+        ignored = {limit.ignored_event for limit in self.pair.example.limits_in(self.pair.way)}
+        return all(state == self.expected[name] or side is self.pair.shoal and self.last.get(name, "") in ignored
+                   for name, state in side.states().items()) and side.serves_second()
+
     def settle(self, side):
         """The static side has to get there. If shoal's does not, the comparison will say what that does to clients."""
         try:
-            wait_until(lambda: side.states() == self.expected, 30 if side is self.pair.static else self.patience,
+            wait_until(lambda: self._has_settled(side), 30 if side is self.pair.static else self.patience,
                        f"{side.name}'s servers to be {self.expected}", every=0.02)
         except TimedOut as failure:
             check(side is self.pair.shoal, f"{failure}; they are {side.servers()}")

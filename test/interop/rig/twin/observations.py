@@ -12,6 +12,7 @@ import threading
 
 from rig import wait_until
 from rig.twin.pair import OUT, eventually
+from rig.twin.table import SECOND
 
 CLIENTS, ROUNDS = 5, 6  # More clients than workers, so that some worker gets two new connections.
 KEYS = 72               # That one of four workers gets none of them by chance: once in a thousand million.
@@ -22,9 +23,9 @@ _ids = itertools.count()
 class Client:
     """One kept connection. The key is in the path, a parameter, a header and the source address."""
 
-    def __init__(self, side, key=1, cookie=None):
+    def __init__(self, side, key=1, cookie=None, port=None):
         self.key, self.cookie, self.request_id = key, cookie, None
-        self.http = http.client.HTTPConnection("127.0.0.1", side.port, timeout=40,
+        self.http = http.client.HTTPConnection("127.0.0.1", port or side.port, timeout=40,
                                                source_address=(f"127.2.{key >> 8}.{key & 255}", 0))
 
     def __enter__(self):
@@ -45,6 +46,8 @@ class Client:
             self.http.close()
             return Answer("no answer", None, {})
         body = json.loads(data) if data.startswith(b"{") else {}
+        if body:
+            body["seen"]["response"] = response.getheader("x-rule")
         cookie = response.getheader("set-cookie", "").partition(";")[0]
         return Answer(body["worker"] if body and response.status == 200 else str(response.status), cookie, body)
 
@@ -67,6 +70,22 @@ def new_key():
     return 1000 + next(_ids) % 60000
 
 
+def described(answers):
+    """Their statuses, and their connections and headers as the workers saw them."""
+    return {"status": {"200" if answer.outcome == answer.body.get("worker") else answer.outcome for answer in answers},
+            "connection": {f"{name}={value}" for one in answers for name, value in one.body.get("seen", {}).items()}}
+
+
+def ask_second_backend(side):
+    with Client(side, port=side.http_port) as client:
+        return client.ask(headers={"Host": SECOND})
+
+
+def second_backend(side):
+    answer = ask_second_backend(side)
+    return {answer.outcome, *described([answer])["connection"]}
+
+
 def traffic(side, is_fresh):
     """Clients that keep their connections, one after the other: the connections as workers see them, and their reuse.
     Whether a connection that suits one client alone is kept depends on what is in the pool, unless that `is_fresh`."""
@@ -77,15 +96,14 @@ def traffic(side, is_fresh):
                 answers.append(client.ask())
                 users[answers[-1].body.get("connection")].append(number)
     users.pop(None, None)
-    seen = {f"{name}={value}" for answer in answers for name, value in answer.body.get("seen", {}).items()}
+    found = described(answers)
     is_even = side.example.spread == "even"
     reuse = {"of connections": is_fresh and any(len(numbers) > 1 for numbers in users.values()),
              "by another client": is_even and any(len(set(numbers)) > 1 for numbers in users.values()),
              "of a client's worker": is_even and len({answer.outcome for answer in answers[-ROUNDS:]}) == 1}
-    if {"http=1", "tickets=True"} <= seen:  # Without a ticket it would depend on the worker's cache.
+    if {"http=1", "tickets=True"} <= found["connection"]:  # Without a ticket it would depend on the worker's cache.
         reuse["of TLS sessions"] = any(ask(side, action="close").body.get("resumed") for _ in range(CLIENTS * ROUNDS))
-    statuses = {"200" if answer.outcome == answer.body.get("worker") else answer.outcome for answer in answers}
-    return {"status": statuses, "connection": seen, "reuse": {what for what, is_so in reuse.items() if is_so}}
+    return {**found, "reuse": {what for what, is_so in reuse.items() if is_so}}
 
 
 def new_clients(side):
@@ -178,7 +196,7 @@ class Watch:
 
     def __init__(self, side, bound):
         """`bound`: worker -> (key, cookie) of clients that have no reason to move."""
-        self.outcomes, self.moved, self._done = set(), set(), threading.Event()
+        self.outcomes, self.of_second, self.moved, self._done = set(), set(), set(), threading.Event()
         self._threads = [threading.Thread(target=self._run, args=(side, worker, client), daemon=True)
                          for worker, client in [(None, None), *bound.items()]]
 
@@ -193,7 +211,10 @@ class Watch:
             thread.join()
 
     def _run(self, side, worker, client):
+        turns = itertools.count()
         while not self._done.wait(0.015):
+            if not worker and next(turns) % 4 == 3:
+                self.of_second.add(ask_second_backend(side).outcome)
             outcome = ask(side, *(client or [new_key()])).outcome
             if not worker:
                 self.outcomes.add(outcome)

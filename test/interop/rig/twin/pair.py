@@ -1,27 +1,21 @@
 """The two HAProxies of the twin test, from one configuration: one has `server` lines and a state file, the other gets
 its servers from shoal."""
 import contextlib
-import json
 import os
+import pathlib
 import re
 import signal
 import socket
-import subprocess
 
-from rig import POOL, SHOAL, Failure, TimedOut, check, free_port, merged, runtime, wait_until
+from rig import POOL, SEED, SHOAL, TimedOut, check, free_port, merged, runtime, wait_until
 from rig.haproxy.reloads import ReloadedHAProxy
-from rig.twin.table import DEFAULT_SERVER, FILE, INHERIT, OPTIONS, RELOAD, SLOTS, WRITTEN
+from rig.twin.files import SECOND_TASK, Files
+from rig.twin.table import INHERIT, OPTIONS, PLAIN, RELOAD, SECOND, SLOTS, TASKS, WRITTEN
 from rig.twin.workers import Farm
 
-TASKS = "abcd"
 NEIGHBOUR = "s"  # A worker without a task: it has a `server` line on both sides, where the example writes one.
 SERVING, WARMING, DRAINING, OUT = "serving", "warming", "draining", "out"
-# Quick checks, and the pool that shoal's default options ask for. An example's own words replace them.
-BASE_OPTIONS = ("check", "inter 300ms", "fastinter 100ms", "downinter 100ms", "rise 1", "fall 3",
-                "pool-max-conn -1", "pool-purge-delay 5s")
-# No timer may decide a comparison on a busy machine.
-BASE_LINES = ("timeout queue 30s", "timeout check 10s", "timeout connect 10s")
-# Nor may a member be called failed there, or while gossip is cut.
+# No member may be called failed on a busy machine, or while gossip is cut.
 GOSSIP = {"gossip.timing": {"suspicion_mult": 100, "gossip_interval": "50ms", "push_pull_interval": "2s"}}
 
 
@@ -37,39 +31,33 @@ class Side(ReloadedHAProxy):
     """One HAProxy, with a master."""
 
     def __init__(self, scene, name, example, farm):
-        pools = {"pools": ("unused",), "tcp_pools": (POOL,)} if example.mode == "tcp" else {}
-        super().__init__(scene, "SIGUSR2 to the master", name=name, **pools)
+        pools = {"pools": (SECOND,), "tcp_pools": (POOL,)} if example.mode == "tcp" else {"pools": (POOL, SECOND)}
+        super().__init__(scene, "SIGUSR2 to the master", name=name, hold=name == "shoal", **pools)
+        if "chroot" in example.global_lines:
+            self.as_root()
         self.example, self.farm = example, farm
         self.port = self.tcp_ports.get(POOL, self.http_port)
         self.state_file = None
         self._values = {"side": name, "pem": farm.pem, "crl": scene.path("twin.crl"), "port": farm.port,
                         "check_port": farm.check_port, "socks": f"127.0.0.1:{farm.socks_port}", "dir": scene.dir,
-                        "neighbour": farm.workers[NEIGHBOUR].address, "peer_port": free_port(), "id": 7}
+                        "neighbour": farm.workers[NEIGHBOUR].address, "peer_port": free_port(), "id": 7,
+                        "socket": self.socket, "http_port": self.http_port, "own_port": self.port}
 
     def fill(self, text):
         """Behind the marker, {id} is shoal's to fill in."""
         return re.sub(r"(# shoal: servers .*\{id\})|\{(\w+)\}",
                       lambda found: found[1] or str(self._values[found[2]]), text)
 
-    def write(self, server_lines, has_state_file):
-        """packaging/haproxy.cfg, with the example's lines and these at the end of the backend."""
-        example, lines, global_lines = self.example, list(BASE_LINES), ["nbthread 1", "localpeer local"]
+    def write(self, files, has_state_file):
         if has_state_file:
             self.state_file = self.scene.path(f"{self.name}.state")
-            with open(self.state_file, "w", encoding="ascii") as f:
-                f.write("1\n")
-            if "server-state-file-name" not in example.backend:
-                global_lines.append(f"server-state-file {self.state_file}")
-                lines.append("load-server-state-from-file global")
-        self.add_global(*global_lines, *filter(None, example.global_lines.split("; ")))
-        lines += [*filter(None, example.backend.split("; ")), *server_lines]
-        with open(self.config, encoding="utf-8") as f:
-            text = f.read()
-        text, found = re.subn(rf"(?m)^(backend|listen) {POOL}\b.*\n([ #].*\n|\n)*",
-                              lambda section: section[0] + "".join(f"    {line}\n" for line in lines), text)
-        check(found == 1, f"{self.config} has {found} sections {POOL}")
-        with open(self.config, "w", encoding="utf-8") as f:
-            f.write(self.fill(text + "\n" + example.sections.replace("; ", "\n    ") + "\n"))
+            pathlib.Path(self.state_file).write_text("1\n", "ascii")
+        config = pathlib.Path(self.config)
+        text = files.text(config.read_text("utf-8"), self.name == "static", self.state_file)
+        config.write_text(self.fill(text), "utf-8")
+
+    def serves_second(self):
+        return any(state_of(row) == SERVING for row in self.servers(SECOND) or [])
 
     def rows_of(self, worker):
         rows = wait_until(lambda: [rows for rows in [self.servers()] if rows is not None], 20, f"{self.name}'s table")
@@ -134,31 +122,20 @@ class Pair:
 
     def __init__(self, scene, example, way, binary=SHOAL):
         self.scene, self.example, self.way = scene, example, way
-        self.farm = Farm(scene, example, TASKS + NEIGHBOUR)
+        self.farm = Farm(scene, example, TASKS + NEIGHBOUR + SECOND_TASK)
         self.static, self.shoal = (Side(scene, name, example, self.farm) for name in ("static", "shoal"))
         self.sides, self.tasks = (self.static, self.shoal), {}
         self.withdrawn = set()  # Running tasks that the written file has to keep out of rotation.
-        own = example.server.split()
-        base = " ".join(option for option in BASE_OPTIONS if option.split()[0] not in own + example.without.split())
-        if "ssl" in own or "check-ssl" in own:  # A check has only `inter` for its handshake, whatever the timeouts are.
-            base = base.replace("inter 300ms", "inter 2s")
-        inherited = way in (DEFAULT_SERVER, INHERIT)
-        shared = [f"default-server {example.server}"] if inherited else []
-        options = base if inherited else f"{base} {example.server}".strip()
-        lines = [f"server {name} {self.farm.workers[name].address} {self._weight(name)} {options} "
-                 f"{example.static_words}".replace("{id}", str(ord(name))) for name in TASKS]
-        self.static.write(shared + lines, has_state_file=True)
-        own_lines = {SLOTS: [f"server-template shoal- 1-{len(TASKS) + 1} {example.slot_address} disabled {options}"],
-                     RELOAD: [f"# shoal: servers {example.server}"], FILE: ["# shoal: servers"]}
-        self.shoal.write(shared + own_lines.get(way, []), way in example.state_file_in)
-        self.sidecar = self._sidecar(self.shoal.fill(base if way in (SLOTS, RELOAD) else options))
+        self.files = Files(example, way, self.farm, f"{SEED} {example.name} {way}")
+        self.static.write(self.files, has_state_file=True)
+        self.shoal.write(self.files, way in example.state_file_in)
+        self.sidecar = self._sidecar()
         self.sidecar.binary = binary
 
-    def _weight(self, name):
-        return f"weight {self.example.weights[TASKS.index(name)]}" if self.example.weights else ""
-
-    def _sidecar(self, options):
-        settings = {"server_options": options, "reconcile_interval": None, "verify": self.example.verify}
+    def _sidecar(self):
+        settings, files = {"reconcile_interval": None}, self.files
+        if self.way != PLAIN:
+            settings.update(server_options=files.base, verify=self.example.verify)
         if self.way in WRITTEN:
             template = self.scene.path("shoal.template")
             with open(self.shoal.config, encoding="utf-8") as f, open(template, "w", encoding="utf-8") as copy:
@@ -168,6 +145,8 @@ class Pair:
                          INHERIT: {"inherit_default_server": True},
                          RELOAD: {"mode": "reload", "reload_command": self.shoal.reload_command()}}.get(self.way, {}))
         more = {**GOSSIP, "haproxy": settings, "node": {"name": None}, "log": {"level": "info"}}
+        if self.way not in (SLOTS, RELOAD, PLAIN) and files.options != files.base:
+            more[f"haproxy.pool.{POOL}"] = {"server_options": self.shoal.fill(files.options)}
         return self.scene.sidecar(self.shoal, more=more, start=False)
 
     def start(self, names):
@@ -180,17 +159,17 @@ class Pair:
         wait_until(lambda: self.sidecar.log.find("sidecar started") or not self.sidecar.running(), 20, "the sidecar")
         if not self.sidecar.running():
             return False
-        for name in names:
+        for name in SECOND_TASK + names:
             self.start_task(name)
         return True
 
     def start_task(self, name):
         """It announces the worker's address. Its own child only has to listen."""
-        worker, weights = self.farm.workers[name], self.example.weights
+        worker, weights = self.farm.workers[name], dict(zip(TASKS, self.example.weights))
         task = self.tasks[name] = self.scene.task(self.sidecar, name, start=False, more=merged(GOSSIP, {
             "gossip": {"bind": f"{worker.host}:{free_port()}"}, "log": {"level": "info"},
-            "task": {"listen": f"{worker.host}:0", "advertise_port": self.farm.port,
-                     "weight": weights[TASKS.index(name)] if weights else None},
+            "task": {"listen": f"{worker.host}:0", "advertise_port": self.farm.port, "weight": weights.get(name),
+                     "backend": POOL if name in TASKS else SECOND, "drain_timeout": None},
             "worker": {"command": ["socat", "TCP-LISTEN:{port},bind={addr},reuseaddr,fork", "/dev/null"],
                        "socket": "reserve", "ready": "tcp"}}))
         task.binary = self.sidecar.binary
@@ -205,27 +184,33 @@ class Pair:
 
     def tasks_known(self):
         """How many of the running tasks the sidecar has heard from."""
-        with contextlib.suppress(Failure):
-            return json.loads(self.sidecar.command("status", "-o", "json"))["sidecar"]["tasks"]
+        with contextlib.suppress(OSError):
+            return self.sidecar.get("/v1/status")["sidecar"]["tasks"]
         return 0
+
+    def has_answered_tasks(self):
+        """Each has a server, in whatever state, or is refused for more than the time until a reload."""
+        hosts = {row.address for pool in (POOL, SECOND) for row in self.shoal.servers(pool) or []}
+        return all(self.farm.workers[name].host in hosts or self.way != RELOAD and task.log.find('"event":"refused"')
+                   for name, task in self.tasks.items()) and self.has_loaded_file()
 
     def is_file_current(self, expected):
         """Whether the written file has these workers in rotation, and no task that has stopped or is withdrawn."""
         with open(self.shoal.config, encoding="utf-8") as f:
             text = f.read()
         addresses = re.findall(r"(?m)^ *server \S+ (\S+)(?!.* (?:weight 0|disabled)\b) ", text)
-        serving = {name for name in TASKS if self.farm.workers[name].address in addresses}
-        return self.way not in WRITTEN or set(expected) <= serving <= set(self.tasks) - self.withdrawn
+        serving = {name for name in TASKS + SECOND_TASK if self.farm.workers[name].address in addresses}
+        return self.way not in WRITTEN or {SECOND_TASK, *expected} <= serving <= set(self.tasks) - self.withdrawn
+
+    def has_written_template(self):
+        def own_lines(path):
+            text = pathlib.Path(path).read_text("utf-8")
+            return re.findall(r"(?m)^ +(?!server shoal-)(?:\w|# shoal: servers).*", text)
+        return own_lines(self.scene.path("shoal.template")) == own_lines(self.shoal.config)
 
     def has_loaded_file(self):
         text = self.sidecar.log.text()
         return self.way != RELOAD or text.rfind("configuration file is written") < text.rfind("has loaded its conf")
-
-    def findings(self):
-        """What `shoal doctor` says, one line each."""
-        done = subprocess.run([self.sidecar.binary, "doctor", "-o", "json", "-c", self.sidecar.config], check=False,
-                              capture_output=True, text=True, timeout=60, env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
-        return [f"{finding['seen']}; {finding['fix']}" for finding in json.loads(done.stdout)["findings"]]
 
 
 def eventually(question, seconds, every=0.02):

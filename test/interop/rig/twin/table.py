@@ -1,19 +1,23 @@
 """Every keyword of a `server` line and of a backend in HAProxy 2.6 to 3.4, and what it means for shoal's servers.
 
 same        Clients and workers cannot tell shoal's servers from static ones, and `shoal doctor` says nothing about it.
-reported    `shoal doctor` names the keyword, or the sidecar refuses to start and names it.
+reported    `shoal doctor` names the keyword, and after its patch the same holds.
+refused     The same, but the sidecar does not start with it in its server options, and names it.
 irrelevant  It does not depend on how a server got into the backend. The twin test does not run these.
 
-A few rows have a `known_limit`: one difference that no finding names, and docs/haproxy.md does.
+A few rows have `limits`: each is one difference that docs/haproxy.md states.
 
-A row that is same or reported is an example that the twin test runs. In its text `; ` separates lines, and names in
+Every other row is an example that the twin test runs. In its text `; ` separates lines, and names in
 braces are filled in by twin/pair.py.
 """
 import dataclasses
 
 from rig.twin.keywords import VERSION
+from rig.twin.limits import Limit
 
 SAME, REPORTED, EITHER = "same", "reported", "same or reported"
+TASKS = "abcd"
+SECOND = "db.example"  # Another backend, which no event and no patch for the first may disturb.
 
 # The ways in which a server and its options get into shoal's HAProxy.
 OPTIONS = "options"                # Added at run time, with haproxy.server_options.
@@ -22,9 +26,11 @@ INHERIT = "inherit"                # The same with haproxy.inherit_default_serve
 SLOTS = "slots"                    # The words are on the `server-template` line.
 FILE = "file"                      # Added at run time and written into haproxy.cfg, with haproxy.server_options.
 RELOAD = "reload"                  # Written into haproxy.cfg and reloaded; the words are behind the marker.
+PLAIN = "plain"                    # As the patch has it, for a file with `server` lines and nothing of shoal's.
 ADDED = (OPTIONS, DEFAULT_SERVER, INHERIT, FILE)
 WRITTEN = (FILE, RELOAD)
-WAYS = (*ADDED, SLOTS, RELOAD)
+SHIPPED = (*ADDED, SLOTS, RELOAD)  # These begin with packaging/haproxy.cfg.
+WAYS = (*SHIPPED, PLAIN)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -34,20 +40,29 @@ class Example:
     server: str = ""           # Words for every server.
     backend: str = ""          # Lines for the backend.
     reported: tuple = ()       # The ways in which it is reported. In all others it is the same.
-    reported_later: tuple = ()  # The ways in which it is reported only when it has happened.
+    by_hand: tuple = ()        # The ways in which a finding is left to a person, who does nothing here.
+    intended: tuple = ()       # A line that the patch changes on purpose, and what the static side has in its place.
     cause: str = ""            # What the finding names, if not one of the keywords.
     since: tuple = (2, 6)      # The first HAProxy that has it.
     only: tuple = WAYS         # The ways in which it can be written at all.
     is_missed: bool = True     # Where `default-server` has the words and shoal's servers do not, that must be reported.
     script: str = ""           # Events that always run, before those of the seed.
+    has_random_events: bool = True
     never: tuple = ()          # Events that make no sense here.
-    known_limit: tuple = ((), "")  # The ways in which a difference that matches this expression is let pass.
+    limits: dict = dataclasses.field(default_factory=dict)  # Limit -> the ways in which it applies.
     reloads_at_once: bool = False  # Without waiting for the written file.
     # The rest of the configuration.
     global_lines: str = ""
+    frontend: str = ""
+    rules: str = ""            # Of the backend, in any order.
+    second: str = ""           # Lines for the second backend.
+    second_has_slots: bool = True  # Where the first begins with slots.
     sections: str = ""
+    edits: tuple = ()          # (expression, replacement) for the file of shoal's side.
+    # Way -> where `server` is: in "defaults", or at the "top" or "bottom" of the backend. Otherwise the seed chooses.
+    default_server_at: dict = dataclasses.field(default_factory=dict)
     mode: str = "http"
-    without: str = ""          # Of twin_pair.BASE_OPTIONS.
+    without: str = ""          # Of files.BASE_OPTIONS.
     weights: tuple = (100, 100, 100, 100)  # Of the tasks and the static lines. Empty: neither has one.
     verify: str = "connect"    # haproxy.verify
     static_words: str = ""     # Only for the static lines.
@@ -71,6 +86,14 @@ class Example:
         causes = (self.cause or self.keywords).split(", ")
         return causes if any(cause in self.server for cause in causes) else causes + self.server.split()[:1]
 
+    @property
+    def counts_connections(self):
+        """An open websocket would change where requests go, or how many fit."""
+        return self.spread in ("random", "first") or "maxconn" in self.server or "hash-balance" in self.backend
+
+    def limits_in(self, way):
+        return [limit for limit, ways in self.limits.items() if way in ways]
+
     def ways(self, version):
         if version < self.since:
             return ()
@@ -80,10 +103,20 @@ class Example:
         """A drain by hand before a reload from the written file has the row `by_hand`; it would hide all else."""
         return self.never + (("hand-drain",) if way == FILE else ())
 
+    def starts_unchecked(self, way):
+        """The finding of the row `httpchk`, which every row with such a check gets."""
+        return way == RELOAD and self.verify == "check" and "init-state" not in self.server
+
+    def is_by_hand(self, way):
+        return way in self.by_hand or way in STARTS_UP and self.starts_unchecked(way)
+
     def verdict(self, way):
+        """Of the running sidecar. A plain file has been patched by then."""
+        if way == PLAIN:
+            return EITHER if way in self.by_hand else SAME
         if way in self.reported:
             return REPORTED
-        if way in self.reported_later:
+        if self.starts_unchecked(way):
             return EITHER
         if way == DEFAULT_SERVER:
             return REPORTED if self.is_missed else EITHER
@@ -98,6 +131,14 @@ def reported(name, keywords, server="", ways=ADDED, **more):
     return Example(name, keywords, server, reported=ways, **more)
 
 
+def refused(name, keywords, server, limit=Limit.RESERVED_OPTION, limits=None, **more):
+    return reported(name, keywords, server, limits={limit: (OPTIONS, FILE), **(limits or {})}, **more)
+
+
+def file_only(name, keywords, server, **more):
+    return refused(name, keywords, server, Limit.FILE_ONLY_OPTION, **more)
+
+
 def undoes(name, keywords, server, **more):
     """Words that take others back, so that nothing may be left to miss."""
     return Example(name, keywords, server, is_missed=False, **more)
@@ -108,8 +149,12 @@ def lines(*texts):
 
 
 TLS = "ssl verify none"
-H2_NOT_SHARED = {"known_limit": (ADDED if VERSION < (3, 0) else (), "start: reuse")}
-FILE_IS_LATE = {"known_limit": ((FILE,), "during `reload`: outcomes")}
+H2_NOT_SHARED = {"limits": {Limit.H2_NOT_SHARED: (*ADDED, PLAIN) if VERSION < (3, 0) else ()}}
+# The hand-over's server inherits the words.
+ALSO_FOR_NEXT = {"default_server_at": {DEFAULT_SERVER: "defaults", INHERIT: "top", PLAIN: "bottom"}}
+WITHOUT_AGENT = (DEFAULT_SERVER, INHERIT, PLAIN)
+RAMPS_AGAIN = {"ways": (SLOTS,), "by_hand": (SLOTS,), "limits": {Limit.SLOTS_RAMP_AGAIN: (SLOTS,)}}
+STARTS_UP = (RELOAD,) if VERSION < (3, 1) else ()  # There is no `init-state` yet.
 NO_CHECKS = {"never": ("fail", "hand-drain"), "without": "check", "state_file_in": (FILE,)}
 HTTP_CHECK = {"backend": "option httpchk GET /health/{side}/0,", "verify": "check", "sick_state": "out"}
 NAMED_CHECK = {**HTTP_CHECK, "backend": lines(HTTP_CHECK["backend"], "http-check send hdr host twin.test")}
@@ -125,14 +170,16 @@ STICK_BY_ADDRESS = {**STICK_ON, "backend": lines(
 BOUND = "drain a, reload, ready a, restart b"
 ACROSS_RELOADS = "reload, stop a, reload, start d"
 CONSISTENT = "hash-type consistent"
-KEYED = {"spread": "hash", "script": "restart a, stop a, start d, start a, reload, stop b, reload",
-         "known_limit": ((OPTIONS, DEFAULT_SERVER, INHERIT, SLOTS), "during `reload`: clients that lost")}
+KEYED = {"spread": "hash", "script": "restart a, stop a, start d, start a, reload, stop b, reload"}
 # Where HAProxy derives a position from all bits of an id, a written file needs `hash-key`.
 ON_RING = {**KEYED, "reported": (FILE,) if (3, 0) <= VERSION < (3, 2) else ()}
 SLOWSTART = {"server": "slowstart 3s maxconn 14", "parallel": 28, "script": "reload"}
 SLOTS_WITH_STATE_FILE = {"only": (SLOTS,), "state_file_in": WAYS,
                          "slot_address": "slot.invalid:1 init-addr last,127.0.0.1"}
 AGENT = "agent-check agent-port {check_port} agent-inter 100ms"
+# A stopping HAProxy 2.6 counts no servers, even if they are in its file.
+SORRY = {"sections": "backend sorry; http-request return status 418", "script": "reload, reload, restart a",
+         "cause": "nbsrv", "ways": SHIPPED if VERSION < (2, 7) else (OPTIONS, SLOTS)}
 
 
 def check_of(name, line, answer, sick=b"sick\r\n" * 9, **more):
@@ -158,47 +205,52 @@ SERVER_ROWS = [
     same("observe", "observe, error-limit, on-error", "observe layer4 error-limit 1 on-error mark-down",
          script="fail a, recover a"),
     same("on_marked_up", "on-marked-up", "on-marked-up shutdown-backup-sessions", script="fail a, recover a"),
-    reported("on_marked_down", "on-marked-down", "on-marked-down shutdown-sessions"),
-    reported("addr", "addr", "addr 127.0.1.5 port {port}", never=("fail",)),
-    reported("track", "track", "track tracked/s", sections="backend tracked; server s {neighbour} check", **NO_CHECKS),
-    reported("agent", "agent-check, agent-port, agent-inter, agent-send", AGENT + " agent-send hello",
-             check_answers=(b"up\n", b"down\n"), sick_state="out", script="fail a, reload, recover a"),
-    reported("agent_addr", "agent-addr", AGENT + " agent-addr 127.0.1.5", cause="agent-check, agent-addr",
-             check_answers=(b"up\n", b"down\n")),
-    reported("init_state", "init-state", "init-state fully-down", since=(3, 1)),
+    refused("on_marked_down", "on-marked-down", "on-marked-down shutdown-sessions", ways=(*ADDED, SLOTS),
+            script="restart a, fail b, recover b", limits={Limit.SESSIONS_STAY: WAYS}),
+    reported("on_marked_down_with_slots", "on-marked-down", "on-marked-down shutdown-sessions tcp-ut 20s",
+             only=(DEFAULT_SERVER, PLAIN), script="stop a", never=("fail", "maint", "hand-maint")),
+    refused("addr", "addr", "addr 127.0.1.5 port {port}", never=("fail",)),
+    refused("track", "track", "track tracked/s", sections="backend tracked; server s {neighbour} check", **NO_CHECKS),
+    refused("agent", "agent-check, agent-port, agent-inter, agent-send", AGENT + " agent-send hello",
+            check_answers=(b"up\n", b"down\n"), sick_state="out", script="fail a, reload, recover a",
+            by_hand=WITHOUT_AGENT, limits={Limit.NO_AGENT: WITHOUT_AGENT}),
+    refused("agent_addr", "agent-addr", AGENT + " agent-addr 127.0.1.5", cause="agent-check, agent-addr",
+            check_answers=(b"up\n", b"down\n"), by_hand=WITHOUT_AGENT),
+    refused("init_state", "init-state", "init-state fully-down", since=(3, 1), **ALSO_FOR_NEXT),
     # Load.
     same("maxconn", "maxconn", "maxconn 3", parallel=16),
     same("minconn", "minconn", "minconn 2 maxconn 20", backend="fullconn 1000", parallel=16),
     same("maxqueue", "maxqueue", "maxconn 2 maxqueue 1", parallel=16),
     same("strict_maxconn", "strict-maxconn", "maxconn 50 strict-maxconn", since=(3, 2),
          **NO_CHECKS),  # With checks, 3.2 soon refuses all requests on both sides.
-    reported("slowstart", "slowstart", **SLOWSTART, ways=(SLOTS,)),
-    reported("slowstart_with_state_file", "slowstart", ways=(SLOTS,), **SLOWSTART, **SLOTS_WITH_STATE_FILE),
-    same("backup", "backup", "backup", backend="option allbackups"),
-    reported("weight", "weight", "weight 10", weights=(), backend="server s {neighbour} weight 10", ways=WAYS),
-    reported("id", "id", "id {id}", only=(OPTIONS, FILE)),
-    reported("disabled", "disabled, enabled", "disabled enabled", only=(OPTIONS, FILE)),
+    reported("slowstart", "slowstart", **SLOWSTART, **RAMPS_AGAIN),
+    reported("slowstart_with_state_file", "slowstart", **RAMPS_AGAIN, **SLOWSTART, **SLOTS_WITH_STATE_FILE),
+    same("backup", "backup", "backup", backend="option allbackups", only=SHIPPED),
+    refused("weight", "weight", "weight 10", weights=(), backend="server s {neighbour} weight 10", ways=WAYS),
+    refused("id", "id", "id {id}", only=(OPTIONS, FILE)),
+    refused("disabled", "disabled, enabled", "disabled enabled", only=(OPTIONS, FILE)),
     same("hash_key", "hash-key", "hash-key addr-port", since=(3, 0), backend=lines("balance uri", CONSISTENT),
-         **{**KEYED, "spread": "exact"}),
+         **{**KEYED, "spread": "exact"},  # HAProxy does not start if the shipped `server next` inherits it.
+         default_server_at={DEFAULT_SERVER: "bottom", INHERIT: "bottom", PLAIN: "top"}),
     # Persistence.
-    reported("cookie", "cookie", "cookie {id}", ways=(*ADDED, SLOTS), backend="cookie SRV insert indirect",
-             sticky="cookie", script=BOUND),
-    reported("non_stick", "non-stick", "non-stick", **{**STICK_ON, "sticky": ""}),
-    reported("redir", "redir", "redir http://twin.test"),
+    refused("cookie", "cookie", "cookie {id}", ways=(*ADDED, SLOTS), backend="cookie SRV insert indirect",
+            sticky="cookie", script=BOUND, only=(OPTIONS, FILE, SLOTS, RELOAD, PLAIN)),  # Each needs its own value.
+    file_only("non_stick", "non-stick", "non-stick", backend="stick-table type ip size 10k; stick on src"),
+    file_only("redir", "redir", "redir http://twin.test"),
     # Connections.
     same("pool", "pool-max-conn, pool-low-conn, pool-purge-delay",
          "pool-max-conn 10 pool-low-conn 1 pool-purge-delay 60s"),
     same("no_pool", "pool-max-conn", "pool-max-conn 0"),
     same("pool_conn_name", "pool-conn-name", "pool-conn-name req.hdr(x-key)", since=(3, 0)),
-    reported("max_reuse", "max-reuse", "max-reuse 0"),
+    file_only("max_reuse", "max-reuse", "max-reuse 0"),
     same("proto", "proto, ws", "proto h2 ws h1", **H2_NOT_SHARED),
     same("idle_ping", "idle-ping", "proto h2 idle-ping 1s", since=(3, 2)),
     same("source", "source", "source 127.0.3.1", **HTTP_CHECK),
     same("usesrc", "usesrc", "source 127.0.3.1 usesrc clientip"),
     same("tfo", "tfo", "tfo"),
-    reported("tcp_ut", "tcp-ut", "tcp-ut 20s"),
-    reported("cc", "cc", "cc reno", since=(3, 3)),
-    reported("socks4", "socks4, check-via-socks4", "socks4 {socks} check-via-socks4", **HTTP_CHECK),
+    file_only("tcp_ut", "tcp-ut", "tcp-ut 20s"),
+    file_only("cc", "cc", "cc reno", since=(3, 3)),
+    file_only("socks4", "socks4, check-via-socks4", "socks4 {socks} check-via-socks4", **HTTP_CHECK, **ALSO_FOR_NEXT),
     same("send_proxy", "send-proxy", "send-proxy", worker_needs="proxy", **HTTP_CHECK),
     same("send_proxy_v2", "send-proxy-v2", "send-proxy-v2", worker_needs="proxy", **HTTP_CHECK),
     same("send_proxy_v2_ssl", "send-proxy-v2-ssl", "send-proxy-v2-ssl", **HTTP_CHECK),
@@ -261,10 +313,11 @@ BACKEND_ROWS = [
     same("leastconn", "balance", backend="balance leastconn", spread="random"),
     same("random", "balance", backend="balance random", spread="random"),
     same("first", "balance", "maxconn 3", backend="balance first", spread="first", parallel=8, script="restart a"),
-    reported("static_rr", "balance", backend="balance static-rr"),
+    reported("static_rr", "balance", backend="balance static-rr", is_healthy=True),
     reported("static_rr_weights", "balance, weight", backend="balance static-rr", weights=(50, 100, 150, 200),
              ways=(*ADDED, SLOTS)),
-    reported("map_based", "balance, hash-type", backend="balance source", **KEYED),
+    reported("map_based", "balance, hash-type", backend="balance source", **KEYED,
+             intended=("balance source", lines("balance source", CONSISTENT))),
     same("hash_source", "hash-type", backend=lines("balance source", CONSISTENT), **ON_RING),
     same("hash_uri", "hash-type", backend=lines("balance uri", CONSISTENT + " djb2 avalanche"), **ON_RING),
     same("hash_parameter", "hash-type", backend=lines("balance url_param key", CONSISTENT), **ON_RING),
@@ -286,38 +339,44 @@ BACKEND_ROWS = [
     reported("static_cookie", "cookie", backend="cookie SRV insert indirect", static_words="cookie {id}",
              ways=(SLOTS, *WRITTEN), sticky="cookie", script=BOUND),
     reported("cookie_neighbour", "server", backend=lines(COOKIE, "server s {neighbour} weight 100"), sticky="cookie",
-             ways=(OPTIONS, SLOTS), script="reload, reload"),
-    reported("stick_on", "stick on, stick-table", ways=(SLOTS,), **STICK_ON, never=("restart", "stop"),
+             ways=(OPTIONS, SLOTS), script="reload, reload", only=SHIPPED),  # A file does not say which lines stay.
+    reported("stick_on", "stick on, stick-table", ways=WAYS, **STICK_ON, never=("restart", "stop"),
              script="drain a, reload, ready a, start d, reload"),
-    reported("stick_restart", "stick on", cause="stick, stick-table", ways=(SLOTS,), reported_later=WAYS, **STICK_ON,
-             script="restart a, reload, restart b"),
-    same("stick_by_address", "stick match, stick store-request, stick store-response", **STICK_BY_ADDRESS,
-         script="drain a, reload, ready a, stop a, start d, reload", never=("restart", "start")),
-    same("stick_by_address_restart", "stick match", cause="stick", reported_later=(*ADDED, RELOAD), **STICK_BY_ADDRESS,
-         script="restart a"),
-    same("persist", "option persist", backend=lines(COOKIE, "option persist", HTTP_CHECK["backend"]), sticky="cookie",
-         verify="check", sick_state="out", script="fail a, reload, recover a", never=("stop", "restart")),
-    same("force_persist", "force-persist", backend=lines(COOKIE, "force-persist if TRUE"), sticky="cookie",
-         script="maint a, reload, ready a", never=("stop", "restart", "fail")),
+    reported("stick_restart", "stick on", cause="stick, stick-table", ways=WAYS, **STICK_ON,
+             script="restart a, reload, restart b", limits={Limit.STICKS_TO_ONE_START: (*ADDED, RELOAD, PLAIN)}),
+    reported("stick_by_address", "stick match, stick store-request, stick store-response", cause="stick-table",
+             ways=WAYS, **STICK_BY_ADDRESS, never=("restart", "start"),
+             script="drain a, reload, ready a, stop a, start d, reload, wait 2"),  # The old process empties its table.
+    reported("stick_by_address_restart", "stick match", cause="stick-table", ways=WAYS, **STICK_BY_ADDRESS,
+             script="restart a", has_random_events=False,
+             limits=dict.fromkeys((Limit.STICKS_TO_ONE_START, Limit.STICKS_TO_OLD_SERVER), (*ADDED, PLAIN))),
+    reported("persist", "option persist", ways=WAYS, backend=lines(COOKIE, "option persist", HTTP_CHECK["backend"]),
+             sticky="cookie", verify="check", sick_state="out", script="stop b, fail a, reload, recover a, start b",
+             intended=("option persist", "no option persist")),
+    reported("force_persist", "force-persist", ways=WAYS, backend=lines(COOKIE, "force-persist if TRUE"),
+             sticky="cookie", script="maint a, reload, ready a, stop b", intended=("force-persist if TRUE", "")),
+    same("force_persist_for_some", "force-persist", backend=lines(COOKIE, "force-persist if { src 127.2.0.0/16 }"),
+         sticky="cookie", script="maint a, reload, ready a", never=("stop", "restart", "fail")),
     same("ignore_persist", "ignore-persist", backend=lines(COOKIE, "ignore-persist if TRUE"), sticky="cookie"),
     reported("state_file", "load-server-state-from-file", ways=(SLOTS,), state_file_in=WAYS, script=ACROSS_RELOADS),
     same("state_file_for_slots", "load-server-state-from-file", **SLOTS_WITH_STATE_FILE, script=ACROSS_RELOADS),
     same("no_state_file", "load-server-state-from-file", only=WRITTEN, state_file_in=(),
          script="drain a, start d, ready a, hand-maint b, reload, stop d, hand-ready b", never=("hand-drain",)),
     same("no_state_file_for_a_drain", "load-server-state-from-file", only=WRITTEN, state_file_in=(),
-         script="hand-drain a, reload", known_limit=(WRITTEN, "during `reload`: outcomes|reload: shares")),
+         script="hand-drain a, reload", limits={Limit.FILE_IS_LATE: (FILE,), Limit.DRAIN_FORGOTTEN: (RELOAD,)}),
     reported("no_state_file_for_checks", "option httpchk", only=WRITTEN, ways=WAYS, state_file_in=(), **HTTP_CHECK,
-             script="fail a, reload, start d"),
+             script="fail a, reload, start d", by_hand=WRITTEN, never=("hand-drain",),
+             limits={Limit.FILE_IS_LATE: (FILE,), Limit.CHECK_FORGOTTEN: (RELOAD,)}),
     same("state_file_name", "server-state-file-name", state_file_in=WAYS, script="hand-maint a, reload",
          slot_address=SLOTS_WITH_STATE_FILE["slot_address"],
          backend="load-server-state-from-file local; server-state-file-name {dir}/{side}.state"),
     # Checks.
     reported("httpchk", "option httpchk", cause="option httpchk, haproxy.mode", ways=(RELOAD,), **HTTP_CHECK,
-             script="start-sick d, fail a, reload, recover d"),
+             script="start-sick d, fail a, reload, recover d", limits={Limit.NEW_SERVER_IS_UP: STARTS_UP}),
     same("httpchk_with_init_state", "option httpchk", "init-state down", cause="haproxy.mode", only=(RELOAD,),
          since=(3, 1), script="start-sick d, fail a, reload, recover d", **HTTP_CHECK),
-    reported("httpchk_unverified", "option httpchk", cause="haproxy.verify", ways=WAYS, only=(OPTIONS, FILE, SLOTS),
-             script="start-sick d", **{**HTTP_CHECK, "verify": "connect"}),
+    same("httpchk_unverified", "option httpchk", is_healthy=True, only=(OPTIONS, FILE, SLOTS),
+         script="start-sick d", **{**HTTP_CHECK, "verify": "connect"}),
     same("http_check", "http-check connect, http-check send, http-check expect, http-check send-state, "
          "http-check comment, http-check set-var, http-check unset-var", **{**HTTP_CHECK, "backend": lines(
              "option httpchk", "http-check comment twin", "http-check set-var(check.x) int(1)",
@@ -342,9 +401,10 @@ BACKEND_ROWS = [
     check_of("ssl_hello_check", "option ssl-hello-chk", b"\x16\x03\x01\0\x01\0", mode="tcp"),
     reported("external_check", "option external-check, external-check command, external-check path", never=("fail",),
              global_lines="external-check; insecure-fork-wanted", verify="check",
+             by_hand=(FILE,), limits={Limit.NEEDS_SLOTS: (FILE,)},
              backend="option external-check; external-check path /bin; external-check command /bin/true"),
     same("timeouts", "timeout check, timeout connect, timeout server, timeout server-fin, timeout tunnel",
-         backend="timeout check 9s; timeout connect 9s; timeout server 50s; timeout server-fin 9s; timeout tunnel 9s"),
+         backend="timeout check 9s; timeout connect 9s; timeout server 50s; timeout server-fin 9s; timeout tunnel 9m"),
     # Queues.
     same("fullconn", "fullconn", "maxconn 4 minconn 1", backend="fullconn 2", parallel=16),
     same("queue", "timeout queue, option abortonclose, max-keep-alive-queue", "maxconn 2", parallel=12,
@@ -369,12 +429,33 @@ BACKEND_ROWS = [
         "ssl-default-server-ciphers ECDHE-ECDSA-AES128-GCM-SHA256")),
     # Commands on the socket that a state file keeps.
     same("by_hand", "server", script="hand-maint a, reload, hand-drain b, reload, restart-sidecar, reload",
-         **FILE_IS_LATE),
+         limits={Limit.FILE_IS_LATE: (FILE,)}),
     same("drain_before_the_write", "server", only=(FILE,), reloads_at_once=True, script="drain a, reload",
-         **FILE_IS_LATE),
+         limits={Limit.NOT_WRITTEN_YET: (FILE,), Limit.FILE_IS_LATE: (FILE,)}),
     same("cut", "server", script="cut, reload, heal"),
     same("cut_with_state", "server", backend=COOKIE, sticky="cookie",
          script="drain a, hand-maint b, cut, reload, heal"),
+    # Rules.
+    reported("nbsrv", "acl", frontend="acl empty nbsrv(web) lt 1; use_backend sorry if empty", **SORRY),
+    reported("nbsrv_converter", "acl", frontend="use_backend sorry if { str(web),nbsrv lt 1 }", **SORRY),
+    reported("nbsrv_variable", "http-request", **SORRY, frontend=lines(
+        "http-request set-var(txn.up) nbsrv(web)", "use_backend sorry if { var(txn.up) -m int lt 1 }")),
+    reported("nbsrv_in_the_backend", "http-request", rules="http-request return status 418 if { nbsrv lt 1 }",
+             **{**SORRY, "ways": SHIPPED if VERSION < (2, 7) else ()}),
+    reported("forwardfor", "option forwardfor", ways=WAYS, backend="option forwardfor"),
+    reported("allow_with_cookie", "http-request, cookie", ways=WAYS, rules="http-request allow if METH_GET",
+             backend=COOKIE, sticky="cookie"),
+    # The second backend.
+    reported("second_with_options", "default-server", ways=(OPTIONS, FILE), second="default-server send-proxy"),
+    reported("second_without_slots", "server-template", ways=(SLOTS,), only=(SLOTS,), second_has_slots=False),
+    # Old processes.
+    same("replaced", "server", script="reload, start d, stop a, stop b, stop c", has_random_events=False),
+    reported("hard_stop", "timeout tunnel", cause="hard-stop-after", only=(OPTIONS,), backend="timeout tunnel 60000s",
+             edits=((r" *hard-stop-after .*\n", ""),), script="reload, wait 62"),
+    reported("disabled_hand_over", "disabled", only=(SLOTS,), ways=WAYS,
+             edits=((r"(?m)^ +server next", r"    default-server disabled\n\g<0>"),)),
+    reported("chroot", "server", cause="chroot", ways=WAYS, global_lines="chroot {dir}"),
+    reported("chroot_auto", "server", cause="chroot", ways=WAYS, global_lines="chroot auto", since=(3, 4)),
 ]
 
 EXAMPLES = {row.name: row for row in SERVER_ROWS + BACKEND_ROWS}

@@ -2,7 +2,8 @@
 
 A worker takes whatever comes (SOCKS4, a PROXY header, TLS, HTTP/1 or HTTP/2) and answers with a description of the
 connection. The path says what to do: `/ACTION/KEY/ID,`. The actions are `get`, `close` (after the answer), `hold`
-(answer when released), `drop` (close without an answer), `busy` (503) and `health` (a check; KEY is its side).
+(answer when released), `drop` (close without an answer), `busy` (503), `echo` (a websocket) and `health` (a check; KEY
+is its side).
 """
 import collections
 import contextlib
@@ -17,12 +18,17 @@ import threading
 import time
 
 from rig import free_port
+from rig.twin.table import TASKS
 
 HOSTNAME = "twin.test"
-PATH = re.compile(rb"/(get|close|hold|drop|busy|health)/([\w.-]+)/([\w.-]+),")  # HAProxy's HPACK has no Huffman coding.
+# HAProxy's HPACK has no Huffman coding.
+PATH = re.compile(rb"/(get|close|hold|drop|busy|echo|health)/([\w.-]+)/([\w.-]+),")
 PROXY_V2 = b"\r\n\r\n\0\r\nQUIT\n"
 H2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 HEADERS_OF_INTEREST = (b"x-server", b"x-haproxy-server-state", b"upgrade")
+ADDED_HEADERS = re.compile(rb"(?im)^(?:x-rule|x-forwarded-for|shoal-\w+):[^\r]*")
+UPGRADED = (b"HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: websocket\r\nx-worker: %s\r\n"
+            b"sec-websocket-accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n")  # For the sample key of RFC 6455.
 WAIT_SECONDS = 60
 
 
@@ -143,7 +149,7 @@ class Worker:
             seen.update(tls=connection.version(), client_certificate=bool(connection.getpeercert()))
             link["resumed"] = connection.session_reused
         with connection:
-            if self.farm.example.worker_needs and self.farm.example.worker_needs not in seen:
+            if self.name in TASKS and self.farm.example.worker_needs and self.farm.example.worker_needs not in seen:
                 return
             start = receive(connection, 3)
             if start == H2_PREFACE[:3]:
@@ -159,7 +165,13 @@ class Worker:
                     return
                 data += part
             head, _, data = data.partition(b"\r\n\r\n")
-            status, body = self._handle(head, seen, link)
+            if b" /echo/" in head:
+                connection.sendall(UPGRADED % self.name.encode())
+                while data := connection.recv(4096):
+                    connection.sendall(data)
+                return
+            added = b", ".join(ADDED_HEADERS.findall(head)).decode()
+            status, body = self._handle(head, {**seen, "headers": added}, link)
             close = b"connection: close\r\n" if b" /close/" in head else b""
             connection.sendall(b"HTTP/1.1 %d X\r\n%sx-worker: %s\r\ncontent-length: %d\r\n\r\n%s"
                                % (status, close, self.name.encode(), len(body), body))
@@ -217,6 +229,15 @@ class Farm:
         self.tls.set_alpn_protocols(["h2", "http/1.1"])
         self.workers = {name: Worker(self, name, f"127.0.1.{i + 1}") for i, name in enumerate(names)}
         Listener(("127.0.0.1", self.socks_port), self._serve_socks)
+
+    @contextlib.contextmanager
+    def without(self, names):
+        """At other times the worker of a stopped task answers, so that no retry hides a request that is sent to it."""
+        for name in names:
+            self.workers[name].refuse_connections()
+        yield
+        for name in names:
+            self.workers[name].listen()
 
     def _serve_socks(self, connection):
         host = socket.inet_ntoa(receive(connection, 8)[4:])

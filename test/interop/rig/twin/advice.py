@@ -1,0 +1,108 @@
+"""What `shoal doctor` says about shoal's side of the twin test, and its patch, applied as an operator would."""
+import collections
+import json
+import pathlib
+import re
+import subprocess
+
+from rig import POOL, check
+from rig.cli.doctor import CLEAN
+from rig.twin.files import SECOND_TASK
+from rig.twin.pair import eventually
+from rig.twin.table import REPORTED, SAME, SECOND, TASKS, WRITTEN
+
+
+def names(text, keywords):
+    """Whether one of the keywords is quoted in it: in backticks by shoal, in other quotes by HAProxy or a refusal."""
+    quoted = re.findall(r"`([^`]*)`", text) + re.findall(r"""(?<!\w)['"]([\w -]+)\\?['"]""", text)
+    return any(re.search(rf"(?<![\w-]){re.escape(keyword)}(?![\w-])", span) for keyword in keywords for span in quoted)
+
+
+def changes_in(diff):
+    return [line for line in diff.splitlines() if line.startswith(("+", "-"))]
+
+
+class Advice:
+    """The public methods return faults. `spoil` stands for a wrong patch: it is called when one has been applied."""
+
+    def __init__(self, pair, patience, spoil=None):
+        self.pair, self.example, self.patience, self._spoil = pair, pair.example, patience, spoil
+        self._config = pathlib.Path(pair.shoal.config)
+
+    def _run(self, *argv, stdin=""):
+        return subprocess.run(argv, input=stdin, cwd=self.pair.scene.dir, env=CLEAN, capture_output=True, text=True,
+                              timeout=60, check=False)
+
+    def _doctor(self, *words):
+        done = self._run(self.pair.sidecar.binary, "doctor", "-c", self.pair.sidecar.config, *words)
+        check(done.returncode in (0, 1), f"doctor {' '.join(words)} has ended with {done.returncode}: {done.stderr}")
+        return done
+
+    def _warnings(self):
+        """Without their numbers, and without what the state file does to a server."""
+        done = self._run("haproxy", "-c", "-f", self._config)
+        said = done.stdout + done.stderr
+        check(done.returncode == 0, f"HAProxy refuses the file: {said}")
+        said = re.sub(r"\d+", "", said)
+        return collections.Counter(re.findall(r"\[WARNING\](?!.* Server \S+ is (?:UP|DOWN)).*", said))
+
+    def _apply(self, diff):
+        pair, warnings, before = self.pair, self._warnings(), self._config.read_bytes()
+        done = self._run("patch", "-p0", "--batch", "--fuzz=0", stdin=diff.stdout)
+        check(done.returncode == 0 and "Hunk" not in done.stdout, f"patch says: {done.stdout}{done.stderr}")
+        pair.scene.say(f"patched: {' '.join(' '.join(changes_in(diff.stdout)).split())[:400]}")
+        if self._spoil:
+            self._spoil(pair)
+        if pair.sidecar.running() and "restart the sidecar" in diff.stderr:
+            pair.restart_sidecar()
+            eventually(lambda: pair.tasks_known() >= len(pair.tasks), self.patience)
+        if pair.way in WRITTEN:
+            eventually(lambda: self._config.read_bytes() != before and pair.has_written_template(), self.patience)
+            eventually(pair.has_loaded_file, self.patience)
+        return [f"a new warning: {line}" for line in self._warnings() - warnings]
+
+    def _second_diff(self, *words):
+        diff = self._doctor("--diff", *words).stdout
+        return [f"a second diff: {changes_in(diff)}"] if diff else []
+
+    def patch_plain_file(self):
+        """Before anything runs. Then the `server` lines go, whose place the tasks take."""
+        words = ("--backend", POOL, "--backend", SECOND, self._config.name)
+        faults = self._apply(self._doctor("--diff", *words)) + self._second_diff(*words)
+        text = re.sub(rf"(?m)^ *server [{TASKS}{SECOND_TASK}] .*\n", "", self._config.read_text("utf-8"))
+        self._config.write_text(text, "utf-8")
+        return faults
+
+    def check_findings(self, verdict):
+        """A finding excuses nothing. But it has to be there, or not, as the table says."""
+        example, faults = self.example, []
+
+        def is_as_in_the_table():
+            report = json.loads(self._doctor("-o", "json").stdout)
+            found = [f"{finding['seen']}; {finding['fix']}" for finding in report["findings"]]
+            causes = [finding for finding in found if names(finding, example.causes)]
+            faults.clear()
+            if verdict == REPORTED and not causes:
+                faults.append(f"no finding names {' or '.join(example.causes)}: {found}")
+            if verdict == SAME:
+                faults.extend(f"a needless finding: {finding}" for finding in (found if example.is_healthy else causes))
+            return not faults
+
+        eventually(is_as_in_the_table, self.patience / 4, every=0.3)
+        return faults
+
+    def patch_running(self, verdict, settle):
+        """`settle` waits for the servers."""
+        pair, diff = self.pair, self._doctor("--diff")
+        is_by_hand = self.example.is_by_hand(pair.way)
+        faults = [] if is_by_hand else [f"left to a person: {x}" for x in re.findall(r"by hand: (.*)", diff.stderr)]
+        if not diff.stdout:
+            return faults + ["the finding has no patch"] * (verdict == REPORTED and not is_by_hand)
+        if verdict == SAME:
+            faults.append(f"a needless diff, or a second one: {changes_in(diff.stdout)}")
+        faults += self._apply(diff)
+        pair.shoal.reload()
+        settle()
+        pair.farm.checks.clear()
+        faults += self._second_diff()
+        return faults if faults or is_by_hand else self.check_findings(SAME)

@@ -1,0 +1,45 @@
+"""All that excuses a difference in the twin test: limits that the manual states. A row of the table names its own."""
+import enum
+import re
+
+OPTIONS = "haproxy.md#server-options"
+WRITTEN = "haproxy.md#a-written-configuration-file"
+STICKY = "haproxy.md#clients-that-stay-with-their-server"
+FINDINGS = "troubleshooting.md#findings-about-haproxycfg"
+NO_START = "start: the sidecar refuses its settings"
+NO_TASKS = "start: the sidecar refuses the tasks"
+
+
+@enum.unique
+class Limit(enum.Enum):
+    """The section, words in it, and the whole text of the difference. If a worker stays in rotation by it, also the
+    event that should have taken it out."""
+    RESERVED_OPTION = OPTIONS, "and refuses: - `weight`, `id`", NO_START
+    FILE_ONLY_OPTION = OPTIONS, "Keywords that `add server` rejects", NO_START
+    NEEDS_SLOTS = "haproxy.md#slots", "Without slots its tasks are refused", NO_TASKS
+    NO_AGENT = OPTIONS, "and `agent-check`, which set what shoal manages", r".*: requests reach \w after `fail`", "fail"
+    SESSIONS_STAY = (OPTIONS, "`on-marked-down`, which cuts requests whenever a server leaves",
+                     r"(?:fail|maint|hand-maint) (\w): websockets that were cut: static \['\1'\], shoal \[\]")
+    H2_NOT_SHARED = ("haproxy.md#versions", "opens a connection per request to added HTTP/2 servers",
+                     r".*: reuse: static \[('by another client'|'of connections'|, )+\], shoal \[\]")
+    SLOTS_RAMP_AGAIN = FINDINGS, "`slowstart`, which a reload starts again", "right at `reload`: capacity: .*"
+    STICKS_TO_ONE_START = (STICKY, "the clients of a task restarted within",
+                           r"""restart (\w): affinity: static \["\1's client stays"\], shoal \["\1's client moves"\]""")
+    STICKS_TO_OLD_SERVER = (STICKY, "the clients of a task restarted within",
+                            r"""restart (\w): affinity of new clients: static \["\1's client stays"\], """
+                            r"""shoal \["\1's client moves"\]""")
+    FILE_IS_LATE = (WRITTEN, "a reload before then undoes them until shoal corrects the server",
+                    r"during `reload`: requests reach \w after `(fail|hand-maint|hand-drain)`")
+    NOT_WRITTEN_YET = (WRITTEN, "The file is replaced 250 ms after the last change",
+                       r"during `reload`: requests reach \w after `(drain|maint|stop)`")
+    DRAIN_FORGOTTEN = (WRITTEN, "a new process forgets manual drains", r".*: requests reach \w after `hand-drain`",
+                       "hand-drain")
+    CHECK_FORGOTTEN = WRITTEN, "treats servers as up until checked", r"during .*: requests reach \w after `fail`"
+    NEW_SERVER_IS_UP = (FINDINGS, "new servers that are UP before their first check",
+                        r"during `start-sick (\w)`: requests reach \1 after `start-sick`")
+
+    def __init__(self, section, words, difference, ignored_event=None):
+        self.section, self.words, self.difference, self.ignored_event = section, words, difference, ignored_event
+
+    def excuses(self, difference):
+        return bool(re.fullmatch(self.difference, difference))
