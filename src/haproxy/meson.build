@@ -3,7 +3,7 @@ haproxy_sources = files(
   'config/backend_settings.cc', 'config/config_condition.cc', 'config/config_reader.cc', 'config/config_source.cc',
   'config/config_edit.cc', 'config/config_template.cc', 'config/config_words.cc',
   'runtime/refusals.cc', 'runtime/reloader.cc', 'runtime/retired_process.cc', 'runtime/runtime_codec.cc',
-  'runtime/runtime_session.cc', 'runtime/session_outbox.cc', 'runtime/stat_counters.cc',
+  'runtime/runtime_session.cc', 'runtime/session_outbox.cc', 'runtime/stat_counters.cc', 'runtime/prompts.cc',
   'advice/config_advice.cc', 'advice/config_advice_hand_over.cc', 'advice/config_advice_hold.cc',
   'advice/config_advice_old_process.cc', 'advice/config_advice_options.cc', 'advice/config_advice_persistence.cc',
   'advice/config_advice_process.cc', 'advice/config_advice_retries.cc', 'advice/config_advice_routing.cc',

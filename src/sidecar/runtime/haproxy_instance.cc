@@ -13,8 +13,6 @@ constexpr Duration kAddressPoll = 10ms;
 constexpr Duration kUnseenPassGap = 20ms;
 constexpr Duration kMarkValidFor = 100ms;
 constexpr Duration kReadBeforeWrite = 100ms;   // So that the next file has what an operator has just set by hand.
-constexpr Duration kGoneAfter = 1s;            // Longer than the socket is missing during a reload.
-constexpr Duration kMasterGoneAfter = 10s;     // 2.6's master does not listen while it reads the configuration.
 constexpr std::size_t kDetailQueriesMax = 64;  // Each time that the table is read.
 constexpr std::string_view kCrashedTwice =
     "HAProxy crashed twice when servers were added to this backend, so it is paused; if it has `option "
@@ -548,74 +546,6 @@ StepCommands HaproxyInstance::commands_for(const PlannedStep& planned) const {
       .default_options = planned.step == Step::kAdd ? backends_.default_options(server.backend.view()) : "",
   };
   return commands_of(planned, server, context);
-}
-
-// ---- what is known
-
-Visibility HaproxyInstance::visibility() const {
-  if (session_.is_up()) return has_read_ ? Visibility::kRead : Visibility::kConnected;
-  const Instant since = session_.nobody_since();
-  const Duration gone_after = options_.is_master[number_] ? kMasterGoneAfter : kGoneAfter;
-  return since != kNever && shared_.now - since >= gone_after ? Visibility::kGone : Visibility::kSilent;
-}
-
-const Server* HaproxyInstance::find(const TaskRecord& task) const {
-  return table_.find_server(task.announcement->pool, task.server.view());
-}
-
-bool HaproxyInstance::may_take(const TaskRecord& task) const {
-  const std::string_view backend = task.announcement->pool;
-  return backends_.may_exist(backend) && (!has_read_ || options_.reads_only || slots_.may_take_servers(backend));
-}
-
-announce::ReasonText HaproxyInstance::configured_fault() const {
-  return visibility() == Visibility::kRead ? backends_.configured_fault() : announce::ReasonText();
-}
-
-void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name,
-                                    bool is_current) const {
-  const Server* server = name.empty() ? nullptr : table_.find_server(task.announcement->pool, name);
-  // An earlier start's backend is not remembered, nor whether it was a backup.
-  for (std::uint32_t row = 0; !is_current && server == nullptr && row < table_.size(); ++row) {
-    std::string_view own = table_[row].name.view();
-    if (table_[row].is_backup()) own.remove_suffix(haproxy::kBackupSuffix.size());
-    if (table_[row].used && own == name) server = &table_[row];
-  }
-  const bool is_out_elsewhere = status.out;
-  sidecar::add_to_status(status, task, server, is_current, visibility(), registry_.server_prefix(),
-                         server != nullptr && is_excused(*server, table_, registry_));
-  // Its drain has begun. A task whose departure is not accepted drops new connections, which the queue needs.
-  if (const std::uint64_t left = server != nullptr && has_read_ ? queues_.requests_left(*server) : 0; left > 0) {
-    status.out = is_out_elsewhere && task.departs() && !task.by_key;
-    status.in_flight += static_cast<std::uint32_t>(left);
-  }
-  if (is_current && session_.is_up()) adoption_.add_to_status(task, status);
-  // No event says when this ends: the task repeats its departure until it is drained.
-  if (!status.drained || !task.departs()) return;
-  status.drained = !old_.has_unread() && !slots_.may_be_in_unclaimed_slot(task, visibility() != Visibility::kGone);
-  // The server of its predecessor at that endpoint has sent it requests too.
-  registry_.endpoints().each_at(task.endpoint(), [&](std::uint32_t index) {
-    const Server* const other = registry_.endpoints()[index].is_taken() ? find(registry_[index]) : nullptr;
-    if (other == nullptr || other->backend != task.announcement->pool.view() || !session_.is_up()) return;
-    const Observed& shown = other->observed();
-    if (same_place(shown.address, task.endpoint()) && !shown.drained) status.drained = false;
-  });
-}
-
-void HaproxyInstance::explain(const TaskRecord& task, announce::Standing& status) const {
-  const std::string_view socket = options_.sockets[number_];
-  if (!has_read_)
-    return because(status, announce::Reason::kRetry, "the server list at ", socket, " has not been read yet");
-  const Server* const server = find(task);
-  const bool has_slots = server != nullptr && slots_.slots().pool(server->backend_number).slots > 0;
-  if (task.departs()) {
-    if (server != nullptr && server->retry.is_refused()) explain_refusal(*server, has_slots, socket, status);
-    return;
-  }
-  if (server != nullptr && is_excused(*server, table_, registry_)) return;
-  const announce::ReasonText fault = backends_.fault_of(task.announcement->pool, pool_setting(task));
-  if (fault.empty()) return explain_server(status, task, server, has_slots, socket, options_);
-  because(status, announce::Reason::kFix, fault);
 }
 
 }  // namespace shoal::sidecar

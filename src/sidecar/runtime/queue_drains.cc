@@ -29,6 +29,11 @@ QueueCounts count_queues(std::string_view reply) {
   return counts;
 }
 
+template <typename Drains>
+auto* find_drain(Drains& drains, std::uint32_t backend) {
+  return std::find_if(drains.begin(), drains.end(), [&](const auto& drain) { return drain.backend == backend; });
+}
+
 }  // namespace
 
 bool QueueDrains::leaves_in_good_order(const Server& server) const {
@@ -44,7 +49,8 @@ bool QueueDrains::leaves_in_good_order(const Server& server) const {
 
 bool QueueDrains::has_staying_server(std::uint32_t backend) const {
   if (reader_.foreign_servers(table_.backend_name(backend).view()) > 0) return true;
-  return std::ranges::any_of(table_.rows(), [&](const Server& server) {
+  const auto& rows = table_.rows();
+  return std::any_of(rows.begin(), rows.end(), [&](const Server& server) {
     if (!server.used || server.backend_number != backend || !server.observed().in_rotation()) return false;
     return !is_leaving(server.decision().goal);
   });
@@ -53,7 +59,7 @@ bool QueueDrains::has_staying_server(std::uint32_t backend) const {
 bool QueueDrains::delays(Instant now, const Server& server, Step step) {
   if ((step != Step::kTakeOut && step != Step::kDrain) || !leaves_in_good_order(server)) return false;
   const std::uint32_t backend = server.backend_number;
-  const auto* const found = std::ranges::find(drains_, backend, &Drain::backend);
+  const auto* const found = find_drain(drains_, backend);
   if (found != drains_.end()) return found->poll_at != kNever;
   // Its `maxconn` may come from a file, from earlier settings or from an operator, so HAProxy is asked in any case.
   const bool has_id = backend < ServerTable::kBackendsMax && backends_.id_of(server.backend.view()) != 0;
@@ -81,7 +87,7 @@ void QueueDrains::add_polls(Instant now, haproxy::RuntimeSession& session) {
 }
 
 void QueueDrains::on_reply(Instant now, std::uint32_t backend, std::string_view reply, Reporter& report) {
-  auto* const found = std::ranges::find(drains_, backend, &Drain::backend);
+  auto* const found = find_drain(drains_, backend);
   if (found == drains_.end()) return;
   Drain& drain = *found;
   const QueueCounts counts = count_queues(reply);
@@ -110,7 +116,7 @@ Instant QueueDrains::next_deadline() const {
 }
 
 std::uint64_t QueueDrains::requests_left(const Server& server) const {
-  const auto* const found = std::ranges::find(drains_, server.backend_number, &Drain::backend);
+  const auto* const found = find_drain(drains_, server.backend_number);
   return found != drains_.end() && leaves_in_good_order(server) ? found->requests : 0;
 }
 
