@@ -29,7 +29,7 @@ SUBJECTS = {
 # What `test/run --all` runs, with whatever is installed.
 ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
 CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms")
-LONG_HOMES = ("long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-zoo")
+LONG_HOMES = ("long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-variations", "long-zoo")
 
 # No request fails while tasks come and go, or HAProxy reloads: on the oldest versions, and again on the newest.
 ZERO_FAILURE = "churn etcd_walk hand_over old_process reload zero_drop".split()

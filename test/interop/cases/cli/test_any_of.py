@@ -56,7 +56,7 @@ def test_any_of_its_backends_is_enough_for_a_task_that_says_so(scene):
     check(not passes(strict, "health"), "healthy without the setting")
 
 
-@test(seconds=90, home="long-pairs")
+@test(seconds=90, home="long-variations")
 def test_any_of_holds_through_etcd_and_after_a_reload(scene):
     haproxy, proxy, task = start(scene, etcd.Cluster(scene).settings(value="json"))
     task("db", any_of=list(BACKENDS))

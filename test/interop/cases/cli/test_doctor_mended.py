@@ -45,7 +45,7 @@ def test_a_mended_check_is_seen_without_waiting_for_the_next_reconciliation(scen
     wait_without(proxy, "health check of")
 
 
-@test(seconds=90, home="long-pairs")
+@test(seconds=90, home="long-variations")
 def test_a_mended_port_is_tried_when_doctor_asks_the_task(scene):
     port = free_port()
     task = scene.task(scene.sidecar(scene.haproxy()), "a", more={"task": {"advertise_port": port}})

@@ -72,13 +72,13 @@ def test_idle_clients_of_an_old_process_reach_the_new_tasks_and_rules_run_once(s
     check(rules == "response, after", f"the response rules added: {rules}")
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_idle_clients_reach_the_new_tasks_in_mode_reload(scene):
     written = Reloading(scene, pools=(POOL, "other"))
     replace_the_task(scene, written.start(), written.sidecar(), lambda: None)
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_idle_clients_reach_the_new_tasks_after_a_reload_that_no_sidecar_saw(scene):
     haproxy = ReloadedHAProxy(scene, BY_HAND[1], pools=(POOL, "other")).start()
     sidecar = scene.sidecar(haproxy)
@@ -127,7 +127,7 @@ def test_idle_clients_are_served_in_a_soft_stop_with_and_without_a_sidecar(scene
     check(set(answers) <= set(tasks), f"answers: {answers}")
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_idle_clients_are_served_by_a_backend_that_the_reload_has_removed(scene):
     haproxy, _, _, clients = clients_with_cookies(scene, BY_MASTER[0])
     haproxy.configure(pools=["other"])

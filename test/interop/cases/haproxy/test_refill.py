@@ -79,12 +79,12 @@ def test_a_refill_sends_no_hashed_request_to_another_task(scene):
     keys_stay_at_reloads(scene, ReloadedHAProxy(scene, BY_MASTER[0], balance="uri\n    hash-type consistent"))
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_a_refill_of_slots_sends_no_hashed_request_to_another_task(scene):
     keys_stay_at_reloads(scene, ReloadedHAProxy(scene, BY_MASTER[0], balance="uri", slots=6))
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_a_refill_sends_no_hashed_connection_to_another_task(scene):
     haproxy = ReloadedHAProxy(scene, BY_MASTER[0], tcp_pools=["db"])
     edit(haproxy, "balance roundrobin\n", "balance hash var(sess.key)\n    hash-type consistent\n"
@@ -92,7 +92,7 @@ def test_a_refill_sends_no_hashed_connection_to_another_task(scene):
     keys_stay_at_reloads(scene, haproxy, "db")
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_a_refill_is_awaited_by_the_hold_of_a_frontend(scene):
     haproxy = ReloadedHAProxy(scene, BY_MASTER[0], balance="uri\n    hash-type consistent")
     edit(haproxy, "http-request lua.shoal_hold if", "#")
@@ -101,7 +101,7 @@ def test_a_refill_is_awaited_by_the_hold_of_a_frontend(scene):
     keys_stay_at_reloads(scene, haproxy)
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_a_refill_is_awaited_beside_a_static_backup_if_haproxy_starts_held(scene):
     page = f"unix@{scene.path('page.sock')}"
     haproxy = ReloadedHAProxy(scene, BY_MASTER[0], balance="uri\n    hash-type consistent", extra_backends=(
@@ -132,14 +132,14 @@ def test_a_refill_keeps_a_server_up_through_one_failed_check(scene):
     one_failed_check_after_a_reload(scene, ReloadedHAProxy(scene, BY_MASTER[0]), {})
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_a_refill_keeps_a_slot_up_through_one_failed_check(scene):
     haproxy = ReloadedHAProxy(scene, BY_MASTER[0], slots=2)
     edit(haproxy, "check inter 500ms", CHECK)
     one_failed_check_after_a_reload(scene, haproxy, {"method": "slots"})
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_a_refill_keeps_a_written_server_up_through_one_failed_check(scene):
     written = Written(scene, ReloadedHAProxy, way=BY_MASTER[0])
     one_failed_check_after_a_reload(scene, written.haproxy, written.settings()["haproxy"],

@@ -32,7 +32,7 @@ class FailingWorker(socketserver.ThreadingTCPServer):
                 request.recv(1)
 
 
-def check_runs(haproxy):
+def check_runs(haproxy, retried=("/slow", "/crash")):
     """Starts this HAProxy with a worker that fails each request."""
     worker, config = FailingWorker(), pathlib.Path(haproxy.config)
     config.write_text(f"{config.read_text()}    timeout server 500ms\n"
@@ -43,7 +43,7 @@ def check_runs(haproxy):
         connection = http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=30)
         connection.request(*request)
         return connection.getresponse().status
-    wanted = {(method, path): 4 if method in IDEMPOTENT else 1
+    wanted = {(method, path): 4 if method in IDEMPOTENT and path in retried else 1
               for method in IDEMPOTENT + OTHERS for path in ("/slow", "/crash")}
     with ThreadPoolExecutor(len(wanted)) as pool:
         statuses = set(pool.map(send, wanted))
@@ -71,7 +71,7 @@ def test_a_haproxy_set_up_as_doctor_advises_retries_idempotent_methods_only(scen
     check(not [f for f in of(sidecar) if "retry-on" in f["seen"]], "doctor objects to its own advice")
     sidecar.kill()
     haproxy.kill()
-    check_runs(haproxy)
+    check_runs(haproxy, retried=["/crash"])  # The advice does not multiply slow requests.
 
 
 @test(seconds=60)

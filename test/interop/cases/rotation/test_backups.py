@@ -12,7 +12,7 @@ from rig.modes import site_of
 from rig.workers import write_status
 
 BACKUP = {"task": {"backup": True}}
-LONG = "long-pairs"
+LONG = "long-variations"
 
 
 class Database:

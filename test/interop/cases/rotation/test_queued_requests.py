@@ -53,27 +53,27 @@ def test_the_last_task_serves_the_queued_requests_and_stops_although_more_keep_c
     stop_with_a_queue(scene, haproxy, [task], lambda: loads.append(Load(haproxy.http_port, seconds=40, clients=4)))
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_tasks_in_slots_that_stop_together_serve_the_queued_requests(scene):
     haproxy = patient_haproxy(scene, slots=3)
     sidecar = scene.sidecar(haproxy, more={"haproxy": {"method": "slots"}})
     stop_with_a_queue(scene, haproxy, [scene.task(sidecar, name) for name in "ab"])
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_the_last_task_serves_the_queued_requests_that_a_hash_has_bound_to_it(scene):
     haproxy = patient_haproxy(scene, balance="source\n    hash-type consistent")
     stop_with_a_queue(scene, haproxy, [scene.task(scene.sidecar(haproxy, more=ONE_AT_A_TIME), "t")])
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_the_last_task_serves_the_queued_requests_in_mode_reload(scene):
     written = Reloading(scene)
     written.write_template(patient(written.original))
     stop_with_a_queue(scene, written.start(), [scene.task(written.sidecar(**ONE_AT_A_TIME), "t")])
 
 
-@test(seconds=60, home="long-pairs")
+@test(seconds=60, home="long-variations")
 def test_the_last_task_serves_the_queued_requests_with_etcd(scene):
     haproxy, store = patient_haproxy(scene), etcd.Cluster(scene)
     scene.sidecar(haproxy, more=merged(ONE_AT_A_TIME, store.settings()))

@@ -245,7 +245,7 @@ def test_requests_are_freed_in_mode_reload_without_capabilities(scene):
     silence_in_mode_reload(scene, privileged=False)
 
 
-@test(seconds=90, home="long-pairs")
+@test(seconds=90, home="long-variations")
 def test_requests_are_freed_in_mode_reload_by_the_kernel(scene):
     silence_in_mode_reload(scene, privileged=True)
 
