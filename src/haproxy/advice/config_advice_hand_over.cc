@@ -45,10 +45,13 @@ constexpr AdviceText kFallsToDefault = {
     "a request that is handed over for a disabled or unpublished backend reaches another service"};
 constexpr AdviceText kHandOverMismatch = {
     Severity::kError, "`server %1` of the backend %0 has `%2`, which its frontend %3 cannot answer", kLostAtReloads};
-constexpr AdviceText kHandOverDisabled = {Severity::kError, "`server %1` of the backend %0 is `disabled`",
-                                          kLostAtReloads};
+constexpr const char* kGetsFromDefaults = "`server %1` of the backend %0 gets `%2` from `default-server`";
+constexpr AdviceText kHandOverIsDown = {Severity::kError, kGetsFromDefaults,
+                                        "it stays down, so no request is handed over"};
+constexpr AdviceText kHandOverHasNoKey = {Severity::kError, kGetsFromDefaults,
+                                          "HAProxy can crash at its start when it hashes the address of a UNIX socket"};
 constexpr AdviceText kHandOverBySocks = {
-    Severity::kError, "`server %1` of the backend %0 gets `socks4` from `default-server`",
+    Severity::kError, kGetsFromDefaults,
     "requests that are handed over go to the SOCKS proxy, and not to the next process"};
 
 struct Listener {
@@ -93,8 +96,7 @@ class HandOverReview {
     const std::string key = socket_key(address, chroot_ == nullptr ? "" : chroot_->word(1));
     is_certain_ = true;
     if (server.weight > 0) report(kHandOverHasWeight, backend, server, {name}).append(*server.line, "weight 0");
-    if (server.words.has("disabled") && backend.default_server.has("disabled"))
-      report(kHandOverDisabled, backend, server, {name}).append(*server.line, "enabled");
+    check_inherited(backend, server);
     check_socks(backend, server);
     auto found = listeners_.find(key);
     const bool is_reachable = found != listeners_.end();
@@ -140,13 +142,24 @@ class HandOverReview {
   }
 
  private:
+  void check_inherited(const ReviewedBackend& backend, const ServerLine& server) {
+    const auto undo = [&](const AdviceText& text, std::string_view keyword, std::string_view value, const char* words) {
+      const ServerWord* const word = server.words.find(keyword);
+      if (word != nullptr && word->value.find(value) != std::string::npos && backend.default_server.has(keyword))
+        report(text, backend, server, {server.line->word(1), keyword}).append(*server.line, words);
+    };
+    undo(kHandOverIsDown, "disabled", "", "enabled");
+    undo(kHandOverIsDown, "init-state", "down", "init-state up");
+    undo(kHandOverHasNoKey, "hash-key", "addr", "hash-key id");
+  }
+
   /// No keyword takes `socks4` back, so it moves to the other servers' lines, once shoal's have one.
   void check_socks(const ReviewedBackend& backend, const ServerLine& server) {
     const auto inherits = [](const ServerLine& one) {
       return one.words.has("socks4") && word_after(*one.line, "socks4").empty();
     };
     if (!inherits(server) || backend.in_file == nullptr || std::exchange(has_moved_socks_, true)) return;
-    Fix fix = report(kHandOverBySocks, backend, server, {server.line->word(1)});
+    Fix fix = report(kHandOverBySocks, backend, server, {server.line->word(1), "socks4"});
     for (const ConfigSection& section : review_.config.sections()) {
       for (const ConfigLine& line : section.lines) {
         if (line.word(0) == "default-server" && !word_after(line, "socks4").empty()) fix.replace(line, "socks4", 1, "");
