@@ -1,6 +1,7 @@
 #include "app/doctor/doctor_diff.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 
@@ -69,19 +70,53 @@ std::string diff_of(const PatchInputs& patched, std::vector<std::string>& notes)
   return out;
 }
 
+/// Findings with the same explanation stand together, and have it once.
+class GroupedNotes {
+ public:
+  void add(std::string heading, const std::string& explanation) {
+    if (!said_.insert(heading + explanation).second) return;
+    const auto [entry, is_new] = places_.try_emplace(explanation, groups_.size());
+    if (is_new) groups_.push_back({{}, explanation});
+    groups_[entry->second].headings.push_back(std::move(heading));
+  }
+
+  void append_to(std::vector<std::string>& notes) const {
+    for (const Group& group : groups_) {
+      notes.insert(notes.end(), group.headings.begin(), group.headings.end());
+      notes.back() += group.explanation;
+    }
+  }
+
+ private:
+  struct Group {
+    std::vector<std::string> headings;
+    std::string explanation;
+  };
+
+  std::vector<Group> groups_;
+  std::map<std::string, std::size_t> places_;
+  std::set<std::string> said_;
+};
+
 /// True if something is left to a person.
 bool add_choices(const Patch& patch, std::vector<std::string>& notes) {
+  GroupedNotes grouped;
+  std::set<std::string> choices;
+  for (const haproxy::ConfigAdvice& advice : patch.left) choices.insert(advice.backend + advice.note);
   for (const haproxy::ConfigAdvice& advice : patch.fixed) {
-    if (!advice.note.empty()) notes.push_back("fixed: " + advice.seen + "\n  note    " + advice.note);
+    if (!advice.note.empty() && !choices.contains(advice.backend + advice.note))
+      grouped.add("fixed: " + advice.seen, "\n  note    " + advice.note);
   }
-  std::vector<admin::Finding> left;
-  left.reserve(patch.left.size());
-  for (const haproxy::ConfigAdvice& advice : patch.left) left.push_back(finding_of(advice));
-  for (const PatchTarget& target : patch.result.targets) add_unresolved(patch.result.configuration_of(target), left);
-  for (const admin::Finding& finding : left) {
-    notes.push_back("by hand: " + finding.about + ": " + finding.seen + " [" + finding.severity + "]\n  impact  " +
-                    finding.matters + (finding.fix.empty() ? "" : "\n  fix     " + finding.fix));
+  for (const haproxy::ConfigAdvice& advice : patch.left) {
+    const admin::Finding finding = finding_of(advice);
+    grouped.add("by hand: " + finding.about + ": " + finding.seen + " [" + finding.severity + "]",
+                "\n  impact  " + finding.matters + (finding.fix.empty() ? "" : "\n  fix     " + finding.fix));
   }
+  std::vector<admin::Finding> unresolved;
+  for (const PatchTarget& target : patch.result.targets)
+    add_unresolved(patch.result.configuration_of(target), unresolved);
+  for (const admin::Finding& finding : unresolved) grouped.add(finding.seen, "\n  impact  " + finding.matters);
+  grouped.append_to(notes);
   return !patch.left.empty();
 }
 

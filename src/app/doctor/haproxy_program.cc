@@ -67,7 +67,7 @@ std::vector<haproxy::ConfigEdit> edits_for_check(const haproxy::Configuration& c
   const haproxy::ConfigLine* const script = haproxy::hold_script_line(config);
   for (const PatchFile& created : inputs.files) {
     if (script == nullptr || script->file != file || created.path != script->word(1)) continue;
-    rewrite(*script, "lua-load " + memory.add(created.path, created.text.text()));
+    rewrite(*script, script->words[0] + ' ' + memory.add(created.path, created.text.text()));
   }
   const haproxy::ConfigLine* const origin = config.find_global("default-path");
   if (origin != nullptr && origin->file == file && haproxy::is_one_of(origin->word(1), "config parent")) {

@@ -248,7 +248,10 @@ class InputFinder {
         if (config.backend(named.name) != nullptr) chosen.insert(named.name);
       }
       if (all.size() == 1 && settings().backends.empty()) target.only_backend = all.front();
-      if (command_.names.empty() && settings().backends.empty()) guess_backends(candidates, chosen);
+      if (command_.names.empty() && settings().backends.empty()) {
+        guess_backends(candidates, chosen);
+        name_doubtful_backends(config, chosen);
+      }
       if (chosen.empty()) notes_.emplace_back("no backend is prepared for tasks; name one with --backend");
     }
     target.to_fill.assign(chosen.begin(), chosen.end());
@@ -274,6 +277,26 @@ class InputFinder {
       notes_.push_back("tasks are taken to fill " + listed({chosen.begin(), chosen.end()}) +
                        "; choose otherwise with --backend");
     }
+  }
+
+  /// A page for 503, or a rule's answer, may be all that a backend is for. Or its `server` lines were just deleted.
+  void name_doubtful_backends(const haproxy::Configuration& config, const std::set<std::string>& chosen) {
+    std::vector<std::string> names;
+    for (const haproxy::ConfigSection& section : config.sections()) {
+      if (!section.is_backend() || chosen.contains(section.name)) continue;
+      bool is_doubtful = false;
+      bool is_clear = false;
+      for (const haproxy::ConfigLine& line : section.lines) {
+        is_clear |=
+            haproxy::is_one_of(line.word(0), "server server-template stats monitor-uri use_backend default_backend");
+        is_doubtful |= line.starts_with("errorfile 503") || haproxy::is_one_of("if", line.text()) ||
+                       haproxy::is_one_of("unless", line.text());
+      }
+      if (is_doubtful && !is_clear) names.push_back(section.name);
+    }
+    if (!names.empty())
+      notes_.push_back("no tasks are expected in " + listed(names) +
+                       ", where HAProxy has answers of its own; choose otherwise with --backend");
   }
 
   const config::Command& command_;

@@ -1,5 +1,7 @@
 #include "haproxy/advice/config_advice.h"
 
+#include <algorithm>
+
 #include "haproxy/advice/config_review.h"
 #include "haproxy/words.h"
 
@@ -27,6 +29,31 @@ bool inherits_too_much(const Configuration& config) {
 bool leads_to_a_worker(const ServerLine& server, const std::set<std::string>& binds) {
   const std::string key = socket_key(server.line->word(server.line->word(0) == "server" ? 2 : 3));
   return server.is_foreign() && key.find_first_of("/@") == std::string::npos && !binds.contains(key);
+}
+
+/// No request gets past this rule to a server of the backend's.
+bool ends_all_requests(const ConfigLine& line) {
+  if (!word_after(line, "if").empty() || !word_after(line, "unless").empty()) return false;
+  const Stage stage = stage_of(line);
+  return stage == Stage::kRedirect || ((stage == Stage::kRequest || stage == Stage::kContent) &&
+                                       is_one_of(line.word(stage == Stage::kRequest ? 1 : 2),
+                                                 "return deny redirect use-service tarpit silent-drop reject"));
+}
+
+/// It has a purpose only if requests go on to a server.
+bool prepares_for_a_server(const ConfigLine& line) {
+  return line.starts_with("option forwardfor") || line.starts_with("timeout tunnel") ||
+         is_one_of(line.word(0), "http-reuse retry-on") ||
+         (line.word(0) == "http-request" &&
+          is_one_of(line.word(1), "set-header add-header del-header set-path replace-path set-uri replace-uri"));
+}
+
+bool answers_all_requests(const ConfigSection& section) {
+  for (const ConfigLine& line : section.lines) {
+    if (line.starts_with("http-request allow") || line.starts_with("tcp-request content accept")) return false;
+    if (ends_all_requests(line)) return true;
+  }
+  return false;
 }
 
 CandidateBackend candidate_of(const ReviewedBackend& backend, const std::set<std::string>& binds) {
@@ -59,10 +86,13 @@ std::vector<CandidateBackend> candidate_backends(const Configuration& config, co
   for (const ReviewedBackend& backend : review.backends) {
     const ConfigSection& section = *backend.section;
     if (config.find(section, "disabled") != nullptr || is_one_of(review.value(section, "mode"), "log spop")) continue;
+    if (backend.servers.empty() && answers_all_requests(section)) continue;
     CandidateBackend candidate = candidate_of(backend, binds);
     const ConfigLine* const page = config.find(section, "errorfile 503");
-    const bool waits = backend.servers.empty() && review.forwards_requests(backend) &&
-                       (page == nullptr || !section.has(*page)) && !review.routes_elsewhere(section);
+    const bool may_answer_itself = !review.forwards_requests(backend) || (page != nullptr && section.has(*page));
+    const bool waits =
+        backend.servers.empty() && !review.routes_elsewhere(section) &&
+        (!may_answer_itself || std::any_of(section.lines.begin(), section.lines.end(), prepares_for_a_server));
     if (waits || candidate.has_servers || candidate.is_prepared) out.push_back(std::move(candidate));
   }
   return out;

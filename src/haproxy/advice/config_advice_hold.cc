@@ -42,6 +42,9 @@ constexpr AdviceText kCountsTooEarly = {
 constexpr AdviceText kCountsNoneAtStop = {Severity::kWarning,
                                           "`%1` in %0 depends on `nbsrv`, which is 0 in a stopping HAProxy %2",
                                           "after a reload the backend looks empty to the clients of the old process"};
+constexpr AdviceText kCountsUnrestored = {
+    Severity::kWarning, "`%1` in %0 depends on `nbsrv` also in a process that was replaced before it had servers",
+    "when one reload quickly follows another, the backend looks empty to the requests that waited"};
 
 /// The first rule of a section that waits for a backend.
 struct Hold {
@@ -87,7 +90,7 @@ class SectionHolds {
       // The sidecar ends a hold when it has restored all backends, so that any one stands for a computed name.
       const ReviewedBackend* const backend = rule.count.backend != nullptr ? rule.count.backend : first_empty;
       if (backend != nullptr && backend->is_empty_at_start) check_at_start(rule, backend->section->name);
-      if (rule.count.fetch == "nbsrv" && counts_no_servers_while_stopping(review_.sidecar.version)) check_at_stop(rule);
+      if (rule.count.fetch == "nbsrv") check_at_stop(rule);
     }
     return std::move(holds_);
   }
@@ -98,6 +101,15 @@ class SectionHolds {
     if (line.word(action) == "lua.shoal_hold") return section_.name;
     if (line.word(action) == "lua.shoal_hold_at_start") return line.word(action + 1);
     if (line.word(action) != "pause") return {};
+    for (const std::string_view word : line.words) {
+      const auto acl = counting_acls_.find(word.substr(word.starts_with('!') ? 1 : 0));
+      if (acl != counting_acls_.end()) return acl->second;
+    }
+    return counted_in(line);
+  }
+
+  /// The first backend whose servers the line counts, or nothing.
+  std::string_view counted_in(const ConfigLine& line) {
     const std::vector<ServerCount> counts = counts_in(review_, section_, line);
     return counts.empty() || counts[0].backend == nullptr ? std::string_view() : counts[0].backend->section->name;
   }
@@ -107,6 +119,7 @@ class SectionHolds {
     for (std::size_t i = 0; i < lines_.size(); ++i) {
       const ConfigLine& line = *lines_[i];
       const Stage stage = stage_of(line);
+      if (line.word(0) == "acl" && !counted_in(line).empty()) counting_acls_.emplace(line.word(1), counted_in(line));
       if (ended.contains(stage) || (stage != Stage::kContent && (stage != Stage::kRequest || !is_http_))) continue;
       const std::size_t action = stage == Stage::kContent ? 2 : 1;
       if ((line.word(action) == "allow" || line.word(action) == "accept") && !line.mentions("txn.shoal_backend"))
@@ -146,10 +159,28 @@ class SectionHolds {
     add_hold(backend, {{hold_stage, 0}, nullptr});
   }
 
+  /// By a line of the file, and not by one that a fix is yet to write.
+  [[nodiscard]] bool is_held(const CountingRule& rule) const {
+    const auto hold = holds_.find(rule.count.backend->section->name);
+    return hold != holds_.end() && hold->second.line != nullptr;
+  }
+
+  /// And before `line` runs. `action` begins with a space.
+  void write_after_hold(Fix& fix, const ConfigLine& line, const std::string& action) const {
+    const Stage stage = is_http_ && stage_of(line) >= Stage::kRequest ? Stage::kRequest : Stage::kContent;
+    const std::string rule = (stage == Stage::kRequest ? "http-request" : "tcp-request content") + action;
+    const ConfigSection& owner = review_.owner_of(line, section_);
+    stage == stage_of(line) ? fix.write_above(owner, line, rule) : fix.write_last(owner, rule);
+  }
+
   void check_at_stop(const CountingRule& rule) {
     const ConfigLine& line = *lines_[rule.index];
     const ServerCount& count = rule.count;
-    if (!keeps_idle_clients_ || stage_of(line) == Stage::kConnection || stage_of(line) == Stage::kMonitor) return;
+    const bool is_faulty = counts_no_servers_while_stopping(review_.sidecar.version);
+    const bool may_be_unrestored = count.backend != nullptr && count.backend->is_empty_at_start;
+    const bool is_blind = is_faulty && keeps_idle_clients_;
+    const bool waits = may_be_unrestored && is_held(rule) && review_.config.find_global(kSteeringLine) != nullptr;
+    if (stage_of(line) == Stage::kConnection || !(is_blind || waits)) return;
     if (line.mentions("stopping") || count.line->mentions("stopping")) return;
     if (count.backend == nullptr) {
       if (!section_.is_frontend()) return;
@@ -166,10 +197,13 @@ class SectionHolds {
     const std::string& backend = count.backend->section->name;
     std::string variable = "txn.shoal_stopping_";
     for (const char c : backend) variable += is_in_variable_name(c) ? c : '.';
-    Fix fix = review_.report(kCountsNoneAtStop, section_, line, {rule_name(line), review_.sidecar.version});
-    fix.write(review_.owner_of(line, section_),
-              concat({"tcp-request content set-var(", variable, ") int(0)\ntcp-request content set-var(", variable,
-                      ") int(1000) if { stopping } !{ be_conn_free(", backend, ") eq 0 }"}));
+    Fix fix = review_.report(is_blind ? kCountsNoneAtStop : kCountsUnrestored, section_, line,
+                             {rule_name(line), review_.sidecar.version});
+    const ConfigSection& owner = review_.owner_of(line, section_);
+    const std::string raise = concat({" set-var(", variable, ") int(1000) if { stopping } "});
+    fix.write(owner, concat({"tcp-request content set-var(", variable, ") int(0)"}));
+    if (is_faulty) write_after_hold(fix, line, concat({raise, "!{ be_conn_free(", backend, ") eq 0 }"}));
+    if (may_be_unrestored) write_after_hold(fix, line, raise + "{ var(proc.shoal_hold_until) -m int ge 0 }");
     const std::string corrected = concat({count.text, ",add(", variable, ")"});
     const std::vector<std::string>& words = count.line->words;
     const bool is_bare = count.text == count.fetch && std::find(words.begin(), words.end(), count.text) != words.end();
@@ -183,6 +217,7 @@ class SectionHolds {
   bool has_delay_;
   bool keeps_idle_clients_;
   Holds holds_;
+  std::map<std::string_view, std::string_view> counting_acls_;  // Each with its backend.
 };
 
 /// The keyword by which clients have their own server across reloads; empty if there is none.
@@ -259,7 +294,10 @@ void review_backend_hold(ConfigReview& review, const ReviewedBackend& backend, c
   const bool is_complete = !holds.empty() && std::none_of(holds.begin(), holds.end(), ends_early);
   if (const ServerLine* const stand_in = find_stand_in(review, backend)) {
     const std::string_view name = stand_in->line->word(1);
-    if (backend.use->replaces_servers) review.report(kBackupIsReplaced, section, *stand_in->line, {name});
+    // One that has outlasted the active lines is meant to stay.
+    const bool has_active = std::any_of(backend.servers.begin(), backend.servers.end(),
+                                        [](const ServerLine& one) { return one.shares_load(); });
+    if (backend.use->replaces_servers && has_active) review.report(kBackupIsReplaced, section, *stand_in->line, {name});
     if (is_complete && starts_held(review)) return;
     Fix fix = review.report(backend.is_empty_at_start ? kBackupAnswers : kStaticServerRebinds, section, *stand_in->line,
                             {name, persistence});

@@ -26,10 +26,16 @@ constexpr AdviceText kLosesCookie = {Severity::kWarning, "the backend %0 can han
 constexpr AdviceText kLosesTable = {
     Severity::kWarning, "the backend %0 serves requests in a replaced process, which empties its `stick-table`",
     kIdleClientStrays};
+constexpr AdviceText kFallsToStandIn = {
+    Severity::kWarning, "the backend %0 hands nothing over while a `backup` server is up",
+    "when one reload quickly follows another, connections that waited for shoal's servers go to the backup"};
+constexpr AdviceText kExpiresCookie = {
+    Severity::kWarning, "the `cookie` of the backend %0 has a date, which the hand-over cannot renew",
+    "when one reload quickly follows another, clients lose the cookie and their server"};
 constexpr AdviceText kRepeatsAddress = {
     Severity::kWarning, "`option forwardfor` of the backend %0 runs again for a request that is handed over",
     "workers get the client's address twice, which misleads those that count proxies"};
-constexpr std::string_view kAddsNoAddress = "option forwardfor except 0.0.0.0/0";
+constexpr std::string_view kAddsNoAddress = "option forwardfor except 0.0.0.0/0 if-none";
 
 /// Rules that the next process has to run as well, and those of the hand-over itself.
 bool runs_in_both_processes(const ConfigLine& line) {
@@ -65,12 +71,37 @@ std::vector<const ConfigLine*> exits_without_cookies(const ConfigReview& review,
   return exits;
 }
 
+/// What the operator's lines, wherever they stand, ask of the hand-over.
+struct HandOverNeeds {
+  void add(const ConfigLine& line) {
+    const std::string_view first = line.word(1);
+    if (line.word(0) == "bind")
+      has_ipv6_clients |= std::count(first.begin(), first.end(), ':') > 1 || first.find("6@") != std::string_view::npos;
+    if (line.starts_with("http-request set-timeout") && is_one_of(line.word(2), "server tunnel"))
+      timeouts.insert(line.word(2));
+    if (line.word(0) != "option") return;
+    if (first == "forwardfor") {
+      options.emplace(kAddsNoAddress);
+      trusts_ipv6_proxy |= line.mentions(":");
+    }
+    if (first == "originalto") options.insert("option originalto except 0.0.0.0/0");
+    if (is_one_of(first, "accept-invalid-http-request accept-unsafe-violations-in-http-request"))
+      options.insert(line.text());
+  }
+
+  std::set<std::string> options;        // Of the frontend that receives it.
+  std::set<std::string_view> timeouts;  // That rules set.
+  bool has_ipv6_clients = false;
+  bool trusts_ipv6_proxy = false;
+};
+
 class OldProcessReview {
  public:
   explicit OldProcessReview(ConfigReview& review) : review_(review) {
     for (const ConfigSection& section : review.config.sections()) {
       const bool is_proxy = section.kind != SectionKind::kGlobal && section.kind != SectionKind::kOther;
       if (first_proxy_ == nullptr && is_proxy) first_proxy_ = &section;
+      for (const ConfigLine& line : section.lines) needs_.add(line);
       if (!section.is_frontend()) continue;
       if (review.config.find(section, "http-request set-var(txn.shoal_backend)") != nullptr &&
           review.config.find(section, "bind") != nullptr)
@@ -94,6 +125,8 @@ class OldProcessReview {
       return write_hand_over(fix, backend, decision);
     }
     const ConfigLine& rule = decision != nullptr ? *decision : *server->chosen_by;
+    if (decision != nullptr && backend.is_empty_at_start) check_dated_cookie(section);
+    if (!backend.is_http) check_stand_ins(backend, rule);
     if (!has_idle_clients) return;
     if (!rule.mentions("be_conn_free") || rule.mentions("||")) return check_existing(backend, rule);
     Fix fix = report(kHandsOverLate, rule);
@@ -140,6 +173,29 @@ class OldProcessReview {
     for (const char* action : {"set-header Shoal-Backend %[be_name]", "del-header Shoal-Cookie", "disable-l7-retry"})
       rules += concat({"\nhttp-request ", action, " if ", kGoesToNext});
     fix.write(section, rules);
+  }
+
+  /// In HTTP the missing lease covers this.
+  void check_stand_ins(const ReviewedBackend& backend, const ConfigLine& rule) {
+    const auto stands_in = [](const ServerLine& one) { return one.is_foreign() && one.words.has("backup"); };
+    if (!starts_held(review_) || !rule.mentions("be_conn_free") || rule.mentions("shoal_hold_until") ||
+        std::none_of(backend.servers.begin(), backend.servers.end(), stands_in))
+      return;
+    review_.report(kFallsToStandIn, *backend.section, rule).append(rule, concat({"|| { stopping } ", kIsFilling}));
+  }
+
+  /// `ignore-persist` is decided before the hold. For a request that was held, the old process therefore renews the
+  /// date, and for a server without a value it does so by deleting the cookie. The rule makes it delete another.
+  void check_dated_cookie(const ConfigSection& section) {
+    const ConfigLine* const cookie = review_.config.find(section, "cookie");
+    if (cookie == nullptr || (word_after(*cookie, "maxidle").empty() && word_after(*cookie, "maxlife").empty())) return;
+    for (const ConfigLine* rule : review_.config.find_all(section, "http-after-response replace-header Set-Cookie")) {
+      if (rule->mentions("txn.shoal_next")) return;
+    }
+    review_.report(kExpiresCookie, section, *cookie)
+        .write(section,
+               concat({"http-after-response replace-header Set-Cookie ",
+                       config_word(concat({"^", cookie->word(1), "=;"})), " shoal=;Max-Age=0 if ", kGoesToNext}));
   }
 
   /// The old process removes the backend's cookie from the request.
@@ -191,21 +247,23 @@ class OldProcessReview {
   }
 
   /// It stands above all `defaults`, so that it inherits nothing. The old process keeps the client's timeouts.
-  static std::string frontend_for(const ReviewedBackend& backend, const HandOverSocket& socket) {
+  [[nodiscard]] std::string frontend_for(const ReviewedBackend& backend, const HandOverSocket& socket) const {
     const std::string& name = backend.section->name;
     const std::string common = concat({"\nbind ", socket.bind, socket.rights, " accept-proxy\ntimeout client 24d\n"});
     if (!backend.is_http) {
       return concat({"# Receives the connections that a replaced HAProxy hands over.\nfrontend shoal-next-", name,
                      common, "tcp-request content set-var(txn.shoal_backend) bool(1)\ndefault_backend ", name});
     }
+    std::string options;
+    for (const std::string_view option : needs_.options) options.append(option) += '\n';
     return concat(
         {"# Receives the requests that a replaced HAProxy hands over. Never add a bind that clients can "
          "reach.\nfrontend shoal-next",
          common,
          "mode http\n"
          "option idle-close-on-response\n",
-         kAddsNoAddress,
-         "\nhttp-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend)\n"
+         options,
+         "http-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend)\n"
          "http-request del-header Shoal-Backend\n"
          "http-request set-header Cookie %[req.fhdr(Shoal-Cookie)] if { req.fhdr(Shoal-Cookie) -m found }\n"
          "http-request del-header Shoal-Cookie\n"
@@ -242,6 +300,14 @@ class OldProcessReview {
     fix.append(line, concat({"!", kCameFromOld}));
   }
 
+  /// The frontend's `except` takes one network, so the next process adds an IPv6 client's address again.
+  [[nodiscard]] std::string_view header_repeated_for_ipv6(const ConfigSection& section) const {
+    const ConfigLine* const option = review_.config.find(section, "option forwardfor");
+    if (option == nullptr || option->mentions("if-none") || !needs_.has_ipv6_clients || needs_.trusts_ipv6_proxy)
+      return {};
+    return word_after(*option, "header").empty() ? "X-Forwarded-For" : word_after(*option, "header");
+  }
+
   /// The operator's rules run once: in the old process, which knows the client's connection.
   void write_http_rules(Fix& fix, const ReviewedBackend& backend) const {
     const ConfigSection& section = *backend.section;
@@ -252,6 +318,13 @@ class OldProcessReview {
     };
     if (passes_cookies()) write(Stage::kRequest, "http-request del-header Shoal-Cookie", kGoesToNext);
     write(Stage::kRequest, "http-request disable-l7-retry", kGoesToNext);
+    // The old process keeps the time that a rule has set.
+    for (const std::string_view timeout : needs_.timeouts)
+      write(Stage::kRequest, concat({"http-request set-timeout ", timeout, " 24d"}), kCameFromOld);
+    if (const std::string_view header = header_repeated_for_ipv6(section); !header.empty()) {
+      write(Stage::kRequest, concat({"http-request del-header ", header}),
+            concat({kCameFromOld, " { src -m sub : } { req.fhdr_cnt(", header, ") eq 1 }"}));
+    }
     for (const auto& [stage, action] : {std::pair(Stage::kRequest, "http-request allow"),
                                         {Stage::kResponse, "http-response allow"},
                                         {Stage::kAfterResponse, "http-after-response allow"}}) {
@@ -263,6 +336,7 @@ class OldProcessReview {
   }
 
   ConfigReview& review_;
+  HandOverNeeds needs_;
   const ConfigSection* first_proxy_ = nullptr;  // Or `defaults`.
   const ConfigSection* shared_ = nullptr;       // The frontend that receives the hand-over of all HTTP backends.
 };

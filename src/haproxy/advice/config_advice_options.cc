@@ -52,6 +52,7 @@ constexpr std::string_view kVitalCheckKeywords = "port addr check-ssl no-check-s
 constexpr std::string_view kTlsKeywords =
     "verify verifyhost ca-file crl-file crt sni alpn npn ciphers ciphersuites ssl-min-ver ssl-max-ver ktls renegotiate "
     "no-renegotiate no-sni-auto no-check-sni-auto";
+constexpr std::string_view kCheckPaceKeywords = "inter fastinter downinter rise fall";
 constexpr std::string_view kTimeKeywords = "inter fastinter downinter slowstart pool-purge-delay";
 // Each server has its own, or other findings are about them.
 constexpr std::string_view kOwnKeywords = "weight id guid cookie disabled enabled on-marked-down";
@@ -76,12 +77,19 @@ bool makes_no_difference(const ServerWord& word, const ServerWords& defaults, co
   if (word.use() == ServerKeyword::Use::kNotNeeded || is_one_of(word.keyword, kOwnKeywords)) return true;
   if (is_one_of(word.keyword + '=' + plain_value(word), kBuiltIn)) return true;
   if (is_one_of(word.keyword, kTlsKeywords)) return !either_has("ssl") && !either_has("check-ssl");
-  return is_one_of(word.keyword, "inter fastinter downinter rise fall") && !either_has("check");
+  return is_one_of(word.keyword, kCheckPaceKeywords) && !either_has("check");
 }
 
 /// It can be written without quotes, also on the runtime socket.
 bool is_plain(const ServerWord& word) {
   return ServerWords(word.text()).all().size() == 1 && ServerOptions::parse(word.text()).ok();
+}
+
+/// A check's `addr` or `port` that is the server's own. A task has another, and is checked there without the word.
+bool repeats_own_address(const ServerLine& server, const ServerWord& word) {
+  const std::string_view address = server.line->word(server.line->word(0) == "server" ? 2 : 3);
+  return (word.keyword == "addr" && address.starts_with(word.value + ':')) ||
+         (word.keyword == "port" && address.ends_with(':' + word.value));
 }
 
 /// The options that a backend's static servers agree on.
@@ -97,8 +105,7 @@ struct StaticWords {
     ServerWords any;
     for (const ServerLine* server : servers) {
       for (const ServerWord& word : server->words.all()) {
-        const bool is_own_address = word.keyword == "addr" && server->line->word(2).starts_with(word.value + ':');
-        if (!is_own_address && any.find_setting(word.keyword) == nullptr) any.set(word);
+        if (!repeats_own_address(*server, word) && any.find_setting(word.keyword) == nullptr) any.set(word);
       }
     }
     for (const ServerWord& word : any.all()) {
@@ -163,6 +170,10 @@ class OptionsReview {
     for (const ServerWord& word : wanted.all()) {
       const ServerWord* const other = own_.find_setting(word.keyword);
       if (is_one_of(word.keyword, kOwnKeywords) || has_same(own_, word)) continue;
+      // Servers that are not checked have never used these.
+      if (follows_statics_ && is_one_of(word.keyword, kCheckPaceKeywords) && !wanted.has("check") &&
+          !statics_.differing.has("check"))
+        continue;
       if (other == nullptr && makes_no_difference(word, wanted, own_)) continue;
       // The operator's options override `default-server`, as the words of a `server` line do.
       if (other != nullptr &&
@@ -226,6 +237,8 @@ class OptionsReview {
       if (suits_added_servers(word)) options.set(word);
     }
     fix.set(section_.name, "server_options", options.text());
+    if (options.has("port") && !own_.has("port"))
+      fix.note("a task gets requests only if its host answers the check on port " + options.find("port")->value);
   }
 
   void use_slots(Fix fix) const {

@@ -1,6 +1,7 @@
-// Findings about the process as a whole: its runtime socket, and how it ends after a reload.
+// Findings about the process as a whole: its runtime socket, its Lua, and how it ends after a reload.
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "haproxy/advice/config_review.h"
 #include "haproxy/words.h"
 
@@ -18,6 +19,9 @@ constexpr AdviceText kNoExposeFd = {Severity::kWarning, "no `stats socket` line 
                                     "a reload can reset queued connections"};
 constexpr AdviceText kNoHardStop = {Severity::kWarning, "`global` has no `hard-stop-after`",
                                     "after a reload an old process stays for as long as a client keeps its connection"};
+constexpr AdviceText kMixesLuaStates = {
+    Severity::kWarning, "hold.lua has `%1`, and another script `%2`",
+    "before 3.0 HAProxy may fail to run both for one request, which is then not held and fails after a reload"};
 constexpr AdviceText kNoIdleClose = {Severity::kWarning, "the frontend %0 has no `option idle-close-on-response`",
                                      "a reload can close a keep-alive connection just as a request arrives"};
 
@@ -95,6 +99,16 @@ void review_listener_transfer(ConfigReview& review, const ConfigSection& global)
   }
 }
 
+/// Websockets and the like need no `timeout tunnel` while they are in use, so a route is often their only trace.
+bool hints_at_streams(const ConfigLine& line) {
+  std::string text = line.text() + ' ';
+  std::transform(text.begin(), text.end(), text.begin(), ascii_lower);
+  for (const char* hint : {"websocket", "(upgrade)", "socket.io", "sockjs", "/ws ", "/ws/", "event-stream", "grpc"}) {
+    if (text.find(hint) != std::string::npos) return true;
+  }
+  return false;
+}
+
 /// As long as the file lets a connection be silent. A connection that is in use outlives that, so a file with tunnels
 /// gets at least the hour for which the sidecar follows an old process.
 void review_hard_stop(ConfigReview& review, const ConfigSection& global) {
@@ -108,7 +122,8 @@ void review_hard_stop(ConfigReview& review, const ConfigSection& global) {
     bool has_tunnels = section.is_backend() && (review.value(section, "mode") != "http" ||
                                                 review.config.find(section, "timeout server") == nullptr);
     for (const ConfigLine& line : section.lines) {
-      has_tunnels |= line.mentions("ebsocket") || line.mentions("ebSocket");
+      has_tunnels |= hints_at_streams(line);
+      if (line.mentions("txn.shoal_backend")) continue;
       const std::size_t at = line.word(1) == "set-timeout" ? 2 : 1;
       if ((at == 1 && line.word(0) != "timeout") || !is_one_of(line.word(at), "client server tunnel queue")) continue;
       const std::uint64_t time = milliseconds_of(line.word(at + 1));
@@ -131,6 +146,37 @@ void review_hard_stop(ConfigReview& review, const ConfigSection& global) {
            " after a reload: raise it if downloads, websockets or sessions last longer");
 }
 
+/// "BUG/MEDIUM: hlua: streams don't support mixing lua-load with lua-load-per-thread (2nd try)", of March 2024.
+void review_lua_states(ConfigReview& review, const ConfigSection& global) {
+  const ConfigLine* const script = hold_script_line(review.config);
+  if (script == nullptr || review.is_at_least({3, 0})) return;
+  const char* const other = script->word(0) == "lua-load" ? "lua-load-per-thread" : "lua-load";
+  if (review.config.find_global(other) == nullptr) return;
+  std::size_t alike = 0;
+  for (const ConfigSection* one : review.config.globals())
+    alike += review.config.find_all(*one, script->word(0)).size();
+  Fix fix = review.report(kMixesLuaStates, global, *script, {script->word(0), other});
+  alike == 1 ? fix.replace_word(*script, 0, other)
+             : fix.note("load it like the scripts that run for the same requests, or update HAProxy");
+}
+
+/// Adds those that lead to one of them through a `server` line: the clients' connections end there.
+void add_outer_frontends(const ConfigReview& review, std::set<const ConfigSection*>& frontends) {
+  std::set<std::string> binds;
+  for (const ConfigSection* frontend : frontends) {
+    for (const ConfigLine* bind : review.config.find_all(*frontend, "bind")) binds.insert(socket_key(bind->word(1)));
+  }
+  const ConfigLine* const chroot = review.config.find_global("chroot");
+  const auto leads_there = [&](const ServerLine& server) {
+    return server.is_foreign() &&
+           binds.contains(socket_key(server.line->word(2), chroot == nullptr ? "" : chroot->word(1)));
+  };
+  for (const ReviewedBackend& backend : review.backends) {
+    if (std::any_of(backend.servers.begin(), backend.servers.end(), leads_there))
+      frontends.insert(backend.frontends.begin(), backend.frontends.end());
+  }
+}
+
 void review_idle_clients(ConfigReview& review) {
   if (parse_version(review.sidecar.version) && !review.is_at_least({2, 6})) return;
   std::set<const ConfigSection*> frontends;
@@ -141,6 +187,7 @@ void review_idle_clients(ConfigReview& review) {
     frontends.insert(backend.frontends.begin(), backend.frontends.end());
   }
   if (has_backend) frontends.insert(review.dynamic_frontends.begin(), review.dynamic_frontends.end());
+  add_outer_frontends(review, frontends);
   for (const ConfigSection* frontend : frontends) {
     const std::vector<const ConfigLine*> lines = review.lines_of(*frontend);
     const auto decides = [](const ConfigLine* line) { return line->mentions("idle-close-on-response"); };
@@ -161,6 +208,7 @@ void review_process(ConfigReview& review) {
   review.lacks_admin_socket = !review_admin_socket(review, *global);
   if (!review.lacks_admin_socket) review_listener_transfer(review, *global);
   review_hard_stop(review, *global);
+  review_lua_states(review, *global);
   review_idle_clients(review);
   if (const ConfigSection* const only = review.config.backend(review.sidecar.default_backend);
       only != nullptr && !only->name.empty()) {

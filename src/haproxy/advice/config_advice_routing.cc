@@ -1,5 +1,6 @@
-// Which frontends lead to which backend, and the finding that none does.
+// Which frontends lead to which backend, and the findings that none does or that several ports do.
 #include "haproxy/advice/config_review.h"
+#include "haproxy/words.h"
 
 namespace shoal::haproxy {
 namespace {
@@ -7,6 +8,42 @@ namespace {
 constexpr AdviceText kNotRouted = {
     Severity::kWarning, "the backend %0 has tasks, but no `use_backend` or `default_backend` leads to it",
     "its tasks get no requests", "write `use_backend %0 if CONDITION` or `default_backend %0` into a frontend"};
+
+constexpr AdviceText kFollowsClientsPort = {
+    Severity::kWarning,
+    "`server %1` of the backend %0 takes its port from the client's connection, and several ports lead there",
+    "a task in its place gets the connections for all of them on one port",
+    "give each port a backend of its own, or keep the line"};
+
+/// Empty if the address has none.
+std::string_view port_in(std::string_view address) {
+  const std::size_t colon = address.rfind(':');
+  return colon == std::string_view::npos || address.ends_with(']') ? "" : address.substr(colon + 1);
+}
+
+/// Of each frontend: its only port, or "-" for several.
+using FrontendPorts = std::map<const ConfigSection*, std::string>;
+
+void add_port(std::string& only, std::string_view port) {
+  if (!port.empty()) only = (only.empty() || only == port) && port.find('-') == std::string_view::npos ? port : "-";
+}
+
+void review_ports(ConfigReview& review, const ReviewedBackend& backend, FrontendPorts& ports) {
+  std::string only;
+  for (const ConfigSection* frontend : backend.frontends) add_port(only, ports[frontend]);
+  if (only != "-") return;
+  for (const ServerLine& server : backend.servers) {
+    const std::string_view address = server.line->word(server.line->word(0) == "server" ? 2 : 3);
+    const std::string_view port = port_in(address);
+    // An SRV record has a port, and so may a variable.
+    if (!server.shares_load() || address.starts_with('_') ||
+        socket_key(address).find_first_of("/@$") != std::string::npos)
+      continue;
+    if (!port.empty() && port[0] != '+' && port[0] != '-') continue;
+    review.report(kFollowsClientsPort, *backend.section, *server.line, {server.line->word(1)});
+    return;
+  }
+}
 
 /// It has a `bind` beside those for the hand-over.
 bool serves_clients(const ConfigReview& review, const ConfigSection& frontend) {
@@ -50,6 +87,7 @@ void add_routes(ConfigReview& review, const ConfigSection& frontend, std::set<st
 
 void review_routing(ConfigReview& review) {
   std::set<std::string_view> prefixes;
+  FrontendPorts ports;
   if (!review.config.unresolved().empty()) prefixes.insert("");
   for (const ConfigSection& section : review.config.sections()) {
     for (const ConfigLine& line : section.lines) {
@@ -58,9 +96,13 @@ void review_routing(ConfigReview& review) {
     if (section.is_frontend() && serves_clients(review, section) &&
         review.config.find(section, "disabled") == nullptr) {
       add_routes(review, section, prefixes);
+      for (const ConfigLine* bind : review.config.find_all(section, "bind")) {
+        for (const std::string& address : split_list(bind->word(1), ',')) add_port(ports[&section], port_in(address));
+      }
     }
   }
   for (const ReviewedBackend& backend : review.backends) {
+    if (backend.use != nullptr && backend.use->replaces_servers) review_ports(review, backend, ports);
     if (backend.use == nullptr || backend.use->tasks == 0 || !backend.frontends.empty()) continue;
     const std::string_view name = backend.section->name;
     bool may_be_computed = false;

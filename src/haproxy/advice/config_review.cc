@@ -198,7 +198,9 @@ bool ConfigReview::forwards_requests(const ReviewedBackend& backend) const {
   for (const char* keyword : {"stats", "redirect", "http-request return", "http-request deny", "http-request redirect",
                               "http-request use-service", "http-request tarpit", "http-request silent-drop",
                               "http-request reject", "tcp-request content reject", "stick-table", "monitor-uri"}) {
-    if (config.find(*backend.section, keyword) != nullptr) return false;
+    const ConfigLine* const line = config.find(*backend.section, keyword);
+    // What all backends inherit says nothing about one of them.
+    if (line != nullptr && (backend.section->is_frontend() || backend.section->has(*line))) return false;
   }
   return true;
 }

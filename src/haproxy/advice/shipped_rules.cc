@@ -5,9 +5,10 @@ namespace {
 
 void load_hold_script(const ConfigReview& review, Fix& fix) {
   if (hold_script_line(review.config) != nullptr) return;
-  std::string lines = "lua-load " + config_word(review.sidecar.hold_script);
-  const bool has_lua =
-      review.config.find_global("lua-load") != nullptr || review.config.find_global("lua-load-per-thread") != nullptr;
+  const bool has_shared = review.config.find_global("lua-load") != nullptr;
+  const bool has_lua = has_shared || review.config.find_global("lua-load-per-thread") != nullptr;
+  std::string lines =
+      (has_lua && !has_shared ? "lua-load-per-thread " : "lua-load ") + config_word(review.sidecar.hold_script);
   // It must come before every script, and changes what others do. With those, HAProxy warns already.
   if (!has_lua && review.config.find_global("tune.lua.bool-sample-conversion") == nullptr) {
     lines.insert(0, ".if version_atleast(3.1)\ntune.lua.bool-sample-conversion normal\n.endif\n");

@@ -83,6 +83,7 @@ TEST_CASE("hard-stop-after is derived from the file") {
   expect(plain + "  timeout tunnel 60000s\n", {"hard-stop-after 60000s"});
   expect(plain + "backend other\n  http-request set-timeout tunnel 2d\n", {"hard-stop-after 48h"});
   expect(plain + "backend other\n  mode tcp\n", {"hard-stop-after 1h"});
+  expect(plain + "  acl chat path_beg /Socket.IO\n", {"hard-stop-after 1h"});
   expect(plain + "  timeout tunnel 0\n", {"~  hard-stop-after", "left: `global` has no `hard-stop-after`"});
 }
 
@@ -128,6 +129,87 @@ TEST_CASE("tasks get the options that the server lines agree on") {
              "c:1 backup\n",
          {"date(5000,ms)", "maxconn 5 weight 100", "maxconn 9 weight 50", "server tls-files", " ssl ca-file /ca\"",
           "differ in `maxconn`", "differ in `weight`", "is a `backup`"});
+}
+
+TEST_CASE("the pace of a check that never ran is not copied, and a last backup line is no question") {
+  expect(plain + "  server a a:1 fall 1\n", {"~server_options"});
+  expect(plain + "  server a a:1 fall 1 check\n", {"server_options", "fall 1"});
+  expect(plain + "  server sorry a:1 backup\n", {"date(5000,ms)", "~left:"});
+}
+
+TEST_CASE("a check's port is copied only if it is not the server's own") {
+  expect(plain + "  server a a:81 check port 81\n  server b b:82 check port 82\n", {"~server_options", "~left:"});
+  expect(plain + "  server a a:81 check port 81\n", {"~server_options"});
+  expect(plain + "  server a a:8081 check port 81\n", {"server_options", " port 81"});
+}
+
+TEST_CASE("a frontend that leads to another keeps its idle clients too") {
+  expect(plain + "listen outer\n  bind :1\n  server inner 127.0.0.1:80\n", {"listen outer", "idle-close-on-response"});
+}
+
+TEST_CASE("the hand-over does not delete a cookie that has a date") {
+  expect(plain + "  cookie S insert maxidle 1h\n", {"replace-header Set-Cookie ^S=; ", "~left:"});
+  expect(plain + "  cookie S insert\n", {"~Set-Cookie"});
+}
+
+TEST_CASE("a task cannot replace a server on several ports") {
+  const std::string start = global + defaults + "listen web\n";
+  expect(start + "  bind :1,:2\n  server a a\n", {"left: `server a` of the backend web takes its port"});
+  expect(start + "  bind :1-9\n  server a a:+100\n", {"takes its port"});
+  expect(start + "  bind :1\n  bind [::]:1\n  server a a\n", {"~left:"});
+  expect(start + "  bind :1-9\n  server a a:1\n", {"~left:"});
+}
+
+TEST_CASE("a process that is replaced before it has servers chooses no backup and no other backend") {
+  expect(
+      global + defaults + "listen web\n  mode tcp\n  bind :1\n  server b b:1 backup\n",
+      {"use-server next if { stopping } { be_conn_free eq 0 } || { stopping } { var(proc.shoal_hold_until)", "~left:"});
+  for (const char* version : {"2.6.12", "3.2.26"}) {
+    for (const char* rule : {"  monitor fail", "  http-request deny", "  use_backend sorry"}) {
+      std::string text = global;
+      text.append(defaults).append(frontend).append(rule).append(" if { nbsrv(web) lt 1 }\nbackend web\n");
+      expect(inputs_for(text, "", version),
+             {"shoal_hold_at_start", "-m int ge 0 }", rule, "nbsrv(web),add(", "~left:"});
+    }
+  }
+}
+
+TEST_CASE("a pause is a hold also if a named ACL counts the servers") {
+  expect(plain + "  acl empty nbsrv eq 0\n  http-request pause 1s if empty\n", {"~lua", "~left:"});
+  expect(plain + "  acl slow path /login\n  http-request pause 1s if slow\n", {"lua.shoal_hold"});
+}
+
+TEST_CASE("hold.lua is loaded like the other scripts") {
+  const auto with = [](const std::string& lines) {
+    return inputs_for("global\n  lua-load-per-thread /own.lua\n" + lines + plain, "", "2.6.12");
+  };
+  expect(with(""), {"lua-load-per-thread /etc/hold.lua", "~left:"});
+  expect(with("  lua-load /etc/hold.lua\n"), {"lua-load-per-thread /etc/hold.lua", "~left:"});
+  expect(with("  lua-load /more.lua\n"), {"left: hold.lua has `lua-load`"});
+}
+
+TEST_CASE("the next process adds no header and no limit to a request that is handed over") {
+  const std::string ipv6 = "frontend six\n  bind :::81 v4v6\n";
+  expect(plain + ipv6, {"~forwardfor"});
+  expect(plain + "  option forwardfor\n", {"forwardfor except 0.0.0.0/0 if-none", "~X-Forwarded-For"});
+  expect(plain + "  option forwardfor header From\n" + ipv6, {"del-header From if { var(txn.shoal_backend)"});
+  expect(plain + "  option forwardfor except fd00::/8\n" + ipv6, {"~X-Forwarded-For"});
+  expect(plain + "  http-request set-timeout server 5m if METH_POST\n",
+         {"hard-stop-after 300s", "set-timeout server 24d if", "http-request allow", "server 5m"});
+  expect(plain + ipv6 + "  option accept-invalid-http-request\n", {"accept-invalid-http-request", "\ndefaults"});
+}
+
+TEST_CASE("a backend without servers waits for tasks, unless it answers by itself") {
+  const auto waits = [](const std::string& lines) {
+    const PatchInputs inputs = inputs_for(defaults + "  stats uri /s\nbackend web\n" + lines);
+    return !haproxy::candidate_backends(inputs.configuration_of(inputs.targets[0]), {}).empty();
+  };
+  CHECK(waits(""));
+  CHECK(waits("  errorfile 503 /page\n  option forwardfor\n"));
+  CHECK(waits("  http-request deny if METH_POST\n  http-request set-path /\n"));
+  CHECK(waits("  balance random\n  http-request allow if LOCALHOST\n  http-request deny\n"));
+  CHECK(!waits("  errorfile 503 /page\n"));
+  CHECK(!waits("  balance random\n  http-request deny\n"));
 }
 
 TEST_CASE("a template is patched at its marker, and nothing comes between that and the written servers") {

@@ -438,13 +438,14 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
       {with("server a 10.0.0.1:1 backup"), "error: the backend shoal has the `backup` server a"},
       {with("server a 10.0.0.1:1 backup"), "", writes_file},
       {with_frontend(sorry), "error: `use_backend` in www depends on `nbsrv` of the backend shoal"},
-      {with_frontend(sorry + "http-request" + start_hold), ""},
+      {with_frontend(sorry + "http-request" + start_hold), "replaced before it had servers"},
+      {with_frontend("use_backend sorry if { nbsrv(shoal) lt 1 } !{ stopping }\nhttp-request" + start_hold), ""},
       {with_frontend("use_backend sorry if { nbsrv(other) lt 1 }\nacl unused nbsrv(shoal) lt 1"), ""},
       {with_frontend("http-request" + start_hold + monitor), "write `tcp-request content lua.shoal_hold_at_start"},
-      {with_frontend("tcp-request inspect-delay 6s\ntcp-request content" + start_hold + monitor), ""},
+      {with_frontend("tcp-request inspect-delay 6s\ntcp-request content" + start_hold + monitor), "replaced before"},
       {with_frontend(deny + "http-request" + start_hold), "`connslots`"},
       {with_frontend("http-request" + start_hold + deny), ""},
-      {with("http-request return status 503 if { nbsrv eq 0 }"), ""},
+      {with("http-request return status 503 if { nbsrv eq 0 } !{ stopping }"), ""},
   });
   const std::string db =
       "listen db\nmode tcp\nbind :5432\nbind /run/db.sock accept-proxy\n" + old_rule + next_server("/run/db.sock");
