@@ -167,12 +167,15 @@ class OptionsReview {
     const ServerWords& wanted = follows_statics_ ? statics_.shared : backend_.default_server;
     const bool runs_application_check =
         own_.has("check") && find_application_check(review_.config, section_, own_) != nullptr;
+    const bool is_unchecked = follows_statics_ && !wanted.has("check") && !statics_.differing.has("check");
+    // With both, HAProxy 3.2 and 3.4 soon refuse every request.
+    if (is_unchecked && wanted.has("strict-maxconn") && backend_.use->options_are_built_in)
+      advised_.set({"no-check", ""});
     for (const ServerWord& word : wanted.all()) {
       const ServerWord* const other = own_.find_setting(word.keyword);
       if (is_one_of(word.keyword, kOwnKeywords) || has_same(own_, word)) continue;
-      // Servers that are not checked have never used these.
-      if (follows_statics_ && is_one_of(word.keyword, kCheckPaceKeywords) && !wanted.has("check") &&
-          !statics_.differing.has("check"))
+      // Servers that are not checked have never used these. Those of `default-server` outlast the `server` lines.
+      if (is_unchecked && is_one_of(word.keyword, kCheckPaceKeywords) && !backend_.default_server.has(word.keyword))
         continue;
       if (other == nullptr && makes_no_difference(word, wanted, own_)) continue;
       // The operator's options override `default-server`, as the words of a `server` line do.
