@@ -168,6 +168,14 @@ def test_twin_finds_a_patch_that_leaves_clients_with_a_stopped_task(scene):
     expect_faults(twin, "stop b", "stop b: affinity")
 
 
+@test(seconds=120, home="long-twin")
+def test_twin_finds_a_stop_that_does_not_wait_for_its_request(scene):
+    def plant(pair):
+        task = pair.tasks["a"]
+        task.signal = lambda _: task.kill()
+    expect_faults(Twin(Pair(scene, EXAMPLES["shipped"], OPTIONS), 5), "stop a", "with a request in flight", plant=plant)
+
+
 @test(seconds=60)
 def test_twin_limits_are_in_the_manual_and_in_the_table(scene):
     missing = [f"{limit.section}: {limit.words}" for limit in Limit if not is_stated(limit.section, limit.words)]
