@@ -129,13 +129,19 @@ class SectionHolds {
       if (stage == Stage::kContent && !std::exchange(has_delay_, true)) {
         review_.report(kNoInspectDelay, section_, line).write(section_, "tcp-request inspect-delay 6s");
       }
-      add_hold(backend, {{stage, i + 1}, &line});
+      add_hold(backend, {{stage, i + 1}, &line}, line.mentions("url_end"));
     }
   }
 
-  void add_hold(std::string_view backend, const Hold& hold) {
-    Hold& first = holds_.emplace(backend, hold).first->second;
-    if (hold.position < first.position) first = hold;
+  void add_hold(std::string_view backend, const Hold& hold, bool is_for_monitor) {
+    for (Holds* const holds : {&monitor_holds_, is_for_monitor ? &monitor_holds_ : &holds_}) {
+      Hold& first = holds->emplace(backend, hold).first->second;
+      if (hold.position < first.position) first = hold;
+    }
+  }
+
+  [[nodiscard]] const Holds& holds_before(const CountingRule& rule) const {
+    return stage_of(*lines_[rule.index]) == Stage::kMonitor ? monitor_holds_ : holds_;
   }
 
   static std::string_view rule_name(const ConfigLine& line) {
@@ -145,8 +151,9 @@ class SectionHolds {
   void check_at_start(const CountingRule& rule, std::string_view backend) {
     const ConfigLine& line = *lines_[rule.index];
     const Stage stage = stage_of(line);
-    const auto hold = rule.count.backend == nullptr ? holds_.begin() : holds_.find(backend);
-    if (hold != holds_.end() && hold->second.position <= std::pair(stage, rule.index)) return;
+    const Holds& holds = holds_before(rule);
+    const auto hold = rule.count.backend == nullptr ? holds.begin() : holds.find(backend);
+    if (hold != holds.end() && hold->second.position <= std::pair(stage, rule.index)) return;
     Fix fix = review_.report(
         kCountsTooEarly, section_, line,
         {rule_name(line), rule.count.fetch, rule.count.backend != nullptr ? backend : "that it computes"});
@@ -155,14 +162,16 @@ class SectionHolds {
       return;
     }
     const Stage hold_stage = is_http_ && stage >= Stage::kRequest ? Stage::kRequest : Stage::kContent;
-    write_hold(review_, fix, review_.owner_of(line, section_), {hold_stage, backend, has_delay_});
-    add_hold(backend, {{hold_stage, 0}, nullptr});
+    // On a busy HAProxy 2.6 a `tcp-request` hold can last the whole delay, so other requests are spared.
+    const std::string url = stage == Stage::kMonitor ? review_.value(section_, "monitor-uri") : "";
+    write_hold(review_, fix, review_.owner_of(line, section_), {hold_stage, backend, has_delay_, url});
+    add_hold(backend, {{hold_stage, 0}, nullptr}, !url.empty());
   }
 
   /// By a line of the file, and not by one that a fix is yet to write.
   [[nodiscard]] bool is_held(const CountingRule& rule) const {
-    const auto hold = holds_.find(rule.count.backend->section->name);
-    return hold != holds_.end() && hold->second.line != nullptr;
+    const auto hold = holds_before(rule).find(rule.count.backend->section->name);
+    return hold != holds_before(rule).end() && hold->second.line != nullptr;
   }
 
   /// And before `line` runs. `action` begins with a space.
@@ -203,7 +212,11 @@ class SectionHolds {
     const std::string raise = concat({" set-var(", variable, ") int(1000) if { stopping } "});
     fix.write(owner, concat({"tcp-request content set-var(", variable, ") int(0)"}));
     if (is_faulty) write_after_hold(fix, line, concat({raise, "!{ be_conn_free(", backend, ") eq 0 }"}));
-    if (may_be_unrestored) write_after_hold(fix, line, raise + "{ var(proc.shoal_hold_until) -m int ge 0 }");
+    // The first process is never marked as restored, but it gets a lease: there an empty backend is truly empty.
+    if (may_be_unrestored) {
+      write_after_hold(fix, line,
+                       raise + "{ var(proc.shoal_hold_until) -m int ge 0 } !{ var(proc.shoal_serve_until) -m found }");
+    }
     const std::string corrected = concat({count.text, ",add(", variable, ")"});
     const std::vector<std::string>& words = count.line->words;
     const bool is_bare = count.text == count.fetch && std::find(words.begin(), words.end(), count.text) != words.end();
@@ -217,6 +230,7 @@ class SectionHolds {
   bool has_delay_;
   bool keeps_idle_clients_;
   Holds holds_;
+  Holds monitor_holds_;                                         // Those too, and the ones for `monitor-uri` alone.
   std::map<std::string_view, std::string_view> counting_acls_;  // Each with its backend.
 };
 

@@ -150,6 +150,10 @@ class OptionsReview {
       if (!own_.has("check"))
         text = {Severity::kWarning, text.seen, "a worker that would fail the check gets requests"};
       advised_.set({"check", ""});
+      // Each check starts a program, for which the built-in 200 ms are too often.
+      for (const char* pace : {"fastinter", "downinter"}) {
+        if (backend_.use->options_are_built_in && has_same(advised_, {pace, "200"})) advised_.set({pace, "1s"});
+      }
       return use_slots(review_.report(text, section_, *check));
     }
     if (!unusable_.keywords.empty()) {

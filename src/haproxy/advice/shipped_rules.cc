@@ -57,10 +57,14 @@ void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& secti
   const std::string_view keyword = rule.stage == Stage::kRequest ? "http-request" : "tcp-request content";
   const std::string_view backend = rule.at_start_for;
   if (rule.stage != Stage::kRequest && !rule.has_inspect_delay) fix.write(section, "tcp-request inspect-delay 6s");
-  fix.write(section, backend.empty() ? concat({keyword, " lua.shoal_hold if ", kIsEmpty, " ", kHasRoom, " || ",
-                                               kIsFilling, " ", kHasRoom})
-                                     : concat({keyword, " lua.shoal_hold_at_start ", backend, " if { nbsrv(", backend,
-                                               ") lt 1 } !{ stopping } || ", kIsFilling}));
+  if (backend.empty()) {
+    fix.write(section,
+              concat({keyword, " lua.shoal_hold if ", kIsEmpty, " ", kHasRoom, " || ", kIsFilling, " ", kHasRoom}));
+  } else {
+    const std::string only = rule.only_url.empty() ? "" : concat({" { url_end ", config_word(rule.only_url), " }"});
+    fix.write(section, concat({keyword, " lua.shoal_hold_at_start ", backend, " if { nbsrv(", backend,
+                               ") lt 1 } !{ stopping }", only, " || ", kIsFilling, only}));
+  }
   write_steering_variable(review, fix);
   load_hold_script(review, fix);
 }

@@ -27,6 +27,7 @@ struct HoldRule {
   Stage stage = Stage::kRequest;  // Or kContent.
   std::string_view at_start_for;  // The backend of a hold that ends after the start; empty for a backend's own hold.
   bool has_inspect_delay = false;
+  std::string_view only_url{};  // Of a hold at the start; empty for all requests.
 };
 /// With all that it needs in `global`.
 void write_hold(const ConfigReview& review, Fix& fix, const ConfigSection& section, const HoldRule& rule);

@@ -220,6 +220,14 @@ TEST_CASE("a template is patched at its marker, and nothing comes between that a
       {"cookie S insert dynamic", "server next", "  # shoal: servers\n  server shoal-a-1", "~left:"});
 }
 
+TEST_CASE("the hold for `monitor fail` is for its URL alone, and stands in for no other") {
+  expect(global + defaults + frontend +
+             "  monitor-uri /up\n  acl dead nbsrv(web) 0\n  monitor fail if dead\n  http-request deny if dead\nbackend "
+             "web\n",
+         {"tcp-request content lua.shoal_hold_at_start web", "{ url_end /up } || ", "{ url_end /up }\n", "monitor fail",
+          "http-request lua.shoal_hold_at_start web", "http-request deny", "~left:"});
+}
+
 TEST_CASE("a fix that has no effect is left to a person") {
   const std::string allows =
       "defaults open\n  mode http\n  retry-on 503\n  http-request allow if LOCALHOST\nbackend other\n  server a a:1\n";

@@ -1,4 +1,5 @@
 """`shoal doctor --diff` with the real `patch` and `haproxy -c`. SHOAL_TEST_DIFFS: how many files are made up."""
+import http.client
 import os
 import pathlib
 import random
@@ -152,3 +153,22 @@ def test_the_diff_for_a_running_sidecar_makes_a_plain_file_lose_nothing(scene):
     result = load.result(more_than=300)
     check(result["failed"] == 0 and result["cut"] == 0, f"{result}")
     wait_until(lambda: not of(sidecar), 20, f"no finding; there are {of(sidecar)}", every=0.2)
+
+
+@test(seconds=60)
+def test_the_diff_keeps_a_fallback_for_an_empty_backend_in_a_replaced_process(scene):
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[1])
+    pathlib.Path(haproxy.config).write_text(PLAIN.format(socket=haproxy.socket, port=haproxy.http_port))
+    apply_diff(scene.dir, haproxy.config)
+    scene.sidecar(haproxy.start())
+    client = http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=20)
+
+    def status():
+        client.request("GET", "/")
+        with client.getresponse() as response:
+            return response.status
+
+    check(status() == 418, "the backend is not empty")
+    wait_until(lambda: "type=sint" in haproxy.tell("get var proc.shoal_serve_until"), 20, "the lease", every=0.1)
+    haproxy.reload()
+    check(status() == 418, "the old process takes the empty backend for a full one")
