@@ -128,7 +128,8 @@ class Twin:
         """Idle clients must be served like the static side's new ones. Its idle ones are no measure: an old process
         knows nothing of later events. Nor does it check, so a worker that has died since is met by chance."""
         pair, answers = self.pair, {}
-        if not any(worker.is_sick for worker in pair.farm.workers.values()) or self.example.sick_state != "closed":
+        has_dead = self.example.sick_state == "closed" and any(worker.is_sick for worker in pair.farm.workers.values())
+        if not has_dead and SERVING in pair.shoal.states().values():  # Without servers each would wait in the hold.
             with pair.farm.without(set(TASKS) - set(pair.tasks)):
                 answers = {client: client.ask() for client in clients}
         for client in clients:
