@@ -41,12 +41,14 @@ std::string diff_of(const PatchInputs& patched, std::vector<std::string>& notes)
   std::vector<const PatchFile*> changed;
   std::string here = reactor::real_path(".") + "/";
   bool changes_settings = false;
+  bool changes_template = false;
   for (std::size_t i = 0; i < patched.files.size(); ++i) {
     const PatchFile& file = patched.files[i];
     const bool is_settings = patched.settings_file == i;
     if ((is_settings || !file.is_new) && file.text.hunks(may_hold_a_secret).empty()) continue;
     changed.push_back(&file);
     changes_settings |= is_settings;
+    changes_template |= file.is_template;
     if (!file.path.starts_with(here)) here.clear();
     if (file.is_new) {
       notes.push_back(file.path +
@@ -66,7 +68,8 @@ std::string diff_of(const PatchInputs& patched, std::vector<std::string>& notes)
   }
   if (out.empty()) return out;
   notes.push_back(std::string("apply it with `patch -p0") + (here.empty() ? " -d /`" : "`") +
-                  (changes_settings ? ", restart the sidecar" : "") + " and reload HAProxy");
+                  (changes_settings ? ", restart the sidecar" : "") + " and reload HAProxy" +
+                  (changes_template ? " once the sidecar has written its file" : ""));
   return out;
 }
 

@@ -25,7 +25,7 @@ class Limit(enum.Enum):
     SLOTS_RAMP_AGAIN = FINDINGS, "`slowstart`, which a reload starts again", "right at `reload`: capacity: .*"
     STICKS_TO_ONE_START = (STICKY, "the clients of a task restarted within",
                            r"""restart (\w): affinity: static \["\1's client stays"\], shoal \["\1's client moves"\]""")
-    STICKS_TO_OLD_SERVER = (STICKY, "the clients of a task restarted within",
+    STICKS_TO_OLD_SERVER = (STICKY, "with `srvkey addr`, its new clients too",
                             r"""restart (\w): affinity of new clients: static \["\1's client stays"\], """
                             r"""shoal \["\1's client moves"\]""")
     FILE_IS_LATE = (WRITTEN, "a reload before then undoes them until shoal corrects the server",
