@@ -35,6 +35,12 @@ constexpr AdviceText kExpiresCookie = {
 constexpr AdviceText kRepeatsAddress = {
     Severity::kWarning, "`option forwardfor` of the backend %0 runs again for a request that is handed over",
     "workers get the client's address twice, which misleads those that count proxies"};
+constexpr AdviceText kRulesRunTwice = {Severity::kWarning,
+                                       "rules of the backend %0 run again for a request that is handed over",
+                                       "it can be rewritten twice, or redirected because the next process sees no TLS"};
+constexpr std::string_view kRestoresCookies =
+    "http-request set-header Cookie %[req.fhdr(Shoal-Cookie)] if { req.fhdr(Shoal-Cookie) -m found }\n"
+    "http-request del-header Shoal-Cookie\n";
 constexpr std::string_view kAddsNoAddress = "option forwardfor except 0.0.0.0/0 if-none";
 
 /// Rules that the next process has to run as well, and those of the hand-over itself.
@@ -146,14 +152,28 @@ class OldProcessReview {
     const ConfigSection& section = *backend.section;
     if (shared_ == nullptr || backend.hand_over_frontend != shared_) return;
     check_stick_table(section, decision);
-    if (const auto exits = exits_without_cookies(review_, section); passes_cookies() && !exits.empty()) {
+    if (const auto exits = exits_without_cookies(review_, section); !exits.empty()) {
       Fix fix = review_.report(kLosesCookie, section, exits.front() != nullptr ? *exits.front() : section.header);
       copy_cookies(fix, section);
+      if (!passes_cookies() && !std::exchange(has_advised_cookies_, true)) pass_cookies(fix);
     }
+    Fix once = review_.report(kRulesRunTwice, section, section.header);
+    skip_http_rules(once, section);
+    if (!review_.findings.back().has_edits()) review_.findings.pop_back();
     const ConfigLine* const adds = review_.config.find(section, "option forwardfor");
     const ConfigLine* const own = review_.config.find(*shared_, "option forwardfor");
     if (adds == nullptr || adds->mentions("if-none") || (own != nullptr && shared_->has(*own))) return;
     review_.report(kRepeatsAddress, section, *adds).write(*shared_, kAddsNoAddress);
+  }
+
+  /// For the frontend of an earlier release. From then on no backend may hand over a client's own Shoal-Cookie.
+  void pass_cookies(Fix& fix) const {
+    fix.write(*shared_, kRestoresCookies);
+    for (const ConfigSection& section : review_.config.sections()) {
+      const ConfigLine* const line = review_.config.find(section, "http-request set-header Shoal-Backend");
+      if (line != nullptr && section.has(*line))
+        fix.write_above(section, *line, concat({"http-request del-header Shoal-Cookie if ", kGoesToNext}));
+    }
   }
 
   /// HAProxy frees the entries once the next process has them. A `cookie` binds the clients without, and a stop with
@@ -264,10 +284,8 @@ class OldProcessReview {
          "option idle-close-on-response\n",
          options,
          "http-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend)\n"
-         "http-request del-header Shoal-Backend\n"
-         "http-request set-header Cookie %[req.fhdr(Shoal-Cookie)] if { req.fhdr(Shoal-Cookie) -m found }\n"
-         "http-request del-header Shoal-Cookie\n"
-         "use_backend %[var(txn.shoal_backend)]"});
+         "http-request del-header Shoal-Backend\n",
+         kRestoresCookies, "use_backend %[var(txn.shoal_backend)]"});
   }
 
   /// Below the hold, and above the operator's rules.
@@ -308,35 +326,43 @@ class OldProcessReview {
     return word_after(*option, "header").empty() ? "X-Forwarded-For" : word_after(*option, "header");
   }
 
+  void write_missing(Fix& fix, const ConfigSection& section, std::string_view action,
+                     std::string_view condition) const {
+    const std::string rule = concat({action, " if ", condition});
+    if (review_.config.find(section, rule) != nullptr) return;
+    action.starts_with("http-request") ? write_request_rule(fix, section, rule)
+                                       : static_cast<void>(fix.write(section, rule));
+  }
+
   /// The operator's rules run once: in the old process, which knows the client's connection.
-  void write_http_rules(Fix& fix, const ReviewedBackend& backend) const {
-    const ConfigSection& section = *backend.section;
-    const auto write = [&](Stage stage, std::string_view action, std::string_view condition) {
-      const std::string rule = concat({action, " if ", condition});
-      if (review_.config.find(section, rule) != nullptr) return;
-      stage == Stage::kRequest ? write_request_rule(fix, section, rule) : static_cast<void>(fix.write(section, rule));
-    };
-    if (passes_cookies()) write(Stage::kRequest, "http-request del-header Shoal-Cookie", kGoesToNext);
-    write(Stage::kRequest, "http-request disable-l7-retry", kGoesToNext);
-    // The old process keeps the time that a rule has set.
-    for (const std::string_view timeout : needs_.timeouts)
-      write(Stage::kRequest, concat({"http-request set-timeout ", timeout, " 24d"}), kCameFromOld);
-    if (const std::string_view header = header_repeated_for_ipv6(section); !header.empty()) {
-      write(Stage::kRequest, concat({"http-request del-header ", header}),
-            concat({kCameFromOld, " { src -m sub : } { req.fhdr_cnt(", header, ") eq 1 }"}));
-    }
+  void skip_http_rules(Fix& fix, const ConfigSection& section) const {
     for (const auto& [stage, action] : {std::pair(Stage::kRequest, "http-request allow"),
                                         {Stage::kResponse, "http-response allow"},
                                         {Stage::kAfterResponse, "http-after-response allow"}}) {
-      if (first_own_rule(section, stage) != nullptr) write(stage, action, kCameFromOld);
+      if (first_own_rule(section, stage) != nullptr) write_missing(fix, section, action, kCameFromOld);
     }
-    skip_content_rules(fix, section);
     for (const ConfigLine* redirect : review_.config.find_all(section, "redirect")) skip_redirect(fix, *redirect);
+  }
+
+  void write_http_rules(Fix& fix, const ReviewedBackend& backend) const {
+    const ConfigSection& section = *backend.section;
+    if (passes_cookies()) write_missing(fix, section, "http-request del-header Shoal-Cookie", kGoesToNext);
+    write_missing(fix, section, "http-request disable-l7-retry", kGoesToNext);
+    // The old process keeps the time that a rule has set.
+    for (const std::string_view timeout : needs_.timeouts)
+      write_missing(fix, section, concat({"http-request set-timeout ", timeout, " 24d"}), kCameFromOld);
+    if (const std::string_view header = header_repeated_for_ipv6(section); !header.empty()) {
+      write_missing(fix, section, concat({"http-request del-header ", header}),
+                    concat({kCameFromOld, " { src -m sub : } { req.fhdr_cnt(", header, ") eq 1 }"}));
+    }
+    skip_http_rules(fix, section);
+    skip_content_rules(fix, section);
     if (passes_cookies()) copy_cookies(fix, section);
   }
 
   ConfigReview& review_;
   HandOverNeeds needs_;
+  bool has_advised_cookies_ = false;
   const ConfigSection* first_proxy_ = nullptr;  // Or `defaults`.
   const ConfigSection* shared_ = nullptr;       // The frontend that receives the hand-over of all HTTP backends.
 };

@@ -100,6 +100,7 @@ void ConfigReview::read_backends() {
     if (section.kind == SectionKind::kGlobal) {
       for (const ConfigLine* line : config.find_all(section, "stats socket")) stats_sockets.push_back(line);
     }
+    for (const ConfigLine& line : section.lines) calls_hold |= line.mentions("lua.shoal_hold");
     if (!section.is_backend()) continue;
     index_.emplace(section.name, backends.size());
     ReviewedBackend& backend = backends.emplace_back();

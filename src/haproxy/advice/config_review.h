@@ -98,6 +98,7 @@ class ConfigReview {
   std::set<const ConfigLine*> hand_over_binds;
   std::vector<const ConfigSection*> dynamic_frontends;  // They compute a backend's name, so they may lead to any.
   std::vector<const ConfigLine*> stats_sockets;
+  bool calls_hold = false;  // Some rule does.
   bool lacks_admin_socket = false;
   bool must_start_held = false;  // A static server would answer in place of shoal's.
   std::vector<ConfigAdvice> findings;

@@ -5,9 +5,9 @@
 namespace shoal::haproxy {
 namespace {
 
-constexpr int kSectionRank = 100;           // After all lines for the section above.
-constexpr std::size_t kFixBytesMax = 1500;  // Of the description.
-constexpr std::string_view kFixIsCut = "; and more, which `shoal doctor --diff` shows";
+constexpr int kSectionRank = 100;          // After all lines for the section above.
+constexpr std::size_t kFixBytesMax = 750;  // Of the description.
+constexpr std::string_view kFixIsLong = "it takes several lines, which `shoal doctor --diff` prints as a patch";
 
 int rank_of(Stage stage, bool is_last) { return 2 * static_cast<int>(stage) + (is_last ? 1 : 0); }
 
@@ -79,12 +79,8 @@ const ConfigEdit& LinePlaces::find(const ConfigSection& section, Stage stage, bo
 
 Fix& Fix::describe(std::string_view verb, std::string_view code, const std::string& where) {
   std::string& fix = advice_.fix;
-  if (fix.ends_with(kFixIsCut)) return *this;
-  if (fix.size() + code.size() > kFixBytesMax) {
-    fix += fix.empty() ? "edit this line" : "";
-    fix += kFixIsCut;
-    return *this;
-  }
+  if (fix.size() + code.size() > kFixBytesMax) fix = kFixIsLong;
+  if (fix == kFixIsLong) return *this;
   const bool goes_on = verb == "write" && !fix.empty() && where == last_where_;
   if (goes_on) fix.resize(fix.size() - where.size());
   if (!goes_on) fix.append(fix.empty() ? "" : "; ").append(verb);

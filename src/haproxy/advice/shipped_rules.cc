@@ -7,6 +7,7 @@ void load_hold_script(const ConfigReview& review, Fix& fix) {
   if (hold_script_line(review.config) != nullptr) return;
   const bool has_shared = review.config.find_global("lua-load") != nullptr;
   const bool has_lua = has_shared || review.config.find_global("lua-load-per-thread") != nullptr;
+  if (has_lua && review.calls_hold) return;  // It has the script under another name.
   std::string lines =
       (has_lua && !has_shared ? "lua-load-per-thread " : "lua-load ") + config_word(review.sidecar.hold_script);
   // It must come before every script, and changes what others do. With those, HAProxy warns already.

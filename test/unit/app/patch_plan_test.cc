@@ -228,6 +228,21 @@ TEST_CASE("the hold for `monitor fail` is for its URL alone, and stands in for n
           "http-request lua.shoal_hold_at_start web", "http-request deny", "~left:"});
 }
 
+TEST_CASE("a hand-over is completed for lines that came after it") {
+  std::string earlier;
+  for (const std::string& line : haproxy::split_list(patched(inputs_for(plain)), '\n')) {
+    if (line.find("Shoal-Cookie") == std::string::npos) earlier.append(line) += '\n';
+  }
+  expect(earlier + "  cookie S insert\n  http-response add-header A b\n  redirect scheme https if !{ ssl_fc }\n",
+         {"set-header Cookie %[", "backend web\n", "del-header Shoal-Cookie if", "set-header Shoal-Cookie",
+          "http-response allow", "add-header A b", "!{ ssl_fc } !{ var(txn.shoal_backend)", "~left:"});
+}
+
+TEST_CASE("a hold script under another name is not loaded again") {
+  expect(global + "  lua-load /wait.lua\n" + defaults + "backend old\n  http-request lua.shoal_hold\nbackend web\n",
+         {"backend web", "lua.shoal_hold if", "~hold.lua"});
+}
+
 TEST_CASE("a fix that has no effect is left to a person") {
   const std::string allows =
       "defaults open\n  mode http\n  retry-on 503\n  http-request allow if LOCALHOST\nbackend other\n  server a a:1\n";
