@@ -186,7 +186,7 @@ void Core::verify(Instant now, TaskRecord& record, const Candidate& task) {
 bool Core::is_servable(const TaskRecord& record) const {
   if (objection(record, options_.policy) != Objection::kNone) return false;
   return std::any_of(proxies_.begin(), proxies_.end(),
-                     [&](const HaproxyInstance& proxy) { return proxy.may_take(record); });
+                     [&](const HaproxyInstance& proxy) { return proxy.status().may_take(record); });
 }
 
 bool Core::is_in_any_table(const TaskRecord& record) const {

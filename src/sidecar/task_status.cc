@@ -71,7 +71,7 @@ void explain_status(const Shared& shared, std::span<const HaproxyInstance> proxi
   }
   for (std::size_t i = 0; i < proxies.size() && standing.reason_text.empty(); ++i) {
     if (!proxies[i].session().is_up()) continue;
-    proxies[i].explain(record, standing);
+    proxies[i].status().explain(record, standing);
   }
 }
 
@@ -102,7 +102,7 @@ announce::Standing task_status(const Shared& shared, std::span<const HaproxyInst
   // A sidecar that has never been connected to any cannot know what a stopping one still does.
   result.out = result.drained = result.proxies_up > 0 || std::all_of(proxies.begin(), proxies.end(), was_up);
   for (const HaproxyInstance& proxy : proxies)
-    proxy.add_to_status(result, record, is_ours ? name.view() : std::string_view(), is_current);
+    proxy.status().add_to_status(result, record, is_ours ? name.view() : std::string_view(), is_current);
   if (!is_current) {
     if (generation.start_id < record.announcement->generation.start_id || record.is_present()) {
       because(result, Reason::kFix, "another instance of this node is active; give each its own node.name");

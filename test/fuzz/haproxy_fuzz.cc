@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "haproxy/advice/config_advice.h"
+#include "haproxy/runtime/prompts.h"
 #include "haproxy/runtime/runtime_codec.h"
 #include "haproxy/runtime/runtime_session.h"
 #include "input.h"

@@ -186,7 +186,7 @@ bool has_request_counts(const sidecar::Core& core, Instant now) {
 std::string_view doubt_about_list(const sidecar::Core& core, Instant now) {
   bool is_any_read = false;
   for (std::size_t i = 0; i < core.proxies(); ++i) {
-    const sidecar::Visibility visibility = core.instance(i).visibility();
+    const sidecar::Visibility visibility = core.instance(i).status().visibility();
     is_any_read = is_any_read || visibility == sidecar::Visibility::kRead;
     // One that is not running has no servers.
     const bool is_unseen = visibility != sidecar::Visibility::kRead && visibility != sidecar::Visibility::kGone;

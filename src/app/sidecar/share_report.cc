@@ -55,9 +55,9 @@ class ShareReport {
     for (std::size_t i = 0; i < core_.proxies(); ++i) {
       const sidecar::HaproxyInstance& proxy = core_.instance(i);
       const std::string at = "HAProxy at " + std::string(options.sockets[i].view());
-      if (proxy.visibility() != sidecar::Visibility::kRead) {
+      if (proxy.status().visibility() != sidecar::Visibility::kRead) {
         // One that is not running gets the weights when it starts, and one without a socket from its file.
-        const bool is_in_doubt = proxy.visibility() != sidecar::Visibility::kGone;
+        const bool is_in_doubt = proxy.status().visibility() != sidecar::Visibility::kGone;
         if (is_in_doubt && (proxy.session().was_up() || !options.reads_only)) out_.waits_for = at + " does not answer";
         continue;
       }

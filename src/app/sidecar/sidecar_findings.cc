@@ -95,7 +95,7 @@ void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& hapr
                   "shoal's user can write to it",
                   true)
           .logged = admin::Blocker::Logged::kStartAndEnd;
-    } else if (const announce::ReasonText fault = core.instance(i).configured_fault(); !fault.empty()) {
+    } else if (const announce::ReasonText fault = core.instance(i).status().configured_fault(); !fault.empty()) {
       add_blocker(out, admin::kCauseBackend, socket, fault.view(), "tasks for this backend are refused", "", true);
     }
   }

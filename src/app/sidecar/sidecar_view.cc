@@ -44,7 +44,7 @@ SidecarView::ProxyFacts SidecarView::proxy_facts(Instant now) const {
     proxy.down_text = session.down_text();
     if (core_->compared_at(i) != kNever) proxy.compared = now - core_->compared_at(i);
     if (session.nobody_since() != kNever) proxy.nobody_for = now - session.nobody_since();
-    proxy.pool_fault = core_->instance(i).configured_fault();
+    proxy.pool_fault = core_->instance(i).status().configured_fault();
     out.push_back(proxy);
   }
   return out;

@@ -1,7 +1,6 @@
-// The part of runtime_codec.h that reads the prompts between answers, a worker's and the master's.
-#include <algorithm>
+#include "haproxy/runtime/prompts.h"
 
-#include "haproxy/runtime/runtime_codec.h"
+#include <algorithm>
 
 namespace shoal::haproxy {
 namespace {

@@ -18,6 +18,7 @@
 
 #include "base/containers.h"
 #include "base/time.h"
+#include "haproxy/runtime/prompts.h"
 #include "haproxy/runtime/runtime_codec.h"
 
 namespace shoal::haproxy {

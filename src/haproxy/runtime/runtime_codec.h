@@ -3,10 +3,7 @@
 // Everything that reaches the socket is made here from checked parts, because the socket obeys at admin level: a space
 // in a name would add a parameter, a newline or `;` a command. Names are whitelisted and never escaped, addresses are
 // printed from parsed bytes, numbers from integers, options from ServerOptions. `encode` cannot be given anything else.
-//
-// Framing (the only one that holds on all versions): interactive mode (`prompt`), one command a line, and the end of
-// each answer is "\n> ". On the master's socket it is "\nmaster> ", or "\nmaster[ReloadFailed]> " after a reload that
-// failed, and "@1 " in front of a command sends it to the current worker. Answers were captured from HAProxy 2.6.12.
+// Answers were captured from HAProxy 2.6.12; prompts.h tells them apart.
 #pragma once
 
 #include <array>
@@ -29,29 +26,6 @@ inline constexpr std::string_view kShowInfoLine = "show info\n";
 inline constexpr std::string_view kShowLevelLine = "show cli level\n";
 inline constexpr std::string_view kExperimentalLine = "experimental-mode on\n";
 inline constexpr std::string_view kWorkerSessionLine = "@@1\n";  // On the master's socket, see Traits.
-
-/// Where one answer ends and the next begins.
-struct Framing {
-  bool is_master = false;
-
-  struct End {
-    std::size_t size = 0;  // The answer's, from the beginning of the text.
-    std::size_t next = 0;  // Where the next one begins.
-  };
-  /// The first end at or after `from`. Nothing while it is not complete; then `resume_at` is where to go on looking
-  /// when more has come.
-  [[nodiscard]] std::optional<End> find(std::string_view text, std::size_t from) const;
-  [[nodiscard]] std::size_t resume_at(std::string_view text, std::size_t from) const;
-};
-
-/// What came after `prompt` on a new connection.
-enum class Greeting : std::uint8_t { kIncomplete, kWorker, kMaster };
-[[nodiscard]] Greeting parse_greeting(std::string_view text);
-
-/// The master speaks again on a connection that was a session with its worker: that one has ended.
-[[nodiscard]] bool ends_with_master_prompt(std::string_view text);
-/// The master's answer to a line for a worker that it does not have any more.
-[[nodiscard]] bool is_no_such_worker(std::string_view reply);
 
 /// `show cli level`. Unknown on a version that does not know the question: then nothing follows from it.
 enum class Level : std::uint8_t { kUnknown, kUser, kOperator, kAdmin };

@@ -27,6 +27,7 @@
 #include "base/histogram.h"
 #include "base/rng.h"
 #include "base/time.h"
+#include "haproxy/runtime/prompts.h"
 #include "haproxy/runtime/retired_process.h"
 #include "haproxy/runtime/runtime_codec.h"
 #include "haproxy/versions.h"

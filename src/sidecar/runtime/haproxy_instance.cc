@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "sidecar/table/explain.h"
 #include "sidecar/table/slow_start.h"
 
 namespace shoal::sidecar {
@@ -85,7 +84,7 @@ void HaproxyInstance::on_task_changed(Instant now, const TaskRecord& task, bool 
   if (old_row != ServerTable::kNone) old_.take_over(row, old_row);
   if (task.is_present() && registry_.claim_of(task).was_proven_since({})) {
     shared_.startup.on_claim(now, server.observed().present && server.decision().goal != Goal::kInRotation);
-    if (now < shared_.startup.claims_end_at && (!has_read_ || rotation_.gaps().has_unclaimed()))
+    if (now < shared_.startup.claims_end_at && (!has_read() || rotation_.gaps().has_unclaimed()))
       schedule_.plan_all_at(shared_.startup.claims_end_at);
   }
   table_.claim(row, record);
@@ -105,11 +104,10 @@ void HaproxyInstance::recheck(Instant now) {
 
 void HaproxyInstance::advance(Instant now, Outbox& out) {
   Reporter report = reporter(out);
-  const bool is_gone = visibility() == Visibility::kGone;
-  if (std::exchange(was_gone_, is_gone) != is_gone) report.all_statuses_changed();
+  status_.on_time_passed(report);
   requests_.on_info(session_.info());
-  rotation_.set_seen(has_read_);
-  if (!has_read_ && schedule_.is_due(now) && now >= next_unseen_pass_at_) decide_unseen(now, report);
+  rotation_.set_seen(has_read());
+  if (!has_read() && schedule_.is_due(now) && now >= next_unseen_pass_at_) decide_unseen(now, report);
   if (session_.can_begin() && now >= batch_not_before()) send_batch(now, out, report);
   old_.poll(now, session_);
 }
@@ -128,15 +126,15 @@ void HaproxyInstance::decide_unseen(Instant now, Reporter& report) {
 }
 
 Instant HaproxyInstance::batch_not_before() const {
-  return has_read_ ? std::max(next_batch_at_, saved_.refill_at()) : next_batch_at_;
+  return has_read() ? std::max(next_batch_at_, saved_.refill_at()) : next_batch_at_;
 }
 
 Instant HaproxyInstance::next_deadline() const {
   const Instant pass_at = std::max(next_unseen_pass_at_, schedule_.has_work() ? Instant{} : schedule_.next_deadline());
-  const Instant next = earlier(session_.next_deadline(), has_read_ ? kNever : pass_at);
+  const Instant next = earlier(session_.next_deadline(), has_read() ? kNever : pass_at);
   if (!session_.can_begin()) return next;
   Instant batch_at = batch_not_before();
-  if (has_read_ && !schedule_.has_work() && !shutdowns_.is_wanted()) {
+  if (has_read() && !schedule_.has_work() && !shutdowns_.is_wanted()) {
     batch_at =
         std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
                                      requests_.next_deadline(), queues_.next_deadline(), variables_.next_deadline()}));
@@ -154,11 +152,10 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
     switch (event.kind) {
       case Kind::kUp: on_up(now, event, report); break;
       case Kind::kDown:
-        has_read_ = false;
+        status_.on_session_changed(report);
         saved_.on_down(now);
         crashes_.lost(now, event.unanswered ? batch_.last_sent() : 0);
         report.log(EventKind::kHaproxyDown, event.text);
-        report.all_statuses_changed();
         break;
       case Kind::kRetired:
         crashes_.replaced_on_purpose();
@@ -177,7 +174,7 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
       case Kind::kBatchDone:
         crashes_.answered(batch_.last_sent());
         // A table that cannot be read (a socket below operator level) is not asked for in a tight loop.
-        next_batch_at_ = now + (has_read_ ? options_.batch_gap : options_.refusal_backoff_min);
+        next_batch_at_ = now + (has_read() ? options_.batch_gap : options_.refusal_backoff_min);
         break;
     }
   }
@@ -185,7 +182,7 @@ void HaproxyInstance::handle_session_events(Instant now, Outbox& out) {
 }
 
 void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Reporter& report) {
-  has_read_ = false;
+  status_.on_session_changed(report);
   next_read_at_ = next_batch_at_ = now;
   report.log(event.replaced ? EventKind::kHaproxyReplaced : EventKind::kHaproxyUp, event.text);
   const std::string_view fault = session_.traits().fault;
@@ -201,7 +198,6 @@ void HaproxyInstance::on_up(Instant now, const haproxy::SessionEvent& event, Rep
   saved_.on_up(now, event.replaced);
   variables_.on_up(event.replaced);
   event.replaced ? on_replaced(now, report) : crashes_.still_there();
-  report.all_statuses_changed();
 }
 
 /// The new process knows nothing of the old one's servers, and the old one may have crashed.
@@ -264,7 +260,7 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
 void HaproxyInstance::on_table(Instant now, std::string_view reply, Reporter& report) {
   const TableReader::Result result = reader_.read_table(now, reply, report);
   if (result == TableReader::Result::kMalformed) return;  // The next batch asks again.
-  if (!std::exchange(has_read_, true)) report.all_statuses_changed();
+  status_.on_table_read(report);
   read_at_ = now;
   backends_.report_configured_fault(report);
   schedule_.plan_all();
@@ -308,11 +304,11 @@ void HaproxyInstance::on_stat_row(Instant now, const haproxy::SessionEvent& even
 void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   batch_.clear();
   backends_.options().begin_batch();
-  const bool has_steps = has_read_ && schedule_.is_due(now) && plan_steps(now, report);
-  const bool reads_table = !has_read_ || now >= next_read_at_;
+  const bool has_steps = has_read() && schedule_.is_due(now) && plan_steps(now, report);
+  const bool reads_table = !has_read() || now >= next_read_at_;
   if (reads_table) backends_.query_names();
-  if (!has_read_) backends_.query_configuration();
-  if (!has_read_ && !options_.dry_run) variables_.query();
+  if (!has_read()) backends_.query_configuration();
+  if (!has_read() && !options_.dry_run) variables_.query();
   // After a crash only the whole table counts.
   if (has_steps && !reads_table && !crashes_.is_careful() && batch_.can_query_rows()) {
     batch_.query_rows();
@@ -320,13 +316,13 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
     batch_.query_table();
     next_read_at_ = now + options_.reconcile_interval;  // If the batch breaks off, the next session reads at once.
   }
-  if (reads_table && has_read_) query_details(now);
+  if (reads_table && has_read()) query_details(now);
   const bool polls_all = reads_table || now >= drains_.next_deadline();
   const bool has_polls = (has_steps || polls_all) && drains_.add_polls(now, polls_all, batch_);
   requests_.set_alert(now, rotation_.succession().is_alert(now));
-  const bool has_counts = has_read_ && requests_.add_queries(now, reads_table, backends_, session_);
-  const bool has_shutdowns = has_read_ && shutdowns_.add_commands(session_);
-  if (has_read_) {
+  const bool has_counts = has_read() && requests_.add_queries(now, reads_table, backends_, session_);
+  const bool has_shutdowns = has_read() && shutdowns_.add_commands(session_);
+  if (has_read()) {
     queues_.add_polls(now, session_);
     variables_.renew_lease(now);
     saved_.restore_health(session_);

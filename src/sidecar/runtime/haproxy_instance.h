@@ -6,13 +6,13 @@
 #include <cstdint>
 #include <string_view>
 
-#include "announce/messages.h"
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/rotation/adoption.h"
 #include "sidecar/rotation/rotation.h"
 #include "sidecar/runtime/batch.h"
 #include "sidecar/runtime/drain_poller.h"
 #include "sidecar/runtime/health_checks.h"
+#include "sidecar/runtime/instance_status.h"
 #include "sidecar/runtime/old_processes.h"
 #include "sidecar/runtime/process_variables.h"
 #include "sidecar/runtime/queue_drains.h"
@@ -28,7 +28,6 @@
 #include "sidecar/table/crashes.h"
 #include "sidecar/table/outbox.h"
 #include "sidecar/table/plan_schedule.h"
-#include "sidecar/table/server_status.h"
 #include "sidecar/table/server_table.h"
 
 namespace shoal::sidecar {
@@ -57,7 +56,7 @@ class HaproxyInstance final {
   void recheck(Instant now);
   /// The whole table is read at most so long after the last time.
   void read_table_within(Duration gap) {
-    if (has_read_ && session_.can_begin()) next_read_at_ = earlier(next_read_at_, read_at_ + gap);
+    if (has_read() && session_.can_begin()) next_read_at_ = earlier(next_read_at_, read_at_ + gap);
   }
   /// Ends the requests of the task's server so that HAProxy retries them. False if this HAProxy would not.
   bool shut_down_sessions(const TaskRecord& task) {
@@ -72,7 +71,7 @@ class HaproxyInstance final {
   [[nodiscard]] const ShareProgress& shares() const { return rotation_.shares(); }
   [[nodiscard]] std::span<const Stranger> strangers() const { return adoption_.strangers(); }
   [[nodiscard]] const TableReader& reader() const { return reader_; }
-  [[nodiscard]] Visibility visibility() const;
+  [[nodiscard]] const InstanceStatus& status() const { return status_; }
   [[nodiscard]] const haproxy::RuntimeSession& session() const { return session_; }
   [[nodiscard]] const ServerTable& table() const { return table_; }
   [[nodiscard]] const HealthChecks& checks() const { return checks_; }
@@ -81,20 +80,10 @@ class HaproxyInstance final {
   [[nodiscard]] const Ejector& ejector() const { return rotation_.ejector(); }
   [[nodiscard]] const BackendCatalog& backends() const { return backends_; }
   [[nodiscard]] const ProxyCounts& counts() const { return counts_; }
-  /// The table has been read since the session came up.
-  [[nodiscard]] bool has_read() const { return has_read_; }
+  [[nodiscard]] bool has_read() const { return status_.has_read(); }
   /// When the whole table was last read; kNever = not yet.
   [[nodiscard]] Instant compared_at() const { return read_at_; }
-  /// The task's server; null if the table has none.
-  [[nodiscard]] const Server* find(const TaskRecord& task) const;
-  /// False only if it is certain that this HAProxy will not take the task's server.
-  [[nodiscard]] bool may_take(const TaskRecord& task) const;
-  /// Why it takes no task into a backend that the settings name; empty = nothing is known to be wrong.
-  [[nodiscard]] announce::ReasonText configured_fault() const;
-  /// Adds what this HAProxy has of the server `name`, which is of the task's present start or of another.
-  void add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name, bool is_current) const;
-  /// Sets the first reason here that keeps the task's server from its goal. REQUIRES: the session is up.
-  void explain(const TaskRecord& task, announce::Standing& status) const;
+  [[nodiscard]] const Server* find(const TaskRecord& task) const { return status_.find(task); }
 
  private:
   [[nodiscard]] Reporter reporter(Outbox& out) { return {number_, shared_.registry, shared_.changes, out}; }
@@ -147,19 +136,18 @@ class HaproxyInstance final {
   RingPositions positions_;
   TableReader reader_;
   QueueDrains queues_{shared_.goal_inputs(), table_, backends_, reader_, schedule_};
+  InstanceStatus status_{shared_, number_, session_, table_, backends_, slots_, adoption_, old_, queues_};
   ProcessVariables variables_{session_};
   Batch batch_;
   ProxyCounts counts_;
   StepReplies replies_;
 
-  bool has_read_ = false;
   Instant read_at_ = kNever;
   Instant sent_at_{};  // The last batch.
   Instant next_read_at_;
   Instant next_batch_at_;
   Instant next_unseen_pass_at_{};
   // What has been reported already.
-  bool was_gone_ = false;
   bool has_reported_level_ = false;
   std::string_view reported_fault_;
 };

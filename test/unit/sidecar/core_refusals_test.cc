@@ -63,7 +63,7 @@ std::string configured_fault(std::string_view pool, const std::string& server_op
   Harness h(options);
   if (is_there) h.haproxy().add_backend(std::string(pool)) = std::move(backend);
   h.run(1s);
-  const std::string fault(h.core->instance(0).configured_fault().view());
+  const std::string fault(h.core->instance(0).status().configured_fault().view());
   int told = 0;
   for (const Event& event : h.events) told += event.kind == EventKind::kPoolFault && event.text == fault ? 1 : 0;
   CHECK(told == (fault.empty() ? 0 : 1));
@@ -94,7 +94,7 @@ TEST_CASE("A HAProxy that has no backend at all is told of as one") {
   Harness h;
   h.haproxy().remove_backends();
   h.run(1s);
-  CHECK(h.core->instance(0).configured_fault() ==
+  CHECK(h.core->instance(0).status().configured_fault() ==
         "HAProxy has no backend `shoal`; add it to haproxy.cfg or set haproxy.backend to one that exists");
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("A default pool that nobody asked for may be missing") {
   options.registry.default_pool = announce::PoolName("web");
   Harness h(options);
   h.run(1s);
-  CHECK(h.core->instance(0).configured_fault().empty());
+  CHECK(h.core->instance(0).status().configured_fault().empty());
 }
 
 TEST_CASE("A task that its pool can never take does not keep the place of one that serves there") {

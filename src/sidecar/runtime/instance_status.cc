@@ -1,5 +1,7 @@
-// What a HaproxyInstance knows of its HAProxy and of a task's server there.
-#include "sidecar/runtime/haproxy_instance.h"
+#include "sidecar/runtime/instance_status.h"
+
+#include <utility>
+
 #include "sidecar/table/explain.h"
 
 namespace shoal::sidecar {
@@ -10,28 +12,42 @@ constexpr Duration kMasterGoneAfter = 10s;  // 2.6's master does not listen whil
 
 }  // namespace
 
-Visibility HaproxyInstance::visibility() const {
+void InstanceStatus::on_session_changed(Reporter& report) {
+  has_read_ = false;
+  report.all_statuses_changed();
+}
+
+void InstanceStatus::on_table_read(Reporter& report) {
+  if (!std::exchange(has_read_, true)) report.all_statuses_changed();
+}
+
+void InstanceStatus::on_time_passed(Reporter& report) {
+  const bool is_gone = visibility() == Visibility::kGone;
+  if (std::exchange(was_gone_, is_gone) != is_gone) report.all_statuses_changed();
+}
+
+Visibility InstanceStatus::visibility() const {
   if (session_.is_up()) return has_read_ ? Visibility::kRead : Visibility::kConnected;
   const Instant since = session_.nobody_since();
   const Duration gone_after = options_.is_master[number_] ? kMasterGoneAfter : kGoneAfter;
   return since != kNever && shared_.now - since >= gone_after ? Visibility::kGone : Visibility::kSilent;
 }
 
-const Server* HaproxyInstance::find(const TaskRecord& task) const {
+const Server* InstanceStatus::find(const TaskRecord& task) const {
   return table_.find_server(task.announcement->pool, task.server.view());
 }
 
-bool HaproxyInstance::may_take(const TaskRecord& task) const {
+bool InstanceStatus::may_take(const TaskRecord& task) const {
   const std::string_view backend = task.announcement->pool;
   return backends_.may_exist(backend) && (!has_read_ || options_.reads_only || slots_.may_take_servers(backend));
 }
 
-announce::ReasonText HaproxyInstance::configured_fault() const {
+announce::ReasonText InstanceStatus::configured_fault() const {
   return visibility() == Visibility::kRead ? backends_.configured_fault() : announce::ReasonText();
 }
 
-void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name,
-                                    bool is_current) const {
+void InstanceStatus::add_to_status(announce::Standing& status, const TaskRecord& task, std::string_view name,
+                                   bool is_current) const {
   const Server* server = name.empty() ? nullptr : table_.find_server(task.announcement->pool, name);
   // An earlier start's backend is not remembered, nor whether it was a backup.
   for (std::uint32_t row = 0; !is_current && server == nullptr && row < table_.size(); ++row) {
@@ -60,7 +76,7 @@ void HaproxyInstance::add_to_status(announce::Standing& status, const TaskRecord
   });
 }
 
-void HaproxyInstance::explain(const TaskRecord& task, announce::Standing& status) const {
+void InstanceStatus::explain(const TaskRecord& task, announce::Standing& status) const {
   const std::string_view socket = options_.sockets[number_];
   if (!has_read_)
     return because(status, announce::Reason::kRetry, "the server list at ", socket, " has not been read yet");
