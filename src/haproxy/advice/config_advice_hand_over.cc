@@ -17,6 +17,9 @@ constexpr const char* kMisroutedAtReloads = "when one reload quickly follows ano
 
 constexpr AdviceText kHandOverHasWeight = {Severity::kError, "`server %1` of the backend %0 has a `weight`",
                                            "ordinary requests loop through the hand-over"};
+constexpr AdviceText kHandOverTakesId = {
+    Severity::kWarning, "`server %1` of the backend %0 has no `id`, and its stick table outlasts reloads",
+    "it gets the id of a `server` line that is deleted, and the requests of that server's clients then fail"};
 constexpr AdviceText kNobodyListens = {
     Severity::kError, "`server %1` of the backend %0 leads to %2, which no `bind` has", kLostAtReloads};
 constexpr AdviceText kOutsideChroot = {
@@ -96,6 +99,8 @@ class HandOverReview {
     const std::string key = socket_key(address, chroot_ == nullptr ? "" : chroot_->word(1));
     is_certain_ = true;
     if (server.weight > 0) report(kHandOverHasWeight, backend, server, {name}).append(*server.line, "weight 0");
+    if (!server.words.has("id") && sticks_across_reloads(review_.config, section))
+      report(kHandOverTakesId, backend, server, {name}).append(*server.line, kHandOverId);
     check_inherited(backend, server);
     check_socks(backend, server);
     auto found = listeners_.find(key);

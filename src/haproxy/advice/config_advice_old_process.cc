@@ -249,8 +249,9 @@ class OldProcessReview {
     backend.is_http ? write_http_rules(fix, backend) : skip_content_rules(fix, section);
     fix.write(section, concat({"use-server ", name, " if ",
                                backend.is_http ? kGoesToNext : "{ stopping } { be_conn_free eq 0 }"}));
-    fix.write(section, concat({"server ", name, " ", socket.server, " send-proxy-v2 weight 0 non-stick maxconn 1000",
-                               undo_defaults(backend.default_server)}));
+    fix.write(section,
+              concat({"server ", name, " ", socket.server, " ", kHandOverId,
+                      " send-proxy-v2 weight 0 non-stick maxconn 1000", undo_defaults(backend.default_server)}));
     if (backend.is_http) write_steering_variable(review_, fix);
     if (backend.is_http && shared_ != nullptr) return;
     fix.add_section_above(*first_proxy_, frontend_for(backend, socket));

@@ -17,6 +17,9 @@ inline constexpr std::string_view kIsStale =
     "{ stopping } !{ date(0,ms),sub(proc.shoal_serve_until) lt 0 } || { stopping } { be_conn_free eq 0 }";
 inline constexpr std::string_view kGoesToNext = "{ var(txn.shoal_next) -m found }";
 inline constexpr std::string_view kCameFromOld = "{ var(txn.shoal_backend) -m found }";
+/// Of the hand-over's server. A stick table falls back on the id of a server whose line is gone, so it must be one that
+/// no other has had: HAProxy counts from 1, and shoal gives no server a multiple of 2^20 (server_id.h).
+inline constexpr std::string_view kHandOverId = "id 1048576";
 
 /// Whether a new process holds requests until the sidecar releases them, whatever servers it has.
 [[nodiscard]] bool starts_held(const ConfigReview& review);

@@ -1,4 +1,5 @@
 """`shoal doctor --diff` with the real `patch` and `haproxy -c`. SHOAL_TEST_DIFFS: how many files are made up."""
+import contextlib
 import http.client
 import os
 import pathlib
@@ -6,7 +7,7 @@ import random
 import re
 import subprocess
 
-from rig import POOL, ROOT, SEED, check, test, wait_until
+from rig import POOL, ROOT, SEED, check, free_port, test, wait_until
 from rig.cli.doctor import apply_diff, diff, doctor, of
 from rig.clients import Load
 from rig.haproxy import made_up
@@ -32,6 +33,33 @@ frontend www
 
 backend web
     balance static-rr
+"""
+STICKY = """global
+    httpclient.ssl.verify none
+    stats socket {socket} mode 600 level admin
+    localpeer here
+
+peers all
+    peer here 127.0.0.1:{peer}
+
+defaults
+    mode http
+    timeout connect 5s
+    timeout client 30s
+    timeout server 30s
+
+frontend old-worker
+    bind 127.0.0.1:{worker}
+    http-request return status 200 hdr x-worker old
+
+frontend www
+    bind 127.0.0.1:{port}
+    default_backend web
+
+backend web
+    stick-table type ip size 1k peers all
+    stick on src
+    server old 127.0.0.1:{worker}
 """
 
 
@@ -172,3 +200,30 @@ def test_the_diff_keeps_a_fallback_for_an_empty_backend_in_a_replaced_process(sc
     wait_until(lambda: "type=sint" in haproxy.tell("get var proc.shoal_serve_until"), 20, "the lease", every=0.1)
     haproxy.reload()
     check(status() == 418, "the old process takes the empty backend for a full one")
+
+
+@test(seconds=60)
+def test_the_diff_lets_the_clients_of_a_deleted_server_line_move_to_a_task(scene):
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[1])
+    config = pathlib.Path(haproxy.config)
+    config.write_text(STICKY.format(socket=haproxy.socket, port=haproxy.http_port, peer=free_port(), worker=free_port()))
+    apply_diff(scene.dir, "--backend", POOL, haproxy.config)
+    sidecar = scene.sidecar(haproxy.start())
+
+    def worker():
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=20)) as client:
+            client.request("GET", "/")
+            response = client.getresponse()
+            return response.getheader("x-worker", response.status)
+
+    check(worker() == "old", "the `server` line does not answer")
+    scene.task(sidecar, "new")
+    haproxy.wait_in_rotation("new")
+    # A process passes its tables on only after it has given up waiting for those of others.
+    wait_until(lambda: int(re.search(r"flags=(\w+)", haproxy.tell("show peers"))[1], 16) & 3 == 3, 30, "the peers",
+               every=0.2)
+    config.write_text(re.sub(r" +server old .*\n", "", config.read_text()))
+    haproxy.reload()
+    wait_until(lambda: "key=127.0.0.1" in haproxy.tell(f"show table {POOL}"), 20, "the old process's stick table")
+    answer = worker()
+    check(answer == "new", f"a client of the deleted line got {answer}")
