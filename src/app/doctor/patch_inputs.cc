@@ -273,7 +273,7 @@ class InputFinder {
     for (const haproxy::CandidateBackend& candidate : candidates) {
       if (takes_all || candidate.is_prepared || !candidate.has_servers) chosen.insert(candidate.name);
     }
-    if (chosen.size() > std::max<std::size_t>(named, 1)) {
+    if (chosen.size() > named && candidates.size() > 1) {
       notes_.push_back("tasks are taken to fill " + listed({chosen.begin(), chosen.end()}) +
                        "; choose otherwise with --backend");
     }

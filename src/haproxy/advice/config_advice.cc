@@ -48,12 +48,44 @@ bool prepares_for_a_server(const ConfigLine& line) {
           is_one_of(line.word(1), "set-header add-header del-header set-path replace-path set-uri replace-uri"));
 }
 
+/// It says how to choose, check or wait for servers.
+bool is_about_servers(const ConfigLine& line) {
+  return is_one_of(line.word(0), "balance default-server cookie http-check tcp-check stick") ||
+         line.starts_with("option httpchk") || line.mentions("lua.shoal_hold");
+}
+
 bool answers_all_requests(const ConfigSection& section) {
   for (const ConfigLine& line : section.lines) {
     if (line.starts_with("http-request allow") || line.starts_with("tcp-request content accept")) return false;
     if (ends_all_requests(line)) return true;
   }
   return false;
+}
+
+/// The backends that only lend their stick table: a rule names that, and no frontend names them.
+std::set<std::string_view> table_holders(const Configuration& config) {
+  std::set<std::string_view> tables, routes;
+  for (const ConfigSection& section : config.sections()) {
+    if (section.is_frontend()) routes.insert(section.name);
+    for (const ConfigLine& line : section.lines) {
+      if (is_one_of(line.word(0), "use_backend default_backend")) routes.insert(line.word(1));
+      if (const std::string_view table = word_after(line, "table"); table != section.name) tables.insert(table);
+    }
+  }
+  std::erase_if(tables, [&](std::string_view name) { return routes.contains(name); });
+  return tables;
+}
+
+/// Such a page often has a `balance` line that means nothing.
+bool is_statistics_page(const ConfigSection& section) {
+  bool has_page = false;
+  bool expects_servers = false;
+  for (const ConfigLine& line : section.lines) {
+    if (line.text() == "stats uri /") return true;
+    has_page |= line.word(0) == "stats" || line.starts_with("http-request use-service");
+    expects_servers |= prepares_for_a_server(line) || (is_about_servers(line) && line.word(0) != "balance");
+  }
+  return has_page && !expects_servers;
 }
 
 CandidateBackend candidate_of(const ReviewedBackend& backend, const std::set<std::string>& binds) {
@@ -64,10 +96,7 @@ CandidateBackend candidate_of(const ReviewedBackend& backend, const std::set<std
     out.is_prepared |= !server.is_foreign();
     has_others |= server.shares_load();
   }
-  for (const ConfigLine& line : backend.section->lines) {
-    out.is_prepared |= is_one_of(line.word(0), "balance default-server cookie http-check tcp-check stick") ||
-                       line.starts_with("option httpchk") || line.mentions("lua.shoal_hold");
-  }
+  for (const ConfigLine& line : backend.section->lines) out.is_prepared |= is_about_servers(line);
   out.is_prepared &= !has_others;
   return out;
 }
@@ -82,11 +111,14 @@ std::vector<CandidateBackend> candidate_backends(const Configuration& config, co
   for (const ConfigSection& section : config.sections()) {
     for (const ConfigLine* bind : config.find_all(section, "bind")) binds.insert(socket_key(bind->word(1)));
   }
+  const std::set<std::string_view> holders = table_holders(config);
   std::vector<CandidateBackend> out;
   for (const ReviewedBackend& backend : review.backends) {
     const ConfigSection& section = *backend.section;
     if (config.find(section, "disabled") != nullptr || is_one_of(review.value(section, "mode"), "log spop")) continue;
-    if (backend.servers.empty() && answers_all_requests(section)) continue;
+    const bool needs_none =
+        answers_all_requests(section) || is_statistics_page(section) || holders.contains(section.name);
+    if (backend.servers.empty() && needs_none) continue;
     CandidateBackend candidate = candidate_of(backend, binds);
     const ConfigLine* const page = config.find(section, "errorfile 503");
     const bool may_answer_itself = !review.forwards_requests(backend) || (page != nullptr && section.has(*page));
