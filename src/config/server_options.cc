@@ -28,7 +28,7 @@ struct Option {
   std::string_view choices = {};  // "a|b"
 };
 
-constexpr std::int64_t kCountMax = 1'000'000;
+constexpr std::int64_t kCountMax = INT32_MAX;  // HAProxy's own limit.
 constexpr std::int64_t kTimeMaxMs = 24 * 3'600'000;
 
 // Keywords whose value is more than any word.

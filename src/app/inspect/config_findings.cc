@@ -78,6 +78,10 @@ haproxy::SidecarUse use_of(const haproxy::Configuration& config, const admin::Si
   use.writes_file = setup.writes_file;
   use.reloads_for_changes = setup.reloads_for_changes;
   use.adopt = setup.adopt;
+  use.objection_to = [](std::string_view option) {
+    std::string clean;
+    return config::check_server_options(option, clean);
+  };
   for (const admin::BackendSetup& row : setup.backends) {
     use.backends.push_back({row.name, row.server_options, row.uses_slots, row.tasks, row.weight_min, row.weight_max,
                             row.options_are_built_in, row.has_restarted_task});

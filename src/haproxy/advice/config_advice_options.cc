@@ -17,6 +17,8 @@ constexpr AdviceText kLacksWords = {Severity::kWarning, "shoal's servers in the 
                                     kBehavesOtherwise};
 constexpr AdviceText kCannotHave = {Severity::kWarning, "shoal's servers in the backend %0 cannot have %1 of %2",
                                     kBehavesOtherwise};
+constexpr AdviceText kRefusedValue = {Severity::kWarning, "shoal's servers in the backend %0 cannot have `%1`",
+                                      kBehavesOtherwise, "correct that line: %2"};
 constexpr AdviceText kUnlikeStaticServers = {
     Severity::kWarning, "every `server` line of the backend %0 has %1, and shoal's servers do not", kConnectsOtherwise};
 constexpr AdviceText kServersDiffer = {
@@ -53,6 +55,7 @@ constexpr std::string_view kTlsKeywords =
     "verify verifyhost ca-file crl-file crt sni alpn npn ciphers ciphersuites ssl-min-ver ssl-max-ver ktls renegotiate "
     "no-renegotiate no-sni-auto no-check-sni-auto";
 constexpr std::string_view kCheckPaceKeywords = "inter fastinter downinter rise fall";
+constexpr std::string_view kObserveKeywords = "observe error-limit on-error";
 constexpr std::string_view kTimeKeywords = "inter fastinter downinter slowstart pool-purge-delay";
 // Each server has its own, or other findings are about them.
 constexpr std::string_view kOwnKeywords = "weight id guid cookie disabled enabled on-marked-down";
@@ -188,12 +191,25 @@ class OptionsReview {
         continue;
       if (word.keyword == "init-state" && (review_.sidecar.check_first || runs_application_check)) continue;
       MissingWords& missing = kind_of(word);
+      if (&missing == &lacking_ && reports_bad_value(word)) continue;
       add_keyword(missing.keywords, word.keyword);
       missing.is_vital |= other == nullptr &&
                           (is_one_of(word.keyword, kProtocolKeywords) || is_one_of(word.keyword, kOtherVitalKeywords) ||
                            (runs_application_check && is_one_of(word.keyword, kVitalCheckKeywords)));
       if (&missing != &unusable_) advised_.set(word);
     }
+  }
+
+  /// With it the settings would be refused, and the servers would get none of the other options either.
+  bool reports_bad_value(const ServerWord& word) {
+    const std::string objection = suits_added_servers(word) ? review_.sidecar.objection_to(word.text()) : "";
+    if (!objection.empty()) review_.report(kRefusedValue, section_, source_line(), {word.text(), objection});
+    return !objection.empty();
+  }
+
+  /// Where the wanted options stand.
+  [[nodiscard]] const ConfigLine& source_line() const {
+    return follows_statics_ ? *statics_.first : *review_.config.find(section_, "default-server");
   }
 
   MissingWords& kind_of(const ServerWord& word) {
@@ -217,8 +233,8 @@ class OptionsReview {
   Fix report(AdviceText text, const MissingWords& missing) {
     if (missing.is_vital) text = {Severity::kError, text.seen, kConnectsOtherwise};
     if (follows_statics_)
-      return review_.report(text, section_, *statics_.first, {missing.keywords, "its `server` lines"});
-    return review_.report(text, section_, *review_.config.find(section_, "default-server"),
+      return review_.report(text, section_, source_line(), {missing.keywords, "its `server` lines"});
+    return review_.report(text, section_, source_line(),
                           {missing.keywords, review_.sidecar.writes_file
                                                  ? "`default-server` until a reload reads them from the written file"
                                                  : "`default-server`"});
@@ -234,6 +250,13 @@ class OptionsReview {
     return out;
   }
 
+  /// One of shoal's own options for a check that is turned off.
+  [[nodiscard]] bool is_idle_built_in(const ServerWord& word) const {
+    const bool is_for_check = is_one_of(word.keyword, kCheckPaceKeywords) || is_one_of(word.keyword, kObserveKeywords);
+    return is_for_check && advised_.has("no-check") && backend_.use->options_are_built_in &&
+           !statics_.shared.has(word.keyword) && !backend_.default_server.has(word.keyword);
+  }
+
   void give_options(Fix fix) const {
     if (const std::string more = advised_beyond(own_); !is_added_ && backend_.in_file != nullptr && !more.empty()) {
       fix.append(*backend_.in_file->line, std::string_view(more).substr(1));
@@ -241,7 +264,7 @@ class OptionsReview {
     }
     ServerWords options;
     for (const ServerWord& word : advised_.all()) {
-      if (suits_added_servers(word)) options.set(word);
+      if (suits_added_servers(word) && !is_idle_built_in(word)) options.set(word);
     }
     fix.set(section_.name, "server_options", options.text());
     if (options.has("port") && !own_.has("port"))

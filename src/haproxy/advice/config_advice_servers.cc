@@ -160,7 +160,7 @@ void review_checks(ConfigReview& review, const ReviewedBackend& backend) {
   if (is_added && check->word(1) == "external-check") return;  // It needs slots first.
   const auto is_unchecked = [](const ServerLine& server) { return server.shares_load() && !server.words.has("check"); };
   if (!own.has("check")) {
-    if (!own.has("track"))
+    if (!own.has("track") && !own.has("no-check"))  // With that, it is meant.
       review.report(kCheckNotRun, section, *check, {keyword, backend.uses_slots ? "the slots" : "server_options"});
   } else if (backend.use->replaces_servers &&
              std::any_of(backend.servers.begin(), backend.servers.end(), is_unchecked)) {

@@ -137,6 +137,25 @@ TEST_CASE("the pace of a check that never ran is not copied, and a last backup l
   expect(plain + "  server sorry a:1 backup\n", {"date(5000,ms)", "~left:"});
 }
 
+TEST_CASE("a value that the settings refuse costs no other option") {
+  expect(plain + "  server a a:1 ssl verify none maxconn 2000000\n", {"ssl verify none maxconn 2000000\"", "~left:"});
+  expect(plain + "  server a a:1 ssl verify none maxconn 1k\n",
+         {"ssl verify none\"", "left: ", "cannot have `maxconn 1k`"});
+}
+
+TEST_CASE("a check that is turned off stays off, and is no finding") {
+  expect(plain + "  option httpchk\n  server a a:1 no-check\n",
+         {"server_options", "no-check\"", "~observe", "~inter ", "~left:"});
+}
+
+TEST_CASE("the hand-over's server has an id that no stick table remembers") {
+  const std::string sticks = "  stick-table type ip size 1k peers all\n  stick on src\n";
+  std::string earlier = patched(inputs_for(plain));
+  earlier.erase(earlier.find(" id 1048576"), 11);
+  expect(earlier, {"~id 1048576"});
+  expect(earlier + sticks, {"no-ssl id 1048576\n", "~left:"});
+}
+
 TEST_CASE("a check's port is copied only if it is not the server's own") {
   expect(plain + "  server a a:81 check port 81\n  server b b:82 check port 82\n", {"~server_options", "~left:"});
   expect(plain + "  server a a:81 check port 81\n", {"~server_options"});
@@ -210,6 +229,14 @@ TEST_CASE("a backend without servers waits for tasks, unless it answers by itsel
   CHECK(waits("  balance random\n  http-request allow if LOCALHOST\n  http-request deny\n"));
   CHECK(!waits("  errorfile 503 /page\n"));
   CHECK(!waits("  balance random\n  http-request deny\n"));
+  CHECK(!waits("  balance random\n  stats uri /stats\n"));
+  CHECK(!waits("  option httpchk\n  stats uri /\n"));
+  CHECK(waits("  option httpchk\n  stats uri /stats\n"));
+  const std::string table = "  balance random\n  stick-table type ip size 1k\n  stick on src\n";
+  const std::string borrower = "frontend www\n  http-request track-sc0 src table web\n";
+  CHECK(waits(table));
+  CHECK(!waits(table + borrower));
+  CHECK(waits(table + borrower + "  default_backend web\n"));
 }
 
 TEST_CASE("a template is patched at its marker, and nothing comes between that and the written servers") {
@@ -251,7 +278,7 @@ TEST_CASE("a fix that has no effect is left to a person") {
   overridden.targets[0].is_hidden_from_sidecar = true;
   overridden.variables = {"SHOAL_HAPROXY_VERIFY=connect"};
   expect(overridden, {"maxconn 5\"", "~verify =", "left: the backend web selects"});
-  expect(plain + "  default-server maxconn 9999999\nbackend db.example\n  default-server maxconn 5\n",
+  expect(plain + "  default-server maxconn 1k\nbackend db.example\n  default-server maxconn 5\n",
          {"maxconn 5\"", "left: shoal's servers in the backend web"});
 }
 
