@@ -8,7 +8,7 @@ from rig.chaos.history import (AWAY, BLIND, BROKEN, CLOSED, CUT_OFF, ETCD_TROUBL
 from rig.chaos.limits import (ABORTED, AT_ONCE, CHECK_FAILS, CHECK_PASSES, CONNECT_TIMEOUT, DECLARED_FAILED, DRAIN,
                               EJECTION, ETCD_AWAY, ETCD_TIMEOUT, FULL_SYNC, KEEP_ALIVE, KEY_GRACE, LEASE, POLL,
                               RECONNECT, RETRIES, SERVER_TIMEOUT, SILENCE, STALE_LEADER, STALLED, SUSPENDED, TAKE_OVER,
-                              TO_EJECT, TO_EJECT_AMONG_FAILING, TO_STANDBY, TOLERATED, Limit)
+                              TO_EJECT, TO_EJECT_AMONG_FAILING, TO_STANDBY, TOLERATED, UNTOLD, Limit)
 
 FULL_QUEUE = 50  # Requests. A worker's listen queue holds 100 connections, also those of checks and the other proxy.
 
@@ -352,9 +352,17 @@ def cut_by_a_stop(route, request):
             yield Limit.GIVEN_UP
         elif any(pause.start < start - SILENCE - SLACK for pause in route.pauses(BLIND, request.sent - SLACK, start)):
             yield Limit.UNKNOWN_SIDECAR
+        elif any(outlasts_drain(route, request, stop, at) for stop in route.faults(("stop",), request.sent, at, task)):
+            yield Limit.OUTLASTS_DRAIN
         else:
             yield first(renewed_in_rotation(route, request, fault, at)
                         for fault in route.faults(("renew",), request.sent, at, task))
+
+
+def outlasts_drain(route, request, stop, at):
+    """The task has waited for as long as it may, for a request that a HAProxy without a sidecar sent it late."""
+    return (route.ledger.uses_etcd and at - stop.start >= DRAIN and request.sent < route.after(stop.start, UNTOLD) and
+            route.paused(AWAY, request.sent, request.sent))
 
 
 def renewed_in_rotation(route, request, fault, at):

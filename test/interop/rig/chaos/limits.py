@@ -27,6 +27,7 @@ TO_STANDBY = 3     # Then it may fall back on standby servers.
 RECONNECT = 5      # After a cut: the longest back-off, and an attempt that began before its end.
 FULL_SYNC = 30     # Gossip repeats what a member has missed.
 DRAIN = 20
+UNTOLD = 15        # With etcd, a HAProxy that is not told of a stop sends requests until its check has failed.
 # Of the shipped haproxy.cfg.
 CONNECT_TIMEOUT, KEEP_ALIVE, SERVER_TIMEOUT, RETRIES = 1, 10, 30, 3
 
@@ -67,6 +68,7 @@ class Limit(enum.Enum):
 
     GIVEN_UP = SILENT, "HAProxy retries idempotent ones; others get 502"
     RENEWED_IN_ROTATION = "workers.md#restart-and-renewal", "or reaches no sidecar, stays in rotation"
+    OUTLASTS_DRAIN = DRAINS, "can thus send requests for 15 s, and long ones outlast the drain"
     UNKNOWN_SIDECAR = DRAINS, "A task cannot wait for a sidecar that failed before the task started"
 
     NOT_REPEATABLE = NEEDS, "a POST or PATCH gets 502 or 504"
