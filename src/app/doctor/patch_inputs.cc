@@ -271,7 +271,8 @@ class InputFinder {
     const bool takes_all = named == 0 && std::none_of(candidates.begin(), candidates.end(),
                                                       [](const auto& one) { return one.is_prepared; });
     for (const haproxy::CandidateBackend& candidate : candidates) {
-      if (takes_all || candidate.is_prepared || !candidate.has_servers) chosen.insert(candidate.name);
+      if ((takes_all && candidate.gets_requests) || candidate.is_prepared || !candidate.has_servers)
+        chosen.insert(candidate.name);
     }
     if (chosen.size() > named && candidates.size() > 1) {
       notes_.push_back("tasks are taken to fill " + listed({chosen.begin(), chosen.end()}) +

@@ -62,19 +62,35 @@ bool answers_all_requests(const ConfigSection& section) {
   return false;
 }
 
-/// The backends that only lend their stick table: a rule names that, and no frontend names them.
-std::set<std::string_view> table_holders(const Configuration& config) {
-  std::set<std::string_view> tables, routes;
-  for (const ConfigSection& section : config.sections()) {
-    if (section.is_frontend()) routes.insert(section.name);
-    for (const ConfigLine& line : section.lines) {
-      if (is_one_of(line.word(0), "use_backend default_backend")) routes.insert(line.word(1));
-      if (const std::string_view table = word_after(line, "table"); table != section.name) tables.insert(table);
+/// What the other sections want of each backend.
+class BackendReferences {
+ public:
+  explicit BackendReferences(const Configuration& config) {
+    for (const ConfigSection& section : config.sections()) {
+      if (section.is_frontend()) routes_.insert(section.name);
+      for (const ConfigLine& line : section.lines) {
+        if (is_one_of(line.word(0), "use_backend default_backend")) routes_.insert(line.word(1));
+        if (line.word(0) == "use_backend")
+          computes_names_ |= line.word(1).find_first_of("%$") != std::string_view::npos;
+        if (const std::string_view table = word_after(line, "table"); table != section.name) tables_.insert(table);
+      }
     }
   }
-  std::erase_if(tables, [&](std::string_view name) { return routes.contains(name); });
-  return tables;
-}
+
+  /// A rule names its stick table, and no frontend names the backend.
+  [[nodiscard]] bool only_lends_table(std::string_view name) const {
+    return tables_.contains(name) && !routes_.contains(name);
+  }
+  /// As with one whose checks other rules read. A file without routes may have them elsewhere.
+  [[nodiscard]] bool gets_no_requests(std::string_view name) const {
+    return !computes_names_ && !routes_.empty() && !routes_.contains(name);
+  }
+
+ private:
+  std::set<std::string_view> routes_;
+  std::set<std::string_view> tables_;
+  bool computes_names_ = false;
+};
 
 /// Such a page often has a `balance` line that means nothing.
 bool is_statistics_page(const ConfigSection& section) {
@@ -111,15 +127,16 @@ std::vector<CandidateBackend> candidate_backends(const Configuration& config, co
   for (const ConfigSection& section : config.sections()) {
     for (const ConfigLine* bind : config.find_all(section, "bind")) binds.insert(socket_key(bind->word(1)));
   }
-  const std::set<std::string_view> holders = table_holders(config);
+  const BackendReferences references(config);
   std::vector<CandidateBackend> out;
   for (const ReviewedBackend& backend : review.backends) {
     const ConfigSection& section = *backend.section;
     if (config.find(section, "disabled") != nullptr || is_one_of(review.value(section, "mode"), "log spop")) continue;
     const bool needs_none =
-        answers_all_requests(section) || is_statistics_page(section) || holders.contains(section.name);
+        answers_all_requests(section) || is_statistics_page(section) || references.only_lends_table(section.name);
     if (backend.servers.empty() && needs_none) continue;
     CandidateBackend candidate = candidate_of(backend, binds);
+    candidate.gets_requests = !references.gets_no_requests(section.name);
     const ConfigLine* const page = config.find(section, "errorfile 503");
     const bool may_answer_itself = !review.forwards_requests(backend) || (page != nullptr && section.has(*page));
     const bool waits =

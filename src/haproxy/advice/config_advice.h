@@ -73,6 +73,7 @@ struct CandidateBackend {
   std::string name;
   bool has_servers = false;  // Static ones, on the network.
   bool is_prepared = false;  // It has none, but slots, a hold, or lines that say how to choose or check them.
+  bool gets_requests = true;
 };
 [[nodiscard]] std::vector<CandidateBackend> candidate_backends(const Configuration& config, const SidecarUse& sidecar);
 

@@ -14,7 +14,8 @@ namespace {
 constexpr const char* kEmptyAfterReload =
     "for a few milliseconds after each start and reload HAProxy has no servers there, and requests fail";
 constexpr const char* kClientsStray = "right after a reload a client can reach another server than its own";
-constexpr const char* kHeldWithoutSidecar = "while no sidecar runs, requests then wait in the first 5 s after a reload";
+constexpr const char* kHeldWithoutSidecar =
+    "while no sidecar runs, requests to every backend with a hold then wait in the first 5 s after a reload";
 constexpr AdviceText kNoHold = {
     Severity::kError, "the backend %0 has no hold, the rule that makes requests wait for a server", kEmptyAfterReload};
 constexpr AdviceText kNoHoldUntilWritten = {

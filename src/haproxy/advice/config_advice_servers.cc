@@ -53,6 +53,9 @@ constexpr AdviceText kWeightOfTemplate = {Severity::kWarning, "the template's ma
 constexpr AdviceText kNamesServer = {Severity::kWarning, "`%1` names the server %2, which shoal %3",
                                      "the line stops working, or applies to another worker, when tasks come and go",
                                      "give those tasks a backend of their own, and use `use_backend` or `nbsrv`"};
+constexpr AdviceText kNamesReplacedServer = {
+    Severity::kWarning, "`%1` names the server %2, which shoal is to replace", kNamesServer.matters,
+    "delete it together with that `server` line; to choose among tasks, give them several backends"};
 constexpr AdviceText kComputesServerName = {Severity::kWarning,
                                             "`use-server` in the backend %0 computes a server's name",
                                             "shoal's servers get a new name at each start of their task",
@@ -274,11 +277,8 @@ void review_reference(ConfigReview& review, const ConfigSection& section, const 
   const ServerLine::Kind kind = review.kind_of(reference.substr(slash + 1));
   const bool is_replaced = backend->use->replaces_servers;
   if ((kind == ServerLine::Kind::kStatic && !is_replaced) || reference.find('%') != std::string_view::npos) return;
-  review.report(kNamesServer, section, line,
-                {keyword, reference,
-                 kind == ServerLine::Kind::kAdopted  ? "takes over (haproxy.adopt)"
-                 : kind == ServerLine::Kind::kStatic ? "is to replace"
-                                                     : "manages"});
+  review.report(kind == ServerLine::Kind::kStatic ? kNamesReplacedServer : kNamesServer, section, line,
+                {keyword, reference, kind == ServerLine::Kind::kAdopted ? "takes over (haproxy.adopt)" : "manages"});
 }
 
 void review_references(ConfigReview& review, const ConfigSection& section, const ConfigLine& line) {

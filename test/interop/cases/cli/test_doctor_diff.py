@@ -141,6 +141,15 @@ def test_the_diff_of_a_file_alone_writes_nothing_and_brings_what_it_needs(scene)
 
 
 @test(seconds=60)
+def test_the_diff_is_for_the_backends_that_get_requests_and_names_them(scene):
+    path = plain_file(scene, "    server a 10.0.0.1:80\nbackend votes\n    server v 10.0.0.2:80 check\n"
+                             "listen page\n    bind :8404\n    balance roundrobin\n    stats uri /stats\n")
+    check(b"tasks are taken to fill web;" in apply_diff(path.parent, "haproxy.cfg").stderr, "it names other backends")
+    web, _, others = path.read_text().partition("backend web\n")[2].partition("backend votes")
+    check("shoal_hold" in web and "shoal" not in others and "weight" not in others, f"patched: {web}{others}")
+
+
+@test(seconds=60)
 def test_the_diff_is_withheld_where_it_would_be_of_no_use(scene):
     def refusal(*words):
         said = diff(scene.dir, *words)
@@ -206,7 +215,8 @@ def test_the_diff_keeps_a_fallback_for_an_empty_backend_in_a_replaced_process(sc
 def test_the_diff_lets_the_clients_of_a_deleted_server_line_move_to_a_task(scene):
     haproxy = ReloadedHAProxy(scene, BY_MASTER[1])
     config = pathlib.Path(haproxy.config)
-    config.write_text(STICKY.format(socket=haproxy.socket, port=haproxy.http_port, peer=free_port(), worker=free_port()))
+    ports = {"port": haproxy.http_port, "peer": free_port(), "worker": free_port()}
+    config.write_text(STICKY.format(socket=haproxy.socket, **ports))
     apply_diff(scene.dir, "--backend", POOL, haproxy.config)
     sidecar = scene.sidecar(haproxy.start())
 
