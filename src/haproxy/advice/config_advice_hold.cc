@@ -90,8 +90,9 @@ class SectionHolds {
     for (const CountingRule& rule : counting_rules(review_, section_, lines_)) {
       // The sidecar ends a hold when it has restored all backends, so that any one stands for a computed name.
       const ReviewedBackend* const backend = rule.count.backend != nullptr ? rule.count.backend : first_empty;
-      if (backend != nullptr && backend->is_empty_at_start) check_at_start(rule, backend->section->name);
-      if (rule.count.fetch == "nbsrv") check_at_stop(rule);
+      const bool is_empty_at_start = backend != nullptr && backend->is_empty_at_start;
+      if (is_empty_at_start) check_at_start(rule, backend->section->name);
+      if (rule.count.fetch == "nbsrv") check_at_stop(rule, is_empty_at_start);
     }
     return std::move(holds_);
   }
@@ -171,8 +172,9 @@ class SectionHolds {
 
   /// By a line of the file, and not by one that a fix is yet to write.
   [[nodiscard]] bool is_held(const CountingRule& rule) const {
-    const auto hold = holds_before(rule).find(rule.count.backend->section->name);
-    return hold != holds_before(rule).end() && hold->second.line != nullptr;
+    const Holds& holds = holds_before(rule);
+    const auto hold = rule.count.backend == nullptr ? holds.begin() : holds.find(rule.count.backend->section->name);
+    return hold != holds.end() && hold->second.line != nullptr;
   }
 
   /// And before `line` runs. `action` begins with a space.
@@ -183,45 +185,36 @@ class SectionHolds {
     stage == stage_of(line) ? fix.write_above(owner, line, rule) : fix.write_last(owner, rule);
   }
 
-  void check_at_stop(const CountingRule& rule) {
+  void check_at_stop(const CountingRule& rule, bool may_be_unrestored) {
     const ConfigLine& line = *lines_[rule.index];
     const ServerCount& count = rule.count;
     const bool is_faulty = counts_no_servers_while_stopping(review_.sidecar.version);
-    const bool may_be_unrestored = count.backend != nullptr && count.backend->is_empty_at_start;
     const bool is_blind = is_faulty && keeps_idle_clients_;
     const bool waits = may_be_unrestored && is_held(rule) && review_.config.find_global(kSteeringLine) != nullptr;
     if (stage_of(line) == Stage::kConnection || !(is_blind || waits)) return;
     if (line.mentions("stopping") || count.line->mentions("stopping")) return;
-    if (count.backend == nullptr) {
-      if (!section_.is_frontend()) return;
-      review_.report(kCountsNoneAtStop, section_, line, {rule_name(line), review_.sidecar.version})
-          .write_instead(section_, review_.config.find(section_, "option idle-close-on-response"),
-                         "no option idle-close-on-response")
-          .note(
-              "a reload then closes idle connections at once, and a request that is just arriving can still go wrong: "
-              "update HAProxy");
-      keeps_idle_clients_ = false;
-      return;
-    }
-    // be_conn_free still sees the servers. The variable is 0 until the process stops.
-    const std::string& backend = count.backend->section->name;
-    std::string variable = "txn.shoal_stopping_";
+    // The variable is 0 until the process stops.
+    const std::string backend = count.backend == nullptr ? "" : count.backend->section->name;
+    std::string variable = backend.empty() ? "txn.shoal_stopping" : "txn.shoal_stopping_";
     for (const char c : backend) variable += is_in_variable_name(c) ? c : '.';
     Fix fix = review_.report(is_blind ? kCountsNoneAtStop : kCountsUnrestored, section_, line,
                              {rule_name(line), review_.sidecar.version});
     const ConfigSection& owner = review_.owner_of(line, section_);
-    const std::string raise = concat({" set-var(", variable, ") int(1000) if { stopping } "});
+    const std::string raise = concat({" set-var(", variable, ") int(1000) if { stopping }"});
     fix.write(owner, concat({"tcp-request content set-var(", variable, ") int(0)"}));
-    if (is_faulty) write_after_hold(fix, line, concat({raise, "!{ be_conn_free(", backend, ") eq 0 }"}));
+    // be_conn_free still sees the servers, but it takes no computed name.
+    if (is_faulty)
+      write_after_hold(fix, line, backend.empty() ? raise : concat({raise, " !{ be_conn_free(", backend, ") eq 0 }"}));
     // The first process is never marked as restored, but it gets a lease: there an empty backend is truly empty.
-    if (may_be_unrestored) {
+    if (may_be_unrestored && !(is_faulty && backend.empty())) {
       write_after_hold(fix, line,
-                       raise + "{ var(proc.shoal_hold_until) -m int ge 0 } !{ var(proc.shoal_serve_until) -m found }");
+                       raise + " { var(proc.shoal_hold_until) -m int ge 0 } !{ var(proc.shoal_serve_until) -m found }");
     }
     const std::string corrected = concat({count.text, ",add(", variable, ")"});
     const std::vector<std::string>& words = count.line->words;
     const bool is_bare = count.text == count.fetch && std::find(words.begin(), words.end(), count.text) != words.end();
     is_bare ? fix.replace(*count.line, count.text, 0, corrected) : fix.replace_text(*count.line, count.text, corrected);
+    if (is_faulty && backend.empty()) fix.note("in a stopping process every backend then counts as having servers");
   }
 
   ConfigReview& review_;
@@ -229,7 +222,7 @@ class SectionHolds {
   const std::vector<const ConfigLine*> lines_;
   const bool is_http_;
   bool has_delay_;
-  bool keeps_idle_clients_;
+  const bool keeps_idle_clients_;
   Holds holds_;
   Holds monitor_holds_;                                         // Those too, and the ones for `monitor-uri` alone.
   std::map<std::string_view, std::string_view> counting_acls_;  // Each with its backend.

@@ -15,7 +15,10 @@ std::string_view counted_backend(std::string_view word, std::size_t at, std::str
   if (at > 0 && word[at - 1] == ',') {
     const std::size_t begin = word.rfind('[', at) + 1;
     const std::string_view input = word.substr(begin, at - begin);
-    if (input.size() < 6 || !input.starts_with("str(") || input.find(')') != input.size() - 2) return {};
+    if (input.size() < 6 || !input.starts_with("str(") || input.find(')') != input.size() - 2) {
+      text = word.substr(at - 1, end - at + 1);  // With its comma, which tells it from the fetch.
+      return {};
+    }
     text = word.substr(begin, end - begin);
     return input.substr(4, input.size() - 6);
   }

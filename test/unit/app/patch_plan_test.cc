@@ -193,6 +193,15 @@ TEST_CASE("a process that is replaced before it has servers chooses no backup an
   }
 }
 
+TEST_CASE("a count of a backend whose name is computed is corrected too") {
+  const std::string text = global + defaults + frontend +
+                           "  use_backend %[var(req.pin)] if { var(req.pin),nbsrv gt 0 } { nbsrv(other) gt 0 }\n"
+                           "backend other\n  server a a:1\nbackend web\n";
+  const std::string rule = "{ var(req.pin),nbsrv,add(txn.shoal_stopping) gt 0 } { nbsrv(other) gt 0 }";
+  expect(inputs_for(text, "", "2.6.12"), {"int(1000) if { stopping }\n", rule, "~no option", "~left:"});
+  expect(text, {"int(1000) if { stopping } { var(proc.shoal_hold_until)", rule, "~left:"});
+}
+
 TEST_CASE("a pause is a hold also if a named ACL counts the servers") {
   expect(plain + "  acl empty nbsrv eq 0\n  http-request pause 1s if empty\n", {"~lua", "~left:"});
   expect(plain + "  acl slow path /login\n  http-request pause 1s if slow\n", {"lua.shoal_hold"});

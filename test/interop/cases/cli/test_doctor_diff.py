@@ -237,3 +237,20 @@ def test_the_diff_lets_the_clients_of_a_deleted_server_line_move_to_a_task(scene
     wait_until(lambda: "key=127.0.0.1" in haproxy.tell(f"show table {POOL}"), 20, "the old process's stick table")
     answer = worker()
     check(answer == "new", f"a client of the deleted line got {answer}")
+
+
+@test(seconds=60)
+def test_the_diff_keeps_a_computed_backend_for_the_clients_of_a_replaced_process(scene):
+    haproxy = ReloadedHAProxy(scene, BY_MASTER[1])
+    text = PLAIN.format(socket=haproxy.socket, port=haproxy.http_port)
+    pathlib.Path(haproxy.config).write_text(text.replace("str(web),nbsrv", "req.hdr(x-backend),nbsrv"))
+    apply_diff(scene.dir, haproxy.config)
+    scene.task(scene.sidecar(haproxy.start()), "a")
+    haproxy.wait_in_rotation("a")
+    client = http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=20)
+    client.connect()
+    wait_until(lambda: int(haproxy.info()["CurrConns"]) > 0, 10, "HAProxy to accept the client")
+    haproxy.reload()
+    client.request("GET", "/", headers={"x-backend": POOL})
+    response = client.getresponse()
+    check(response.getheader("x-worker") == "a", f"the old process answers {response.status}")
