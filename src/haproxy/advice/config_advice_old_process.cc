@@ -38,6 +38,12 @@ constexpr AdviceText kRepeatsAddress = {
 constexpr AdviceText kRulesRunTwice = {Severity::kWarning,
                                        "rules of the backend %0 run again for a request that is handed over",
                                        "it can be rewritten twice, or redirected because the next process sees no TLS"};
+constexpr std::string_view kFrontendHead =
+    "# Receives the requests that a replaced HAProxy hands over. Never add a bind that clients can reach.\n"
+    "frontend shoal-next";
+constexpr std::string_view kReadsBackend =
+    "http-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend)\n"
+    "http-request del-header Shoal-Backend\n";
 constexpr std::string_view kRestoresCookies =
     "http-request set-header Cookie %[req.fhdr(Shoal-Cookie)] if { req.fhdr(Shoal-Cookie) -m found }\n"
     "http-request del-header Shoal-Cookie\n";
@@ -277,16 +283,8 @@ class OldProcessReview {
     }
     std::string options;
     for (const std::string_view option : needs_.options) options.append(option) += '\n';
-    return concat(
-        {"# Receives the requests that a replaced HAProxy hands over. Never add a bind that clients can "
-         "reach.\nfrontend shoal-next",
-         common,
-         "mode http\n"
-         "option idle-close-on-response\n",
-         options,
-         "http-request set-var(txn.shoal_backend) req.hdr(Shoal-Backend)\n"
-         "http-request del-header Shoal-Backend\n",
-         kRestoresCookies, "use_backend %[var(txn.shoal_backend)]"});
+    return concat({kFrontendHead, common, "mode http\noption idle-close-on-response\n", options, kReadsBackend,
+                   kRestoresCookies, "use_backend %[var(txn.shoal_backend)]"});
   }
 
   /// Below the hold, and above the operator's rules.
