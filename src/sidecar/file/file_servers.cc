@@ -24,6 +24,8 @@ bool awaits_task(Instant now, const Core& core, const FileServer* line) {
 
 std::optional<FileServer> line_of(Instant now, const Core& core, const Server& server, const FileServer* present) {
   const Decision& decision = server.decision();
+  // Its row is newer than the last planning pass, as are all when a new sidecar has just read the table.
+  if (decision == Decision{}) return present != nullptr ? std::optional(*present) : std::nullopt;
   const Observed& last = server.last_known();
   const TaskRecord* const task = task_of(server, core.registry());
   const Endpoint address =

@@ -248,6 +248,22 @@ TEST_CASE("A disabled line of an earlier sidecar stays until all tasks have had 
   CHECK(p.after(70s) == std::set{2, 3});
 }
 
+TEST_CASE("A new sidecar would write the same lines at every moment of its start") {
+  for (const Mode mode : {Mode::kRuntime, Mode::kReload}) {
+    Proxy p(mode);
+    p.put(1);
+    p.put(2);
+    REQUIRE(p.after(5s) == std::set{1, 2});
+    const std::vector<haproxy::FileServer> lines = p.file.servers;
+    p.h.start_sidecar();
+    for (int moment = 0; moment < 100; ++moment) {
+      p.h.run(500us);
+      REQUIRE(file_servers(p.h.now, *p.h.core, lines) == lines);
+    }
+    CHECK(p.h.core->has_read_a_table());
+  }
+}
+
 TEST_CASE("Of several HAProxies, one in which the server stays is enough for the file") {
   Harness h(Harness::default_options(2));
   WrittenFile file(h);
