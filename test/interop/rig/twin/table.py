@@ -105,7 +105,8 @@ class Example:
 
     def starts_unchecked(self, way):
         """The finding of the row `httpchk`, which every row with such a check gets."""
-        return way == RELOAD and self.verify == "check" and "init-state" not in self.server
+        selects_by_check = self.verify == "check" or "port" in self.server.split()
+        return way == RELOAD and selects_by_check and "init-state" not in self.server
 
     def is_by_hand(self, way):
         return way in self.by_hand or way in STARTS_UP and self.starts_unchecked(way)
