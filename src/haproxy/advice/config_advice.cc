@@ -50,8 +50,9 @@ bool prepares_for_a_server(const ConfigLine& line) {
 
 /// It says how to choose, check or wait for servers.
 bool is_about_servers(const ConfigLine& line) {
+  const bool is_own_hold = line.mentions("lua.shoal_hold") && !line.mentions("lua.shoal_hold_at_start");
   return is_one_of(line.word(0), "balance default-server cookie http-check tcp-check stick") ||
-         line.starts_with("option httpchk") || line.mentions("lua.shoal_hold");
+         line.starts_with("option httpchk") || is_own_hold;
 }
 
 bool answers_all_requests(const ConfigSection& section) {
@@ -70,7 +71,8 @@ class BackendReferences {
       if (section.is_frontend()) routes_.insert(section.name);
       for (const ConfigLine& line : section.lines) {
         if (is_one_of(line.word(0), "use_backend default_backend")) routes_.insert(line.word(1));
-        if (line.word(0) == "use_backend")
+        if (line.word(0) == "use_backend" && !line.mentions("txn.shoal_backend"))  // The hand-over adds no route.
+
           computes_names_ |= line.word(1).find_first_of("%$") != std::string_view::npos;
         if (const std::string_view table = word_after(line, "table"); table != section.name) tables_.insert(table);
       }
@@ -106,7 +108,7 @@ bool is_statistics_page(const ConfigSection& section) {
 
 CandidateBackend candidate_of(const ReviewedBackend& backend, const std::set<std::string>& binds) {
   CandidateBackend out{backend.section->name};
-  bool has_others = false;
+  bool has_others = backend.has_only_backups();
   for (const ServerLine& server : backend.servers) {
     out.has_servers |= leads_to_a_worker(server, binds);
     out.is_prepared |= !server.is_foreign();

@@ -241,15 +241,11 @@ std::string_view persistence_of(const ConfigReview& review, const ReviewedBacken
   return {};
 }
 
-bool is_static_backup(const ServerLine& server) {
-  return server.is_foreign() && server.weight > 0 && server.words.has("backup") && !server.words.has("disabled");
-}
-
 /// A static server that would take the requests of shoal's until they are restored, or null.
 const ServerLine* find_stand_in(const ConfigReview& review, const ReviewedBackend& backend) {
   const bool has_bound_clients = !backend.is_empty_at_start && !persistence_of(review, backend).empty();
   for (const ServerLine& server : backend.servers) {
-    if (backend.is_empty_at_start && is_static_backup(server)) return &server;
+    if (backend.is_empty_at_start && server.is_static_backup()) return &server;
     if (has_bound_clients && server.kind == ServerLine::Kind::kStatic && server.shares_load()) return &server;
   }
   return nullptr;
@@ -302,10 +298,11 @@ void review_backend_hold(ConfigReview& review, const ReviewedBackend& backend, c
   const bool is_complete = !holds.empty() && std::none_of(holds.begin(), holds.end(), ends_early);
   if (const ServerLine* const stand_in = find_stand_in(review, backend)) {
     const std::string_view name = stand_in->line->word(1);
-    // One that has outlasted the active lines is meant to stay.
+    // A page that has outlasted the active lines is meant to stay.
     const bool has_active = std::any_of(backend.servers.begin(), backend.servers.end(),
                                         [](const ServerLine& one) { return one.shares_load(); });
-    if (backend.use->replaces_servers && has_active) review.report(kBackupIsReplaced, section, *stand_in->line, {name});
+    if (backend.use->replaces_servers && (has_active || backend.has_only_backups()))
+      review.report(kBackupIsReplaced, section, *stand_in->line, {name});
     if (is_complete && starts_held(review)) return;
     Fix fix = review.report(backend.is_empty_at_start ? kBackupAnswers : kStaticServerRebinds, section, *stand_in->line,
                             {name, persistence});

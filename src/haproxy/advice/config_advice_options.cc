@@ -99,8 +99,9 @@ bool repeats_own_address(const ServerLine& server, const ServerWord& word) {
 struct StaticWords {
   explicit StaticWords(const ReviewedBackend& backend) {
     std::vector<const ServerLine*> servers;
+    const bool takes_backups = backend.use->replaces_servers && backend.has_only_backups();
     for (const ServerLine& server : backend.servers) {
-      if (server.shares_load()) servers.push_back(&server);
+      if (takes_backups ? server.is_static_backup() : server.shares_load()) servers.push_back(&server);
     }
     if (servers.empty()) return;
     first = servers.front()->line;
@@ -108,6 +109,7 @@ struct StaticWords {
     ServerWords any;
     for (const ServerLine* server : servers) {
       for (const ServerWord& word : server->words.all()) {
+        if (word.keyword == "backup") continue;  // That is for each task to say.
         if (!repeats_own_address(*server, word) && any.find_setting(word.keyword) == nullptr) any.set(word);
       }
     }

@@ -94,6 +94,22 @@ bool ServerLine::shares_load() const {
   return is_foreign() && weight > 0 && !words.has("backup") && !words.has("disabled");
 }
 
+bool ServerLine::is_static_backup() const {
+  return is_foreign() && weight > 0 && words.has("backup") && !words.has("disabled");
+}
+
+bool ReviewedBackend::has_only_backups() const {
+  std::uint64_t count = 0;
+  bool has_check = false;
+  for (const ServerLine& server : servers) {
+    if (server.shares_load()) return false;
+    if (!server.is_static_backup()) continue;
+    count += server.count;
+    has_check |= server.words.has("check");
+  }
+  return count > 1 || has_check;
+}
+
 void ConfigReview::read_backends() {
   for (const ConfigSection& section : config.sections()) {
     if (first_section_ == nullptr && section.kind != SectionKind::kOther) first_section_ = &section;

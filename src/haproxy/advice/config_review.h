@@ -41,6 +41,8 @@ struct ServerLine {
   [[nodiscard]] bool is_foreign() const { return kind == Kind::kStatic || kind == Kind::kAdopted; }
   /// Not shoal's, and gets a share of the requests.
   [[nodiscard]] bool shares_load() const;
+  /// Not shoal's, and gets requests when no other server can.
+  [[nodiscard]] bool is_static_backup() const;
 };
 
 /// A `backend` or `listen` section.
@@ -57,6 +59,9 @@ struct ReviewedBackend {
   // The frontends that name it; a `listen` with a `bind` is among its own.
   std::vector<const ConfigSection*> frontends;
   const ConfigSection* hand_over_frontend = nullptr;
+
+  /// Its workers are all `backup` servers. A single one without a check is rather a page for an empty backend.
+  [[nodiscard]] bool has_only_backups() const;
 };
 
 class ConfigReview {

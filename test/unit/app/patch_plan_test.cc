@@ -137,6 +137,29 @@ TEST_CASE("the pace of a check that never ran is not copied, and a last backup l
   expect(plain + "  server sorry a:1 backup\n", {"date(5000,ms)", "~left:"});
 }
 
+TEST_CASE("tasks get the options of a backend whose servers are all backups, but not those of a last page") {
+  const std::string backup = " ssl verify none check port 81 backup\n";
+  expect(plain + "  server a a:1" + backup + "  server b b:1" + backup,
+         {"ssl verify none", " port 81\"", "is a `backup`"});
+  expect(plain + "  server sorry a:1 ssl verify none backup\n", {"~server_options"});
+}
+
+TEST_CASE("a patch does not change which backends seem to be meant for tasks") {
+  const auto guesses = [](const PatchInputs& inputs) {
+    std::string out;
+    for (const auto& one : haproxy::candidate_backends(inputs.configuration_of(inputs.targets[0]), {}))
+      out.append(one.name).append(one.is_prepared ? " prepared" : "").append(one.gets_requests ? "\n" : " unused\n");
+    return out;
+  };
+  const PatchInputs inputs =
+      inputs_for(plain +
+                 "  server a a:1\nbackend spare\n  server a a:1\n"
+                 "listen db.example\n  bind :1\n  balance random\n  server a a:1 check backup\n"
+                 "listen health\n  bind :2\n  monitor-uri /\n  monitor fail if { nbsrv(web) lt 1 }\n");
+  CHECK(guesses(inputs) == "web\nspare unused\ndb.example\n");
+  CHECK(guesses(plan_patch(inputs).value().result) == guesses(inputs));
+}
+
 TEST_CASE("a value that the settings refuse costs no other option") {
   expect(plain + "  server a a:1 ssl verify none maxconn 2000000\n", {"ssl verify none maxconn 2000000\"", "~left:"});
   expect(plain + "  server a a:1 ssl verify none maxconn 1k\n",
