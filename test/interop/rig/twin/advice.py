@@ -44,7 +44,8 @@ class Advice:
         said = done.stdout + done.stderr
         check(done.returncode == 0, f"HAProxy refuses the file: {said}")
         said = re.sub(r"\d+", "", said)
-        return collections.Counter(re.findall(r"\[WARNING\](?!.* Server \S+ is (?:UP|DOWN)).*", said))
+        of_state_file = r"Server \S+ is (?:UP|DOWN)|server-state partially applied"
+        return collections.Counter(re.findall(rf"\[WARNING\](?!.* (?:{of_state_file})).*", said))
 
     def _apply(self, diff):
         pair, warnings, before = self.pair, self._warnings(), self._config.read_bytes()

@@ -62,7 +62,8 @@ class Events:
         elif event == "reload":
             if side is pair.shoal and not pair.example.reloads_at_once:
                 serving = [name for name, state in self.expected.items() if state == SERVING]
-                eventually(lambda: pair.is_file_current(serving), self.patience)
+                draining = [name for name, state in self.expected.items() if state == DRAINING]
+                eventually(lambda: pair.is_file_current(serving, draining), self.patience)
             side.reload()
         elif event == "wait":  # So many seconds, for a timer of HAProxy's.
             time.sleep(int(name) if side is pair.shoal else 0)

@@ -98,8 +98,9 @@ def traffic(side, is_fresh):
     users.pop(None, None)
     found = described(answers)
     is_even = side.example.spread == "even"
+    is_for_all = is_fresh or "pool-conn-name" not in side.example.server
     reuse = {"of connections": is_fresh and any(len(numbers) > 1 for numbers in users.values()),
-             "by another client": is_even and any(len(set(numbers)) > 1 for numbers in users.values()),
+             "by another client": is_even and is_for_all and any(len(set(numbers)) > 1 for numbers in users.values()),
              "of a client's worker": is_even and len({answer.outcome for answer in answers[-ROUNDS:]}) == 1}
     if {"http=1", "tickets=True"} <= found["connection"]:  # Without a ticket it would depend on the worker's cache.
         reuse["of TLS sessions"] = any(ask(side, action="close").body.get("resumed") for _ in range(CLIENTS * ROUNDS))

@@ -194,13 +194,16 @@ class Pair:
         return all(self.farm.workers[name].host in hosts or self.way != RELOAD and task.log.find('"event":"refused"')
                    for name, task in self.tasks.items()) and self.has_loaded_file()
 
-    def is_file_current(self, expected):
-        """Whether the written file has these workers in rotation, and no task that has stopped or is withdrawn."""
+    def is_file_current(self, expected, draining=()):
+        """Whether the written file has these workers in rotation, a line for those that drain, and no task that has
+        stopped or is withdrawn."""
         with open(self.shoal.config, encoding="utf-8") as f:
             text = f.read()
         addresses = re.findall(r"(?m)^ *server \S+ (\S+)(?!.* (?:weight 0|disabled)\b) ", text)
         serving = {name for name in TASKS + SECOND_TASK if self.farm.workers[name].address in addresses}
-        return self.way not in WRITTEN or {SECOND_TASK, *expected} <= serving <= set(self.tasks) - self.withdrawn
+        has_draining = all(f" {self.farm.workers[name].address} " in text for name in draining)
+        return self.way not in WRITTEN or (
+            has_draining and {SECOND_TASK, *expected} <= serving <= set(self.tasks) - self.withdrawn)
 
     def has_written_template(self):
         def own_lines(path):

@@ -442,7 +442,7 @@ BACKEND_ROWS = [
     reported("nbsrv_variable", "http-request", **SORRY, frontend=lines(
         "http-request set-var(txn.up) nbsrv(web)", "use_backend sorry if { var(txn.up) -m int lt 1 }")),
     reported("nbsrv_in_the_backend", "http-request", rules="http-request return status 418 if { nbsrv lt 1 }",
-             **{**SORRY, "ways": SHIPPED if VERSION < (2, 7) else ()}),
+             **SORRY),
     reported("forwardfor", "option forwardfor", ways=WAYS, backend="option forwardfor"),
     reported("allow_with_cookie", "http-request, cookie", ways=WAYS, rules="http-request allow if METH_GET",
              backend=COOKIE, sticky="cookie"),
