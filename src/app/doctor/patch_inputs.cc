@@ -26,8 +26,7 @@ struct RunningSidecar {
   admin::SidecarStatus status;
 };
 
-std::vector<RunningSidecar> running_sidecars(const config::Loaded& loaded) {
-  const std::vector<std::string> sockets = control_sockets_here(loaded);
+std::vector<RunningSidecar> sidecars_at(const std::vector<std::string>& sockets) {
   const auto answers = ask_each_for(sockets, admin::Operation::kStatus);
   std::vector<RunningSidecar> out;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
@@ -75,7 +74,7 @@ class InputFinder {
 
   Result<PatchInputs> find() {
     const std::vector<RunningSidecar> sidecars =
-        command_.paths.empty() ? running_sidecars(out_.settings) : std::vector<RunningSidecar>();
+        command_.paths.empty() ? sidecars_at(control_sockets_here(out_.settings)) : std::vector<RunningSidecar>();
     if (sidecars.size() > 1) return Error{EINVAL, "several sidecars run here; choose one with -c or --control-socket"};
     if (!sidecars.empty()) sidecar_ = sidecars.front();
     find_settings();
@@ -86,6 +85,16 @@ class InputFinder {
       if (Result<void> added = add_target(i); !added.ok()) return added.error();
     }
     return std::move(out_);
+  }
+
+  /// Whether the sidecar now sees other HAProxy processes than when `find` began.
+  [[nodiscard]] bool has_missed_a_reload() const {
+    const std::vector<RunningSidecar> now = sidecar_ ? sidecars_at({sidecar_->socket}) : std::vector<RunningSidecar>();
+    const auto is_same = [](const admin::ProxyRow& a, const admin::ProxyRow& b) {
+      return a.pid == b.pid && a.connected == b.connected;
+    };
+    return !now.empty() && !std::equal(now[0].status.proxies.begin(), now[0].status.proxies.end(),
+                                       sidecar_->status.proxies.begin(), sidecar_->status.proxies.end(), is_same);
   }
 
  private:
@@ -311,7 +320,14 @@ class InputFinder {
 
 Result<PatchInputs> gather_patch_inputs(const config::Command& command, const config::Loaded& loaded,
                                         const HaproxyProgram& program, std::vector<std::string>& notes) {
-  return InputFinder(command, loaded, program, notes).find();
+  constexpr int kAttemptsMax = 4;
+  const std::size_t earlier_notes = notes.size();
+  for (int attempt = 1;; ++attempt) {
+    InputFinder finder(command, loaded, program, notes);
+    Result<PatchInputs> inputs = finder.find();
+    if (inputs.ok() || attempt == kAttemptsMax || !finder.has_missed_a_reload()) return inputs;
+    notes.resize(earlier_notes);
+  }
 }
 
 }  // namespace shoal::app
