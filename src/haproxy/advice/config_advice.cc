@@ -25,10 +25,13 @@ bool inherits_too_much(const Configuration& config) {
   return inherited > kInheritedWordsMax;
 }
 
-/// A task can take its place: it is no UNIX socket, and no way into another frontend of this HAProxy.
+/// A task can take its place: it is no UNIX socket, no way into another frontend of this HAProxy, and no address that
+/// stands for the connection's destination.
 bool leads_to_a_worker(const ServerLine& server, const std::set<std::string>& binds) {
-  const std::string key = socket_key(server.line->word(server.line->word(0) == "server" ? 2 : 3));
-  return server.is_foreign() && key.find_first_of("/@") == std::string::npos && !binds.contains(key);
+  const std::string_view address = server.line->word(server.line->word(0) == "server" ? 2 : 3);
+  const std::string key = socket_key(address);
+  return server.is_foreign() && !is_one_of(address, "0.0.0.0 0.0.0.0:0 * *:0") &&
+         key.find_first_of("/@") == std::string::npos && !binds.contains(key);
 }
 
 /// No request gets past this rule to a server of the backend's.
@@ -138,7 +141,8 @@ std::vector<CandidateBackend> candidate_backends(const Configuration& config, co
         answers_all_requests(section) || is_statistics_page(section) || references.only_lends_table(section.name);
     if (backend.servers.empty() && needs_none) continue;
     CandidateBackend candidate = candidate_of(backend, binds);
-    candidate.gets_requests = !references.gets_no_requests(section.name);
+    candidate.gets_requests =
+        !references.gets_no_requests(section.name) && config.find(section, "option spop-check") == nullptr;
     const ConfigLine* const page = config.find(section, "errorfile 503");
     const bool may_answer_itself = !review.forwards_requests(backend) || (page != nullptr && section.has(*page));
     const bool waits =

@@ -167,6 +167,8 @@ class SectionHolds {
     // On a busy HAProxy 2.6 a `tcp-request` hold can last the whole delay, so other requests are spared.
     const std::string url = stage == Stage::kMonitor ? review_.value(section_, "monitor-uri") : "";
     write_hold(review_, fix, review_.owner_of(line, section_), {hold_stage, backend, has_delay_, url});
+    if (!url.empty() && !review_.is_at_least({2, 8}))
+      fix.note("right after a start or reload this HAProxy can keep a request for `monitor-uri` waiting for 6 s");
     add_hold(backend, {{hold_stage, 0}, nullptr}, !url.empty());
   }
 

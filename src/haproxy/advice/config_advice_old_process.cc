@@ -300,16 +300,33 @@ class OldProcessReview {
     return nullptr;
   }
 
-  static void skip_content_rules(Fix& fix, const ConfigSection& section) {
+  void skip_content_rules(Fix& fix, const ConfigSection& section) const {
+    skip_inherited_rules(fix, section, Stage::kContent);
     const ConfigLine* const first = first_own_rule(section, Stage::kContent);
     if (first != nullptr) fix.write_above(section, *first, concat({"tcp-request content accept if ", kCameFromOld}));
   }
 
-  /// `http-request allow` does not skip a `redirect`, whose condition may hold in the next process: that has no TLS.
-  static void skip_redirect(Fix& fix, const ConfigLine& line) {
+  /// Those of `defaults` come before the backend's hold, which an `allow` among them would skip. The shipped file has
+  /// both there, and what stands above its `allow` is meant to run twice.
+  void skip_inherited_rules(Fix& fix, const ConfigSection& section, Stage stage) const {
+    std::vector<const ConfigLine*> rules;
+    for (const ConfigLine* line : review_.lines_of(section)) {
+      if (section.has(*line) || stage_of(*line) != stage) continue;
+      const std::string_view action = line->word(stage == Stage::kContent ? 2 : 1);
+      const bool ends_rules = is_one_of(action, "allow accept");
+      if (ends_rules && line->mentions("txn.shoal_backend")) return;
+      const bool is_for_connection = action.starts_with("set-var") || action == "set-timeout";
+      if (!ends_rules && !is_for_connection && !runs_in_both_processes(*line)) rules.push_back(line);
+    }
+    for (const ConfigLine* rule : rules) skip_by_condition(fix, *rule);
+  }
+
+  static void skip_by_condition(Fix& fix, const ConfigLine& line) {
     if (line.mentions("txn.shoal_backend")) return;
-    if (!word_after(line, "unless").empty()) fix.append(line, concat({"|| ", kCameFromOld}));
-    if (word_after(line, "if").empty()) return;
+    if (word_after(line, "if").empty()) {
+      fix.append(line, concat({word_after(line, "unless").empty() ? "unless " : "|| ", kCameFromOld}));
+      return;
+    }
     for (const std::string_view word : {"||", "or", "OR"}) {
       if (!word_after(line, word).empty())
         fix.replace_text(line, concat({" ", word, " "}), concat({" !", kCameFromOld, " ", word, " "}));
@@ -338,9 +355,14 @@ class OldProcessReview {
     for (const auto& [stage, action] : {std::pair(Stage::kRequest, "http-request allow"),
                                         {Stage::kResponse, "http-response allow"},
                                         {Stage::kAfterResponse, "http-after-response allow"}}) {
+      skip_inherited_rules(fix, section, stage);
       if (first_own_rule(section, stage) != nullptr) write_missing(fix, section, action, kCameFromOld);
     }
-    for (const ConfigLine* redirect : review_.config.find_all(section, "redirect")) skip_redirect(fix, *redirect);
+    // `allow` does not skip a `redirect`, whose condition may hold in the next process: that has no TLS.
+    for (const ConfigLine* redirect : review_.config.find_all(section, "redirect")) {
+      if (!word_after(*redirect, "if").empty() || !word_after(*redirect, "unless").empty())
+        skip_by_condition(fix, *redirect);
+    }
   }
 
   void write_http_rules(Fix& fix, const ReviewedBackend& backend) const {

@@ -85,7 +85,10 @@ void review_retries(ConfigReview& review) {
     for (std::size_t i = 0; i < kUnsafeMethods.size(); ++i) {
       if ((unguarded_in(&section) & by_frontends & 1U << i) != 0) add_to_list(methods, kUnsafeMethods[i]);
     }
-    if (!methods.empty()) review.report(kUnguardedRetry, section, *retry_on, {methods}).write(section, kRetryGuard);
+    if (methods.empty()) continue;
+    review.report(kUnguardedRetry, section, *retry_on, {methods})
+        .write(section, kRetryGuard)
+        .note("these are then retried only if the connection fails: add those that are idempotent here to the rule");
   }
 }
 

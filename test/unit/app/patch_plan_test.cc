@@ -155,6 +155,7 @@ TEST_CASE("a patch does not change which backends seem to be meant for tasks") {
       inputs_for(plain +
                  "  server a a:1\nbackend spare\n  server a a:1\n"
                  "listen db.example\n  bind :1\n  balance random\n  server a a:1 check backup\n"
+                 "backend onward\n  server any 0.0.0.0\n"
                  "listen health\n  bind :2\n  monitor-uri /\n  monitor fail if { nbsrv(web) lt 1 }\n");
   CHECK(guesses(inputs) == "web\nspare unused\ndb.example\n");
   CHECK(guesses(plan_patch(inputs).value().result) == guesses(inputs));
@@ -295,6 +296,18 @@ TEST_CASE("a hand-over is completed for lines that came after it") {
   expect(earlier + "  cookie S insert\n  http-response add-header A b\n  redirect scheme https if !{ ssl_fc }\n",
          {"set-header Cookie %[", "backend web\n", "del-header Shoal-Cookie if", "set-header Shoal-Cookie",
           "http-response allow", "add-header A b", "!{ ssl_fc } !{ var(txn.shoal_backend)", "~left:"});
+}
+
+TEST_CASE("rules that a backend inherits run only in the process that hands a request over") {
+  const std::string came = "{ var(txn.shoal_backend) -m found }";
+  expect(
+      global + defaults + frontend +
+          "defaults pool\n  mode http\n  timeout connect 1s\n"
+          "  tcp-request content track-sc0 src\n  http-request set-var(txn.key) path\n  http-request add-header A b\n"
+          "  http-request deny if !{ ssl_fc }\n  http-response add-header A b unless LOCALHOST\nbackend web from "
+          "pool\n",
+      {"track-sc0 src unless " + came + "\n", "txn.key) path\n", "add-header A b unless " + came + "\n",
+       "deny if !{ ssl_fc } !" + came + "\n", "unless LOCALHOST || " + came + "\n", "backend web", "~left:"});
 }
 
 TEST_CASE("a hold script under another name is not loaded again") {
