@@ -548,17 +548,15 @@ bool TruthChecker::was_in_rotation(World& world, std::size_t host, const Start& 
   });
 }
 
-/// As the start's task judges the answers that it has got.
-bool TruthChecker::is_unsure(World& world, std::size_t which, const announce::Standing& standing) {
+/// The start's task remembers what each answer says of HAProxy's processes, also one that does not accept it.
+void TruthChecker::on_answered(World&, std::size_t which, const announce::Standing& standing) {
   announce::SidecarHistory& history = histories_.try_emplace(which, 1).first->second;
   history.on_announced_to("sidecar", {});
   history.on_answer({}, standing.watch);
-  return history.is_unsure(world.now());
 }
 
 void TruthChecker::on_accepted(World& world, std::size_t which, const announce::Standing& standing) {
   ++accepted;
-  is_unsure(world, which, standing);
   const Start& start = world.starts()[which];
   std::size_t connected = 0;
   for (std::size_t host = 0; host < world.hosts(); ++host) {
@@ -578,10 +576,10 @@ void TruthChecker::on_accepted(World& world, std::size_t which, const announce::
   if (standing.proxies_up != connected) world.fail("the standing counts other HAProxies than there are");
 }
 
-void TruthChecker::on_drained(World& world, std::size_t which, const announce::Standing& standing) {
+void TruthChecker::on_drained(World& world, std::size_t which, const announce::Standing&) {
   ++drained;
   const Start& start = world.starts()[which];
-  const bool task_is_unsure = is_unsure(world, which, standing) || !start.ever_accepted;
+  const bool task_is_unsure = histories_.at(which).is_unsure(world.now()) || !start.ever_accepted;
   for (std::size_t host = 0; host < world.hosts(); ++host) {
     world.host(host).each_process([&](HaproxyProcess& process) {
       const ModelServer* server = server_of(process, start);

@@ -163,6 +163,7 @@ class TruthChecker final : public WorldObserver {
   void on_change(World& world, std::size_t host, HaproxyProcess& process, Hand hand, const ModelPool& pool,
                  const ModelServer* before, const ModelServer* after) override;
   void on_process_end(World& world, std::size_t host, HaproxyProcess& process) override;
+  void on_answered(World& world, std::size_t start, const announce::Standing& standing) override;
   void on_accepted(World& world, std::size_t start, const announce::Standing& standing) override;
   void on_drained(World& world, std::size_t start, const announce::Standing& standing) override;
   void on_request(World& world, std::size_t host, HaproxyProcess& process, const ModelPool& pool,
@@ -173,7 +174,6 @@ class TruthChecker final : public WorldObserver {
  private:
   /// The live process had the start's server in rotation at some moment of the last `within`.
   [[nodiscard]] bool was_in_rotation(World& world, std::size_t host, const Start& start, Duration within) const;
-  bool is_unsure(World& world, std::size_t start, const announce::Standing& standing);
   void note_loss(std::size_t host, const ModelPool& pool, const ModelServer& server, Instant at);
   SidecarBounds bounds_;
   std::map<std::size_t, announce::SidecarHistory> histories_;  // By start.

@@ -81,6 +81,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       52941,               // The model denied the first command that takes a server out, and took the second.
       66749,               // The floor held an unready task's server at the address that the task had left.
       67370,               // A drain overlooked the requests that came through its predecessor's slot.
+      9571,                // The checker forgot an earlier sidecar that had answered the task, but not accepted it.
       94212,               // The checker took a drain by hand for settled, although `shoal maint` was yet to close it.
   };
   // clang-format on

@@ -269,6 +269,7 @@ void World::look_at_standing(std::size_t node) {
   if (told.seq != start.seq || told.is_mixed || !start.task_lives || !(told.addr == start.place.addr)) return;
   announce::Standing standing = core_->standing(nodes_[node].name, announce::Generation{start.id, start.seq});
   if (tamper_standing) tamper_standing(told.start, standing);
+  for (WorldObserver* observer : observers_) observer->on_answered(*this, told.start, standing);
   if (start.says == announce::TaskState::kReady && standing.in_rotation && !start.accepted) {
     start.accepted = start.ever_accepted = true;
     note(20, start.server);

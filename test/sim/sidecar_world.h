@@ -101,6 +101,8 @@ class WorldObserver {
   /// The live process is about to end or to become an old one.
   virtual void on_process_end(World&, std::size_t /*host*/, HaproxyProcess&) {}
   virtual void on_request(World&, std::size_t /*host*/, HaproxyProcess&, const ModelPool&, const ModelServer&) {}
+  /// Every answer, before the next two.
+  virtual void on_answered(World&, std::size_t /*start*/, const announce::Standing&) {}
   virtual void on_accepted(World&, std::size_t /*start*/, const announce::Standing&) {}
   virtual void on_drained(World&, std::size_t /*start*/, const announce::Standing&) {}
   virtual void on_told(World&, std::size_t /*node*/) {}
