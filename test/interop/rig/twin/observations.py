@@ -98,7 +98,7 @@ def traffic(side, is_fresh):
     users.pop(None, None)
     found = described(answers)
     is_even = side.example.spread == "even"
-    is_for_all = is_fresh or "pool-conn-name" not in side.example.server
+    is_for_all = is_fresh or not {"pool-conn-name", "usesrc"} & set(side.example.server.split())
     reuse = {"of connections": is_fresh and any(len(numbers) > 1 for numbers in users.values()),
              "by another client": is_even and is_for_all and any(len(set(numbers)) > 1 for numbers in users.values()),
              "of a client's worker": is_even and len({answer.outcome for answer in answers[-ROUNDS:]}) == 1}
