@@ -67,7 +67,7 @@ def with_a_released_sidecar(service):
     service.check_done(service.rollout("v2"))
 
 
-@test(seconds=180, home=LONG)
+@test(seconds=180, home=LONG, needs_released=True)
 def test_rollout_beside_a_released_sidecar_works_and_says_what_it_misses(scene):
     side_by_side(scene, {"web": with_a_released_sidecar})
 
