@@ -193,7 +193,7 @@ constexpr std::string_view kDoctorHelp =
     "Given HAProxy's files or directories, it checks only those, and nothing has to run.\n\n"
     "  --diff             Print the fixes to HAProxy's files and shoal's settings as a diff for `patch -p0`, checked\n"
     "                     with `haproxy -c`. What needs your decision goes to stderr.\n"
-    "  --backend BACKEND  A backend that tasks will fill; default: those that the settings name, or else all.\n\n";
+    "  --backend BACKEND  A backend that tasks will fill; default: those that the settings name, or a guess.\n\n";
 
 constexpr std::string_view kKeysHelp =
     "Usage: shoal keys list [-o json]\n"
