@@ -9,6 +9,7 @@ from programs.websocket import CLOSE, TEXT, frame, new_key, read_frame
 from rig import POOL, check, free_port, test, wait_until
 from rig.clients import HeldRequest, Load
 from rig.limits import platform_limit
+from rig.twin.keywords import VERSION
 
 
 def connections_of(haproxy, node, pool=POOL):
@@ -159,9 +160,9 @@ def test_a_task_that_stops_while_its_only_sidecar_is_replaced_loses_no_request(s
 
 @test(seconds=60)
 def test_a_drain_is_seen_to_end_where_a_frontend_has_the_backends_name(scene):
-    # Of such a name HAProxy's `show stat` means whichever its configuration has first.
+    # Of such a name HAProxy's `show stat` means whichever its configuration has first. Since 3.3 it refuses the name.
     haproxy = scene.haproxy(extra_backends=f"""
-frontend same
+frontend {"same" if VERSION < (3, 3) else "other"}
     bind 127.0.0.1:{free_port()}
     default_backend same
 
