@@ -117,11 +117,15 @@ class Locator {
 
   LocatedConfig locate() {
     std::string wrong_setting;
+    LocatedConfig named;
     if (!settings_.config_paths.empty()) {
-      if (try_paths({settings_.config_paths}, false)) return std::move(out_);
-      wrong_setting = "haproxy.config_paths: " + std::exchange(out_.problem, {});
+      if (try_paths({settings_.config_paths}, false) && tolerated_.empty()) return std::move(out_);
+      named = std::exchange(out_, {});
+      wrong_setting = "haproxy.config_paths: " + (named.is_found() ? tolerated_ : named.problem);
     }
     discover();
+    // The backends that it lacks were added at run time, unless HAProxy's own files have them.
+    if (named.is_found() && (!out_.is_found() || count_backends(out_) <= count_backends(named))) return named;
     // With several HAProxies the setting may be meant for another one.
     if (out_.is_found()) out_.problem = settings_.sockets.size() > 1 ? "" : wrong_setting;
     if (!out_.is_found() && !wrong_setting.empty()) out_.problem = wrong_setting;
@@ -174,16 +178,29 @@ class Locator {
     // In another container, a file of the same name with fewer backends is more likely this one's own.
     const bool may_be_added = haproxy::traits_of(report_.info.version).adds_backends &&
                               (process_.shares_our_pids || paths.names == settings_.config_paths);
-    const std::string mismatch = is_certain || !report_.backends
-                                     ? ""
-                                     : haproxy::backend_mismatch(found.parse(), *report_.backends, may_be_added);
-    if (!mismatch.empty()) {
-      out_.problem = found.loaded.summary() + " is not what HAProxy runs" +
-                     (found.edited_file.empty() ? ": " : ", perhaps because it was edited since: ") + mismatch;
+    const std::string problem = is_certain ? "" : mismatch_of(found, false);
+    if (!problem.empty() && !(may_be_added && mismatch_of(found, true).empty())) {
+      out_.problem = problem;
       return false;
     }
+    tolerated_ = problem;
     out_ = std::move(found);
     return true;
+  }
+
+  /// Empty if it has the backends that HAProxy runs.
+  [[nodiscard]] std::string mismatch_of(const LocatedConfig& found, bool may_be_added) const {
+    const std::string mismatch =
+        report_.backends ? haproxy::backend_mismatch(found.parse(), *report_.backends, may_be_added) : "";
+    if (mismatch.empty()) return {};
+    return found.loaded.summary() + " is not what HAProxy runs" +
+           (found.edited_file.empty() ? ": " : ", perhaps because it was edited since: ") + mismatch;
+  }
+
+  static std::ptrdiff_t count_backends(const LocatedConfig& located) {
+    const haproxy::Configuration config = located.parse();
+    return std::count_if(config.sections().begin(), config.sections().end(),
+                         [](const haproxy::ConfigSection& section) { return section.is_backend(); });
   }
 
   [[nodiscard]] haproxy::ConfigEnvironment environment_for(const ConfigFiles& loaded) const {
@@ -206,6 +223,7 @@ class Locator {
   const std::vector<std::string> files_;  // Those that HAProxy has loaded; empty if it does not say.
   const VisibleProcess process_;
   LocatedConfig out_;
+  std::string tolerated_;  // What would be wrong with it, if HAProxy could not add backends.
 };
 
 }  // namespace
