@@ -39,6 +39,7 @@ struct ModelServer {
   std::uint32_t check_status = 1;    // srv_check_status: none yet; 6 = it has connected, 8 = it has not.
   std::uint32_t unchanged_sec = 9;   // Since a check has changed its state.
   std::uint32_t check_failures = 0;  // How often a check has taken it down.
+  bool has_failed_a_check = false;   // Also one that found it down already.
   bool init_down = false;            // `init-state down`: so it is after each maintenance, until a check passes.
   bool has_slowstart = false;        // So it ramps when it is enabled.
   bool has_cookie = false;           // A value of the pool's cookie leads to it.

@@ -298,7 +298,7 @@ bool RotationChecker::was_named_by_a_task(const World& world, const ModelServer&
 /// A reload resets HAProxy's count, but the sidecar remembers what the last process showed.
 bool RotationChecker::has_failed_its_check(std::size_t host, std::string_view pool, const ModelServer& server) {
   const ModelServer* before = in_last_table(host, pool, server.name);
-  return server.check_failures > 0 || (before != nullptr && before->check_failures > 0);
+  return server.has_failed_a_check || (before != nullptr && before->has_failed_a_check);
 }
 
 void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view text) {

@@ -82,6 +82,7 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       66749,               // The floor held an unready task's server at the address that the task had left.
       67370,               // A drain overlooked the requests that came through its predecessor's slot.
       9571,                // The checker forgot an earlier sidecar that had answered the task, but not accepted it.
+      45426,               // The checker missed a failed check of a server that was down already.
       94212,               // The checker took a drain by hand for settled, although `shoal maint` was yet to close it.
   };
   // clang-format on

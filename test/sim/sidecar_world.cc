@@ -77,6 +77,7 @@ void World::every_second() {
         const auto addr = IpAddress::parse(server.address);
         server.check_passed = addr && answers(Endpoint{*addr, server.port});
         server.check_status = server.check_passed ? 6 : 8;
+        server.has_failed_a_check = server.has_failed_a_check || !server.check_passed;
         if (!server.check_passed && !server.check_down) ++server.check_failures;
         if (std::exchange(server.check_down, !server.check_passed) == server.check_passed) server.unchanged_sec = 0;
       }
