@@ -28,7 +28,7 @@ bool inherits_too_much(const Configuration& config) {
 /// A task can take its place: it is no UNIX socket, no way into another frontend of this HAProxy, and no address that
 /// stands for the connection's destination.
 bool leads_to_a_worker(const ServerLine& server, const std::set<std::string>& binds) {
-  const std::string_view address = server.line->word(server.line->word(0) == "server" ? 2 : 3);
+  const std::string_view address = server.address();
   const std::string key = socket_key(address);
   return server.is_foreign() && !is_one_of(address, "0.0.0.0 0.0.0.0:0 * *:0") &&
          key.find_first_of("/@") == std::string::npos && !binds.contains(key);
@@ -74,8 +74,8 @@ class BackendReferences {
       if (section.is_frontend()) routes_.insert(section.name);
       for (const ConfigLine& line : section.lines) {
         if (is_one_of(line.word(0), "use_backend default_backend")) routes_.insert(line.word(1));
-        if (line.word(0) == "use_backend" && !line.mentions("txn.shoal_backend"))  // The hand-over adds no route.
-
+        // The hand-over adds no route.
+        if (line.word(0) == "use_backend" && !line.mentions("txn.shoal_backend"))
           computes_names_ |= line.word(1).find_first_of("%$") != std::string_view::npos;
         if (const std::string_view table = word_after(line, "table"); table != section.name) tables_.insert(table);
       }

@@ -142,8 +142,11 @@ class SectionHolds {
     }
   }
 
-  [[nodiscard]] const Holds& holds_before(const CountingRule& rule) const {
-    return stage_of(*lines_[rule.index]) == Stage::kMonitor ? monitor_holds_ : holds_;
+  /// The hold for the backend that the rule counts, or any for a computed name; null if there is none.
+  [[nodiscard]] const Hold* hold_for(const CountingRule& rule) const {
+    const Holds& holds = stage_of(*lines_[rule.index]) == Stage::kMonitor ? monitor_holds_ : holds_;
+    const auto found = rule.count.backend == nullptr ? holds.begin() : holds.find(rule.count.backend->section->name);
+    return found == holds.end() ? nullptr : &found->second;
   }
 
   static std::string_view rule_name(const ConfigLine& line) {
@@ -153,9 +156,8 @@ class SectionHolds {
   void check_at_start(const CountingRule& rule, std::string_view backend) {
     const ConfigLine& line = *lines_[rule.index];
     const Stage stage = stage_of(line);
-    const Holds& holds = holds_before(rule);
-    const auto hold = rule.count.backend == nullptr ? holds.begin() : holds.find(backend);
-    if (hold != holds.end() && hold->second.position <= std::pair(stage, rule.index)) return;
+    const Hold* const hold = hold_for(rule);
+    if (hold != nullptr && hold->position <= std::pair(stage, rule.index)) return;
     Fix fix = review_.report(
         kCountsTooEarly, section_, line,
         {rule_name(line), rule.count.fetch, rule.count.backend != nullptr ? backend : "that it computes"});
@@ -174,9 +176,8 @@ class SectionHolds {
 
   /// By a line of the file, and not by one that a fix is yet to write.
   [[nodiscard]] bool is_held(const CountingRule& rule) const {
-    const Holds& holds = holds_before(rule);
-    const auto hold = rule.count.backend == nullptr ? holds.begin() : holds.find(rule.count.backend->section->name);
-    return hold != holds.end() && hold->second.line != nullptr;
+    const Hold* const hold = hold_for(rule);
+    return hold != nullptr && hold->line != nullptr;
   }
 
   /// And before `line` runs. `action` begins with a space.

@@ -90,7 +90,7 @@ bool is_plain(const ServerWord& word) {
 
 /// A check's `addr` or `port` that is the server's own. A task has another, and is checked there without the word.
 bool repeats_own_address(const ServerLine& server, const ServerWord& word) {
-  const std::string_view address = server.line->word(server.line->word(0) == "server" ? 2 : 3);
+  const std::string_view address = server.address();
   return (word.keyword == "addr" && address.starts_with(word.value + ':')) ||
          (word.keyword == "port" && address.ends_with(':' + word.value));
 }

@@ -33,7 +33,7 @@ void review_ports(ConfigReview& review, const ReviewedBackend& backend, Frontend
   for (const ConfigSection* frontend : backend.frontends) add_port(only, ports[frontend]);
   if (only != "-") return;
   for (const ServerLine& server : backend.servers) {
-    const std::string_view address = server.line->word(server.line->word(0) == "server" ? 2 : 3);
+    const std::string_view address = server.address();
     const std::string_view port = port_in(address);
     // An SRV record has a port, and so may a variable.
     if (!server.shares_load() || address.starts_with('_') ||

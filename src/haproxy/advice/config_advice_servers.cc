@@ -104,11 +104,8 @@ void review_slots(ConfigReview& review, const ReviewedBackend& backend) {
     return;
   }
   // HAProxy restores the address only of a server that has a host name.
-  const auto address_of = [](const ServerLine& slot) {
-    return slot.line->word(slot.line->word(0) == "server" ? 2 : 3);
-  };
-  const auto loses_address = [&](const ServerLine& slot) {
-    const std::string_view address = address_of(slot).substr(address_of(slot).find('@') + 1);
+  const auto loses_address = [](const ServerLine& slot) {
+    const std::string_view address = slot.address().substr(slot.address().find('@') + 1);
     return slot.kind == ServerLine::Kind::kShoal &&
            address.find_first_not_of("0123456789.:[]") == std::string_view::npos;
   };
@@ -117,7 +114,7 @@ void review_slots(ConfigReview& review, const ReviewedBackend& backend) {
   for (const ServerLine& slot : backend.servers) {
     if (!loses_address(slot)) continue;
     if (!word_after(*slot.line, "init-addr").empty()) fix.replace(*slot.line, "init-addr", 1, "");
-    fix.replace(*slot.line, address_of(slot), 0, "slot.invalid:1 init-addr last,127.0.0.1");
+    fix.replace(*slot.line, slot.address(), 0, "slot.invalid:1 init-addr last,127.0.0.1");
   }
 }
 

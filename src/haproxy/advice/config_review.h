@@ -38,6 +38,7 @@ struct ServerLine {
   ServerWords words;                      // Those of `default-server` included.
   const ConfigLine* chosen_by = nullptr;  // The `use-server` line of a hand-over.
 
+  [[nodiscard]] std::string_view address() const { return line->word(line->word(0) == "server" ? 2 : 3); }
   [[nodiscard]] bool is_foreign() const { return kind == Kind::kStatic || kind == Kind::kAdopted; }
   /// Not shoal's, and gets a share of the requests.
   [[nodiscard]] bool shares_load() const;
