@@ -142,6 +142,8 @@ def test_the_parent_of_haproxy_speaks_for_its_service_and_its_children_do_not(sc
     manager.wait_for("RELOADING=1")
     manager.wait_for("READY=1", count=2)
     parent.log.wait_for('"event":"HAProxy was replaced', 15)
+    # Before 2.6.18 a worker spins for ever if a second SIGUSR1 finds its first thread gone (HAProxy's issue 2537).
+    parent.log.wait_for("Former worker", 15)
     check(parent.stop(25) == 0, "the stop failed")
     manager.wait_for("STOPPING=1")
     check(manager.senders() == {parent.pid}, f"others than the parent spoke: {manager.senders()}")
