@@ -215,15 +215,14 @@ def test_a_wrong_password_is_told_and_the_task_serves_on(scene):
 def test_two_tasks_of_one_name_both_stay_served(scene):
     cluster = etcd.Cluster(scene)
     first = task_of(scene, cluster, "twin")
-    scene.path("second")
     other = scene.task((), "other", more={**cluster.settings(ttl=f"{TTL_SECONDS}s"), "node": {"name": "twin"}})
 
     def both():
         values = cluster.get()
         return len(values) == 2 and len(set(values.values())) == 2
     wait_until(both, 45, "a key for each", every=0.2)
-    check(any("twin" in line and "name" in line for line in (first.log.text() + other.log.text()).splitlines()
-              if '"warn"' in line), "nobody is told")
+    wait_until(lambda: any("twin" in line and "name" in line for task in (first, other)
+                           for line in task.log.text().splitlines() if '"warn"' in line), 20, "a warning")
     check(other.stop() == 0, "not 0")
     check(len(cluster.get()) == 1, f"one of them is left: {cluster.get()}")
     check(first.stop() == 0, "not 0")
