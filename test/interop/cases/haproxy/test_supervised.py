@@ -408,7 +408,7 @@ def test_a_master_that_shows_no_environment_is_recognised_by_that_of_its_worker(
     """So it is for a moment after each start and reload, while it executes itself again. Here that moment lasts."""
     s = Supervised(scene)
     s.shoal.log.wait_for("Loading success", 10)
-    leader = s.leader
+    leader, workers = s.leader, children_of(s.leader)
     s.shoal.kill()
     with open(f"/proc/{leader}/stat", encoding="ascii") as f:
         env_start, env_end = map(int, f.read().split()[49:51])
@@ -418,7 +418,7 @@ def test_a_master_that_shows_no_environment_is_recognised_by_that_of_its_worker(
     s.shoal.start()
     s.shoal.log.wait_for(f'"event":"a HAProxy that an earlier .*"pid":{leader}[,}}]', 10)
     check(s.shoal.stop(20) == 0, "not 0")
-    no_process_left(scene, [leader])
+    no_process_left(scene, [leader, *workers])  # Without PATH the master may die in a reload, before its old worker.
 
 
 @test(seconds=60)
