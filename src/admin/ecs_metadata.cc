@@ -3,22 +3,13 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/ascii.h"
-#include "base/http_status.h"
+#include "admin/http_head.h"
 #include "base/json.h"
 
 namespace shoal::admin {
 namespace {
 
 constexpr std::size_t kEcsValueMax = 64;
-
-bool is_chunked(std::string_view head) {
-  std::string plain;
-  for (const char c : head) {
-    if (c != ' ' && c != '\t') plain += ascii_lower(c);
-  }
-  return plain.find("\r\ntransfer-encoding:chunked") != std::string::npos;
-}
 
 /// The data of the chunks, up to the first one that is incomplete or malformed.
 std::string join_chunks(std::string_view body) {
@@ -65,12 +56,12 @@ Result<EcsRequest> ecs_task_request(std::string_view url) {
 
 Result<EcsTask> read_ecs_task(std::string_view answer) {
   if (answer.size() > kEcsAnswerMax) return Error{0, "the response is longer than 1 MiB"};
-  const std::size_t head_end = answer.find("\r\n\r\n");
-  const auto first = parse_http_status_line(answer.substr(0, answer.find("\r\n")));
-  if (head_end == std::string_view::npos || !first) return Error{0, "the response is not HTTP, or is incomplete"};
-  if (first->status != 200) return Error{0, "the response has status " + std::to_string(first->status)};
-  const std::string_view rest = answer.substr(head_end + 4);
-  const std::string body = is_chunked(answer.substr(0, head_end)) ? join_chunks(rest) : std::string(rest);
+  const std::size_t head_end = answer.find(kHttpHeadEnd);
+  const std::optional<HttpResponseHead> head = parse_http_response_head(answer.substr(0, head_end));
+  if (head_end == std::string_view::npos || !head) return Error{0, "the response is not HTTP, or is incomplete"};
+  if (head->first.status != 200) return Error{0, "the response has status " + std::to_string(head->first.status)};
+  const std::string_view rest = answer.substr(head_end + kHttpHeadEnd.size());
+  const std::string body = head->is_chunked ? join_chunks(rest) : std::string(rest);
   EcsTask task;
   JsonReader reader(body);
   const bool is_whole = reader.object([&](std::string_view key) {

@@ -32,7 +32,7 @@ class HttpResponseParser {
   [[nodiscard]] const std::string& body() const { return body_; }
 
  private:
-  void take_head(std::string_view head);
+  void take_head(std::string_view text);
 
   State state_ = State::kReading;
   std::string head_;

@@ -7,34 +7,14 @@
 
 #include "admin/api.h"
 #include "admin/exposition.h"
+#include "admin/http_head.h"
 #include "admin/page.h"
-
-#include "base/ascii.h"
 
 namespace shoal::admin {
 namespace {
 
 constexpr std::array<std::string_view, 7> kOtherMethods = {"HEAD",  "PUT",   "DELETE", "OPTIONS",
                                                            "PATCH", "TRACE", "CONNECT"};
-
-bool same_name(std::string_view a, std::string_view lower_case) {
-  return a.size() == lower_case.size() &&
-         std::equal(a.begin(), a.end(), lower_case.begin(), [](char x, char y) { return ascii_lower(x) == y; });
-}
-
-/// RFC 9110 section 5.6.2.
-bool is_token(std::string_view text) {
-  return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= '0' && c <= '9') || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z') ||
-           std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
-  });
-}
-
-std::string_view without_blanks(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
-}
 
 std::string_view reason(int status) {
   switch (status) {
@@ -135,7 +115,7 @@ void HttpRequestParser::on_request_line(std::string_view line) {
   const std::string_view version = line.substr(last + 1);
   const bool is_http = version.size() == 8 && version.substr(0, 5) == "HTTP/" && version[6] == '.' &&
                        version[5] >= '0' && version[5] <= '9' && version[7] >= '0' && version[7] <= '9';
-  if (!is_token(method) || !is_http) return fail(400, "the request line is not METHOD PATH HTTP/1.1");
+  if (!is_http_token(method) || !is_http) return fail(400, "the request line is not METHOD PATH HTTP/1.1");
   if (version[5] != '1') return fail(505, "only HTTP/1.1 and HTTP/1.0 are supported");
   http_1_0_ = version[7] == '0';
   const bool plain = std::all_of(target.begin(), target.end(), [](char c) { return c > 0x20 && c < 0x7f; });
@@ -173,17 +153,14 @@ void HttpRequestParser::find_route_of(std::string_view target) {
 
 void HttpRequestParser::on_header(std::string_view line) {
   if (++headers_ > kHeadersMax) return fail(431, "the request has more than 32 header fields");
-  // A line that begins with a blank would be a folded one; its name is no token.
-  const std::size_t colon = line.find(':');
-  const std::string_view name = line.substr(0, colon);
-  if (colon == std::string_view::npos || !is_token(name)) return fail(400, "a header field is not NAME: VALUE");
-  const std::string_view value = without_blanks(line.substr(colon + 1));
-  if (same_name(name, "content-length")) return on_content_length(value);
-  if (same_name(name, "transfer-encoding")) {
+  const std::optional<HttpField> field = parse_http_field(line);
+  if (!field) return fail(400, "a header field is not NAME: VALUE");
+  if (field->is_named("content-length")) return on_content_length(field->value);
+  if (field->is_named("transfer-encoding")) {
     return fail(501, "Transfer-Encoding is not supported; send the body with Content-Length");
   }
-  if (same_name(name, "expect")) return fail(417, "Expect is not supported; send the body at once");
-  if (same_name(name, "host")) on_host(value);
+  if (field->is_named("expect")) return fail(417, "Expect is not supported; send the body at once");
+  if (field->is_named("host")) on_host(field->value);
 }
 
 void HttpRequestParser::on_host(std::string_view value) {
@@ -198,13 +175,10 @@ void HttpRequestParser::on_content_length(std::string_view value) {
   // Two of them, even equal ones, are how requests are smuggled.
   if (has_length_) return fail(400, "duplicate Content-Length header");
   has_length_ = true;
-  const bool digits = !value.empty() && value.find_first_not_of("0123456789") == std::string_view::npos;
-  if (!digits) return fail(400, "Content-Length is not a number");
-  std::uint64_t length = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), length);
-  if (error != std::errc{} || length > kBodyMax) return fail(413, "the body has more than 65536 bytes");
-  static_cast<void>(end);
-  body_wanted_ = static_cast<std::size_t>(length);
+  const std::optional<std::uint64_t> length = parse_content_length(value);
+  if (!length) return fail(400, "Content-Length is not a number");
+  if (*length > kBodyMax) return fail(413, "the body has more than 65536 bytes");
+  body_wanted_ = static_cast<std::size_t>(*length);
 }
 
 void HttpRequestParser::on_head_end() {
