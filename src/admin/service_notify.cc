@@ -91,11 +91,10 @@ std::string_view ServiceNotify::next(Instant now) {
 
 void ServiceNotify::on_sent(Instant now, bool done) {
   if (!done) {
-    not_before_ = now + retry_;
-    retry_ = std::min(retry_ * 2, kRetryMax);
+    not_before_ = now + retry_.take();
     return;
   }
-  retry_ = kRetryMin;
+  retry_.reset();
   switch (sending_) {
     case What::kNothing: return;
     case What::kWatchdog: watchdog_at_ = now + *watchdog_; return;

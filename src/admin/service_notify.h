@@ -13,6 +13,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/backoff.h"
 #include "base/containers.h"
 #include "base/time.h"
 
@@ -67,7 +68,7 @@ class ServiceNotify final {
   FixedString<kStatusMax> status_;
   bool status_untold_ = false;
   Instant status_not_before_{};
-  Duration retry_ = kRetryMin;
+  DoublingWait retry_{kRetryMin, kRetryMax};
   Instant not_before_{};  // After a failure.
   What sending_ = What::kNothing;
   State sending_state_ = State::kStarting;

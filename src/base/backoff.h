@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <utility>
 
 #include "base/rng.h"
 #include "base/time.h"
@@ -13,6 +14,22 @@ namespace shoal {
   return std::min<Duration>(most, first * (1 << std::min(failures, 16U)));
 }
 
+/// A wait that doubles each time it is taken, up to a limit. Jitter is the caller's.
+class DoublingWait {
+ public:
+  constexpr DoublingWait(Duration first, Duration most) : first_(first), most_(most), next_(first) {}
+
+  [[nodiscard]] Duration take() { return std::exchange(next_, std::min(2 * next_, most_)); }
+  /// What `take` would give.
+  [[nodiscard]] Duration peek() const { return next_; }
+  void reset() { next_ = first_; }
+
+ private:
+  Duration first_;
+  Duration most_;
+  Duration next_;
+};
+
 /// The first restart comes at once (whoever is away fails every request), the next after 1 s, then twice as long
 /// each time up to 30 s. A process that was up for a minute starts from the beginning. All with jitter.
 class Backoff {
@@ -23,14 +40,12 @@ class Backoff {
   static constexpr Duration kSteadyAfter = 60s;
 
   [[nodiscard]] Duration next(Duration was_up, Rng& rng) {
-    if (was_up >= kSteadyAfter) wait_ = Duration{};
-    const Duration wait = wait_ == Duration{} ? kAtOnce : wait_;
-    wait_ = wait_ == Duration{} ? kFirst : std::min(2 * wait_, kMost);
-    return rng.jittered(wait);
+    if (was_up >= kSteadyAfter) restarts_ = 0;
+    return rng.jittered(restarts_++ == 0 ? kAtOnce : wait_after(restarts_ - 2, kFirst, kMost));
   }
 
  private:
-  Duration wait_{};  // Zero: the next one is the first.
+  std::uint32_t restarts_ = 0;
 };
 
 }  // namespace shoal

@@ -415,8 +415,7 @@ void Keeper::leave_foreign(Instant now, KeeperOutbox& out) {
 void Keeper::stop_softly(Instant now, KeeperOutbox& out) {
   proxy_ = ProxyState::kStopping;
   deadline(Timer::kStarting) = kNever;
-  deadline(Timer::kLook) = now + soft_again_;
-  soft_again_ *= 2;
+  deadline(Timer::kLook) = now + soft_again_.take();
   out.add(SignalProxy{kSigUsr1});
 }
 

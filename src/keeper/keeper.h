@@ -335,7 +335,7 @@ class Keeper final {
   bool looking_ = false;   // A Look has not been answered yet.
   bool stale_ = false;     // Its answer will be out of date: ask again.
   int misses_ = 0;         // Looks in a row that found nobody.
-  Duration soft_again_ = 1s;  // Until the soft stop is said once more.
+  DoublingWait soft_again_{1s, 24h};  // Until the soft stop is said once more.
   int misses_wanted_ = 1;  // Before one is started.
   int silences_ = 0;
   bool is_unreachable_ = false;  // The last look's silence was Looked::kUnreachable.

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "base/safe_text.h"
+#include "base/words.h"
 
 namespace shoal::share {
 namespace {
 
-constexpr std::string_view kSpaces = " \t\r\n";
 constexpr std::size_t kQuotedMax = 80;
 
 std::string quoted(std::string_view text) {
@@ -15,14 +15,6 @@ std::string quoted(std::string_view text) {
 }
 
 bool is_digits(std::string_view text) { return text.find_first_not_of("0123456789") == std::string_view::npos; }
-
-/// Empty at the end.
-std::string_view take_word(std::string_view& text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(kSpaces)));
-  const std::string_view word = text.substr(0, text.find_first_of(kSpaces));
-  text.remove_prefix(word.size());
-  return word;
-}
 
 /// Also without a space before it, of any kind that locales write there.
 std::string_view without_percent_sign(std::string_view text) {
@@ -116,7 +108,7 @@ std::string parse_tag(std::string_view text, Share& out) {
   if (equals == 0 || equals == std::string_view::npos || equals + 1 == text.size()) {
     return quoted(text) + " is not a tag; write NAME=VALUE, as in version=v2";
   }
-  if (text.find_first_of(kSpaces) != std::string_view::npos || plain_text(text) != text) {
+  if (text.find_first_of(kWhiteSpace) != std::string_view::npos || plain_text(text) != text) {
     return quoted(text) + " has a space or a control character; use a tag without";
   }
   // --tag takes patterns. Taken literally here, one would keep no new task on standby.

@@ -61,7 +61,7 @@ void RuleSync::on_sidecar(Instant now, std::string_view node, std::string_view d
   Peer& peer = peers_[at];
   peer.digest = text;
   peer.is_task = false;
-  peer.retry = kRetryFirst;
+  peer.retry.reset();
   peer.due = text == digest_ ? kNever : earlier(peer.due, now + rng_.below(pace()));
 }
 
@@ -79,7 +79,7 @@ void RuleSync::on_announced(Instant now, std::string_view node, const RulePage& 
   const auto tasks = std::count_if(peers_.begin(), peers_.end(), [](const Peer& peer) { return peer.is_task; });
   const bool has_room = static_cast<std::size_t>(tasks) < kExchangesMax && find_peer(node) == peers_.size();
   if (awaits_until_ == kNever || text.empty() || text == digest_ || !has_room) return;
-  peers_.push_back({std::string(node), text, true, now, kRetryFirst});
+  peers_.push_back({std::string(node), text, true, now});
 }
 
 RulePage RuleSync::answer(std::string_view node, const RulePage& request) {
@@ -120,8 +120,8 @@ void RuleSync::end_exchange(Instant now, std::size_t index, bool is_equal) {
   }
   if (is_equal && !peer.digest.empty()) awaits_until_ = kNever;
   // Also after a success: the tag is to follow, and if it does not, the sidecar may have lost its book again.
-  peer.due = peer.digest == digest_ ? kNever : now + rng_.jittered(peer.retry) + rng_.below(pace());
-  peer.retry = std::min(2 * peer.retry, kRetryMost);
+  const Duration wait = peer.retry.take();
+  peer.due = peer.digest == digest_ ? kNever : now + rng_.jittered(wait) + rng_.below(pace());
 }
 
 void RuleSync::follow_book(Instant now) {
@@ -130,7 +130,7 @@ void RuleSync::follow_book(Instant now) {
   digest_ = digest;
   // Most likely the sidecars have the news already, and their tags are on the way.
   for (Peer& peer : peers_) {
-    peer.retry = kRetryFirst;
+    peer.retry.reset();
     const Instant due = now + rng_.jittered(kRetryFirst) + rng_.below(pace());
     peer.due = peer.digest == digest_ ? kNever : earlier(peer.due, due);
   }

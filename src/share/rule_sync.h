@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/rng.h"
 #include "base/time.h"
 #include "share/rule_page.h"
@@ -84,7 +85,7 @@ class RuleSync {
     DigestText digest;
     bool is_task = false;  // Asked once, for its announcement.
     Instant due = kNever;
-    Duration retry = kRetryFirst;
+    DoublingWait retry{kRetryFirst, kRetryMost};
   };
   struct Exchange {
     std::string node;

@@ -11,6 +11,7 @@
 #include "app/cli/share_answer.h"
 #include "app/cli/share_command.h"
 #include "app/common/process.h"
+#include "base/backoff.h"
 #include "base/rng.h"
 #include "base/safe_text.h"
 #include "config/text.h"
@@ -35,9 +36,9 @@ Result<std::vector<PendingSidecar>> await_fit_sidecars(const ShareClient& client
   const Instant deadline = time_now() + kFitWait;
   const auto is_final = [](const PendingSidecar& sidecar) { return sidecar.is_final; };
   std::vector<PendingSidecar> unfit = unfit_sidecars(answer, backend);
-  for (Duration pause = kQuickLookFirst; !unfit.empty(); pause = std::min(2 * pause, kLookEvery)) {
+  for (DoublingWait pause(kQuickLookFirst, kLookEvery); !unfit.empty();) {
     if (std::any_of(unfit.begin(), unfit.end(), is_final)) break;
-    pause_command(pause);
+    pause_command(pause.take());
     if (time_now() >= deadline) break;
     Result<admin::ShareAnswer> next = client.look();
     if (!next.ok()) return next.error();
@@ -94,7 +95,7 @@ class RolloutDriver {
   Duration next_pause() {
     if (failing_since_ != kNever) return rng_.jittered(std::max(kLookEvery / 4, (loop_.now() - failing_since_) / 2));
     if (rollout_.phase() == Phase::kHolding) return kLookEvery;
-    return quick_pause_ = std::min(2 * quick_pause_, kLookEvery);
+    return quick_pause_.take();
   }
 
   void on_signal(int signal) {
@@ -126,7 +127,7 @@ class RolloutDriver {
     if (!answer.ok()) return answer;
     version_ = answer.value().version;
     set_rule_ = wanted_rule_;
-    quick_pause_ = kQuickLookFirst;
+    quick_pause_.reset();
     const std::size_t steps = rollout_.plan().steps.size();
     if (begins_step) {
       const std::string which = std::to_string(rollout_.step() + 1) + " of " + std::to_string(steps);
@@ -287,7 +288,7 @@ class RolloutDriver {
   std::uint64_t version_ = 0;  // Of `set_rule_`.
   std::string fault_;          // Why it rolls back.
   Error stop_;                 // Its code is 0 until it is to stop.
-  Duration quick_pause_ = kQuickLookFirst;
+  DoublingWait quick_pause_{2 * kQuickLookFirst, kLookEvery};
   Instant told_at_{};
   Instant failing_since_ = kNever;  // The member does not answer.
   bool is_stdout_closed_ = false;

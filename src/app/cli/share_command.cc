@@ -6,6 +6,7 @@
 
 #include "app/cli/share_answer.h"
 #include "app/cli/share_report.h"
+#include "base/backoff.h"
 #include "base/safe_text.h"
 #include "config/text.h"
 #include "reactor/loop.h"
@@ -51,7 +52,7 @@ ControlOutcome await_rule(const config::Command& command, const ShareClient& cli
   const std::uint64_t version = answer.version;
   std::vector<PendingSidecar> pending = pending_sidecars(before, command.backend, version);
   std::size_t lost = 0;
-  for (Duration pause = kApplyPollFirst;; pause = std::min(2 * pause, kApplyPollMost)) {
+  for (DoublingWait pause(kApplyPollFirst, kApplyPollMost);;) {
     if (answer.version >= version && answer.rule != rule && !has_shares_of(command, answer)) {
       return failed(1, "another command has changed the rule meanwhile; now it is " +
                            (answer.rule.empty() ? "cleared" : config::in_quotes(plain_text(answer.rule))));
@@ -60,7 +61,7 @@ ControlOutcome await_rule(const config::Command& command, const ShareClient& cli
     lost = add_lost(pending, earlier_pending, answer);
     const auto is_final = [](const PendingSidecar& sidecar) { return sidecar.is_final; };
     if (std::all_of(pending.begin(), pending.end(), is_final) || loop.now() >= deadline) break;
-    timer.at(std::min(loop.now() + pause, deadline));
+    timer.at(std::min(loop.now() + pause.take(), deadline));
     loop.run();
     Result<admin::ShareAnswer> next = client.look();
     if (!next.ok()) return failed(next.error().code, next.error().message + "; " + stays);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/words.h"
 #include "haproxy/backup_name.h"
 #include "haproxy/words.h"
 
@@ -214,19 +215,7 @@ void put_command(ByteWriter& out, const Command& command) {
   SHOAL_UNREACHABLE();
 }
 
-std::string_view take_line(std::string_view& rest) {
-  const std::size_t end = rest.find('\n');
-  const std::string_view line = rest.substr(0, end);
-  rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
-  return line;
-}
-
-std::string_view take_word(std::string_view& rest, char separator) {
-  const std::size_t end = rest.find(separator);
-  const std::string_view word = rest.substr(0, end);
-  rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
-  return word;
-}
+std::string_view take_line(std::string_view& rest) { return take_until(rest, '\n'); }
 
 std::string_view without_line_feeds(std::string_view text) {
   while (!text.empty() && text.back() == '\n') text.remove_suffix(1);
@@ -276,7 +265,7 @@ bool find_columns(std::string_view head, const std::array<std::string_view, kSiz
                   std::array<std::size_t, kSize>& place) {
   place.fill(std::string_view::npos);
   for (std::size_t i = 0; !head.empty(); ++i) {
-    const std::string_view word = take_word(head, ',');
+    const std::string_view word = take_until(head, ',');
     for (std::size_t k = 0; k < kSize; ++k) {
       if (word == names[k]) place[k] = i;
     }
@@ -288,7 +277,7 @@ template <std::size_t kSize>
 std::array<std::string_view, kSize> take_columns(std::string_view line, const std::array<std::size_t, kSize>& place) {
   std::array<std::string_view, kSize> value;
   for (std::size_t i = 0; !line.empty(); ++i) {
-    const std::string_view word = take_word(line, ',');
+    const std::string_view word = take_until(line, ',');
     for (std::size_t k = 0; k < kSize; ++k) {
       if (i == place[k]) value[k] = word;
     }

@@ -36,7 +36,7 @@ RuntimeSession::RuntimeSession(const SessionOptions& options, Rng rng, Instant n
       framing_{options.is_master},
       rng_(rng),
       reconnect_at_(now),
-      backoff_(options.backoff_min),
+      backoff_(options.backoff_min, options.backoff_max),
       batch_(options.batch_commands_max),
       replies_(options.reply_bytes_max),
       probe_reply_(kProbeReplyBytesMax),
@@ -442,15 +442,14 @@ void RuntimeSession::lose(Instant now, std::string_view why, bool soon, SessionO
   // After reloads in quick succession each process has to get its servers at once.
   const bool was_steady = was_ready && (has_worked_ || now - ready_since_ >= kSteadyAfter);
   if (was_steady) {
-    backoff_ = options_.backoff_min;
+    backoff_.reset();
     soon_in_a_row_ = 0;
   }
   if (soon && soon_in_a_row_ < kSoonInARowMost) {
     ++soon_in_a_row_;
     return start_connect(now, out);
   }
-  reconnect_at_ = now + rng_.jittered(backoff_);
-  backoff_ = std::min(backoff_ * 2, options_.backoff_max);
+  reconnect_at_ = now + rng_.jittered(backoff_.take());
 }
 
 bool RuntimeSession::add(const Command& command) {

@@ -23,6 +23,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/backoff.h"
 #include "base/containers.h"
 #include "base/histogram.h"
 #include "base/rng.h"
@@ -256,7 +257,7 @@ class RuntimeSession final {
   Instant reconnect_at_;
   Instant answer_until_ = kNever;  // Of the connect, or of the oldest unanswered command.
   Instant watch_at_ = kNever;
-  Duration backoff_;
+  DoublingWait backoff_;
   Instant ready_since_{};
   bool has_worked_ = false;  // Has carried out a batch since then.
   std::uint32_t soon_in_a_row_ = 0;

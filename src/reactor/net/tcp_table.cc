@@ -50,15 +50,15 @@ bool read_line(std::string_view line, TcpSocket& out) {
   unsigned long inode = 0;
   // Number, local and remote place, state, queues, timer, retransmissions, uid, timeout, inode.
   skip_fields(line, 1);
-  const std::string_view place = take_field(line);
+  const std::string_view place = take_word(line);
   const std::size_t colon = std::min(place.find(':'), place.size());
   bool is_whole = colon < place.size() && read_number(place.substr(colon + 1), out.local.port, 16);
   skip_fields(line, 1);
-  is_whole = read_number(take_field(line), state, 16) && is_whole;
+  is_whole = read_number(take_word(line), state, 16) && is_whole;
   skip_fields(line, 3);
-  is_whole = read_number(take_field(line), user) && is_whole;
+  is_whole = read_number(take_word(line), user) && is_whole;
   skip_fields(line, 1);
-  is_whole = read_number(take_field(line), inode) && is_whole;
+  is_whole = read_number(take_word(line), inode) && is_whole;
   out.listens = state == kListen;
   out.is_open = state == kEstablished || state == kSynReceived || state == kCloseWait;
   out.user = user;

@@ -41,8 +41,8 @@ Relation relation_of(pid_t pid) {
   if (name_end == std::string::npos) return out;
   std::string_view rest = std::string_view(stat).substr(name_end + 1);
   skip_fields(rest, 1);
-  const bool has_parent = read_number(take_field(rest), out.parent);
-  if (read_number(take_field(rest), out.group) && has_parent) out.pid = pid;
+  const bool has_parent = read_number(take_word(rest), out.parent);
+  if (read_number(take_word(rest), out.group) && has_parent) out.pid = pid;
   return out;
 }
 
@@ -166,7 +166,7 @@ bool would_miss_signal(pid_t pid, int signal) {
     const std::size_t at = status.find(key);
     if (at == std::string::npos) return false;
     std::string_view rest = std::string_view(status).substr(at + key.size());
-    return read_number(take_field(rest), mask, 16);
+    return read_number(take_word(rest), mask, 16);
   };
   std::uint64_t caught = 0;
   std::uint64_t blocked = 0;
@@ -187,7 +187,7 @@ OwnUsage own_usage() {
   const std::string pages = text_of(::getpid(), "statm");
   std::string_view fields = pages;
   skip_fields(fields, 1);
-  if (std::uint64_t resident = 0; read_number(take_field(fields), resident)) {
+  if (std::uint64_t resident = 0; read_number(take_word(fields), resident)) {
     out.resident_bytes = resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   }
   return out;

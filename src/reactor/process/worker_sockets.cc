@@ -115,10 +115,10 @@ std::vector<ListeningSocket> WorkerSockets::unix_listeners(const std::string& ne
     // Number, references, protocol, flags, type, state, inode, path.
     std::string_view rest = line;
     skip_fields(rest, 3);
-    const bool has_flags = read_number(take_field(rest), flags, 16);
+    const bool has_flags = read_number(take_word(rest), flags, 16);
     skip_fields(rest, 2);
-    const bool has_inode = read_number(take_field(rest), inode);
-    const std::string path(take_field(rest));
+    const bool has_inode = read_number(take_word(rest), inode);
+    const std::string path(take_word(rest));
     if (!has_flags || !has_inode || path.empty()) continue;
     const Held* const owner = (flags & kListens) == 0 ? nullptr : holder_of(inode);
     if (owner != nullptr) out.push_back({owner->pid, {}, path});

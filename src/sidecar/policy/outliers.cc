@@ -4,6 +4,8 @@
 #include <cmath>
 #include <utility>
 
+#include "base/backoff.h"
+
 namespace shoal::sidecar {
 namespace {
 
@@ -205,7 +207,7 @@ OutlierFacts OutlierFacts::of(Outlier cause, const OutlierDetector& seen, const 
 void Ejection::begin(Instant now, Rng& rng, std::uint32_t level_min) {
   constexpr std::uint32_t kLevelMax = 6;
   level_ = std::clamp(level(now) + 1, level_min, kLevelMax);
-  const Duration pause = std::min(kFirstPause * (1 << (level_ - 1)), kLongestPause);
+  const Duration pause = wait_after(level_ - 1, kFirstPause, kLongestPause);
   until_ = now + pause + rng.below(pause / 4);
 }
 

@@ -18,7 +18,7 @@ void DrainPoller::on_observed(Instant now, std::uint32_t row, bool was_in_mainte
 }
 
 void DrainPoller::on_left_rotation(Instant now, Server& server) {
-  interval_ = inputs_.options.drain_poll_min;
+  interval_.reset();
   server.drain.out_since_ = now;
 }
 
@@ -56,8 +56,7 @@ bool DrainPoller::add_polls(Instant now, bool polls_all, Batch& batch) {
   }
   if (polls == 0) return false;
   paused_until_ = std::max(paused_until_, now) + kPausePerPoll * static_cast<int>(polls);
-  poll_at_ = earlier(poll_at_, now + interval_);
-  interval_ = std::min(interval_ * 2, inputs_.options.drain_poll_max);
+  poll_at_ = earlier(poll_at_, now + interval_.take());
   return true;
 }
 
@@ -67,7 +66,7 @@ bool DrainPoller::on_count(Instant now, Server& server, std::uint64_t in_flight,
   server.observe_drained();
   const Instant out_since = std::exchange(server.drain.out_since_, kNever);
   if (out_since != kNever) report.times().drains.add(now - out_since);
-  interval_ = inputs_.options.drain_poll_min;
+  interval_.reset();
   report.status_changed(server);
   return true;
 }

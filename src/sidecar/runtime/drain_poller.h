@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/backoff.h"
 #include "base/index_set.h"
 #include "base/time.h"
 #include "sidecar/runtime/batch.h"
@@ -16,7 +17,10 @@ namespace shoal::sidecar {
 class DrainPoller {
  public:
   DrainPoller(const GoalInputs& inputs, ServerTable& table)
-      : inputs_(inputs), table_(table), draining_(table.capacity()), interval_(inputs.options.drain_poll_min) {}
+      : inputs_(inputs),
+        table_(table),
+        draining_(table.capacity()),
+        interval_(inputs.options.drain_poll_min, inputs.options.drain_poll_max) {}
 
   /// The server is in maintenance, or on its way there.
   void watch(std::uint32_t row) { draining_.insert(row); }
@@ -46,7 +50,7 @@ class DrainPoller {
   ServerTable& table_;
   IndexSet draining_;
   std::size_t cursor_ = 0;  // In `draining_`: where the last full batch ended.
-  Duration interval_;       // Doubles while nothing happens.
+  DoublingWait interval_;   // Doubles while nothing happens.
   Instant poll_at_ = kNever;
   Instant paused_until_{};
 };

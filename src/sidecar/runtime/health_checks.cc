@@ -40,7 +40,7 @@ bool HealthChecks::may_start(const Server& server) const {
 }
 
 void HealthChecks::on_step(Server& server, Step step) {
-  if (brings_in(step) && !server.observed().is_enabled()) poll_ = options_.check_poll_min;
+  if (brings_in(step) && !server.observed().is_enabled()) poll_.reset();
   if (brings_in(step) && (!server.observed().is_enabled() || server.saved.exists())) {
     server.check.is_awaited_ = waits_for_check(server, checks_first(server));
     server.check.result_.clear();
@@ -90,7 +90,7 @@ bool HealthChecks::start_withheld(Instant now, haproxy::RuntimeSession& session)
 Instant HealthChecks::next_poll(Instant now) {
   for (const Server& server : table_.rows()) {
     if (!server.fails_check() || !(options_.check_first || server.check.is_awaited_)) continue;
-    return now + std::exchange(poll_, std::min(poll_ * 2, options_.reconcile_interval));
+    return now + std::min(poll_.take(), options_.reconcile_interval);
   }
   return kNever;
 }

@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include "base/backoff.h"
 #include "base/time.h"
 #include "haproxy/runtime/runtime_session.h"
 #include "sidecar/policy/options.h"
@@ -24,7 +25,7 @@ class HealthChecks {
         table_(table),
         crashes_(crashes),
         schedule_(schedule),
-        poll_(options.check_poll_min) {}
+        poll_(options.check_poll_min, 24h) {}
 
   /// The table has been read. The result of a check shows whether it does more than connect.
   void on_table();
@@ -53,7 +54,7 @@ class HealthChecks {
   ServerTable& table_;
   Crashes& crashes_;
   PlanSchedule& schedule_;
-  Duration poll_;
+  DoublingWait poll_;  // Up to the reconcile interval, which may change.
   ZeroedArray<bool> shows_application_check_{ServerTable::kBackendsMax + 1};  // By backend number.
 };
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.h"
+
 namespace shoal::sidecar {
 namespace {
 
@@ -58,8 +60,7 @@ Crashes::Verdict Crashes::up_again(Instant now) {
   Pool& pool = pools_[last];
   if (++(are_servers ? pool.fatal_servers : pool.fatal_checks) < kFatalTimes) return verdict;
   if (are_servers) {
-    pool.pause = pool.pause == Duration{} ? kPauseMin : std::min(pool.pause * 2, kPauseMax);
-    pool.out_until = now + pool.pause;
+    pool.out_until = now + wait_after(pool.pauses++, kPauseMin, kPauseMax);
     verdict.left_out = last;
   } else {
     pool.has_no_checks = true;

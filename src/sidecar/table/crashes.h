@@ -67,7 +67,7 @@ class Crashes {
     std::uint32_t fatal_checks = 0;
     bool has_no_checks = false;
     Instant out_until{};
-    Duration pause{};
+    std::uint32_t pauses = 0;
   };
 
   LazyArray<Pool> pools_;

@@ -27,5 +27,12 @@ TEST_CASE("after a minute up it begins anew") {
   CHECK(backoff.next(Duration(5s), rng) < Duration(1300ms));
 }
 
+TEST_CASE("a doubling wait stops at its limit, and begins again when it is reset") {
+  DoublingWait wait(1s, 5s);
+  for (const Duration wanted : {1s, 2s, 4s, 5s, 5s}) CHECK(wait.take() == wanted);
+  wait.reset();
+  CHECK(wait.peek() == 1s);
+}
+
 }  // namespace
 }  // namespace shoal::backoff_test
