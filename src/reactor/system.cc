@@ -52,7 +52,16 @@ std::string hostname() {
 }
 
 Result<IpAddress> local_address_towards(const Endpoint& to) {
-  const auto fail = [&](int code) { return system_error(code, "no route to " + std::string(to_text(to.addr).view())); };
+  if (const std::optional<IpAddress> source = source_address_towards(to)) return *source;
+  const int code = errno;
+  return system_error(code, "no route to " + std::string(to_text(to.addr).view()));
+}
+
+std::optional<IpAddress> source_address_towards(const Endpoint& to) {
+  const auto fail = [](int code) {
+    errno = code;
+    return std::nullopt;
+  };
   const int family = family_of(to.addr);
   Endpoint there = to;
   if (there.port == 0) there.port = 7946;  // connect(2) wants one; nothing is sent to it.

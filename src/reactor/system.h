@@ -29,6 +29,8 @@ void fill_with_entropy(MutableBytes out);
 
 /// Our address on the way to `to`. Sends nothing.
 [[nodiscard]] Result<IpAddress> local_address_towards(const Endpoint& to);
+/// The same without words, so without allocating; errno has the reason.
+[[nodiscard]] std::optional<IpAddress> source_address_towards(const Endpoint& to);
 /// Our addresses on the default routes, v4 before v6; as many as there are such routes.
 [[nodiscard]] std::vector<IpAddress> default_route_addresses();
 

@@ -13,28 +13,37 @@ constexpr int kNoRoute = 3;
 
 /// Lower is better.
 int preference_of(const IpAddress& addr) {
-  const auto source = local_address_towards({addr, 0});
-  if (!source.ok()) return kNoRoute;
+  const std::optional<IpAddress> source = source_address_towards({addr, 0});
+  if (!source) return kNoRoute;
   if (addr.is_v4()) return 1;
   const auto is_global = [](const IpAddress& v6) { return (v6.raw()[0] & 0xe0) == 0x20 || v6.is_loopback(); };
-  return is_global(addr) && is_global(source.value()) ? 0 : 2;
+  return is_global(addr) && is_global(*source) ? 0 : 2;
 }
 
 }  // namespace
 
-NameSearch::NameSearch(const ResolvConf& conf, const std::string& name, Kind kind, Instant now)
-    : conf_(conf), is_srv_(kind == Kind::kSrv), began_(now) {
+void NameSearch::begin(std::string_view name, Kind kind, Instant now) {
+  is_srv_ = kind == Kind::kSrv;
+  began_ = now;
+  v4_found_at_ = kNever;
+  status_ = DnsStatus::kOpen;
+  addresses_.clear();
   if (name.empty() || name.size() > 254) {
     status_ = DnsStatus::kBadName;
     return;
   }
   if (!is_srv_) {
     const auto literal = IpAddress::parse(name);
-    addresses_ = literal ? std::vector<IpAddress>(1, *literal) : addresses_in_hosts_file(name);
+    if (literal) addresses_.push_back(*literal);
+    if (!literal) add_addresses_in_hosts_file(name, addresses_);
   }
   if (!addresses_.empty()) status_ = DnsStatus::kFound;
-  candidates_ = conf.candidates(name, kind == Kind::kSrvTarget);
-  replies_ = std::vector<DnsReply>(candidates_.size() * 2 * conf.servers.size());
+  conf_.candidates(name, kind == Kind::kSrvTarget, candidates_);
+  replies_.resize(candidates_.size() * 2 * conf_.servers.size());
+  for (DnsReply& reply : replies_) {
+    reply.status = DnsStatus::kOpen;
+    reply.asked = 0;
+  }
 }
 
 bool NameSearch::advance(Instant now, Instant deadline, Servers& servers) {
@@ -76,7 +85,8 @@ NameSearch::Verdict NameSearch::poll(std::size_t candidate, DnsType type, Durati
                                          : reply.status == DnsStatus::kFailed && reply.asked < conf_.attempts;
     if (is_due && !is_over) servers.ask(i, candidates_[candidate], type, reply);
     // An alias may lead to no address.
-    if (reply.status == DnsStatus::kFound && !is_srv_ && addresses_in(reply.packet, type).empty()) {
+    if (DnsAddresses found;
+        reply.status == DnsStatus::kFound && !is_srv_ && !add_addresses_in(reply.packet, type, found)) {
       reply.status = DnsStatus::kNoRecord;
     }
     if (reply.status == DnsStatus::kFound) return {reply.status, &reply};
@@ -94,15 +104,13 @@ bool NameSearch::take_addresses(const Verdict& v4, const Verdict& v6, Instant no
   if (v4.status == DnsStatus::kOpen) return false;
   v4_found_at_ = earlier(v4_found_at_, now);
   if (v6.status == DnsStatus::kOpen && now - v4_found_at_ < kStagger) return false;
-  std::vector<IpAddress> found;
-  if (v4.found != nullptr) found = addresses_in(v4.found->packet, DnsType::kA);
-  if (v6.status == DnsStatus::kOpen && preference_of(found.front()) == kNoRoute) return false;
-  if (v6.found != nullptr) {
-    for (const IpAddress& addr : addresses_in(v6.found->packet, DnsType::kAaaa)) found.push_back(addr);
-  }
+  DnsAddresses found;
+  if (v4.found != nullptr) add_addresses_in(v4.found->packet, DnsType::kA, found);
+  if (v6.status == DnsStatus::kOpen && preference_of(found[0]) == kNoRoute) return false;
+  if (v6.found != nullptr) add_addresses_in(v6.found->packet, DnsType::kAaaa, found);
   for (int preference = 0; addresses_.size() < found.size() && preference <= kNoRoute; ++preference) {
     for (const IpAddress& addr : found) {
-      if (preference_of(addr) == preference) addresses_.push_back(addr);
+      if (preference_of(addr) == preference && !addresses_.full()) addresses_.push_back(addr);
     }
   }
   return true;

@@ -37,8 +37,10 @@ class NameSearch {
     ~Servers() = default;
   };
 
-  /// Addresses and the names in /etc/hosts are answered without a query. `conf` has to outlive this.
-  NameSearch(const ResolvConf& conf, const std::string& name, Kind kind, Instant now);
+  /// `conf` has to outlive this.
+  explicit NameSearch(const ResolvConf& conf) : conf_(conf) {}
+  /// Addresses and the names in /etc/hosts are answered without a query. The memory of the last search is reused.
+  void begin(std::string_view name, Kind kind, Instant now);
 
   /// Asks what is due. True: it has ended, at `deadline` at the latest.
   bool advance(Instant now, Instant deadline, Servers& servers);
@@ -46,7 +48,7 @@ class NameSearch {
   // When it has ended.
   [[nodiscard]] DnsReply::Status status() const { return status_; }
   /// Those that this host has a route to come first; of them global IPv6 before IPv4 before other IPv6 (RFC 6724).
-  [[nodiscard]] const std::vector<IpAddress>& addresses() const { return addresses_; }
+  [[nodiscard]] const DnsAddresses& addresses() const { return addresses_; }
   [[nodiscard]] const std::string& srv_packet() const { return srv_packet_; }
 
  private:
@@ -60,13 +62,13 @@ class NameSearch {
   bool take_addresses(const Verdict& v4, const Verdict& v6, Instant now);
 
   const ResolvConf& conf_;
-  bool is_srv_;
-  Instant began_;
+  bool is_srv_ = false;
+  Instant began_{};
   Instant v4_found_at_ = kNever;
   std::vector<std::string> candidates_;
   std::vector<DnsReply> replies_;  // By candidate, type and server.
   DnsReply::Status status_ = DnsReply::Status::kOpen;
-  std::vector<IpAddress> addresses_;
+  DnsAddresses addresses_;
   std::string srv_packet_;
 };
 

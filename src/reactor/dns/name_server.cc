@@ -3,14 +3,18 @@
 #define CARES_NO_DEPRECATED  // Their successors are not in 1.18.
 #include <ares.h>
 #include <arpa/nameser.h>
+#include <net/if.h>
 #include <netinet/in.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/containers.h"
+#include "base/joined.h"
+#include "reactor/fields.h"
 #include "reactor/handle.h"
 #include "reactor/socket_address.h"
 
@@ -45,14 +49,33 @@ DnsReply::Status status_of_reply(int code, const unsigned char* packet, int size
   }
 }
 
-void add_address(std::vector<IpAddress>& out, const void* raw, std::size_t size) {
-  if (const auto addr = IpAddress::from_raw({static_cast<const std::uint8_t*>(raw), size})) out.push_back(*addr);
+void add_address(DnsAddresses& out, const void* raw, std::size_t size) {
+  const auto addr = IpAddress::from_raw({static_cast<const std::uint8_t*>(raw), size});
+  if (addr && !out.full()) out.push_back(*addr);
+}
+
+/// `address` may end with `%` and an interface, by name or number.
+bool set_server(ares_channel channel, const std::string& address) {
+  const std::size_t percent = address.find('%');
+  if (percent == std::string::npos) return ::ares_set_servers_ports_csv(channel, address.c_str()) == ARES_SUCCESS;
+  const char* const scope = address.c_str() + percent + 1;
+  unsigned index = ::if_nametoindex(scope);
+  if (index == 0 && !read_number(std::string_view(scope), index)) return false;
+  char interface[IF_NAMESIZE] = {};
+  if (::if_indextoname(index, interface) == nullptr) return false;
+  const std::string_view bare = std::string_view(address).substr(0, percent);
+#if ARES_VERSION >= 0x011a00
+  const auto text = joined("[", bare, "]%", interface, std::string_view("\0", 1));
+#else
+  ::ares_set_local_dev(channel, interface);  // It knows no scopes. Without privilege this needs Linux 5.7.
+  const auto text = joined(bare, std::string_view("\0", 1));
+#endif
+  return ::ares_set_servers_ports_csv(channel, text.view().data()) == ARES_SUCCESS;
 }
 
 }  // namespace
 
-std::vector<IpAddress> addresses_in(const std::string& packet, DnsType type) {
-  std::vector<IpAddress> out;
+bool add_addresses_in(const std::string& packet, DnsType type, DnsAddresses& out) {
   const int size = static_cast<int>(packet.size());
   int count = kAddressesInAnswerMax;
   if (type == DnsType::kA) {
@@ -64,13 +87,14 @@ std::vector<IpAddress> addresses_in(const std::string& packet, DnsType type) {
     if (::ares_parse_aaaa_reply(as_bytes(packet).data(), size, nullptr, found, &count) != ARES_SUCCESS) count = 0;
     for (int i = 0; i < count; ++i) add_address(out, &found[i].ip6addr, sizeof found[i].ip6addr);
   }
-  return out;
+  return count > 0;
 }
 
-std::vector<SrvTarget> srv_targets_in(const std::string& packet, std::size_t most) {
+void srv_targets_in(const std::string& packet, std::size_t most, std::vector<SrvTarget>& out) {
+  out.clear();
   ares_srv_reply* records = nullptr;
   if (::ares_parse_srv_reply(as_bytes(packet).data(), static_cast<int>(packet.size()), &records) != ARES_SUCCESS) {
-    return {};
+    return;
   }
   const auto before = [](const ares_srv_reply* a, const ares_srv_reply* b) {
     return a->priority != b->priority ? a->priority < b->priority : a->weight > b->weight;
@@ -84,19 +108,19 @@ std::vector<SrvTarget> srv_targets_in(const std::string& packet, std::size_t mos
       std::swap(sorted[i], sorted[i - 1]);
     }
   }
-  std::vector<SrvTarget> out(std::min(sorted.size(), most));
+  out.resize(std::min(sorted.size(), most));
   for (std::size_t i = 0; i < out.size(); ++i) {
-    out[i].host = sorted[i]->host;
+    out[i].host.assign_cut(sorted[i]->host);
     out[i].port = sorted[i]->port;
     out[i].is_preferred = sorted[i]->priority == sorted[0]->priority;
   }
   ::ares_free_data(records);
-  return out;
 }
 
-std::vector<IpAddress> addresses_in_hosts_file(std::string name) {
-  if (name.ends_with('.')) name.pop_back();
-  std::vector<IpAddress> out;
+void add_addresses_in_hosts_file(std::string_view name, DnsAddresses& out) {
+  if (name.ends_with('.')) name.remove_suffix(1);
+  std::array<char, 256> terminated{};
+  name.copy(terminated.data(), terminated.size() - 1);
   char file_alone[] = "f";
   ares_options settings{};
   settings.lookups = file_alone;
@@ -106,19 +130,19 @@ std::vector<IpAddress> addresses_in_hosts_file(std::string name) {
       for (const ares_addrinfo_node* node = result->nodes; node != nullptr; node = node->ai_next) {
         sockaddr_storage storage{};
         std::memcpy(&storage, node->ai_addr, std::min<std::size_t>(node->ai_addrlen, sizeof storage));
-        static_cast<std::vector<IpAddress>*>(found)->push_back(from_socket_address(storage).addr);
+        DnsAddresses& addresses = *static_cast<DnsAddresses*>(found);
+        if (!addresses.full()) addresses.push_back(from_socket_address(storage).addr);
       }
       ::ares_freeaddrinfo(result);
     };
     const ares_addrinfo_hints both_families{};
-    ::ares_getaddrinfo(channel, name.c_str(), nullptr, &both_families, take, &out);
+    ::ares_getaddrinfo(channel, terminated.data(), nullptr, &both_families, take, &out);
     ::ares_destroy(channel);
   }
   if (out.empty() && name == "localhost") {  // c-ares 1.18 fails to say so where there is no /etc/hosts.
     out.push_back(IpAddress::v4(127, 0, 0, 1));
     add_address(out, &in6addr_loopback, sizeof in6addr_loopback);
   }
-  return out;
 }
 
 struct NameServer::Socket {
@@ -133,8 +157,10 @@ struct NameServer::Socket {
   Watch watch;
 };
 
-NameServer::NameServer(Loop& loop, Timer& wake, const ResolvConf& conf, const std::string& address, std::uint16_t port)
-    : loop_(loop), wake_(wake) {
+NameServer::NameServer(Loop& loop, Timer& wake) : loop_(loop), wake_(wake) {}
+
+void NameServer::open(const ResolvConf& conf, const std::string& address, std::uint16_t port) {
+  is_open_ = true;
   ares_options settings{};
   settings.flags = ARES_FLAG_NOCHECKRESP | (conf.use_tcp ? ARES_FLAG_USEVC : 0) | (conf.use_edns ? ARES_FLAG_EDNS : 0);
   // Over TCP nothing is lost, and c-ares 1.18 would give the query up instead of sending it again.
@@ -152,13 +178,14 @@ NameServer::NameServer(Loop& loop, Timer& wake, const ResolvConf& conf, const st
   given |= ARES_OPT_MAXTIMEOUTMS;
 #endif
   channel_ = make_channel(settings, given);
-  if (channel_ != nullptr && ::ares_set_servers_ports_csv(channel_, address.c_str()) != ARES_SUCCESS) {
-    ::ares_destroy(std::exchange(channel_, nullptr));
-  }
+  if (channel_ != nullptr && !set_server(channel_, address)) ::ares_destroy(std::exchange(channel_, nullptr));
 }
 
-NameServer::~NameServer() {
-  if (channel_ != nullptr) ::ares_destroy(channel_);
+NameServer::~NameServer() { close(); }
+
+void NameServer::close() {
+  if (channel_ != nullptr) ::ares_destroy(std::exchange(channel_, nullptr));
+  is_open_ = false;
 }
 
 void NameServer::ask(const std::string& full_name, DnsType type, DnsReply& reply) {

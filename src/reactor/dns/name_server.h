@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/containers.h"
 #include "base/endpoint.h"
 #include "base/time.h"
 #include "reactor/dns/resolv_conf.h"
@@ -38,28 +39,35 @@ struct DnsReply {
 };
 
 struct SrvTarget {
-  std::string host;
+  FixedString<255> host;
   std::uint16_t port = 0;
   bool is_preferred = false;  // It has the lowest priority.
 };
 
-/// The addresses in an answer to kA or kAaaa.
-[[nodiscard]] std::vector<IpAddress> addresses_in(const std::string& packet, DnsType type);
+using DnsAddresses = InlineVector<IpAddress, 128>;  // Of both families.
+
+/// Adds the addresses in an answer to kA or kAaaa. False if it has none.
+bool add_addresses_in(const std::string& packet, DnsType type, DnsAddresses& out);
 /// The best `most` targets in an answer to kSrv: by priority, then by weight.
-[[nodiscard]] std::vector<SrvTarget> srv_targets_in(const std::string& packet, std::size_t most);
+void srv_targets_in(const std::string& packet, std::size_t most, std::vector<SrvTarget>& out);
 /// What /etc/hosts has for the name, or RFC 6761 for localhost.
-[[nodiscard]] std::vector<IpAddress> addresses_in_hosts_file(std::string name);
+void add_addresses_in_hosts_file(std::string_view name, DnsAddresses& out);
 
 class NameServer {
  public:
   /// `wake` is made to fire when a reply may have changed.
-  NameServer(Loop& loop, Timer& wake, const ResolvConf& conf, const std::string& address, std::uint16_t port);
-  /// Writes to the replies that are still open.
+  NameServer(Loop& loop, Timer& wake);
   ~NameServer();
   NameServer(const NameServer&) = delete;
   NameServer& operator=(const NameServer&) = delete;
 
-  /// `reply` has to outlive this. It may be complete when the call returns.
+  /// `address`: one of conf.servers. REQUIRES: not open.
+  void open(const ResolvConf& conf, const std::string& address, std::uint16_t port);
+  /// Writes to the replies that are still open.
+  void close();
+  [[nodiscard]] bool is_open() const { return is_open_; }
+
+  /// `reply` has to last until `close`. It may be complete when the call returns.
   void ask(const std::string& full_name, DnsType type, DnsReply& reply);
   /// Sends again what is due. To be called a few times a second.
   void resend();
@@ -70,6 +78,7 @@ class NameServer {
 
   Loop& loop_;
   Timer& wake_;
+  bool is_open_ = false;
   ares_channeldata* channel_ = nullptr;  // 74 kB with c-ares 1.18. Null: it could not be made.
   std::vector<std::unique_ptr<Socket>> sockets_;
 };

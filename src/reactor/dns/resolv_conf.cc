@@ -1,10 +1,13 @@
 #include "reactor/dns/resolv_conf.h"
 
+#include <arpa/inet.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
 
+#include "base/endpoint.h"
+#include "base/words.h"
 #include "reactor/fs/file.h"
 #include "reactor/system.h"
 
@@ -13,16 +16,22 @@ namespace {
 
 constexpr std::size_t kResolvConfBytesMax = 1 << 20;
 
-/// Takes the next part from the front of `text`; empty at its end.
-std::string_view take_part(std::string_view& text, std::string_view separators) {
-  text.remove_prefix(std::min(text.find_first_not_of(separators), text.size()));
-  const std::string_view part = text.substr(0, text.find_first_of(separators));
-  text.remove_prefix(part.size());
-  return part;
+/// As glibc reads it; empty if it is no address. A port is shoal's addition.
+std::string server_of(std::string_view word) {
+  in_addr v4{};
+  if (::inet_aton(std::string(word).c_str(), &v4) != 0) {  // Also 127.1 and 0x7f000001.
+    const auto address = IpAddress::from_raw({reinterpret_cast<const std::uint8_t*>(&v4), sizeof v4});
+    return !address || address->is_unspecified() ? "127.0.0.1" : std::string(to_text(*address).view());
+  }
+  const std::string_view without_scope = word.substr(0, word.find('%'));
+  const std::optional<IpAddress> v6 = IpAddress::parse(without_scope);
+  if (!v6) return std::string(Endpoint::parse(word) ? word : std::string_view());
+  if (v6->is_unspecified()) return "::1";
+  return std::string(v6->is_link_local() ? word : without_scope);
 }
 
 void set_resolver_option(ResolvConf& conf, std::string_view word) {
-  const std::string_view name = take_part(word, ":");
+  const std::string_view name = take_word(word, ":");
   int number = 0;
   if (!word.empty()) std::from_chars(word.data() + 1, word.data() + word.size(), number);
   if (name == "ndots") conf.ndots = std::clamp(number, 0, 15);
@@ -36,17 +45,18 @@ void set_resolver_option(ResolvConf& conf, std::string_view word) {
 }  // namespace
 
 ResolvConf ResolvConf::parse(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r";
   ResolvConf conf;
   while (!text.empty()) {
-    std::string_view line = take_part(text, "\n");
+    std::string_view line = take_word(text, "\n");
     line = line.substr(0, line.find_first_of("#;"));
-    const std::string_view key = take_part(line, kBlanks);
+    const std::string_view key = take_word(line);
     const bool is_search = key == "search" || key == "domain";
     if (is_search) conf.domains.clear();
-    for (std::string_view word = take_part(line, kBlanks); !word.empty(); word = take_part(line, kBlanks)) {
+    for (std::string_view word = take_word(line); !word.empty(); word = take_word(line)) {
       if (key == "options") set_resolver_option(conf, word);
-      if (key == "nameserver" && conf.servers.size() < kServersMax) conf.servers.emplace_back(word);
+      if (key == "nameserver" && conf.servers.size() < kServersMax) {
+        if (std::string server = server_of(word); !server.empty()) conf.servers.push_back(std::move(server));
+      }
       if (word.back() == '.') word.remove_suffix(1);
       if (is_search && !word.empty() && conf.domains.size() < kDomainsMax) conf.domains.emplace_back(word);
     }
@@ -59,7 +69,7 @@ ResolvConf ResolvConf::read(const std::string& path) {
   char host[256] = {};
   static_cast<void>(::gethostname(host, sizeof host - 1));
   std::string_view own_domain = host;
-  take_part(own_domain, ".");
+  take_word(own_domain, ".");
   std::string text = "domain ";
   text.append(own_domain.substr(own_domain.empty() ? 0 : 1)).append("\n");
   if (const auto file = read_file(path, kResolvConfBytesMax); file.ok()) text += file.value();
@@ -68,14 +78,14 @@ ResolvConf ResolvConf::read(const std::string& path) {
   return parse(text);
 }
 
-std::vector<std::string> ResolvConf::candidates(std::string_view name, bool as_is_first) const {
+void ResolvConf::candidates(std::string_view name, bool as_is_first, std::vector<std::string>& out) const {
   const bool is_full = name.ends_with('.');
-  std::vector<std::string> out(is_full ? 1 : domains.size() + 1, std::string(name));
-  if (is_full) return out;
+  out.resize(is_full ? 1 : domains.size() + 1);
+  for (std::string& candidate : out) candidate = name;
+  if (is_full) return;
   std::size_t at = as_is_first || std::count(name.begin(), name.end(), '.') >= ndots ? 1 : 0;
   for (std::string& candidate : out) candidate += '.';
   for (const std::string& domain : domains) out[at++].append(domain).append(".");
-  return out;
 }
 
 }  // namespace shoal::reactor

@@ -19,10 +19,11 @@ struct ResolvConf {
   /// The file, with what the host's name, LOCALDOMAIN and RES_OPTIONS add to it. A missing file is an empty one.
   [[nodiscard]] static ResolvConf read(const std::string& path);
 
-  /// The full names that `name` may stand for, best first, each with a dot at its end.
-  [[nodiscard]] std::vector<std::string> candidates(std::string_view name, bool as_is_first) const;
+  /// The full names that `name` may stand for, best first, each with a dot at its end. The memory of `out` is reused.
+  void candidates(std::string_view name, bool as_is_first, std::vector<std::string>& out) const;
 
-  std::vector<std::string> servers;  // At least one.
+  /// At least one. An address, perhaps with a port; a link-local one with `%` and its interface.
+  std::vector<std::string> servers;
   std::vector<std::string> domains;
   int ndots = 1;
   Duration timeout = 5s;

@@ -1,5 +1,6 @@
 // Each question has its own connections to the name servers, which end with it: nothing is left of one that has had
-// its answer, and c-ares has no history that could change what it does for the next.
+// its answer, and c-ares has no history that could change what it does for the next. A seed's name is
+// looked up again and again, so the memory of a question is kept for the next one about that name.
 #include "reactor/dns/resolver.h"
 
 #include <algorithm>
@@ -39,6 +40,8 @@ struct Resolver::Impl {
   struct Question final : NameSearch::Servers {
     explicit Question(Impl& owner) : impl(owner) {}
     void begin();
+    void end();
+    void search(std::string_view host, NameSearch::Kind kind, Instant now);
     void ask(std::size_t server, const std::string& full_name, DnsType type, DnsReply& reply) override;
     bool advance(Instant now);
     void write(Resolved& answer) const;
@@ -52,7 +55,8 @@ struct Resolver::Impl {
     Instant deadline = kNever;
     std::size_t first_server = 0;
     std::vector<SrvTarget> targets;
-    std::vector<std::unique_ptr<NameSearch>> searches;                         // The name's, then each target's.
+    std::vector<std::unique_ptr<NameSearch>> searches;  // The name's, then each target's, then unused ones.
+    std::size_t searches_used = 0;
     std::array<std::unique_ptr<NameServer>, ResolvConf::kServersMax> servers;  // They write to the searches.
   };
 
@@ -61,6 +65,7 @@ struct Resolver::Impl {
 
   void read_conf_if_changed();
   bool ask(std::uint64_t token, std::string_view name, std::uint16_t port, bool srv, Instant deadline);
+  Question& add_question(std::string_view name);
   void on_timer();
 
   Loop& loop;
@@ -71,22 +76,34 @@ struct Resolver::Impl {
   FileMark read_at;
   std::size_t rotation = 0;
   std::vector<std::unique_ptr<Question>> questions;
+  std::vector<std::unique_ptr<Question>> ended;  // With `questions`, at most options.questions_max.
 };
 
 void Resolver::Impl::Question::begin() {
-  for (auto& server : servers) server.reset();
+  end();
   targets.clear();
-  searches.clear();
+  searches_used = 0;
   began = impl.loop.now();
   first_server = impl.conf.rotate ? impl.rotation++ : 0;
-  const auto kind = srv ? NameSearch::Kind::kSrv : NameSearch::Kind::kHost;
-  searches.push_back(std::make_unique<NameSearch>(impl.conf, name, kind, began));
+  search(name, srv ? NameSearch::Kind::kSrv : NameSearch::Kind::kHost, began);
+}
+
+void Resolver::Impl::Question::end() {
+  for (const auto& server : servers) {
+    if (server != nullptr) server->close();
+  }
+}
+
+void Resolver::Impl::Question::search(std::string_view host, NameSearch::Kind kind, Instant now) {
+  if (searches_used == searches.size()) searches.push_back(std::make_unique<NameSearch>(impl.conf));
+  searches[searches_used++]->begin(host, kind, now);
 }
 
 void Resolver::Impl::Question::ask(std::size_t server, const std::string& full_name, DnsType type, DnsReply& reply) {
-  if (servers[server] == nullptr) {
+  if (servers[server] == nullptr) servers[server] = std::make_unique<NameServer>(impl.loop, impl.timer);
+  if (!servers[server]->is_open()) {
     const std::string& address = impl.conf.servers[(first_server + server) % impl.conf.servers.size()];
-    servers[server] = std::make_unique<NameServer>(impl.loop, impl.timer, impl.conf, address, impl.options.port);
+    servers[server]->open(impl.conf, address, impl.options.port);
   }
   servers[server]->ask(full_name, type, reply);
 }
@@ -98,15 +115,13 @@ bool Resolver::Impl::Question::advance(Instant now) {
   }
   if (!searches[0]->advance(now, deadline, *this)) return false;
   if (srv && targets.empty() && searches[0]->status() == DnsReply::Status::kFound) {
-    targets = srv_targets_in(searches[0]->srv_packet(), impl.options.srv_targets_max);
-    for (const SrvTarget& target : targets) {
-      searches.push_back(std::make_unique<NameSearch>(impl.conf, target.host, NameSearch::Kind::kSrvTarget, now));
-    }
+    srv_targets_in(searches[0]->srv_packet(), impl.options.srv_targets_max, targets);
+    for (const SrvTarget& target : targets) search(target.host.view(), NameSearch::Kind::kSrvTarget, now);
   }
   bool has_ended = true;
-  for (const auto& search : searches) {
-    has_ended = search->advance(now, deadline, *this) && has_ended;
-    if (!search->addresses().empty()) deadline = earlier(deadline, now + NameSearch::kBetterAnswerWait);
+  for (std::size_t i = 0; i < searches_used; ++i) {
+    has_ended = searches[i]->advance(now, deadline, *this) && has_ended;
+    if (!searches[i]->addresses().empty()) deadline = earlier(deadline, now + NameSearch::kBetterAnswerWait);
   }
   return has_ended;
 }
@@ -114,7 +129,7 @@ bool Resolver::Impl::Question::advance(Instant now) {
 void Resolver::Impl::Question::write(Resolved& answer) const {
   answer.token = token;
   auto& endpoints = answer.endpoints;
-  for (std::size_t i = 0; i < searches.size(); ++i) {
+  for (std::size_t i = 0; i < searches_used; ++i) {
     for (const IpAddress& addr : searches[i]->addresses()) {
       const Endpoint endpoint{addr, i == 0 ? port : targets[i - 1].port};
       const bool is_new = std::find(endpoints.begin(), endpoints.end(), endpoint) == endpoints.end();
@@ -124,7 +139,7 @@ void Resolver::Impl::Question::write(Resolved& answer) const {
   }
   if (answer.preferred == 0) answer.preferred = endpoints.size();  // A host, or none of those has an address.
   if (!endpoints.empty()) return;
-  const DnsReply::Status status = searches.back()->status();
+  const DnsReply::Status status = searches[searches_used - 1]->status();
   answer.is_absent = status == DnsReply::Status::kNoSuchName || status == DnsReply::Status::kNoRecord;
   answer.error.assign_cut(std::string_view(name).substr(0, kNameBytesMax));
   (void)answer.error.append(targets.empty() ? ": " : ": none of its SRV targets resolves: ");
@@ -147,7 +162,7 @@ bool Resolver::Impl::ask(std::uint64_t token, std::string_view name, std::uint16
   }
   if (questions.size() == options.questions_max) return false;
   read_conf_if_changed();
-  Question& question = *questions.emplace_back(std::make_unique<Question>(*this));
+  Question& question = add_question(name);
   question.token = token;
   question.name = name;
   question.port = port;
@@ -156,6 +171,15 @@ bool Resolver::Impl::ask(std::uint64_t token, std::string_view name, std::uint16
   question.begin();
   timer.at(loop.now());
   return true;
+}
+
+Resolver::Impl::Question& Resolver::Impl::add_question(std::string_view name) {
+  auto known = std::find_if(ended.begin(), ended.end(), [&](const auto& question) { return question->name == name; });
+  if (known == ended.end() && questions.size() + ended.size() == options.questions_max) known = ended.begin();
+  if (known == ended.end()) return *questions.emplace_back(std::make_unique<Question>(*this));
+  questions.push_back(std::move(*known));
+  ended.erase(known);
+  return *questions.back();
 }
 
 void Resolver::Impl::on_timer() {
@@ -172,6 +196,8 @@ void Resolver::Impl::on_timer() {
     }
     Resolved answer;
     question.write(answer);
+    question.end();
+    ended.push_back(std::move(questions[i]));
     questions.erase(questions.begin() + static_cast<std::ptrdiff_t>(i));
     timer.at(now);  // For the others, and for what the handler asks.
     return handler(answer);

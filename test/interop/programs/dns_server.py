@@ -54,7 +54,7 @@ def answer(data, zone):
 def serve(path, address):
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with socket.socket(family, socket.SOCK_DGRAM) as s:
-        s.bind((address, 53))
+        s.bind(socket.getaddrinfo(address, 53, family, flags=socket.AI_NUMERICHOST)[0][4])
         print(f"serving on {address}", flush=True)
         while True:
             data, source = s.recvfrom(4096)

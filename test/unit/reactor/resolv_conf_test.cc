@@ -12,6 +12,28 @@ namespace {
 
 using Names = std::vector<std::string>;
 
+Names candidates(const ResolvConf& conf, std::string_view name, bool as_is_first) {
+  Names out{"left", "over", "from", "the", "last"};
+  conf.candidates(name, as_is_first, out);
+  return out;
+}
+
+TEST_CASE("name servers are read as glibc reads them") {
+  const auto servers = [](const std::string& word) { return ResolvConf::parse("nameserver " + word).servers; };
+  CHECK(servers("fe80::53%eth0") == Names{"fe80::53%eth0"});
+  CHECK(servers("2001:db8::53%eth0") == Names{"2001:db8::53"});
+  CHECK(servers("0.0.0.0") == Names{"127.0.0.1"});
+  CHECK(servers("::") == Names{"::1"});
+  CHECK(servers("10.1") == Names{"10.0.0.1"});
+  CHECK(servers("0x0a000002") == Names{"10.0.0.2"});
+  CHECK(servers("10.0.0.1:5353") == Names{"10.0.0.1:5353"});
+  for (const char* const unusable : {"dns.example", "10.0.0.300", "10.0.0.1,10.0.0.2", "%eth0", "${DNS}"}) {
+    CAPTURE(unusable);
+    CHECK(servers(unusable) == Names{"127.0.0.1"});
+    CHECK(servers(std::string(unusable) + "\nnameserver 10.0.0.9") == Names{"10.0.0.9"});
+  }
+}
+
 TEST_CASE("resolv.conf: comments, the last search line, and options within their limits") {
   const ResolvConf conf = ResolvConf::parse(
       "# nameserver 10.0.0.9\r\ndomain old\nnameserver\t10.0.0.1 # first\r\n\nnameserver ::1\nsearch a.test. . b\n"
@@ -27,10 +49,10 @@ TEST_CASE("resolv.conf: comments, the last search line, and options within their
 
 TEST_CASE("resolv.conf: ndots says whether a name is tried as it is first or last") {
   const ResolvConf conf = ResolvConf::parse("search a b\noptions ndots:2");
-  CHECK(conf.candidates("x.y", false) == Names{"x.y.a.", "x.y.b.", "x.y."});
-  CHECK(conf.candidates("x.y", true) == Names{"x.y.", "x.y.a.", "x.y.b."});
-  CHECK(conf.candidates("x.y.z", false) == Names{"x.y.z.", "x.y.z.a.", "x.y.z.b."});
-  CHECK(conf.candidates("x.", false) == Names{"x."});
+  CHECK(candidates(conf, "x.y", false) == Names{"x.y.a.", "x.y.b.", "x.y."});
+  CHECK(candidates(conf, "x.y", true) == Names{"x.y.", "x.y.a.", "x.y.b."});
+  CHECK(candidates(conf, "x.y.z", false) == Names{"x.y.z.", "x.y.z.a.", "x.y.z.b."});
+  CHECK(candidates(conf, "x.", false) == Names{"x."});
 }
 
 TEST_CASE("resolv.conf: blanks, line ends, comments and unknown lines change nothing") {

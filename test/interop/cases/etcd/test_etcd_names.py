@@ -1,11 +1,12 @@
 """etcd and seeds by name, with name servers that are silent, slow or gone. Each test has its own /etc/resolv.conf."""
 import os
 import pathlib
+import socket
 import subprocess
 
 from rig import Say, check, etcd, free_port, hold_true, own_network, own_tmpfs, test, wait_until
 from rig.etcd_members import task_of, wait_there
-from rig.names import Names
+from rig.names import Names, dns_server
 
 FIRST, SECOND, THIRD = "127.0.0.51", "127.0.0.52", "127.0.0.53"
 SILENT = {"drops": ["A", "AAAA", "SRV"]}
@@ -85,3 +86,26 @@ def test_a_task_with_slow_dns_passes_a_silent_address_and_registers_its_own_on_t
                    task={"listen": "0.0.0.0:0"})
     value = wait_there(cluster, task)
     check(value.startswith("10.77.0.1:"), f"it registers {value}")
+
+
+@test(seconds=60)
+def test_name_servers_are_found_where_glibc_finds_them(scene):
+    names = names_with(scene, ["127.0.0.1"])
+    subprocess.run(["ip", "-batch", "-"], text=True, check=True, input="""link add eth0 type veth peer name nowhere
+        link set nowhere up
+        link set eth0 up
+        address add fe80::53/64 dev eth0 nodad
+    """)
+    seed = scene.member("seed")
+    names.set({"seed.test": HERE})
+    link_local = scene.run("link-local", [*dns_server(), scene.path("zone.json"), "fe80::53%eth0"])
+    link_local.log.wait_for("serving on", 5)
+    entries = ["0.0.0.0", "127.1", "dns.example", "fe80::53%eth0", f"fe80::53%{socket.if_nametoindex('eth0')}"]
+    for number, entry in enumerate(entries):
+        if entry.startswith("fe80") and names.program.running():
+            names.program.kill()
+        pathlib.Path("/etc/resolv.conf").write_text(f"nameserver {entry}\n", encoding="ascii")
+        by_glibc = subprocess.run(["getent", "hosts", "seed.test"], capture_output=True, text=True, check=False)
+        check(by_glibc.stdout.startswith("127.0.0.1"), f"glibc cannot use {entry}")
+        scene.member(f"member-{number}", join=[f"seed.test:{seed.port}"])
+        seed.wait_status(f"member-{number}", "alive", 10)
