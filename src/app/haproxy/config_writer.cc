@@ -32,9 +32,13 @@ constexpr const char* kLastGood = ".last";
 }  // namespace
 
 ConfigWriter::ConfigWriter(reactor::Loop& loop, const config::Config& config, Log& log)
-    : loop_(loop), haproxy_(config.haproxy), config_(config), log_(log), check_(loop, haproxy_), timer_(loop, [this] {
-        on_timer();
-      }) {}
+    : loop_(loop),
+      haproxy_(config.haproxy),
+      config_(config),
+      log_(log),
+      check_(loop, haproxy_),
+      replacing_(loop, [this](const Result<void>& replaced) { on_replaced(replaced); }),
+      timer_(loop, [this] { on_timer(); }) {}
 
 void ConfigWriter::follow(const sidecar::Core& core) {
   if (haproxy_.config_file.empty()) return;
@@ -98,6 +102,7 @@ void ConfigWriter::on_config_read(const LocatedConfig& config) {
 }
 
 void ConfigWriter::close() {
+  replacing_.finish();
   core_ = nullptr;
   blockers_.reset();
   reload_.reset();
@@ -195,10 +200,18 @@ void ConfigWriter::on_checked(const ShortCommand::Answer& answer) {
   auto result = answer.timed_out || answer.status != 0 ? ConfigSync::Check::kRefused : ConfigSync::Check::kPassed;
   if (answer.is_missing()) result = ConfigSync::Check::kNoProgram;
   const std::string reason = check_.reason_of(answer, staged_.name(), sync_->rendered());
-  if (!sync_->on_checked(loop_.now(), result, reason)) {
-    staged_.drop();
-  } else if (const auto renamed = staged_.take_place(kLastGood); !renamed.ok()) {
-    sync_->on_write_failed(loop_.now(), renamed.error().message);
+  if (sync_->on_checked(loop_.now(), result, reason)) {
+    return replacing_.start([this] { return staged_.take_place(kLastGood); });
+  }
+  staged_.drop();
+  compare();
+  flush();
+}
+
+void ConfigWriter::on_replaced(const Result<void>& replaced) {
+  staged_.drop();
+  if (!replaced.ok()) {
+    sync_->on_write_failed(loop_.now(), replaced.error().message);
   } else {
     file_mark_ = reactor::mark_of(haproxy_.config_file);
     sync_->on_written(loop_.now());

@@ -17,6 +17,7 @@
 #include "config/config.h"
 #include "reactor/fs/file.h"
 #include "reactor/loop.h"
+#include "reactor/process/background_job.h"
 #include "reactor/process/reaper.h"
 #include "sidecar/core.h"
 #include "sidecar/file/config_sync.h"
@@ -66,6 +67,7 @@ class ConfigWriter {
   void read_changed_files();
   void read_default_servers(const std::string& template_text);
   void on_checked(const ShortCommand::Answer& answer);
+  void on_replaced(const Result<void>& replaced);
   void compare();
   void flush();
   void finish_reread();
@@ -88,6 +90,7 @@ class ConfigWriter {
   std::unique_ptr<reactor::Reaper> reaper_;
   FileCheck check_;
   reactor::StagedFile staged_;
+  reactor::BackgroundJob replacing_;
   reactor::Timer timer_;
 
   std::optional<reactor::FileMark> template_mark_, file_mark_;       // None: to be read at the next poll.

@@ -16,6 +16,12 @@ std::uint64_t changes_of(const sidecar::Core& core) { return core.registry().cha
 
 }  // namespace
 
+PoolFile::PoolFile(reactor::Loop& loop, Log& log)
+    : loop_(loop),
+      log_(log),
+      timer_(loop, [this] { pump(); }),
+      writing_(loop, [this](const Result<void>& written) { on_written(written); }) {}
+
 sidecar::LastPool PoolFile::open(const std::string& path, std::size_t servers_max) {
   path_ = path;
   if (path_.empty()) return {};
@@ -60,26 +66,32 @@ void PoolFile::write_soon() {
 }
 
 void PoolFile::close() {
+  writing_.finish();
+  if (core_ != nullptr) on_written(write());
   timer_.stop();
-  if (core_ != nullptr) write();
   core_ = nullptr;
 }
 
 void PoolFile::pump() {
-  if (std::exchange(is_urgent_, false) || changes_of(*core_) != written_changes_ || loop_.now() >= refresh_at_) {
-    write();
+  if (writing_.is_running()) return;
+  if (!std::exchange(is_urgent_, false) && changes_of(*core_) == written_changes_ && loop_.now() < refresh_at_) {
+    return timer_.at(loop_.now() + kWriteEvery);
   }
-  timer_.at(loop_.now() + kWriteEvery);
-}
-
-void PoolFile::write() {
   written_changes_ = changes_of(*core_);
   refresh_at_ = loop_.now() + kRefreshEvery;
+  writing_.start([this] { return write(); });
+}
+
+Result<void> PoolFile::write() const {
   sidecar::LastPool pool;
   pool.written_ms = reactor::wall_clock_ms();
   core_->each_wanted([&pool](const sidecar::LastServer& server) { pool.servers.push_back(server); });
   if (completer_) completer_(pool);
-  const auto written = reactor::replace_file(path_, sidecar::to_json(pool), kFileMode);
+  return reactor::replace_file(path_, sidecar::to_json(pool), kFileMode);
+}
+
+void PoolFile::on_written(const Result<void>& written) {
+  timer_.at(loop_.now() + (is_urgent_ ? kWriteSoon : kWriteEvery));
   if (written.ok() || std::exchange(failing_, true)) {
     failing_ = !written.ok();
     return;

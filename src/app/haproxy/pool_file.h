@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "reactor/loop.h"
+#include "reactor/process/background_job.h"
 #include "sidecar/core.h"
 
 namespace shoal::app {
@@ -23,7 +24,7 @@ class PoolFile {
   /// An unchanged pool is written so often, so that its age says when the sidecar was last alive.
   static constexpr Duration kRefreshEvery = 1min;
 
-  PoolFile(reactor::Loop& loop, Log& log) : loop_(loop), log_(log), timer_(loop, [this] { pump(); }) {}
+  PoolFile(reactor::Loop& loop, Log& log);
 
   /// What an earlier life wrote; empty when there is nothing usable. An empty path: none, and nothing is ever written.
   [[nodiscard]] sidecar::LastPool open(const std::string& path, std::size_t servers_max);
@@ -33,12 +34,13 @@ class PoolFile {
   void set_completer(std::function<void(sidecar::LastPool&)> completer) { completer_ = std::move(completer); }
   /// For what is rare, and matters.
   void write_soon();
-  /// Writes once more.
+  /// Writes once more, and waits for it.
   void close();
 
  private:
   void pump();
-  void write();
+  [[nodiscard]] Result<void> write() const;
+  void on_written(const Result<void>& written);
 
   reactor::Loop& loop_;
   Log& log_;
@@ -50,6 +52,7 @@ class PoolFile {
   bool is_urgent_ = false;
   bool failing_ = false;
   reactor::Timer timer_;
+  reactor::BackgroundJob writing_;
 };
 
 }  // namespace shoal::app

@@ -178,22 +178,19 @@ Result<void> StagedFile::write(const std::string& path, std::string_view content
   };
   if (is_known && !give_owner(fd.get(), old)) return fail("keep the owner of");
   if (::fchmod(fd.get(), is_known ? old.st_mode & 07777 : 0644) != 0) return fail("set the mode of");
-  if (!write_all(fd.get(), as_bytes(content)) || ::fsync(fd.get()) != 0) return fail("write");
+  if (!write_all(fd.get(), as_bytes(content))) return fail("write");
   if (::close(fd.release()) != 0) return fail("write");
   return {};
 }
 
-Result<void> StagedFile::take_place(const std::string& suffix) {
+Result<void> StagedFile::take_place(const std::string& suffix) const {
   SHOAL_ASSERT(is_there());
+  const OwnedFd fd(::open(name_.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
+  if (!fd.open() || ::fsync(fd.get()) != 0) return file_error(errno, "write", path_);
   const std::string kept = path_ + suffix;
   // A file system without links keeps none: the new file matters more.
   if (::unlink(kept.c_str()) == 0 || errno == ENOENT) static_cast<void>(!::link(path_.c_str(), kept.c_str()));
-  if (::rename(name_.c_str(), path_.c_str()) != 0) {
-    Error error = file_error(errno, "replace", path_);
-    drop();
-    return error;
-  }
-  name_.clear();
+  if (::rename(name_.c_str(), path_.c_str()) != 0) return file_error(errno, "replace", path_);
   return sync_directory(directory_of(path_));
 }
 
@@ -258,17 +255,16 @@ Result<void> AppendFile::append(Bytes bytes) {
   return error;
 }
 
-Result<void> AppendFile::sync() {
+Result<void> AppendFile::sync() const {
   SHOAL_ASSERT(is_open());
   if (::fdatasync(fd_.get()) != 0) return file_error(errno, "sync", path_);
   return {};
 }
 
-Result<void> AppendFile::rename_to(const std::string& path) {
+Result<void> AppendFile::rename_to(const std::string& path) const {
   SHOAL_ASSERT(is_open());
   if (::fsync(fd_.get()) != 0) return file_error(errno, "sync", path_);
   if (::rename(path_.c_str(), path.c_str()) != 0) return file_error(errno, "rename " + path_ + " to", path);
-  path_ = path;
   return sync_directory(directory_of(path));
 }
 

@@ -48,9 +48,9 @@ class StagedFile {
   StagedFile(const StagedFile&) = delete;
   StagedFile& operator=(const StagedFile&) = delete;
 
-  /// Written and synced. It gets the rights and the owner of the file at `path`, or where there is none, of the one at
-  /// `like`; an owner that we may not give is no error as long as those who could read the file still can. What was
-  /// staged before is gone, also that of an earlier process.
+  /// Written, but not synced. It gets the rights and the owner of the file at `path`, or where there is none, of the
+  /// one at `like`; an owner that we may not give is no error as long as those who could read the file still can. What
+  /// was staged before is gone, also that of an earlier process.
   [[nodiscard]] Result<void> write(const std::string& path, std::string_view content, const std::string& like);
   /// As `write`, under a name that no other process uses, and with the errors that `take_place` is sure to have. The
   /// file is only to be looked at and dropped.
@@ -58,8 +58,9 @@ class StagedFile {
   /// Where it stands until then: in the file's directory, with a dot in front.
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] bool is_there() const { return !name_.empty(); }
-  /// The file until now stays beside it, with `suffix` behind its name. REQUIRES: is_there().
-  [[nodiscard]] Result<void> take_place(const std::string& suffix);
+  /// Syncs and renames. The file until now stays beside it, with `suffix` behind its name. It changes nothing in this
+  /// object, so that a BackgroundJob can do it: call `drop` afterwards. REQUIRES: is_there().
+  [[nodiscard]] Result<void> take_place(const std::string& suffix) const;
   void drop();
 
  private:
@@ -86,13 +87,15 @@ class AppendFile {
   /// that fails, the error says so). REQUIRES: open.
   [[nodiscard]] Result<void> append(Bytes bytes);
   /// Until it returns, what was appended may be lost when the machine (not the process) dies. REQUIRES: open.
-  [[nodiscard]] Result<void> sync();
-  /// Syncs, renames over `path` (in the same directory) and syncs the directory; from then on this is the file at
-  /// `path`. After an error the file is still open under its old name. REQUIRES: open.
-  [[nodiscard]] Result<void> rename_to(const std::string& path);
+  [[nodiscard]] Result<void> sync() const;
+  /// Syncs, renames over `path` (in the same directory) and syncs the directory. Like `sync` it changes nothing in this
+  /// object, so that a BackgroundJob can do it: call `on_renamed` afterwards. REQUIRES: open.
+  [[nodiscard]] Result<void> rename_to(const std::string& path) const;
+  void on_renamed(const std::string& path) { path_ = path; }
   void close() { fd_.reset(); }
 
   [[nodiscard]] bool is_open() const { return fd_.open(); }
+  [[nodiscard]] int fd() const { return fd_.get(); }
   [[nodiscard]] std::uint64_t size_bytes() const { return size_bytes_; }
   [[nodiscard]] const std::string& path() const { return path_; }
 

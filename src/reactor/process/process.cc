@@ -244,6 +244,25 @@ Result<pid_t> spawn(const SpawnOptions& options) {
   return pid;
 }
 
+pid_t fork_bare(std::array<int, 2> kept_fds) {
+  const pid_t parent = ::getpid();
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  ::sigprocmask(SIG_SETMASK, &all, &before);
+  const pid_t pid = ::fork();
+  if (pid != 0) {
+    ::sigprocmask(SIG_SETMASK, &before, nullptr);
+    return pid;
+  }
+  if (::prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && ::getppid() != parent) ::_exit(1);
+  // A copy of a socket would keep its connection open, or its port bound, after the parent has closed it.
+  const auto [low, high] = std::minmax(kept_fds[0], kept_fds[1]);
+  for (int fd = kFirstPassed; fd < low; ++fd) ::close(fd);
+  close_all_but(std::max(kFirstPassed, low + 1), high, end_of_open_fds());
+  return 0;
+}
+
 int exec_exit_code(const Error& error) { return error.code == ENOENT || error.code == ENOTDIR ? 127 : 126; }
 
 bool is_resource_error(const Error& error) {

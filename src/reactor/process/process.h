@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,10 @@ struct SpawnOptions {
 /// waited for. The parent's flags of `pass_fds` stay as they are; their O_NONBLOCK, which both sides share, is not
 /// touched.
 [[nodiscard]] Result<pid_t> spawn(const SpawnOptions& options);
+
+/// A fork whose child has no descriptor from 3 on but these (-1: none), takes no signal, and dies with its parent.
+/// Returns as fork does.
+[[nodiscard]] pid_t fork_bare(std::array<int, 2> kept_fds);
 
 /// A file that this process may execute.
 [[nodiscard]] bool is_program(const std::string& path);

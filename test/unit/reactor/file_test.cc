@@ -68,6 +68,7 @@ TEST_CASE("what a file is to hold next stands beside it until it takes its place
   CHECK(*read_file(staged.name(), 10) == "one");
   CHECK(read_file(d / "a", 10).error().code == ENOENT);
   REQUIRE(staged.take_place(".last").ok());
+  staged.drop();
   CHECK(!staged.is_there());
   CHECK(mode_of(d / "a") == 0604);
   CHECK(d.entries() == 2);  // There was none to keep.
@@ -143,6 +144,7 @@ TEST_CASE("a file that took another's place is the one that is appended to") {
   REQUIRE(file.open(d / "log.new", 0600, AppendFile::Start::kEmpty).ok());
   REQUIRE(file.append(as_bytes("new\n")).ok());
   REQUIRE(file.rename_to(d / "log").ok());
+  file.on_renamed(d / "log");
   CHECK(file.path() == d / "log");
   REQUIRE(file.append(as_bytes("more\n")).ok());
   CHECK(*read_file(d / "log", 100) == "new\nmore\n");
