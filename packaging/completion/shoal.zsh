@@ -75,6 +75,7 @@ _shoal() {
         '--gossip-timing-suspicion-max-mult[Maximum suspicion timeout, as a multiple of the minimum.]:value:_files' \
         '--gossip-timing-suspicion-mult[Minimum suspicion timeout, in probe intervals times log10(members).]:value:_files' \
         '--gossip-timing-tcp-timeout[Timeout of a full state sync.]:value:_files' \
+        '--gossip-udp-port[UDP port, where a port mapping cannot have one container port for TCP and UDP.]:value:_files' \
         '--health[Health check; an unhealthy worker leaves rotation until it recovers.]:value:_files' \
         '--health-any-of[Backends of which only one has to pass HAProxy'\''s check.]:value:_files' \
         '--health-min-proxies[HAProxies that must have the task in rotation before shoal health first passes; 0\: readiness suffices.]:value:_files' \
@@ -152,6 +153,7 @@ _shoal() {
         '--gossip-timing-suspicion-max-mult[Maximum suspicion timeout, as a multiple of the minimum.]:value:_files' \
         '--gossip-timing-suspicion-mult[Minimum suspicion timeout, in probe intervals times log10(members).]:value:_files' \
         '--gossip-timing-tcp-timeout[Timeout of a full state sync.]:value:_files' \
+        '--gossip-udp-port[UDP port, where a port mapping cannot have one container port for TCP and UDP.]:value:_files' \
         '--haproxy-accept-shares[Apply and forward rules from shoal share and shoal rollout.]:value:(false true)' \
         '--haproxy-adopt[Unmanaged servers that shoal may replace and delete if they have a task'\''s address.]:value:_files' \
         '--haproxy-backend[Backend for tasks that name none.]:value:_files' \

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/hash.h"
 
@@ -33,13 +34,7 @@ constexpr Duration kWaitOfOthers = 500ms;
 constexpr Duration kRecentFailure = 60s;          // A sidecar that failed longer ago counts no more at all ...
 constexpr Duration kFailedCounts = 10s;           // ... one that failed since counts this long.
 constexpr std::uint32_t kProxiesBelieved = 1024;  // A number from the network, to be added up.
-constexpr Duration kSuccessorWait = 2s;           // Between two looks for a successor at a failed sidecar's address.
-
-Duration grown(Duration from, Duration to, std::uint32_t steps) {
-  Duration wait = from;
-  for (std::uint32_t i = 0; i < steps && wait < to; ++i) wait *= 2;
-  return std::min(wait, to);
-}
+constexpr Duration kFailedWait = 2s;              // Between two questions to a failed sidecar.
 
 std::uint64_t refusal_hash(Reason reason, std::string_view text) {
   return hash64(as_bytes(text), static_cast<std::uint64_t>(reason) + 1) | 1;  // Never 0, which means none.
@@ -226,7 +221,7 @@ void Announcer::begin(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
 // --- asking ------------------------------------------------------------------------------------------------------
 
 Route Announcer::route_of(const Sidecar& sidecar) const {
-  // A failed one is only asked for the sake of its successor, whom the push/pull makes known.
+  // A failed one is only asked in case gossip is wrong, which the push/pull puts right.
   if (!is_here(sidecar.status)) return Route::kPushPullThenUdp;
   std::uint32_t step = sidecar.unanswered;
   if (sidecar.starts_with_tcp) step += kDatagramTries;
@@ -239,7 +234,7 @@ Route Announcer::route_of(const Sidecar& sidecar) const {
 
 /// How long to wait for an answer to the try that has just been made.
 Duration Announcer::wait_of(const Sidecar& sidecar) const {
-  if (!is_here(sidecar.status)) return kSuccessorWait;
+  if (!is_here(sidecar.status)) return kFailedWait;
   const bool departing = statement_ == Statement::kDeparting;
   if (departing && !sidecar.is_shoal) return kWaitOfOthers;
   std::uint32_t step = sidecar.unanswered;
@@ -247,7 +242,7 @@ Duration Announcer::wait_of(const Sidecar& sidecar) const {
   if (step < kDatagramTries) return kDatagramWaits[step];
   const std::uint32_t first_round = sidecar.is_shoal ? 2 : 3;
   step -= kDatagramTries;
-  const Duration wait = step < first_round ? kRouteWait : grown(kRouteWait, kCycleWaitMax, step - first_round + 1);
+  const Duration wait = step < first_round ? kRouteWait : wait_after(step - first_round + 1, kRouteWait, kCycleWaitMax);
   return departing ? std::min(wait, kCycleWaitMaxDeparting) : wait;
 }
 
@@ -297,7 +292,7 @@ void Announcer::ask(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
   ++sidecar.unanswered;
   ++sidecar.tries;
   if (sidecar.asked.full()) sidecar.asked.erase(0);
-  sidecar.asked.push_back({query.token, route});
+  sidecar.asked.push_back({query.token, route, now});
   ++counters_.queries_sent;
   out.add(query);
 }
@@ -362,6 +357,7 @@ void Announcer::on_response(Instant now, std::uint64_t token, std::string_view f
   }
   if (asked->route == Route::kDirectTcp) sidecar->starts_with_tcp = true;
   if (asked->route == Route::kDirectUdp) sidecar->starts_with_tcp = false;
+  sidecar = forget_predecessors(*sidecar, asked->at);
   if (statement_ == Statement::kDeparting) {
     const std::optional<DepartAnswer> answer = decode_depart_answer(payload);
     if (!answer) {
@@ -381,6 +377,23 @@ void Announcer::on_response(Instant now, std::uint64_t token, std::string_view f
     if (options_.role.is_backup && is_ready()) explain_unknown_backup(sidecar->is_shoal, *answer);
     on_announce_answer(now, *sidecar, *answer, out);
   }
+}
+
+/// The successor inherits their duty to confirm the drain. Returns where it is in the table afterwards.
+Announcer::Sidecar* Announcer::forget_predecessors(const Sidecar& sidecar, Instant asked_at) {
+  const NodeName name = sidecar.name;
+  const Endpoint place = sidecar.gossip;
+  bool had_us = false;
+  for (std::size_t i = sidecars_.size(); i-- > 0;) {
+    const Sidecar& other = sidecars_[i];
+    const bool may_be_newer = is_here(other.status) && other.status_since > asked_at;
+    if (other.name == name || !same_place(other.gossip, place) || may_be_newer) continue;
+    had_us = had_us || (other.had_us && !other.drained);
+    sidecars_.swap_erase(i);
+  }
+  Sidecar* const successor = find(name.view());
+  successor->had_us = successor->had_us || had_us;
+  return successor;
 }
 
 /// For those who look. The numbers of a Go peer are all 0.
@@ -424,7 +437,7 @@ void Announcer::on_announce_answer(Instant now, Sidecar& sidecar, const Announce
     const std::uint64_t hash = answer.reason_text.empty() ? 0 : refusal_hash(Reason::kNone, answer.reason_text);
     if (hash != 0 && sidecar.last_refusal != hash) out.add(Pending{sidecar.name, answer.reason_text});
     sidecar.last_refusal = hash;
-    ask_again_in(now, sidecar, grown(kPendingMin, kPendingMax, sidecar.backoff_steps));
+    ask_again_in(now, sidecar, wait_after(sidecar.backoff_steps, kPendingMin, kPendingMax));
     return;
   }
   refused(now, sidecar, answer.reason, answer.reason_text, out);
@@ -454,7 +467,7 @@ void Announcer::on_depart_answer(Instant now, Sidecar& sidecar, const DepartAnsw
     }
   }
   // A peer that is not shoal keeps to its three tries, whatever it answers.
-  const Duration wait = sidecar.is_shoal ? grown(kDepartMin, kDepartMax, sidecar.backoff_steps) : kWaitOfOthers;
+  const Duration wait = sidecar.is_shoal ? wait_after(sidecar.backoff_steps, kDepartMin, kDepartMax) : kWaitOfOthers;
   ask_again_in(now, sidecar, wait);
 }
 
@@ -463,7 +476,7 @@ void Announcer::refused(Instant now, Sidecar& sidecar, Reason reason, const Reas
   const bool is_news = sidecar.last_refusal != hash;
   if (is_news) sidecar.backoff_steps = 0;
   sidecar.last_refusal = hash;
-  const Duration wait = reason == Reason::kFix ? kFixWait : grown(kRetryMin, kRetryMax, sidecar.backoff_steps);
+  const Duration wait = reason == Reason::kFix ? kFixWait : wait_after(sidecar.backoff_steps, kRetryMin, kRetryMax);
   ask_again_in(now, sidecar, wait);
   if (is_news) out.add(Refused{sidecar.name, reason, text, sidecar.next_try - now});
 }

@@ -18,6 +18,8 @@
 // A solicit from a shoal sidecar that had accepted us means that it does not know us any more (it was restarted quicker
 // than its failure was seen): it is announced to anew.
 //
+// A sidecar that answers has replaced every other one that was known at its gossip address, whatever gossip still says.
+//
 // A task with several backends has an announcer for each. The first one answers solicits for all of them; the others
 // speak only to sidecars that know further backends, and say that they are one (Options::further).
 #pragma once
@@ -154,6 +156,7 @@ class Announcer final {
   struct Asked {
     std::uint64_t token = 0;
     Route route = Route::kDirectUdp;
+    Instant at{};
   };
   struct Sidecar {
     NodeName name;
@@ -196,6 +199,7 @@ class Announcer final {
   void keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer);
   [[nodiscard]] static SidecarView view_of(const Sidecar& sidecar);
   void refused(Instant now, Sidecar& sidecar, Reason reason, const ReasonText& text, AnnouncerOutbox& out);
+  Sidecar* forget_predecessors(const Sidecar& sidecar, Instant asked_at);
   void judge_drain(Instant now, AnnouncerOutbox& out);
   void notice_no_sidecar(AnnouncerOutbox& out);
   [[nodiscard]] Route route_of(const Sidecar& sidecar) const;

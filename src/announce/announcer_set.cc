@@ -82,7 +82,9 @@ AnnouncerSet::Effects AnnouncerSet::on_response(Instant now, std::uint64_t token
     if (i != token % kBackendsMax) return;
     announcer.on_response(now, token / kBackendsMax, from, payload, out);
     announcer.each_sidecar([&](const Announcer::SidecarView& sidecar) {
-      if (sidecar.name == from && sidecar.answered_at == now) history_.on_answer(sidecar.gossip, sidecar.watch);
+      if (sidecar.name != from || sidecar.answered_at != now) return;
+      if (is_here(sidecar.status)) history_.on_member(from, sidecar.gossip, true);  // Of two names, this one lives.
+      history_.on_answer(sidecar.gossip, sidecar.watch);
     });
   });
 }

@@ -61,7 +61,7 @@ void Lifelines::on_deadline(Instant now, Outbox& out) {
     if (now < line.next_try) continue;
     line.next_try = kNever;
     line.number = ++last_number_;
-    out.push_back({line.number, line.at});
+    out.push_back({line.number, line.at, line.sidecar.view()});
   }
 }
 

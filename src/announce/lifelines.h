@@ -32,6 +32,7 @@ class Lifelines {
   struct Open {
     std::uint64_t number = 0;
     Endpoint to;
+    std::string_view sidecar{};  // Until the next offer or withdrawal.
   };
   using Outbox = InlineVector<Open, kMost>;
 

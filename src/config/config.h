@@ -95,6 +95,7 @@ struct Timing {
 struct Gossip {
   bool enabled = true;  // false: this process has no port for it and knows nobody.
   Bind bind;
+  std::uint16_t udp_port = 0;  // 0: that of `bind`.
   Advertise advertise;
   std::vector<Seed> join;  // May be empty: wait to be joined.
   Profile profile = Profile::kLan;

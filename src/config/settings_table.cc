@@ -181,10 +181,6 @@ std::string check_backend_method(const Setting& setting, const Words& words, Con
   return set_choice<&Config::haproxy, &Haproxy::method>(setting, words, unused);
 }
 
-std::string set_advertise_port(const Setting& setting, const Words& words, Config& config) {
-  return set_integer<&Config::task, &Task::advertise_port>(setting, words, config);
-}
-
 std::string set_services(const Setting&, const Words& words, Config& config) {
   return read_services(words, config.task.services);
 }
@@ -248,6 +244,9 @@ constexpr std::array kSettings = {
             "sidecar 0.0.0.0:7946; task 0.0.0.0 and the first free port of 7947 to 7999, else any", "\"0.0.0.0:7946\"",
             "Gossip listen address, UDP and TCP; [::] is dual-stack, and the default on IPv6-only hosts.", 0, 0,
             &set_read<&read_bind, &Config::gossip, &Gossip::bind>},
+    Setting{"gossip.udp_port", "", Type::kInteger, Concerns::kBoth, false, "PORT", "", "that of gossip.bind", "7951",
+            "UDP port, where a port mapping cannot have one container port for TCP and UDP.", 1, 65535,
+            &set_integer<&Config::gossip, &Gossip::udp_port>},
     Setting{"gossip.advertise", "--advertise", Type::kText, Concerns::kBoth, false, "ADDRESS|INTERFACE|CIDR|auto",
             "auto", "", "\"10.0.0.5\"", "Address advertised to other members; auto follows the route to a seed.", 0, 0,
             &set_read<&read_advertise, &Config::gossip, &Gossip::advertise>},
@@ -486,7 +485,8 @@ constexpr std::array kSettings = {
             "[\"SIGQUIT\", \"SIGWINCH\"]", "Signals that start a drain, besides SIGTERM and SIGINT.", 0, 0,
             &set_list<&read_signal, &Config::task, &Task::drain_on>},
     Setting{"task.advertise_port", "", Type::kInteger, Concerns::kTask, false, "PORT", "", "the bound port", "8080",
-            "Port for HAProxy to use, behind a port mapping.", 1, 65535, &set_advertise_port},
+            "Port for HAProxy to use, behind a port mapping.", 1, 65535,
+            &set_integer<&Config::task, &Task::advertise_port>},
 
     Setting{"worker.command", "--worker", Type::kCommand, Concerns::kTask, false, "COMMAND ARGS...", "",
             "required without task.attach", "[\"./server\", \"--fd={fd}\"]",

@@ -31,6 +31,7 @@ void Node::on_member_join(const swim::Record& record) {
   }
   members_[slot].prune_at = kNever;
   members_[slot].profile = record.profile;
+  members_[slot].is_replaced = false;
   emit(MemberEventKind::kJoin, record.name.view());
 }
 
@@ -62,6 +63,7 @@ void Node::on_member_update(const swim::Record& record) {
     if (changes.empty()) changes.assign_cut("none");
   }
   members_[slot].profile = record.profile;
+  members_[slot].is_replaced = false;
   emit(MemberEventKind::kUpdate, record.name.view(), changes);
 }
 

@@ -119,7 +119,7 @@ void Node::take_new_name(const Endpoint& other) {
   broadcast_join_intent();
   out_->renames.push_back({old, fresh, other});
   // The name's owner was refused all this time; whoever told us of it knows it.
-  if (!other.addr.empty() && !out_->strangers.full()) out_->strangers.push_back({other});
+  if (!other.addr.empty() && !out_->strangers.full()) out_->strangers.push_back({old, other});
 }
 
 void Node::move(Instant now, const Endpoint& advertise, Outbox& out) {

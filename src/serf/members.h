@@ -27,10 +27,12 @@ struct Member {
   Instant prune_at = kNever;  // A leave intent with Prune, while it is still leaving.
   std::uint32_t coordinate = kNoCoordinate;
   Status status = Status::kNone;
+  bool is_replaced = false;  // Another node has answered the last probe of its address.
 
   [[nodiscard]] Endpoint endpoint() const { return profile.endpoint(); }
   [[nodiscard]] swim::Versions versions() const { return profile.versions(); }
   [[nodiscard]] Bytes meta() const { return profile.meta(); }
+  [[nodiscard]] swim::Destination destination() const { return profile.destination(); }
 
   static constexpr std::uint32_t kNoCoordinate = ~std::uint32_t{0};  // It has told none. Else: see Members::coordinate.
 };

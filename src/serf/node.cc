@@ -109,14 +109,29 @@ void Node::join(Instant now, const Endpoint& to, Outbox& out, OldEvents old_even
   end();
 }
 
-void Node::rejoin(Instant now, const Endpoint& to, Outbox& out) {
+void Node::rejoin(Instant now, std::string_view node, const swim::Destination& to, Outbox& out) {
   begin(now, out);
   newcomer_ = swim_.members().size() == 1;
-  swim_.push_pull(now, to, true, out.net);
+  swim_.rejoin(now, node, to, true, out.net);
   end();
 }
 
-void Node::push_pull(Instant now, const Endpoint& to, Outbox& out) {
+swim::Destination Node::destination(std::string_view node, const Endpoint& at) const {
+  const Member* const member = members_.get(node);
+  return {at, member != nullptr && same_place(member->endpoint(), at) ? swim::id_in(member->meta()) : swim::kNoId};
+}
+
+void Node::sync_with(Instant now, std::string_view node, const Endpoint& at, Outbox& out) {
+  const Member* const member = members_.get(node);
+  if (member != nullptr && member->status == Status::kAlive && same_place(member->endpoint(), at)) {
+    return push_pull(now, member->destination(), out);
+  }
+  begin(now, out);
+  swim_.rejoin(now, node, destination(node, at), false, out.net);
+  end();
+}
+
+void Node::push_pull(Instant now, const swim::Destination& to, Outbox& out) {
   begin(now, out);
   swim_.push_pull(now, to, false, out.net);
   end();
@@ -259,8 +274,9 @@ void Node::reconnect() {
   joined_ = true;  // Whoever has lost somebody is no newcomer.
   std::size_t pick = rng_.below(std::uint64_t{failed});
   for (const Slot slot : members_.slots()) {
-    if (members_[slot].status != Status::kFailed) continue;
-    if (pick-- == 0) return swim_.push_pull(now_, members_[slot].endpoint(), true, out_->net);
+    const Member& member = members_[slot];
+    if (member.status != Status::kFailed) continue;
+    if (pick-- == 0) return swim_.rejoin(now_, member.name.view(), member.destination(), true, out_->net);
   }
 }
 
@@ -314,6 +330,7 @@ void Node::on_join_result(const swim::JoinResult& result) {
   event.to = result.to;
   event.ok = result.ok;
   event.tried = result.tried;
+  event.is_rejoin = result.is_rejoin;
   event.error.assign_cut(result.error);
 }
 
@@ -325,6 +342,7 @@ void Node::write_ping_payload(ByteWriter& out) {
 void Node::on_ping_payload(const swim::Record& record, Duration rtt, Bytes payload) {
   const Slot slot = members_.find(record.name.view());
   if (slot == kNoSlot) return;
+  members_[slot].is_replaced = false;
   recall(members_[slot]);
   wire::Coordinate told;
   switch (wire::decode_coordinate(payload, told)) {
@@ -368,6 +386,16 @@ bool Node::set_keys(std::span<const Key> keys) {
   return true;
 }
 
-void Node::on_stranger_ping(const Endpoint& source) { tell(out_->strangers, {source}); }
+void Node::on_stranger_ping(std::string_view node, const Endpoint& source, bool is_for_another) {
+  if (node.size() > swim::kNameBytesMax || (is_for_another && members_.size() > 1)) return;
+  tell(out_->strangers, {NodeName(node), source, is_for_another});
+}
+
+void Node::on_member_replaced(const swim::Record& record) {
+  const Slot slot = members_.find(record.name.view());
+  if (slot == kNoSlot) return;
+  members_[slot].is_replaced = true;
+  out_->replaced = true;
+}
 
 }  // namespace shoal::serf

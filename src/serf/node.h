@@ -102,16 +102,19 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   void set_meta(Instant now, Bytes meta, Outbox& out);
   /// A push/pull as a joiner; a JoinEvent tells how it ended.
   void join(Instant now, const Endpoint& to, Outbox& out, OldEvents old_events = OldEvents::kOfFirstJoinIgnored);
-  /// The same with a member of an earlier life: no join intent follows.
-  void rejoin(Instant now, const Endpoint& to, Outbox& out);
-  /// A push/pull as anti-entropy: no join intent follows.
-  void push_pull(Instant now, const Endpoint& to, Outbox& out);
+  /// The same with a member of an earlier life, if it is still there: no join intent follows.
+  void rejoin(Instant now, std::string_view node, const swim::Destination& to, Outbox& out);
+  /// A push/pull as anti-entropy with whoever is there: no join intent follows.
+  void push_pull(Instant now, const swim::Destination& to, Outbox& out);
+  /// The same, only if it is `node` that is there.
+  void sync_with(Instant now, std::string_view node, const Endpoint& at, Outbox& out);
   /// An ordinary query to the whole cluster, ourselves included. 0 = too large.
   QueryToken query(Instant now, const QueryParams& params, Outbox& out);
   /// A query to one address, with the flag that nobody passes it on. It goes out at the current query time, which it
   /// does not advance: 600 advancing ones were seen to make a stock agent deaf to an innocent one for 40 s. 0 = too
   /// large, or no stream is free.
-  QueryToken query_direct(Instant now, const Endpoint& to, Route route, const QueryParams& params, Outbox& out);
+  QueryToken query_direct(Instant now, const swim::Destination& to, Route route, const QueryParams& params,
+                          Outbox& out);
   /// Asks every node, ourselves included, to do this with its keyring. `key`: raw bytes, none for a list. The answers
   /// are wire::KeyResponse. 0 = no key can be so long.
   QueryToken key_query(Instant now, KeyOperation operation, Bytes key, Outbox& out);
@@ -141,6 +144,8 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] const Members& members() const { return members_; }
   [[nodiscard]] std::string_view name() const { return options_.swim.name.view(); }
+  /// With the id of that member, if it is known at that address.
+  [[nodiscard]] swim::Destination destination(std::string_view node, const Endpoint& at) const;
   [[nodiscard]] const swim::Core& swim() const { return swim_; }
   [[nodiscard]] const NodeCounters& counters() const { return counters_; }
   [[nodiscard]] const wire::Keyring& keyring() const { return swim_.keyring(); }
@@ -196,7 +201,8 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   void on_name_conflict(const swim::Record& existing, const Endpoint& other, bool joining) override;
   void on_incarnations_spent() override;
   void on_join_result(const swim::JoinResult& result) override;
-  void on_stranger_ping(const Endpoint& source) override;
+  void on_stranger_ping(std::string_view node, const Endpoint& source, bool is_for_another) override;
+  void on_member_replaced(const swim::Record& record) override;
   void write_ping_payload(ByteWriter& out) override;
   void on_ping_payload(const swim::Record& record, Duration rtt, Bytes payload) override;
   void on_datagrams_blocked(const swim::Record& record) override;
@@ -217,7 +223,8 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   bool apply_leave_intent(const wire::LeaveIntent& intent);
   bool apply_join_intent(const wire::JoinIntent& intent);
   void on_query_message(Bytes payload, bool via_stream);
-  void deliver_query(const wire::Query& query, bool via_stream);
+  void on_query_for_another(Bytes payload, const swim::UserSource& source);
+  void deliver_query(const wire::Query& query, const swim::UserSource& source);
   [[nodiscard]] bool filters_match(const wire::Query& query);
   [[nodiscard]] bool may_compile();
   void on_user_event_message(Bytes payload);

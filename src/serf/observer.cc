@@ -24,13 +24,13 @@ void Node::hand_over(Bytes message) {
   InlineVector<Slot, kHandOverTo> picks;
   swim::draw_slots(members_.slots(), kHandOverTo, rng_, picks,
                    [this](Slot slot) { return is_other_alive(members_[slot]); });
-  for (const Slot pick : picks) swim_.send_user(now_, members_[pick].endpoint(), message, out_->net);
+  for (const Slot pick : picks) swim_.send_user(now_, members_[pick].destination(), message, out_->net);
 }
 
 void Node::ask_directly(Bytes message, std::span<const std::string_view> nodes) {
   for (const std::string_view node : nodes) {
     const Member* const member = members_.get(node);
-    if (member != nullptr && is_other_alive(*member)) swim_.send_user(now_, member->endpoint(), message, out_->net);
+    if (member != nullptr && is_other_alive(*member)) swim_.send_user(now_, member->destination(), message, out_->net);
   }
   if (!nodes.empty()) return;
   SHOAL_ASSERT(fan_out_->message.assign(message));
@@ -45,7 +45,7 @@ void Node::advance_fan_out() {
   for (std::size_t sent = 0; fan.next < slots.size() && sent < kFanOutBurst; ++fan.next) {
     const Member& member = members_[slots[fan.next]];
     if (!is_other_alive(member)) continue;
-    swim_.send_user(now_, member.endpoint(), fan.message.view(), out_->net);
+    swim_.send_user(now_, member.destination(), fan.message.view(), out_->net);
     ++sent;
   }
   if (fan.next < slots.size()) {

@@ -55,11 +55,15 @@ struct JoinEvent {
   bool ok = false;
   bool tried = true;  // False: too much was under way, which says nothing about `to`.
   FixedString<160> error;
+  bool is_rejoin = false;  // With a remembered member; `to` was not asked as a seed.
 };
 
-/// Somebody looked for another name at our address: it may know a cluster that has forgotten us.
+/// A ping has shown that its sender and we know different members: see swim::Upper::on_stranger_ping.
 struct StrangerEvent {
+  NodeName name;
   Endpoint source;
+  /// A stock agent or an older shoal looked for another name here, and we know nobody. It may be of any cluster.
+  bool is_for_another = false;
 };
 
 /// A living member's name was announced from another address.
@@ -130,13 +134,14 @@ class Outbox {
   FixedVector<ForeignEvent> foreign;
   FixedVector<UserEventNews> user_events;
   FixedVector<KeyringChange> keyring_changes;
-  bool left = false;  // A leave has ended.
+  bool left = false;      // A leave has ended.
+  bool replaced = false;  // Another node was found at a member's address: see Member::is_replaced.
   std::uint64_t dropped = 0;
 
   [[nodiscard]] bool empty() const {
     return net.empty() && members.empty() && queries.empty() && responses.empty() && joins.empty() &&
            strangers.empty() && conflicts.empty() && renames.empty() && blocked.empty() && foreign.empty() &&
-           user_events.empty() && keyring_changes.empty() && !left;
+           user_events.empty() && keyring_changes.empty() && !left && !replaced;
   }
   void clear() {
     net.clear();
@@ -150,7 +155,7 @@ class Outbox {
     blocked.clear();
     foreign.clear();
     user_events.clear_and_give_back();
-    left = false;
+    left = replaced = false;
     keyring_changes.clear();
   }
 };

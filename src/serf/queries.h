@@ -80,6 +80,7 @@ struct QueryRef {
   std::uint32_t id = 0;
   Endpoint reply_to;              // The Addr:Port in the query; of an observer, where the datagram came from.
   bool from_observer = false;     // The asker is no member, but has the key and an allowed address.
+  bool is_for_another = false;    // For an earlier node at this address. The answer names no sender.
   bool via_stream = false;        // It came over TCP; so goes the answer.
   std::uint8_t relay_factor = 0;  // Members by way of which the answer goes as well.
   Instant deadline{};

@@ -20,6 +20,12 @@ bool read_time(std::string_view text, LamportTime& out) {
   return true;
 }
 
+swim::NodeId read_id(std::string_view text) {
+  swim::NodeId id = swim::kNoId;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
+  return error == std::errc{} && end == text.data() + text.size() ? id : swim::kNoId;
+}
+
 }  // namespace
 
 void SnapshotReplay::on_bytes(Bytes chunk) {
@@ -71,6 +77,10 @@ void SnapshotReplay::on_line(std::string_view line) {
     good = read_time(*event_time, clocks_.event);
   } else if (const auto query_time = after(line, "query-clock: ")) {
     good = read_time(*query_time, clocks_.query);
+  } else if (const auto id = after(line, "# id: ")) {
+    on_id(*id);
+  } else if (const auto own = after(line, "# own-id: ")) {
+    own_id_ = read_id(*own);
   } else if (line == "leave") {
     on_leave();
   } else {
@@ -95,7 +105,14 @@ bool SnapshotReplay::on_alive(std::string_view rest) {
     slot = nodes_.insert(name);
   }
   nodes_[slot].endpoint = *endpoint;
+  nodes_[slot].id = swim::kNoId;
   return true;
+}
+
+void SnapshotReplay::on_id(std::string_view rest) {
+  const std::size_t space = rest.find(' ');
+  const Slot slot = space == std::string_view::npos ? kNoSlot : nodes_.find(rest.substr(space + 1));
+  if (slot != kNoSlot) nodes_[slot].id = read_id(rest.substr(0, space));
 }
 
 void SnapshotReplay::on_leave() {
@@ -103,6 +120,7 @@ void SnapshotReplay::on_leave() {
   if (rejoin_after_leave_) return;
   while (nodes_.size() > 0) nodes_.erase(nodes_.slots()[0]);
   clocks_ = {};
+  own_id_ = swim::kNoId;
 }
 
 }  // namespace shoal::serf

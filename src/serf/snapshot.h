@@ -11,6 +11,8 @@
 //     query-clock: N           in queries
 //     leave                    this node left: all the above is void, unless it is to rejoin after a leave
 //     coordinate: ...          of old versions: ignored
+//     # id: ID NAME            shoal's own, after `alive`: that member's id (swim/node_id.h), in decimal
+//     # own-id: ID             likewise: this node's, so that after a crash it is the node that the others remember
 //     # ...                    ignored
 //
 // Anything else is ignored and counted, so is a last line that has no newline: the machine went down while it was
@@ -45,6 +47,7 @@ namespace shoal::serf {
 struct SnapshotNode {
   swim::NodeName name;
   Endpoint endpoint;
+  swim::NodeId id = swim::kNoId;
   bool held = false;  // The writer's: the slot is in use.
   bool seen = false;  // The writer's: alive in this life, not only in the file.
 };
@@ -71,6 +74,7 @@ class SnapshotReplay {
   /// Those last known to be alive, perhaps this node too.
   [[nodiscard]] const NamedTable<SnapshotNode>& nodes() const { return nodes_; }
   [[nodiscard]] const SnapshotClocks& clocks() const { return clocks_; }
+  [[nodiscard]] swim::NodeId own_id() const { return own_id_; }
   /// The last word was that this node leaves: it did not die.
   [[nodiscard]] bool left() const { return left_; }
   /// All bytes so far.
@@ -86,11 +90,13 @@ class SnapshotReplay {
   std::string_view plain(std::string_view line);
   void on_line(std::string_view line);
   [[nodiscard]] bool on_alive(std::string_view rest);
+  void on_id(std::string_view rest);
   void on_leave();
 
   NamedTable<SnapshotNode> nodes_;
   bool rejoin_after_leave_;
   SnapshotClocks clocks_;
+  swim::NodeId own_id_ = swim::kNoId;
   bool left_ = false;
   FixedString<kLineMax> line_;  // Its beginning, when it came in pieces.
   bool skipping_ = false;       // In a line that is too long.
@@ -117,6 +123,7 @@ struct SnapshotEffect {
 struct SnapshotOptions {
   std::size_t members_max = 10'000;
   bool rejoin_after_leave = false;
+  swim::NodeId own_id = swim::kNoId;
   std::uint64_t compact_size_min = std::uint64_t{128} << 10;  // Smaller files are left alone.
 };
 
@@ -141,7 +148,7 @@ class SnapshotWriter {
   /// Goes on where the file ended. A file that was cut off is written anew first.
   SnapshotWriter(const SnapshotOptions& options, const SnapshotReplay& replay);
 
-  void on_member_alive(std::string_view name, const Endpoint& endpoint);
+  void on_member_alive(std::string_view name, const swim::Destination& member);
   void on_member_gone(std::string_view name);
   /// What the clocks have seen by now; to be called as often as is convenient, it is cheap.
   void on_clocks(const SnapshotClocks& clocks);
@@ -172,7 +179,7 @@ class SnapshotWriter {
   /// The effect under way, whose answer is awaited.
   enum class Doing : std::uint8_t { kNothing, kAppend, kSync, kBegin, kPart, kFinish };
 
-  Slot insert(std::string_view name, const Endpoint& endpoint);
+  Slot insert(std::string_view name, const swim::Destination& member);
   [[nodiscard]] bool make_room();
   void erase(Slot slot);
   void put_line(std::initializer_list<std::string_view> parts, std::size_t reserve);

@@ -10,16 +10,20 @@ namespace {
 
 // Kept free of members' lines: room for the clocks, twice, and the word that we leave.
 constexpr std::size_t kReserve = 256;
-constexpr std::size_t kTailMax = 128;  // Three clocks and a leave.
+constexpr std::size_t kTailMax = 160;  // Our id, three clocks and a leave.
 
-struct TimeText {
-  explicit TimeText(LamportTime time) {
-    size = static_cast<std::size_t>(std::to_chars(digits, digits + sizeof digits, time).ptr - digits);
+struct NumberText {
+  explicit NumberText(std::uint64_t number) {
+    size = static_cast<std::size_t>(std::to_chars(digits, digits + sizeof digits, number).ptr - digits);
   }
   [[nodiscard]] std::string_view view() const { return {digits, size}; }
   char digits[20];
   std::size_t size;
 };
+
+void put_all(ByteWriter& out, std::initializer_list<std::string_view> parts) {
+  for (const std::string_view part : parts) out.put(part);
+}
 
 // A newline in a name would forge a line of its own, and other control bytes have no business in a text file.
 bool is_writable(std::string_view name) {
@@ -45,13 +49,17 @@ SnapshotWriter::SnapshotWriter(const SnapshotOptions& options, const SnapshotRep
     if (nodes_.full() || !is_writable(node.name)) {
       stale_ = true;
     } else {
-      insert(node.name, node.endpoint);
+      insert(node.name, {node.endpoint, node.id});
     }
+  }
+  if (options.own_id != replay.own_id() && file_ == FileState::kGood) {
+    put_line({"# own-id: ", NumberText(options.own_id).view(), "\n"}, kReserve);
   }
 }
 
-void SnapshotWriter::on_member_alive(std::string_view name, const Endpoint& endpoint) {
+void SnapshotWriter::on_member_alive(std::string_view name, const swim::Destination& member) {
   if (left_) return;
+  const Endpoint& endpoint = member.address;
   if (!is_writable(name) || endpoint.addr.empty()) {
     ++names_refused_;
     return;
@@ -60,16 +68,18 @@ void SnapshotWriter::on_member_alive(std::string_view name, const Endpoint& endp
   if (known != kNoSlot) {
     SnapshotNode& node = nodes_[known];
     node.seen = true;
-    if (same_place(node.endpoint, endpoint)) return;  // The file says so already.
+    if (same_place(node.endpoint, endpoint) && node.id == member.id) return;  // The file says so already.
     node.endpoint = endpoint;
+    node.id = member.id;
   } else {
     if (nodes_.full() && !make_room()) {
       ++members_dropped_;
       return;
     }
-    nodes_[insert(name, endpoint)].seen = true;
+    nodes_[insert(name, member)].seen = true;
   }
   put_line({"alive: ", name, " ", to_text(endpoint), "\n"}, kReserve);
+  if (member.id != swim::kNoId) put_line({"# id: ", NumberText(member.id).view(), " ", name, "\n"}, kReserve);
 }
 
 void SnapshotWriter::on_member_gone(std::string_view name) {
@@ -103,10 +113,11 @@ void SnapshotWriter::close() {
   compact_at_ = Instant{};
 }
 
-Slot SnapshotWriter::insert(std::string_view name, const Endpoint& endpoint) {
+Slot SnapshotWriter::insert(std::string_view name, const swim::Destination& member) {
   const Slot slot = nodes_.insert(name);
   slots_used_ = std::max(slots_used_, slot + std::size_t{1});
-  nodes_[slot].endpoint = endpoint;
+  nodes_[slot].endpoint = member.address;
+  nodes_[slot].id = member.id;
   nodes_[slot].held = true;
   return slot;
 }
@@ -129,7 +140,7 @@ bool SnapshotWriter::make_room() {
 
 void SnapshotWriter::put_line(std::initializer_list<std::string_view> parts, std::size_t reserve) {
   ByteWriter out(pending_.bytes().subspan(pending_size_));
-  for (const std::string_view part : parts) out.put(part);
+  put_all(out, parts);
   const bool has_place = file_ == FileState::kGood || compacting_;
   if (!has_place || !out.ok() || out.left() < reserve) {
     ++lines_dropped_;
@@ -140,9 +151,9 @@ void SnapshotWriter::put_line(std::initializer_list<std::string_view> parts, std
 }
 
 void SnapshotWriter::put_clock_lines() {
-  const TimeText member(clocks_.member);
-  const TimeText event(clocks_.event);
-  const TimeText query(clocks_.query);
+  const NumberText member(clocks_.member);
+  const NumberText event(clocks_.event);
+  const NumberText query(clocks_.query);
   if (clocks_.member != clocks_written_.member) put_line({"clock: ", member.view(), "\n"}, 0);
   if (clocks_.event != clocks_written_.event) put_line({"event-clock: ", event.view(), "\n"}, 0);
   if (clocks_.query != clocks_written_.query) put_line({"query-clock: ", query.view(), "\n"}, 0);
@@ -206,7 +217,7 @@ SnapshotEffect SnapshotWriter::next_part() {
   }
   constexpr std::size_t kLineMax = SnapshotReplay::kLineMax;
   ByteWriter out(part_.bytes());
-  for (; next_slot_ < slots_used_ && out.left() >= kLineMax; ++next_slot_) {
+  for (; next_slot_ < slots_used_ && out.left() >= 2 * kLineMax; ++next_slot_) {
     const SnapshotNode& node = nodes_[next_slot_];
     if (!node.held) continue;
     out.put("alive: ");
@@ -214,16 +225,18 @@ SnapshotEffect SnapshotWriter::next_part() {
     out.put(" ");
     out.put(to_text(node.endpoint).view());
     out.put("\n");
+    if (node.id != swim::kNoId) put_all(out, {"# id: ", NumberText(node.id).view(), " ", node.name, "\n"});
   }
   if (next_slot_ == slots_used_ && out.left() >= kTailMax) {
     tail_written_ = true;
     clocks_compacted_ = clocks_;
+    if (options_.own_id != swim::kNoId) put_all(out, {"# own-id: ", NumberText(options_.own_id).view(), "\n"});
     out.put("clock: ");
-    out.put(TimeText(clocks_.member).view());
+    out.put(NumberText(clocks_.member).view());
     out.put("\nevent-clock: ");
-    out.put(TimeText(clocks_.event).view());
+    out.put(NumberText(clocks_.event).view());
     out.put("\nquery-clock: ");
-    out.put(TimeText(clocks_.query).view());
+    out.put(NumberText(clocks_.query).view());
     out.put(left_ ? "\nleave\n" : "\n");
   }
   SHOAL_ASSERT(out.ok());

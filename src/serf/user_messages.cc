@@ -18,7 +18,11 @@ constexpr LamportTime kWindow = 512;    // Serf's event and query buffers; older
 void Node::on_user_message(Bytes payload, const swim::UserSource& source) {
   if (payload.empty()) return void(++counters_.malformed);
   if (is_observer() && payload[0] != static_cast<std::uint8_t>(wire::SerfType::kQueryResponse)) return;
-  switch (static_cast<wire::SerfType>(payload[0])) {
+  const auto type = static_cast<wire::SerfType>(payload[0]);
+  const bool is_news =
+      type == wire::SerfType::kLeave || type == wire::SerfType::kJoin || type == wire::SerfType::kUserEvent;
+  if (source.is_for_another && !(source.is_of_cluster && is_news)) return on_query_for_another(payload, source);
+  switch (type) {
     case wire::SerfType::kLeave: return on_intent_message(payload, true);
     case wire::SerfType::kJoin: return on_intent_message(payload, false);
     case wire::SerfType::kUserEvent: return on_user_event_message(payload);
@@ -105,7 +109,21 @@ void Node::on_query_message(Bytes payload, bool via_stream) {
   }
   if (!seen_queries_.insert(mark_of(query.ltime, query.id))) return void(++counters_.queries_repeated);
   if (!direct) queries_queue_.push(payload);
-  deliver_query(query, via_stream);
+  deliver_query(query, {.via_stream = via_stream});
+}
+
+// The asker may be of another cluster. A direct query is passed up all the same, marked, so that a sidecar can be told
+// that its task is gone.
+void Node::on_query_for_another(Bytes payload, const swim::UserSource& source) {
+  wire::Query query;
+  const bool is_query = payload[0] == static_cast<std::uint8_t>(wire::SerfType::kQuery) &&
+                        payload.size() <= swim::BroadcastQueue::kMessageBytesMax &&
+                        wire::decode(payload.subspan(1), query);
+  const auto addr = IpAddress::from_raw(query.addr);
+  if (!is_query || !addr || query.flags != wire::kQueryFlagNoBroadcast || query.name.starts_with("_serf_")) return;
+  swim_.introduce_self(query.source_node, {*addr, query.port}, out_->net);
+  query.relay_factor = 0;
+  deliver_query(query, source);
 }
 
 bool Node::may_compile() {
@@ -142,7 +160,7 @@ bool Node::filters_match(const wire::Query& query) {
   return !filters.malformed();
 }
 
-void Node::deliver_query(const wire::Query& query, bool via_stream) {
+void Node::deliver_query(const wire::Query& query, const swim::UserSource& source) {
   if (!filters_match(query)) return;
   const auto addr = IpAddress::from_raw(query.addr);
   if (!addr || query.port == 0) return void(++counters_.malformed);
@@ -156,13 +174,14 @@ void Node::deliver_query(const wire::Query& query, bool via_stream) {
   ref.reply_to = Endpoint{*addr, query.port};
   if ((query.flags & wire::kQueryFlagObserver) != 0) {
     // It counts only first hand: what gossip has passed on has another sender.
-    const bool is_direct = (query.flags & wire::kQueryFlagNoBroadcast) != 0 && !via_stream;
+    const bool is_direct = (query.flags & wire::kQueryFlagNoBroadcast) != 0 && !source.via_stream;
     const std::optional<Endpoint> sender = is_direct ? swim_.allowed_sender() : std::nullopt;
     if (!sender) return;
     ref.reply_to = *sender;
     ref.from_observer = true;
   }
-  ref.via_stream = via_stream;
+  ref.is_for_another = source.is_for_another;
+  ref.via_stream = source.via_stream;
   ref.relay_factor = query.relay_factor;
   ref.deadline = now_ + Duration(timeout);
   if ((query.flags & wire::kQueryFlagAck) != 0) static_cast<void>(send_response(ref, {}, wire::kResponseFlagAck));
@@ -248,7 +267,8 @@ QueryToken Node::ask(const QueryParams& params) {
   return token;
 }
 
-QueryToken Node::query_direct(Instant now, const Endpoint& to, Route route, const QueryParams& params, Outbox& out) {
+QueryToken Node::query_direct(Instant now, const swim::Destination& to, Route route, const QueryParams& params,
+                              Outbox& out) {
   begin(now, out);
   std::array<std::uint8_t, kQueryBytesMax> memory;
   const auto id = static_cast<std::uint32_t>(rng_.below(std::uint64_t{1} << 31));
@@ -273,7 +293,9 @@ QueryToken Node::query_direct(Instant now, const Endpoint& to, Route route, cons
 bool Node::send_response(const QueryRef& ref, Bytes payload, std::uint32_t flags) {
   std::array<std::uint8_t, kQueryBytesMax> memory;
   ByteWriter writer(memory);
-  wire::encode(writer, wire::QueryResponse{ref.ltime, ref.id, name(), flags, payload});
+  // The node that was meant may have had our name too.
+  const std::string_view from = ref.is_for_another ? std::string_view() : name();
+  wire::encode(writer, wire::QueryResponse{ref.ltime, ref.id, from, flags, payload});
   if (!writer.ok()) return false;
   if (ref.via_stream) return swim_.send_user_by_stream(now_, ref.reply_to, writer.written(), out_->net);
   swim_.send_user(now_, ref.reply_to, writer.written(), out_->net);
@@ -296,7 +318,7 @@ void Node::relay_response(const QueryRef& ref, Bytes message) {
     return helper.status == Status::kAlive && helper.versions()[1] >= 5 && helper.name != name() &&
            !same_place(helper.endpoint(), ref.reply_to);
   });
-  for (const Slot pick : picks) swim_.send_user(now_, members_[pick].endpoint(), writer.written(), out_->net);
+  for (const Slot pick : picks) swim_.send_user(now_, members_[pick].destination(), writer.written(), out_->net);
 }
 
 // Somebody's answer on its way to the asker. Serf sends anything to anywhere; here only an answer goes, and only to a

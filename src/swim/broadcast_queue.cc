@@ -9,11 +9,12 @@ bool BroadcastQueue::Key::before(const Key& other) const {
 }
 
 BroadcastQueue::BroadcastQueue(std::size_t capacity)
-    : small_(capacity), large_(capacity), order_(capacity), taken_(kTakenMax) {}
+    : small_(capacity), large_(capacity), order_(capacity), names_(2 * capacity), taken_(kTakenMax) {}
 
 void BroadcastQueue::drop(std::uint64_t key) {
+  if (names_.find(key, [](std::uint32_t) { return true; }) == NameIndex::kNone) return;
   for (std::size_t i = 0; i < order_.size(); ++i) {
-    if (order_[i].name == key) return remove(i);
+    if (order_[i].name == key) return remove(order_.size() - 1 - i);
   }
 }
 
@@ -31,7 +32,9 @@ BroadcastQueue::Token BroadcastQueue::push(Bytes message, std::uint64_t key) {
   const std::uint32_t slot = is_small ? small_.add() : large_.add();
   SHOAL_ASSERT(is_small ? small_[slot].assign(message) : large_[slot].assign(message));
   const Token token = ++last_token_;
-  insert(Key{0, static_cast<std::uint32_t>(message.size()), token, key, slot});
+  const Key queued{0, static_cast<std::uint32_t>(message.size()), token, key, slot};
+  names_.set(row_of(queued), key);
+  insert(queued);
   return token;
 }
 
@@ -45,13 +48,13 @@ bool BroadcastQueue::pending(Token token) const {
 std::size_t BroadcastQueue::next_fit(std::size_t budget, std::size_t overhead) const {
   std::size_t at = 0;
   while (at < order_.size()) {
-    const Key& key = order_[at];
+    const Key& key = ranked(at);
     if (key.size + overhead <= budget) return at;
     if (budget <= overhead) return kNone;
     // Within this tier, jump to the first one that is small enough.
     const Key fits{key.transmits, static_cast<std::uint32_t>(budget - overhead), ~Token{0}, 0, 0};
     at = lower_bound(fits);
-    if (at < order_.size() && order_[at].transmits == key.transmits) return at;
+    if (at < order_.size() && ranked(at).transmits == key.transmits) return at;
   }
   return kNone;
 }
@@ -61,7 +64,7 @@ std::size_t BroadcastQueue::lower_bound(const Key& key) const {
   std::size_t high = order_.size();
   while (low < high) {
     const std::size_t middle = (low + high) / 2;
-    if (order_[middle].before(key)) {
+    if (ranked(middle).before(key)) {
       low = middle + 1;
     } else {
       high = middle;
@@ -70,11 +73,11 @@ std::size_t BroadcastQueue::lower_bound(const Key& key) const {
   return low;
 }
 
-void BroadcastQueue::insert(const Key& key) { order_.insert(lower_bound(key), key); }
+void BroadcastQueue::insert(const Key& key) { order_.insert(order_.size() - lower_bound(key), key); }
 
 void BroadcastQueue::remove(std::size_t at) {
-  take_away(order_[at]);
-  order_.erase(at);
+  take_away(ranked(at));
+  order_.erase(order_.size() - 1 - at);
 }
 
 void BroadcastQueue::put_back(std::uint32_t limit) {

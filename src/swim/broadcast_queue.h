@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/containers.h"
+#include "base/hash_chains.h"
 
 namespace shoal::swim {
 
@@ -31,10 +32,10 @@ class BroadcastQueue {
     while (taken_.size() < count_max && !taken_.full()) {
       const std::size_t at = next_fit(budget, overhead);
       if (at == kNone) break;
-      const Key key = order_[at];
+      const Key key = ranked(at);
       f(view(key));
       budget -= key.size + overhead;
-      order_.erase(at);
+      order_.erase(order_.size() - 1 - at);
       taken_.push_back(key);
     }
     put_back(limit);
@@ -46,9 +47,9 @@ class BroadcastQueue {
   template <typename F>
   void offer(std::size_t budget, std::size_t overhead, std::size_t count_max, F&& f) const {
     for (std::size_t i = 0; i < order_.size() && count_max > 0; ++i) {
-      const std::size_t cost = order_[i].size + overhead;
+      const std::size_t cost = ranked(i).size + overhead;
       if (cost > budget) continue;
-      f(view(order_[i]));
+      f(view(ranked(i)));
       budget -= cost;
       --count_max;
     }
@@ -78,7 +79,12 @@ class BroadcastQueue {
   [[nodiscard]] Bytes view(const Key& key) const {
     return key.size <= kSmallBytesMax ? small_[key.slot].view() : large_[key.slot].view();
   }
+  [[nodiscard]] const Key& ranked(std::size_t rank) const { return order_[order_.size() - 1 - rank]; }
+  [[nodiscard]] std::uint32_t row_of(const Key& key) const {
+    return 2 * key.slot + (key.size <= kSmallBytesMax ? 0 : 1);
+  }
   void take_away(const Key& key) {
+    names_.set(row_of(key), 0);
     if (key.size <= kSmallBytesMax) return small_.take_away(key.slot);
     large_.take_away(key.slot);
   }
@@ -92,7 +98,8 @@ class BroadcastQueue {
   // and in places for the longest each would cost 1.4 kB of touched memory, not 0.2.
   Pool<FixedBytes<kSmallBytesMax>> small_;
   Pool<FixedBytes<kMessageBytesMax>> large_;
-  FixedVector<Key> order_;  // Sorted.
+  FixedVector<Key> order_;  // The first in rank stands last, where new messages come and most go.
+  HashChains names_;        // Whether a message with a key waits, so that a join of thousands searches nothing.
   FixedVector<Key> taken_;
   Token last_token_ = 0;
   std::uint64_t dropped_ = 0;

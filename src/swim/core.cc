@@ -76,12 +76,22 @@ Duration Core::gossip_interval() const {
   return leaving() ? options_.timing.gossip_interval / 4 : options_.timing.gossip_interval;
 }
 
+/// Without room for the id we are addressed like a stock agent.
+Profile Core::own_profile(Bytes tags) const {
+  std::array<std::uint8_t, kMetaBytesMax> memory;
+  ByteWriter meta(memory);
+  meta.put(tags);
+  SHOAL_ASSERT(meta.ok());
+  if (options_.id != kNoId && meta.left() >= kIdBytes) put_id(meta, options_.id);
+  return {texts_, options_.advertise, options_.versions, meta.written()};
+}
+
 void Core::start(Instant now, Bytes meta, Outbox& out) {
   begin(now);
   SHOAL_ASSERT(self_ == kNoSlot);
   out_ = &out;
   self_ = members_.insert(options_.name, rng_);
-  members_[self_].profile = Profile(texts_, options_.advertise, options_.versions, meta);
+  members_[self_].profile = own_profile(meta);
   const Timing& t = options_.timing;
   if (!options_.is_observer) {
     deadline(Timer::kProbe) = now + rng_.below(t.probe_interval) + t.probe_interval;
@@ -97,6 +107,8 @@ void Core::on_packet(Instant now, const Endpoint& from, Bytes datagram, Outbox& 
   out_ = &out;
   sender_ = from;
   in_datagram_ = true;
+  addressee_ = kNoId;
+  is_misaddressed_ = false;
   answers_ = 0;
   ++counters_.packets_in;
   switch (opener_.open(datagram, *this, security_)) {
@@ -115,6 +127,7 @@ void Core::on_packet(Instant now, const Endpoint& from, Bytes datagram, Outbox& 
     case wire::PacketFault::kUnsupported: refuse(Refusal::kUnsupported); break;
     case wire::PacketFault::kCount: SHOAL_UNREACHABLE();
   }
+  if (is_misaddressed_) refuse(Refusal::kWrongNode);
   in_datagram_ = false;
   out_ = nullptr;
 }
@@ -126,6 +139,7 @@ void Core::refuse_foreign(const Endpoint& from, Refusal why) {
 
 void Core::on_message(wire::MessageType type, Bytes body) {
   if (options_.is_observer && type != wire::MessageType::kUser) return;
+  if (is_misaddressed_ && takes_as_misaddressed(type, body)) return;
   switch (type) {
     case wire::MessageType::kPing: return on_ping(body);
     case wire::MessageType::kIndirectPing: return on_indirect_ping(body);
@@ -155,6 +169,27 @@ void Core::on_message(wire::MessageType type, Bytes body) {
   refuse(Refusal::kUnsupported);
 }
 
+/// False for a message that is as good for us as for the node that it was meant for.
+bool Core::takes_as_misaddressed(wire::MessageType type, Bytes body) {
+  const bool is_of_cluster = is_predecessor(addressee_);
+  if (type == wire::MessageType::kUser) {
+    upper_.on_user_message(body, UserSource{.is_for_another = true, .is_of_cluster = is_of_cluster});
+    return true;
+  }
+  if (type == wire::MessageType::kPing) {
+    if (wire::Ping ping; wire::decode(body, ping)) refuse_ping(ping);
+    return true;
+  }
+  // An ack counts by its SeqNo alone: just after a restart it comes with the id of our last run.
+  return !is_of_cluster && type != wire::MessageType::kAck;
+}
+
+Core::Asker Core::asker_of(std::string_view name, Bytes addr, std::uint16_t port) const {
+  const Slot slot = members_.find(name);
+  if (slot == kNoSlot) return {source_or_sender(addr, port), !name.empty()};
+  return {{source_or_sender(addr, port), id_in(members_[slot].meta())}, false};
+}
+
 Endpoint Core::source_or_sender(Bytes addr, std::uint16_t port) const {
   const auto ip = IpAddress::from_raw(addr);
   return ip && port != 0 ? Endpoint{*ip, port} : sender_;
@@ -173,11 +208,9 @@ bool Core::may_answer() {
 void Core::on_ping(Bytes body) {
   wire::Ping ping;
   if (!wire::decode(body, ping)) return refuse(Refusal::kMalformed);
-  const Endpoint reply_to = source_or_sender(ping.source_addr, ping.source_port);
   if (!ping.node.empty() && ping.node != options_.name.view()) {
-    refuse(Refusal::kWrongNode);
-    if (allowed(reply_to.addr)) upper_.on_stranger_ping(reply_to);
-    return;
+    is_misaddressed_ = true;  // So is the news that rides along.
+    return refuse_ping(ping);
   }
   if (!may_answer()) return;
   std::array<std::uint8_t, kPingPayloadBytesMax> payload_memory;
@@ -186,10 +219,40 @@ void Core::on_ping(Bytes body) {
   std::array<std::uint8_t, kPingPayloadBytesMax + 64> memory;
   ByteWriter writer(memory);
   wire::encode(writer, wire::Ack{ping.seq_no, payload.ok() ? payload.written() : Bytes{}});
-  send_with_piggyback(reply_to, writer.written());
+  const Asker asker = asker_of(ping.source_node, ping.source_addr, ping.source_port);
+  send_reply(asker, writer.written());
   // It knows us and we do not know it: we were restarted under our old name, and nobody has noticed.
-  const bool stranger = !ping.source_node.empty() && members_.find(ping.source_node) == kNoSlot;
-  if (stranger && !leaving() && allowed(reply_to.addr)) upper_.on_stranger_ping(reply_to);
+  const Endpoint& source = asker.reply_to.address;
+  const bool stranger = asker.is_stranger && addressee_ != kUnknownId;
+  if (stranger && !leaving() && allowed(source.addr)) upper_.on_stranger_ping(ping.source_node, source, false);
+}
+
+// A nack from the probed address itself tells a shoal that its member is not here any more.
+void Core::refuse_ping(const wire::Ping& ping) {
+  const Endpoint source = source_or_sender(ping.source_addr, ping.source_port);
+  if (!allowed(source.addr)) return;
+  if (addressee_ == kNoId) {
+    if (!ping.source_node.empty()) upper_.on_stranger_ping(ping.source_node, source, true);
+    return;
+  }
+  if (!may_answer()) return;
+  std::array<std::uint8_t, 64> memory;
+  ByteWriter writer(memory);
+  wire::encode(writer, wire::Nack{ping.seq_no});
+  send_alone(source, writer.written());
+  introduce_self(ping.source_node, source, *out_);
+  // It is of our cluster, and has missed news.
+  if (is_predecessor(addressee_) && !leaving()) upper_.on_stranger_ping(ping.source_node, source, false);
+}
+
+void Core::introduce_self(std::string_view member, const Endpoint& at, Outbox& out) {
+  const Slot slot = members_.find(member);
+  if (slot == kNoSlot || slot == self_ || leaving()) return;
+  const Destination to = members_[slot].destination();
+  if (to.id == kNoId || !same_place(to.address, at) || (in_datagram_ && !may_answer())) return;
+  Outbox* const outer = std::exchange(out_, &out);
+  send_alive(to, self());
+  out_ = outer;
 }
 
 void Core::on_indirect_ping(Bytes body) {
@@ -200,14 +263,18 @@ void Core::on_indirect_ping(Bytes body) {
   if (errands_.full()) return refuse(Refusal::kTooManyProbes);
   if (!may_answer()) return;
   const std::uint32_t seq_no = ++seq_no_;
+  const Endpoint address{*target, ind.port != 0 ? ind.port : options_.advertise.port};
   std::array<std::uint8_t, 768> memory;
   ByteWriter writer(memory);
   wire::encode(writer, wire::Ping{seq_no, ind.node, options_.advertise.addr.raw(), options_.advertise.port,
                                   options_.name.view()});
   if (!writer.ok()) return refuse(Refusal::kNameTooLong);
-  errands_.push_back(Errand{seq_no, ind.seq_no, source_or_sender(ind.source_addr, ind.source_port),
+  errands_.push_back(Errand{seq_no, ind.seq_no, asker_of(ind.source_node, ind.source_addr, ind.source_port),
                             now_ + options_.timing.probe_timeout, ind.nack});
-  send_with_piggyback(Endpoint{*target, ind.port != 0 ? ind.port : options_.advertise.port}, writer.written());
+  const Slot slot = members_.find(ind.node);
+  const bool is_member = slot != kNoSlot && same_place(members_[slot].endpoint(), address);
+  if (!is_member) return send_alone({address, kUnknownId}, writer.written());
+  send_with_piggyback({address, id_in(members_[slot].meta())}, writer.written());
 }
 
 void Core::on_ack(Bytes body) {
@@ -228,14 +295,21 @@ void Core::on_ack(Bytes body) {
     std::array<std::uint8_t, 64> memory;
     ByteWriter writer(memory);
     wire::encode(writer, wire::Ack{errand.their_seq_no, {}});
-    return send_with_piggyback(errand.reply_to, writer.written());
+    return send_reply(errand.asker, writer.written());
   }
 }
 
 void Core::on_nack(Bytes body) {
   wire::Nack nack;
   if (!wire::decode(body, nack)) return refuse(Refusal::kMalformed);
-  if (probe_.phase == Probe::Phase::kIndirect && nack.seq_no == probe_.seq_no) ++probe_.nacks_received;
+  if (nack.to != kNoId) {
+    addressee_ = nack.to;
+    is_misaddressed_ = is_for_another(nack.to);
+    return;
+  }
+  if (probe_.phase == Probe::Phase::kIdle || nack.seq_no != probe_.seq_no) return;
+  if (probe_.phase == Probe::Phase::kDirect) return on_probed_replaced();  // No helper has been asked yet.
+  ++probe_.nacks_received;
 }
 
 void Core::expire_errands() {
@@ -250,7 +324,7 @@ void Core::expire_errands() {
     std::array<std::uint8_t, 64> memory;
     ByteWriter writer(memory);
     wire::encode(writer, wire::Nack{errand.their_seq_no});
-    send_with_piggyback(errand.reply_to, writer.written());
+    send_reply(errand.asker, writer.written());
   }
 }
 
@@ -279,23 +353,44 @@ void Core::send_sealed(const Endpoint& to, bool with_crc) {
   if (size > 0) out_->packet_end(to, size);
 }
 
-void Core::send_with_piggyback(const Endpoint& to, Bytes message) {
+/// Returns how much of the budget is left.
+std::size_t Core::begin_datagram(NodeId to) {
   sealer_.begin(security_);
-  if (!sealer_.add(message)) return;
-  const std::size_t used = message.size() + wire::kCompoundHeaderBytes + wire::packet_overhead(security_);
-  if (used < wire::kPacketBudget) fill_broadcasts(wire::kPacketBudget - used, wire::kCompoundPartBytes);
-  send_sealed(to, false);
+  const std::size_t budget = wire::kPacketBudget - wire::kCompoundHeaderBytes - wire::packet_overhead(security_);
+  if (to == kNoId) return budget;
+  std::array<std::uint8_t, 16> memory;
+  ByteWriter addressee(memory);
+  wire::encode(addressee, wire::Nack{.to = to});
+  SHOAL_ASSERT(sealer_.add(addressee.written()));
+  return budget - addressee.size() - wire::kCompoundPartBytes;
 }
 
-void Core::send_user(Instant now, const Endpoint& to, Bytes payload, Outbox& out) {
+void Core::send_alone(const Destination& to, Bytes message) {
+  static_cast<void>(begin_datagram(to.id));
+  if (sealer_.add(message)) send_sealed(to.address, false);
+}
+
+void Core::send_with_piggyback(const Destination& to, Bytes message) {
+  const std::size_t budget = begin_datagram(to.id);
+  if (!sealer_.add(message)) return;
+  if (message.size() < budget) fill_broadcasts(budget - message.size(), wire::kCompoundPartBytes);
+  send_sealed(to.address, false);
+}
+
+void Core::send_reply(const Asker& asker, Bytes message) {
+  const bool saves_the_id = asker.reply_to.id != kNoId && !has_news();  // An ack alone needs none.
+  if (asker.is_stranger || saves_the_id) return send_alone(asker.reply_to.address, message);
+  send_with_piggyback(asker.reply_to, message);
+}
+
+void Core::send_user(Instant now, const Destination& to, Bytes payload, Outbox& out) {
   begin(now);
   std::array<std::uint8_t, wire::kPacketBudget> memory;
   ByteWriter message(memory);
   message.u8(static_cast<std::uint8_t>(wire::MessageType::kUser));
   message.put(payload);
   Outbox* const outer = std::exchange(out_, &out);
-  sealer_.begin(security_);
-  if (message.ok() && sealer_.add(message.written())) send_sealed(to, false);
+  if (message.ok()) send_alone(to, message.written());
   out_ = outer;
 }
 
@@ -309,24 +404,24 @@ void Core::gossip() {
     return slot != self_ && (!record.gone() || lately_dead);
   });
   for (const Slot slot : picks_) {
-    const std::size_t budget = wire::kPacketBudget - wire::kCompoundHeaderBytes - wire::packet_overhead(security_);
-    sealer_.begin(security_);
+    const std::size_t budget = begin_datagram(id_in(members_[slot].meta()));
+    const std::size_t parts_before = sealer_.parts();
     if (members_[slot].state == State::kDead) {
       // It may be alive and refute. But with few transmissions a message, those that go to the dead must not count:
       // of a leave's two in a small cluster both were seen to go to a dead member, and the living one never heard.
-      queue_.offer(budget, wire::kCompoundPartBytes, wire::kCompoundPartsMax,
+      queue_.offer(budget, wire::kCompoundPartBytes, wire::kCompoundPartsMax - parts_before,
                    [this](Bytes message) { SHOAL_ASSERT(sealer_.add(message)); });
     } else {
       fill_broadcasts(budget, wire::kCompoundPartBytes);
     }
-    if (sealer_.parts() > 0) send_sealed(members_[slot].endpoint(), members_[slot].versions()[1] >= 5);
+    if (sealer_.parts() > parts_before) send_sealed(members_[slot].endpoint(), members_[slot].versions()[1] >= 5);
   }
 }
 
 void Core::set_meta(Instant now, Bytes meta, Outbox& out) {
   begin(now);
   out_ = &out;
-  members_[self_].profile = Profile(texts_, options_.advertise, options_.versions, meta);
+  members_[self_].profile = own_profile(meta);
   if (!leaving()) announce_self();
   out_ = nullptr;
 }
@@ -415,10 +510,7 @@ void Core::on_deadline(Instant now, Outbox& out) {
       if (slot != self_ && members_[slot].state == State::kAlive && rng_.one_in(++seen)) partner = slot;
     }
     if (partner != kNoSlot && !leaving()) {
-      if (Session* s =
-              connect(members_[partner].endpoint(), Session::Kind::kPushPull, now + options_.timing.tcp_timeout)) {
-        s->join = false;
-      }
+      connect(members_[partner].destination(), Session::Kind::kPushPull, now + options_.timing.tcp_timeout);
     }
   }
   out_ = nullptr;

@@ -34,6 +34,7 @@ namespace shoal::swim {
 
 struct Options {
   NodeName name;
+  NodeId id = kNoId;
   Endpoint advertise;
   Versions versions{1, 5, 2, 2, 5, 5};
   Timing timing;
@@ -77,7 +78,7 @@ enum class Refusal : std::uint8_t {
   kNotAllowed,  // Outside gossip.allow.
   kTableFull,
   kConflict,   // A living member's name from another address.
-  kWrongNode,  // A ping meant for another name.
+  kWrongNode,  // A message meant for another name or id.
   kTooManyStreams,
   kBadStream,  // Undecodable, encrypted, or too large.
   kStreamTimeout,
@@ -104,11 +105,14 @@ struct JoinResult {
   bool ok = false;
   std::string_view error{};  // Borrowed for the call.
   bool tried = true;         // False: no stream was free, which says nothing about `to`.
+  bool is_rejoin = false;    // Of Core::rejoin: about one member, not about whoever is at `to`.
 };
 
 /// Where a user message came from.
 struct UserSource {
   bool via_stream = false;
+  bool is_for_another = false;  // For a node that had this address before, perhaps in another cluster.
+  bool is_of_cluster = false;   // With is_for_another: that node was of this one.
 };
 
 inline constexpr std::size_t kPingPayloadBytesMax = 256;
@@ -133,9 +137,11 @@ class Upper {
   /// another: under this name we are not heard any more. Rename us when the input is over.
   virtual void on_incarnations_spent() = 0;
   virtual void on_join_result(const JoinResult& result) = 0;
-  /// A ping for another name came to our address, or one for us from a node that we do not know: `source` remembers who
-  /// was here before us, and knows a cluster that we do not.
-  virtual void on_stranger_ping(const Endpoint& source) = 0;
+  /// A ping shows that its sender and we are out of step: we do not know it, or it looks for our predecessor.
+  /// `is_for_another`: it asked for another name, and without an id. It may be of any cluster.
+  virtual void on_stranger_ping(std::string_view name, const Endpoint& source, bool is_for_another) = 0;
+  /// A probe of this member was answered by another node at its address.
+  virtual void on_member_replaced(const Record& /*record*/) {}
   /// add_broadcasts has something to add.
   [[nodiscard]] virtual bool has_broadcasts() const { return true; }
   /// Adds messages (each whole, type byte kUser in front) that fit into `budget`, at `overhead` bytes each.
@@ -170,6 +176,8 @@ class Core final : private wire::MessageSink {
   void on_stream_closed(Instant now, StreamId stream, Outbox& out, std::string_view why = {}, bool refused = false);
   /// Who has sent the datagram in hand; nothing, and counted as refused, if that is outside `allow`. For an Upper.
   [[nodiscard]] std::optional<Endpoint> allowed_sender();
+  /// That member has sent something for an earlier node at our address: it is told who is here now.
+  void introduce_self(std::string_view member, const Endpoint& at, Outbox& out);
   /// That member is the next to be probed.
   void probe_soon(Slot slot);
   /// Afterwards next_deadline() > now.
@@ -179,7 +187,10 @@ class Core final : private wire::MessageSink {
   /// The own alive with its first Meta; timers run from here. REQUIRES: at most kMetaBytesMax.
   void start(Instant now, Bytes meta, Outbox& out);
   /// One push/pull; ends in Upper::on_join_result. `join`: as a joiner, not as anti-entropy.
-  void push_pull(Instant now, const Endpoint& to, bool join, Outbox& out);
+  void push_pull(Instant now, const Destination& to, bool join, Outbox& out);
+  /// The same with an address that may have changed hands, and only if `name` answers a ping there first: stock agents
+  /// and older shoals merge with whoever sends them a state.
+  void rejoin(Instant now, std::string_view name, const Destination& to, bool join, Outbox& out);
   /// Announces new Meta with the next incarnation. REQUIRES: at most kMetaBytesMax.
   void set_meta(Instant now, Bytes meta, Outbox& out);
   /// From now on we are another node at the same address: the old name is somebody else's, and nothing more is said
@@ -192,8 +203,8 @@ class Core final : private wire::MessageSink {
   void leave(Instant now, Outbox& out);
   /// One user message by datagram, or over a stream of its own (false: no stream is free). `payload` starts with the SF
   /// type. The only two commands that an Upper may give from inside its callbacks, so that it can answer a message.
-  void send_user(Instant now, const Endpoint& to, Bytes payload, Outbox& out);
-  [[nodiscard]] bool send_user_by_stream(Instant now, const Endpoint& to, Bytes payload, Outbox& out);
+  void send_user(Instant now, const Destination& to, Bytes payload, Outbox& out);
+  [[nodiscard]] bool send_user_by_stream(Instant now, const Destination& to, Bytes payload, Outbox& out);
 
   // Questions.
   [[nodiscard]] Instant next_deadline() const;
@@ -236,11 +247,17 @@ class Core final : private wire::MessageSink {
     bool tick_pending = false;  // A tick fell into the running probe.
   };
 
+  /// Who has sent a ping. A stranger gets no news: its id is not known, so anybody at the address would take it.
+  struct Asker {
+    Destination reply_to;
+    bool is_stranger = false;  // It gives a name, which is no member's.
+  };
+
   /// A ping that we send for somebody else.
   struct Errand {
     std::uint32_t seq_no = 0;  // Ours.
     std::uint32_t their_seq_no = 0;
-    Endpoint reply_to;
+    Asker asker;
     Instant deadline{};
     bool nack = false;
   };
@@ -257,14 +274,16 @@ class Core final : private wire::MessageSink {
   static constexpr Duration kSilenceMax = 1s;
 
   struct Session {
-    enum class Kind : std::uint8_t { kFree, kInbound, kPushPull, kPing, kUser };
+    enum class Kind : std::uint8_t { kFree, kInbound, kPushPull, kPing, kUser, kRejoinPing };
     explicit Session(std::size_t bytes_max) : in(bytes_max), out(bytes_max) {}
     Kind kind = Kind::kFree;
     StreamId id = 0;
     Endpoint peer;
+    NodeId peer_id = kNoId;
     Instant deadline = kNever;
     Instant heard{};  // When it last said something; inbound ones alone.
     bool join = false;
+    bool is_rejoin = false;
     bool finishing = false;  // All is said; waiting for the shell's close.
     std::uint32_t seq_no = 0;
     Buffer in, out;
@@ -282,7 +301,10 @@ class Core final : private wire::MessageSink {
   // core.cc
   void begin(Instant now);
   void on_message(wire::MessageType type, Bytes body) override;
+  [[nodiscard]] bool takes_as_misaddressed(wire::MessageType type, Bytes body);
+  [[nodiscard]] bool is_for_another(NodeId to) const { return to != kNoId && to != kUnknownId && to != options_.id; }
   void on_ping(Bytes body);
+  void refuse_ping(const wire::Ping& ping);
   [[nodiscard]] bool may_answer();
   void on_indirect_ping(Bytes body);
   void on_ack(Bytes body);
@@ -295,7 +317,12 @@ class Core final : private wire::MessageSink {
   void expire_errands();
   void refuse(Refusal refusal) { ++counters_.refused[static_cast<std::size_t>(refusal)]; }
   void refuse_foreign(const Endpoint& from, Refusal why);
-  void send_with_piggyback(const Endpoint& to, Bytes message);
+  [[nodiscard]] std::size_t begin_datagram(NodeId to);
+  void send_alone(const Destination& to, Bytes message);
+  void send_with_piggyback(const Destination& to, Bytes message);
+  void send_reply(const Asker& asker, Bytes message);
+  [[nodiscard]] Asker asker_of(std::string_view name, Bytes addr, std::uint16_t port) const;
+  [[nodiscard]] Profile own_profile(Bytes tags) const;
   void send_sealed(const Endpoint& to, bool with_crc);
   void fill_broadcasts(std::size_t budget, std::size_t overhead_ml);
   [[nodiscard]] Endpoint source_or_sender(Bytes addr, std::uint16_t port) const;
@@ -316,7 +343,10 @@ class Core final : private wire::MessageSink {
   void forget_own_news();
   void tell_left(const Record& record);
   void broadcast_alive(const Record& record, std::uint64_t key);
-  void send_alive(const Endpoint& to, const Record& record);
+  void send_alive(const Destination& to, const Record& record);
+  void send_alive_to_sender();
+  void note_if_predecessor(Bytes addr, std::uint16_t port, Bytes meta);
+  [[nodiscard]] bool is_predecessor(NodeId id) const;
   void expire_suspicions();
   void unsuspect(Slot slot);
   [[nodiscard]] bool allowed(const IpAddress& address) const;
@@ -328,6 +358,7 @@ class Core final : private wire::MessageSink {
   void start_probe(Slot target);
   void probe_indirectly();
   void on_ping_unanswered(bool refused);
+  void on_probed_replaced();
   void end_probe(bool acked);
   void reap();
   [[nodiscard]] Slot probed() const;
@@ -336,7 +367,7 @@ class Core final : private wire::MessageSink {
   [[nodiscard]] Session* free_session(bool inbound, bool is_push_pull);
   [[nodiscard]] Session* session(StreamId id);
   void close_silent();
-  Session* connect(const Endpoint& to, Session::Kind kind, Instant deadline);
+  Session* connect(const Destination& to, Session::Kind kind, Instant deadline);
   void free_up(Session& session);
   void close(Session& session);
   void fail(Session& session, std::string_view why);
@@ -350,7 +381,11 @@ class Core final : private wire::MessageSink {
   [[nodiscard]] bool is_about_another_address(const wire::NodeState& node) const;
   void on_bad_stream(Session& session, wire::StreamStatus status);
   void expire_streams();
-  void start_tcp_ping(const Endpoint& to, std::string_view node);
+  void start_tcp_ping(const Destination& to, std::string_view node);
+  void seal_ping(Session& session, std::uint32_t seq_no, std::string_view node);
+  void on_stream_ping(Session& session);
+  void on_ping_answer(Session& session);
+  void start_push_pull(const Destination& to, bool join, bool is_rejoin);
 
   // observer.cc
   void observe_node(const wire::NodeState& node);
@@ -364,6 +399,11 @@ class Core final : private wire::MessageSink {
   Outbox* out_ = nullptr;  // Valid during an input or command.
   Endpoint sender_;        // Of the datagram in hand.
   bool in_datagram_ = false;
+  NodeId addressee_ = kNoId;  // Of the datagram in hand, if it names one.
+  bool is_misaddressed_ = false;
+  /// Members of this cluster that had our address. Whoever writes to one of them is of this cluster too, and with many
+  /// short-lived members much of all news goes to such addresses.
+  InlineVector<NodeId, 32> predecessors_;
   std::size_t answers_ = 0;  // To the datagram in hand.
   bool in_join_answer_ = false;
 

@@ -39,6 +39,7 @@ struct Record {
   [[nodiscard]] Endpoint endpoint() const { return profile.endpoint(); }
   [[nodiscard]] Versions versions() const { return profile.versions(); }
   [[nodiscard]] Bytes meta() const { return profile.meta(); }
+  [[nodiscard]] Destination destination() const { return profile.destination(); }
 };
 
 /// Picks up to `count` of the slots for which `fits(slot)`, each once. As memberlist: random draws, at most three a

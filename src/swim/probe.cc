@@ -85,13 +85,13 @@ void Core::start_probe(Slot target) {
                                   options_.advertise.port, options_.name.view()});
   SHOAL_ASSERT(writer.ok());
   if (record.state != State::kSuspect || !options_.buddy)
-    return send_with_piggyback(record.endpoint(), writer.written());
+    return send_with_piggyback(record.destination(), writer.written());
 
   // A suspect hears of it in the same datagram, so that it can refute at once (Lifeguard's buddy system).
   std::array<std::uint8_t, 768> suspect_memory;
   ByteWriter suspect(suspect_memory);
   wire::encode(suspect, wire::Suspect{record.incarnation, record.name.view(), options_.name.view()});
-  sealer_.begin(security_);
+  static_cast<void>(begin_datagram(id_in(record.meta())));
   SHOAL_ASSERT(sealer_.add(writer.written()) && sealer_.add(suspect.written()));
   send_sealed(record.endpoint(), record.versions()[1] >= 5);
 }
@@ -115,9 +115,9 @@ void Core::probe_indirectly() {
         writer, wire::IndirectPing{probe_.seq_no, record.profile.address(), record.profile.port(), record.name.view(),
                                    nack, options_.advertise.addr.raw(), options_.advertise.port, options_.name.view()});
     SHOAL_ASSERT(writer.ok());
-    send_with_piggyback(members_[helper].endpoint(), writer.written());
+    send_with_piggyback(members_[helper].destination(), writer.written());
   }
-  if (record.versions()[1] >= 3) start_tcp_ping(record.endpoint(), record.name.view());
+  if (record.versions()[1] >= 3) start_tcp_ping(record.destination(), record.name.view());
 }
 
 // Where many members have ended unheard, those who are asked to help have ended too. Lifeguard takes their missing
@@ -133,6 +133,14 @@ void Core::on_ping_unanswered(bool refused) {
   if (!refused && std::none_of(slots.begin(), slots.end(), has_its_address)) return;
   probe_.is_absent = true;
   deadline(Timer::kProbeEnd) = earlier(probe_.end, probe_.sent + options_.timing.probe_interval);
+}
+
+// The probe goes on: helpers may know the member's new id, if it has only restarted.
+void Core::on_probed_replaced() {
+  const Slot target = probed();
+  if (target == kNoSlot || id_in(members_[target].meta()) == kNoId) return;
+  on_ping_unanswered(true);
+  upper_.on_member_replaced(members_[target]);
 }
 
 void Core::end_probe(bool acked) {

@@ -7,6 +7,7 @@
 
 #include "base/endpoint.h"
 #include "base/text_store.h"
+#include "swim/node_id.h"
 
 namespace shoal::swim {
 
@@ -28,6 +29,7 @@ class Profile {
   [[nodiscard]] std::uint16_t port() const;
   [[nodiscard]] Versions versions() const;
   [[nodiscard]] Bytes meta() const;
+  [[nodiscard]] Destination destination() const { return {endpoint(), id_in(meta())}; }
 
  private:
   Text text_;  // The versions, the port, the size of the address, the address, the rest is meta.

@@ -6,6 +6,11 @@
 #include "swim/core.h"
 
 namespace shoal::swim {
+namespace {
+
+constexpr std::string_view kNoStreamText = "too many state syncs at once; retrying later";
+
+}  // namespace
 
 Core::Session* Core::free_session(bool inbound, bool is_push_pull) {
   // Both kinds have their own share, so that a storm of incoming streams cannot stop our own.
@@ -49,61 +54,80 @@ void Core::finish(Session& s) {
 }
 
 void Core::fail(Session& s, std::string_view why) {
-  const JoinResult result{s.peer, false, why};
-  const bool asked = s.kind == Session::Kind::kPushPull;
+  const JoinResult result{s.peer, false, why, true, s.is_rejoin};
+  const bool asked = s.kind == Session::Kind::kPushPull || s.kind == Session::Kind::kRejoinPing;
   close(s);
   if (asked) upper_.on_join_result(result);
 }
 
-Core::Session* Core::connect(const Endpoint& to, Session::Kind kind, Instant deadline) {
-  Session* s = free_session(false, kind == Session::Kind::kPushPull);
+Core::Session* Core::connect(const Destination& to, Session::Kind kind, Instant deadline) {
+  Session* s = free_session(false, kind == Session::Kind::kPushPull || kind == Session::Kind::kRejoinPing);
   if (s == nullptr) {
     refuse(Refusal::kTooManyStreams);
     return nullptr;
   }
   s->kind = kind;
   s->id = ++last_stream_;
-  s->peer = to;
+  s->peer = to.address;
+  s->peer_id = to.id;
   s->deadline = deadline;
-  s->join = false;
+  s->join = s->is_rejoin = false;
   s->reader = wire::StreamReader(inflate_.bytes(), security_, wire::StreamSide::kAcceptor, s->in.size());
-  out_->stream({StreamEffect::Kind::kConnect, s->id, to, {}});
+  out_->stream({StreamEffect::Kind::kConnect, s->id, to.address, {}});
   return s;
 }
 
-void Core::push_pull(Instant now, const Endpoint& to, bool join, Outbox& out) {
+void Core::push_pull(Instant now, const Destination& to, bool join, Outbox& out) {
   begin(now);
   out_ = &out;
-  if (Session* s = connect(to, Session::Kind::kPushPull, now + options_.timing.tcp_timeout)) {
+  start_push_pull(to, join, false);
+  out_ = nullptr;
+}
+
+void Core::start_push_pull(const Destination& to, bool join, bool is_rejoin) {
+  Session* s = connect(to, Session::Kind::kPushPull, now_ + options_.timing.tcp_timeout);
+  if (s == nullptr) return upper_.on_join_result({to.address, false, kNoStreamText, false, is_rejoin});
+  s->join = join;
+  s->is_rejoin = is_rejoin;
+}
+
+void Core::rejoin(Instant now, std::string_view name, const Destination& to, bool join, Outbox& out) {
+  begin(now);
+  out_ = &out;
+  if (Session* s = connect(to, Session::Kind::kRejoinPing, now + options_.timing.tcp_timeout)) {
     s->join = join;
+    s->is_rejoin = true;
+    seal_ping(*s, ++seq_no_, name);
   } else {
-    upper_.on_join_result({to, false, "too many state syncs at once; retrying later", false});
+    upper_.on_join_result({to.address, false, kNoStreamText, false, true});
   }
   out_ = nullptr;
 }
 
-bool Core::send_user_by_stream(Instant now, const Endpoint& to, Bytes payload, Outbox& out) {
+bool Core::send_user_by_stream(Instant now, const Destination& to, Bytes payload, Outbox& out) {
   begin(now);
   Outbox* const outer = std::exchange(out_, &out);
   Session* s = connect(to, Session::Kind::kUser, now_ + options_.timing.tcp_timeout);
   out_ = outer;
   if (s == nullptr) return false;
   ByteWriter writer(plain_.bytes());
-  wire::encode(writer, wire::UserHeader{static_cast<std::uint32_t>(payload.size())});
+  wire::encode(writer, wire::UserHeader{static_cast<std::uint32_t>(payload.size()), to.id});
   writer.put(payload);
   SHOAL_ASSERT(writer.ok());
   s->out_size = wire::seal_stream(writer.written(), options_.compress, s->out.bytes(), security_);
   return true;
 }
 
-void Core::start_tcp_ping(const Endpoint& to, std::string_view node) {
-  Session* s = connect(to, Session::Kind::kPing, probe_.end);
-  if (s == nullptr) return;
-  s->seq_no = probe_.seq_no;
+void Core::start_tcp_ping(const Destination& to, std::string_view node) {
+  if (Session* s = connect(to, Session::Kind::kPing, probe_.end)) seal_ping(*s, probe_.seq_no, node);
+}
+
+void Core::seal_ping(Session& s, std::uint32_t seq_no, std::string_view node) {
+  s.seq_no = seq_no;
   ByteWriter writer(plain_.bytes());
-  wire::encode(writer, wire::Ping{probe_.seq_no, node, options_.advertise.addr.raw(), options_.advertise.port,
-                                  options_.name.view()});
-  s->out_size = wire::seal_stream(writer.written(), options_.compress, s->out.bytes(), security_);
+  wire::encode(writer, wire::Ping{seq_no, node, options_.advertise.addr.raw(), options_.advertise.port,
+                                  options_.name.view(), s.peer_id});
+  s.out_size = wire::seal_stream(writer.written(), options_.compress, s.out.bytes(), security_);
 }
 
 // Room for one more, if somebody holds a place and has not said all that it came for: who has is being answered.
@@ -134,6 +158,7 @@ bool Core::on_stream_accepted(Instant now, const Endpoint& from, StreamId& strea
   s->kind = Session::Kind::kInbound;
   s->id = stream = ++last_stream_;
   s->peer = from;
+  s->peer_id = kNoId;
   s->deadline = now + options_.timing.tcp_timeout;
   s->heard = now;
   s->reader = wire::StreamReader(inflate_.bytes(), security_, wire::StreamSide::kInitiator, s->in.size());
@@ -151,6 +176,7 @@ void Core::on_stream_connected(Instant now, StreamId stream, Outbox& out) {
       write_push_pull(*s, s->join);
       break;
     case Session::Kind::kPing:
+    case Session::Kind::kRejoinPing:
       out.stream({StreamEffect::Kind::kWrite, s->id, {}, s->out.bytes().first(s->out_size)});
       break;
     case Session::Kind::kUser:
@@ -174,7 +200,7 @@ void Core::write_sealed(Session& s, Bytes plain) {
 void Core::write_push_pull(Session& s, bool join) {
   if (options_.is_observer) {
     ByteWriter empty(plain_.bytes());
-    wire::encode(empty, wire::PushPullHeader{false, 0, 0});
+    wire::encode(empty, wire::PushPullHeader{false, 0, 0, s.peer_id});
     return write_sealed(s, empty.written());
   }
   // The user state is made first, because its length stands in the header; `out` is free until the sealed form.
@@ -183,7 +209,7 @@ void Core::write_push_pull(Session& s, bool join) {
   if (!state.ok()) return fail(s, "the state is too large to send");
   ByteWriter nodes(plain_.bytes());
   wire::encode(nodes, wire::PushPullHeader{join, static_cast<std::uint32_t>(members_.size()),
-                                           static_cast<std::uint32_t>(state.size())});
+                                           static_cast<std::uint32_t>(state.size()), s.peer_id});
   for (const Slot slot : members_.slots()) {
     const Record& r = members_[slot];
     const Versions versions = r.versions();
@@ -280,7 +306,12 @@ void Core::answer_error(Session& s, std::string_view text) {
 void Core::on_stream_message(Session& s) {
   const wire::StreamReader& reader = s.reader;
   const bool inbound = s.kind == Session::Kind::kInbound;
+  const bool is_ping = s.kind == Session::Kind::kPing || s.kind == Session::Kind::kRejoinPing;
   if (inbound && reader.type() == wire::MessageType::kPushPull) {
+    if (is_for_another(reader.header().to)) {
+      refuse(Refusal::kWrongNode);
+      return close(s);
+    }
     ++counters_.push_pulls_in;
     s.deadline = now_ + options_.timing.tcp_timeout;
     const StreamId id = s.id;
@@ -289,41 +320,60 @@ void Core::on_stream_message(Session& s) {
     merge(reader, false);
     if (Session* still = session(id)) finish(*still);
   } else if (inbound && reader.type() == wire::MessageType::kPing) {
-    wire::Ping ping;
-    if (!wire::decode(reader.body(), ping)) {
-      refuse(Refusal::kBadStream);
-      return close(s);
-    }
-    if (!ping.node.empty() && ping.node != options_.name.view()) {
-      refuse(Refusal::kWrongNode);
-      return close(s);
-    }
-    std::array<std::uint8_t, 64> memory;
-    ByteWriter writer(memory);
-    wire::encode(writer, wire::Ack{ping.seq_no, {}});
-    write_sealed(s, writer.written());
-    finish(s);
+    on_stream_ping(s);
   } else if (inbound && reader.type() == wire::MessageType::kUser) {
-    upper_.on_user_message(reader.body(), UserSource{.via_stream = true});
+    const UserSource source{.via_stream = true, .is_for_another = is_for_another(reader.user_header().to)};
+    if (source.is_for_another) refuse(Refusal::kWrongNode);
+    upper_.on_user_message(reader.body(), source);
     close(s);
   } else if (s.kind == Session::Kind::kPushPull && reader.type() == wire::MessageType::kPushPull) {
-    const JoinResult result{s.peer, true, {}};
+    const JoinResult result{s.peer, true, {}, true, s.is_rejoin};
     merge(reader, s.join);
     close(s);
     upper_.on_join_result(result);
-  } else if (s.kind == Session::Kind::kPushPull && reader.type() == wire::MessageType::kErr) {
+  } else if (!inbound && s.kind != Session::Kind::kPing && reader.type() == wire::MessageType::kErr) {
     wire::Err err;
     const bool ok = wire::decode(reader.body(), err);
     fail(s, ok ? err.error : "malformed response");
-  } else if (s.kind == Session::Kind::kPing && reader.type() == wire::MessageType::kAck) {
-    wire::Ack ack;
-    const bool ok = wire::decode(reader.body(), ack) && ack.seq_no == s.seq_no;
-    close(s);
-    if (ok && probe_.phase != Probe::Phase::kIdle && probe_.seq_no == ack.seq_no) probe_.tcp_acked = true;
+  } else if (is_ping && (reader.type() == wire::MessageType::kAck || reader.type() == wire::MessageType::kNack)) {
+    on_ping_answer(s);
   } else {
     refuse(Refusal::kBadStream);
     fail(s, "unexpected response type");
   }
+}
+
+void Core::on_stream_ping(Session& s) {
+  wire::Ping ping;
+  if (!wire::decode(s.reader.body(), ping)) {
+    refuse(Refusal::kBadStream);
+    return close(s);
+  }
+  const bool is_wrong = is_for_another(ping.to) || (!ping.node.empty() && ping.node != options_.name.view());
+  if (is_wrong) refuse(Refusal::kWrongNode);
+  if (is_wrong && ping.to == kNoId) return close(s);
+  std::array<std::uint8_t, 64> memory;
+  ByteWriter writer(memory);
+  is_wrong ? wire::encode(writer, wire::Nack{ping.seq_no}) : wire::encode(writer, wire::Ack{ping.seq_no, {}});
+  write_sealed(s, writer.written());
+  finish(s);
+}
+
+void Core::on_ping_answer(Session& s) {
+  wire::Ack ack;
+  const bool is_nack = s.reader.type() == wire::MessageType::kNack;
+  const bool is_acked = !is_nack && wire::decode(s.reader.body(), ack) && ack.seq_no == s.seq_no;
+  if (s.kind == Session::Kind::kRejoinPing) {
+    if (!is_acked) return fail(s, "another node has this address now");
+    const Destination to{s.peer, s.peer_id};
+    const bool join = s.join;
+    close(s);
+    return start_push_pull(to, join, true);
+  }
+  const bool is_of_probe = probe_.phase != Probe::Phase::kIdle && probe_.seq_no == s.seq_no;
+  close(s);
+  if (is_of_probe && is_acked) probe_.tcp_acked = true;
+  if (is_of_probe && is_nack) on_probed_replaced();
 }
 
 void Core::merge(const wire::StreamReader& reader, bool joining) {
@@ -342,6 +392,7 @@ void Core::merge_node(const wire::NodeState& node) {
   std::copy_n(node.vsn.begin(), versions.size(), versions.begin());
   if (!compatible(versions)) return refuse(Refusal::kBadVersions);
   if (options_.is_observer) return observe_node(node);
+  note_if_predecessor(node.addr, node.port, node.meta);
   switch (node.state) {
     case static_cast<std::uint8_t>(State::kAlive):
       return apply_alive(AliveNews{.message = {node.incarnation, node.name, node.addr, node.port, node.meta, node.vsn},
@@ -389,10 +440,10 @@ void Core::on_stream_closed(Instant now, StreamId stream, Outbox& out, std::stri
   if (s == nullptr) return;
   out_ = &out;
   if (s->kind == Session::Kind::kPing && s->seq_no == probe_.seq_no) on_ping_unanswered(refused);
-  const bool asked = s->kind == Session::Kind::kPushPull;
+  const bool asked = s->kind == Session::Kind::kPushPull || s->kind == Session::Kind::kRejoinPing;
   const bool answered_nothing = s->in_size == 0;
   if (why.empty()) why = "no answer: connection refused or closed";
-  const JoinResult result{s->peer, false, answered_nothing ? why : "truncated response"};
+  const JoinResult result{s->peer, false, answered_nothing ? why : "truncated response", true, s->is_rejoin};
   free_up(*s);
   if (asked) upper_.on_join_result(result);
   out_ = nullptr;

@@ -36,12 +36,34 @@ void Core::broadcast_alive(const Record& record, std::uint64_t key) {
   queue_.push(writer.written(), key);
 }
 
-void Core::send_alive(const Endpoint& to, const Record& record) {
+void Core::send_alive(const Destination& to, const Record& record) {
   std::array<std::uint8_t, BroadcastQueue::kMessageBytesMax> memory;
   ByteWriter writer(memory);
   encode_alive(writer, record);
-  sealer_.begin(security_);
-  if (writer.ok() && sealer_.add(writer.written())) send_sealed(to, false);
+  if (writer.ok()) send_alone(to, writer.written());
+}
+
+/// The datagram may have waited long, and its sender's address may have changed hands since.
+void Core::send_alive_to_sender() {
+  if (addressee_ == kNoId) return send_alive(sender_, self());
+  for (const Slot slot : members_.slots()) {
+    const Record& member = members_[slot];
+    if (member.gone() || !same_place(member.endpoint(), sender_)) continue;
+    return send_alive(member.destination(), self());
+  }
+}
+
+void Core::note_if_predecessor(Bytes addr, std::uint16_t port, Bytes meta) {
+  if (port != options_.advertise.port) return;
+  const auto ip = IpAddress::from_raw(addr);
+  const NodeId id = id_in(meta);
+  if (!ip || !same_place({*ip, port}, options_.advertise) || !is_for_another(id) || is_predecessor(id)) return;
+  if (predecessors_.full()) predecessors_.erase(0);
+  predecessors_.push_back(id);
+}
+
+bool Core::is_predecessor(NodeId id) const {
+  return std::find(predecessors_.begin(), predecessors_.end(), id) != predecessors_.end();
 }
 
 void Core::announce_self() {
@@ -97,6 +119,7 @@ void Core::apply_alive(const AliveNews& news) {
   if (!news.local && (!allowed(*addr) || (news.from_datagram && !allowed(sender_.addr)))) {
     return refuse_foreign(allowed(*addr) ? sender_ : endpoint, Refusal::kNotAllowed);
   }
+  note_if_predecessor(a.addr, a.port, a.meta);
 
   Slot slot = members_.find(a.node);
   const bool about_me = slot != kNoSlot && slot == self_;
@@ -153,7 +176,7 @@ void Core::apply_suspect(const wire::Suspect& s) {
     // We have refuted that already, and whoever says it has not heard. memberlist leaves it at that, and the member is
     // failed where gossip happened to miss (seen in simulation: the accuser pings us, is answered, and buries us).
     // Told to its face: gossip picks anybody, and nobody passes on what he knows.
-    if (slot == self_ && !leaving() && in_datagram_ && may_answer()) send_alive(sender_, record);
+    if (slot == self_ && !leaving() && in_datagram_ && may_answer()) send_alive_to_sender();
     return;
   }
 

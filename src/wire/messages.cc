@@ -36,6 +36,12 @@ void put_source(ByteWriter& out, const Message& m) {
   if (m.source_port != 0) msgpack::put_uint(out, "SourcePort", m.source_port);
 }
 
+std::uint32_t to_fields(std::uint32_t to) { return to == 0 ? 0U : 1U; }
+
+void put_to(ByteWriter& out, std::uint32_t to) {
+  if (to != 0) msgpack::put_uint(out, "To", to);
+}
+
 template <typename Accusation>
 void encode_accusation(ByteWriter& out, MessageType type, const Accusation& m) {
   begin(out, type, 3);
@@ -68,10 +74,11 @@ std::uint8_t read_state(Reader& in) {
 }  // namespace
 
 void encode(ByteWriter& out, const Ping& m) {
-  begin(out, MessageType::kPing, 2 + source_fields(m));
+  begin(out, MessageType::kPing, 2 + source_fields(m) + to_fields(m.to));
   msgpack::put_text(out, "Node", m.node);
   msgpack::put_uint(out, "SeqNo", m.seq_no);
   put_source(out, m);
+  put_to(out, m.to);
 }
 
 void encode(ByteWriter& out, const IndirectPing& m) {
@@ -92,6 +99,7 @@ void encode(ByteWriter& out, const Ack& m) {
 
 void encode(ByteWriter& out, const Nack& m) {
   begin(out, MessageType::kNack, 1);
+  if (m.to != 0) return put_to(out, m.to);
   msgpack::put_uint(out, "SeqNo", m.seq_no);
 }
 
@@ -114,9 +122,10 @@ void encode(ByteWriter& out, const Alive& m) {
 }
 
 void encode(ByteWriter& out, const PushPullHeader& m) {
-  begin(out, MessageType::kPushPull, 3);
+  begin(out, MessageType::kPushPull, 3 + to_fields(m.to));
   msgpack::put_bool(out, "Join", m.join);
   msgpack::put_int(out, "Nodes", m.nodes);
+  put_to(out, m.to);
   msgpack::put_int(out, "UserStateLen", m.user_state_len);
 }
 
@@ -132,23 +141,26 @@ void encode(ByteWriter& out, const NodeState& m) {
 }
 
 void encode(ByteWriter& out, const UserHeader& m) {
-  begin(out, MessageType::kUser, 1);
+  begin(out, MessageType::kUser, 1 + to_fields(m.to));
+  put_to(out, m.to);
   msgpack::put_int(out, "UserMsgLen", m.user_msg_len);
 }
 
 bool decode(Bytes body, Ping& out) {
-  static constexpr std::array<Name, 5> kNames = {"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode"};
+  static constexpr std::array<Name, 6> kNames = {"SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "To"};
   Reader in(body);
   out = {};
-  msgpack::read_struct(in, kNames, [&](std::uint32_t field) {
+  const auto read_field = [&](std::uint32_t field) {
     switch (field) {
       case 0: out.seq_no = in.read_uint<std::uint32_t>(); break;
       case 1: out.node = in.read_text(); break;
       case 2: out.source_addr = in.read_bytes(); break;
       case 3: out.source_port = in.read_uint<std::uint16_t>(); break;
       case 4: out.source_node = in.read_text(); break;
+      case 5: out.to = in.read_uint<std::uint32_t>(); break;
     }
-  });
+  };
+  msgpack::read_struct(in, kNames, read_field, kNames.size() - 1);
   return finished(in, body);
 }
 
@@ -186,10 +198,13 @@ bool decode(Bytes body, Ack& out) {
 }
 
 bool decode(Bytes body, Nack& out) {
-  static constexpr std::array<Name, 1> kNames = {"SeqNo"};
+  static constexpr std::array<Name, 2> kNames = {"SeqNo", "To"};
   Reader in(body);
   out = {};
-  msgpack::read_struct(in, kNames, [&](std::uint32_t) { out.seq_no = in.read_uint<std::uint32_t>(); });
+  const auto read_field = [&](std::uint32_t field) {
+    (field == 0 ? out.seq_no : out.to) = in.read_uint<std::uint32_t>();
+  };
+  msgpack::read_struct(in, kNames, read_field, kNames.size() - 1);
   return finished(in, body);
 }
 
@@ -222,16 +237,18 @@ bool decode(Bytes body, Alive& out) {
 }
 
 bool decode(Bytes body, PushPullHeader& out) {
-  static constexpr std::array<Name, 3> kNames = {"Nodes", "UserStateLen", "Join"};
+  static constexpr std::array<Name, 4> kNames = {"Nodes", "UserStateLen", "Join", "To"};
   Reader in(body);
   out = {};
-  msgpack::read_struct(in, kNames, [&](std::uint32_t field) {
+  const auto read_field = [&](std::uint32_t field) {
     switch (field) {
       case 0: out.nodes = in.read_uint<std::uint32_t>(); break;
       case 1: out.user_state_len = in.read_uint<std::uint32_t>(); break;
       case 2: out.join = in.read_bool(); break;
+      case 3: out.to = in.read_uint<std::uint32_t>(); break;
     }
-  });
+  };
+  msgpack::read_struct(in, kNames, read_field, kNames.size() - 1);
   return finished(in, body);
 }
 
@@ -254,10 +271,13 @@ bool decode(Bytes body, NodeState& out) {
 }
 
 bool decode(Bytes body, UserHeader& out) {
-  static constexpr std::array<Name, 1> kNames = {"UserMsgLen"};
+  static constexpr std::array<Name, 2> kNames = {"UserMsgLen", "To"};
   Reader in(body);
   out = {};
-  msgpack::read_struct(in, kNames, [&](std::uint32_t) { out.user_msg_len = in.read_uint<std::uint32_t>(); });
+  const auto read_field = [&](std::uint32_t field) {
+    (field == 0 ? out.user_msg_len : out.to) = in.read_uint<std::uint32_t>();
+  };
+  msgpack::read_struct(in, kNames, read_field, kNames.size() - 1);
   return finished(in, body);
 }
 

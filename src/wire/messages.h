@@ -47,7 +47,8 @@ enum class SerfType : std::uint8_t {
   kRelay = 9,
 };
 
-// ---- ML. Omitted on the wire when empty: the source fields of Ping and IndirectPing.
+// ---- ML. Omitted on the wire when empty: the source fields of Ping and IndirectPing, and `to`. That is shoal's own
+// ---- field, which others skip: the id of the node that a stream or datagram is for.
 
 struct Ping {
   std::uint32_t seq_no = 0;
@@ -55,6 +56,7 @@ struct Ping {
   Bytes source_addr{};
   std::uint16_t source_port = 0;
   std::string_view source_node{};
+  std::uint32_t to = 0;  // TCP only.
 };
 
 struct IndirectPing {
@@ -73,8 +75,10 @@ struct Ack {
   Bytes payload{};  // Written as nil when empty.
 };
 
+/// With `to` it has no SeqNo, and is the first part of a datagram: memberlist ignores a nack that answers nothing.
 struct Nack {
   std::uint32_t seq_no = 0;
+  std::uint32_t to = 0;
 };
 
 struct Err {
@@ -106,6 +110,7 @@ struct PushPullHeader {
   bool join = false;
   std::uint32_t nodes = 0;           // At most kPushPullNodesMax.
   std::uint32_t user_state_len = 0;  // At most kUserBytesMax.
+  std::uint32_t to = 0;
 };
 inline constexpr std::uint32_t kPushPullNodesMax = 1'048'576;
 inline constexpr std::uint32_t kUserBytesMax = 20 * 1024 * 1024;
@@ -122,6 +127,7 @@ struct NodeState {
 
 struct UserHeader {
   std::uint32_t user_msg_len = 0;  // TCP only; at most kUserBytesMax.
+  std::uint32_t to = 0;
 };
 
 // ---- SF: the payload of an ML user message.

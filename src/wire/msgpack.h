@@ -115,13 +115,13 @@ class Reader {
 };
 
 /// Reads a struct whose fields, in the order of their declaration in Go, are `names`: calls f(index) for each that is
-/// there, which must read one object.
+/// there, which must read one object. Names from `in_go` on are shoal's own, and have no place in the form as a list.
 template <std::size_t kCount, typename F>
-void read_struct(Reader& in, const std::array<std::string_view, kCount>& names, F&& f) {
+void read_struct(Reader& in, const std::array<std::string_view, kCount>& names, F&& f, std::size_t in_go = kCount) {
   if (in.at_array()) {
     const std::uint32_t count = in.read_array();
     for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
-      if (i < kCount) {
+      if (i < in_go) {
         f(i);
       } else {
         in.skip();

@@ -140,6 +140,7 @@ StreamStatus StreamReader::advance_plain(Bytes message) {
   switch (type_) {
     case MessageType::kPing:
     case MessageType::kAck:
+    case MessageType::kNack:
     case MessageType::kErr: return advance_single(message);
     case MessageType::kUser: return advance_user(message);
     case MessageType::kPushPull: return advance_push_pull(message);
@@ -150,7 +151,6 @@ StreamStatus StreamReader::advance_plain(Bytes message) {
     case MessageType::kCompound:
     case MessageType::kCompress:
     case MessageType::kEncrypt:
-    case MessageType::kNack:
     case MessageType::kHasCrc:
     case MessageType::kHasLabel: break;
   }

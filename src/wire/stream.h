@@ -40,7 +40,7 @@ inline constexpr std::size_t kStreamPieceBytesMax = 64 * 1024;
 /// Longest encrypted frame, as memberlist has it.
 inline constexpr std::size_t kStreamFrameBytesMax = 20 * 1024 * 1024;
 
-/// Reads one message out of a growing buffer: ping, ack, err, user, push/pull; anything else is malformed there. Work
+/// Reads one message out of a growing buffer: ping, ack, nack, err, user, push/pull; anything else is malformed. Work
 /// is not repeated: a state of 1,000 nodes that trickles in byte by byte is parsed once.
 class StreamReader {
  public:
@@ -61,9 +61,10 @@ class StreamReader {
 
   // Questions for kComplete; all views point into `received` or the scratch.
   [[nodiscard]] MessageType type() const { return type_; }
-  /// For ping, ack, err: the body behind the type byte. For user: the raw payload.
+  /// For ping, ack, nack, err: the body behind the type byte. For user: the raw payload.
   [[nodiscard]] Bytes body() const { return body_; }
   [[nodiscard]] const PushPullHeader& header() const { return header_; }
+  [[nodiscard]] const UserHeader& user_header() const { return user_header_; }
   [[nodiscard]] Bytes user_state() const { return user_state_; }
   /// How much of the scratch the message takes: nothing unless it was compressed.
   [[nodiscard]] std::size_t unpacked() const { return unpacked_; }

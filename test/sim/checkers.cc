@@ -241,7 +241,8 @@ std::string Checkers::wrong_view(const Cluster& cluster) {
         if (status != Status::kAlive) return wrong("it runs");
         const serf::Member& member = *core.members().get(life.name);
         if (member.endpoint() != Cluster::address(life.address)) return wrong("it is elsewhere");
-        if (!same_bytes(member.meta(), life.meta)) return wrong("its tags are others");
+        if (!same_bytes(member.meta().first(member.meta().size() - swim::kIdBytes), life.meta))
+          return wrong("its tags are others");
         continue;
       }
       if (status == Status::kAlive || status == Status::kLeaving) return wrong("it is gone");

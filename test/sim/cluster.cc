@@ -174,6 +174,7 @@ void Cluster::make_core(std::size_t node, Rng& rng) {
   const Life& own = life(node);
   serf::NodeOptions options;
   options.swim.name = swim::NodeName(own.name);
+  options.swim.id = swim::id_from(mix64(mix64(options_.seed) + nodes_[node]->life));
   options.swim.advertise = address(own.address);
   options.swim.timing = options_.timing;
   options.swim.members_max = options_.members_max;
@@ -457,7 +458,9 @@ void Cluster::deliver(Event& event) {
   if (event.kind == Kind::kStranger) {
     if (to.frozen || to.blocked) return;
     const Instant now = local(event.to);
-    return call(event.to, [&](serf::Node& core, serf::Outbox& out) { core.push_pull(now, address(event.from), out); });
+    return call(event.to, [&](serf::Node& core, serf::Outbox& out) {
+      core.sync_with(now, as_text(event.bytes), address(event.from), out);
+    });
   }
   if (event.kind == Kind::kEnded) return read(event.stream, event.side);
   if (event.kind == Kind::kServe) return serve(event.to);
@@ -539,6 +542,7 @@ void Cluster::drain_news(std::size_t node) {
   }
   for (const serf::JoinEvent& j : out.joins) {
     mix(kMixJoin + 16 * (j.ok ? 1 : 0), j.to.addr.raw());
+    if (j.ok && !j.is_rejoin && running.seeds) running.seeds->on_joined(local(node), j.to, *running.core);
     if (keep_news) joins.emplace_back(node, j.ok);
   }
   for (const serf::UserEventNews& e : out.user_events) {
@@ -551,15 +555,17 @@ void Cluster::drain_news(std::size_t node) {
   }
   for (const serf::StrangerEvent& stranger : out.strangers) {
     const auto peer = owner(stranger.source);
-    if (!peer || now_ < running.stranger_after) continue;
+    if (!peer || (stranger.is_for_another && running.seeds) || now_ < running.stranger_after) continue;
     running.stranger_after = now_ + kStrangerPause;
     Event event;
     event.kind = Kind::kStranger;
     event.to = node;
     event.from = nodes_[*peer]->address;
+    event.bytes.assign(stranger.name.bytes().begin(), stranger.name.bytes().end());
     event.life = running.life;
     post(now_, std::move(event));
   }
+  if (out.replaced && running.seeds) running.seeds->on_member_replaced(local(node));
   if (out.left) {
     mix(kMixLeft, {});
     left.insert(node);
@@ -584,13 +590,8 @@ void Cluster::rename(std::size_t node, std::string new_name) {
 void Cluster::update_contact(std::size_t node) {
   Running& running = *nodes_[node];
   if (!running.seeds) return;
-  bool known = false;
-  for (const Slot slot : running.core->members().slots()) {
-    const serf::Member& member = running.core->members()[slot];
-    known = member.status == serf::Status::kAlive && member.name != running.core->name();
-    if (known) break;
-  }
-  running.seeds->on_contact(local(node), known);
+  const std::size_t alive = running.core->members().count(serf::Status::kAlive);
+  running.seeds->on_contact(local(node), alive > (running.core->leaving() ? 0 : 1), alive);
 }
 
 // ---- Questions

@@ -12,7 +12,7 @@ namespace {
 
 using serf::Status;
 
-constexpr std::uint64_t kSeed = 20260101;
+constexpr std::uint64_t kSeed = 20260110;
 constexpr wire::TagFilter kTasks[] = {{"role", "task"}};
 
 /// `n` nodes that joined node 0 and know each other.

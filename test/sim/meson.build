@@ -6,7 +6,7 @@ sim_lib = static_library('simulator', files('checkers.cc', 'cluster.cc', 'cluste
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: serf_dep)
 sim_dep = declare_dependency(link_with: sim_lib, dependencies: serf_dep)
 sim_tests = executable('sim-tests', files('churn_test.cc', 'cluster_test.cc', 'crowd_test.cc', 'detection_test.cc', 'digest_test.cc',
-  'join_storm_test.cc', 'results_test.cc', 'scenario_test.cc', 'swarm_test.cc'), link_with: doctest_main,
+  'join_storm_test.cc', 'results_test.cc', 'scenario_test.cc', 'swarm_test.cc', 'two_clusters_test.cc'), link_with: doctest_main,
   implicit_include_directories: false,
   cpp_args: doctest_args, dependencies: sim_dep)
 foreach name, cases : {
@@ -22,6 +22,7 @@ foreach name, cases : {
   'swarm-2': '--test-case=*second sixty',
   'swarm-3': '--test-case=*third sixty',
   'swarm-4': '--test-case=*fourth sixty',
+  'two-clusters': '--source-file=*two_clusters_test.cc',
   'swarm-canary': '--test-case=canary*,the swarm draws*,*also beside other runs*',
 }
   test('sim-' + name, sim_tests, args: cases, timeout: 300, suite: 'sim')

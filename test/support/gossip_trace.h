@@ -141,7 +141,7 @@ inline std::string line_of(wire::MessageType type, Bytes body) {
   if (type == MessageType::kNack) {
     wire::Nack m;
     SHOAL_ASSERT(wire::decode(body, m));
-    return "nack " + number(m.seq_no);
+    return m.to != 0 ? "to " + number(m.to) : "nack " + number(m.seq_no);
   }
   if (type == MessageType::kSuspect || type == MessageType::kDead) {
     wire::Suspect m;

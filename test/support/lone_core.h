@@ -164,7 +164,10 @@ class LoneCore final : public swim::Upper {
     tell("foreign", to_text(from).view(), swim::to_text(why));
   }
   void on_incarnations_spent() override { tell("spent", {}); }
-  void on_stranger_ping(const Endpoint& source) override { tell("stranger", to_text(source).view()); }
+  void on_stranger_ping(std::string_view, const Endpoint& source, bool) override {
+    tell("stranger", to_text(source).view());
+  }
+  void on_member_replaced(const swim::Record& record) override { tell("replaced", record.name.view()); }
   [[nodiscard]] bool has_broadcasts() const override { return !ride_along.empty(); }
   void add_broadcasts(wire::PacketSealer& sealer, std::size_t budget, std::size_t overhead) override {
     budgets.emplace_back(budget, overhead);

@@ -139,6 +139,8 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
       node_timer_(loop, [this] { drive([this](Instant now) { node_->on_deadline(now, outbox_); }); }),
       seeds_timer_(loop,
                    [this] {
+                     gate_.on_deadline(loop_.now());
+                     contact_stale_ = contact_stale_ || !seeds_->contact();
                      serf::Seeds::Effects effects;
                      seeds_->on_deadline(loop_.now(), effects);
                      run_seeds(effects);
@@ -159,7 +161,7 @@ Result<void> GossipDriver::load_keys() {
 }
 
 Result<void> GossipDriver::bind_port(std::uint16_t port) {
-  const auto bound = sockets_.bind(config_.gossip.bind.addr, port);
+  const auto bound = sockets_.bind(config_.gossip.bind.addr, port, config_.gossip.udp_port);
   if (!bound.ok()) return bound.error();
   bound_ = bound.value();
   return {};
@@ -243,7 +245,8 @@ void GossipDriver::start(const Tags& tags) {
   }
   reactor::fill_with_entropy(options.swim.nonce_seed);
   SHOAL_ASSERT(options.swim.label.assign(config_.gossip.label));
-  snapshot_.open(config_.gossip.snapshot_dir, config::to_text(*config_.role), config_.gossip.members_max);
+  options.swim.id = snapshot_.open(config_.gossip.snapshot_dir, config::to_text(*config_.role),
+                                   config_.gossip.members_max, swim::id_from(reactor::entropy_u64()));
   options.clock_seen = snapshot_.clocks().member;
   options.event_clock_seen = snapshot_.clocks().event;
   options.query_clock_seen = snapshot_.clocks().query;
@@ -251,10 +254,9 @@ void GossipDriver::start(const Tags& tags) {
   seeds_ = std::make_unique<serf::Seeds>(seed_options(config_), rng.fork());
   texts_ = std::make_unique<TextStore>(swim::texts_max(options.swim.members_max), reactor::entropy_u64());
   node_ = std::make_unique<serf::Node>(options, *texts_, rng, loop_.now());
-  for (const Endpoint& known : snapshot_.known()) {
-    if (!same_place(known, advertise())) rejoin_.push_back(known);
-  }
-  rng.shuffle(std::span<Endpoint>(rejoin_));
+  rejoin_ = snapshot_.take_known();
+  std::erase_if(rejoin_, [this](const serf::SnapshotNode& known) { return same_place(known.endpoint, advertise()); });
+  rng.shuffle(std::span(rejoin_));
   joined_ = config_.gossip.join.empty() && rejoin_.empty();
   std::array<std::uint8_t, swim::kMetaBytesMax> memory;
   const Bytes meta = encode_meta(tags, memory);
@@ -311,6 +313,7 @@ void GossipDriver::drain() {
   move(outbox_.user_events, news_.user_events);
   move(outbox_.keyring_changes, news_.keyring_changes);
   news_.left = news_.left || outbox_.left;
+  news_.replaced = news_.replaced || outbox_.replaced;
   outbox_.clear();
   // Alone there is nobody to gossip with or to probe: only a leave has to go on.
   node_timer_.at(is_on() || node_->leaving() ? node_->next_deadline() : kNever);
@@ -420,26 +423,32 @@ void GossipDriver::rejoin_next() {
     joined_ = joined_ || config_.gossip.join.empty();
     return;
   }
-  rejoining_ = rejoin_.back();
+  const serf::SnapshotNode known = rejoin_.back();
   rejoin_.pop_back();
-  drive([&](Instant now) { node_->rejoin(now, rejoining_, outbox_); });
+  rejoining_ = known.endpoint;
+  drive([&](Instant now) { node_->rejoin(now, known.name.view(), {known.endpoint, known.id}, outbox_); });
 }
 
-void GossipDriver::on_stranger(const Endpoint& source) {
-  if (loop_.now() < stranger_after_) return;
+void GossipDriver::on_stranger(const serf::StrangerEvent& stranger) {
+  // A restarted seed has no other quick way back to older members. Whoever can use seeds of its own does not guess.
+  const bool has_nobody_to_join =
+      config_.gossip.join.empty() || (config_.role == config::Role::kSidecar && gate_.is_open());
+  if (loop_.now() < stranger_after_ || (stranger.is_for_another && !has_nobody_to_join)) return;
   // One at a time. A ping says where to turn to, and whoever is there may take the connection and say nothing: an
   // exchange a second would hold every stream that a join and our own push/pulls need.
-  stranger_ = source;
+  stranger_ = stranger.source;
   stranger_after_ = loop_.now() + node_->swim().options().timing.tcp_timeout + kStrangerPause;
-  push_pull(source);
+  push_pull(stranger.name.view(), stranger.source);
 }
 
 void GossipDriver::update_contact() {
   const bool sidecar = config_.role == config::Role::kSidecar;
   bool known = false;
+  std::size_t alive = 1;
   for (const serf::Slot slot : node_->members().slots()) {
     const serf::Member& member = node_->members()[slot];
     if (member.status != serf::Status::kAlive || member.name == node_->name()) continue;
+    ++alive;
     known = known || sidecar || wire::tag_value(member.meta(), "role") == "sidecar";
     if (gate_.is_open()) continue;
     const bool is_joining =
@@ -448,9 +457,11 @@ void GossipDriver::update_contact() {
   }
   if (known) address_.on_contact();
   // Behind a closed gate the seeds are tried at the quick pace, whoever is known.
-  seeds_->on_contact(loop_.now(), known && gate_.is_open());
-  seeds_timer_.at(seeds_->next_deadline());
+  seeds_->on_contact(loop_.now(), known && gate_.is_open(), alive);
+  arm_seeds();
 }
+
+void GossipDriver::arm_seeds() { seeds_timer_.at(earlier(seeds_->next_deadline(), gate_.next_deadline())); }
 
 void GossipDriver::run_seeds(serf::Seeds::Effects& effects) {
   for (std::size_t i = 0; i < effects.size(); ++i) {
@@ -473,7 +484,7 @@ void GossipDriver::run_seeds(serf::Seeds::Effects& effects) {
       case config::Seed::Kind::kSrv: static_cast<void>(resolver_.resolve_srv(effect.seed, seed.host)); break;
     }
   }
-  if (seeds_ != nullptr) seeds_timer_.at(seeds_->next_deadline());
+  if (seeds_ != nullptr) arm_seeds();
 }
 
 void GossipDriver::on_resolved(const reactor::Resolved& answer) {
@@ -482,7 +493,7 @@ void GossipDriver::on_resolved(const reactor::Resolved& answer) {
   if (!is_on()) return endpoints.empty() ? void() : address_.on_resolved(endpoints);  // etcd's client logs a failure.
   if (answer.token >= config_.gossip.join.size()) return;  // The seeds have changed meanwhile.
   const config::Seed& seed = config_.gossip.join[answer.token];
-  troubles_.forget(GossipTroubles::kSeed + seed.text);
+  troubles_.forget_seed(seed.text);
   if (answer.endpoints.empty()) {
     if (node_ != nullptr && answer.is_absent) join_seed(answer.token, {});
     if (node_ != nullptr && !answer.is_absent) gate_.on_lookup_failed(answer.token);
@@ -505,6 +516,8 @@ void GossipDriver::join_seed(std::size_t seed, std::span<const Endpoint> address
   if (!gate_.is_open()) {
     std::vector<Endpoint> others(addresses.begin(), addresses.end());
     std::erase_if(others, [this](const Endpoint& address) { return !serf::is_worth_joining(address, *node_); });
+    const auto is_own = [this](const Endpoint& address) { return same_place(address, advertise()); };
+    if (std::any_of(addresses.begin(), addresses.end(), is_own)) gate_.on_own_address(loop_.now());
     gate_.on_resolved(seed, others);
     contact_stale_ = true;
   }
@@ -525,8 +538,8 @@ void GossipDriver::ask(const Question& question) {
       pending.question = question;
       pending.payload_size = question.payload.size();
       std::copy(question.payload.begin(), question.payload.end(), pending.payload.begin());
-      pending.question.node = {};  // Not needed on this way, and not ours to keep.
-      return push_pull(question.to);
+      pending.node = serf::NodeName(std::exchange(pending.question.node, {}));  // Not ours to keep.
+      return push_pull(question.node, question.to);
     }
     case announce::Route::kBroadcast: {
       serf::QueryToken query = 0;
@@ -546,7 +559,7 @@ void GossipDriver::ask(const Question& question) {
 void GossipDriver::send_question(const Question& question, serf::Route route) {
   serf::QueryToken query = 0;
   drive([&](Instant now) {
-    query = node_->query_direct(now, question.to, route,
+    query = node_->query_direct(now, node_->destination(question.node, question.to), route,
                                 {.name = question.query, .payload = question.payload, .timeout = question.timeout},
                                 outbox_);
   });
@@ -565,8 +578,8 @@ bool GossipDriver::answer(std::uint64_t ref, Bytes payload) {
   return sent;
 }
 
-void GossipDriver::push_pull(const Endpoint& to) {
-  drive([&](Instant now) { node_->push_pull(now, to, outbox_); });
+void GossipDriver::push_pull(std::string_view node, const Endpoint& at) {
+  drive([&](Instant now) { node_->sync_with(now, node, at, outbox_); });
 }
 
 void GossipDriver::close() { snapshot_.close(); }

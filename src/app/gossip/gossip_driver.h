@@ -140,13 +140,13 @@ class GossipDriver final : private reactor::StreamHandler {
   /// A connection that stays open when gossip has said its one word on it (announce/lifelines.h). `done` gets it, or
   /// one that is not open: it failed.
   using LifelineDone = std::function<void(std::uint64_t number, reactor::OwnedFd connection)>;
-  void open_lifeline(std::uint64_t number, const Endpoint& to);
+  void open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to);
   void set_lifeline_done(LifelineDone done) { lifeline_done_ = std::move(done); }
   /// The connection that has brought this query `lifeline`; not open when it came another way. For the handler's
   /// on_query alone: what is not taken there is closed.
   [[nodiscard]] reactor::OwnedFd take_lifeline(const serf::QueryRef& query);
-  /// Anti-entropy with one address, for a query from a node that we do not know yet.
-  void push_pull(const Endpoint& to);
+  /// Anti-entropy with that node, which need not be a member yet; with nobody else who may have its address.
+  void push_pull(std::string_view node, const Endpoint& at);
   void leave();
   /// When the leave began nobody knew this node: there was nothing to leave.
   [[nodiscard]] bool left_alone() const { return left_alone_; }
@@ -212,6 +212,7 @@ class GossipDriver final : private reactor::StreamHandler {
   };
   struct PendingAsk {  // Waits for its push/pull.
     Question question;
+    serf::NodeName node;
     std::array<std::uint8_t, announce::kPayloadBytesMax> payload{};
     std::size_t payload_size = 0;
   };
@@ -252,18 +253,20 @@ class GossipDriver final : private reactor::StreamHandler {
   void tell_not_allowed(const IpAddress& address);
   void tell_user_event(serf::LamportTime ltime, std::string_view name, Bytes payload, bool coalesce);
   void give_user_events();
+  void give_queries();
   void give_responses();
   void on_member(const serf::MemberEvent& event);
   void keep_keyring();
   [[nodiscard]] std::string written_keyring();
   void finish_keys();
   void rejoin_next();
-  void on_stranger(const Endpoint& source);
+  void on_stranger(const serf::StrangerEvent& stranger);
   void send_question(const Question& question, serf::Route route);
   void run_seeds(serf::Seeds::Effects& effects);
   void on_resolved(const reactor::Resolved& answer);
   void join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred = SIZE_MAX);
   void update_contact();
+  void arm_seeds();
   void look_for_address(std::function<void()> ready);
   void check_address();
 
@@ -313,7 +316,7 @@ class GossipDriver final : private reactor::StreamHandler {
   KeysDone keys_done_;
   serf::EventCoalescer coalescer_;
   SnapshotFile snapshot_;
-  std::vector<Endpoint> rejoin_;  // Of an earlier life, not tried yet.
+  std::vector<serf::SnapshotNode> rejoin_;  // Of an earlier life, not tried yet.
   Endpoint rejoining_;
 
   FixedVector<OpenQuestion> questions_;

@@ -9,11 +9,11 @@
 
 namespace shoal::app {
 
-void GossipDriver::open_lifeline(std::uint64_t number, const Endpoint& to) {
+void GossipDriver::open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to) {
   opening_lifeline_ = number;
   drive([&](Instant now) {
-    static_cast<void>(
-        node_->query_direct(now, to, serf::Route::kStream, {.name = announce::kLifelineQuery, .timeout = 1s}, outbox_));
+    static_cast<void>(node_->query_direct(now, node_->destination(sidecar, to), serf::Route::kStream,
+                                          {.name = announce::kLifelineQuery, .timeout = 1s}, outbox_));
   });
   // No stream was free.
   if (std::exchange(opening_lifeline_, 0) != 0) lifeline_done_(number, {});

@@ -38,22 +38,13 @@ void GossipDriver::give_news() {
     for (std::size_t i = 0; i < news_.members.size(); ++i) on_member(serf::MemberEvent(news_.members[i]));
     news_.members.clear_and_give_back();
     for (const serf::JoinEvent& join : news_.joins) tell_join(join);
-    for (std::size_t i = 0; listener_ != nullptr && i < news_.joins.size(); ++i) listener_->on_join(news_.joins[i]);
-    news_.joins.clear();
-    for (std::size_t i = 0; i < news_.queries.size(); ++i) {
-      const std::uint64_t ref = ++last_ref_;
-      if (refs_.full()) {
-        refs_[(ref - 1) % refs_.capacity()] = news_.queries[i].ref;
-      } else {
-        refs_.push_back(news_.queries[i].ref);
-      }
-      if (listener_ != nullptr) listener_->on_query(ref, news_.queries[i]);
-      handler_.on_query(ref, news_.queries[i]);
+    for (std::size_t i = 0; listener_ != nullptr && i < news_.joins.size(); ++i) {
+      if (!news_.joins[i].is_rejoin) listener_->on_join(news_.joins[i]);
     }
-    news_.queries.clear_and_give_back();
-    brought_lifelines_.clear();
+    news_.joins.clear();
+    give_queries();
     give_responses();
-    for (const serf::StrangerEvent& stranger : news_.strangers) on_stranger(stranger.source);
+    for (const serf::StrangerEvent& stranger : news_.strangers) on_stranger(stranger);
     news_.strangers.clear();
     for (const serf::ConflictEvent& conflict : news_.conflicts) tell_conflict(conflict);
     news_.conflicts.clear();
@@ -70,12 +61,34 @@ void GossipDriver::give_news() {
       failed_asks_.pop_back();
       handler_.on_ask_failed(token);
     }
+    if (std::exchange(news_.replaced, false)) {
+      seeds_->on_member_replaced(loop_.now());
+      arm_seeds();
+    }
     if (std::exchange(news_.left, false)) handler_.on_left();
   }
   if (std::exchange(contact_stale_, false)) update_contact();
   const serf::LamportTime clock = node_->clock();
   snapshot_.on_clocks({clock - 1, node_->event_clock() - 1, node_->query_clock() - 1});
   giving_news_ = false;
+}
+
+void GossipDriver::give_queries() {
+  for (std::size_t i = 0; i < news_.queries.size(); ++i) {
+    const serf::QueryEvent& query = news_.queries[i];
+    // The answer to a solicit shows any cluster's sidecar that its task's address has changed hands.
+    if (query.ref.is_for_another && query.name != announce::kSolicitQuery) continue;
+    const std::uint64_t ref = ++last_ref_;
+    if (refs_.full()) {
+      refs_[(ref - 1) % refs_.capacity()] = query.ref;
+    } else {
+      refs_.push_back(query.ref);
+    }
+    if (listener_ != nullptr && !query.ref.is_for_another) listener_->on_query(ref, query);
+    handler_.on_query(ref, query);
+  }
+  news_.queries.clear_and_give_back();
+  brought_lifelines_.clear();
 }
 
 void GossipDriver::give_responses() {
@@ -104,7 +117,7 @@ void GossipDriver::on_member(const serf::MemberEvent& event) {
     const bool alive = member != nullptr && member->status == serf::Status::kAlive;
     const bool gone =
         member == nullptr || member->status == serf::Status::kLeft || member->status == serf::Status::kFailed;
-    if (alive) snapshot_.on_member_alive(event.name.view(), member->endpoint());
+    if (alive) snapshot_.on_member_alive(event.name.view(), member->destination());
     if (alive) troubles_.forget_seeds();  // Somebody has reached this node.
     if (alive && event.kind == serf::MemberEventKind::kJoin)
       troubles_.on_member_joined(event.name.view(), member->endpoint());
@@ -117,7 +130,8 @@ void GossipDriver::on_member(const serf::MemberEvent& event) {
 
 void GossipDriver::tell_join(const serf::JoinEvent& join) {
   if (join.ok) rejoin_.clear();
-  if (join.tried && !gate_.is_open()) {
+  if (join.ok && !join.is_rejoin) seeds_->on_joined(loop_.now(), join.to, *node_);
+  if (join.tried && !join.is_rejoin && !gate_.is_open()) {
     const std::string_view error = join.error.empty() ? seed_reason::kHungUp : join.error.view();
     gate_.on_join(loop_.now(), join.to, join.ok ? "" : error);
     contact_stale_ = true;
@@ -126,8 +140,7 @@ void GossipDriver::tell_join(const serf::JoinEvent& join) {
     stranger_ = {};
     stranger_after_ = loop_.now() + kStrangerPause;
   }
-  const bool is_remembered = rejoining_.port != 0 && same_place(rejoining_, join.to);  // By the snapshot: no seed.
-  if (is_remembered) {
+  if (join.is_rejoin && rejoining_.port != 0 && same_place(rejoining_, join.to)) {
     if (join.ok) log_.info("found the cluster again by the snapshot", {{"member", to_text(join.to)}});
     // Not from here: another failure may come at once, and the next turn is soon enough.
     loop_.post([this] { rejoin_next(); });
@@ -136,14 +149,15 @@ void GossipDriver::tell_join(const serf::JoinEvent& join) {
     if (!same_place(pending_asks_[i].question.to, join.to)) continue;
     PendingAsk pending = pending_asks_[i];
     pending_asks_.swap_erase(i);
+    pending.question.node = pending.node.view();
     pending.question.payload = Bytes(pending.payload).first(pending.payload_size);
     send_question(pending.question, serf::Route::kDatagram);
     break;
   }
-  const std::string to(to_text(join.to).view());
   if (join.ok) troubles_.forget_seeds();
-  const bool is_alone = node_->swim().others_alive() == 0;
-  if (!join.ok && !joined_ && join.tried && is_alone && !is_remembered) {
+  const bool is_of_seed = join.tried && !join.is_rejoin;
+  if (!join.ok && !joined_ && is_of_seed && node_->swim().others_alive() == 0) {
+    const std::string to(to_text(join.to).view());
     troubles_.note(loop_.now(), GossipTroubles::kSeed + to,
                    {"gossip.join", "the seed " + to + " cannot be joined: " + std::string(join.error.view()),
                     GossipTroubles::kAlone, std::string(hint_at_seed(join.error.view()))});
@@ -152,7 +166,7 @@ void GossipDriver::tell_join(const serf::JoinEvent& join) {
     if (!joined_) log_.info("joined", {{"seed", to_text(join.to)}, {"members", node_->members().size()}});
     joined_ = true;
     seed_trouble_.clear();
-  } else if (!joined_ && join.tried && seed_trouble_.is_news(loop_.now(), to_text(join.to).view(), join.error.view())) {
+  } else if (!joined_ && is_of_seed && seed_trouble_.is_news(loop_.now(), to_text(join.to).view(), join.error.view())) {
     log_.warn("cannot reach a seed yet; tried again for ever",
               {{"seed", to_text(join.to)}, {"reason", join.error}, {"hint", hint_at_seed(join.error.view())}});
   } else {

@@ -7,15 +7,12 @@ namespace shoal::app {
 GossipSockets::GossipSockets(reactor::Loop& loop, reactor::StreamPool& pool, reactor::UdpSocket::Handler handler)
     : v4_(loop, pool, handler), v6_(loop, pool, handler) {}
 
-Result<Endpoint> GossipSockets::Family::bind(const Endpoint& local) {
-  auto bound = udp.bind(local, reactor::Families::kOwnOnly);
+Result<Endpoint> GossipSockets::Family::bind(const Endpoint& local, std::uint16_t udp_port) {
+  auto bound = udp.bind({local.addr, udp_port != 0 ? udp_port : local.port}, reactor::Families::kOwnOnly);
   if (!bound.ok()) return bound;
-  const auto listening = tcp.listen(bound.value(), 128, reactor::Families::kOwnOnly);
-  if (!listening.ok()) {
-    close();
-    return listening.error();
-  }
-  return bound;
+  auto listening = tcp.listen(udp_port != 0 ? local : bound.value(), 128, reactor::Families::kOwnOnly);
+  if (!listening.ok()) close();
+  return listening;
 }
 
 void GossipSockets::Family::close() {
@@ -23,21 +20,21 @@ void GossipSockets::Family::close() {
   tcp.close();
 }
 
-Result<Endpoint> GossipSockets::bind(const IpAddress& addr, std::uint16_t port) {
-  if (addr.is_v4()) return v4_.bind({addr.unmapped(), port});
-  if (!addr.is_unspecified()) return v6_.bind({addr, port});
-  return bind_both(port);
+Result<Endpoint> GossipSockets::bind(const IpAddress& addr, std::uint16_t port, std::uint16_t udp_port) {
+  if (addr.is_v4()) return v4_.bind({addr.unmapped(), port}, udp_port);
+  if (!addr.is_unspecified()) return v6_.bind({addr, port}, udp_port);
+  return bind_both(port, udp_port);
 }
 
-Result<Endpoint> GossipSockets::bind_both(std::uint16_t port) {
+Result<Endpoint> GossipSockets::bind_both(std::uint16_t port, std::uint16_t udp_port) {
   const IpAddress any_v4 = IpAddress::v4(0, 0, 0, 0);
-  auto v6 = v6_.bind({*IpAddress::parse("::"), port});
+  auto v6 = v6_.bind({*IpAddress::parse("::"), port}, udp_port);
   if (!v6.ok()) {
     // A kernel without IPv6 has it switched off for everybody: v4 is all there is.
     const bool no_v6 = v6.error().code == EAFNOSUPPORT || v6.error().code == EADDRNOTAVAIL;
-    return no_v6 ? v4_.bind({any_v4, port}) : v6;
+    return no_v6 ? v4_.bind({any_v4, port}, udp_port) : v6;
   }
-  const auto v4 = v4_.bind({any_v4, v6.value().port});
+  const auto v4 = v4_.bind({any_v4, v6.value().port}, udp_port);
   if (!v4.ok()) {
     v6_.close();
     return v4.error();

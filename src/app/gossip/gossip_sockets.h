@@ -19,7 +19,8 @@ class GossipSockets {
   GossipSockets(reactor::Loop& loop, reactor::StreamPool& pool, reactor::UdpSocket::Handler handler);
 
   /// All sockets or none. Port 0: any, the same for all. Gives what is bound; the error names the address.
-  [[nodiscard]] Result<Endpoint> bind(const IpAddress& addr, std::uint16_t port);
+  /// `udp_port`: 0, or another port for UDP alone.
+  [[nodiscard]] Result<Endpoint> bind(const IpAddress& addr, std::uint16_t port, std::uint16_t udp_port);
   /// False when the datagram was dropped. REQUIRES: bound.
   bool try_send(const Endpoint& to, Bytes bytes);
   /// Of a socket that is bound to everything: v4 as well as v6.
@@ -29,12 +30,12 @@ class GossipSockets {
   struct Family {
     Family(reactor::Loop& loop, reactor::StreamPool& pool, const reactor::UdpSocket::Handler& handler)
         : udp(loop, handler), tcp(loop, pool) {}
-    [[nodiscard]] Result<Endpoint> bind(const Endpoint& local);
+    [[nodiscard]] Result<Endpoint> bind(const Endpoint& local, std::uint16_t udp_port);
     void close();
     reactor::UdpSocket udp;
     reactor::TcpListener tcp;
   };
-  [[nodiscard]] Result<Endpoint> bind_both(std::uint16_t port);
+  [[nodiscard]] Result<Endpoint> bind_both(std::uint16_t port, std::uint16_t udp_port);
 
   Family v4_;
   Family v6_;

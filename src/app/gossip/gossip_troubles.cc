@@ -9,8 +9,10 @@ void GossipTroubles::note(Instant now, std::string_view what, const admin::Findi
   if (troubles_.size() < kMost) troubles_.push_back({std::string(what), now, finding, cure});
 }
 
-void GossipTroubles::forget(std::string_view what) {
-  std::erase_if(troubles_, [what](const Trouble& t) { return t.what == what; });
+void GossipTroubles::forget_seed(std::string_view seed) {
+  std::erase_if(troubles_, [seed](const Trouble& t) {
+    return t.what.starts_with(kSeed) && std::string_view(t.what).substr(std::string_view(kSeed).size()) == seed;
+  });
 }
 
 void GossipTroubles::on_member_joined(std::string_view name, const Endpoint& at) {

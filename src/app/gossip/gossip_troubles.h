@@ -31,7 +31,7 @@ class GossipTroubles {
   /// `what` tells one trouble from another: the same again takes the place of the last.
   void note(Instant now, std::string_view what, const admin::Finding& finding, const Cure& cure);
   void note(Instant now, std::string_view what, const admin::Finding& finding) { note(now, what, finding, {}); }
-  void forget(std::string_view what);
+  void forget_seed(std::string_view seed);
   void on_member_joined(std::string_view name, const Endpoint& at);
   void on_member_gone(std::string_view name);
   /// An empty list allows all.

@@ -19,6 +19,16 @@ void JoinGate::on_resolved(std::size_t seed, std::span<const Endpoint> addresses
   open_if_clear();
 }
 
+void JoinGate::on_own_address(Instant now) {
+  if (!std::exchange(is_a_seed_, true)) wait_until_ = now + kFoundWithin;
+}
+
+void JoinGate::on_deadline(Instant now) {
+  if (now < wait_until_) return;
+  wait_until_ = kNever;
+  open_if_clear();
+}
+
 void JoinGate::on_lookup_failed(std::size_t seed) {
   if (seed >= seeds_.size()) return;
   seeds_[seed].is_looked_up = true;
@@ -47,6 +57,7 @@ void JoinGate::open() {
 }
 
 void JoinGate::open_if_clear() {
+  if (wait_until_ != kNever) return;
   const auto is_in_the_way = [](const Address& address) { return !address.is_tried || !address.refusal.empty(); };
   for (const Seed& seed : seeds_) {
     if (!seed.is_looked_up || std::any_of(seed.addresses.begin(), seed.addresses.end(), is_in_the_way)) return;

@@ -4,6 +4,7 @@
 // The gate opens, for good, as soon as
 //   - a living member is known that is not itself waiting at its gate, or
 //   - every address of every seed has been tried, and none refuses: this is the first proxy, or one of the first.
+//     If it is a seed itself it waits a little longer, since a cluster that runs would find it by that address.
 // So a join alone does not open it: two sidecars with the same wrong key join each other.
 #pragma once
 
@@ -26,19 +27,25 @@ class JoinGate {
  public:
   /// A seed that has refused and then is silent counts for so long still: its sidecar may be restarting.
   static constexpr Duration kRestartTakes = 10s;
+  /// Ten times as long as it takes, on average, until some member looks at its seeds again (serf/seeds.h).
+  static constexpr Duration kFoundWithin = 5s;
 
   /// Open when there are no seeds. The caller knows them by index.
   explicit JoinGate(std::size_t seeds = 0) : seeds_(seeds), is_open_(seeds == 0) {}
 
   /// What a seed stands for now, without this node and living members, which are not joined.
   void on_resolved(std::size_t seed, std::span<const Endpoint> addresses);
+  /// A seed stands for this node. Before on_resolved.
+  void on_own_address(Instant now);
   /// DNS has failed, which does not say that the seed's addresses are gone.
   void on_lookup_failed(std::size_t seed);
   /// `error`: empty for a join that has succeeded.
   void on_join(Instant now, const Endpoint& to, std::string_view error);
   /// A living member is known that is not waiting at its own gate.
   void on_settled_member() { open(); }
+  void on_deadline(Instant now);
 
+  [[nodiscard]] Instant next_deadline() const { return is_open_ ? kNever : wait_until_; }
   [[nodiscard]] bool is_open() const { return is_open_; }
   /// One for each address that refuses. None while the gate only waits for the first attempts to end.
   void add_blockers(admin::Blockers& out) const;
@@ -60,6 +67,8 @@ class JoinGate {
 
   std::vector<Seed> seeds_;
   bool is_open_;
+  bool is_a_seed_ = false;
+  Instant wait_until_ = kNever;  // For members to find it; kNever: it does not wait.
 };
 
 }  // namespace shoal::app

@@ -492,7 +492,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
         gossip_.ask({solicit->token, solicit->route, solicit->to, solicit->node.view(), announce::kSolicitQuery,
                      solicit->payload});
       } else if (const auto* pull = std::get_if<sidecar::PushPull>(&effect)) {
-        gossip_.push_pull(pull->with);
+        gossip_.push_pull(pull->node.view(), pull->with);
       }
     }
   }

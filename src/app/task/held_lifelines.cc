@@ -37,7 +37,7 @@ void HeldLifelines::close_an_unwanted_one() {
 void HeldLifelines::on_deadline() {
   announce::Lifelines::Outbox out;
   lines_.on_deadline(loop_.now(), out);
-  for (const announce::Lifelines::Open& open : out) gossip_.open_lifeline(open.number, open.to);
+  for (const announce::Lifelines::Open& open : out) gossip_.open_lifeline(open.number, open.sidecar, open.to);
   arm();
 }
 

@@ -45,7 +45,9 @@ bool FailureReports::on_answer(Instant now, std::uint32_t index, TaskOutbox& out
   disputes_[index].rounds = 0;
   if (!disputed_.contains(index) || !disputes_[index].was_never_away) return false;
   const Instant before = std::exchange(task.peer.wrongly_failed_at, now);
-  if (before == kNever || now - before > kDisputeRound * kRoundsUntilFailed) out.add(PushPull{task.peer.endpoint});
+  if (before == kNever || now - before > kDisputeRound * kRoundsUntilFailed) {
+    out.add(PushPull{task.node, task.peer.endpoint});
+  }
   return before == kNever || now - before > kWarnAgainAfter;
 }
 

@@ -114,7 +114,9 @@ void Queries::judge(Instant now, QueryKind kind, std::uint64_t ref, std::uint32_
 
 void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t first, Bytes payload, TaskOutbox& out) {
   constexpr QueryKind kKind = QueryKind::kAnnounce;
-  const TaskRecord& node = registry_[first];
+  constexpr std::uint32_t kSolicitsUntilUnreachable = 4;  // Three over UDP, and TCP is being tried.
+  TaskRecord& node = registry_[first];
+  if (node.peer.is_shoal && node.peer.unanswered_solicits >= kSolicitsUntilUnreachable) node.peer.unreachable_at = now;
   if (!node.is_present()) {
     return refuse(kKind, ref, Reason::kRetry, "the sidecar does not see this node as alive yet", out);
   }
@@ -240,10 +242,10 @@ void Queries::hold(Instant now, QueryKind kind, const Query& query, TaskOutbox& 
                     held.payload.assign(query.payload) && !held_.full();
   if (!fits) return refuse(kind, query.ref, Reason::kRetry, kNotKnown, out);
   held_.push_back(held);
-  ask_address(now, query.source, out);
+  ask_address(now, held.node, query.source, out);
 }
 
-void Queries::ask_address(Instant now, const Endpoint& address, TaskOutbox& out) {
+void Queries::ask_address(Instant now, const announce::NodeName& node, const Endpoint& address, TaskOutbox& out) {
   const auto refills = static_cast<std::uint32_t>(
       std::min<std::int64_t>((now - push_pull_refilled_) / kPushPullRefill, std::int64_t{kPushPullTokensMax}));
   if (refills > 0) {
@@ -260,7 +262,7 @@ void Queries::ask_address(Instant now, const Endpoint& address, TaskOutbox& out)
   if (push_pulls_.full() || push_pull_tokens_ == 0 || !may_be_asked) return;
   --push_pull_tokens_;
   push_pulls_.push_back({address, now + options_.hold_unknown});
-  out.add(PushPull{address});
+  out.add(PushPull{node, address});
 }
 
 /// The member has just become known: judge what was held for it.

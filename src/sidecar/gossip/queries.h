@@ -102,7 +102,7 @@ class Queries final {
   void judge_departure(Instant now, std::uint64_t ref, std::uint32_t first, Bytes payload, TaskOutbox& out);
   void refuse_stale(std::uint64_t ref, std::uint32_t first, Freshness judged, TaskOutbox& out);
   void hold(Instant now, QueryKind kind, const Query& query, TaskOutbox& out);
-  void ask_address(Instant now, const Endpoint& address, TaskOutbox& out);
+  void ask_address(Instant now, const announce::NodeName& node, const Endpoint& address, TaskOutbox& out);
   void release_held(Instant now, std::uint32_t index, TaskOutbox& out);
 
   void wait_or_answer(Instant now, const Question& asked, std::uint64_t ref, std::uint32_t index,

@@ -100,7 +100,8 @@ void Solicits::start_wanted(Instant now, TaskOutbox& out) {
 
 /// The next try of this solicit.
 void Solicits::ask(Instant now, Asking& asking, TaskOutbox& out) {
-  const TaskRecord& record = registry_[asking.fact];
+  TaskRecord& record = registry_[asking.fact];
+  ++record.peer.unanswered_solicits;
   const Try& next = (asking.is_brief ? kBriefTries : kTries)[asking.tries];
   ++asking.tries;
   asking.next_try = now + rng_.jittered(next.wait);
@@ -146,12 +147,14 @@ std::uint32_t Solicits::on_answer(Instant now, std::uint64_t token, std::string_
     if (said && said->nonce == asked->nonce) registry_.on_answer_of_another(now, index, *said);
     return Registry::kNone;
   }
+  registry_[index].peer.unanswered_solicits = 0;
+  registry_[index].peer.unreachable_at = kNever;
   const Instant asked_at = asked->first_try;
   asking_.swap_erase(static_cast<std::size_t>(asked - asking_.begin()));
   if (record.peer.may_speak && record.is_present()) {
     take(now, index, *said);
   } else if (record.peer.may_speak) {
-    out.add(PushPull{record.peer.endpoint});  // It lives, and gossip is to learn that.
+    out.add(PushPull{record.node, record.peer.endpoint});  // It lives, and gossip is to learn that.
   }
   if (said->nonce != 0) registry_.on_answer(now, index, *said, asked_at);
   start_wanted(now, out);

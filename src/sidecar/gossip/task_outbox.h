@@ -38,8 +38,9 @@ struct Solicit {
   Bytes payload;  // In the outbox's arena.
   announce::Route route = announce::Route::kDirectUdp;
 };
-/// A query came from a node that is not known yet: do a push/pull with that address.
+/// A query came from a node that is not known yet: do a push/pull with it.
 struct PushPull {
+  announce::NodeName node;
   Endpoint with;
 };
 /// For the log: this task has said that it goes.

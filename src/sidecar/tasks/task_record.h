@@ -168,7 +168,9 @@ struct GossipPeer {
   Instant alive_since{};       // Without a suspicion.
   std::uint16_t backends = 0;  // How many the task joins; 0 = not known.
   announce::WorkerKind worker = announce::WorkerKind::kUnknown;
-  Instant wrongly_failed_at = kNever;  // When it last answered although gossip called it failed (failure_reports.h).
+  Instant wrongly_failed_at = kNever;     // When it last answered although gossip called it failed (failure_reports.h).
+  std::uint32_t unanswered_solicits = 0;  // Tries since its last answer.
+  Instant unreachable_at = kNever;        // When it last announced itself although it answers none of those.
 };
 
 /// What ShareRules has counted of a task.

@@ -105,5 +105,19 @@ TEST_CASE("an open gate stays open when a seed appears that refuses") {
   CHECK(blockers_of(gate).empty());
 }
 
+TEST_CASE("a proxy that is its own seed waits for a running cluster to find it, but not for long") {
+  JoinGate gate(1);
+  gate.on_own_address(kStart);
+  gate.on_resolved(0, {});
+  CHECK(gate.next_deadline() == kStart + JoinGate::kFoundWithin);
+  gate.on_own_address(kStart + 4s);
+  gate.on_deadline(kStart + 4s);
+  CHECK_FALSE(gate.is_open());
+  SUBCASE("nobody comes") { gate.on_deadline(kStart + JoinGate::kFoundWithin); }
+  SUBCASE("it is found") { gate.on_settled_member(); }
+  CHECK(gate.is_open());
+  CHECK(gate.next_deadline() == kNever);
+}
+
 }  // namespace
 }  // namespace shoal::app::join_gate_test

@@ -73,17 +73,17 @@ TEST_CASE("while nobody is known the pauses double from 250 ms to 5 s, with jitt
 TEST_CASE("once somebody is known the pace is slow, and after a loss it is quick again from the start") {
   Seeking seeking({.seeds = 1, .keep_interval = 30s});
   for (int i = 0; i < 10; ++i) seeking.next_round();
-  seeking.seeds.on_contact(seeking.now, true);
+  seeking.seeds.on_contact(seeking.now, true, 1000);
   CHECK(seeking.seeds.contact());
   for (int i = 0; i < 20; ++i) {
     const Duration pause = seeking.next_round();
     CHECK(pause >= 22'500ms);
     CHECK(pause <= 37'500ms);
     CHECK(seeking.effects.size() == 1);
-    seeking.seeds.on_contact(seeking.now, true);  // No news: the pace stays.
+    seeking.seeds.on_contact(seeking.now, true, 1000);  // No news: the pace stays.
   }
   seeking.now += 1s;
-  seeking.seeds.on_contact(seeking.now, false);
+  seeking.seeds.on_contact(seeking.now, false, 1);
   CHECK(seeking.next_round() <= 313ms);
   CHECK(seeking.next_round() <= 313ms);
   CHECK(seeking.next_round() <= 625ms);
@@ -92,8 +92,8 @@ TEST_CASE("once somebody is known the pace is slow, and after a loss it is quick
 TEST_CASE("without seeds nothing is ever due") {
   Seeking seeking({.seeds = 0});
   CHECK(seeking.seeds.next_deadline() == kNever);
-  seeking.seeds.on_contact(seeking.now, true);
-  seeking.seeds.on_contact(seeking.now, false);
+  seeking.seeds.on_contact(seeking.now, true, 1000);
+  seeking.seeds.on_contact(seeking.now, false, 1);
   CHECK(seeking.seeds.next_deadline() == kNever);
 }
 
@@ -166,11 +166,34 @@ TEST_CASE("addresses that are not preferred wait for a round in which nobody was
   REQUIRE(found.size() == 3);
   CHECK(found[2] == peer(30));
   // For life, those that nobody knows; and after a loss from the start.
-  seeking.seeds.on_contact(seeking.now, true);
+  seeking.seeds.on_contact(seeking.now, true, 1000);
   CHECK(joins().size() == 3);
-  seeking.seeds.on_contact(seeking.now, false);
+  seeking.seeds.on_contact(seeking.now, false, 1);
   seeking.next_round();
   CHECK(joins().size() == 2);
+}
+
+TEST_CASE("the members share the looking: every 2 s in a small cluster, and twice a second all together") {
+  for (const auto& [members, wanted] : {std::pair<std::size_t, Duration>{2, 2s}, {20, 10s}, {10'000, 60s}}) {
+    Seeking seeking({.seeds = 1});
+    seeking.seeds.on_contact(seeking.now, true, members);
+    const Duration pause = seeking.next_round();
+    CHECK(pause >= wanted * 3 / 4);
+    CHECK(pause <= wanted * 5 / 4);
+    seeking.seeds.on_member_replaced(seeking.now);
+    CHECK(seeking.next_round() == Duration{});
+  }
+}
+
+TEST_CASE("a seed address that leads to a member elsewhere is joined at the slowest pace only") {
+  const LoneNode me;
+  Seeking seeking({.seeds = 1});
+  seeking.seeds.on_contact(seeking.now, true, 2);
+  seeking.seeds.on_joined(seeking.now, peer(9), me.node);
+  seeking.now += 59s;
+  CHECK(seeking.joins(0, {peer(9), peer(8)}, me.node) == std::vector<Endpoint>{peer(8)});
+  seeking.now += 1s;
+  CHECK(seeking.joins(0, {peer(9)}, me.node).size() == 1);
 }
 
 }  // namespace

@@ -101,8 +101,8 @@ struct Disk {
 TEST_CASE("members and clocks become lines that serf reads too") {
   Disk disk;
   disk.writer.on_member_alive("me", endpoint(7946));
-  disk.writer.on_member_alive("web 1", {*IpAddress::parse("2001:db8::7"), 7947});
-  disk.writer.on_member_alive("six", {*IpAddress::parse("::ffff:10.0.0.6"), 6});
+  disk.writer.on_member_alive("web 1", Endpoint{*IpAddress::parse("2001:db8::7"), 7947});
+  disk.writer.on_member_alive("six", Endpoint{*IpAddress::parse("::ffff:10.0.0.6"), 6});
   disk.writer.on_clocks({12, 0, 0});
   disk.writer.on_member_gone("me");
   disk.writer.on_clocks({13, 0, 5});
@@ -251,7 +251,7 @@ TEST_CASE("many members are allowed a larger file, and long names do not make it
   Disk disk("", {.members_max = 5'000});
   for (int i = 0; i < 5'000; ++i) {
     disk.writer.on_member_alive(long_name + std::to_string(i),
-                                {*IpAddress::parse("1111:2222:3333:4444:5555:6666:7777:8888"), 65535});
+                                Endpoint{*IpAddress::parse("1111:2222:3333:4444:5555:6666:7777:8888"), 65535});
     if (i % 100 == 99) disk.pass(500ms);
   }
   CHECK(disk.file.size() > 5'000 * 256);  // More than serf's measure, and as small as it can be.
@@ -512,6 +512,25 @@ TEST_CASE("whatever fails, the file is never worse than it was, and right when t
     next.work();
     CHECK(nodes(next.replayed()).empty());
   }
+}
+
+TEST_CASE("ids are comments, which survive a compaction, and a leave voids our own") {
+  Disk disk("", {.own_id = 7, .compact_size_min = 0});
+  disk.writer.on_member_alive("web 1", {endpoint(1), 41});
+  disk.work();
+  CHECK(disk.file == "# own-id: 7\nalive: web 1 10.0.0.1:1\n# id: 41 web 1\n");
+  for (swim::NodeId id = 42; id <= 100; ++id) {
+    disk.writer.on_member_alive("web 1", {endpoint(1), id});  // It has restarted.
+    disk.pass(1s);
+  }
+  CHECK(disk.took().find("finish") != std::string::npos);
+  const SnapshotReplay replay = disk.replayed();
+  CHECK(replay.nodes()[replay.nodes().find("web 1")].id == 100);
+  CHECK(replay.own_id() == 7);
+  CHECK(replay.lines_bad() == 0);
+  disk.writer.leave();
+  disk.pass(1s);
+  CHECK(disk.replayed().own_id() == swim::kNoId);
 }
 
 }  // namespace

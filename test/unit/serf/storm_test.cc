@@ -133,7 +133,7 @@ class Storm {
       if (rng_.one_in(2)) {
         me_.node.join(me_.now, place(), me_.out());
       } else {
-        me_.node.rejoin(me_.now, place(), me_.out());
+        me_.node.rejoin(me_.now, "remembered", place(), me_.out());
       }
     });
     if (me_.connects.empty()) return;

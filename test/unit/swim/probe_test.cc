@@ -43,7 +43,7 @@ TEST_CASE("a ping without a name is answered, one for another name is not and is
   me.hear(encoded(wire::Ping{5, ""}), peer(9));
   CHECK(me.sent.back().parts == Lines{"ack 5"});
   me.sent.clear();
-  me.hear(encoded(wire::Ping{6, "who-was-here-before"}), peer(9));
+  me.hear(encoded(wire::Ping{.seq_no = 6, .node = "who-was-here-before", .source_node = "asker"}), peer(9));
   CHECK(me.sent.empty());
   CHECK(me.refused(Refusal::kWrongNode) == 1);
   CHECK(me.news == Lines{"stranger 10.0.0.9:7946"});
@@ -427,9 +427,10 @@ TEST_CASE("a helper pings with a number of its own and sends the ack on under th
   me.hear(indirect(4711, true), peer(9));
   REQUIRE(me.sent.size() == 1);
   CHECK(me.sent[0].to == peer(5));
-  const std::uint32_t own = number(me.sent[0].parts[0], 1);
+  CHECK(me.sent[0].parts[0] == "to " + std::to_string(kUnknownId));  // "e" is no member here.
+  const std::uint32_t own = number(me.sent[0].parts[1], 1);
   CHECK(own != 4711);
-  CHECK(me.sent[0].parts[0] == "ping " + std::to_string(own) + " e to-answer 10.0.0.1:7946");
+  CHECK(me.sent[0].parts[1] == "ping " + std::to_string(own) + " e to-answer 10.0.0.1:7946");
   me.run_for(499ms);
   me.sent.clear();
   me.hear(encoded(wire::Ack{own, as_bytes("coordinates")}), peer(5));
@@ -448,7 +449,7 @@ TEST_CASE("a helper that hears nothing says so after 500 ms, if asked to, and se
   me.quiet();
   me.hear(indirect(1, true), peer(9));
   me.hear(indirect(2, false), peer(9));
-  const std::uint32_t first = number(me.sent[0].parts[0], 1), second = number(me.sent[1].parts[0], 1);
+  const std::uint32_t first = number(me.sent[0].parts[1], 1), second = number(me.sent[1].parts[1], 1);
   me.run_for(499ms);
   CHECK(of_kind(me.sent, "nack").empty());
   me.run_for(2ms);

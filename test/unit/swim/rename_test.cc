@@ -66,7 +66,7 @@ TEST_CASE("pings for the old name are a stranger's, those for the new one are an
   rename(me, "new");
   me.news.clear();
   me.sent.clear();
-  me.hear(encoded(wire::Ping{5, "me"}), peer(9));
+  me.hear(encoded(wire::Ping{.seq_no = 5, .node = "me", .source_node = "asker"}), peer(9));
   CHECK(me.sent.empty());
   CHECK(me.news == Lines{"stranger 10.0.0.9:7946"});
   CHECK(me.refused(Refusal::kWrongNode) == 1);

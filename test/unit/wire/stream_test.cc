@@ -150,13 +150,13 @@ TEST_CASE("an encrypted stream is recognised by its first byte") {
 }
 
 TEST_CASE("what may not stand on a stream is malformed at once") {
-  for (const char* hex : {"01", "03", "04", "05", "07", "0b", "0c", "0e", "47455420"}) {
+  for (const char* hex : {"01", "03", "04", "05", "07", "0c", "0e", "47455420"}) {
     CAPTURE(hex);
     CHECK(read(from_hex(hex)) == StreamStatus::kMalformed);
   }
   CHECK(read(from_hex("f4")) == StreamStatus::kBadLabel);
   Memory scratch(1'000);
-  for (const char* hex : {"0b80", "0a00", "07", "0080ff"}) {
+  for (const char* hex : {"0c80", "0a00", "07", "0080ff"}) {
     CAPTURE(hex);
     const bool ping = std::string_view(hex).starts_with("00");
     CHECK(read(sealed(from_hex(hex), true), scratch) == (ping ? StreamStatus::kComplete : StreamStatus::kMalformed));

@@ -2,7 +2,7 @@
 import base64
 import signal
 
-from rig import KEY_TEXT, check, hold_true, merged, test, wait_until
+from rig import KEY_TEXT, check, hold_true, http_get, merged, test, wait_until
 from rig.cli.blockers import ask, check_lives, get, wait_over, wait_shown, with_http
 from rig.names import network_with_names
 
@@ -63,3 +63,20 @@ def test_the_first_proxy_is_ready_once_its_stale_seeds_were_tried_and_joinedz_fo
     check(not first.log.find("work is blocked"), "a seed that does not answer is called a blocker")
     first.haproxy.kill()
     wait_until(lambda: answers(first) == {503}, 10, "503 without HAProxy", every=0.1)
+
+
+@test(seconds=90)
+def test_a_new_proxy_that_dns_moves_to_has_the_tasks_before_it_is_ready(scene):
+    """The old proxy lives on, so no task has a reason to hurry, and the new one's only seed is itself."""
+    names = network_with_names(scene)
+    list_proxies(names, 1)
+    old = proxy(scene, 1, profile="lan")
+    tasks = [scene.task(["proxies.shoal.test"], f"task-{i}", more={"gossip": {"key": KEY_TEXT, "profile": "lan"}})
+             for i in range(3)]
+    old.haproxy.wait_in_rotation(*(task.name for task in tasks))
+    list_proxies(names, 2)
+    new = proxy(scene, 2, profile="lan")
+    wait_until(lambda: get(new, "/joinedz")[0] == 200, 20, "/joinedz at 200")
+    statuses = [http_get(new.haproxy.http_port, timeout=15)[0] for _ in range(10)]
+    check(set(statuses) == {200}, f"its first requests: {statuses}")
+    check(new.status_of("proxy1") == "alive", "it does not know the old proxy")

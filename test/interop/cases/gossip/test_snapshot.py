@@ -7,7 +7,8 @@ import shutil
 from rig import Say, check, free_port, hold_true, test, wait_until
 from rig.gossip.snapshot import alive_in, lines_of, snapshot_of
 
-LINE = re.compile(r"(alive: \S.* (\d+\.){3}\d+:\d+|not-alive: \S.*|clock: \d+|event-clock: \d+|query-clock: \d+|leave)")
+LINE = re.compile(r"(alive: \S.* (\d+\.){3}\d+:\d+|not-alive: \S.*|clock: \d+|event-clock: \d+|query-clock: \d+|leave"
+                  r"|#.*)")
 ATTEMPT = "[Aa]ttempting re-join|[Rr]e-?joined"
 
 

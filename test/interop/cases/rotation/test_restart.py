@@ -4,11 +4,11 @@ import threading
 import time
 
 from rig import (POOL, Failure, HAProxy, Log, RotationWatch, Say, accepts_tcp, check, free_port, hold_true, http_get,
-                 row_of, test, wait_until)
-from rig.clients import Load
+                 merged, row_of, test, wait_until)
+from rig.clients import HeldRequest, Load
 from rig.gossip.peer import Peer
 from rig.gossip.wire import LEFT_STATE
-from rig.limits import HOLD_SECONDS
+from rig.limits import ENDLESS_STOP, HOLD_SECONDS
 
 
 def milliseconds_until_back(haproxy, names):
@@ -256,3 +256,21 @@ def test_a_task_is_drained_put_into_maintenance_and_readied_from_any_member(scen
     proxy.command("drain", "t0", "--stop")
     check(tasks[0].wait(30) == 0, "the task that was told to stop did not end with 0")
     check(haproxy.in_rotation("t1"), "the other task suffered")
+
+
+@test(seconds=60)
+def test_a_stop_does_not_wait_for_a_crashed_sidecar_whose_successor_has_its_address(scene):
+    never_failed = {"gossip": {"profile": "lan"}, "gossip.timing": {"suspicion_mult": 100}}
+    haproxy = scene.haproxy()
+    crashed = scene.sidecar(haproxy, name="crashed", more=never_failed)
+    task = scene.task(crashed, "task", more=merged(never_failed, ENDLESS_STOP))
+    haproxy.wait_in_rotation("task")
+    crashed.kill()
+    successor = scene.sidecar(haproxy, "successor", more=merged(never_failed, {"gossip": {"bind": crashed.gossip}}))
+    task.log.wait_for('"event":"accepted".*"successor"', 20)
+    held = HeldRequest(scene, haproxy.http_port, "POST")
+    task.signal(signal.SIGTERM)
+    haproxy.wait_out_of_rotation("task")
+    hold_true(task.running, 1, "it waits for the request")
+    check(held.release() == 200, "the request is cut")
+    check(task.wait(10) == 0 and successor.running(), "not 0")
