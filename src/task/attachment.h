@@ -9,6 +9,7 @@
 //               between two looks                              over without a gap must not get one from shoal
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/containers.h"
@@ -34,6 +35,10 @@ class Attachment final {
 
   [[nodiscard]] bool listens() const { return state_ != State::kAbsent; }
   [[nodiscard]] bool serves() const { return state_ == State::kServing || state_ == State::kRechecking; }
+  /// At the last look.
+  [[nodiscard]] bool has_listener(std::uint64_t inode) const {
+    return std::find(listeners_.begin(), listeners_.end(), inode) != listeners_.end();
+  }
 
  private:
   enum class State : std::uint8_t { kAbsent, kChecking, kServing, kRechecking };

@@ -75,6 +75,7 @@ struct Note {
     // A stop; from here on since it began.
     kDrained,
     kDrainedWithoutConfirmation,
+    kEndedInDrain,    // the worker, which nobody here has told to
     kDrainCutShort,   // the share is used up, or a second request came; also in a restart or renewal
     kStopSignalSent,  // number: the signal
     kWorkerKilled,    // SIGKILL: it did not stop in time

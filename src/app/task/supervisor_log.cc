@@ -26,6 +26,12 @@ void log_with_cure(Log& log, const task::Note& note, const NoteContext& context)
   }
 }
 
+void warn_of_early_end(Log& log, const task::Note& note) {
+  log.warn("the server stopped before the drain was over; requests may have been cut",
+           {{"elapsed_ms", note.elapsed},
+            {"fix", "send the stop signal to shoal alone, and stop an attached server only after shoal has exited"}});
+}
+
 }  // namespace
 
 void log_note(Log& log, const task::Note& note, const NoteContext& context) {
@@ -35,7 +41,9 @@ void log_note(Log& log, const task::Note& note, const NoteContext& context) {
     log.write(level, words, {{key, note.number}, {"elapsed_ms", note.elapsed}});
   };
   const LogLevel if_expected = note.number != 0 && !context.stopping ? LogLevel::kWarn : LogLevel::kInfo;
+  if (context.server_left_early) warn_of_early_end(log, note);
   switch (note.kind) {
+    case Kind::kEndedInDrain: return warn_of_early_end(log, note);
     case Kind::kWorkerReady: return line(LogLevel::kInfo, "worker ready");
     case Kind::kStopRequested:
       return log.info("stop requested", {{"fast", note.number != 0}, {"elapsed_ms", note.elapsed}});

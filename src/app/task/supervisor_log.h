@@ -18,6 +18,7 @@ struct NoteContext {
   std::uint32_t taken_by_others = 0;  // Connections to the new generation that another one took.
   std::uint64_t in_flight = 0;        // What a drain that is cut short leaves behind, and how many sidecars have not
   std::size_t sidecars_silent = 0;    // said anything of it.
+  bool server_left_early = false;     // See Worker::has_left_early.
   bool left_alone = false;            // There was nobody to tell of the leave.
 };
 

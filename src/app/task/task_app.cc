@@ -44,7 +44,7 @@ void add_optional_tag(Tags& tags, std::string_view name, const std::string& valu
   const auto is_taken = [name](const auto& tag) { return tag.first == name; };
   if (value.empty() || std::any_of(tags.begin(), tags.end(), is_taken)) return;
   tags.emplace_back(name, value);
-  std::array<std::uint8_t, swim::kMetaBytesMax> memory;
+  std::array<std::uint8_t, swim::kMetaBytesMax - swim::kIdBytes> memory;
   if (encode_meta(tags, memory).empty()) tags.pop_back();
 }
 
@@ -192,15 +192,14 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   /// Gossip tells everybody sooner or later, and may miss one until the next full exchange: too late for an operator
   /// who waits for it.
   void tell_sidecars_tags() {
-    InlineVector<Endpoint, kSidecarsToldAtOnce> sidecars;
+    InlineVector<serf::Slot, kSidecarsToldAtOnce> sidecars;
     const serf::Members& members = gossip_.node().members();
     for (const serf::Slot slot : members.slots()) {
       const serf::Member& member = members[slot];
       const bool is_sidecar = wire::tag_value(member.meta(), "role") == "sidecar";
-      if (is_sidecar && member.status == serf::Status::kAlive && !sidecars.full())
-        sidecars.push_back(member.endpoint());
+      if (is_sidecar && member.status == serf::Status::kAlive && !sidecars.full()) sidecars.push_back(slot);
     }
-    for (const Endpoint& sidecar : sidecars) gossip_.push_pull(sidecar);
+    for (const serf::Slot slot : sidecars) gossip_.push_pull(members[slot].name.view(), members[slot].endpoint());
   }
 
   void on_steer(std::uint64_t ref, const serf::QueryEvent& query) {
@@ -394,6 +393,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       if (std::exchange(crashes_, supervisor_.crashes()) != supervisor_.crashes()) on_tags_changed();
       announce::Announcer::InFlight left = announcements_.in_flight();
       if (note->kind == task::Note::Kind::kDrainCutShort) left.requests = drain_.on_cut_short();
+      const bool is_drained =
+          note->kind == task::Note::Kind::kDrained || note->kind == task::Note::Kind::kDrainedWithoutConfirmation;
       log_note(log_, *note,
                {.stopping = stop_requested_,
                 .advice = services_.first().advice(),
@@ -402,6 +403,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                 .taken_by_others = workers_->taken_by_others(),
                 .in_flight = left.requests,
                 .sidecars_silent = left.sidecars_silent,
+                .server_left_early = is_drained && workers_->has_left_early(),
                 .left_alone = !gossip_.started() || gossip_.left_alone()});
     }
   }

@@ -41,7 +41,7 @@ void TaskDrain::follow(const task::Supervisor& supervisor) {
     criteria_ = {};
     doubt_logged_ = false;
     ports_.clear();
-    for (const ServiceSocket& socket : services_.sockets()) ports_.emplace_back(socket.bound().port);
+    for (const ServiceSocket& socket : services_.sockets()) ports_.emplace_back(socket.bound().port, socket.listener());
   }
   if (is_draining && supervisor.successor() == 0) successor_.clear();
 }

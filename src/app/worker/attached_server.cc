@@ -180,6 +180,19 @@ void AttachedServer::fill_status(Instant /*now*/, std::uint32_t /*serving*/, boo
   out.attached = first.serves() ? "serving" : first.listens() ? "starting" : "absent";
 }
 
+// The ports have not been looked at since the stop began, so `serves` is of that moment.
+bool AttachedServer::has_left_early() const {
+  for (std::size_t i = 0; i < ports_.size(); ++i) {
+    bool listens = false;
+    const auto on_listener = [&](const reactor::PortListener& one) {
+      listens = listens || ports_[i].attachment.has_listener(one.inode);
+    };
+    const bool is_known = reactor::each_listener_at(config_.task.services[i].listen.port, on_listener);
+    if (ports_[i].attachment.serves() && is_known && !listens) return true;
+  }
+  return false;
+}
+
 void AttachedServer::end_all() { static_cast<void>(reactor::end_all_children(kEndChecksWithin)); }
 
 }  // namespace shoal::app

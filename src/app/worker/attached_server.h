@@ -35,6 +35,7 @@ class AttachedServer final : public Worker {
   [[nodiscard]] std::uint32_t stopped_services() const override { return is_away() ? 1 : 0; }
   [[nodiscard]] std::string_view why_stopped() const override;
   void end_all() override;
+  [[nodiscard]] bool has_left_early() const override;
 
  private:
   struct Port {

@@ -215,7 +215,9 @@ void ReadyProbe::read_queue() {
   // A full queue may end connections that nobody has accepted (tcp_abort_on_overflow).
   const bool is_full = queue && queue->depth > queue->limit;
   if (!is_full && probe_.accepted() == reactor::Accepted::kTaken) return readiness_.on_accepted(loop_.now(), out_);
-  if (queue) readiness_.on_reading(loop_.now(), {queue->depth, queue->limit, reactor::has_defer_accept(fd)}, out_);
+  // Readiness only needs to know whether the queue is empty.
+  const auto known = queue.value_or(reactor::AcceptQueue{reactor::has_waiting_connection(fd) ? 1U : 0U, 1});
+  if (fd >= 0) readiness_.on_reading(loop_.now(), {known.depth, known.limit, reactor::has_defer_accept(fd)}, out_);
 }
 
 task::Owner ReadyProbe::owner() const {

@@ -67,6 +67,8 @@ class Worker {
   /// For the way out: SIGKILL to everybody below us, a wait for their ends, and their last words.
   virtual void end_all() = 0;
 
+  /// After a drain: an attached server that served when the stop began has stopped listening by itself.
+  [[nodiscard]] virtual bool has_left_early() const { return false; }
   /// Connections of ours that should have shown that the last generation accepts, and that another one accepted.
   [[nodiscard]] virtual std::uint32_t taken_by_others() const { return 0; }
   /// Its leader and what that has started; none where it has exited. For the generation that was started last.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "reactor/net/listener.h"
+
 namespace shoal::app {
 
 task::Conversation WorkerRequests::follow(Instant now, const reactor::TcpConnection& connection) {
@@ -51,7 +53,10 @@ void WorkerRequests::count(Instant now, task::Evidence strictest, const Evidence
     return true;
   });
   std::erase_if(waiting_, [](const Waiting& one) { return !one.is_there; });
-  if (is_told || reactor::connections_at(port_) == reactor::Connections::kNone) return;
+  if (is_told) return;
+  // gVisor's table lacks the connections that wait to be accepted.
+  const bool is_waited_at = listener_ >= 0 && reactor::has_waiting_connection(listener_);
+  if (!is_waited_at && reactor::connections_at(port_) == reactor::Connections::kNone) return;
   traffic.has_connection = true;
   if (strictest == task::Evidence::kClear) return;
   ++traffic.requests;

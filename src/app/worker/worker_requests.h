@@ -22,7 +22,8 @@ class WorkerRequests {
   /// What makes this connection count; nothing if it is another worker's.
   using EvidenceOf = std::function<std::optional<task::Evidence>(const reactor::TcpConnection&)>;
 
-  explicit WorkerRequests(std::uint16_t port) : port_(port) {}
+  /// `listener`: -1 where it is not shoal's.
+  WorkerRequests(std::uint16_t port, int listener) : port_(port), listener_(listener) {}
 
   /// Adds this port to `traffic`. Where the kernel does not tell of single connections, any counts as one request,
   /// unless `strictest` asks for clear evidence.
@@ -41,6 +42,7 @@ class WorkerRequests {
   [[nodiscard]] task::Conversation follow(Instant now, const reactor::TcpConnection& connection);
 
   std::uint16_t port_;
+  int listener_;
   std::vector<Waiting> waiting_;
   std::optional<Endpoint> idle_at_;  // Our end of such a connection.
   reactor::Http2Probe probe_;

@@ -68,7 +68,12 @@ void WorkerWatch::open(const ServiceSocket& service) {
   fd_ = service.listener();
   listener_ = service.bound();
   probe_.aim(listener_);
-  if (fd_ >= 0) queue_timer_.at(loop_.now());
+  if (fd_ < 0) return;
+  queue_timer_.at(loop_.now());
+  if ((config_.task.adaptive_weight || how_ == config::WorkerHealth::kQueue) && !reactor::accept_queue(fd_)) {
+    log_.warn("this kernel does not report the accept queue; task.adaptive_weight and health = queue have no effect",
+              {{"service", std::string_view(settings_.name)}, {"fix", "set worker.health to http:PATH"}});
+  }
 }
 
 void WorkerWatch::advertised_at(const IpAddress& address) {
@@ -109,9 +114,10 @@ void WorkerWatch::read_queue() {
   // Without that nobody waits for what it says.
   queue_timer_.at(loop_.now() + (adapts ? task::LoadFeedback::kReadEvery : kReadQueueEvery),
                   adapts ? Duration{} : kReadQueueEvery);
-  if (!read_gauge()) return;
-  if (reading_.depth > 0 && generation_ != 0) handler_.on_connections_wait();
-  if (!adapts || generation_ == 0 || !health_.is_healthy()) return;
+  const bool is_known = read_gauge();
+  const bool is_waited_at = is_known ? reading_.depth > 0 : reactor::has_waiting_connection(fd_);
+  if (is_waited_at && generation_ != 0) handler_.on_connections_wait();
+  if (!is_known || !adapts || generation_ == 0 || !health_.is_healthy()) return;
   const std::uint16_t before = feedback_.weight();
   const auto weight = feedback_.on_reading(loop_.now(), reading_);
   if (!weight) return;

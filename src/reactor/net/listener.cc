@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <cerrno>
@@ -22,6 +23,22 @@ bool only_connections_are_left(std::uint16_t port) {
     return true;
   });
   return connections && !listener;
+}
+
+std::optional<AcceptQueue> read_accept_queue(int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_state != TCP_LISTEN) return std::nullopt;
+  return AcceptQueue{info.tcpi_unacked, info.tcpi_sacked};
+}
+
+/// A limit of 0 may also be the worker's own choice, so a socket with a known limit is asked.
+bool kernel_reports_accept_queues() {
+  static const bool reports = [] {
+    Result<ServiceListener> sample = listen_service({IpAddress::v4(127, 0, 0, 1), 0}, 1);
+    return sample.ok() && read_accept_queue(sample->fd.get()).value_or(AcceptQueue{}).limit > 0;
+  }();
+  return reports;
 }
 
 }  // namespace
@@ -53,10 +70,13 @@ Result<ServiceListener> reserve_port(const Endpoint& local) {
 }
 
 std::optional<AcceptQueue> accept_queue(int fd) {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_state != TCP_LISTEN) return std::nullopt;
-  return AcceptQueue{info.tcpi_unacked, info.tcpi_sacked};
+  const std::optional<AcceptQueue> queue = read_accept_queue(fd);
+  return queue && (queue->limit > 0 || kernel_reports_accept_queues()) ? queue : std::nullopt;
+}
+
+bool has_waiting_connection(int fd) {
+  pollfd listener{fd, POLLIN, 0};
+  return ::poll(&listener, 1, 0) == 1 && (listener.revents & POLLIN) != 0;
 }
 
 bool has_defer_accept(int fd) {

@@ -30,8 +30,10 @@ struct AcceptQueue {
   std::uint32_t depth = 0;
   std::uint32_t limit = 0;
 };
-/// Nothing when `fd` is no listening TCP socket.
+/// Nothing when `fd` is no listening TCP socket, or the kernel does not report it: gVisor has zeros there.
 [[nodiscard]] std::optional<AcceptQueue> accept_queue(int fd);
+/// Whether any connection waits, which every kernel tells.
+[[nodiscard]] bool has_waiting_connection(int fd);
 
 /// With TCP_DEFER_ACCEPT the queue reads 0 although nobody accepts: a connection only enters it with its first byte.
 [[nodiscard]] bool has_defer_accept(int fd);

@@ -10,8 +10,8 @@ SUBJECTS = {
     # test/run: the release, with Debian 12's HAProxy, serf and etcd, which are the oldest.
     "main": "ecs_tags install released",
     # The same, but they need large packages or the released programs, or take long.
-    "extra": """background chaos cut ecs examples floor launchers look mixed_cluster packaging page pairs
-        passed_socket services sidecar_killed worker_environment zoo""",
+    "extra": """background chaos cut ecs examples floor gvisor launchers look mixed_cluster packaging page
+        pairs passed_socket services sidecar_killed worker_environment zoo""",
     # With sid's programs: newer ones have more for these to look at, and no quirk of the oldest is their point.
     "newest": """address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults etcd_modes etcd_proxy
         etcd_shares etcd_tls hold operator refusals releases reload_state reports retries server_options shares slots
@@ -40,7 +40,7 @@ SANITIZED_AGAIN = "attach etcd_sidecar reread rotation share_stops status".split
 # Worth the sanitizers however long they take.
 FOREIGN_INPUT = [*SUBJECTS["sanitized"].split(), "network", "serf_agent"]
 # About other programs than shoal, or about the release build.
-NOT_SANITIZED = "crash examples hardening image process_limits released share_upgrade upgrade zoo".split()
+NOT_SANITIZED = "crash examples gvisor hardening idle image process_limits released share_upgrade upgrade zoo".split()
 # A variable makes them longer; test/long sets it.
 WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".split()
 

@@ -195,3 +195,22 @@ def test_an_attached_server_that_haproxy_would_not_reach_is_not_announced(scene)
         done = subprocess.run([SHOAL, "task", "--join", proxy.gossip, "--attach", *words], capture_output=True,
                               text=True, timeout=20, check=False)
         check(done.returncode == code and text in done.stderr, f"{words}: {done.returncode}, {done.stderr}")
+
+
+@test(seconds=60)
+def test_an_attached_server_that_is_stopped_together_with_shoal_is_warned_of(scene):
+    warning = '"level":"warn","event":"the server stopped before the drain was over'
+    haproxy = scene.haproxy()
+    proxy = scene.sidecar(haproxy)
+    for name, is_stopped_too in (("in-order", False), ("together", True)):
+        port = free_port()
+        program = server(scene, f"{name}-server", port)
+        task = attached(scene, proxy, name, port)
+        haproxy.wait_in_rotation(name)
+        held = HeldRequest(scene, haproxy.http_port, "POST")
+        task.signal(signal.SIGTERM)
+        haproxy.wait_out_of_rotation(name)
+        if is_stopped_too:
+            program.kill()
+        check((held.release() != 200) == is_stopped_too, f"{name}: whether the request was cut")
+        check(task.wait(20) == 0 and bool(task.log.find(warning)) == is_stopped_too, f"{name}: the warning")
