@@ -67,6 +67,24 @@ void find_wrongly_failed(const sidecar::Registry& registry, Instant now, std::ve
                  std::string(kOpenGossipPorts)});
 }
 
+/// Returns how many tasks there are whose messages arrive, and who get none.
+std::size_t find_unreachable(const sidecar::Registry& registry, Instant now, std::vector<admin::Finding>& out) {
+  constexpr Duration kShownFor = 1min;  // Such a task announces itself at least twice as often.
+  std::size_t count = 0;
+  for (std::uint32_t i = 0; i < registry.size(); ++i) {
+    const sidecar::GossipPeer& peer = registry[i].peer;
+    if (!registry[i].used || peer.unreachable_at == kNever || now - peer.unreachable_at > kShownFor) continue;
+    if (++count > kServersMost) continue;
+    const std::string address(to_text(peer.endpoint).view());
+    out.push_back({std::string(registry[i].node.view()),
+                   "it reaches this sidecar, but does not answer at the address that it advertises, " + address,
+                   "it cannot be put into rotation",
+                   "open " + address + " for UDP and TCP; behind NAT, set gossip.advertise on that side",
+                   admin::kError});
+  }
+  return count;
+}
+
 void find_unpublished(const sidecar::HaproxyInstance& proxy, const std::string& socket,
                       std::vector<admin::Finding>& out) {
   for (const sidecar::PoolFact& backend : proxy.backends().all()) {
@@ -124,7 +142,7 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
     }
   }
   find_wrongly_failed(core.registry(), now, out);
-  std::size_t tasks = 0, faults = 0, intended = 0;
+  std::size_t tasks = find_unreachable(core.registry(), now, out), faults = 0, intended = 0;
   for (const ListedServer& server : list_servers(core, now, nullptr)) {
     if (server.state != "gone") ++tasks;
     if (server.severity == nullptr) continue;

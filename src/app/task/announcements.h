@@ -49,6 +49,7 @@ class Announcements {
   [[nodiscard]] Announcer::InFlight in_flight() const { return set_.in_flight(); }
   [[nodiscard]] Announcer::Drain drain() const { return set_.drain(); }
   [[nodiscard]] std::size_t sidecars_here() const { return set_.sidecars_here(); }
+  [[nodiscard]] Endpoint own_address() const { return gossip_.advertise(); }
   [[nodiscard]] bool is_confirmed(Instant since) const { return set_.is_confirmed(since); }
   [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since = {}) const { return set_.proxies_in_rotation(since); }
   [[nodiscard]] const announce::SidecarHistory& history() const { return set_.history(); }

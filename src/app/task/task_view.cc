@@ -367,6 +367,23 @@ admin::Finding TaskView::rotation_finding(Instant now, Instant since, const Fact
   return out;
 }
 
+/// A sidecar that has never answered was found through the seed, so it is the way there or back that is closed.
+void TaskView::find_unreachable(std::vector<admin::Finding>& out) const {
+  constexpr std::uint32_t kTriesUntilUnreachable = 4;  // Three over UDP, and TCP is being tried.
+  const bool is_out = announcements_.proxies_in_rotation() == 0;
+  announcements_.backends().front().announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
+    const bool is_silent = is_here(sidecar.status) ? sidecar.unanswered >= kTriesUntilUnreachable
+                                                   : sidecar.status == MemberStatus::kFailed && is_out;
+    if (!is_silent || sidecar.answered_at != kNever) return;
+    out.push_back({"the sidecar " + std::string(sidecar.name),
+                   "it has never answered at " + std::string(to_text(sidecar.gossip).view()) +
+                       "; this task advertises " + std::string(to_text(announcements_.own_address()).view()),
+                   "its HAProxy sends this task no requests",
+                   "open both addresses for UDP and TCP; behind NAT, set gossip.advertise on that side",
+                   admin::kError});
+  });
+}
+
 void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const {
   admin::TaskStatus task;
   source_.fill(now, task);
@@ -376,6 +393,7 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
   if (!found.healthy) {
     out.push_back(is_served ? rotation_finding(now, since, facts, found.reason) : worker_finding(facts, found.reason));
   }
+  if (is_served) find_unreachable(out);
   // No sidecar can do anything for a worker that does not serve.
   for (const admin::Server& row : is_served ? servers_of(task, false, since) : std::vector<admin::Server>()) {
     // What the first line says already is not said again.

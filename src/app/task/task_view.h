@@ -70,6 +70,7 @@ class TaskView final : public RoleView {
   [[nodiscard]] admin::Finding worker_finding(const Facts& facts, const std::string& seen) const;
   [[nodiscard]] admin::Finding rotation_finding(Instant now, Instant since, const Facts& facts,
                                                 const std::string& seen) const;
+  void find_unreachable(std::vector<admin::Finding>& out) const;
 
   Announcements& announcements_;
   Source source_;
