@@ -11,6 +11,9 @@ subdir('unit')
 subdir('sim')
 subdir('fuzz')
 subdir('bench')
+# The program with an operator new that writes down each call, for interop/cases/process/test_idle.py.
+executable('shoal-counted', '../src/main.cc', 'support/allocation_log.cc', implicit_include_directories: false,
+  dependencies: app_dep)
 if fs.exists('tidy/meson.build')
   subdir('tidy')
 endif

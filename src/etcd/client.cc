@@ -12,6 +12,7 @@
 #include "etcd/login.h"
 #include "etcd/messages.h"
 #include "etcd/retry.h"
+#include "etcd/spare_strings.h"
 
 namespace shoal::etcd {
 namespace {
@@ -155,6 +156,7 @@ struct Client::Impl final : GrpcConnection::Receiver {
 
   std::optional<GrpcConnection> connection;
   std::vector<Call> calls;
+  SpareStrings spare;
   CallId last_call = 0;
   bool inside = false;    // The connection reads: it must stay.
   std::string leave_why;  // Not empty: this member is to be left when the input has been seen to.
@@ -205,7 +207,7 @@ void Client::Impl::put_on_connection(Call& call) {
   call.revision = revision;
   call.login = login.number();
   call.has_token = !login.token().empty();
-  call.stream = connection->start(std::move(request));
+  call.stream = connection->start(request);
 }
 
 void Client::Impl::put_waiting_on_connection() {
@@ -239,8 +241,10 @@ void Client::Impl::authenticate() {
   GrpcConnection::Request request{.path = path_of(Method::kAuthenticate)};
   request.timeout = authenticate_patience;
   const std::string message = encode(AuthenticateRequest{.name = options.user, .password = login.password()});
-  GrpcConnection::append_message(request.messages, as_bytes(message));
-  authenticate_stream = connection->start(std::move(request));
+  std::string messages;
+  GrpcConnection::append_message(messages, as_bytes(message));
+  request.messages = messages;
+  authenticate_stream = connection->start(request);
 }
 
 /// There is no token for now. Calls that were refused end; others go without one, since etcd may not ask.
@@ -463,6 +467,7 @@ void Client::Impl::tell_ends() {
     const auto at =
         std::find_if(calls.begin(), calls.end(), [last](const Call& c) { return c.end.has_value() && c.id <= last; });
     if (at == calls.end()) return;
+    spare.give_back(std::move(at->request));
     const Call gone = std::move(*at);
     calls.erase(at);
     gone.handler->on_end(now, gone.id, *gone.end);
@@ -553,6 +558,7 @@ CallId Client::start(Instant now, Method method, Bytes request, CallHandler& han
   call.method = method;
   call.handler = &handler;
   if (!is_stream(method)) call.deadline = now + self.options.call_deadline;
+  call.request = self.spare.take();
   GrpcConnection::append_message(call.request, request);
   self.heed_leases();
   self.put_waiting_on_connection();
@@ -563,6 +569,7 @@ void Client::cancel(CallId id) {
   Impl::Call* const call = impl_->find(id);
   if (call == nullptr) return;
   if (call->stream != 0 && impl_->connection) impl_->connection->cancel(call->stream);
+  impl_->spare.give_back(std::move(call->request));
   std::erase_if(impl_->calls, [id](const Impl::Call& c) { return c.id == id; });
 }
 

@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/containers.h"
 #include "etcd/grpc_status.h"
+#include "etcd/spare_strings.h"
 
 namespace shoal::etcd {
 namespace {
@@ -66,6 +68,7 @@ struct GrpcConnection::Impl {
     return at == streams.end() ? nullptr : &*at;
   }
   void forget(StreamId id) {
+    if (Stream* const stream = find(id)) spare.give_back(std::move(stream->unsent));
     std::erase_if(streams, [id](const Stream& s) { return s.id == id; });
   }
   enum class Tell : std::uint8_t { kNothing, kIfOpen, kCancel };  // The server, that the stream is over for us.
@@ -92,6 +95,7 @@ struct GrpcConnection::Impl {
   Receiver& receiver;
   nghttp2_session* session = nullptr;
   std::vector<Stream> streams;
+  SpareStrings spare;
   std::vector<End> ends;
   std::string output;
   std::size_t output_taken = 0;
@@ -106,6 +110,8 @@ struct GrpcConnection::Impl {
 
 GrpcConnection::Impl::Impl(Options given, Receiver& who) : options(std::move(given)), receiver(who) {
   streams.reserve(options.streams_max);
+  ends.reserve(SpareStrings::kKeptMax);
+  output.reserve(SpareStrings::kKeptMax * SpareStrings::kCapacity);
   nghttp2_session_callbacks* callbacks = nullptr;
   nghttp2_option* option = nullptr;
   SHOAL_ASSERT(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&option) == 0);
@@ -352,15 +358,17 @@ void GrpcConnection::sent(std::size_t size) {
   SHOAL_ASSERT(impl_->output_taken <= impl_->output.size());
 }
 
-GrpcConnection::StreamId GrpcConnection::start(Request request) {
+GrpcConnection::StreamId GrpcConnection::start(const Request& request) {
   SHOAL_ASSERT(impl_->streams.size() < impl_->options.streams_max);
   if (!impl_->farewell.empty() || !impl_->failure.empty()) return 0;
   const std::string timeout = std::to_string(std::clamp<std::int64_t>(to_ms(request.timeout), 1, 99'999'999)) + "m";
-  std::vector<nghttp2_nv> headers = {
-      header(":method", "POST"),     header(":scheme", impl_->options.tls ? "https" : "http"),
-      header(":path", request.path), header(":authority", impl_->options.authority),
-      header("te", "trailers"),      header("content-type", "application/grpc"),
-      header("user-agent", "shoal")};
+  InlineVector<nghttp2_nv, 10> headers;
+  for (const nghttp2_nv& always :
+       {header(":method", "POST"), header(":scheme", impl_->options.tls ? "https" : "http"),
+        header(":path", request.path), header(":authority", impl_->options.authority), header("te", "trailers"),
+        header("content-type", "application/grpc"), header("user-agent", "shoal")}) {
+    headers.push_back(always);
+  }
   if (request.timeout > Duration{}) headers.push_back(header("grpc-timeout", timeout));
   // Without it a member that is cut off from the others keeps a stream that has nothing to say, for ever.
   if (request.streaming) headers.push_back(header("hasleader", "true"));
@@ -372,13 +380,13 @@ GrpcConnection::StreamId GrpcConnection::start(Request request) {
     return static_cast<Impl*>(self)->read_unsent(id, {out, size}, *flags);
   };
   const StreamId id =
-      nghttp2_submit_request(impl_->session, nullptr, headers.data(), headers.size(), &provider, nullptr);
+      nghttp2_submit_request(impl_->session, nullptr, headers.begin(), headers.size(), &provider, nullptr);
   if (id <= 0) return 0;
   Impl::Stream& stream = impl_->streams.emplace_back();
   stream.id = id;
   stream.streaming = request.streaming;
   stream.half_closed = !request.streaming;
-  stream.unsent = std::move(request.messages);
+  stream.unsent = impl_->spare.take(request.messages);
   return id;
 }
 

@@ -50,12 +50,12 @@ class GrpcConnection {
   struct Request {
     std::string_view path;  // "/etcdserverpb.KV/Range".
     std::string_view token;
-    bool streaming = false;  // Stays open for many answers. Needs the member to have a leader.
-    Duration timeout{};      // Told to the server; zero: none.
-    std::string messages;    // Of `append_message`.
+    bool streaming = false;     // Stays open for many answers. Needs the member to have a leader.
+    Duration timeout{};         // Told to the server; zero: none.
+    std::string_view messages;  // Of `append_message`.
   };
   /// REQUIRES: fewer than `streams_max` are open. 0: this connection takes no more.
-  [[nodiscard]] StreamId start(Request request);
+  [[nodiscard]] StreamId start(const Request& request);
   /// Tells the server that no request follows on a stream. One that has ended is fine.
   void half_close(StreamId stream);
   /// Nothing follows for this stream.

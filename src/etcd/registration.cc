@@ -59,6 +59,7 @@ struct Registration::Impl {
 
   Options options;
   std::string key;  // Another one than in `options` after somebody else has taken that.
+  std::string look_request = encode(RangeRequest{.key = key});  // Sent periodically, so made once.
   Calls& calls;
   CallHandler& handler;
   Rng rng;
@@ -117,7 +118,7 @@ void Registration::Impl::step(Instant now) {
     case Ask::kLease:
       return start(now, Ask::kLease, Method::kLeaseGrant,
                    encode(LeaseGrantRequest{.ttl = whole_seconds(options.ttl), .id = lease_family | ++lease_count}));
-    case Ask::kLook: return start(now, Ask::kLook, Method::kRange, encode(RangeRequest{.key = key}));
+    case Ask::kLook: return start(now, Ask::kLook, Method::kRange, look_request);
     case Ask::kPut:
       return start(now, Ask::kPut, Method::kPut, encode(PutRequest{.key = key, .value = *wanted, .lease = lease}));
     case Ask::kRevoke: return start(now, Ask::kRevoke, Method::kLeaseRevoke, encode(LeaseRevokeRequest{.id = lease}));
@@ -174,6 +175,7 @@ void Registration::Impl::give_way() {
   key = options.key + "-";
   for (int i = 0; i < 5; ++i) key += "0123456789abcdef"[rng.below(std::uint64_t{16})];
   calls.cancel(std::exchange(watch, 0));
+  look_request = encode(RangeRequest{.key = key});
   remark = options.key + " belongs to another running task; this one uses " + key + ": give each its own node.name";
 }
 

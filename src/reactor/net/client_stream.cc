@@ -56,8 +56,8 @@ std::string advice_for_connect(int code, const std::string& path) {
   }
 }
 
-Error tcp_error(int code, const std::string& name) {
-  Error error = system_error(code, "cannot connect to " + name);
+Error tcp_error(int code, std::string_view name) {
+  Error error = system_error(code, "cannot connect to " + std::string(name));
   switch (code) {
     case ECONNREFUSED:
       error.message += "; nothing is listening there: check the address, and that its program is running";
@@ -101,31 +101,31 @@ Result<void> ClientStream::connect(const std::string& path, bool padded) {
 }
 
 Result<void> ClientStream::connect(const Endpoint& place) {
-  const std::string name(to_text(place).view());
+  const AddressText name = to_text(place);
   const int family = family_of(place.addr);
   const SocketAddress to = to_socket_address(place, family);
   OwnedFd fd(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!fd.open()) return tcp_error(errno, name);
+  if (!fd.open()) return tcp_error(errno, name.view());
   const int yes = 1;
   static_cast<void>(::setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes));
-  if (::connect(fd.get(), to.get(), to.size) != 0 && errno != EINPROGRESS) return tcp_error(errno, name);
-  return open(std::move(fd), name, true);  // Also when it is made already: on_opened never comes in here.
+  if (::connect(fd.get(), to.get(), to.size) != 0 && errno != EINPROGRESS) return tcp_error(errno, name.view());
+  return open(std::move(fd), name.view(), true);  // Also when it is made already: on_opened never comes in here.
 }
 
 Result<void> ClientStream::take_over(ClientStream& from) {
   SHOAL_ASSERT(from.is_open() && from.unsent_size_ == 0);
   OwnedFd fd(::fcntl(from.watch_.fd(), F_DUPFD_CLOEXEC, 0));
-  const std::string name = from.name_;
+  const std::string& name = from.name_;
   const bool connecting = from.connecting_;
   from.close();
   if (!fd.open()) return system_error(errno, "cannot keep the connection to " + name);
   return open(std::move(fd), name, connecting);
 }
 
-Result<void> ClientStream::open(OwnedFd fd, std::string name, bool connecting) {
+Result<void> ClientStream::open(OwnedFd fd, std::string_view name, bool connecting) {
   SHOAL_ASSERT(!is_open());
   if (Result<void> opened = watch_.open(std::move(fd)); !opened.ok()) return opened;
-  name_ = std::move(name);
+  name_ = name;
   ++connections_;
   unsent_begin_ = 0;
   unsent_size_ = 0;
@@ -204,7 +204,7 @@ void ClientStream::on_ready(Watch::Ready ready) {
   if (ready.write && !flush()) write_code = errno;
   for (int i = 0; (ready.read || write_code != 0) && i < kStreamReadsPerTurn; ++i) {
     const ssize_t size = ::recv(watch_.fd(), read_buffer_.bytes().data(), read_buffer_.size(), MSG_DONTWAIT);
-    if (size == 0) return end(0, "connection closed by peer");
+    if (size == 0) return end_of_file();
     if (size < 0) {
       if (errno == EINTR) continue;
       if (errno != EAGAIN && errno != EWOULDBLOCK) return end(errno, "reading failed");
@@ -220,8 +220,14 @@ void ClientStream::on_ready(Watch::Ready ready) {
 
 void ClientStream::end(int code, const char* doing) {
   close();
-  const std::string what = name_ + ": " + doing;
-  handler_.on_closed(code == 0 ? Error{0, what} : system_error(code, what));
+  handler_.on_closed(system_error(code, name_ + ": " + doing));
+}
+
+// The ordinary end of each short connection, so it allocates nothing.
+void ClientStream::end_of_file() {
+  static const Error kClosed{0, "connection closed by peer"};
+  close();
+  handler_.on_closed(kClosed);
 }
 
 }  // namespace shoal::reactor

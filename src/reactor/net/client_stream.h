@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/containers.h"
 #include "base/endpoint.h"
@@ -65,11 +66,12 @@ class ClientStream {
   [[nodiscard]] std::size_t unsent() const { return unsent_size_; }
 
  private:
-  [[nodiscard]] Result<void> open(OwnedFd fd, std::string name, bool connecting);
+  [[nodiscard]] Result<void> open(OwnedFd fd, std::string_view name, bool connecting);
   void on_ready(Watch::Ready ready);
   void finish_connect();
   [[nodiscard]] bool flush();
   void end(int code, const char* doing);
+  void end_of_file();
 
   ClientStreamHandler& handler_;
   Watch watch_;

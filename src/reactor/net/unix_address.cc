@@ -2,10 +2,13 @@
 
 #include <fcntl.h>
 
+#include <array>
 #include <cerrno>
+#include <climits>
 #include <cstddef>
 #include <cstring>
 
+#include "base/joined.h"
 #include "reactor/socket_address.h"
 
 namespace shoal::reactor {
@@ -15,14 +18,18 @@ Result<UnixAddress> to_unix_address(const std::string& name) {
   UnixAddress out;
   out.address.sun_family = AF_UNIX;
   const bool abstract = !name.empty() && name[0] == '@';
-  std::string path = name;
+  std::string_view path = name;
+  FixedString<512> through_directory;
   if (!abstract && name.size() >= sizeof out.address.sun_path) {
     const std::size_t slash = name.rfind('/');
-    const std::string directory = slash == std::string::npos ? "." : name.substr(0, slash + 1);
-    out.directory = OwnedFd(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-    if (!out.directory.open()) return system_error(errno, directory);
-    path = "/proc/self/fd/" + std::to_string(out.directory.get()) + "/" +
-           name.substr(slash == std::string::npos ? 0 : slash + 1);
+    const std::string_view directory = slash == std::string::npos ? "." : path.substr(0, slash + 1);
+    std::array<char, PATH_MAX + 1> terminated{};  // One that is cut here is still too long to open.
+    directory.copy(terminated.data(), PATH_MAX);
+    out.directory = OwnedFd(::open(terminated.data(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+    if (!out.directory.open()) return system_error(errno, std::string(directory));
+    through_directory = joined<FixedString<512>>("/proc/self/fd/", out.directory.get(), "/",
+                                                 path.substr(slash == std::string::npos ? 0 : slash + 1));
+    path = through_directory.view();
   }
   const std::size_t limit = sizeof out.address.sun_path - (abstract ? 0 : 1);
   if (path.empty() || path.size() > limit) return Error{ENAMETOOLONG, "the name of the socket is empty or too long"};

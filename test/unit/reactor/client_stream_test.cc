@@ -97,7 +97,7 @@ TEST_CASE("bytes go both ways, and the other side's close is told after its last
   REQUIRE(t.run_until([&] { return seen.closed == 1; }));
   CHECK(seen.text == "bye");
   CHECK(!stream.is_open());
-  CHECK(seen.reason.find(server.path) != std::string::npos);
+  CHECK(seen.reason == "connection closed by peer");
 }
 
 TEST_CASE("a path longer than an address holds is reached all the same") {
