@@ -160,8 +160,10 @@ Memory encoded_word(const announce::Announcement& word) {
 }
 
 /// So many tasks have announced themselves, and HAProxy has them all in rotation.
-std::unique_ptr<SidecarStage> with_servers(std::uint32_t servers, Duration looks, std::uint32_t more = 0) {
+std::unique_ptr<SidecarStage> with_servers(std::uint32_t servers, Duration looks, std::uint32_t more = 0,
+                                           bool counts = false) {
   auto stage = std::make_unique<SidecarStage>(servers + more, looks);
+  stage->counts = counts;
   for (std::uint32_t i = 0; i < servers; ++i) stage->meet(task_name(i), task_place(i));
   while (!stage->asked.empty()) {
     const SidecarStage::Asked asked = stage->asked.front();
@@ -244,6 +246,21 @@ int announcement() {
   return kNew;
 }
 
+/// So many tasks come at once: gossip learns of each, and the sidecar asks it and adds its server. The count for one
+/// must not grow with their number.
+template <std::uint32_t kTasks>
+int storm() {
+  serf::NodeOptions options = still();
+  options.swim.members_max = kTasks + 1;
+  LoneNode proxy({}, options);
+  for (std::uint32_t task = 0; task < kTasks; ++task) {
+    const Memory alive = test::alive({1, task_name(task), task_place(task)});
+    proxy.command([&] { counted([&] { proxy.node.on_packet(proxy.now, peer(2), alive, proxy.out()); }); });
+  }
+  static_cast<void>(with_servers(kTasks, 24h, 0, true));
+  return kTasks;
+}
+
 struct Path {
   std::string_view name, is;
   int (*go)();
@@ -256,6 +273,8 @@ constexpr Path kPaths[] = {
     {"probe", "a probe: ping and ack, on both sides", probe},
     {"reconcile", "HAProxy's table of 1,000 servers read and compared", reconcile},
     {"announcement", "a task's announcement heard, done and answered, beside 1,000 servers", announcement},
+    {"storm-500", "one of 500 tasks that come at once: known, asked and added", storm<500>},
+    {"storm-5000", "the same among 5,000", storm<5000>},
 };
 
 int run(int count, char** words) {

@@ -1,12 +1,13 @@
 """What thousands of servers cost: one change, and one reconciliation of wanted and observed.
 
-A real HAProxy, the real sidecar, and that many tasks of tasks.py, which join and announce themselves. A relay
-between sidecar and HAProxy counts commands and bytes; it is no part of the CPU times. For each number of servers:
+A real HAProxy, the real sidecar, and that many tasks of tasks.py, which join and announce themselves. For each number
+of servers:
 
     build     all announce at once: until HAProxy has all in rotation
+    direct    the fewest commands that add as many checked servers, written to another HAProxy all at once
     change    a task departs and comes back, one after the other, several times; a way out and a way in each count one
-    compare   the look at the whole table that the reconcile interval asks for, when nothing has changed
-
+    compare   the look at the whole table that the reconcile interval asks for, when nothing has changed; a relay
+              counts the looks
     death     a real task is killed with its worker, as a container is: until HAProxy has it out of rotation
 
 CPU is the process's own (user and system), less what it needs in the same time with nothing to do.
@@ -19,9 +20,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "interop"))
 from figures import cpu_ms, rounds, span  # noqa: E402
-from rig import Failure, Relay, Say, Scene, children_of, resident_kib, wait_until  # noqa: E402
+from rig import POOL, Failure, Relay, Say, Scene, children_of, resident_kib, wait_until  # noqa: E402
 from tasks import Tasks  # noqa: E402
-from ways import AS_USERS, Row  # noqa: E402
+from ways import AS_USERS, Prompt, Row  # noqa: E402
 
 CHANGES, DEATHS, DEATH_SECONDS = 10, 5, 20
 # Checks so seldom that HAProxy's own work for them does not hide what is measured.
@@ -29,21 +30,16 @@ OPTIONS = "check inter 60s fall 3 rise 1 pool-max-conn -1 pool-purge-delay 5s"
 
 
 class Span:
-    """Time, CPU of both, and what went through the relay, since it was made."""
+    """Time and CPU of both since it was made."""
 
     def __init__(self, stage):
         self.stage, self.begun = stage, time.monotonic()
         self.sidecar, self.haproxy = cpu_ms(stage.proxy.pid), cpu_ms(stage.haproxy.pid)
-        self.lines, self.answers = len(stage.relay.lines), len(stage.relay.answers)
 
     def end(self):
         self.ms = (time.monotonic() - self.begun) * 1000
         self.sidecar = cpu_ms(self.stage.proxy.pid) - self.sidecar
         self.haproxy = cpu_ms(self.stage.haproxy.pid) - self.haproxy
-        lines = [line for _, line in self.stage.relay.lines[self.lines:]]
-        self.looks = sum(1 for line in lines if line.startswith(b"show servers state"))
-        self.changes = sum(1 for line in lines if not line.startswith((b"show", b"prompt")))
-        self.bytes = sum(len(data) for _, data in self.stage.relay.answers[self.answers:]) + sum(map(len, lines))
         return self
 
 
@@ -51,18 +47,41 @@ class Stage:
     def __init__(self, scene, count, seconds):
         self.scene, self.count, self.seconds = scene, count, seconds
         self.haproxy = scene.haproxy()
-        self.relay = Relay(scene, self.haproxy)
         self.proxy = None
         self.start("quiet", "1h")
         self.swarm = Tasks(self.proxy.port, count)
 
-    def start(self, name, interval):
+    def start(self, name, interval, socket_path=None):
         if self.proxy:
             self.proxy.kill()
-        self.proxy = self.scene.sidecar(self.haproxy, name=name, socket_path=self.relay.path, more={
+        self.proxy = self.scene.sidecar(self.haproxy, name=name, socket_path=socket_path, more={
             "gossip": {"members_max": 12000, "profile": "lan"},
             "haproxy": {"reconcile_interval": interval, "server_options": OPTIONS}, "log": {"level": "warn"}})
-        wait_until(lambda: self.proxy.log.find(Say.HAPROXY_UP) or self.relay.when("^show servers state"), 10, "HAProxy")
+
+    def restart(self, name, interval, socket_path=None):
+        """Another sidecar, which adopts what stands."""
+        self.start(name, interval, socket_path)
+        took = Span(self)
+        self.swarm.sidecar = ("127.0.0.1", self.proxy.port)
+        self.swarm.join()
+        self.swarm.announce(self.swarm.members)
+        self.swarm.wait_accepted(self.swarm.members, 600)
+        return took.end()
+
+    def direct(self):
+        """Seconds."""
+        haproxy = self.scene.haproxy(name="direct")
+        lines = []
+        for i, server in enumerate(self.haproxy.servers()):
+            name = f"{POOL}/{server.name}"
+            lines += [f"add server {name} {server.address}:{server.port} id {i + 1000} weight 100 {OPTIONS}",
+                      f"enable health {name}", f"enable server {name}"]
+        prompt, began = Prompt(haproxy), time.monotonic()
+        prompt.ask(lines)
+        took = time.monotonic() - began
+        assert sum(server.in_rotation for server in haproxy.servers()) == self.count
+        haproxy.kill()
+        return took
 
     def rest(self):
         """A span in which nothing changes."""
@@ -82,6 +101,7 @@ class Stage:
         return sum(1 for row in self.haproxy.servers() or [] if row.in_rotation)
 
     def build(self):
+        wait_until(lambda: self.proxy.get("/v1/status")["ready"]["healthy"], 10, "HAProxy")
         self.swarm.join()
         took = Span(self)
         self.swarm.announce(self.swarm.members)
@@ -135,29 +155,27 @@ def measured(count, seconds):
         stage = Stage(scene, count, seconds)
         built, told_all = stage.build()
         idle = stage.rest()
+        directly = stage.direct()
         changed, told = stage.change()
         resident = resident_kib(stage.proxy.pid) / 1024
         died = stage.death()
-        # The same with comparisons: another sidecar, which adopts what stands.
-        stage.start("busy", "500ms")
-        adopted = Span(stage)
-        stage.swarm.sidecar = ("127.0.0.1", stage.proxy.port)
-        stage.swarm.join()
-        stage.swarm.announce(stage.swarm.members)
-        stage.swarm.wait_accepted(stage.swarm.members, 600)
-        adopted.end()
+        adopted = stage.restart("restarted", "1h")
+        relay = Relay(scene, stage.haproxy)
+        stage.restart("busy", "500ms", relay.path)
         compared = stage.rest()
-        looks, changes = max(compared.looks, 1), 2 * CHANGES
-        bytes_a_look = (compared.bytes - idle.bytes / idle.ms * compared.ms) / looks
+        looks = sum(when >= compared.begun and line.startswith(b"show servers state") for when, line in relay.lines)
+        looks, changes = max(looks, 1), 2 * CHANGES
+        table_bytes = len(stage.haproxy.tell("show servers state"))
         return [
             ("servers and members", f"{count:,}"),
             ("all announce at once: until all are in rotation and notified", span(told_all)),
-            ("of that, CPU a server: sidecar; HAProxy", f"{built.sidecar / count:.2f}; {built.haproxy / count:.2f} ms"),
+            ("the fewest commands for that, sent directly", span(directly)),
+            ("CPU a server: sidecar; HAProxy", f"{built.sidecar / count:.2f}; {built.haproxy / count:.2f} ms"),
             ("one change: until the task is notified", f"{told:.2g} ms"),
             ("one change, CPU: sidecar; HAProxy", cpu_of_one(changed, idle, changes)),
             ("a task killed with its worker: until it is out", died),
             ("one reconciliation, CPU: sidecar; HAProxy", cpu_of_one(compared, idle, looks)),
-            ("of that, on the socket", f"{bytes_a_look / 1000:,.0f} kB"),
+            ("of that, on the socket", f"{table_bytes / 1000:,.0f} kB"),
             ("the sidecar restarted: until all have joined, are adopted and notified", span(adopted.ms / 1000)),
             ("idle CPU of the sidecar", f"{idle.sidecar / idle.ms:.2%} of a core"),
             ("the sidecar's resident memory", f"{resident:.1f} MiB"),

@@ -97,7 +97,7 @@ def rotation(quick):
 
 def storm(quick):
     """A thousand at one moment."""
-    count, most = (100, 1) if quick else (1000, 3)
+    count, most = (100, 1) if quick else (1000, 9)
     found = {kind: [] for kind in ways.ALL}
     why = {}
     for number in range(most):

@@ -411,16 +411,35 @@ class TraefikLeastTime(Traefik):
         return Traefik.start_proxy(cluster, bare)
 
 
+class Prompt:
+    """An interactive connection to HAProxy's runtime socket."""
+
+    def __init__(self, haproxy):
+        self._socket = socket.socket(socket.AF_UNIX)
+        self._socket.settimeout(60)
+        self._socket.connect(haproxy.socket)
+        self.ask(["prompt"])
+
+    def ask(self, lines):
+        """Says them all at once; returns when each is answered."""
+        data = "".join(line + "\n" for line in lines).encode()
+        sender = threading.Thread(target=self._socket.sendall, args=(data,))
+        sender.start()
+        answer, prompts = b"", 0
+        while prompts < len(lines):
+            answer = answer[-2:] + self._socket.recv(1 << 18)
+            prompts += answer.count(b"\n> ")
+        sender.join()
+        return answer
+
+
 class Bare:
     title, needs = "the same commands, sent directly", ()
 
     def __init__(self, scene, known=KNOWN, members=0):
         self.number, self.members, self._lines = 0, known or members, self._learn(scene)
         self.haproxy = scene.haproxy(name="by-hand")
-        self._socket = socket.socket(socket.AF_UNIX)
-        self._socket.settimeout(60)
-        self._socket.connect(self.haproxy.socket)
-        self._ask(["prompt"])
+        self._ask = Prompt(self.haproxy).ask
         self.swarm = Tasks(free_port(), 1)  # Its service alone.
         if known:
             self.storm()
@@ -441,18 +460,6 @@ class Bare:
         haproxy.kill()
         lines = [re.sub(r"/shoal-\S+", "/{name}", line) for line in lines]
         return [re.sub(r" id \d+", " id {id}", re.sub(r"(\d+\.){3}\d+:\d+", "{place}", line)) for line in lines]
-
-    def _ask(self, lines):
-        """Says them all at once; returns when each is answered."""
-        data = "".join(line + "\n" for line in lines).encode()
-        sender = threading.Thread(target=self._socket.sendall, args=(data,))
-        sender.start()
-        answer, prompts = b"", 0
-        while prompts < len(lines):
-            answer = answer[-2:] + self._socket.recv(1 << 18)
-            prompts += answer.count(b"\n> ")
-        sender.join()
-        return answer
 
     def lines_of(self, count):
         out = []

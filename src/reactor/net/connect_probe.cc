@@ -24,6 +24,12 @@ bool has_icmp_error(int fd) {
   return ::recvmsg(fd, &message, MSG_ERRQUEUE | MSG_DONTWAIT) >= 0;
 }
 
+bool is_connected(int fd) {
+  sockaddr_storage peer{};
+  socklen_t size = sizeof peer;
+  return ::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &size) == 0;
+}
+
 }  // namespace
 
 struct ConnectProbes::Slot {
@@ -44,7 +50,7 @@ struct ConnectProbes::Slot {
   Instant deadline = kNever;
   bool used = false;
   bool needs_reset = false;
-  ProbeResult at_deadline = ProbeResult::kTimedOut;  // Something else when the connect failed at once.
+  ProbeResult at_deadline = ProbeResult::kTimedOut;  // Something else when the connect ended at once.
 };
 
 std::string_view to_text(ProbeResult result) {
@@ -78,7 +84,7 @@ bool ConnectProbes::start(std::uint64_t token, const Endpoint& to, Instant deadl
   slot->needs_reset = needs_reset;
   slot->deadline = deadline;
   slot->at_deadline = ProbeResult::kTimedOut;
-  const auto fail_later = [&](int code) {
+  const auto end_later = [&](int code) {
     slot->at_deadline = result_of(code);
     slot->deadline = loop_.now();
     arm();
@@ -86,12 +92,13 @@ bool ConnectProbes::start(std::uint64_t token, const Endpoint& to, Instant deadl
   };
   const int family = family_of(to.addr);
   const SocketAddress address = to_socket_address(to, family);
-  if (address.size == 0 || to.port == 0) return fail_later(EADDRNOTAVAIL);
+  if (address.size == 0 || to.port == 0) return end_later(EADDRNOTAVAIL);
   OwnedFd fd(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!fd.open()) return fail_later(errno);
-  if (::connect(fd.get(), address.get(), address.size) != 0 && errno != EINPROGRESS) return fail_later(errno);
+  if (!fd.open()) return end_later(errno);
+  if (::connect(fd.get(), address.get(), address.size) != 0 && errno != EINPROGRESS) return end_later(errno);
+  if (is_connected(fd.get())) return end_later(0);  // As on this host: watching would cost seven more system calls.
   if (const Result<void> opened = slot->watch.open(std::move(fd)); !opened.ok()) {
-    return fail_later(opened.error().code);
+    return end_later(opened.error().code);
   }
   slot->watch.want(false, true);
   arm();

@@ -70,12 +70,15 @@ class Swarm:
 
     def join(self, entries_at_once=500):
         for at in range(0, len(self.members), entries_at_once):
-            answer = stream_to(*self.sidecar, self._state(self.members[at:at + entries_at_once]), timeout=30)
-            check(answer[:1] == bytes([PUSH_PULL]), f"a push/pull was answered by {answer[:60]}")
-            header, where = unpack(answer, 1)
-            for _ in range(header["Nodes"]):
-                _, where = unpack(answer, where)
-            self.query_time = max(self.query_time, unpack(answer, where + 1)[0].get("QueryLTime", 1))
+            self.push(self._state(self.members[at:at + entries_at_once]))
+
+    def push(self, state):
+        answer = stream_to(*self.sidecar, state, timeout=30)
+        check(answer[:1] == bytes([PUSH_PULL]), f"a push/pull was answered by {answer[:60]}")
+        header, where = unpack(answer, 1)
+        for _ in range(header["Nodes"]):
+            _, where = unpack(answer, where)
+        self.query_time = max(self.query_time, unpack(answer, where + 1)[0].get("QueryLTime", 1))
 
     def announce(self, members):
         self._say("announce", members)
@@ -176,11 +179,14 @@ class Swarm:
             if self._is_dead:
                 continue
             to = next((info[2][8:12] for info in ancillary if info[:2] == (socket.IPPROTO_IP, _IP_PKTINFO)), None)
-            try:
-                for _, part in opened(data):
-                    self._take(part, source, self._by_address.get(to))
-            except (IndexError, KeyError, ValueError, TypeError, struct.error) as problem:
-                self.unreadable.append((problem, data))
+            self._on_datagram(data, source, self._by_address.get(to))
+
+    def _on_datagram(self, data, source, to):
+        try:
+            for _, part in opened(data):
+                self._take(part, source, to)
+        except (IndexError, KeyError, ValueError, TypeError, struct.error) as problem:
+            self.unreadable.append((problem, data))
 
     def _take(self, part, source, to):
         if part[0] == PING:
