@@ -12,6 +12,7 @@ services:
     build: {context: .., dockerfile: packaging/Dockerfile, target: haproxy, args: {SHOAL: "${SHOAL:-compiled}"}}
     environment:
       SHOAL_HAPROXY_EJECT: "true"
+      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
       SHOAL_LOG_FORMAT: text
     ports: ["127.0.0.1:8080:8080"]  # For this machine alone.
     # For the snapshot by which a sidecar that crashed finds its cluster again. It gets its owner from the image.
@@ -29,6 +30,7 @@ services:
     scale: 3
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
+      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
       SHOAL_LOG_FORMAT: text
     # Stopped before HAProxy, which answers it then: a `down` of all takes a second or two.
     depends_on: [haproxy]

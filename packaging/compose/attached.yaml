@@ -15,6 +15,7 @@ services:
     command: [task, --attach, "8000"]
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
+      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
       SHOAL_LOG_FORMAT: text
     network_mode: service:app
     # Stopped first, so the server runs until the drain is over. Restarted with it, since its network is new then.

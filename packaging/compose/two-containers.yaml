@@ -29,6 +29,7 @@ services:
     user: "65532:99"
     environment:
       SHOAL_HAPROXY_EJECT: "true"
+      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
       SHOAL_LOG_FORMAT: text
     volumes:
       - admin:/run/haproxy
@@ -44,6 +45,7 @@ services:
     build: {context: ../.., dockerfile: packaging/Dockerfile, target: worker, args: {SHOAL: "${SHOAL:-compiled}"}}
     environment:
       SHOAL_GOSSIP_JOIN: sidecar
+      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
       SHOAL_LOG_FORMAT: text
     depends_on: [haproxy]
     read_only: true

@@ -22,6 +22,7 @@ services:
     command: [python3, -m, http.server, "8000"]
     environment:
       SHOAL_GOSSIP_JOIN: haproxy
+      SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
       SHOAL_LOG_FORMAT: text
     volumes: ["program:/shoal:ro"]
     depends_on:

@@ -27,7 +27,7 @@ variable "assign_public_ip" {
 
 variable "gossip_key_arn" {
   type        = string
-  description = "ARN of the secret that holds the key of `shoal keygen`, as plain text."
+  description = "ARN of the secret that holds the key of `shoal keygen`, as plain text. Use another key for each environment."
 }
 
 variable "changed_key_arn" {

@@ -1,5 +1,5 @@
 # HAProxy with shoal as its parent (packaging/haproxy.Dockerfile). Put in your own registry, then:
-#   kubectl create secret generic shoal --from-literal=gossip-key="$(shoal keygen)"
+#   kubectl create secret generic shoal --from-literal=gossip-key="$(shoal keygen)"     # a new one in each environment
 #   kubectl apply -f packaging/kubernetes/haproxy.yaml
 # For Kubernetes 1.30 or newer. An API server has validated these files; no cluster has run them.
 apiVersion: apps/v1

@@ -1,5 +1,5 @@
 # A server with shoal beside it, on Nomad. The hosts have `shoal` on their PATH; HAProxy and its sidecar run already.
-#   nomad var put nomad/jobs gossip_key=THE-SIDECARS-KEY
+#   nomad var put nomad/jobs gossip_key=THE-SIDECARS-KEY     # another key for each environment
 #   nomad job run -var join=haproxy.internal packaging/nomad/attached.nomad.hcl
 
 variable "join" {
@@ -23,6 +23,7 @@ job "app" {
   group "app" {
     count = 3
 
+    # Dynamic ports: open 20000 to 32000 for UDP and TCP between all hosts with shoal.
     network {
       port "http" {}
       port "gossip" {}

@@ -132,12 +132,14 @@ def test_a_task_on_an_ec2_instance_never_announces_a_bridge(scene):
 
 # ---- bridge: a container's address means nothing outside of its host
 
-HOST_PORT, GOSSIP_PORT, WORKER_PORT = 32768, 7950, 8080
+HOST_PORT, GOSSIP_HOST_PORT = 32768, 7960
+MAPPINGS = [{"ContainerPort": inner, "HostPort": outer, "BindIp": "0.0.0.0", "Protocol": protocol}
+            for inner, outer, protocol in ((7950, GOSSIP_HOST_PORT, "tcp"), (7951, GOSSIP_HOST_PORT, "udp"),
+                                           (8080, HOST_PORT, "tcp"))]
 
 
 def container_behind_nat(vpc):
-    """(the instance, its container): docker0's NAT as Docker sets it up, one gossip port (the same outside and inside)
-    and one service port (another outside than inside) published."""
+    """(the instance, its container): docker0's NAT as Docker sets it up, with MAPPINGS published."""
     host = vpc.instance()
     inner = vpc.machine()
     run("ip", "link", "add", "eth0", "netns", vpc.names[inner - 1], "type", "veth", "peer", "name", "veth7",
@@ -147,8 +149,7 @@ def container_behind_nat(vpc):
     vpc.ip(inner, "link", "set", "eth0", "up")
     vpc.ip(inner, "route", "add", "default", "via", "172.17.0.1")
     run(*vpc.on(host, *AS_ROOT, "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward"))
-    published = [f"meta l4proto {{ tcp, udp }} th dport {GOSSIP_PORT} dnat to 172.17.0.2:{GOSSIP_PORT}",
-                 f"tcp dport {HOST_PORT} dnat to 172.17.0.2:{WORKER_PORT}"]
+    published = ["{Protocol} dport {HostPort} dnat to 172.17.0.2:{ContainerPort}".format(**m) for m in MAPPINGS]
     run(*vpc.on(host, "nft", "add table ip nat; "
                 "add chain ip nat in { type nat hook prerouting priority -100; }; "
                 "add chain ip nat out { type nat hook postrouting priority 100; }; "
@@ -206,10 +207,9 @@ def test_the_task_definitions_run_as_they_stand_in_the_networks_they_are_for(sce
         tasks = {"fargate": started(scene, vpc, fargate, "worker-task.json", "fargate")}
         for name in ("host-1", "host-2"):
             tasks[name] = started(scene, vpc, instance, "worker-task-ec2-host.json", name)
-        mapping = [{"ContainerPort": WORKER_PORT, "HostPort": HOST_PORT, "BindIp": "0.0.0.0", "Protocol": "tcp"}]
         tasks["bridge"] = started(
             scene, vpc, inner, "worker-task-ec2-bridge.json", "bridge", ECS_CONTAINER_METADATA_FILE=metadata_file(
-                scene, HostPrivateIPv4Address=f"10.77.0.{host}", PortMappings=mapping))
+                scene, HostPrivateIPv4Address=f"10.77.0.{host}", PortMappings=MAPPINGS))
         haproxy.wait_in_rotation(*tasks, timeout=25)
         where = {name: haproxy.server_of(name) for name in tasks}
         check((where["fargate"].address, where["fargate"].port) == (f"10.77.0.{fargate}", 8080), f"{where}")

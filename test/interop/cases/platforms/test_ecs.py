@@ -122,7 +122,7 @@ BROKEN = [  # (file, where, what stands there instead, what has to be said)
     ("haproxy-task-two-containers.json", "containerDefinitions/1/dependsOn/0/containerName", "sidecar",
      "no container"),
     ("worker-task-ec2-host.json", C + "memory", None, "says how much"),
-    ("worker-task-ec2-bridge.json", C + "portMappings/1/hostPort", 7951, "one fixed hostPort"),
+    ("worker-task-ec2-bridge.json", C + "portMappings/1/containerPort", 7950, "twice"),
     ("worker-task-ec2-bridge.json", C + "portMappings/0/hostPort", 51678, "is reserved"),
     # What ECS takes, and shoal does not.
     ("worker-task.json", C + "stopTimeout", 59, "is less than task.stop_timeout"),
@@ -162,10 +162,11 @@ def test_a_bridge_task_learns_its_address_and_port_from_the_agents_file_or_says_
                               timeout=20)
 
     told = tell(ECS_CONTAINER_METADATA_FILE=metadata_file(scene))
-    check(told.stdout.split() == ["10.77.0.5:7950", "32769"], f"{told.stdout}{told.stderr}")
+    check(told.stdout.split() == ["10.77.0.5:7960", "32769"], f"{told.stdout}{told.stderr}")
     for env, said in (({}, "ECS_ENABLE_CONTAINER_METADATA=true"),
                       ({"SHOAL_TASK_LISTEN": "0.0.0.0:808"}, "no port mapping of the container port 808"),
-                      ({"SHOAL_TASK_LISTEN": "0.0.0.0:7950"}, "no port mapping")):  # UDP alone.
+                      ({"SHOAL_GOSSIP_UDP_PORT": "8080"}, "7950/tcp and 8080/udp to one hostPort"),
+                      ({"SHOAL_TASK_LISTEN": "0.0.0.0:7951"}, "no port mapping")):  # UDP alone.
         told = tell(**(env and {**env, "ECS_CONTAINER_METADATA_FILE": metadata_file(scene)}))
         check(told.returncode == 78 and said in told.stderr, f"{env}: {told.returncode}, {told.stderr}")
     # The agent is not done with the file yet.

@@ -17,7 +17,8 @@ VALUES = {
     "worker_image": "worker", "worker_program": "/app/server"}
 C = "containerDefinitions/0/"
 METADATA = {"Cluster": "shoal", "TaskARN": "arn:aws:ecs:eu-central-1:123456789012:task/shoal/0a1b", "PortMappings": [
-    {"ContainerPort": 7950, "HostPort": 7950, "BindIp": "0.0.0.0", "Protocol": "udp"},
+    {"ContainerPort": 7950, "HostPort": 7960, "BindIp": "0.0.0.0", "Protocol": "tcp"},
+    {"ContainerPort": 7951, "HostPort": 7960, "BindIp": "0.0.0.0", "Protocol": "udp"},
     {"ContainerPort": 8080, "HostPort": 9, "BindIp": "0.0.0.0", "Protocol": "udp"},
     {"ContainerPort": 80, "HostPort": 32770, "BindIp": "0.0.0.0", "Protocol": "tcp"},
     {"ContainerPort": 8080, "HostPort": 32769, "BindIp": "0.0.0.0", "Protocol": "tcp"}],

@@ -65,24 +65,17 @@ def of_fargate(task):
 
 
 def of_ports(mode, one):
-    found, seen = [], {}
+    found, seen = [], set()
     for port in one.get("portMappings", []):
-        inner, outer, protocol = port.get("containerPort"), port.get("hostPort"), port.get("protocol", "tcp")
-        if mode != "bridge":
-            # [api] PortMapping says that a port may be there once, whatever the protocol. Nothing is lost: without NAT
-            # a port is open whether it is named or not.
-            if inner in seen:
-                found.append(f"{one['name']}.portMappings: {inner} twice")
-            if outer not in (None, inner):
-                found.append(f"{one['name']}.portMappings: with {mode} hostPort {outer} cannot differ from {inner}")
-        else:
-            # It registers, and a service whose load balancer or registry names that port is refused:
-            # github.com/aws/amazon-ecs-agent/issues/3428, github.com/awsdocs/amazon-ecs-developer-guide/pull/128.
-            if inner in seen and (protocol in seen[inner] or set(seen[inner].values()) != {outer} or not outer):
-                found.append(f"{one['name']}.portMappings: {inner} with both protocols needs one fixed hostPort")
-            if outer and (outer in RESERVED_PORTS or outer >= FIRST_EPHEMERAL_PORT):
-                found.append(f"{one['name']}.portMappings: hostPort {outer} is reserved")
-        seen.setdefault(inner, {})[protocol] = outer
+        inner, outer = port.get("containerPort"), port.get("hostPort")
+        # [api] PortMapping, whatever the protocol; github.com/aws/amazon-ecs-agent/issues/3428.
+        if inner in seen:
+            found.append(f"{one['name']}.portMappings: {inner} twice")
+        if mode != "bridge" and outer not in (None, inner):
+            found.append(f"{one['name']}.portMappings: with {mode} hostPort {outer} cannot differ from {inner}")
+        if mode == "bridge" and outer and (outer in RESERVED_PORTS or outer >= FIRST_EPHEMERAL_PORT):
+            found.append(f"{one['name']}.portMappings: hostPort {outer} is reserved")
+        seen.add(inner)
     return found
 
 
