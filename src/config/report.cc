@@ -300,9 +300,16 @@ constexpr std::string_view kAskHelp =
     "  -o, --output json|text                Output format.\n"
     "  -h, --help                            Show this help and exit.\n\n"
     "By default the command finds the shoals on this host, preferring those in the same container. If it needs\n"
-    "one and cannot choose, it lists their sockets. SHOAL_ROLE=sidecar or task narrows the choice.\n\n"
+    "one and cannot choose, it lists their sockets. SHOAL_ROLE=sidecar or task narrows the choice.\n\n";
+
+constexpr std::string_view kAskExitCodes =
     "Exit codes: 0 success; 1 refused, or not completed everywhere; 64 usage; 69 no shoal is running;\n"
     "75 shoal did not respond in time; 78 bad settings.\n";
+
+constexpr std::string_view kRolloutExitCodes =
+    "Exit codes: 0 all steps passed; 1 the new tasks failed, or the rollout was refused or overruled; 64 usage;\n"
+    "69 shoal is not running, or became unreachable; 75 no verdict within --timeout, or shoal did not respond\n"
+    "at the start; 78 bad settings; 128+n signal n arrived. After 69, 75 or a signal the share stays.\n";
 
 constexpr std::string_view kJoinHelp =
     "On a host without shoal, --join HOST[:PORT], --join-srv NAME or --etcd-endpoints URL queries the cluster\n"
@@ -312,6 +319,7 @@ struct CommandHelp {
   std::string_view topic;
   std::string_view text;
   bool can_join = true;
+  std::string_view exit_codes = kAskExitCodes;
 };
 constexpr CommandHelp kCommandHelps[] = {{"health", kHealthHelp, false},
                                          {"status", kStatusHelp, false},
@@ -329,7 +337,7 @@ constexpr CommandHelp kCommandHelps[] = {{"health", kHealthHelp, false},
                                          {"weight", kWeightHelp},
                                          {"wait", kWaitHelp},
                                          {"share", kShareHelp},
-                                         {"rollout", kRolloutHelp}};
+                                         {"rollout", kRolloutHelp, true, kRolloutExitCodes}};
 
 std::string or_dash(const std::string& text) { return text.empty() ? "–" : "`" + text + "`"; }
 
@@ -406,7 +414,8 @@ std::string help_text(std::string_view topic) {
   if (topic == "config") return std::string(kConfigHelp) + std::string(kSources);
   if (topic == "version") return "Usage: shoal version [-o json]\n";
   for (const CommandHelp& help : kCommandHelps) {
-    if (help.topic == topic) return std::string(help.text).append(help.can_join ? kJoinHelp : "").append(kAskHelp);
+    if (help.topic != topic) continue;
+    return std::string(help.text).append(help.can_join ? kJoinHelp : "").append(kAskHelp).append(help.exit_codes);
   }
   if (topic == "install") return std::string(kInstallHelp);
   if (topic == "keygen") return std::string(kKeygenHelp);
