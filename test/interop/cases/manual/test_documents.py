@@ -26,7 +26,7 @@ def unit_tests(name):
 
 @test(seconds=20)
 def test_the_tests_that_the_compatibility_table_names_exist(scene):
-    with open(os.path.join(ROOT, "docs", "serf-compatibility.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "test", "serf-traps.md"), encoding="utf-8") as f:
         text = f.read()
     named = [n for n in re.findall(r"`([a-z_]+(?:/[a-z_]+)?): ([^`]+)`", text) if n != ("file", "name")]
     check(len(named) > 60, f"only {len(named)} tests are named")
