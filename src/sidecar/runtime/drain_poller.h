@@ -17,8 +17,7 @@ namespace shoal::sidecar {
 class DrainPoller {
  public:
   DrainPoller(const GoalInputs& inputs, ServerTable& table)
-      : inputs_(inputs),
-        table_(table),
+      : table_(table),
         draining_(table.capacity()),
         interval_(inputs.options.drain_poll_min, inputs.options.drain_poll_max) {}
 
@@ -46,7 +45,6 @@ class DrainPoller {
  private:
   [[nodiscard]] static bool stays_out(const Server& server);
 
-  GoalInputs inputs_;
   ServerTable& table_;
   IndexSet draining_;
   std::size_t cursor_ = 0;  // In `draining_`: where the last full batch ended.
