@@ -222,6 +222,7 @@ class Core final : private wire::MessageSink {
   [[nodiscard]] std::size_t others_alive() const;
   /// Another push/pull with this place would only take one more stream.
   [[nodiscard]] bool is_exchanging_with(const Endpoint& place) const;
+  [[nodiscard]] std::size_t exchanges_under_way() const;
   /// A user message is still on its way over a stream.
   [[nodiscard]] bool is_sending() const;
   /// Somebody may count on us: a member that is alive, or one that has been sent our state and has not answered yet.

@@ -423,6 +423,11 @@ bool Core::is_exchanging_with(const Endpoint& place) const {
                      [&](const Session& s) { return s.kind == Session::Kind::kPushPull && same_place(s.peer, place); });
 }
 
+std::size_t Core::exchanges_under_way() const {
+  return static_cast<std::size_t>(std::count_if(sessions_.begin(), sessions_.end(),
+                                                [](const Session& s) { return s.kind == Session::Kind::kPushPull; }));
+}
+
 bool Core::is_sending() const {
   return std::any_of(sessions_.begin(), sessions_.end(),
                      [](const Session& s) { return s.kind == Session::Kind::kUser; });

@@ -17,6 +17,7 @@ namespace {
 constexpr std::size_t kInboundStreams = 16;
 constexpr std::size_t kOutboundStreams = 8;
 constexpr std::size_t kStreams = kInboundStreams + kOutboundStreams + 1;  // One that another may have to go for.
+constexpr std::size_t kSeedJoinsInContact = 3;  // At once. Silent seeds must leave streams for the cluster's own syncs.
 constexpr std::size_t kQuestionsMax = 512;
 constexpr std::size_t kPendingAsksMax = 4;
 constexpr std::size_t kRefsMax = 8192;  // More than a sidecar keeps waiting, and touched only as they come.
@@ -468,7 +469,8 @@ void GossipDriver::run_seeds(serf::Seeds::Effects& effects) {
     const serf::SeedEffect effect = effects[i];
     if (effect.kind == serf::SeedEffect::Kind::kJoin) {
       // One that keeps us waiting (a firewall that says nothing) would soon hold every stream.
-      if (!node_->swim().is_exchanging_with(effect.to)) {
+      const bool has_room = !seeds_->contact() || node_->swim().exchanges_under_way() < kSeedJoinsInContact;
+      if (has_room && !node_->swim().is_exchanging_with(effect.to)) {
         drive([&](Instant now) { node_->join(now, effect.to, outbox_); });
       }
       continue;

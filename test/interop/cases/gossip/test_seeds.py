@@ -1,7 +1,10 @@
 """How a member finds its cluster: seeds by name and by SRV record that change, seeds that go and come back."""
+import contextlib
 import json
+import select
+import socket
 
-from rig import Say, check, free_port, test, wait_until
+from rig import Say, check, free_port, hold_true, test, wait_until
 from rig.names import network_with_names
 
 
@@ -151,3 +154,28 @@ def test_an_outsider_is_refused_by_gossip_allow(scene):
     for shoal in (one, two, late):
         took = shoal.log.find(r'"event":"member joined".*"node":"outside')
         check(not took, f"{shoal.name} took an outsider in: {took}")
+
+
+@test(seconds=60)
+def test_silent_seeds_leave_a_member_streams_for_its_cluster(scene):
+    """It has five for push/pulls. These seeds take a connection and say nothing."""
+    with contextlib.ExitStack() as stack:
+        seeds = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(8)]
+        member = scene.member("member", more={"gossip.timing": {"tcp_timeout": "4s"}},
+                              join=[f"127.0.0.1:{seed.getsockname()[1]}" for seed in seeds])
+        scene.agent("agent", join=[member.gossip], profile="lan")
+        held = []
+
+        def count_held():
+            for ready in select.select(seeds + held, [], [], 0)[0]:
+                if ready in seeds:
+                    held.append(stack.enter_context(ready.accept()[0]))
+                elif not ready.recv(65536):
+                    held.remove(ready)
+            return len(held)
+
+        def is_within_bounds():
+            return min(count_held() for _ in range(3)) <= 3  # A connection that has ended is seen a look later.
+        wait_until(lambda: count_held() > 3, 10, "its first round")
+        wait_until(is_within_bounds, 20, "the end of its first round")
+        hold_true(is_within_bounds, 8, "three connections at most", every=0.1)
