@@ -74,7 +74,7 @@ def check_compose_service(where, service, peers):
     if "--attach" in words:
         server = service["network_mode"].removeprefix("service:")
         check(server in service["depends_on"], f"{where} is not stopped before {server}")
-    environment = service.get("environment", {})
+    environment = {name: value for name, value in service.get("environment", {}).items() if value is not None}
     check_accepted(where, words, environment)
     seed = environment.get("SHOAL_GOSSIP_JOIN")
     nodes = environment.get("SHOAL_ETCD_ENDPOINTS", "").replace(":2379", "").split(",")
