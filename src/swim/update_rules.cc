@@ -140,7 +140,13 @@ void Core::apply_alive(const AliveNews& news) {
     }
     moved = true;
   }
-  if (!about_me && !moved && a.incarnation <= record.incarnation) return;
+  if (!about_me && !moved && a.incarnation <= record.incarnation) {
+    // It has restarted, and counts no higher than its last run did. Shown what we hold, it refutes that.
+    const NodeId id = id_in(a.meta);
+    const bool is_first_hand = news.from_datagram && same_place(sender_, endpoint);
+    if (is_first_hand && id != kNoId && id != id_in(record.meta()) && may_answer()) send_alive({endpoint, id}, record);
+    return;
+  }
   if (about_me && a.incarnation < record.incarnation) return;
   unsuspect(slot);
 

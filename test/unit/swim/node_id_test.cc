@@ -97,6 +97,17 @@ TEST_CASE("an old accusation is answered to its sender's id, or not at all") {
   CHECK(me.sent.at(0).parts.at(0) == "to 22");
 }
 
+TEST_CASE("a member that has a new id and no higher incarnation is shown its old record") {
+  LoneCore me(with_id());
+  me.hear(test::alive({3, "member", peer(2), meta_with(kMemberId)}));
+  me.quiet();
+  me.hear(test::alive({3, "member", peer(2), meta_with(33)}), peer(9));
+  me.hear(test::alive({3, "member", peer(2), meta_with(kMemberId)}), peer(2));
+  CHECK(me.sent.empty());
+  me.hear(test::alive({3, "member", peer(2), meta_with(33)}), peer(2));
+  CHECK(me.sent.at(0).parts == Lines{"to 33", "alive 3 member 10.0.0.2:7946 meta c100000016"});
+}
+
 TEST_CASE("a ping for another id gets a nack without news, even under our name") {
   LoneCore me(with_id());
   const Endpoint sender = peer(5);
