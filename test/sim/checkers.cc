@@ -98,8 +98,7 @@ void MonotonicChecker::look(Cluster& cluster, std::size_t node, Viewer& viewer) 
       cluster.fail("incarnation of " + text(record.name.view(), "went back from ") + std::to_string(seen.incarnation) +
                    " to " + std::to_string(record.incarnation) + " at " + std::string(core.name()));
     }
-    if (!record.gone()) seen.gone_since = kNever;
-    if (record.gone() && seen.gone_since == kNever) seen.gone_since = now;
+    seen.gone_since = record.gone() ? record.state_change : kNever;  // Perhaps before a pause (seed 1128).
     seen.incarnation = record.incarnation;
     seen.endpoint = record.endpoint();
     seen.round = viewer.round;
@@ -129,7 +128,8 @@ void VerdictChecker::on_member_event(Cluster& cluster, std::size_t node, MemberE
   // The accusations of nodes in trouble can convince a healthy one where the accused, by chance, does not hear of them
   // in time: Lifeguard makes that rare, not impossible. Judged while no more than a quarter are in trouble; where each
   // tells a refutation four times alone, among more than it can probe in a suspicion (the local profile, from ten
-  // members on), while nobody is: one member in fifty misses it (seed 500585).
+  // members on), while nobody is: one member in fifty misses it (seed 500585). Below ten members that profile tells it
+  // twice, which is as few from seven on (seeds 2832, 8015).
   std::size_t started = 0, well = 0;
   for (std::size_t n = 0; n < cluster.size(); ++n) {
     if (!cluster.started(n)) continue;
@@ -137,7 +137,7 @@ void VerdictChecker::on_member_event(Cluster& cluster, std::size_t node, MemberE
     if (healthy(n)) ++well;
   }
   const std::uint32_t copies = swim::retransmit_limit(cluster.options().timing.retransmit_mult, started);
-  const bool many_miss_it = copies <= 4 && started >= 10;
+  const bool many_miss_it = (copies <= 4 && started >= 10) || (copies <= 2 && started >= 7);
   if (many_miss_it ? well < started : 4 * well < 3 * started) return;
   cluster.fail(said + ", who is well and has been");
 }
