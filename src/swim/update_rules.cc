@@ -46,11 +46,13 @@ void Core::send_alive(const Destination& to, const Record& record) {
 /// The datagram may have waited long, and its sender's address may have changed hands since.
 void Core::send_alive_to_sender() {
   if (addressee_ == kNoId) return send_alive(sender_, self());
+  // Whoever has lost touch may count as dead here. Of several at that address a living one is preferred.
+  const Record* found = nullptr;
   for (const Slot slot : members_.slots()) {
     const Record& member = members_[slot];
-    if (member.gone() || !same_place(member.endpoint(), sender_)) continue;
-    return send_alive(member.destination(), self());
+    if (same_place(member.endpoint(), sender_) && (found == nullptr || found->gone())) found = &member;
   }
+  if (found != nullptr) send_alive(found->destination(), self());
 }
 
 void Core::note_if_predecessor(Bytes addr, std::uint16_t port, Bytes meta) {
