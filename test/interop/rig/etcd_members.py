@@ -4,7 +4,7 @@ import json
 import re
 import threading
 
-from rig import Relay, etcd, free_port, hold_true, wait_until
+from rig import Relay, Say, etcd, free_port, hold_true, wait_until
 
 PLACE = "127.0.0.1"
 TTL_SECONDS = 2  # The least that etcd grants with elections as fast as here.
@@ -51,6 +51,8 @@ class EtcdSidecar:
         self.relay = Relay(scene, self.haproxy) if relay else None
         settings = {**self.cluster.settings(gossip), **(more or {})}
         self.proxy = scene.sidecar(self.haproxy, socket_path=self.relay.path if relay else None, more=settings)
+        # A key that comes earlier is first refused for want of HAProxy.
+        self.proxy.log.wait_for(Say.HAPROXY_UP, 20)
 
     def put(self, key, value, lease=None):
         self.cluster.put(etcd.PREFIX + key, getattr(value, "address", value), lease)
