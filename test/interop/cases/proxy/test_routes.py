@@ -1,14 +1,12 @@
 """Which service gets a request, and what becomes of a route when its tasks change."""
 import json
-import pathlib
 
 from rig import check, hold_true, test, wait_until
 from rig.cli import doctor
-from rig.cli.commands import ask, asking, said
+from rig.cli.commands import ask, said
 from rig.cli.http_port import sample
 from rig.proxy.client import RoutedLoad, Websocket
 from rig.proxy.proxy import Proxy, routed_task, serving_task
-from rig.shares.rollout import Rollout
 
 APP = "app.example.com"
 
@@ -175,38 +173,3 @@ def test_routes_come_from_flags_variables_and_services(scene):
                              "web.test/admin": "web.test:admin"}, f"{proxy.owners()}")
     proxy.client.expect({"one.test": "variable", "two.test/a": "variable", "web.test": "services"})
     check(proxy.client.seen_by_worker("web.test/admin/x")[0] == "/x", "a service's strip_prefix")
-
-
-@test()
-def test_shares_and_a_drain_hold_across_the_reload_for_a_new_service(scene):
-    proxy = Proxy(scene)
-    proxy.wait_serving(*(routed_task(scene, proxy, name, APP, more={"node": {"tags": {"version": name[:2]}}})
-                         for name in ("v1", "v1-drained", "v2")))
-    proxy.command("share", APP, "version=v2", "0%")
-    proxy.command("drain", "v1-drained")
-    load = RoutedLoad([proxy.client], {APP: "v1"})
-    serving_task(scene, proxy, "new", "new.example.com")
-    load.finish()
-    check({proxy.client.who(APP) for _ in range(20)} == {"v1"}, "the reload has lost a share or a drain")
-    proxy.command("share", APP, "version=v2", "100%")
-    check({proxy.client.who(APP) for _ in range(20)} == {"v2"}, "the share has no effect")
-    check(APP in proxy.command("explain", "v2"), "`shoal explain` does not show the route")
-
-
-@test(seconds=120)
-def test_a_rollout_of_a_routes_backend_is_rolled_back_while_new_services_come(scene):
-    proxy, status = Proxy(scene), pathlib.Path(scene.path("status"))
-    status.write_text("500", encoding="ascii")
-
-    def task(name, *worker):
-        return routed_task(scene, proxy, name, APP, worker=worker, more={"node": {"tags": {"version": name[:2]}}})
-    proxy.wait_serving(task("v1-a"), task("v1-b"))
-    proxy.command("share", APP, "version=v2", "0%")
-    task("v2", "--status-file", status)
-    proxy.command("wait", "--tag", "version=v2", "--serving", "1")
-    rollout = Rollout(scene, "app", asking(proxy, *f"rollout {APP} version=v2 --steps 50 --hold 10s -o json".split()))
-    serving_task(scene, proxy, "new", "new.example.com")
-    wait_until(lambda: proxy.client.get(f"{APP}/status") and rollout.process.poll() is not None, 90, "the verdict",
-               every=0.005)
-    rollout.check_ends(1, "rolled_back")
-    check({proxy.client.who(APP) for _ in range(20)} == {"v1-a", "v1-b"}, "the bad version still gets requests")

@@ -1,0 +1,133 @@
+"""The sidecar's features in a route's backend, while the proxy reloads HAProxy for new services."""
+import collections
+import pathlib
+
+from rig import check, hold_true, own_network, test, wait_until
+from rig.cli.commands import asking
+from rig.gossip.partition import cut, heal, side_of
+from rig.proxy.client import RoutedLoad
+from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.shares.rollout import Rollout
+
+APP = "app.example.com"
+
+
+def own_lines(lines):
+    return {f'haproxy.backend."{APP}"': {"lines": lines}}
+
+
+def workers_while_a_service_comes(scene, proxy, headers=()):
+    """How many requests to APP each has answered, from before that reload until after it."""
+    workers = collections.Counter()
+
+    def ask(count):
+        workers.update(proxy.client.get(APP, headers).worker for _ in range(count))
+    ask(50)
+    routed_task(scene, proxy, "new", "new.example.com")
+    wait_until(lambda: ask(1) or "new.example.com" in proxy.owners(), 30, "the new service", every=0.001)
+    ask(50)
+    return workers
+
+
+@test()
+def test_shares_and_a_drain_hold_across_the_reload_for_a_new_service(scene):
+    proxy = Proxy(scene)
+    proxy.wait_serving(*(routed_task(scene, proxy, name, APP, more={"node": {"tags": {"version": name[:2]}}})
+                         for name in ("v1", "v1-drained", "v2")))
+    proxy.command("share", APP, "version=v2", "0%")
+    proxy.command("drain", "v1-drained")
+    load = RoutedLoad([proxy.client], {APP: "v1"})
+    serving_task(scene, proxy, "new", "new.example.com")
+    load.finish()
+    check({proxy.client.who(APP) for _ in range(20)} == {"v1"}, "the reload has lost a share or a drain")
+    proxy.command("share", APP, "version=v2", "100%")
+    check({proxy.client.who(APP) for _ in range(20)} == {"v2"}, "the share has no effect")
+    check(APP in proxy.command("explain", "v2"), "`shoal explain` does not show the route")
+
+
+@test(seconds=120)
+def test_a_rollout_of_a_routes_backend_is_rolled_back_while_new_services_come(scene):
+    proxy, status = Proxy(scene), pathlib.Path(scene.path("status"))
+    status.write_text("500", encoding="ascii")
+
+    def task(name, *worker):
+        return routed_task(scene, proxy, name, APP, worker=worker, more={"node": {"tags": {"version": name[:2]}}})
+    proxy.wait_serving(task("v1-a"), task("v1-b"))
+    proxy.command("share", APP, "version=v2", "0%")
+    task("v2", "--status-file", status)
+    proxy.command("wait", "--tag", "version=v2", "--serving", "1")
+    rollout = Rollout(scene, "app", asking(proxy, *f"rollout {APP} version=v2 --steps 50 --hold 10s -o json".split()))
+    serving_task(scene, proxy, "new", "new.example.com")
+    wait_until(lambda: proxy.client.get(f"{APP}/status") and rollout.process.poll() is not None, 90, "the verdict",
+               every=0.005)
+    rollout.check_ends(1, "rolled_back")
+    check({proxy.client.who(APP) for _ in range(20)} == {"v1-a", "v1-b"}, "the bad version still gets requests")
+
+
+@test()
+def test_a_proxy_prefers_its_zone_across_a_reload(scene):
+    def in_zone(zone):
+        return {"node": {"tags": {"zone": zone}}}
+    proxy = Proxy(scene, more={**in_zone("near"), "haproxy": {"prefer": "zone"}})
+    near = [routed_task(scene, proxy, f"near-{number}", APP, more=in_zone("near")) for number in range(2)]
+    proxy.wait_serving(*near, *(routed_task(scene, proxy, f"far-{n}", APP, more=in_zone("far")) for n in range(2)))
+    workers = workers_while_a_service_comes(scene, proxy)
+    far = workers["far-0"] + workers["far-1"]  # They keep weight 1, and each process's round may begin with them.
+    check(workers["near-0"] + workers["near-1"] + far == workers.total() and far <= workers.total() / 10, f"{workers}")
+    for task in near:
+        task.stop()
+    check({proxy.client.who(APP) for _ in range(10)} == {"far-0", "far-1"}, "the other zone does not step in")
+
+
+@test(seconds=120)
+def test_the_floor_keeps_a_routes_tasks_and_its_owner_while_gossip_is_cut(scene):
+    own_network()
+    gossip_port = 7946
+
+    def started(shoal, side):
+        shoal.inside = side_of(side)
+        return shoal.start()
+
+    def task(side, name, route, address):
+        more = {"gossip": {"bind": f"{address}:{gossip_port}"}}
+        return started(routed_task(scene, proxy, name, route, backend=name.partition("-")[0], more=more,
+                                   listen="0.0.0.0:0", start=False), side)
+    proxy = started(Proxy(scene, more={"gossip": {"bind": f"127.0.1.1:{gossip_port}"}}, start=False), 0)
+    owners = [task(1, "owner-1", APP, "127.0.2.2"), task(1, "owner-2", APP, "127.0.2.4")]
+    proxy.wait_serving(*owners)
+    load = RoutedLoad([proxy.client], {APP: "owner"})
+    cut(f"meta l4proto {{ tcp, udp }} th dport {gossip_port}")
+    for owner in owners:
+        proxy.wait_status(owner.name, "failed", 60)
+    rival = task(0, "rival", APP, "127.0.2.1")
+    proxy.wait_refused(rival, "belongs to the backend `owner`")
+    proxy.wait_serving(task(0, "new", "new.example.com", "127.0.2.3"))
+    hold_true(lambda: proxy.owners().get(APP) == "owner", 4, "the route's owner, beyond haproxy.grace", every=0.1)
+    heal()
+    proxy.wait_serving(*owners, timeout=60)
+    load.finish()
+
+
+@test()
+def test_a_static_algorithm_is_refused_without_slots_and_served_with_them(scene):
+    proxy = Proxy(scene, more=own_lines("balance static-rr"))
+    tasks = [routed_task(scene, proxy, f"web-{number}", APP) for number in range(2)]
+    proxy.wait_refused(tasks[0], "server-template")
+    proxy.change(own_lines("balance static-rr\nserver-template shoal- 1-4 127.0.0.1:1 disabled"))
+    proxy.wait_serving(*tasks)
+    load = RoutedLoad([proxy.client], {APP: "web"})
+    serving_task(scene, proxy, "new", "new.example.com")
+    serving_task(scene, proxy, "web-2", APP)
+    tasks[0].stop()
+    load.finish()
+    check({proxy.client.who(APP) for _ in range(10)} == {"web-1", "web-2"}, "a slot is wrong")
+
+
+@test()
+def test_a_cookie_keeps_its_worker_across_a_reload(scene):
+    proxy = Proxy(scene, more=own_lines("cookie worker insert indirect dynamic\ndynamic-cookie-key secret"))
+    proxy.wait_serving(*(routed_task(scene, proxy, f"web-{number}", APP) for number in range(3)))
+    first = proxy.client.get(APP)
+    cookie = [("Cookie", first.headers["Set-Cookie"].partition(";")[0])]
+    workers = workers_while_a_service_comes(scene, proxy, cookie)
+    check(set(workers) == {first.worker}, f"{first.worker}'s client was served by {workers}")
