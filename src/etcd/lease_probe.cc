@@ -24,7 +24,7 @@ void LeaseProbe::add(Instant now, const Subject& subject) {
   const auto known = polls_.find(subject.id);
   if (known != polls_.end() && known->second.subject.since == subject.since) return;
   remove(subject.id);
-  polls_[subject.id] = {.subject = subject, .at = now};
+  polls_[subject.id] = {.subject = subject, .at = now, .term = term_};
   next_at_ = now;
 }
 
@@ -81,10 +81,11 @@ LeaseProbe::Poll* LeaseProbe::find(CallId call) {
 
 LeaseProbe::Finding LeaseProbe::judge(Instant now, Poll& poll, const LeaseTimeToLiveResponse& answer) {
   // A follower's term may lag behind the leader that it has asked, but only a new leader leaves the whole TTL.
-  const bool is_new_term = poll.term != 0 && poll.term != answer.header.raft_term;
+  const bool is_new_term = poll.term != answer.header.raft_term;
   const bool is_believed = std::exchange(poll.seems_renewed, false) || now - poll.answered_at < kElectionTimeout;
   poll.term = answer.header.raft_term;
   poll.answered_at = now;
+  poll.is_term_new = is_new_term;
   if (is_new_term || answer.ttl >= answer.granted_ttl) poll.expires_by = kNever;
   if (!is_new_term && answer.ttl >= 0 && answer.ttl <= kRemainingMax) {
     const Duration remaining = std::chrono::seconds(answer.ttl);
@@ -102,6 +103,7 @@ void LeaseProbe::on_message(Instant now, CallId call, Bytes message) {
   LeaseTimeToLiveResponse answer;
   if (poll == nullptr || poll->is_answered || !decode(message, answer) || answer.id != poll->subject.lease) return;
   poll->is_answered = true;
+  term_ = answer.header.raft_term;
   results_.push_back({poll->subject, judge(now, *poll, answer)});
 }
 
@@ -111,8 +113,10 @@ void LeaseProbe::on_end(Instant now, CallId call, const CallEnd&) {
   poll->call = 0;
   open_.erase(call);
   next_at_ = now;
-  const Duration gap =
-      poll->seems_renewed ? kPollGapMin : std::clamp((now - poll->subject.since) / 10, kPollGapMin, kPollGapMax);
+  Duration gap = std::clamp((now - poll->subject.since) / 10, kPollGapMin, kPollGapMax);
+  if (poll->seems_renewed) gap = kPollGapMin;
+  // A renewal before the next answer would go unseen.
+  if (std::exchange(poll->is_term_new, false)) gap = {};
   poll->at = now + rng_.jittered(std::max(gap, kPollGapPerLease * static_cast<int>(polls_.size())));
   if (std::exchange(poll->is_answered, false)) {
     failures_ = 0;

@@ -4,7 +4,7 @@
 // A renewal moves that moment later. So does a new leader, which restarts all leases with their full TTL and its
 // election timeout: only answers of one raft term are compared. A member that has missed the election may give the new
 // leader's TTL under the old term, or the reverse. So a renewal that shows after a pause has to show twice, and the
-// answer that brings a new term is not used.
+// answer that brings a new term is not used. Neither is a lease's first, unless its term was known before the call.
 #pragma once
 
 #include <cstddef>
@@ -67,6 +67,7 @@ class LeaseProbe final : private CallHandler {
     CallId call = 0;
     bool is_answered = false;
     bool seems_renewed = false;  // By the last answer.
+    bool is_term_new = false;    // Likewise.
   };
 
   void on_message(Instant now, CallId call, Bytes message) override;
@@ -80,6 +81,7 @@ class LeaseProbe final : private CallHandler {
   std::vector<Result> results_;
   std::map<CallId, Poll*> open_;  // Those of `polls_` that wait for an answer.
   std::uint32_t failures_ = 0;    // In a row.
+  std::uint64_t term_ = 0;        // Of the last answer about any lease.
   Instant next_at_ = kNever;
   Instant retry_at_ = kNever;
 };

@@ -150,6 +150,25 @@ TEST_CASE("a new leader's extension is no renewal, and a renewal under it is one
   CHECK(etcd.pass(2s) > 0);
 }
 
+TEST_CASE("the first answer may have the thawed leader's TTL under the new term") {
+  Leases etcd;
+  SUBCASE("no lease was polled before") {}
+  SUBCASE("one was, in the old term") {
+    etcd.add(1);
+    etcd.pass(1s);
+    etcd.probe.remove(1);
+  }
+  // As a follower of etcd 3.4.23 answers: 3 s are left, and then 8 s, both in term 3.
+  ++etcd.term;
+  etcd.expires_at = etcd.now + 3500ms;
+  etcd.add();
+  etcd.await_answer();
+  etcd.expires_at = etcd.now + 8500ms;
+  CHECK(etcd.pass(4s) == 0);
+  etcd.renew();
+  CHECK(etcd.pass(2s) > 0);
+}
+
 TEST_CASE("only a lease of more than 30 s makes a long wait") {
   for (const Duration granted : {30s, 31s}) {
     Leases etcd;
