@@ -302,7 +302,7 @@ def test_a_real_prometheus_scrapes_a_cluster_and_finds_its_alerts(scene):
     cluster.stop()
     routed_task(scene, https, "stranger", "app.example.org")
     pathlib.Path(https.certificates, "broken.pem").write_text("no certificate", encoding="ascii")
-    pebble.program.kill()
+    pebble.point("late.example.com", "127.0.0.9")
     routed_task(scene, https, "late", "late.example.com")
     wanted = {("ShoalHAProxyAway", port), ("ShoalBlocked", etcd_port), ("ShoalTaskNotServed", etcd_port),
               *((f"Shoal{name}", https.metrics_port)
