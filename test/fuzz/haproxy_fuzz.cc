@@ -10,6 +10,7 @@
 #include "haproxy/runtime/prompts.h"
 #include "haproxy/runtime/runtime_codec.h"
 #include "haproxy/runtime/runtime_session.h"
+#include "haproxy/runtime/session_list.h"
 #include "input.h"
 #include "target.h"
 
@@ -38,6 +39,9 @@ void answers(std::string_view reply) {
     SHOAL_ASSERT(rows.is_table() && ++count <= reply.size());
     SHOAL_ASSERT(inside(row.backend, reply) && inside(row.server, reply));
     (void)parse_counters(reply, row.backend, row.server);
+  }
+  if (const auto session = parse_session(reply)) {
+    SHOAL_ASSERT(inside(session->id, reply) && inside(session->backend, reply) && inside(session->server, reply));
   }
   (void)parse_level(reply);
   (void)parse_greeting(reply);

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "base/words.h"
+#include "haproxy/runtime/session_list.h"
 #include "haproxy/versions.h"
 
 namespace shoal::haproxy {
@@ -11,18 +13,6 @@ namespace {
 
 constexpr std::uint32_t kListingsMax = 32;
 constexpr std::uint32_t kShutdownsPerListing = 64;
-constexpr std::size_t kSessionLineBytes = 512;
-
-/// A line of `show sess` begins with the session's address: "0x55d0c8a1e000: proto=tcpv4 ... be=web srv=one ts=00".
-/// Empty unless it is a session of that server.
-std::string_view session_id(std::string_view line, const BackendName& backend, const ServerName& server) {
-  FixedString<208> names(" be=");
-  SHOAL_ASSERT(names.append(backend.view()) && names.append(" srv=") && names.append(server.view()) &&
-               names.append(" "));
-  const std::size_t end = line.find_first_not_of("0123456789abcdef", 2);
-  const bool has_id = line.starts_with("0x") && end > 2 && end <= 18 && line[end] == ':';
-  return has_id && line.find(names.view()) != std::string_view::npos ? line.substr(0, end) : std::string_view();
-}
 
 }  // namespace
 
@@ -75,7 +65,7 @@ bool RetiredProcess::watch(Instant now, const BackendName& backend, const Server
 }
 
 bool RetiredProcess::shut_down(std::uint32_t tag) {
-  const bool list_fits = process_.connections.value_or(0) < reply_.size() / kSessionLineBytes;
+  const bool list_fits = session_list_fits(process_, reply_.size());
   if (!is_active() || !list_fits || !retries_after_shutdown(process_.version.view())) return false;
   for (Watched& watched : watched_) {
     if (watched.tag != tag || watched.is_done) continue;
@@ -89,14 +79,13 @@ bool RetiredProcess::shut_down(std::uint32_t tag) {
 void RetiredProcess::take_sessions(Instant now, std::string_view reply, ByteWriter& out) {
   unanswered_ = 0;
   while (!reply.empty() && unanswered_ < kShutdownsPerListing) {
-    const std::string_view line = reply.substr(0, reply.find('\n'));
-    reply.remove_prefix(std::min(line.size() + 1, reply.size()));
+    const std::optional<ListedSession> listed = parse_session(take_until(reply, '\n'));
+    if (!listed || listed->is_connecting) continue;
     for (const Watched& watched : watched_) {
-      const std::string_view id = watched.shuts_down ? session_id(line, watched.backend, watched.server) : "";
-      if (id.empty()) continue;
+      if (!watched.shuts_down || watched.backend != listed->backend || watched.server != listed->server) continue;
       put_prefix(out);
       out.put("shutdown session ");
-      out.put(id);
+      out.put(listed->id);
       out.put("\n");
       ++unanswered_;
       break;

@@ -2,7 +2,7 @@
 //
 //   watched server -> `show stat` -> count ... -> 0, told once
 //   on request, once and first -> `show servers state` -> the last state of its servers
-//   on request -> `show sess` -> `shutdown session` for each one of a watched server
+//   on request -> `show sess` -> `shutdown session` for each one that has reached a watched server
 //   `show info` -> stopping and no connection left -> finished, the connection is closed at once
 //
 // A stopping process takes no change of its servers ("Proxy is disabled.", all versions), so it is only asked; it ends

@@ -141,6 +141,7 @@ void put_command(ByteWriter& out, const Command& command) {
   switch (command.kind) {
     case CommandKind::kShowInfo: return out.put("show info");
     case CommandKind::kShowBackend: return out.put("show backend");
+    case CommandKind::kShowSessions: return out.put("show sess");
     case CommandKind::kShowServersState:
       out.put("show servers state");
       if (!command.backend.empty()) {
@@ -377,6 +378,7 @@ Outcome judge(CommandKind kind, std::string_view reply) {
   switch (kind) {
     case CommandKind::kShowInfo: return parse_info(reply) ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kGetHold: return text.find("type=sint") != text.npos ? Outcome::kDone : Outcome::kRefused;
+    case CommandKind::kShowSessions:
     case CommandKind::kUnlockVariables: return Outcome::kDone;
     case CommandKind::kSetVariable: return text.empty() ? Outcome::kDone : judge_refusal(text);
     case CommandKind::kShowQueues: return CountReader(reply).is_table() ? Outcome::kDone : judge_refusal(text);

@@ -85,6 +85,7 @@ enum class CommandKind : std::uint8_t {
   kSetHealth,   // Until its check says otherwise. For a server without a check that is for ever.
   kSetAddress,  // Of a slot: a server that HAProxy had from its start.
   kDelServer,
+  kShowSessions,      // See session_list.h.
   kShutdownSessions,  // See retries_after_shutdown.
   kShowQueues,        // The counters of the backend with `backend_id`, and of its servers.
   kGetHold,           // Done if the configuration sets proc.shoal_hold_until.

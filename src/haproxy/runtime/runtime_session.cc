@@ -26,7 +26,8 @@ Stream stream_of(std::size_t slot) { return static_cast<Stream>(slot + static_ca
 bool is_table(CommandKind kind) {
   return kind == CommandKind::kShowBackend || kind == CommandKind::kShowServersState ||
          kind == CommandKind::kShowStat || kind == CommandKind::kShowCounts || kind == CommandKind::kShowPools ||
-         kind == CommandKind::kShowBackendCounts || kind == CommandKind::kShowQueues;
+         kind == CommandKind::kShowBackendCounts || kind == CommandKind::kShowQueues ||
+         kind == CommandKind::kShowSessions;
 }
 
 }  // namespace

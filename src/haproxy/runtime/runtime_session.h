@@ -31,6 +31,7 @@
 #include "haproxy/runtime/prompts.h"
 #include "haproxy/runtime/retired_process.h"
 #include "haproxy/runtime/runtime_codec.h"
+#include "haproxy/runtime/session_list.h"
 #include "haproxy/versions.h"
 
 namespace shoal::haproxy {
@@ -169,6 +170,7 @@ class RuntimeSession final {
   [[nodiscard]] std::string_view down_text() const { return down_text_.view(); }
   /// What this socket may do, as far as HAProxy said.
   [[nodiscard]] Level level() const { return level_; }
+  [[nodiscard]] bool can_list_sessions() const { return session_list_fits(info_, replies_.size()); }
 
   // Old processes, by slot.
   [[nodiscard]] bool has_old() const;

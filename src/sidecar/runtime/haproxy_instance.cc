@@ -135,10 +135,10 @@ Instant HaproxyInstance::next_deadline() const {
   const Instant next = earlier(session_.next_deadline(), has_read() ? kNever : pass_at);
   if (!session_.can_begin()) return next;
   Instant batch_at = batch_not_before();
-  if (has_read() && !schedule_.has_work() && !shutdowns_.is_wanted()) {
-    batch_at =
-        std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
-                                     requests_.next_deadline(), queues_.next_deadline(), variables_.next_deadline()}));
+  if (has_read() && !schedule_.has_work()) {
+    batch_at = std::max(batch_at, std::min({next_read_at_, schedule_.next_deadline(), drains_.next_deadline(),
+                                            requests_.next_deadline(), queues_.next_deadline(),
+                                            variables_.next_deadline(), shutdowns_.next_deadline()}));
   }
   return earlier(next, batch_at);
 }
@@ -233,6 +233,7 @@ void HaproxyInstance::on_reply(Instant now, const haproxy::SessionEvent& event, 
     case Kind::kWaitForThreads: return;
     case Kind::kGetHold: return variables_.on_answer(event.outcome == haproxy::Outcome::kDone);
     case Kind::kShowQueues: return queues_.on_reply(now, event.tag, event.text, report);
+    case Kind::kShowSessions: return shutdowns_.on_sessions(event.text);
     case Kind::kShowBackend: return backends_.on_names(event.text, report);
     case Kind::kShowPools: return backends_.on_configuration(event.text, report);
     case Kind::kShowTlsFiles: return backends_.on_tls_files(static_cast<haproxy::TlsFiles>(event.tag), event.text);
@@ -322,7 +323,7 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   const bool has_polls = (has_steps || polls_all) && drains_.add_polls(now, polls_all, batch_);
   requests_.set_alert(now, rotation_.succession().is_alert(now));
   const bool has_counts = has_read() && requests_.add_queries(now, reads_table, backends_, session_);
-  const bool has_shutdowns = has_read() && shutdowns_.add_commands(session_);
+  const bool has_shutdowns = has_read() && shutdowns_.add_commands(now, session_);
   if (has_read()) {
     queues_.add_polls(now, session_);
     variables_.renew_lease(now);

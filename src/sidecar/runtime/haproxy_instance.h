@@ -131,7 +131,7 @@ class HaproxyInstance final {
   SavedStates saved_;
   Adoption adoption_;
   HealthChecks checks_;
-  SessionShutdowns shutdowns_{table_, registry_};
+  SessionShutdowns shutdowns_{table_, slots_.slots(), registry_};
   RequestCounter requests_;
   RingPositions positions_;
   TableReader reader_;

@@ -1,5 +1,7 @@
 #include "sidecar/runtime/session_shutdowns.h"
 
+#include "base/words.h"
+#include "haproxy/runtime/session_list.h"
 #include "sidecar/table/server_task.h"
 
 namespace shoal::sidecar {
@@ -9,24 +11,48 @@ bool SessionShutdowns::request(const TaskRecord& task, haproxy::RuntimeSession& 
   if (row == ServerTable::kNone) return false;
   const bool is_in_old_process = session.shut_down_old(row);
   if (!haproxy::retries_after_shutdown(session.info().version.view())) return is_in_old_process;
-  rows_.insert(row);
+  (session.can_list_sessions() ? waiting_ : due_).insert(row);
   return true;
 }
 
-bool SessionShutdowns::add_commands(haproxy::RuntimeSession& session) {
+Instant SessionShutdowns::next_deadline() const {
+  if (!due_.empty()) return Instant{};
+  return waiting_.empty() ? kNever : list_at_;
+}
+
+bool SessionShutdowns::is_silent_and_out(std::uint32_t row) const {
+  const Server& server = table_[row];
+  const TaskRecord* const task = server.used ? task_of(server, registry_) : nullptr;
+  return task != nullptr && task->silence.is_silent() && server.observed().present && !server.observed().in_rotation();
+}
+
+bool SessionShutdowns::add_commands(Instant now, haproxy::RuntimeSession& session) {
+  if (now < next_deadline()) return false;
+  // Another release may have taken over meanwhile.
+  const bool retries = haproxy::retries_after_shutdown(session.info().version.view());
   bool has_added = false;
-  while (!rows_.empty()) {
-    haproxy::Command command{.kind = haproxy::CommandKind::kShutdownSessions, .tag = rows_.pop()};
-    const Server& server = table_[command.tag];
-    const TaskRecord* const task = server.used ? task_of(server, registry_) : nullptr;
-    const Observed& observed = server.observed();
-    if (task == nullptr || !task->silence.is_silent() || !observed.present || observed.in_rotation()) continue;
-    command.backend = server.backend;
-    command.server = name_in_haproxy(server, registry_.server_prefix());
-    // Another release may have taken over meanwhile.
-    if (haproxy::retries_after_shutdown(session.info().version.view()) && session.add(command)) has_added = true;
+  for (std::uint32_t row = 0; due_.take(row);) {
+    if (!retries || !is_silent_and_out(row)) continue;
+    haproxy::Command command{.kind = haproxy::CommandKind::kShutdownSessions, .tag = row};
+    command.backend = table_[row].backend;
+    command.server = name_in_haproxy(table_[row], registry_.server_prefix());
+    has_added = session.add(command) || has_added;
   }
-  return has_added;
+  waiting_.erase_if([&](std::uint32_t row) { return !retries || !is_silent_and_out(row); });
+  if (waiting_.empty() || now < list_at_) return has_added;
+  list_at_ = now + kListGap;
+  return session.add({.kind = haproxy::CommandKind::kShowSessions}) || has_added;
+}
+
+void SessionShutdowns::on_sessions(std::string_view reply) {
+  for (std::uint32_t row = 0; waiting_.take(row);) due_.insert(row);
+  while (!reply.empty()) {
+    const std::optional<haproxy::ListedSession> listed = haproxy::parse_session(take_until(reply, '\n'));
+    if (!listed || !listed->is_connecting) continue;
+    const std::uint32_t row = table_.find_shown(listed->backend, listed->server, slots_, registry_.server_prefix());
+    if (row != ServerTable::kNone && due_.contains(row)) waiting_.insert(row);
+  }
+  due_.erase_if([this](std::uint32_t row) { return waiting_.contains(row); });
 }
 
 }  // namespace shoal::sidecar

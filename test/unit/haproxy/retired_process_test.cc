@@ -209,7 +209,7 @@ TEST_CASE("The sessions of a watched server are shut down one by one, in release
   CHECK(b.pass(1ms) == "show sess\n");
   CHECK(b.say(line("0x55a1", "be=web srv=two") + line("0x55a2", "be=web srv=one") + line("0x55a3", "be=api srv=one") +
               line("0x55a4", "be=web srv=one1") + line("0x5;quit", "be=web srv=one") + line("0x", "be=web srv=one") +
-              "0x55\n\n> ") == "shutdown session 0x55a2\n");
+              line("0x55a5", "be=web srv=one scb=[5,11h,fd=14]") + "0x55\n\n> ") == "shutdown session 0x55a2\n");
   b.say("\n> ");
   CHECK(b.pass(1ms).starts_with("show fd 0\n"));
 }

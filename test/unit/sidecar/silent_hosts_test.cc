@@ -167,6 +167,46 @@ TEST_CASE("silent hosts: HAProxy is asked to shut sessions down only where it re
   }
 }
 
+TEST_CASE("silent hosts: sessions are not shut down while one of them is connecting") {
+  SilentStage s(2);
+  s.kernel_aborts = false;
+  s.h.haproxy().set_version("2.6.12-1+deb12u4");
+  // As 2.6.12 lists them.
+  const auto session = [](const std::string& server, const std::string& state) {
+    return "0x7fc19803a6f0: proto=tcpv4 src=127.0.0.1:55946 fe=www be=shoal srv=" + server +
+           " ts=00 epoch=0 age=0s calls=1 rate=0 cpu=0 lat=0 rq[f=4dc00000h,i=16346,an=8000h,rx=,wx=,ax=] "
+           "rp[f=80000000h,i=0,an=00h,rx=,wx=,ax=] scf=[8,280h,fd=13] scb=[" +
+           state + ",11h,fd=14] exp=1s rc=0 c_exp=1s\n";
+  };
+  int listings = 0;
+  std::string connecting = session("shoal-web-0-1", "5");
+  s.h.haproxy().amend = [&](const std::string& line, std::string& answer) {
+    if (line != "show sess") return;
+    ++listings;
+    answer = session("shoal-web-0-1", "8") + connecting + session("shoal-web-1-1", "5");
+  };
+  s.run(2s);
+  s.hosts[0].is_up = false;
+  s.run(9s);
+  CHECK(s.h.sent("shutdown") == 0);
+  CHECK((listings >= 10 && listings <= 14));
+  SUBCASE("the connect times out") {
+    connecting.clear();
+    s.run(600ms);
+    CHECK(s.h.sent(kShutdown) == 1);
+  }
+  SUBCASE("the host returns") {
+    s.hosts[0].is_up = true;
+    s.run(3s);
+    connecting.clear();
+    s.run(600ms);
+    CHECK(s.h.sent("shutdown") == 0);
+  }
+  listings = 0;
+  s.run(5s);
+  CHECK(listings == 0);
+}
+
 TEST_CASE("silent hosts: a HAProxy that may be on another host keeps its requests") {
   Options options = Harness::default_options();
   options.sockets[0].assign_cut("ipv4@10.0.0.200:9999");

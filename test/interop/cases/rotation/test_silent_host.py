@@ -7,6 +7,7 @@ import ctypes
 import http.client
 import json
 import os
+import pathlib
 import queue
 import signal
 import socket
@@ -29,12 +30,16 @@ class RemoteBackend:
     """One task on each of the hosts 2, 3 and so on, named after it: t2, t3."""
 
     def __init__(self, scene, hosts, privileged=False, by_etcd=False, net="10.77.0.", way="-sf with -x",
-                 reloads=False, **options):
+                 reloads=False, connect_timeout="1s", **options):
         self.scene, self.hosts = scene, hosts
         with open(f"/run/netns/{hosts.names[0]}", "rb") as f:
             check(ctypes.CDLL(None).setns(f.fileno(), 0) == 0, "cannot enter host 1")
         written = Reloading(scene, **options) if reloads else None
-        self.haproxy = (written or ReloadedHAProxy(scene, way, **options)).start()
+        haproxy = written or ReloadedHAProxy(scene, way, **options)
+        if not written:
+            config = pathlib.Path(haproxy.config)
+            config.write_text(config.read_text("utf-8").replace("connect 1s", f"connect {connect_timeout}"), "utf-8")
+        self.haproxy = haproxy.start()
         self.frees_requests = self.haproxy.version().startswith("2.6.12") or (privileged and can_abort_connections())
         at = (lambda host, port: f"[{net}{host}]:{port}") if ":" in net else (lambda host, port: f"{net}{host}:{port}")
         settings = {"role": "sidecar", "node": {"name": "proxy"}, "gossip": {"bind": at(1, 7946)},
@@ -137,9 +142,12 @@ class Clients:
         wait_until(lambda: len(self.answers) > 80, 30, "traffic")
         return self
 
+    def end_load(self):
+        self._ends.set()
+
     def slowest(self):
         """Ends the load. All have to succeed."""
-        self._ends.set()
+        self.end_load()
         for thread in self._threads:
             thread.join()
         failed = [answer for answer in self.answers if answer[1] != 200]
@@ -202,6 +210,35 @@ def test_a_silent_host_that_only_etcd_knows_is_out_while_its_key_stays(scene):
     with Hosts(4) as hosts:
         cluster = RemoteBackend(scene, hosts, by_etcd=True, net="fd77::")
         silence_under_load(scene, cluster, lambda host: hosts.drop(host, ""), hosts.heal)
+
+
+def silence_while_requests_connect(scene, reloads_after_it):
+    """With this usual timeout they are still connecting when the others are aborted."""
+    with Hosts(4) as hosts:
+        cluster = RemoteBackend(scene, hosts, connect_timeout="5s")
+        clients = Clients(cluster.haproxy.http_port).steadily("/slow?ms=200")
+        hosts.drop(2, "")
+        for _ in range(9):
+            clients.send(kept=False)
+        wait_until(lambda: 2 not in cluster.serving(), 20, "out of rotation")
+        if reloads_after_it:
+            clients.end_load()
+            cluster.haproxy.reload()
+        if not cluster.frees_requests:
+            cluster.proxy.log.wait_for("requests may wait for a silent host", 20)
+            hosts.heal(2)
+        slowest = clients.slowest()
+        check(slowest < 20, f"a request took {slowest:.1f} s")  # Not `timeout server`.
+
+
+@test(seconds=120)
+def test_requests_that_are_still_connecting_to_a_silent_host_are_not_lost(scene):
+    silence_while_requests_connect(scene, reloads_after_it=False)
+
+
+@test(seconds=120)
+def test_requests_that_are_still_connecting_in_an_old_process_are_not_lost(scene):
+    silence_while_requests_connect(scene, reloads_after_it=True)
 
 
 def silence_after_a_reload(scene, cluster):
