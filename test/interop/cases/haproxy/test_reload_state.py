@@ -379,3 +379,22 @@ def test_reload_keeps_drain_and_maintenance_in_the_written_file(scene):
 @test(seconds=120)
 def test_reload_keeps_drain_and_maintenance_where_changes_come_by_reloads(scene):
     file_keeps_states(scene, "reload")
+
+
+@test(seconds=60)
+def test_a_sidecar_that_starts_during_a_reload_keeps_the_files_maintenance(scene):
+    written = Reloading(scene, kind=ReloadedHAProxy, way=WAY)
+    haproxy = written.start()
+    proxy = written.sidecar()
+    serve(scene, proxy, "a", "hand")
+    set_state(haproxy, haproxy.server_of("hand").name, "maint")
+    wait_until(lambda: " disabled " in written.text(), 30, "the maintenance in the file")
+    proxy.kill()
+    text, mark = written.text(), proxy.log.mark()
+    os.rename(written.master, f"{written.master}.away")  # A master does not listen while it starts anew.
+    proxy.start()
+    hold_true(lambda: written.text() == text, 0.8, "the file as it was")
+    os.rename(f"{written.master}.away", written.master)
+    proxy.log.wait_for(Say.HAPROXY_UP, 30, mark)
+    hold_true(lambda: " disabled " in written.text(), 1, "the maintenance in the file")
+    check_served_by(haproxy, "a")
