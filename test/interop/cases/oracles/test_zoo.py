@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import socket
+import ssl
 import subprocess
 import threading
 import time
@@ -40,19 +41,27 @@ class ConfiguredHAProxy(ReloadedHAProxy):
 
 
 class Questions(threading.Thread):
-    """A client of a server that does not speak HTTP: a fresh connection for each question."""
+    """A client of a server that does not speak plain HTTP: a fresh connection for each question."""
 
-    SAY = {"redis": (b"PING\r\n", b"+PONG"), "pgsql": (bytes.fromhex("0000000804d2162f"), b"N")}
+    SAY = {"redis": (b"PING\r\n", b"+PONG"), "pgsql": (bytes.fromhex("0000000804d2162f"), b"N"),
+           "https": (b"GET / HTTP/1.1\r\nHost: zoo\r\nConnection: close\r\n\r\n", b"HTTP/1.1 200")}
 
     def __init__(self, port, speaks):
         super().__init__(daemon=True)
         self.port, self.said, self.ok, self.errors, self.over = port, self.SAY[speaks], 0, [], threading.Event()
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT) if speaks == "https" else None
+        if self.tls:  # Each task has made its own certificate.
+            self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
         self.start()
+
+    def connect(self):
+        plain = socket.create_connection(("127.0.0.1", self.port), 10)
+        return self.tls.wrap_socket(plain) if self.tls else plain
 
     def run(self):
         while not self.over.wait(0.02):
             try:
-                with socket.create_connection(("127.0.0.1", self.port), 10) as s:
+                with self.connect() as s:
                     s.sendall(self.said[0])
                     answer = s.recv(100)
                 check(answer.startswith(self.said[1]), f"answered {answer}")
@@ -106,7 +115,7 @@ def why_not_ready(task, reason=""):
 def talk(haproxy, server, proxy):
     """Requests until their result is asked for."""
     for protocol in server.speaks:
-        if protocol in Questions.SAY:
+        if protocol in Questions.SAY and proxy.mode == "tcp":
             return Questions(haproxy.http_port, protocol)
     return Load(haproxy.http_port, seconds=60, clients=4, pause_ms=20, posts=server.posts,
                 kind="mixed" if proxy.mode == "http" else "close")
