@@ -46,12 +46,14 @@ def test_chaos_judge_excuses_only_limits_that_the_manual_states(_):
 
 
 def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), peers=2, served=(), has_rule=False,
-            retried_at=None, **fields):
+            retried_at=None, by_other_proxy=(), standby=(), **fields):
     """Of a request at second 100. `api` has had the address of `old` since second 91. `served`: (task, second) of
-    further requests, and when the task read one if that was later."""
+    further requests, and when the task read one if that was later; likewise `by_other_proxy`."""
     ledger, taken = Ledger(uses_etcd=bool(etcd_gap), has_rule=has_rule), 90 + (etcd_gap or 1)
     ledger.lives = {"old": Life("web", "a", 0, 0, 90), "api": Life("api", "a", taken, taken),
                     "web": Life("web", "b", 0, 0), **{f"peer{i}": Life("web", str(i), 0, 0) for i in range(peers)}}
+    for task in standby:
+        ledger.lives[task].is_standby = True
     ledger.faults = [Fault(*fault) for fault in faults]
     ledger.keys = [KeyChange(*change) for change in keys]
     usual = {"proxy": "p", "backend": "web", "method": "GET", "seconds": 0, "sent": 100, "ended": 100.1, "status": 200,
@@ -59,8 +61,10 @@ def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), pe
     request = Request(**{**usual, **fields})
     request.visits = [Visit(task, request.ended - 0.05) for task in received_by]
     request.cuts = [Visit(task, request.ended) for task in cut_by]
-    ledger.requests = [Request(**{**usual, "sent": at[0], "ended": at[-1], "task": task}, visits=[Visit(task, at[-1])])
-                       for task, *at in [("web", 50), ("peer0", 50), *served] if task in ledger.lives] + [request]
+    ledger.requests = [request] + [
+        Request(**{**usual, "proxy": proxy, "sent": at[0], "ended": at[-1], "task": task}, visits=[Visit(task, at[-1])])
+        for proxy, others in (("p", [("web", 50), ("peer0", 50), *served]), ("q", by_other_proxy))
+        for task, *at in others if task in ledger.lives]
     if retried_at:
         ledger.requests.append(Request(**{**usual, "sent": retried_at, "ended": retried_at, "retries": 1},
                                        visits=[Visit("web", retried_at)]))
@@ -91,6 +95,7 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
     retried, thawed = {"ended": 102, "retries": 1, "received_by": ["peer0"]}, ("frozen task", "web", None, 97, 101.5)
     silent, timed_out = ("silent", "web", None, 99.9, 110), {"status": 503, "task": None, "received_by": []}
     both_away = [("sidecar away", None, proxy, 96, 99) for proxy in "pq"]
+    killed = ("kill", "web", None, 100.09, 100.09)
     absence, asleep = ("sidecar away", None, "p", 89, 95), ("frozen task", "api", None, 93, 101)
     long_cut, misrouted = ("gossip cut", None, "p", 89, 105), {"served": in_turn, "received_by": ["api"]}
     held = {"ended": 102.5, "served": [("peer0", 99.9, 102.4)] * 16}
@@ -186,7 +191,10 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([SILENT_HOST], verdict(restart, ("vanish", "api", None, 99, 99), etcd_gap=4, **retried)),
         ([SILENT_HOST], verdict(thawed, **retried)),
         ([], verdict(thawed, ("kill", "web", None, 101.6, 101.6), **retried)),
-        ([], verdict(thawed, served=[("web", 98, 101.5)] * 50, **retried)),
+        ([SILENT_HOST], verdict(thawed, served=[("web", 98, 101.5)] * 50, **retried)),
+        ([], verdict(thawed, served=[("web", 98, 101.5)] * 20, by_other_proxy=[("web", 98, 101.5)] * 50, **retried)),
+        ([FAILED], verdict(killed, has_rule=True, status=0, task=None)),
+        ([], verdict(killed, has_rule=True, standby=["peer0"], status=0, task=None)),
         ([], verdict(silent, has_rule=True, ended=101, **timed_out)),
         ([FAILED], verdict(silent, ended=101, **timed_out)),
         ([FAILED], verdict(silent, has_rule=True, ended=101, served=peers_serve, **timed_out)),

@@ -175,9 +175,11 @@ class ChaosCluster:
         self._started += 1
         name, address = f"{'stranger' if is_stranger else backend}{self._started}", self.free_addresses.pop()
         settings = self._settings_of_task(backend, is_stranger)
+        version = "v1" if self._started % 3 else "v2"
         if RULE:
-            settings = merged(settings, {"node": {"tags": {"version": "v1" if self._started % 3 else "v2"}}})
-        with self._ledger.task_starts(name, None if is_stranger else backend, address):
+            settings = merged(settings, {"node": {"tags": {"version": version}}})
+        is_standby = RULE == f"version={version} 0%"
+        with self._ledger.task_starts(name, None if is_stranger else backend, address, is_standby):
             task = Task(self._scene, name, backend, address, self._binary, settings, seconds_to_start)
         if not is_stranger:
             self.tasks.append(task)

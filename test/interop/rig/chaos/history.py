@@ -30,6 +30,7 @@ UNINFORMED = (*AWAY, *ETCD_TROUBLE)
 class History:
     def __init__(self, ledger):
         self.ledger, self.lives = ledger, ledger.lives
+        self.proxies = {request.proxy for request in ledger.requests}
         self._of_kinds, self.route = functools.cache(self._of_kinds), functools.cache(self.route)
         self.first_read, self.key_gone = functools.cache(self.first_read), functools.cache(self.key_gone)
 
@@ -99,6 +100,9 @@ class Route:
 
     def faults(self, kinds, start, end, task=None):
         return [fault for fault in self.history.faults(kinds, start, end, task) if fault.proxy in (None, self.proxy)]
+
+    def of_all_proxies(self):
+        return [self.history.route(proxy, self.backend) for proxy in self.history.proxies]
 
     def owns(self, task):
         return self.lives[task].backend == self.backend

@@ -10,7 +10,7 @@ from rig.chaos.limits import (ABORTED, AT_ONCE, CHECK_FAILS, CHECK_PASSES, CONNE
                               RECONNECT, RETRIES, SERVER_TIMEOUT, SILENCE, STALE_LEADER, STALLED, SUSPENDED, TAKE_OVER,
                               TO_EJECT, TO_EJECT_AMONG_FAILING, TO_STANDBY, TOLERATED, UNTOLD, Limit)
 
-FULL_QUEUE = 50  # Requests. A worker's listen queue holds 100 connections, also those of checks and the other proxy.
+FULL_QUEUE = 70  # Requests, of both proxies. A worker's listen queue holds 100 connections, also those of checks.
 
 
 def first(limits):
@@ -289,7 +289,7 @@ def was_slow(route, request, task, at):
 
 def left_unread(route, request, freeze):
     """A frozen worker has had a full listen queue, or was killed before it could catch up."""
-    if len(route.visits(freeze.task, freeze.start, request.sent)) >= FULL_QUEUE:
+    if sum(len(each.visits(freeze.task, freeze.start, request.sent)) for each in route.of_all_proxies()) >= FULL_QUEUE:
         return True
     return route.owns(freeze.task) and route.faults(("kill", "vanish"), freeze.end,
                                                     min(request.ended, route.after(freeze.end, 0)), freeze.task)
@@ -427,7 +427,8 @@ def no_servers(route, request):
     if route.ledger.has_rule and last_active_fell_silent(route, request):
         return Limit.STANDBY_NOT_OPEN
     last = route.last_to_serve(request.sent)
-    if any(route.is_sound(task, request.sent, request.ended) for task in last):
+    active = [task for task in last if not route.lives[task].is_standby]  # Beside these, a standby may close any time.
+    if any(route.is_sound(task, request.sent, request.ended) for task in active or last):
         return None
     if route.ledger.has_rule and any(fault.task in last and request.sent < route.after(fault.in_force, SILENCE)
                                      for fault in in_rotation(route, request.sent, request.ended)):

@@ -41,6 +41,7 @@ class Life:
     start: float  # Of its host.
     up: float     # Its shoal listens.
     end: float = math.inf
+    is_standby: bool = False
 
 
 @dataclasses.dataclass
@@ -108,8 +109,8 @@ class Ledger:
         self.faults, self.lives, self.requests, self.keys = [], {}, [], []
 
     @contextlib.contextmanager
-    def task_starts(self, name, backend, address):
-        self.lives[name] = Life(backend, address, time.monotonic(), math.inf)
+    def task_starts(self, name, backend, address, is_standby=False):
+        self.lives[name] = Life(backend, address, time.monotonic(), math.inf, is_standby=is_standby)
         yield
         self.lives[name].up = time.monotonic()
 
