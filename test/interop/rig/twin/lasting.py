@@ -18,8 +18,11 @@ class Websocket:
     def __init__(self, side):
         self._client = Client(side, new_key())
         self._client.send("echo", headers=UPGRADE)
-        response = self._client.http.getresponse()
-        self.worker = response.getheader("x-worker") if response.status == 101 else None
+        self.worker = None
+        # These workers have no websockets over HTTP/2. HAProxy 3.0 then closes, where others answer with an error.
+        with contextlib.suppress(*([ConnectionError] if "h2" in side.example.server else [])):
+            response = self._client.http.getresponse()
+            self.worker = response.getheader("x-worker") if response.status == 101 else None
 
     def works(self):
         with contextlib.suppress(OSError):
