@@ -1,6 +1,7 @@
 #include "sidecar/policy/load.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace shoal::sidecar {
@@ -12,15 +13,19 @@ constexpr Duration kWorseBecomesUsual = 5min;
 constexpr double kSpotlessRequests = 500;  // A backend that has had no failure counts as having had so many.
 constexpr double kRecent = 0.3;            // What is left of one request after a second or so.
 constexpr double kQueuedMin = 3;
+constexpr double kDeviationsByChance = 4;
 
-bool is_clearly_worse(const TrafficSums& sums, const TrafficSums& usual) {
+bool fails_more(const TrafficSums& sums, const TrafficSums& usual) {
   constexpr double kEvidence = 3;
   const auto has_more = [&](double TrafficSums::*bad) {
     return sums.*bad >= 2 &&
            share::Margin{1.5, 0}.evidence({sums.requests, sums.*bad}, {usual.requests, usual.*bad}) > kEvidence;
   };
-  const bool is_slower = usual.timed >= 20 && sums.mean_ms() > 2 * usual.mean_ms() + 50;
-  return is_slower || has_more(&TrafficSums::failures) || has_more(&TrafficSums::refusals);
+  return has_more(&TrafficSums::failures) || has_more(&TrafficSums::refusals);
+}
+
+bool is_slower(const TrafficSums& sums, const TrafficSums& usual) {
+  return usual.timed >= 20 && sums.mean_ms() > 2 * usual.mean_ms() + 50;
 }
 
 }  // namespace
@@ -31,7 +36,10 @@ void UsualLoad::add(Instant now, const TrafficSums& sums, std::uint64_t queued) 
     shift_at_ = now + kShiftEvery;
     const TrafficSums oldest = std::exchange(previous_, std::exchange(newest_, {}));
     // Trouble that begins at the end of a period hardly shows in it.
-    const bool is_worse = is_clearly_worse(oldest, usual_) || is_clearly_worse(previous_, usual_);
+    const bool has_failed = fails_more(oldest, usual_) || fails_more(previous_, usual_);
+    // A single slow period is usual where some requests are long. Without those the usual time would be far too short.
+    const bool stays_slow = is_slower(oldest, usual_) && (is_slower(previous_, usual_) || worse_for_ > Duration{});
+    const bool is_worse = has_failed || stays_slow;
     worse_for_ = is_worse ? worse_for_ + kShiftEvery : Duration{};
     if (!is_worse || worse_for_ > kWorseBecomesUsual) usual_.add(oldest, kKeptAtShift);
   }
@@ -57,7 +65,10 @@ void GroupLoad::add(const ServerTraffic& server) {
   const double limit_ms = 2 * usual_.response_ms() + static_cast<double>(to_ms(limits_.delay));
   // A queue delays every request, and shows in those in flight too. One long request does neither.
   const bool is_delayed = latest.mean_ms() > limit_ms / 2 && server.last().mean_ms > limit_ms;
-  const double queue = std::max(kQueuedMin, latest.requests * limit_ms / 2000);
+  // Where requests are few and some are long, their number in flight varies widely by chance.
+  const double usual_in_flight = latest.requests * usual_.response_ms() / 1000;
+  const double by_chance = usual_in_flight + kDeviationsByChance * std::sqrt(usual_in_flight);
+  const double queue = std::max({kQueuedMin, latest.requests * limit_ms / 2000, by_chance});
   queueing_ += is_delayed && static_cast<double>(server.in_flight()) >= queue ? 1 : 0;
 }
 
