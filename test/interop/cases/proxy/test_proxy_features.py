@@ -113,7 +113,7 @@ def test_a_static_algorithm_is_refused_without_slots_and_served_with_them(scene)
     proxy = Proxy(scene, more=own_lines("balance static-rr"))
     tasks = [routed_task(scene, proxy, f"web-{number}", APP) for number in range(2)]
     proxy.wait_refused(tasks[0], "server-template")
-    proxy.change(own_lines("balance static-rr\nserver-template shoal- 1-4 127.0.0.1:1 disabled"))
+    proxy.change(own_lines("balance static-rr\nserver-template shoal- 1-4 127.0.0.1:1 disabled weight 100"))
     proxy.wait_serving(*tasks)
     load = RoutedLoad([proxy.client], {APP: "web"})
     serving_task(scene, proxy, "new", "new.example.com")
