@@ -25,7 +25,6 @@ constexpr Duration kCompareInterval = 5s;
 constexpr Duration kKeysPollInterval = 250ms;
 constexpr Duration kMaxWaitForConfig = 1s;
 constexpr Duration kMaxWaitForTable = 10s;
-constexpr Duration kMasterReloadTakes = 2s;  // Meanwhile nobody listens on its socket.
 constexpr Duration kTablePollInterval = 50ms;
 constexpr std::size_t kFileSizeMax = FileCheck::kFileSizeMax;
 constexpr const char* kLastGood = ".last";
@@ -132,10 +131,7 @@ bool ConfigWriter::awaits_table() const {
   bool may_come = false;
   for (std::size_t i = 0; i < core_->proxies(); ++i) {
     if (core_->compared_at(i) != kNever) return false;
-    const Instant nobody_since = core_->session(i).nobody_since();
-    // A supervised HAProxy may be waiting for this very file.
-    const bool may_reload = core_->options().is_master[i] && haproxy_.command.empty();
-    may_come = may_come || nobody_since == kNever || (may_reload && loop_.now() < nobody_since + kMasterReloadTakes);
+    may_come = may_come || core_->session(i).nobody_since() == kNever;
   }
   return may_come;
 }

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "sidecar/rotation/candidates.h"
+
 namespace shoal::sidecar {
 namespace {
 
@@ -22,7 +24,12 @@ bool awaits_task(Instant now, const Core& core, const FileServer* line) {
   return line != nullptr && line->is_disabled && !core.knows_all(now);
 }
 
-std::optional<FileServer> line_of(Instant now, const Core& core, const Server& server, const FileServer* present) {
+bool is_in_maintenance_by_hand(const FileServer* line) {
+  return line != nullptr && line->is_disabled && line->weight > 0;
+}
+
+std::optional<FileServer> line_of(Instant now, const Core& core, const Server& server, const FileServer* present,
+                                  bool has_table) {
   const Decision& decision = server.decision();
   // Its row is newer than the last planning pass, as are all when a new sidecar has just read the table.
   if (decision == Decision{}) return present != nullptr ? std::optional(*present) : std::nullopt;
@@ -34,7 +41,11 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
   FileServer line{server.backend, server.name, address, decision.weight};
   line.speaks_http2 = server.speaks_http2 || (task == nullptr && present != nullptr && present->speaks_http2);
   const bool is_restored = core.options().may_change_haproxy();
-  if (decision.mark == Mark::kMaintenance || (decision.mark == Mark::kClosedDrain && is_restored)) {
+  // A mark that the file lacks is lost at the next reload. So the file's own stays until HAProxy's table has been read,
+  // and the table's counts at once, before a planning pass has put it into the decision.
+  if (!has_table && is_in_maintenance_by_hand(present)) return *present;
+  const Mark mark = decision.mark != Mark::kNone ? decision.mark : mark_on(server);
+  if (mark == Mark::kMaintenance || (mark == Mark::kClosedDrain && is_restored)) {
     line.weight = task != nullptr ? task->announcement->weight : static_cast<std::uint16_t>(last.weight);
     line.is_disabled = true;
     return line;
@@ -51,7 +62,7 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
     if (decision.goal == Goal::kDrain) line.weight = 0;
   }
   line.is_disabled = line.is_disabled || decision.goal == Goal::kOut || (is_restored && last.is_down());
-  if (line.is_disabled || (is_restored && decision.mark == Mark::kDrain)) line.weight = 0;
+  if (line.is_disabled || (is_restored && mark == Mark::kDrain)) line.weight = 0;
   return line;
 }
 
@@ -84,11 +95,12 @@ std::vector<FileServer> file_servers(Instant now, const Core& core, const std::v
   for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
     if (!counts_for_file(core, proxy)) continue;
     const ServerTable& table = core.instance(proxy).table();
+    const bool has_table = core.compared_at(proxy) != kNever;
     for (const Server& server : table.rows()) {
       if (!server.used || server.adoption.is_foreign() || (server.slot.exists() && !server.task.has_record())) continue;
       Lines& lines = by_name[{server.backend.view(), server.name.view()}];
       lines.is_decided = true;
-      const std::optional<FileServer> line = line_of(now, core, server, lines.present);
+      const std::optional<FileServer> line = line_of(now, core, server, lines.present, has_table);
       if (line && (!lines.next || access(*line) > access(*lines.next))) lines.next = line;
     }
   }

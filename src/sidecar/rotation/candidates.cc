@@ -5,13 +5,14 @@
 #include "sidecar/rotation/suspect_probes.h"
 
 namespace shoal::sidecar {
-namespace {
 
 Mark mark_on(const Server& server) {
   if (!server.last_known().is_operators()) return Mark::kNone;
   if (!server.last_known().in_maintenance()) return Mark::kDrain;
   return server.rotation.has_closed_drain() ? Mark::kClosedDrain : Mark::kMaintenance;
 }
+
+namespace {
 
 class CandidateBuilder {
  public:

@@ -9,6 +9,9 @@
 
 namespace shoal::sidecar {
 
+/// What an operator has set on HAProxy's socket.
+[[nodiscard]] Mark mark_on(const Server& server);
+
 /// `is_atomic`: see BackendPolicy.
 [[nodiscard]] Candidate candidate_of(Instant now, const Server& server, const ServerTable& table,
                                      const GoalInputs& inputs, bool is_atomic);

@@ -264,6 +264,40 @@ TEST_CASE("A new sidecar would write the same lines at every moment of its start
   }
 }
 
+TEST_CASE("A maintenance by hand stays in the file at every moment of a start, however late HAProxy answers") {
+  for (const Mode mode : {Mode::kRuntime, Mode::kReload}) {
+    Proxy p(mode);
+    const auto announce = [&p] {
+      p.h.member("a", 1);
+      p.h.announce("a", Harness::word(1, 1));
+    };
+    announce();
+    REQUIRE(p.after(5s) == std::set{1});
+    p.h.haproxy().only("shoal")->admin = 1;
+    p.after(10s);
+    const std::vector<haproxy::FileServer> lines = p.file.servers;
+    REQUIRE((lines.size() == 1 && lines[0].is_disabled));
+    const auto moments_with_other_lines = [&](Duration time) {
+      int count = 0;
+      for (const Instant until = p.h.now + time; p.h.now < until; p.h.run(1ms)) {
+        count += file_servers(p.h.now, *p.h.core, lines) == lines ? 0 : 1;
+      }
+      return count;
+    };
+    p.h.haproxy().refuses_connections = true;
+    p.h.start_sidecar();
+    p.h.file_servers(lines);
+    CHECK(moments_with_other_lines(1s) == 0);
+    announce();
+    CHECK(moments_with_other_lines(15s) == 0);
+    p.h.haproxy().refuses_connections = false;
+    CHECK(moments_with_other_lines(5s) == 0);
+    p.h.haproxy().only("shoal")->admin = 0;
+    p.after(10s);
+    CHECK_FALSE(p.file.servers.at(0).is_disabled);
+  }
+}
+
 TEST_CASE("Of several HAProxies, one in which the server stays is enough for the file") {
   Harness h(Harness::default_options(2));
   WrittenFile file(h);

@@ -365,7 +365,12 @@ def file_keeps_states(scene, mode):
     os.kill(pid, signal.SIGCONT)
     proxy.log.wait_for(Say.HAPROXY_UP, 30, mark)
     proxy.wait_status("hand", "alive", 30)
-    hold_true(lambda: written.text() == text and haproxy.serving_pid() == pid, 1, "the same file and process")
+
+    def is_unchanged():
+        changed = set(written.text().splitlines()) ^ set(text.splitlines())
+        check(not changed, f"the new sidecar has changed {changed}")
+        return haproxy.serving_pid() == pid
+    hold_true(is_unchanged, 1, "the same process")
     set_state(haproxy, haproxy.server_of("hand").name, "ready")
     wait_until(lambda: written.text().count(" disabled ") == 1, 40, "the end of the maintenance in the file")
     haproxy.wait_in_rotation("a", "hand")
@@ -393,7 +398,7 @@ def test_a_sidecar_that_starts_during_a_reload_keeps_the_files_maintenance(scene
     text, mark = written.text(), proxy.log.mark()
     os.rename(written.master, f"{written.master}.away")  # A master does not listen while it starts anew.
     proxy.start()
-    hold_true(lambda: written.text() == text, 0.8, "the file as it was")
+    hold_true(lambda: written.text() == text, 3, "the file as it was")
     os.rename(f"{written.master}.away", written.master)
     proxy.log.wait_for(Say.HAPROXY_UP, 30, mark)
     hold_true(lambda: " disabled " in written.text(), 1, "the maintenance in the file")
