@@ -48,6 +48,9 @@ constexpr AdviceText kUnevenWeights = {Severity::kWarning,
 constexpr AdviceText kWeightsIgnored = {Severity::kWarning,
                                         "the tasks of the backend %0 differ in `weight`, which `balance %1` ignores%2",
                                         "requests are not distributed by task.weight"};
+constexpr AdviceText kSlotsKeepWeight = {
+    Severity::kWarning, "the slots of the backend %0 keep their `weight` %1, but the written file gives tasks %2",
+    "tasks that start after a reload do not get their share of the requests"};
 constexpr AdviceText kWeightOfTemplate = {Severity::kWarning, "the template's marker in the backend %0 has a `weight`",
                                           "it replaces the weight that shoal writes, also the 0 of a drain"};
 constexpr AdviceText kNamesServer = {Severity::kWarning, "`%1` names the server %2, which shoal %3",
@@ -184,6 +187,26 @@ void make_balance_dynamic(Fix fix, const ConfigReview& review, const ConfigSecti
   fix.note("most keys move to another server once; afterwards only those of a server that comes or goes");
 }
 
+constexpr std::uint32_t kDefaultTaskWeight = 100;
+
+/// Of the heaviest, or of the first one that will come.
+std::uint32_t weight_of_tasks(const BackendUse& use) { return use.tasks == 0 ? kDefaultTaskWeight : use.weight_max; }
+
+void set_weight(Fix& fix, const ServerLine& server, std::uint64_t weight) {
+  const std::string words = "weight " + std::to_string(weight);
+  word_after(*server.line, "weight").empty() ? fix.append(*server.line, words)
+                                             : fix.replace(*server.line, "weight", 1, words);
+}
+
+/// A new task takes one of them until the next reload, so all may be free. Null if there are none.
+const ServerLine* slots_beside_written_servers(const ConfigReview& review, const ReviewedBackend& backend) {
+  if (!review.sidecar.writes_file || !backend.use->may_use_slots) return nullptr;
+  for (const ServerLine& server : backend.servers) {
+    if (server.kind == ServerLine::Kind::kShoal && server.line->word(0) == "server-template") return &server;
+  }
+  return nullptr;
+}
+
 /// False if the algorithm ignores weights.
 bool review_balance(ConfigReview& review, const ReviewedBackend& backend) {
   const ConfigSection& section = *backend.section;
@@ -206,9 +229,16 @@ bool review_balance(ConfigReview& review, const ReviewedBackend& backend) {
         .note("or update HAProxy");
   }
   if (review.has_dynamic_balance(section)) return true;
-  if (!backend.uses_slots || weights_differ) {
-    const AdviceText& text = backend.uses_slots ? kWeightsIgnored : kStaticBalance;
+  const ServerLine* const slots = slots_beside_written_servers(review, backend);
+  const bool has_slots = backend.uses_slots || slots != nullptr;
+  const std::uint32_t weight = weight_of_tasks(*backend.use);
+  if (!has_slots || weights_differ) {
+    const AdviceText& text = has_slots ? kWeightsIgnored : kStaticBalance;
     make_balance_dynamic(review.report(text, section, *balance, {algorithm, " with slots"}), review, section, *balance);
+  } else if (slots != nullptr && weight > 0 && slots->weight != weight) {
+    Fix fix =
+        review.report(kSlotsKeepWeight, section, *slots->line, {std::to_string(slots->weight), std::to_string(weight)});
+    set_weight(fix, *slots, weight);
   }
   return false;
 }
@@ -216,11 +246,8 @@ bool review_balance(ConfigReview& review, const ReviewedBackend& backend) {
 /// Brings the static servers to the scale of the tasks, and keeps their proportions.
 void scale_weights(Fix& fix, const ReviewedBackend& backend, std::uint32_t factor) {
   for (const ServerLine& server : backend.servers) {
-    if (!server.shares_load()) continue;
-    const std::string weight =
-        "weight " + std::to_string(std::min<std::uint64_t>(std::uint64_t{server.weight} * factor, 256));
-    word_after(*server.line, "weight").empty() ? fix.append(*server.line, weight)
-                                               : fix.replace(*server.line, "weight", 1, weight);
+    if (server.shares_load())
+      set_weight(fix, server, std::min<std::uint64_t>(std::uint64_t{server.weight} * factor, 256));
   }
 }
 
@@ -232,14 +259,13 @@ bool has_weight_of_template(const ConfigReview& review, const ReviewedBackend& b
 }
 
 void review_weights(ConfigReview& review, const ReviewedBackend& backend) {
-  constexpr std::uint32_t kDefaultTaskWeight = 100;
   const ConfigSection& section = *backend.section;
   const BackendUse& use = *backend.use;
   if (has_weight_of_template(review, backend)) {
     review.report(kWeightOfTemplate, section, *backend.in_file->line).replace(*backend.in_file->line, "weight", 1, "");
   }
   const std::uint64_t tasks = std::max<std::uint32_t>(use.tasks, 1);  // Or the first one that will come.
-  const std::uint32_t task_weight = use.tasks == 0 ? kDefaultTaskWeight : use.weight_max;
+  const std::uint32_t task_weight = weight_of_tasks(use);
   const ServerLine* heaviest = nullptr;
   std::uint64_t count = 0, weight_sum = 0, adopted = 0;
   for (const ServerLine& server : backend.servers) {

@@ -9,6 +9,8 @@ constexpr int kSectionRank = 100;          // After all lines for the section ab
 constexpr std::size_t kFixBytesMax = 750;  // Of the description.
 constexpr std::string_view kFixIsLong = "it takes several lines, which `shoal doctor --diff` prints as a patch";
 
+bool is_rule(Stage stage) { return stage != Stage::kOption && stage != Stage::kServer; }
+
 int rank_of(Stage stage, bool is_last) { return 2 * static_cast<int>(stage) + (is_last ? 1 : 0); }
 
 Stage stage_of_text(std::string_view lines) { return stage_of({split_list(lines.substr(0, lines.find('\n')), ' ')}); }
@@ -77,6 +79,15 @@ const ConfigEdit& LinePlaces::find(const ConfigSection& section, Stage stage, bo
   return entry->second;
 }
 
+bool LinePlaces::is_first_of_its_stage(const ConfigSection& section, const ConfigLine& line) {
+  const Stage stage = stage_of(line);
+  const ConfigLine*& first = firsts_[{&section, stage}];
+  for (auto other = section.lines.begin(); first == nullptr && other != section.lines.end(); ++other) {
+    if (stage_of(*other) == stage) first = &*other;
+  }
+  return first == &line;
+}
+
 Fix& Fix::describe(std::string_view verb, std::string_view code, const std::string& where) {
   std::string& fix = advice_.fix;
   if (fix.size() + code.size() > kFixBytesMax) fix = kFixIsLong;
@@ -107,9 +118,8 @@ Fix& Fix::insert(ConfigEdit place, const ConfigSection& section, std::string_vie
 
 Fix& Fix::write(const ConfigSection& section, std::string_view lines) {
   const Stage stage = stage_of_text(lines);
-  const bool is_rule = stage != Stage::kOption && stage != Stage::kServer;
   return insert(places_.find(section, stage, false), section, lines,
-                is_rule ? " before other such rules in " : " into ");
+                is_rule(stage) ? " before other such rules in " : " into ");
 }
 
 Fix& Fix::write_last(const ConfigSection& section, std::string_view lines) {
@@ -117,8 +127,12 @@ Fix& Fix::write_last(const ConfigSection& section, std::string_view lines) {
 }
 
 Fix& Fix::write_above(const ConfigSection& section, const ConfigLine& line, std::string_view lines) {
-  ConfigEdit place = insertion(ConfigEdit::Kind::kInsertAbove, section, line);
-  place.rank = rank_of(stage_of(line), true);
+  const Stage stage = stage_of(line);
+  // The first rule of its kind may itself stand too low, and HAProxy would warn of each one beside it.
+  ConfigEdit place = is_rule(stage) && places_.is_first_of_its_stage(section, line)
+                         ? places_.find(section, stage, false)
+                         : insertion(ConfigEdit::Kind::kInsertAbove, section, line);
+  place.rank = rank_of(stage, true);
   return insert(std::move(place), section, lines, " above your `" + line.words[0] + "` in ");
 }
 

@@ -32,9 +32,11 @@ class LinePlaces {
  public:
   /// An insertion without its text.
   [[nodiscard]] const ConfigEdit& find(const ConfigSection& section, Stage stage, bool is_last);
+  [[nodiscard]] bool is_first_of_its_stage(const ConfigSection& section, const ConfigLine& line);
 
  private:
   std::map<std::pair<const ConfigSection*, int>, ConfigEdit> places_;
+  std::map<std::pair<const ConfigSection*, Stage>, const ConfigLine*> firsts_;
 };
 
 /// Valid until the next finding is reported.

@@ -96,6 +96,23 @@ TEST_CASE("slots are for one backend, and never have on-marked-down") {
           "[haproxy.backend.\"db.example\"]\nmethod = \"slots\"", "~[haproxy]", "~idle-close-on-response", "~left:"});
 }
 
+TEST_CASE("new rules keep HAProxy's order where the operator's do not") {
+  expect(
+      plain + "  redirect location /new if { path /old }\n  http-request add-header X-Own 1\n",
+      {"lua.shoal_hold", "set-var(txn.shoal_next)", "allow if { var(txn.shoal_backend)", "redirect location", "X-Own"});
+}
+
+TEST_CASE("slots of a static algorithm get the weight of a written file's servers") {
+  const std::string slots = plain + "  balance static-rr\n  server-template shoal- 1-4 127.0.0.1:1 disabled";
+  const auto written = [&slots](const std::string& rest) {
+    return inputs_for(slots + rest + "\n  # shoal: servers\n", "[haproxy]\ntemplate = \"/t\"\nconfig_file = \"/c\"\n");
+  };
+  for (const char* weight : {"", " weight 5", " weight 100"}) {
+    expect(written(weight), {"balance static-rr", "127.0.0.1:1 disabled weight 100\n"});
+  }
+  expect(slots + "\n", {"balance static-rr", "~weight 100"});
+}
+
 TEST_CASE("new rules keep HAProxy's order, and stay out of conditions and comments") {
   expect(
       plain +

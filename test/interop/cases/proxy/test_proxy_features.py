@@ -3,6 +3,7 @@ import collections
 import pathlib
 
 from rig import check, hold_true, own_network, test, wait_until
+from rig.cli import doctor
 from rig.cli.commands import asking
 from rig.gossip.partition import cut, heal, side_of
 from rig.proxy.client import RoutedLoad
@@ -113,7 +114,11 @@ def test_a_static_algorithm_is_refused_without_slots_and_served_with_them(scene)
     proxy = Proxy(scene, more=own_lines("balance static-rr"))
     tasks = [routed_task(scene, proxy, f"web-{number}", APP) for number in range(2)]
     proxy.wait_refused(tasks[0], "server-template")
-    proxy.change(own_lines("balance static-rr\nserver-template shoal- 1-4 127.0.0.1:1 disabled weight 100"))
+    slots = "balance static-rr\nserver-template shoal- 1-4 127.0.0.1:1 disabled"
+    proxy.change(own_lines(slots))
+    doctor.wait_for(proxy, "slots.*keep their `weight` 1,.*add `weight 100`")
+    proxy.change(own_lines(f"{slots} weight 100"))
+    wait_until(lambda: not any(APP in finding["seen"] for finding in doctor.of(proxy)), 30, "a quiet doctor", every=0.3)
     proxy.wait_serving(*tasks)
     load = RoutedLoad([proxy.client], {APP: "web"})
     serving_task(scene, proxy, "new", "new.example.com")
