@@ -50,6 +50,10 @@ void Seeds::on_deadline(Instant now, Effects& out) {
   if (next_round_ > now) return;
   ++rounds_;
   if (!contact_) ++lonely_rounds_;
+  for (const Attempt& last : last_attempts_) {
+    if (!contact_ && is_unanswered_[last.join.seed] && now - last.resolved_at < kAnswerLasts) out.push_back(last.join);
+  }
+  is_unanswered_.set();
   // From another one each time: where the first ones hold every stream until they time out, the last has its turn too.
   const std::size_t first = rng_.below(std::uint64_t{options_.seeds});
   for (std::size_t i = 0; i < options_.seeds; ++i) {
@@ -61,6 +65,10 @@ void Seeds::on_deadline(Instant now, Effects& out) {
 void Seeds::on_resolved(Instant now, std::size_t seed, std::span<const Endpoint> addresses, const Node& node,
                         Effects& out, std::size_t preferred) {
   SHOAL_ASSERT(seed < options_.seeds);
+  is_unanswered_[seed] = false;
+  for (std::size_t i = last_attempts_.size(); i-- > 0;) {
+    if (last_attempts_[i].join.seed == seed) last_attempts_.erase(i);
+  }
   preferred = std::min(preferred, addresses.size());
   join_each(now, seed, addresses.first(preferred), node, out);
   if (contact_ || lonely_rounds_ > 1) join_each(now, seed, addresses.subspan(preferred), node, out);
@@ -74,7 +82,11 @@ void Seeds::join_each(Instant now, std::size_t seed, std::span<const Endpoint> a
     const Endpoint& address = addresses[(first + i) % addresses.size()];
     if (out.full()) return;
     if (contact_ && is_fresh_alias(now, address)) continue;
-    if (is_worth_joining(address, node)) out.push_back({SeedEffect::Kind::kJoin, seed, address});
+    if (!is_worth_joining(address, node)) continue;
+    const SeedEffect join{SeedEffect::Kind::kJoin, seed, address};
+    out.push_back(join);
+    if (last_attempts_.full()) last_attempts_.erase(0);
+    last_attempts_.push_back({join, now});
   }
 }
 

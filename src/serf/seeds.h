@@ -4,8 +4,11 @@
 // After that, for life, each seed address that is no living member gets a push/pull: two sidecars that start cold with
 // tasks of their own would otherwise never merge, and a new or restarted one would never be found. The members share
 // that work: the more there are, the more rarely each looks.
+//
+// A node without contact does not wait for a name server that has just fallen silent: it tries the last answer again.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 
 #include "base/backoff.h"
@@ -37,6 +40,8 @@ class Seeds {
   /// Some member looks so often; but none more often than kRoundMin.
   static constexpr Duration kClusterRound = 500ms;
   static constexpr Duration kRoundMin = 2s;
+  /// How long a name's addresses stand in for a missing answer. Short, since they may pass to another cluster.
+  static constexpr Duration kAnswerLasts = 10s;
   using Effects = InlineVector<SeedEffect, kSeedsMax * 2>;
 
   Seeds(const SeedOptions& options, Rng rng);
@@ -68,6 +73,11 @@ class Seeds {
     Instant joined_at{};
   };
 
+  struct Attempt {
+    SeedEffect join;
+    Instant resolved_at{};
+  };
+
   void join_each(Instant now, std::size_t seed, std::span<const Endpoint> addresses, const Node& node, Effects& out);
   [[nodiscard]] bool is_fresh_alias(Instant now, const Endpoint& address) const;
 
@@ -77,6 +87,8 @@ class Seeds {
   DoublingWait pause_;  // Without contact.
   Duration round_{};    // With contact.
   InlineVector<Alias, kAddressesMax> aliases_;
+  InlineVector<Attempt, kAddressesMax> last_attempts_;
+  std::bitset<kSeedsMax> is_unanswered_;
   Instant next_round_ = kNever;
   std::uint64_t lonely_rounds_ = 0;  // Since somebody was known.
   std::uint64_t rounds_ = 0;

@@ -510,8 +510,8 @@ void GossipDriver::on_resolved(const reactor::Resolved& answer) {
     }
     return;
   }
-  if (node_ == nullptr) return address_.on_resolved(endpoints);
-  join_seed(answer.token, endpoints, answer.preferred);
+  if (node_ == nullptr) address_.on_resolved(endpoints);  // That starts the node, as a rule.
+  if (node_ != nullptr) join_seed(answer.token, endpoints, answer.preferred);
 }
 
 void GossipDriver::join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred) {

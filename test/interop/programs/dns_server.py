@@ -4,7 +4,8 @@
     dns_server.py ZONE ADDRESS...
 
 ZONE is JSON: {"seeds.test": {"A": ["127.0.0.1"], "AAAA": []}, "_gossip.test": {"SRV": [["host.test", 7946]]}}. A name
-that is not in it does not exist. Answers have a TTL of 0. A name with "silent": true gets no answer.
+that is not in it does not exist. Answers have a TTL of 0. A name with "silent": true gets no answer, and one with
+"once": true only the first of each kind.
 
 An ADDRESS in ZONE says how the server there misbehaves: {"127.0.0.2": {"drops": ["A", "AAAA"], "delay": 3}}.
 """
@@ -56,12 +57,16 @@ def serve(path, address):
     with socket.socket(family, socket.SOCK_DGRAM) as s:
         s.bind(socket.getaddrinfo(address, 53, family, flags=socket.AI_NUMERICHOST)[0][4])
         print(f"serving on {address}", flush=True)
+        asked = set()
         while True:
             data, source = s.recvfrom(4096)
             try:
                 with open(path, encoding="utf-8") as f:
                     zone = json.load(f)
                 name, kind, _ = question(data)
+                if zone.get(name, {}).get("once") and (name, kind) in asked:
+                    continue
+                asked.add((name, kind))
                 faults = zone.get(address, {})
                 if _KINDS.get(kind) not in faults.get("drops", []) and not zone.get(name, {}).get("silent"):
                     threading.Timer(faults.get("delay", 0), s.sendto, (answer(data, zone), source)).start()

@@ -55,6 +55,29 @@ TEST_CASE("the first round comes at once and asks for every seed anew, as does e
   CHECK(first_ones.size() == 3);
 }
 
+TEST_CASE("a name's last addresses stand in for a missing answer, but only briefly and while nobody is known") {
+  LoneNode me;
+  Seeking seeking({.seeds = 2});
+  const auto next_joins = [&seeking] {
+    seeking.next_round();
+    std::vector<Endpoint> out;
+    for (const SeedEffect& effect : seeking.effects) {
+      if (effect.kind == SeedEffect::Kind::kJoin) out.push_back(effect.to);
+    }
+    return out;
+  };
+  seeking.next_round();
+  seeking.joins(1, {peer(3)}, me.node);
+  CHECK(next_joins().empty());  // This round's answer may yet come.
+  CHECK(next_joins() == std::vector{peer(3)});
+  SUBCASE("too old") {
+    while (seeking.seeds.next_deadline() < Instant{} + Seeds::kAnswerLasts) CHECK(next_joins().size() == 1);
+  }
+  SUBCASE("the name is gone") { seeking.joins(1, {}, me.node); }
+  SUBCASE("in contact") { seeking.seeds.on_contact(seeking.now, true, 2); }
+  for (int round = 0; round < 2; ++round) CHECK(next_joins().empty());
+}
+
 TEST_CASE("while nobody is known the pauses double from 250 ms to 5 s, with jitter, for ever") {
   Seeking seeking({.seeds = 1});
   seeking.next_round();

@@ -41,6 +41,15 @@ def test_a_seed_that_is_a_name_is_looked_up_again_until_it_leads_somewhere(scene
 
 
 @test(seconds=60)
+def test_a_seed_that_starts_late_is_joined_although_the_name_server_has_fallen_silent(scene):
+    names = network_with_names(scene)
+    names.set({"seeds.shoal.test": {"A": ["127.0.0.1"], "once": True}})
+    early = scene.member("early", more={"gossip": {"bind": "0.0.0.0:7947", "join": ["seeds.shoal.test"]}})
+    early.log.wait_for("cannot reach a seed yet", 10)
+    scene.member("late", more=at("127.0.0.1:7946")).wait_status("early", "alive", 15)
+
+
+@test(seconds=60)
 def test_seeds_of_an_srv_record_have_ports_and_change_over_time(scene):
     names = network_with_names(scene)
     ports = [free_port(), free_port()]
