@@ -11,7 +11,8 @@ import shutil
 import socket
 import subprocess
 
-from rig import AS_ROOT, PYTHON, ROOT, Failure, Skip, accepts_tcp, check, own_tmpfs, runtime, servers_in, wait_until
+from rig import (AS_ROOT, PYTHON, ROOT, Failure, Skip, TimedOut, accepts_tcp, check, own_tmpfs, runtime, servers_in,
+                 wait_until)
 from rig.platforms import tools
 from rig.platforms.release_program import releases
 
@@ -46,6 +47,14 @@ exec podman "$@"
 """
 
 
+def announce_new_mac_addresses():
+    """The bridge of netavark 1.4 takes the lowest MAC address of its ports, so a new container may change it. The
+    others then lose their gateway and DNS until their ARP entry expires."""
+    if os.path.samefile("/proc/self/ns/net", f"/proc/{os.getppid()}/ns/net"):
+        raise Skip("a network namespace is not permitted")
+    pathlib.Path("/proc/sys/net/ipv4/conf/all/arp_notify").write_text("1", encoding="ascii")
+
+
 class Engine:
     """For `with`. `docker` on its PATH is podman, and `docker compose` docker-compose."""
 
@@ -56,6 +65,7 @@ class Engine:
         self.scene, self.folder = scene, pathlib.Path(scene.path("engine"))
         (self.folder / "bin").mkdir(parents=True)
         own_tmpfs("/run")
+        announce_new_mac_addresses()
         for name, text in (("containers.conf", SETTINGS), ("storage.conf", STORAGE), ("bin/docker", DOCKER)):
             (self.folder / name).write_text(text.replace("{folder}", str(self.folder)), encoding="utf-8")
         (self.folder / "bin/docker").chmod(0o755)
@@ -163,8 +173,13 @@ class Engine:
 
     def wait_healthy(self, name):
         """By the image's or the compose file's own check."""
-        wait_until(lambda: self.run("podman", "healthcheck", "run", name, may_fail=True).returncode == 0, 30,
-                   f"{name} is healthy", every=0.5)
+        try:
+            wait_until(lambda: self.run("podman", "healthcheck", "run", name, may_fail=True).returncode == 0, 30,
+                       f"{name} is healthy", every=0.5)
+        except TimedOut as failure:
+            state = self.inspect(name)["State"]
+            said = [entry["Output"].strip() for entry in (state.get("Health") or {}).get("Log") or []]
+            raise TimedOut(f"{failure}; it is {state['Status']}, and its check says {said[-1:]}") from None
 
     def check_confined(self, name):
         """Not root, no capability, a read-only root."""
