@@ -65,10 +65,12 @@ void GroupLoad::add(const ServerTraffic& server) {
   const double limit_ms = 2 * usual_.response_ms() + static_cast<double>(to_ms(limits_.delay));
   // A queue delays every request, and shows in those in flight too. One long request does neither.
   const bool is_delayed = latest.mean_ms() > limit_ms / 2 && server.last().mean_ms > limit_ms;
-  // Where requests are few and some are long, their number in flight varies widely by chance.
+  // Where requests are few and some are long, their number in flight varies widely by chance. That is allowed for
+  // only while other requests are still quick: a short queue, even a full one, holds no more than chance explains.
   const double usual_in_flight = latest.requests * usual_.response_ms() / 1000;
   const double by_chance = usual_in_flight + kDeviationsByChance * std::sqrt(usual_in_flight);
-  const double queue = std::max({kQueuedMin, latest.requests * limit_ms / 2000, by_chance});
+  const bool has_quick_ones = server.quickest_ms() <= limit_ms / 2;
+  const double queue = std::max({kQueuedMin, latest.requests * limit_ms / 2000, has_quick_ones ? by_chance : 0});
   queueing_ += is_delayed && static_cast<double>(server.in_flight()) >= queue ? 1 : 0;
 }
 

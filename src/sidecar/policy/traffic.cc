@@ -68,6 +68,7 @@ void ServerTraffic::on_counters(Instant now, const haproxy::CountRow& row) {
   if (!has_base) ledger_.set_base(row);
   last_ = ledger_.add(row);
   latest_.add(TrafficSums::of(last_), has_base ? share::fading(now - read_at_, kLatestMemory) : 0);
+  if (last_.timed > 0) means_ms_ = {last_.mean_ms, means_ms_[0], means_ms_[1]};
   in_flight_ = row.in_flight;
   id_ = row.id;
   is_http_ = row.is_http;
@@ -88,6 +89,8 @@ void ServerTraffic::note_answers(Instant now, std::uint32_t started, bool has_an
     waiting_since_ = earlier(waiting_since_, now);
   }
 }
+
+std::uint32_t ServerTraffic::quickest_ms() const { return *std::min_element(means_ms_.begin(), means_ms_.end()); }
 
 Duration ServerTraffic::backlog_age(Instant now) const {
   return ledger_.waiting() >= kUnansweredRequestsMin ? now - earlier(backlog_since_, now) : Duration{};

@@ -63,6 +63,8 @@ class ServerTraffic {
   [[nodiscard]] const LedgerEntry& last() const { return last_; }
   /// Of about the last second.
   [[nodiscard]] const TrafficSums& latest() const { return latest_; }
+  /// The least mean response time among the last three readings that had one.
+  [[nodiscard]] std::uint32_t quickest_ms() const;
   /// When it was last seen to have answered; kNever = not yet.
   [[nodiscard]] Instant answered_at() const { return answered_at_; }
   /// Requests that it has been given since then.
@@ -102,6 +104,7 @@ class ServerTraffic {
   std::uint32_t id_ = 0;   // Whose counters these are; 0 = not read yet.
   std::uint32_t unanswered_ = 0;
   std::uint32_t response_ms_ = 0;
+  std::array<std::uint32_t, 3> means_ms_{};  // The newest first.
   bool is_http_ = false;
   LedgerEntry last_;
   TrafficSums latest_;

@@ -169,6 +169,11 @@ TEST_CASE("through release after release the right version serves, and under 1% 
 
 TEST_CASE("no standby server steps in for the retired servers that a new sidecar finds") { Service(328).run(); }
 
+TEST_CASE("a group spills over when its short queues are full, also after refusals have become usual") {
+  const Served served = Service(423).run();
+  CHECK(200 * served.failed < served.requests);
+}
+
 /// In two minutes in which one of four servers answers 500: always, or with odd seeds to every third request.
 std::uint64_t failed_with_one_broken(const Setup& setup, std::uint32_t rate, std::uint64_t seed) {
   Cluster cluster(setup, Rng(seed));
