@@ -49,6 +49,7 @@ class Advice:
 
     def _apply(self, diff):
         pair, warnings, before = self.pair, self._warnings(), self._config.read_bytes()
+        new_options = re.findall(r'(?m)^\+server_options = "(.*)"', diff.stdout)
         done = self._run("patch", "-p0", "--batch", "--fuzz=0", stdin=diff.stdout)
         check(done.returncode == 0 and "Hunk" not in done.stdout, f"patch says: {done.stdout}{done.stderr}")
         pair.scene.say(f"patched: {' '.join(' '.join(changes_in(diff.stdout)).split())[:400]}")
@@ -59,6 +60,8 @@ class Advice:
             eventually(lambda: pair.tasks_known() >= len(pair.tasks), self.patience)
         if pair.way in WRITTEN:
             eventually(lambda: self._config.read_bytes() != before and pair.has_written_template(), self.patience)
+            # The change may have been the old sidecar's last write.
+            eventually(lambda: all(words in self._config.read_text("utf-8") for words in new_options), self.patience)
             eventually(pair.has_loaded_file, self.patience)
         return [f"a new warning: {line}" for line in self._warnings() - warnings]
 

@@ -89,18 +89,21 @@ def second_backend(side):
 def traffic(side, is_fresh):
     """Clients that keep their connections, one after the other: the connections as workers see them, and their reuse.
     Whether a connection that suits one client alone is kept depends on what is in the pool, unless that `is_fresh`."""
-    users, answers = collections.defaultdict(list), []
-    for number in range(CLIENTS):
+    answers, is_shared = [], False
+    for _ in range(CLIENTS):
+        own_requests = collections.Counter()  # On each connection to a worker.
         with Client(side) as client:
             for _ in range(ROUNDS):
                 answers.append(client.ask())
-                users[answers[-1].body.get("connection")].append(number)
-    users.pop(None, None)
+                if link := answers[-1].body:
+                    own_requests[link["connection"]] += 1
+                    # Earlier clients count too: HAProxy 3.2 goes through a large pool before it repeats a connection.
+                    is_shared |= link["requests"] > own_requests[link["connection"]]
     found = described(answers)
     is_even = side.example.spread == "even"
     is_for_all = is_fresh or not {"pool-conn-name", "usesrc"} & set(side.example.server.split())
-    reuse = {"of connections": is_fresh and any(len(numbers) > 1 for numbers in users.values()),
-             "by another client": is_even and is_for_all and any(len(set(numbers)) > 1 for numbers in users.values()),
+    reuse = {"of connections": is_fresh and any(answer.body.get("requests", 0) > 1 for answer in answers),
+             "by another client": is_even and is_for_all and is_shared,
              "of a client's worker": is_even and len({answer.outcome for answer in answers[-ROUNDS:]}) == 1}
     if {"http=1", "tickets=True"} <= found["connection"]:  # Without a ticket it would depend on the worker's cache.
         reuse["of TLS sessions"] = any(ask(side, action="close").body.get("resumed") for _ in range(CLIENTS * ROUNDS))

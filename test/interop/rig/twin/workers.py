@@ -142,7 +142,7 @@ class Worker:
         seen["source"] = connection.getpeername()[0]
         if header := read_proxy_header(connection):
             seen["proxy"] = header
-        link = {"connection": next(self.farm.numbers), "resumed": False}
+        link = {"connection": next(self.farm.numbers), "resumed": False, "requests": 0}
         if connection.recv(1, socket.MSG_PEEK) == b"\x16":
             seen.update(peek_client_hello(connection))
             connection = self.farm.tls.wrap_socket(connection, server_side=True)
@@ -205,6 +205,7 @@ class Worker:
             time.sleep(0.4)  # A server that is in rotation before its first check gets requests meanwhile.
             return farm.example.sick_status, b""
         farm.runs[request].append(self.name)
+        link["requests"] += 1
         if action == "drop":
             raise ConnectionError("as asked")
         if action == "hold":
