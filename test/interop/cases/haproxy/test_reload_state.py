@@ -367,8 +367,8 @@ def file_keeps_states(scene, mode):
     proxy.wait_status("hand", "alive", 30)
 
     def is_unchanged():
-        changed = set(written.text().splitlines()) ^ set(text.splitlines())
-        check(not changed, f"the new sidecar has changed {changed}")
+        now = written.text()
+        check(now == text, f"the new sidecar has changed the file: {set(now.splitlines()) ^ set(text.splitlines())}")
         return haproxy.serving_pid() == pid
     hold_true(is_unchanged, 1, "the same process")
     set_state(haproxy, haproxy.server_of("hand").name, "ready")
