@@ -22,6 +22,7 @@ RESULT = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
 REMARKS = ("retried: ", "skipped: ", "failed: ")
 EXPECTED_SKIPS = {
     "a_connection_that_breaks_takes_no_living_task_out",  # Needs a kernel with CONFIG_INET_DIAG_DESTROY.
+    "a_connection_that_breaks_moves_no_client_off_a_standby_server",  # The same.
 }
 
 

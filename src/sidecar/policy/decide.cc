@@ -12,6 +12,11 @@ constexpr int kTiers = 4;
 unsigned bit_of(Rank rank) { return 1U << static_cast<unsigned>(rank); }
 bool is_confirmed(const Candidate& server) { return !server.is_suspect() || server.probe == Probe::kAccepts; }
 
+/// Like a drained one, it outlasts a slight suspicion. The floor does not keep it through a graver one.
+bool stays_for_bound_clients(const Candidate& server) {
+  return server.takes_bound_clients && server.position == Position::kClosed && server.suspicion == Suspicion::kSlight;
+}
+
 Goal limit_of(const Candidate& server) {
   if (server.intent == Intent::kIgnore) return Goal::kNone;
   if (server.intent == Intent::kRemove) return Goal::kAbsent;
@@ -21,7 +26,8 @@ Goal limit_of(const Candidate& server) {
   const bool is_drained = server.intent == Intent::kDrain || server.mark != Mark::kNone;
   if (is_drained && server.suspicion > Suspicion::kSlight) return Goal::kOut;
   if (server.intent == Intent::kDrain) return Goal::kDrain;
-  if (!is_drained && server.is_suspect() && server.position == Position::kClosed) return Goal::kOut;
+  const bool is_closed = server.position == Position::kClosed && !stays_for_bound_clients(server);
+  if (!is_drained && server.is_suspect() && is_closed) return Goal::kOut;
   if (server.weight == 0) return Goal::kNone;
   return server.may_open() ? Goal::kInRotation : Goal::kUnverified;
 }
@@ -51,7 +57,8 @@ Decision apply_limits(const Candidate& server) {
   out.rank = rank_of(server, out.goal);
   if (server.mark == Mark::kDrain && out.goal == Goal::kOut) out.mark = Mark::kClosedDrain;
   if (server.mark == Mark::kClosedDrain && out.goal != Goal::kOut && out.may_open) out.mark = Mark::kDrain;
-  if (server.is_suspect() && server.mark == Mark::kNone && out.goal != Goal::kDrain) {
+  const bool is_beside_floor = out.goal == Goal::kDrain || (out.goal != Goal::kOut && stays_for_bound_clients(server));
+  if (server.is_suspect() && server.mark == Mark::kNone && !is_beside_floor) {
     const bool may_return = out.rank == Rank::kMissing && server.position != Position::kClosed;
     out.hold = out.goal != Goal::kOut ? Hold::kWaiting : may_return ? Hold::kSuspended : Hold::kReleased;
   }

@@ -152,6 +152,14 @@ class CandidateBuilder {
     }
   }
 
+  /// It is on standby, or in a drain that has just been ended.
+  [[nodiscard]] bool takes_bound_clients() const {
+    const Decision& before = server_.decision();
+    if (task_ == nullptr || !same_place(endpoint_of(server_, registry_), task_->endpoint())) return false;
+    if (!last_.present) return is_atomic_ && before.standby == Standby::kWithoutWeight;
+    return !last_.in_maintenance() && (wants_rotation(before.goal) || before.goal == Goal::kDrain);
+  }
+
   void add_probe() {
     const Decision& before = server_.decision();
     // It was open when HAProxy was replaced, or the new process has just enabled it.
@@ -160,6 +168,7 @@ class CandidateBuilder {
     if (out_.position == Position::kClosed && (before.is_kept() || before.hold == Hold::kSuspended || was_open)) {
       out_.position = Position::kOpening;
     }
+    out_.takes_bound_clients = takes_bound_clients();
     out_.probe = SuspectProbes::result(now_, server_);
     out_.is_verified = out_.probe == Probe::kAccepts || server_.observed().is_enabled();
   }

@@ -38,9 +38,11 @@ void each_candidate(Visit&& visit) {
                      .expiry = up_to(Expiry::kForgotten),
                      .is_verified = up_to(true),
                      .is_fresh = up_to(true),
-                     .is_uncounted = up_to(true)};
+                     .is_uncounted = up_to(true),
+                     .takes_bound_clients = up_to(true)};
     const int group = up_to(3);  // The last has no task.
     if (rest > 0) return;
+    if (server.takes_bound_clients && server.position != Position::kClosed) continue;
     server.group = {.side = group < 2 ? kNamed : share::kOthers, .is_local = group == 1, .zone = group == 1 ? 1U : 0U};
     server.weight = group == 3 ? 0 : 100;
     server.present_weight = server.position == Position::kClosed ? 0 : 100;
@@ -65,6 +67,8 @@ bool is_distinct_state(const Candidate& s) {
   const bool is_plain = s.suspicion == Suspicion::kNone && s.health == Health::kGood;
   const bool is_closed = s.position == Position::kClosed;
   if (s.expiry != Expiry::kNone || s.ownership == Ownership::kPending) return false;
+  if (s.takes_bound_clients && (s.suspicion != Suspicion::kSlight || s.probe != Probe::kAccepts || s.weight == 0))
+    return false;
   if ((!s.is_suspect() && s.probe != Probe::kUnknown) ||
       (s.is_uncounted && s.suspicion != Suspicion::kLost && s.is_verified))
     return false;
@@ -122,6 +126,7 @@ class Judge {
                                                        : Position::kClosed;
         has_changed = has_changed || next != s.position;
         s.position = next;
+        s.takes_bound_clients = s.takes_bound_clients && wants_rotation(decisions[i].goal);
         s.present_weight = decisions[i].weight;
       }
       if (!has_changed) return true;
@@ -203,7 +208,7 @@ class Judge {
               field("suspicion", s.suspicion) + field("probe", s.probe) + field("health", s.health) +
               field("position", s.position) + field("verified", s.is_verified) + field("fresh", s.is_fresh) +
               field("uncounted", s.is_uncounted) + field("side", s.group.side) + field("local", s.group.is_local) +
-              field("weight", s.weight);
+              field("weight", s.weight) + field("bound", s.takes_bound_clients);
     }
     FAIL_CHECK(text);
   }

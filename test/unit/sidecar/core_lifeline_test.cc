@@ -81,6 +81,20 @@ TEST_CASE("lifeline: whoever answers or is silent stays, and costs a few connect
   }
 }
 
+TEST_CASE("lifeline: a drain that is ended meanwhile does not close the server") {
+  Harness h;
+  h.leaving_result = ConnectResult::kConnected;
+  h.serve("web-1", 1);
+  h.wish("web-1", announce::Wish::kDrain);
+  h.run(20ms);
+  h.cut("web-1");
+  h.run(20ms);
+  REQUIRE(!serves(h, "web-1"));
+  h.wish("web-1", announce::Wish::kNone);
+  h.run(20ms);
+  CHECK(serves(h, "web-1"));
+}
+
 TEST_CASE("lifeline: one that refused and shows that it is there returns") {
   Harness h;
   h.serve("web-1", 1);

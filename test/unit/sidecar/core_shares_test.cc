@@ -166,6 +166,38 @@ TEST_CASE_FIXTURE(Sharing, "The removal floor counts on the standby only once th
   CHECK(has(100));
 }
 
+TEST_CASE_FIXTURE(Sharing, "A standby server whose lifeline ends stays open to the clients that are bound to it") {
+  start_all({"v1-a1", "v2-a1"});
+  rule("version=v2 0%");
+  leaving_result = ConnectResult::kConnected;
+  const int commands = sent("set server");
+  cut("v2-a1");
+  run(2s);
+  CHECK(sent("set server") == commands);
+  CHECK(standing("v2-a1").in_rotation);
+
+  SUBCASE("it takes a share") {
+    rule("version=v2 100%");
+    CHECK(has(100));
+  }
+  SUBCASE("until a rule moves them") {
+    rule("version=v2 0% move-clients");
+    CHECK(shown("v2-a1").admin == 1);
+  }
+  SUBCASE("until it refuses a connection") {
+    leaving_result = ConnectResult::kRefused;
+    run(3s);
+    CHECK(shown("v2-a1").admin == 1);
+  }
+  SUBCASE("until its task fails: the floor does not hold it") {
+    member("v2-a1", hosts["v2-a1"], MemberStatus::kFailed);
+    member("v1-a1", hosts["v1-a1"], MemberStatus::kFailed);
+    run(2s);
+    CHECK(shown("v2-a1").admin == 1);
+    CHECK(has(0));
+  }
+}
+
 TEST_CASE_FIXTURE(Sharing, "As many standby servers step in as the floor lacks, and step back") {
   start_all({"v1-a1", "v1-a2", "v2-a1", "v2-a2", "v2-a3"});
   rule("version=v2 100%");
@@ -348,6 +380,12 @@ TEST_CASE("The written file has the shares, and the standby steps in there too")
   h.rule("version=v2 0%");
   CHECK(weights() == "100 0 ");
   CHECK(h.standing("v2-a1").in_rotation);
+  h.leaving_result = ConnectResult::kConnected;
+  h.cut("v2-a1");
+  CHECK(weights() == "100 0 ");
+  CHECK(weights() == "100 0 ");
+  h.mend("v2-a1");
+  h.leaving_result = ConnectResult::kRefused;
   h.shown("v1-a1").check_down = true;
   h.run(300ms);
   CHECK(weights() == "256 100 ");

@@ -5,9 +5,9 @@ import signal
 import subprocess
 import time
 
-from rig import GRACE_SECONDS, Skip, check, free_port, freeze, hold_true, private_kib, test, wait_until
+from rig import GRACE_SECONDS, POOL, Skip, check, free_port, freeze, hold_true, private_kib, test, wait_until
 from rig.cli.http_port import http, sample, with_http
-from rig.clients import Load
+from rig.clients import COOKIES, Load, ask
 from rig.gossip.swarm import Swarm
 
 LAN = {"gossip": {"profile": "lan"}}  # Gossip needs seconds there.
@@ -17,14 +17,22 @@ def held(port):
     return sample(http(port, "/metrics")[2], "shoal_lifelines")
 
 
-def cluster(scene, count):
+def cluster(scene, count, extra_backends=""):
     """A sidecar, its port for HTTP, and so many tasks, each with its connection."""
-    haproxy, port = scene.haproxy(), free_port()
+    haproxy, port = scene.haproxy(extra_backends=extra_backends), free_port()
     proxy = scene.sidecar(haproxy, more={**LAN, **with_http(port), "log": {"level": "debug"}})
-    tasks = [scene.task(proxy, f"t{i}", more=LAN) for i in range(count)]
+    tasks = [scene.task(proxy, f"t{i}", more={**LAN, "node": {"tags": {"version": f"v{i}"}}}) for i in range(count)]
     haproxy.wait_in_rotation(*(task.name for task in tasks))
     wait_until(lambda: held(port) == count, 10, "a connection of each task")
     return haproxy, proxy, port, tasks
+
+
+def break_lifelines(proxy):
+    broken = subprocess.run(["ss", "-K", "-n", "dst", "127.0.0.1", "dport", "=", str(proxy.port)],
+                            capture_output=True, text=True, timeout=10, check=False)
+    if f":{proxy.port}" not in broken.stdout:  # It lists the connections that it has closed.
+        raise Skip(f"this kernel does not support `ss --kill`: {broken.stderr.strip()}")
+    proxy.log.wait_for("a task's connection has ended", 10)
 
 
 def wait_out_before_gossip(scene, haproxy, proxy, task):
@@ -51,16 +59,25 @@ def test_a_task_that_is_killed_is_out_before_gossip_misses_it(scene):
 @test(seconds=60)
 def test_a_connection_that_breaks_takes_no_living_task_out(scene):
     haproxy, proxy, port, tasks = cluster(scene, 2)
-    broken = subprocess.run(["ss", "-K", "-n", "dst", "127.0.0.1", "dport", "=", str(proxy.port)],
-                            capture_output=True, text=True, timeout=10, check=False)
-    if f":{proxy.port}" not in broken.stdout:  # It lists the connections that it has closed.
-        raise Skip(f"this kernel does not support `ss --kill`: {broken.stderr.strip()}")
-    proxy.log.wait_for("a task's connection has ended", 10)
+    break_lifelines(proxy)
     hold_true(lambda: all(haproxy.in_rotation(task.name) for task in tasks), 2, "both stay in rotation")
     check(not proxy.log.find("server out of rotation"), "one was taken out")
     wait_until(lambda: held(port) == 2, 10, "new connections")
     tasks[0].kill()
     wait_out_before_gossip(scene, haproxy, proxy, tasks[0])
+
+
+@test(seconds=60)
+def test_a_connection_that_breaks_moves_no_client_off_a_standby_server(scene):
+    haproxy, proxy, _, (active, standby) = cluster(scene, 2, COOKIES)
+    cookie = dict(ask(haproxy.http_port) for _ in range(4))[standby.name]
+    proxy.command("share", POOL, "version=v1", "0%")
+    freeze(standby.pid)  # It cannot tell the sidecar that it lives. Its worker goes on.
+    break_lifelines(proxy)
+    hold_true(lambda: ask(haproxy.http_port, cookie)[0] == standby.name and ask(haproxy.http_port)[0] == active.name,
+              0.5, "the standby has its own clients, and no new ones")
+    standby.kill()
+    wait_until(lambda: haproxy.server_of(standby.name).admin != 0, 5, "the killed task's server closed")
 
 
 @test(seconds=60)
