@@ -314,6 +314,8 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   const bool is_late_mark = has_served && marks_.was_marked(host, line.server()) &&
                             (shown->weight == 0 || world.now() - ended_at_[host] < bounds_.seen + bounds_.stale);
   if (line[3] == "state" && (!has_served || is_late_mark)) return;
+  // The old process's late answer has undone a restored mark. The weight goes first, and returns last.
+  if (line[3] == "weight" && shown != nullptr && shown->admin != 0 && !has_served) return;
   if (line[4] == "drain" && shown->in_maintenance()) return;  // It returns to an operator's drain.
   const Start& start = world.starts()[which];
   const Told& told = world.told(start.node);

@@ -60,6 +60,8 @@ class Tracer final : public WorldObserver {
     const Start& start = world.starts()[told.start];
     text += ":" + std::to_string(start.place.port) + " says " + start.pool + "/" + start.server + " seq " +
             std::to_string(told.seq) + " state " + std::to_string(static_cast<int>(told.state));
+    if (told.wish != announce::Wish::kNone) text += " wish " + std::to_string(static_cast<int>(told.wish));
+    if (told.is_cut) text += " without lifeline";
     say(world, text + (told.needs_word ? " old" : ""));
   }
   void on_core_event(World& world, const sidecar::Event& event) override {

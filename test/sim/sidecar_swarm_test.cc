@@ -84,6 +84,8 @@ TEST_CASE("sidecar seeds that failed when they were first run") {
       9571,                // The checker forgot an earlier sidecar that had answered the task, but not accepted it.
       45426,               // The checker missed a failed check of a server that was down already.
       94212,               // The checker took a drain by hand for settled, although `shoal maint` was yet to close it.
+      70146,               // The checker took the undoing of a restored drain for taking the server out.
+      80824,               // The end of a lifeline closed a server whose drain HAProxy had refused to end.
   };
   // clang-format on
   for (const std::uint64_t seed : kSeeds) {
