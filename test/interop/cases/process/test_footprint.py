@@ -55,5 +55,10 @@ def test_members_that_come_and_go_cost_no_more_memory_once_the_table_is_full(sce
     come_and_go(task, range(1000))
     full = private_kib(task.pid)
     come_and_go(task, range(1000, 4000))
-    grown = private_kib(task.pid) - full
+    # The heap swings by 100 KiB from one reading to the next. A leak shows in all of them.
+    readings = []
+    for first in range(4000, 5000, 100):
+        come_and_go(task, range(first, first + 100))
+        readings.append(private_kib(task.pid))
+    grown = min(readings) - full
     check(grown < 100, f"3,000 more members cost {grown} KiB")
