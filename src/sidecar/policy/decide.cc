@@ -86,7 +86,8 @@ class BackendDecision {
       : policy_(policy), servers_(servers), out_(out) {}
 
   BackendSummary run(share::WeightPlan& plan) {
-    each([this](const Candidate& server, Decision& out) {
+    each([this](Candidate server, Decision& out) {
+      if (tier_of(server) > 0 && policy_.rule->moves_clients) server.takes_bound_clients = false;
       out = apply_limits(server);
       ranks_ |= bit_of(out.rank);
     });

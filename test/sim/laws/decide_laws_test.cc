@@ -276,6 +276,23 @@ TEST_CASE("The laws hold for any one or two servers") {
   try_all_policies(2);
 }
 
+TEST_CASE("The laws hold for a slightly suspect standby server when a rule begins to move its clients") {
+  Servers servers;
+  const Candidate plain{.is_verified = true, .is_fresh = true, .group = {kNamed}, .weight = 100};
+  servers.push_back(plain);
+  Candidate& unready = servers.push_back(plain);
+  unready.suspicion = Suspicion::kUnready;
+  unready.probe = Probe::kSilent;
+  unready.position = Position::kOpening;
+  unready.present_weight = 100;
+  Candidate& standby = servers.push_back(plain);
+  standby.suspicion = Suspicion::kSlight;
+  standby.probe = Probe::kAccepts;
+  standby.takes_bound_clients = true;
+  standby.group.side = share::kOthers;
+  Judge(100, kRules[2], false).check_all(servers);
+}
+
 TEST_CASE("The laws hold for any three servers") {
   if (std::getenv("SHOAL_LAWS") != nullptr) return try_all_policies(3);
   for (const auto& [floor, rule] : {std::pair(50U, kRules[0]), {50U, kRules[1]}, {0U, kRules[1]}}) {
