@@ -87,6 +87,7 @@ class BackendDecision {
 
   BackendSummary run(share::WeightPlan& plan) {
     each([this](Candidate server, Decision& out) {
+      // Under such a rule standby is maintenance. Without a rule every tier is 0.
       if (tier_of(server) > 0 && policy_.rule->moves_clients) server.takes_bound_clients = false;
       out = apply_limits(server);
       ranks_ |= bit_of(out.rank);

@@ -99,7 +99,7 @@ struct Candidate {
   bool is_verified = false;   // Its endpoint has accepted a connection.
   bool is_fresh = false;      // Its task has answered since the last one was lost, so the sidecar is not cut off.
   bool is_uncounted = false;  // It does not add to the size of its backend: it is replaced, or has never served.
-  /// It is closed to new clients only, as on standby: a cookie or a stick table still leads to it.
+  /// Of a suspect: a cookie or a stick table leads to it, even if it is closed to new clients.
   bool takes_bound_clients = false;
   share::Group group{};
   std::uint16_t weight = 0;          // Its task's own. 0 = no task speaks for it: it can only stay as it is, or close.

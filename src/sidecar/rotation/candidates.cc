@@ -152,7 +152,7 @@ class CandidateBuilder {
     }
   }
 
-  /// It is on standby, or in a drain that has just been ended.
+  /// It serves, stands by or drains at its task's address, and was not about to be closed.
   [[nodiscard]] bool takes_bound_clients() const {
     const Decision& before = server_.decision();
     if (task_ == nullptr || !same_place(endpoint_of(server_, registry_), task_->endpoint())) return false;
