@@ -184,6 +184,13 @@ void visit(V& v, Blocker& x) {
 }
 
 template <typename V>
+void visit(V& v, Exposure& x) {
+  v("reason", x.reason);
+  v("matters", x.matters);
+  v("fix", x.fix);
+}
+
+template <typename V>
 void visit(V& v, Status& x) {
   v("name", x.name);
   v("role", x.role);
@@ -199,6 +206,7 @@ void visit(V& v, Status& x) {
   v("health", x.health);
   v("ready", x.ready);
   v("blockers", x.blockers);
+  v("exposure", x.exposure);
   v("task", x.task);
   v("sidecar", x.sidecar);
 }

@@ -179,6 +179,13 @@ struct SidecarStatus {
   std::uint32_t findings_left_out = 0;
 };
 
+/// Gossip has no key, and strangers can reach it.
+struct Exposure {
+  std::string reason;
+  std::string matters;
+  std::string fix;
+};
+
 struct Status {
   std::string name;
   std::string role;     // "sidecar" or "task".
@@ -194,6 +201,7 @@ struct Status {
   Health health;
   Health ready;
   Blockers blockers;
+  std::optional<Exposure> exposure;
   std::optional<TaskStatus> task;
   std::optional<SidecarStatus> sidecar;
 };

@@ -50,6 +50,7 @@ bool can_prefer(const Config& anew, const Config& in_force) {
 void take(const Config& from, Config& to) {
   to.gossip.join = from.gossip.join;
   to.gossip.allow = from.gossip.allow;
+  to.gossip.is_allow_implied = from.gossip.is_allow_implied;
   to.haproxy.backends = from.haproxy.backends;
   to.haproxy.adopt = from.haproxy.adopt;
   to.haproxy.server_options = from.haproxy.server_options;

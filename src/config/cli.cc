@@ -251,6 +251,11 @@ class ArgumentWalk {
     if (!wrong.empty()) fail(flag + " " + in_quotes(value) + wrong);
   }
 
+  /// Returns true if the word after a true-or-false flag is not its value: `shoal --local task`, `servers --local web`.
+  [[nodiscard]] bool is_no_value(const std::string& flag, const std::string& word) const {
+    return is_option(word) || role_named(word) || (row_ != nullptr && flag == "--local");
+  }
+
   void read_setting(const std::string& flag) {
     if (flag == "--join-srv") {
       std::string name;
@@ -267,7 +272,7 @@ class ArgumentWalk {
                     ") and has no effect in a " + std::string(to_text(*command_.role)));
       }
       const bool stands_alone =
-          arguments_[at_] == flag && (at_ + 1 == arguments_.size() || is_option(arguments_[at_ + 1]));
+          arguments_[at_] == flag && (at_ + 1 == arguments_.size() || is_no_value(flag, arguments_[at_ + 1]));
       if (setting.unit == kFalseOrTrue && stands_alone) {
         ++at_;
         return add(setting, "true", flag);
@@ -356,7 +361,9 @@ class ArgumentWalk {
                                               : "too many arguments; write " + std::string(row_->usage));
     for (const Given& given : command_.flags) {
       if (is_about_cluster(command_.kind) && is_for_joining(*given.setting)) continue;
-      if (!asks_running(command_.kind) || given.setting->key != "control.socket")
+      // --local is harmless here: these commands ask the shoal on this machine anyway.
+      const bool is_for_asking = given.setting->key == "control.socket" || given.setting->key == "node.local";
+      if (!asks_running(command_.kind) || !is_for_asking)
         return fail(given.origin.name + " does not apply to shoal " + topic_);
     }
     if (!asks_running(command_.kind) && !command_.file.empty()) return fail("-c does not apply to shoal " + topic_);

@@ -42,6 +42,7 @@ struct Node {
   std::string name;       // Never empty, at most 255 bytes, no control bytes.
   std::vector<Tag> tags;  // Without those that are shoal's own. Each name once.
   bool ecs_tags = false;  // `zone` and `version` are asked of ECS.
+  bool local = false;     // The whole cluster is on this machine (config/local.h).
 };
 
 /// Where an existing member may be found. Names are resolved anew at each attempt, so they stay text here.
@@ -105,12 +106,17 @@ struct Gossip {
   Timing timing;
   std::uint32_t members_max = 0;
   Duration reap_after{};
-  std::vector<Cidr> allow;  // Empty: everybody.
+  std::vector<Cidr> allow;        // Empty: everybody.
+  bool is_allow_implied = false;  // Nobody has set `allow`: config/local.h has filled it.
+  bool public_needs_key = false;
   /// The AES key, decoded: 16, 24 or 32 bytes. Empty: none. Never together with keyring_file.
   std::vector<std::uint8_t> key;
   std::string keyring_file;  // serf's JSON keyring; rewritten when keys change. Empty: none.
   std::string label;         // memberlist's label, at most 255 bytes, no control bytes. Empty: packets carry none.
   std::string snapshot_dir;  // Where `<role>.snapshot` is kept. Empty: none is written and none is read.
+
+  [[nodiscard]] bool has_key() const { return !key.empty() || !keyring_file.empty(); }
+  [[nodiscard]] bool refuses_public() const { return enabled && public_needs_key && !has_key(); }
 };
 
 /// Where a running shoal listens for `shoal members` and the like.

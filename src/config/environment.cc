@@ -11,6 +11,7 @@ namespace shoal::config {
 namespace {
 
 constexpr std::string_view kPrefix = "SHOAL_";
+constexpr std::string_view kJoinSrv = "SHOAL_JOIN_SRV";
 
 /// "etcd." stands for every variable that begins with SHOAL_ETCD_.
 const FutureKey* find_future_variable(std::string_view name) {
@@ -62,12 +63,51 @@ std::string_view without_comment(const Setting& setting, std::string_view text) 
   return value.empty() || is_value(setting, value) ? value : text;
 }
 
+/// Returns the long variable of each row of the table, followed by the short one of each row. A name may be empty.
+std::vector<std::string> variable_names() {
+  std::vector<std::string> names;
+  for (const Setting& setting : settings()) names.push_back(variable_of(setting));
+  for (const Setting& setting : settings()) names.push_back(short_variable_of(setting));
+  return names;
+}
+
+/// SHOAL_JOIN_SRV=NAME is SHOAL_JOIN=srv:NAME. Like the two flags, the two variables add up.
+void add_srv_seeds(std::string_view names, std::vector<Given>& shorts, std::vector<Problem>& problems) {
+  Given seeds{find_setting("gossip.join"), {}, {}, Origin{Origin::Kind::kEnvironment, std::string(kJoinSrv), 0}};
+  if (const std::string wrong = words_from_text(*seeds.setting, names, seeds.words); !wrong.empty()) {
+    return problems.push_back(problem_with(seeds, wrong));
+  }
+  for (std::string& word : seeds.words) word.insert(0, "srv:");
+  for (Given& other : shorts) {
+    if (other.setting != seeds.setting) continue;
+    other.words.insert(other.words.end(), seeds.words.begin(), seeds.words.end());
+    return;
+  }
+  shorts.push_back(std::move(seeds));
+}
+
+/// A short variable counts only if the long one of the same setting is not set.
+void add_short_variables(std::vector<Given> shorts, std::vector<Given>& given, std::vector<Problem>& warnings) {
+  for (Given& one : shorts) {
+    const std::string long_name = variable_of(*one.setting);
+    const auto winner = std::find_if(given.begin(), given.end(), [&long_name](const Given& other) {
+      return other.origin.kind == Origin::Kind::kEnvironment && other.origin.name == long_name;
+    });
+    if (winner == given.end()) {
+      given.push_back(std::move(one));
+    } else if (winner->words != one.words) {
+      warnings.push_back(problem_with(one, "has no effect: " + long_name + " is set too, and wins; remove one"));
+    }
+  }
+}
+
 }  // namespace
 
 void load_environment(std::span<const std::string> variables, std::vector<Given>& given, std::vector<Problem>& problems,
                       std::vector<Problem>& warnings) {
-  std::vector<std::string> names;
-  for (const Setting& setting : settings()) names.push_back(variable_of(setting));
+  const std::vector<std::string> names = variable_names();
+  std::vector<Given> shorts;
+  std::string_view srv_names;
 
   for (const std::string& variable : variables) {
     const std::string_view all = variable;
@@ -83,12 +123,17 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
     if (unquoted(value).empty()) value = {};
     const std::string place = "env " + std::string(name);
 
+    if (name == kJoinSrv) {
+      srv_names = value;
+      continue;
+    }
     std::size_t row = 0;
     while (row < names.size() && names[row] != name) ++row;
     if (row < names.size()) {
-      value = without_comment(settings()[row], value);
+      const Setting& setting = settings()[row % settings().size()];
+      value = without_comment(setting, value);
       if (value.empty()) continue;
-      Given one{&settings()[row], {}, {}, Origin{Origin::Kind::kEnvironment, std::string(name), 0}};
+      Given one{&setting, {}, {}, Origin{Origin::Kind::kEnvironment, std::string(name), 0}};
       const std::string wrong = words_from_text(*one.setting, value, one.words);
       if (!wrong.empty()) problems.push_back(problem_with(one, wrong));
       if (wrong.empty() && value.find(" #") != std::string_view::npos && one.setting->type != Type::kCommand) {
@@ -97,7 +142,7 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
              place +
                  ": contains \" #\", which does not start a comment here; remove it unless it is part of the value"});
       }
-      if (wrong.empty()) given.push_back(std::move(one));
+      if (wrong.empty()) (row < settings().size() ? given : shorts).push_back(std::move(one));
       continue;
     }
     // The value is not shown: it may be a key.
@@ -116,6 +161,8 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
     warnings.push_back(
         {place, {}, place + ": is not a setting of shoal and has no effect" + did_you_mean(nearest(name, candidates))});
   }
+  if (!srv_names.empty()) add_srv_seeds(srv_names, shorts, problems);
+  add_short_variables(std::move(shorts), given, warnings);
 }
 
 }  // namespace shoal::config

@@ -9,6 +9,7 @@
 #include "config/backend_roles.h"
 #include "config/checks.h"
 #include "config/environment.h"
+#include "config/local.h"
 #include "config/member_rules.h"
 #include "config/placeholders.h"
 #include "config/proxy.h"
@@ -57,6 +58,8 @@ class Loader {
     check_services();
     check_task();
     if (out_.config.role != Role::kSidecar) check_probes();
+    settle_local(out_);
+    settle_public_needs_key(out_);
     if (out_.errors.size() >= kProblemsMax) {
       out_.errors.resize(kProblemsMax);
       out_.errors.push_back({{}, {}, "there may be more errors; correct these first"});
@@ -160,6 +163,7 @@ class Loader {
   }
 
   void add_role_defaults() {
+    if (sources_.is_local) given_.insert(given_.begin(), Given{find_setting("node.local"), {}, {"true"}, {}});
     const Given* role = last_given(*find_setting("role"));
     if (role == nullptr || role->words[0] != to_text(Role::kProxy)) return;
     given_.insert(given_.begin(), Given{find_setting("haproxy.eject"), {}, {"true"}, {}});
@@ -339,6 +343,7 @@ class Loader {
     for (const Given& value : out_.values) {
       // gossip.advertise says what a task writes into etcd, too.
       const std::string_view key = value.setting->key;
+      if (key == "gossip.public_needs_key") continue;  // The package sets it for every shoal of a host.
       if (is_changed(&value) && key.substr(0, 7) == "gossip." && &value != enabled && key != "gossip.advertise")
         warn(value, "has no effect: gossip.enabled is false");
     }
@@ -521,8 +526,10 @@ class Loader {
       }
     }
     if (!attaches) settle_worker_socket(out_);
-    if (out_.config.gossip.join.empty() && out_.config.etcd.endpoints.empty()) {
-      warn_unset("gossip.join", "this task finds no sidecar by itself and waits until another member joins it");
+    if (out_.config.gossip.join.empty() && out_.config.etcd.endpoints.empty() && !out_.config.node.local) {
+      warn_unset("gossip.join",
+                 "this task finds no sidecar by itself and waits until another member joins it; add --join HOST, or "
+                 "--local on a single machine");
     }
   }
 

@@ -20,6 +20,7 @@ struct Sources {
   std::optional<Role> role;  // The subcommand; not set: the file's or the environment's.
   bool role_needed = true;   // False for `config check` and `config print`.
   bool is_root = false;      // For the default of proxy.dir.
+  bool is_local = false;     // The default of node.local.
   std::string hostname;      // For the default node name.
   std::string random_hex;    // Likewise: 5 hex digits, other ones at each start.
 };

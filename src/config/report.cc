@@ -20,6 +20,17 @@ std::string default_text(const Setting& setting) {
   return std::string(setting.fallback.empty() ? setting.otherwise : setting.fallback);
 }
 
+/// Returns what holds for a setting without a value. config/local.h changes that for some of gossip's.
+std::string unset_text(const Setting& setting, const Loaded& loaded) {
+  if (setting.key == "gossip.allow" && loaded.config.gossip.is_allow_implied) {
+    return loaded.config.node.local ? "this host's addresses" : "private addresses, and this host's";
+  }
+  for (const Given& value : loaded.derived) {
+    if (value.setting == &setting && setting.key.starts_with("gossip.")) return value.words[0];
+  }
+  return std::string(setting.otherwise);
+}
+
 constexpr std::size_t kHelpColumn = 40;
 
 std::string help_line(const std::string& left, std::string_view right) {
@@ -47,7 +58,7 @@ constexpr std::string_view kGeneralOptions =
 
 constexpr std::string_view kSources =
     "Flags override the environment (SHOAL_GOSSIP_JOIN for gossip.join), which overrides the file.\n"
-    "`shoal config reference` lists all settings.\n";
+    "A short flag has a short variable too: SHOAL_JOIN for --join. `shoal config reference` lists all settings.\n";
 
 constexpr std::string_view kExitCodes =
     "Exit codes: 0 clean stop; the worker's own status (128+n for a signal); 64 usage;\n"
@@ -469,7 +480,8 @@ std::string reference_json() {
   for (const Setting& setting : settings()) {
     out += out.size() > 1 ? ",\n " : "\n ";
     out += "{\"key\":" + in_quotes(setting.key) + ",\"flag\":" + in_quotes(flag_of(setting)) +
-           ",\"variable\":" + in_quotes(variable_of(setting)) + ",\"value\":" + in_quotes(setting.unit) +
+           ",\"variable\":" + in_quotes(variable_of(setting)) +
+           ",\"short_variable\":" + in_quotes(short_variable_of(setting)) + ",\"value\":" + in_quotes(setting.unit) +
            ",\"limits\":" + in_quotes(limits_text(setting)) + ",\"default\":" + in_quotes(setting.fallback) +
            ",\"otherwise\":" + in_quotes(setting.otherwise) + ",\"for\":" + in_quotes(concerns_text(setting.concerns)) +
            ",\"reread\":" + (can_change(setting) ? "true" : "false") + ",\"example\":" + in_quotes(setting.example) +
@@ -490,8 +502,7 @@ std::string values_text(const Loaded& loaded) {
       out += padded(start + key_in_file(value, loaded) + " = " + toml_value(setting, value.words), 60) + "  # " +
              to_text(value.origin) + "\n";
     }
-    if (!any)
-      out += padded("# " + std::string(setting.key), 60) + "  # default: " + std::string(setting.otherwise) + "\n";
+    if (!any) out += padded("# " + std::string(setting.key), 60) + "  # default: " + unset_text(setting, loaded) + "\n";
   }
   return out;
 }

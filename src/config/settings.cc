@@ -47,6 +47,13 @@ std::string variable_of(const Setting& setting) {
   return in_file_alone ? std::string() : variable_of_key(setting.key);
 }
 
+std::string short_variable_of(const Setting& setting) {
+  std::string flag = flag_of(setting);
+  if (flag.empty() || flag == long_flag_of(setting.key)) return {};
+  std::replace(flag.begin(), flag.end(), '-', '_');
+  return variable_of_key(std::string_view(flag).substr(2));
+}
+
 std::string long_flag_of(std::string_view key) {
   std::string out = "--" + std::string(key);
   for (char& c : out) {

@@ -72,6 +72,8 @@ struct Setting {
 [[nodiscard]] std::string flag_of(const Setting& setting);
 /// "SHOAL_GOSSIP_JOIN"; empty when the setting can only stand in the file.
 [[nodiscard]] std::string variable_of(const Setting& setting);
+/// "SHOAL_JOIN", the variable that a short flag suggests; empty when the setting has no short flag.
+[[nodiscard]] std::string short_variable_of(const Setting& setting);
 /// "--gossip-join", also for a setting that has a shorter flag.
 [[nodiscard]] std::string long_flag_of(std::string_view key);
 [[nodiscard]] std::string variable_of_key(std::string_view key);

@@ -39,6 +39,10 @@ void add_common(const admin::Status& s, Rows& rows, bool has_colours) {
     rows.push_back({"blocked", toned(plain_text(blocker.reason), Tone::kBad, has_colours)});
     if (!blocker.fix.empty()) rows.push_back({"  fix", plain_text(blocker.fix)});
   }
+  if (s.exposure) {
+    rows.push_back({"exposed", toned(plain_text(s.exposure->reason), Tone::kBad, has_colours)});
+    rows.push_back({"  fix", plain_text(s.exposure->fix)});
+  }
   std::string cluster = number(s.alive) + " alive";
   if (s.failed > 0) cluster += ", " + number(s.failed) + " failed";
   if (s.leaving > 0) cluster += ", " + number(s.leaving) + " leaving";

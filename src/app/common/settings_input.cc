@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "app/common/host_settings.h"
 #include "config/limits.h"
 #include "reactor/fs/input_file.h"
 
@@ -54,7 +55,7 @@ Result<std::string> SettingsInput::read(const std::string& path) {
 
 config::Loaded SettingsInput::load(config::Sources sources) {
   const std::string& path = sources.file_name;
-  if (path.empty()) return config::load(sources);
+  if (path.empty()) return load_for_host(sources);
   if (is_stream_) {
     return refused_input(path,
                          "is a pipe or a descriptor and cannot be read again; restart shoal to change its settings, or "
@@ -65,7 +66,7 @@ config::Loaded SettingsInput::load(config::Sources sources) {
   } else {
     sources.file_error = text.error().message;
   }
-  config::Loaded loaded = config::load(sources);
+  config::Loaded loaded = load_for_host(sources);
   if (loaded.is_file_empty && had_settings_) {
     return refused_input(path,
                          "is empty or has no setting, and may be half written; to return to the defaults, leave one "

@@ -28,6 +28,9 @@ class ReachableView final : public RoleView {
     role_.fill(now, since, out);
     out.health = health(now);
     out.ready = ready(now, since);
+    if (const auto open = gossip_.exposure(); open && open->severity == admin::kError) {
+      out.exposure = admin::Exposure{open->seen, open->matters, open->fix};
+    }
   }
 
   void refresh_servers(Instant now, Instant since) override { role_.refresh_servers(now, since); }

@@ -6,7 +6,9 @@
 
 #include "admin/findings.h"
 #include "app/cli/control_text.h"
+#include "app/common/exposure.h"
 #include "app/common/haproxy_look.h"
+#include "app/common/host_settings.h"
 #include "app/doctor/doctor_config.h"
 #include "app/doctor/doctor_diff.h"
 #include "app/haproxy/file_preflight.h"
@@ -124,9 +126,19 @@ class SeedLook {
   std::uint64_t last_ = 0;
 };
 
+/// Reports settings that would open gossip to strangers. A service may get a key that this command does not have.
+void look_at_exposure(const config::Gossip& gossip, Findings& out) {
+  const std::vector<IpAddress> addresses = host_addresses();
+  std::optional<Finding> found = judge_exposure(gossip, {addresses, gossip.advertise.addr});
+  if (!found || found->severity != admin::kError) return;
+  found->seen.insert(0, "with these settings and this command's environment, ");
+  out.push_back(std::move(*found));
+}
+
 void look_without_a_shoal(const config::Loaded& loaded, Findings& out) {
   out.push_back({"shoal", "not running on this host", "checks that need a running shoal were skipped",
                  "start it, or name its control socket with --control-socket"});
+  if (loaded.config.role) look_at_exposure(loaded.config.gossip, out);
   if (loaded.config.gossip.enabled) SeedLook(loaded.config.gossip, out).run();
   if (loaded.config.role != config::Role::kSidecar) return;
   for (const config::RuntimeSocket& socket : loaded.config.haproxy.sockets) {
@@ -181,6 +193,10 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Hapr
   const auto statuses = ask_each_for(answering, admin::Operation::kStatus);
   for (std::size_t i = 0; i < answering.size(); ++i) {
     complete_config_findings(answering[i], statuses[i].ok() ? statuses[i].value() : "", settings, of_each[i]);
+    // Every shoal of a host has the same note about its private network, and one is enough.
+    std::erase_if(of_each[i], [&out](const Finding& finding) {
+      return finding.about == kAboutExposure && finding.severity == admin::kInfo && admin::has_finding(out, finding);
+    });
     out.insert(out.end(), of_each[i].begin(), of_each[i].end());
   }
   asked.answered = answering.size();

@@ -132,7 +132,7 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
       brought_lifelines_(kInboundStreams),
       sockets_(loop, streams_,
                [this](const Endpoint& from, Bytes bytes) {
-                 if (node_ == nullptr) return;
+                 if (node_ == nullptr || shuts_out(from.addr)) return;
                  traffic_.udp_in += bytes.size();
                  drive([&](Instant now) { node_->on_packet(now, from, bytes, outbox_); });
                }),
@@ -257,6 +257,7 @@ void GossipDriver::start(const Tags& tags) {
   node_ = std::make_unique<serf::Node>(options, *texts_, rng, loop_.now());
   rejoin_ = snapshot_.take_known();
   std::erase_if(rejoin_, [this](const serf::SnapshotNode& known) { return same_place(known.endpoint, advertise()); });
+  if (config_.node.local) std::erase_if(rejoin_, [](const auto& known) { return !known.endpoint.addr.is_loopback(); });
   rng.shuffle(std::span(rejoin_));
   joined_ = config_.gossip.join.empty() && rejoin_.empty();
   std::array<std::uint8_t, swim::kMetaBytesMax> memory;
@@ -264,6 +265,7 @@ void GossipDriver::start(const Tags& tags) {
   drive([&](Instant now) { node_->start(now, meta, outbox_); });
   for (FixedBytes<wire::kAeadKeyBytesMax>& key : options.swim.keys) key = {};
   log_.info("gossip encryption", {{"on", !node_->keyring().empty()}, {"keys", node_->keyring().size()}});
+  if (!is_observer_) exposure_.start();
   rejoin_next();
   seeds_->start(loop_.now());
   seeds_timer_.at(seeds_->next_deadline());
@@ -363,7 +365,7 @@ reactor::TcpStream* GossipDriver::stream_of(swim::StreamId id) {
 }
 
 void GossipDriver::on_accepted(reactor::TcpStream& stream) {
-  if (node_ == nullptr) return stream.close();
+  if (node_ == nullptr || shuts_out(stream.peer().addr)) return stream.close();
   drive([&](Instant now) {
     swim::StreamId id = 0;
     if (node_->on_stream_accepted(now, stream.peer(), id, outbox_)) {
@@ -457,6 +459,7 @@ void GossipDriver::update_contact() {
     if (!is_joining) gate_.on_settled_member();
   }
   if (known) address_.on_contact();
+  exposure_.on_members_changed(*node_);
   // Behind a closed gate the seeds are tried at the quick pace, whoever is known.
   seeds_->on_contact(loop_.now(), known && gate_.is_open(), alive);
   arm_seeds();

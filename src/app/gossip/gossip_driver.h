@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "announce/announcer_effects.h"
 #include "announce/codec.h"
 #include "announce/member.h"
+#include "app/gossip/exposure_watch.h"
 #include "app/gossip/gossip_address.h"
 #include "app/gossip/gossip_sockets.h"
 #include "app/gossip/gossip_troubles.h"
@@ -183,6 +185,8 @@ class GossipDriver final : private reactor::StreamHandler {
 
   /// What is wrong with gossip now.
   void find_trouble(std::vector<admin::Finding>& out) const;
+  /// Returns who can join without a key; see app/common/exposure.h.
+  [[nodiscard]] std::optional<admin::Finding> exposure() const { return exposure_.verdict(); }
 
   /// Bytes of gossip, in the clear or sealed, without the headers of IP, UDP and TCP.
   struct Traffic {
@@ -250,6 +254,8 @@ class GossipDriver final : private reactor::StreamHandler {
   void tell_rename(const serf::RenameEvent& rename);
   void tell_blocked(const serf::BlockedEvent& blocked);
   void tell_foreign(const serf::ForeignEvent& foreign);
+  /// Returns true, and reports it, if gossip.public_needs_key forbids reading anything from this address.
+  [[nodiscard]] bool shuts_out(const IpAddress& source);
   void tell_not_allowed(const IpAddress& address);
   void tell_user_event(serf::LamportTime ltime, std::string_view name, Bytes payload, bool coalesce);
   void give_user_events();
@@ -288,6 +294,7 @@ class GossipDriver final : private reactor::StreamHandler {
   std::unique_ptr<EcsTags> ecs_tags_;  // None unless node.ecs_tags is set.
   Endpoint bound_;
   GossipAddress address_;
+  ExposureWatch exposure_{loop_, config_, log_, address_.advertised()};
   JoinGate gate_;
 
   std::unique_ptr<TextStore> texts_;  // Of the node.

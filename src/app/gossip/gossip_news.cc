@@ -6,6 +6,7 @@
 #include "app/gossip/gossip_driver.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/gossip/seed_hint.h"
+#include "config/private_ranges.h"
 #include "config/values.h"
 
 namespace shoal::app {
@@ -235,8 +236,30 @@ void GossipDriver::tell_blocked(const serf::BlockedEvent& blocked) {
        {"own_addr", to_text(advertise())}});
 }
 
+bool GossipDriver::shuts_out(const IpAddress& source) {
+  const config::Gossip& gossip = config_.gossip;
+  if (!gossip.refuses_public() || is_observer_ || !config::is_public(source) || config::is_in(gossip.allow, source)) {
+    return false;
+  }
+  tell_not_allowed(source);
+  return true;
+}
+
 void GossipDriver::tell_not_allowed(const IpAddress& address) {
   const std::string text(to_text(address).view());
+  const bool needs_key = config_.gossip.refuses_public() && config::is_public(address);
+  if (needs_key || config_.gossip.is_allow_implied) {
+    const char* const reason = config_.node.local
+                                   ? "it is not on this machine (node.local)"
+                                   : "its address is public, and gossip has no key (gossip.public_needs_key)";
+    const char* const fix = config_.node.local
+                                ? "if it belongs here, give every member the same gossip key, and none of them --local"
+                                : "if it belongs here, give every member the same gossip key";
+    troubles_.note(loop_.now(), "stranger", {text, std::string("this node refuses it: ") + reason, "", fix},
+                   {.allowed = address});
+    if (!refused_networks_.is_news(loop_.now(), address)) return;
+    return log_.warn("a stranger was refused", {{"from", text}, {"reason", reason}, {"fix", fix}});
+  }
   troubles_.note(loop_.now(), "allow " + std::to_string(RefusedNetworks::network_of(address)),
                  {text, "its address is outside gossip.allow, and this node refuses it as a member",
                   "a sidecar that refuses a task's address gives it no requests",
@@ -408,6 +431,7 @@ void GossipDriver::each_refusal(const std::function<void(std::string_view, std::
 void GossipDriver::find_trouble(std::vector<admin::Finding>& out) const {
   if (!unreachable().empty())
     out.push_back({"gossip.advertise", unreachable(), "other members cannot reach this node", "", admin::kError});
+  if (std::optional<admin::Finding> open = exposure()) out.push_back(std::move(*open));
   troubles_.tell(loop_.now(), out);
   if (ecs_tags_ != nullptr) ecs_tags_->find_trouble(out);
 }

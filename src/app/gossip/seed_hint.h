@@ -24,10 +24,12 @@ inline constexpr std::string_view kFailed = "the connection failed";
   using namespace seed_reason;
   const auto says = [reason](std::string_view word) { return reason.find(word) != std::string_view::npos; };
   if (is_nobody_there(reason))
-    return "check that a member runs on that address and port, and that the firewall allows TCP";
+    return "check that a member runs on that address and port, and that the firewall allows TCP; a member with "
+           "--local can be joined only on loopback";
   // Who has another label says nothing; who has another key says so.
   if (reason == kHungUp || says("label")) {
-    return "check that gossip.label is the same on both sides, and that this is a member's gossip port";
+    return "check that gossip.label is the same on both sides, that this is a member's gossip port, and that its "
+           "gossip.public_needs_key does not shut this host out";
   }
   if (says("key") || says("crypt")) return "give both sides the same gossip.key";
   return "check that this is the gossip port of a member with the same gossip.key and gossip.label";

@@ -26,7 +26,9 @@ void warn_of_other_addresses(const config::Config& config, const IpAddress& adve
     log.warn("the service does not listen on the advertised address",
              {{"listen", to_text(config.task.services[i].listen)},
               {"addr", to_text(advertised)},
-              {"fix", "listen on that address or on all, or set gossip.advertise"}});
+              {"fix", config.task.services[i].listen.addr.is_loopback()
+                          ? "listen on that address or on all, or start the proxy and the task with --local"
+                          : "listen on that address or on all, or set gossip.advertise"}});
   }
 }
 

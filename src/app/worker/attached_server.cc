@@ -103,9 +103,7 @@ void AttachedServer::look_at(std::size_t service) {
     note_absence(service,
                  {"it listens on " + std::string(to_text(Endpoint{*elsewhere, wanted.port}).view()) +
                       " only, but HAProxy connects to " + std::string(to_text(*port.for_proxies).view()),
-                  elsewhere->is_v4() && !port.for_proxies->is_v4()
-                      ? "make the server listen on [::] for IPv6"
-                      : "make the server listen on all addresses, or set gossip.advertise"},
+                  fix_for_listener(*elsewhere, *port.for_proxies)},
                  true);
   } else if (check == task::Attachment::Check::kStop || port.absence.seen.empty()) {
     note_absence(service,

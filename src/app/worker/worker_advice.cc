@@ -233,6 +233,27 @@ void say_nobody_accepts(Log& log, const config::Service& service, const WatchedW
        {"reason", "the worker does not accept connections for this service, so the service stays out of rotation"}});
 }
 
+const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted) {
+  if (wanted.is_loopback()) return "make the server listen on the address that HAProxy connects to";
+  if (listener.is_loopback()) {
+    return "make the server listen on all addresses, or on one machine start the proxy and the task with --local";
+  }
+  return listener.is_v4() && !wanted.is_v4() ? "make the server listen on [::] for IPv6"
+                                             : "make the server listen on all addresses, or set gossip.advertise";
+}
+
+void say_if_not_local(Log& log, const WatchedWorker& worker) {
+  if (worker.listener_fd >= 0) return;
+  std::vector<ListeningSocket> open = reactor::WorkerSockets(worker.family.processes()).listeners(0);
+  std::erase_if(open, [&worker](const ListeningSocket& s) {
+    return !s.path.empty() || s.at.port != worker.port.port || s.at.addr.is_loopback();
+  });
+  if (open.empty()) return;
+  log.warn("the worker listens outside loopback, so clients can bypass the proxy",
+           {{"listens_on", places_of(open)},
+            {"fix", "make the server listen on 127.0.0.1, which it gets as {addr} and SHOAL_ADDR"}});
+}
+
 void say_ended_early(Log& log, const config::Worker& settings) {
   if (settings.socket == config::WorkerSocket::kReserve) {
     return log.info(

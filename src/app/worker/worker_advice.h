@@ -53,4 +53,10 @@ void say_nobody_accepts(Log& log, const config::Service& service, const WatchedW
 /// It has ended by itself, and was never ready.
 void say_ended_early(Log& log, const config::Worker& settings);
 
+/// Returns what to do about a server that listens on one address, while HAProxy connects to another.
+[[nodiscard]] const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted);
+
+/// Warns if the worker of a local task has bound its port itself, and not on loopback.
+void say_if_not_local(Log& log, const WatchedWorker& worker);
+
 }  // namespace shoal::app

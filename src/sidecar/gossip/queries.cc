@@ -128,9 +128,10 @@ void Queries::judge_announcement(Instant now, std::uint64_t ref, std::uint32_t f
   if (said->port == 0) {
     return refuse(kKind, ref, Reason::kFix, "the announced port is 0; announce the port that the proxy must use", out);
   }
-  if (objection(node.peer.endpoint.addr, options_.allow_loopback) != Objection::kNone) {
-    const auto text = joined(node.peer.endpoint.addr,
-                             " is not a valid server address; set gossip.advertise to one that HAProxy can reach");
+  if (const Objection why = objection(node.peer.endpoint.addr, options_.allow_loopback); why != Objection::kNone) {
+    const auto text = joined<announce::ReasonText>(
+        node.peer.endpoint.addr, " is not a valid server address",
+        why == Objection::kLoopback ? kLoopbackNeedsLocal : "; set gossip.advertise to one that HAProxy can reach");
     return refuse(kKind, ref, Reason::kFix, text, out);
   }
   const std::uint32_t index = said->further ? registry_.find_or_add_further(first, said->pool) : first;

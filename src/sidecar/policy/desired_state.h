@@ -44,5 +44,10 @@ struct Policy {
 [[nodiscard]] Objection objection(const TaskRecord& record, const Policy& policy);
 /// To an address as a server's, or as a task's that is to be asked. An empty one is nobody's.
 [[nodiscard]] Objection objection(const IpAddress& addr, bool allow_loopback);
+/// Ends the sentence that refuses a member for Objection::kLoopback.
+inline constexpr const char* kLoopbackNeedsLocal =
+    " for a proxy or sidecar that other machines can join. If everything runs on one machine, restart that one with "
+    "--local (node.local = true). Otherwise start the task without --local, and with no loopback address in its "
+    "settings";
 
 }  // namespace shoal::sidecar

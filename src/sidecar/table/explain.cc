@@ -58,9 +58,9 @@ void explain_objection(const TaskRecord& record, const Policy& policy, Objection
       return fix(address, " is not a valid server address; ", record.by_key ? "register" : "set gossip.advertise to",
                  " one that HAProxy can reach");
     case Objection::kLoopback:
+      if (!record.by_key) return fix(address, " is not a valid server address", kLoopbackNeedsLocal);
       return fix(address, " is loopback, so HAProxy would connect to its own host; ",
-                 record.by_key ? "register one that HAProxy can reach"
-                               : "join by an address of this machine instead of localhost, or set gossip.advertise");
+                 "register one that HAProxy can reach");
     case Objection::kRoutesRefused: return fix("its routes are refused");  // RouteJudge::amend says why.
     case Objection::kNameTaken: return fix("another node's server has the same name in HAProxy; set another node.name");
     case Objection::kMemberNotAllowed:
@@ -109,7 +109,10 @@ void explain_reach(const TaskRecord& record, Standing& standing) {
     case ConnectResult::kConnected: return;
     case ConnectResult::kRefused:
       return fix(" cannot be reached from the proxy: connection refused; ",
-                 "check that the worker listens on that port, and not only on loopback");
+                 record.endpoint().addr.is_loopback()
+                     ? "check that the worker listens on that address and port"
+                     : "check that the worker listens on that port, and not only on loopback; if everything runs on "
+                       "one machine, start the proxy and the task with --local instead");
     case ConnectResult::kTimedOut:
       return fix(" cannot be reached from the proxy: timed out; ",
                  "open the port in the task's firewall or security group");

@@ -252,7 +252,7 @@ def faults(path, text, folder):
     for code in re.finditer(r"(`+)(.+?)\1(?!`)", whole, re.S):
         number = prose[whole.count("\n", 0, code.start())][0]
         found += faults_of_words(number, " ".join(code.group(2).replace("\\|", "|").split()))
-    known = OTHER_VARIABLES | {s["variable"] for s in settings().values()}
+    known = OTHER_VARIABLES | {s[name] for s in settings().values() for name in ("variable", "short_variable")}
     for number, line in enumerate(text.splitlines(), 1):
         found += [f"{number}: no variable {name}" for name in re.findall(r"\bSHOAL_[A-Z_]*[A-Z]\b(?!…|\*)", line)
                   if name not in known and not name.startswith("SHOAL_TEST_")]

@@ -108,4 +108,37 @@ TEST_CASE("a variable whose name is spoilt has no effect, and its right name is 
   CHECK(out.warnings[2].text.find("SHOAL_GOSSIP_JOIN") != std::string::npos);
 }
 
+TEST_CASE("each short flag has a variable, which is nobody else's") {
+  std::size_t count = 0;
+  for (const Setting& setting : settings()) {
+    const std::string name = short_variable_of(setting);
+    if (name.empty()) continue;
+    CAPTURE(name);
+    ++count;
+    const Read out = read({name + "=" + (setting.type == Type::kCommand ? "[\"a\"]" : "a")});
+    CHECK(out.warnings.empty());
+    REQUIRE(out.given.size() == 1);
+    CHECK(out.given[0].setting == &setting);
+    CHECK(out.given[0].origin.name == name);
+    for (const char* for_children : {"SHOAL_PORT", "SHOAL_ADDR", "SHOAL_LISTENER_FD", "SHOAL_SUPERVISED"}) {
+      CHECK_FALSE(name.starts_with(for_children));
+    }
+  }
+  CHECK(count >= 25);
+  CHECK(short_variable_of(*find_setting("task.strip_prefix")) == "SHOAL_STRIP_PREFIX");
+  CHECK(read({"SHOAL_JOIN_SRV=b,c", "SHOAL_JOIN=a"}).given.at(0).words == Words{"a", "srv:b", "srv:c"});
+  CHECK(read({"SHOAL_ROUTES=a"}).warnings.at(0).text.find("did you mean SHOAL_ROUTE?") != std::string::npos);
+}
+
+TEST_CASE("the long variable wins over the short one in any order, and a difference is a warning") {
+  for (const Read& out : {read({"SHOAL_ROUTE=a", "SHOAL_TASK_ROUTE=b"}), read({"SHOAL_TASK_ROUTE=b", "SHOAL_ROUTE=a"})}) {
+    REQUIRE(out.given.size() == 1);
+    CHECK(out.given[0].words == Words{"b"});
+    REQUIRE(out.warnings.size() == 1);
+    CHECK(out.warnings[0].text.find("SHOAL_TASK_ROUTE is set too, and wins") != std::string::npos);
+  }
+  CHECK(read({"SHOAL_ROUTE=a", "SHOAL_TASK_ROUTE=a"}).warnings.empty());
+  CHECK(read({"SHOAL_ROUTE=a", "SHOAL_TASK_ROUTE="}).given.at(0).words == Words{"a"});
+}
+
 }  // namespace environment_test

@@ -213,7 +213,8 @@ TEST_CASE("Bad ports and addresses that would make HAProxy talk to itself are re
     CAPTURE(addr);
     CHECK(one.haproxy().commands.empty());
     CHECK(one.standing("web-1").reason == announce::Reason::kFix);
-    CHECK(one.standing("web-1").reason_text.view().find("gossip.advertise") != std::string_view::npos);
+    const char* setting = IpAddress::parse(addr)->unmapped().is_loopback() ? "node.local" : "gossip.advertise";
+    CHECK(one.standing("web-1").reason_text.view().find(setting) != std::string_view::npos);
   }
 }
 

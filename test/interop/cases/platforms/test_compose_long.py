@@ -3,7 +3,7 @@ import os
 import pathlib
 import re
 
-from rig import AS_ROOT, PROGRAMS, ROOT, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
+from rig import AS_ROOT, KEY_TEXT, PROGRAMS, ROOT, HAProxy, Say, accepts_tcp, check, http_get, test, wait_until
 from rig.clients import Load
 from rig.platforms.container import compiled_worker
 from rig.platforms.engine import Engine, HalfARequest, check_no_failure, wait_all_busy, wait_requests, wait_serving
@@ -204,6 +204,7 @@ def test_the_documents_container_commands_work_and_the_dockerfile_compiles(scene
     with Engine(scene, "debian", "python") as engine:
         # What needs apt is built first, where there is a network. The commands then find those layers.
         engine.build("-f", "packaging/Dockerfile", "--target=haproxy", ".", timeout=2400)
+        engine.env["SHOAL_GOSSIP_KEY"] = KEY_TEXT  # A reader has one shell, and here each block has its own.
         for document in ("README.md", "docs/containers.md"):
             for block in engine_blocks(document):
                 if "haproxy.Dockerfile" in block:

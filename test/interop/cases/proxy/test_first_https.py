@@ -3,7 +3,6 @@ import subprocess
 
 from rig import PYTHON, SHOAL, WORKER, check, keeping, own_run_directory, test, wait_until
 from rig.cli.browser import Browser
-from rig.names import Names, name_servers
 from rig.proxy.authorities import Pebble
 from rig.proxy.client import Client
 
@@ -12,18 +11,15 @@ APP = "app.example.com"
 
 @test(seconds=120)
 def test_three_commands_lead_to_https_that_curl_and_chromium_verify(scene):
-    """With the default ports and places. The proxy's name is `proxy`."""
+    """With the default ports and places."""
     own_run_directory()
     pebble = Pebble(scene, http_port=80)
-    for address in name_servers():
-        subprocess.run(["ip", "address", "replace", address, "dev", "lo"], check=True)
-    Names(scene).set({"proxy": {"A": ["127.0.0.1"]}})
     env = {"PATH": "/usr/bin:/usr/sbin", "SHOAL_ACME_SERVER": pebble.url, "SHOAL_ACME_CA_FILE": pebble.own_ca_file,
            "SHOAL_PROXY_DIR": scene.path("state")}
-    scene.run("proxy", [*keeping("net_bind_service"), SHOAL, "proxy", "--proxy-domains", "example.com", "--acme-email",
-                        "ops@example.com", "--acme-accept-terms"], env=env)
+    scene.run("proxy", [*keeping("net_bind_service"), SHOAL, "proxy", "--local", "--proxy-domains", "example.com",
+                        "--acme-email", "ops@example.com", "--acme-accept-terms"], env=env)
     for name, route in (("web", APP), ("api", f"{APP}/api")):
-        scene.run(name, [SHOAL, "task", "--join", "proxy", "--route", route, "--", PYTHON, WORKER, "--name", name])
+        scene.run(name, [SHOAL, "task", "--local", "--route", route, "--", PYTHON, WORKER, "--name", name])
     secure = Client(443, pebble.ca_file)
     secure.wait_certificate(APP, timeout=60)
     wait_until(lambda: (secure.who(APP), secure.who(f"{APP}/api")) == ("web", "api"), 30, "both services")

@@ -1,0 +1,106 @@
+"""--local on a host with a public address, with the command lines and default ports of the README."""
+import json
+import os
+import re
+import shlex
+import subprocess
+
+from rig import PYTHON, SHOAL, WORKER, Log, check, documents, own_run_directory, test, wait_until
+from rig.cli.doctor import doctor
+from rig.hosts import run
+from rig.proxy.client import Client
+
+PUBLIC = "203.0.113.1"  # From the range for documentation, in a network namespace that leads nowhere.
+ON_LOOPBACK = [PYTHON, "-m", "http.server", "--bind", "127.0.0.1"]
+
+
+class RentedServer:
+    def __init__(self, scene):
+        own_run_directory()
+        for words in ("link add eth0 type veth peer name nowhere", "link set nowhere up", "link set eth0 up",
+                      f"address add {PUBLIC}/24 dev eth0", "route add default via 203.0.113.254"):
+            run("ip", *words.split())
+        self.scene, self.client = scene, Client(8080)
+        self.env = {"PATH": "/usr/sbin:/usr/bin", "SHOAL_PROXY_DIR": scene.path("state")}
+
+    def start(self, name, *words, **variables):
+        """Returns its log."""
+        self.scene.run(name, [SHOAL, *words], env={**self.env, **variables}, folder=self.scene.dir)
+        return Log(self.scene.path(f"{name}.log"))
+
+    def ask(self, *words, **variables):
+        return subprocess.run([SHOAL, *words], env={**self.env, **variables}, capture_output=True, text=True,
+                              timeout=30, check=False)
+
+    def wait_serving(self, count):
+        def states():
+            done = self.ask("servers", "-o", "json")
+            return [] if done.returncode else [row["state"] for row in json.loads(done.stdout)["servers"]]
+        wait_until(lambda: states() == ["serving"] * count, 40, f"{count} servers to serve", every=0.2)
+
+
+def ports_outside_loopback():
+    lines = subprocess.check_output(["ss", "--no-header", "-lntu"], text=True).splitlines()
+    places = [line.split()[4] for line in lines]
+    return {place.rpartition(":")[2] for place in places if not place.startswith(("127.", "[::1]"))}
+
+
+def first_steps():
+    """The README's first proxy and first task, without the shell's redirections."""
+    text = documents.text_of("README.md").replace("\\\n", " ")
+    return [shlex.split(re.search(rf"(?m)^shoal ({role} .*?) 2?>", text)[1]) for role in ("proxy", "task")]
+
+
+@test(seconds=90)
+def test_the_readmes_first_steps_open_nothing_but_the_http_port(scene):
+    host = RentedServer(scene)
+    proxy, task = first_steps()
+    logs = [host.start("task", *task), host.start("proxy", *proxy)]
+    host.start("passed", "task", "--", PYTHON, WORKER, "--name", "shop", SHOAL_LOCAL="true", SHOAL_ROUTE="shop.test")
+    scene.run("server", [*ON_LOOPBACK, "9000"], folder=scene.dir)
+    host.start("attached", "task", "--local", "--route", "attached.test", "--attach", "9000")
+    host.wait_serving(3)
+    for url in ("app.localhost/", "attached.test/"):
+        check(host.client.get(url).status == 200, f"{url} is not served")
+    check(host.client.who("shop.test/") == "shop" and host.client.get("other.test/").status == 404, "SHOAL_ROUTE")
+    run("curl", "-sf", "--noproxy", "*", "-o", os.devnull, "-H", "Host: shop.test", f"http://{PUBLIC}:8080/")
+    check(ports_outside_loopback() == {"8080"}, f"open ports: {ports_outside_loopback()}")
+    wait_until(lambda: not doctor(), 20, "a doctor without findings", every=0.2)
+    check(not any(log.find("gossip is open|outside loopback") for log in logs), "a log has a false alarm")
+    for words in (["routes"], ["members", "--local"], ["members", "--join", "localhost"], ["status", "--local"]):
+        done = host.ask(*words, SHOAL_LOCAL="true")
+        check(done.returncode == 0, f"{words}: {done.stderr}")
+
+
+@test(seconds=90)
+def test_a_local_proxy_serves_a_task_that_is_not_local_and_the_open_ports_are_reported(scene):
+    host = RentedServer(scene)
+    early = host.start("early", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "early")
+    early.wait_for("gossip is open to strangers", 20)  # It has chosen the public address by now.
+    host.start("proxy", "proxy", "--local", "--proxy-http", "8080")
+    host.wait_serving(1)
+    host.start("late", "task", "--join", "localhost", "--", PYTHON, WORKER, "--name", "late")
+    wide = host.start("wide", "task", "--local", "--worker-socket", "reserve", "--", PYTHON, "-m", "http.server",
+                      "{port}")
+    host.wait_serving(3)
+    wide.wait_for("the worker listens outside loopback.*0.0.0.0", 10)
+
+
+@test(seconds=90)
+def test_beside_a_proxy_that_is_not_local_each_way_to_loopback_is_told_to_use_local(scene):
+    host = RentedServer(scene)
+    host.start("proxy", "proxy", "--proxy-http", "8080")
+    scene.run("server", [*ON_LOOPBACK, "9000"], folder=scene.dir)
+    both = "start the proxy and the task with --local"
+    ways = {
+        "local": (["--local", "--", PYTHON, WORKER], "restart that one with --local"),
+        "reserved": (["--join", "localhost", "--worker-socket", "reserve", "--", *ON_LOOPBACK, "{port}"], both),
+        "passed": (["--join", "localhost", "--listen", "127.0.0.1:0", "--", PYTHON, WORKER], both),
+        "attached": (["--join", "localhost", "--attach", "9000"], both),
+    }
+    wait_until(lambda: host.ask("health", "--ready").returncode == 0, 30, "the proxy", every=0.2)
+    logs = {name: host.start(name, "task", "--node", name, *words) for name, (words, _) in ways.items()}
+    for name, (_, advice) in ways.items():
+        logs[name].wait_for(advice, 30)
+        wait_until(lambda n=name, a=advice: any(f["node"] == n and a in f["seen"] + f["fix"] for f in doctor()), 30,
+                   f"doctor's advice for {name}", every=0.3)
