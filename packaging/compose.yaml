@@ -1,4 +1,5 @@
 # `shoal proxy` and two services, on one machine and without a haproxy.cfg (compose/own-config.yaml has one):
+#   export SHOAL_GOSSIP_KEY=$(head -c 32 /dev/urandom | base64)
 #   docker compose -f packaging/compose.yaml up
 #   curl -i http://localhost:8080/ http://localhost:8080/api
 #   docker compose -f packaging/compose.yaml exec haproxy shoal routes

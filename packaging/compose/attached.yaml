@@ -1,4 +1,5 @@
-# An unchanged image, with shoal in a container beside it. After ../compose.yaml, whose HAProxy it joins:
+# An unchanged image, with shoal in a container beside it. After ../compose.yaml, whose HAProxy it joins
+# with the same SHOAL_GOSSIP_KEY in your shell:
 #   docker compose -f packaging/compose/attached.yaml -p app-1 up --detach
 #   docker compose -f packaging/compose/attached.yaml -p app-1 down
 # Compose cannot scale a pair of containers, so each pair is a project: app-1, app-2 and so on.

@@ -1,4 +1,5 @@
 # HAProxy with a haproxy.cfg of your own and the sidecar as its parent, and three workers:
+#   export SHOAL_GOSSIP_KEY=$(head -c 32 /dev/urandom | base64)
 #   docker compose -f packaging/compose/own-config.yaml up --detach
 #   curl -i http://localhost:8080/
 #   docker compose -f packaging/compose/own-config.yaml kill -s HUP haproxy      # reloads the file

@@ -1,5 +1,6 @@
 # HAProxy and the sidecar in a container each: for a HAProxy image that has to stay as it is. The admin socket lies in a
 # volume that both have.
+#   export SHOAL_GOSSIP_KEY=$(head -c 32 /dev/urandom | base64)
 #   docker compose -f packaging/compose/two-containers.yaml up --scale worker=3
 name: shoal-two-containers
 

@@ -1,4 +1,5 @@
-# An unchanged image that starts with shoal from a volume. After ../compose.yaml, whose HAProxy it joins:
+# An unchanged image that starts with shoal from a volume. After ../compose.yaml, whose HAProxy it joins
+# with the same SHOAL_GOSSIP_KEY in your shell:
 #   docker compose -f packaging/compose/volume.yaml up --detach --scale app=3
 name: shoal-volume
 

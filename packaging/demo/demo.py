@@ -15,7 +15,7 @@ from rig.proxy.proxy import Proxy, routed_task, serving_task  # noqa: E402
 
 BEGUN = time.monotonic()
 HOST = "app.example.com"  # A route, and so the name of its backend.
-QUIET = {"log": {"level": "info", "format": "text"}}
+LOCAL = {"node": {"local": True}, "log": {"level": "info", "format": "text"}}
 
 
 def tell(text):
@@ -72,7 +72,7 @@ def play_bad_release(scene, proxy):
         f.write("20")
     worker = [PYTHON, os.path.join(PROGRAMS, "failing_worker.py"), "canary", f.name]
     routed_task(scene, proxy, "canary", HOST,
-                more={"node": {"tags": {"version": "v2"}}, "worker": {"command": worker}})
+                more={"node": {"local": True, "tags": {"version": "v2"}}, "worker": {"command": worker}})
     show_command(proxy, "wait", "--backend", HOST, "--tag", "version=v2", "--serving", "1", "--timeout", "30s")
 
     tell("It is rolled out under load:")
@@ -88,7 +88,7 @@ def play_bad_release(scene, proxy):
 
 def play_second_service(scene, proxy):
     tell(f"A second service claims {HOST}/api. The proxy's routes:")
-    serving_task(scene, proxy, "api", f"{HOST}/api", more=QUIET)
+    serving_task(scene, proxy, "api", f"{HOST}/api", more=LOCAL)
     show_command(proxy, "routes")
     tell("The longest route wins; a host that nobody has claimed gets 404:")
     for url, who in ((f"{HOST}/api/users", "api"), ("other.example.com/", "status 404")):
@@ -99,11 +99,11 @@ def play_second_service(scene, proxy):
 def play(scene):
     tell("`shoal -c proxy.toml` runs HAProxy. There is no haproxy.cfg to write:")
     # Ejection could end the bad release before the rollout has compared the versions.
-    proxy = Proxy(scene, more={**QUIET, "proxy": {"access_log": False}, "haproxy": {"eject": False}})
+    proxy = Proxy(scene, more={**LOCAL, "proxy": {"access_log": False}, "haproxy": {"eject": False}})
     show_file(proxy)
 
     tell("Three tasks, each `shoal -c task.toml` with a route and an HTTP server as its worker. The file of the first:")
-    tasks = {name: routed_task(scene, proxy, name, HOST, worker=["--slow", "2"], more=QUIET)
+    tasks = {name: routed_task(scene, proxy, name, HOST, worker=["--slow", "2"], more=LOCAL)
              for name in ("one", "two", "three")}
     show_file(tasks["one"])
     proxy.wait_serving(*tasks.values())
@@ -135,7 +135,7 @@ def play(scene):
 
     tell("`four` arrives.")
     begun = time.monotonic()
-    serving_task(scene, proxy, "four", HOST, worker=["--slow", "2"], more=QUIET)
+    serving_task(scene, proxy, "four", HOST, worker=["--slow", "2"], more=LOCAL)
     print(f"    in rotation {time.monotonic() - begun:.2f} s after its start")
     show_table(proxy)
 
