@@ -41,7 +41,11 @@ def grpc_server(name):
             context.send_initial_metadata(())
             context.abort(grpc.StatusCode.INTERNAL, name)
         return name.encode() + b" " + request
-    handler = grpc.method_handlers_generic_handler("test.Echo", {"Say": grpc.unary_unary_rpc_method_handler(answer)})
+
+    def chat(requests, context):
+        return (answer(request, context) for request in requests)
+    handler = grpc.method_handlers_generic_handler("test.Echo", {"Say": grpc.unary_unary_rpc_method_handler(answer),
+                                                                 "Chat": grpc.stream_stream_rpc_method_handler(chat)})
     server = grpc.server(futures.ThreadPoolExecutor(max_workers=8))
     server.add_generic_rpc_handlers((handler,))
     if server.add_insecure_port(f"127.0.0.1:{os.environ['SHOAL_PORT_GRPC']}") == 0:

@@ -11,7 +11,8 @@ SUBJECTS = {
     "main": "ecs_tags install released",
     # The same, but they need large packages or the released programs, or take long.
     "extra": """acme background chaos cut ecs examples first_https floor gvisor launchers look many_services
-        mixed_cluster packaging page pairs passed_socket route_limits services sidecar_killed worker_environment zoo""",
+        mixed_cluster packaging page pairs passed_socket reference route_limits services sidecar_killed
+        worker_environment zoo""",
     # With sid's programs: newer ones have more for these to look at, and no quirk of the oldest is their point.
     "newest": """address_reuse config_advice config_reading cookies eject etcd_auth etcd_faults etcd_modes etcd_proxy
         etcd_shares etcd_tls hold operator refusals releases reload_state reports retries server_options shares slots
@@ -34,13 +35,14 @@ LONG_HOMES = ("long-pairs", "long-platforms", "long-rollouts", "long-twin", "lon
 # No request fails while tasks come and go, or HAProxy reloads: on the oldest versions, and again on the newest.
 ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_drop".split()
 # The few that run on experimental's HAProxy, too.
-EXPERIMENTAL_AGAIN = "first_https hand_over many_services zero_drop".split()
+EXPERIMENTAL_AGAIN = "first_https hand_over many_services reference zero_drop".split()
 # Between them they pass through most of src/app, which unit tests do not reach.
 SANITIZED_AGAIN = "attach certificates etcd_sidecar reread rotation route_peers share_stops status".split()
 # Worth the sanitizers however long they take.
 FOREIGN_INPUT = [*SUBJECTS["sanitized"].split(), "network", "serf_agent"]
 # About other programs than shoal, or about the release build.
-NOT_SANITIZED = "crash examples gvisor hardening idle image process_limits released share_upgrade upgrade zoo".split()
+NOT_SANITIZED = """crash examples gvisor hardening idle image process_limits reference released share_upgrade upgrade
+    zoo""".split()
 # A variable makes them longer; test/long sets it.
 WITH_LONG_PROFILE = "churn config_file cut cycles logs reload sidecar_killed".split()
 

@@ -1,0 +1,68 @@
+"""Exchanges with Chromium, which speaks HTTP/2, splits cookies into fields, and repeats requests by itself."""
+import json
+
+from rig import check
+from rig.reference.exchange import exchange, expect_deliveries
+from rig.reference.sizes import cookies
+from rig.reference.worker import Script, echo_websocket
+
+HTML = [("Content-Type", "text/html")]
+
+
+def visit(front, service="app"):
+    """Opens a page of the service, without the cookies of earlier exchanges."""
+    page = Script(lambda request: request.answer(headers=HTML))
+    front.browser.tell("Network.clearBrowserCookies")
+    front.browser.tell("Page.navigate", url=f"https://{service}.tls.test:{front.https}{page.path}", timeout=60)
+    return front.browser
+
+
+def status_of(browser, script, **options):
+    return browser.look(f"fetch('{script.path}', {json.dumps(options)}).then(r => r.status, e => `${{e}}`)")
+
+
+@exchange("Chromium: a sign-on with four cookies of 3.9 kB", group="browser", values=cookies(4, 3900))
+@exchange("Chromium: 150 small cookies", group="browser", values=cookies(150, 10))
+def sign_on(front, values):
+    browser, later = visit(front), Script()
+    headers = [("Set-Cookie", f"{value}; Path=/") for value in values]
+    for script in (Script(lambda request: request.answer(headers=headers)), later):
+        status = status_of(browser, script)
+        check(status == 200, f"{status}")
+    check(sorted(expect_deliveries(later).header("cookie").split("; ")) == sorted(values), "other cookies")
+
+
+@exchange("Chromium: a websocket beside HTTP/2", group="browser")
+def websocket(front):
+    echo = visit(front).look(f"""new Promise(done => {{
+        const socket = new WebSocket(`wss://${{location.host}}{Script(echo_websocket).path}`);
+        socket.onopen = () => socket.send('hello');
+        socket.onmessage = socket.onclose = event => done(event.data || 'closed');
+    }})""")
+    check(echo == "hello", echo)
+
+
+@exchange("Chromium: a GET that ends each worker", group="browser", is_promised=True, method="GET", most=2)
+@exchange("Chromium: a POST that ends each worker", group="browser", is_promised=True, method="POST", most=1)
+def deadly_request(front, method, most):
+    script = Script(lambda request: request.close())
+    status_of(visit(front, "four"), script, method=method)
+    expect_deliveries(script, most)
+
+
+@exchange("Chromium: an upload that is refused unread", group="browser")
+def refused_upload(front):
+    def refuse(request):
+        request.answer(413)
+        request.read()
+    status = visit(front).look(f"fetch('{Script(refuse).path}', {{method: 'POST', body: new Uint8Array(3e6)}})"
+                               ".then(r => r.status, e => `${e}`)")
+    check(status == 413, f"{status}")
+
+
+@exchange("Chromium: 40 files from `python3 -m http.server`", group="browser")
+def burst(front):
+    """That server's listen queue has room for five connections."""
+    statuses = visit(front, "small").look("""Promise.all(Array.from({length: 40}, (_, number) =>
+        fetch(`/?${number}`).then(r => r.status, e => 0)))""")
+    check(set(statuses) == {200}, f"{sum(status != 200 for status in statuses)} fail")

@@ -1,0 +1,23 @@
+"""Where shoal may do worse than nginx or Caddy. Each row excuses one fault of one exchange, and quotes the manual."""
+import collections
+import re
+
+from rig.chaos.limits import is_stated
+
+SECTION = "proxy.md#differences-from-nginx-and-caddy"
+# `before`: the first release of HAProxy that was seen to do better.
+Difference = collections.namedtuple("Difference", "exchange client fault words before", defaults=[(99, 0)])
+DIFFERENCES = [
+    Difference("a query in UTF-8", "curl/1.1", "400", "a URL has bytes above 127"),
+    Difference("a response header with a space in its name", None, "502", "a response has an invalid header name"),
+    Difference("the case of header names", None, "lower case", "Header names arrive in lower case"),
+    Difference("a worker that dies between two chunks", "curl/2", "the client takes half for the whole",
+               "an HTTP/2 client is not told", before=(3, 0)),
+]
+
+
+def is_excused(exchange, fault, haproxy):
+    """`haproxy`: its version, as text."""
+    version = tuple(map(int, re.match(r"(\d+)\.(\d+)", haproxy).groups()))
+    return any((row.exchange, row.fault) == (exchange.name, fault) and row.client in (None, exchange.client) and
+               version < row.before and is_stated(SECTION, row.words) for row in DIFFERENCES)

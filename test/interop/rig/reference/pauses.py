@@ -1,0 +1,105 @@
+"""Exchanges in which one side is silent for longer than the usual timeouts. They all run side by side."""
+import pathlib
+import queue
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from rig import Failure, check
+from rig.proxy.client import Websocket
+from rig.reference.clients import CURLS, NODES, head_of, raw, reply_on
+from rig.reference.exchange import exchange, expect, expect_deliveries
+from rig.reference.sizes import LARGE
+from rig.reference.worker import Script, echo_websocket
+
+PAUSE = 63
+WORKER_IDLE_SECONDS = 2  # gunicorn's. Node and uvicorn have 5.
+
+
+@exchange("a slow GET", CURLS, "slow", is_promised=True, method="GET")
+@exchange("a slow PUT", CURLS[:1], "slow", is_promised=True, method="PUT")
+@exchange("a slow POST", CURLS[1:], "slow", is_promised=True, method="POST")
+def slow_answer(front, client, method):
+    def act(request):
+        time.sleep(PAUSE)
+        request.answer()
+    script = Script(act)
+    reply = client.fetch(front, script.path, method, give_up_after=PAUSE + 20)
+    expect_deliveries(script)
+    expect(reply)
+
+
+@exchange("a silent event stream", CURLS, "slow")
+def silent_stream(front, client):
+    def act(request):
+        request.begin(headers=[("Content-Type", "text/event-stream"), ("Transfer-Encoding", "chunked")])
+        request.chunk(b"o")
+        time.sleep(PAUSE)
+        request.chunk(b"k")
+        request.chunk(b"")
+    expect(client.fetch(front, Script(act).path))
+
+
+@exchange("a pause in an upload", NODES, "slow")
+def paused_upload(front, client):
+    expect(client.fetch(front, Script().path, "POST", body=LARGE[:1000], pauseUpload=PAUSE))
+
+
+@exchange("a pause in a download", NODES, "slow")
+def paused_download(front, client):
+    body = LARGE * 3  # More than the kernel buffers.
+    expect(client.fetch(front, Script(lambda r: r.answer(body=body)).path, pauseDownload=PAUSE), body=body)
+
+
+@exchange("an idle connection that is used again", NODES, "slow")
+def idle_client(front, client):
+    expect(client.fetch(front, Script().path, repeatAfter=PAUSE))
+
+
+@exchange("a connection that is opened in advance", group="slow", sent=0)
+@exchange("a pause in the request's headers", group="slow", sent=20)
+def late_request(front, sent):
+    text = head_of(Script()).replace("HOST", "app.plain.test")
+    connection = raw(front, text[:sent])
+    time.sleep(PAUSE / 2)
+    connection.sendall(text[sent:].encode())
+    expect(reply_on(connection))
+
+
+@exchange("a silent websocket", group="slow")
+def silent_websocket(front):
+    websocket = Websocket(front.secure, f"app.tls.test{Script(echo_websocket).path}")
+    time.sleep(PAUSE)
+    websocket.check_echoes()
+
+
+@exchange("a silent two-way gRPC stream", group="slow")
+def silent_grpc(front):
+    import grpc
+    trust = grpc.ssl_channel_credentials(pathlib.Path(front.ca_file).read_bytes())
+    options = [("grpc.ssl_target_name_override", "rpc.tls.test"), ("grpc.enable_http_proxy", 0)]
+    outbox = queue.Queue()
+    with grpc.secure_channel(f"127.0.0.1:{front.https}", trust, options) as channel:
+        answers = channel.stream_stream("/test.Echo/Chat")(iter(outbox.get, None), timeout=2 * PAUSE)
+        try:
+            for pause in (0, PAUSE):
+                time.sleep(pause)
+                outbox.put(b"hello")
+                check(next(answers, b"").endswith(b"hello"), "the stream has ended")
+        except grpc.RpcError as error:
+            raise Failure(error.code().name) from None
+        finally:
+            outbox.put(None)
+
+
+@exchange("a POST just as the worker closes an idle connection", group="slow", is_promised=True)
+def idle_worker(front):
+    def busy(request):
+        time.sleep(0.2)
+        request.answer()
+    clients = [front.plain.connect("idle.plain.test") for _ in range(16)]
+    with ThreadPoolExecutor(len(clients)) as pool:
+        for _ in range(3):  # Only a client's later requests reuse a connection to the worker.
+            path = f"idle.plain.test{Script(busy).path}"
+            answers = pool.map(lambda kept: front.plain.get(path, method="POST", connection=kept), clients)
+            check(all(answer.status == 200 for answer in answers), "502")
+            time.sleep(2 * WORKER_IDLE_SECONDS)
