@@ -1,4 +1,4 @@
-"""The part `proxy`: `shoal proxy`, Traefik and Caddy with the same routes, workers and certificate.
+"""The part `proxy`: `shoal proxy`, Traefik and Caddy with the same routes, workers and certificate, and a bare HAProxy.
 
 A proxy's `prepare(host, service)` does all that can be done before the clock starts, and gives a function that makes
 the change and says when it began. They take turns, and each sets X-Forwarded-* as it does by default.
@@ -40,6 +40,20 @@ http {{
     access_log off; keepalive_requests 100000000;
     server {{ {listen} return 200 "known"; }}
 }}
+"""
+BARE = """defaults
+    mode http
+    timeout connect 1s
+    timeout client 60s
+    timeout server 60s
+frontend www
+    bind 127.0.0.1:{http}
+    bind 127.0.0.1:{https} ssl crt {pem}
+    {log}
+    default_backend site
+backend site
+    http-reuse safe
+    server worker 127.0.0.1:{worker}
 """
 Change = Callable[[], float]
 
@@ -220,7 +234,20 @@ class Caddy(Proxy):
         return change
 
 
-KINDS = (Shoal, Traefik, Caddy)
+class Bare(Proxy):
+    """It sends every request to one worker, and has no rules. So its routes cannot change."""
+    title, program = "bare HAProxy", "haproxy"
+
+    def start(self) -> int:
+        pem = self.dir / "site.pem"
+        pem.write_text("".join(pathlib.Path(path).read_text() for path in (self.site.certificate, self.site.key)))
+        (self.dir / "haproxy.cfg").write_text(BARE.format(
+            http=self.http, https=self.https, pem=pem, worker=self.site.ports[PLAIN_HOST],
+            log="log stdout format raw daemon info\n    option httplog" * self.access_log))
+        return int(self.site.scene.run(self.name, [self.program, "-db", "-f", self.dir / "haproxy.cfg"]).pid)
+
+
+KINDS = (Shoal, Bare, Traefik, Caddy)
 Proxies = dict[type[Proxy], Proxy]
 Samples = dict[type[Proxy], list[float | None]]  # None is a round that failed.
 
@@ -229,7 +256,7 @@ def why_not_here(kind: type[Proxy]) -> str:
     """Empty if it can run."""
     if not shutil.which(kind.program):
         return f"no `{os.path.basename(kind.program)}` here"
-    return "no network namespace here" if kind is not Shoal and traefik.has_way_out() else ""
+    return "no network namespace here" if kind in (Traefik, Caddy) and traefik.has_way_out() else ""
 
 
 def start_all(site: Site, access_log: bool) -> Proxies:
@@ -319,8 +346,9 @@ def load_row(what: str, proxies: Proxies, has_tls: bool, quick: bool) -> list[st
 
 def change_row(what: str, proxies: Proxies, count: int, names: Callable[[int], tuple[str, str]]) -> list[str]:
     """`names` gives a round's host and service."""
-    found = take_turns(proxies, count, lambda proxy, number: seconds_until_served(proxy, *names(number)))
-    return row(what, {kind: times(values, found.get(Shoal)) for kind, values in found.items()})
+    changing = {kind: proxy for kind, proxy in proxies.items() if kind is not Bare}
+    found = take_turns(changing, count, lambda proxy, number: seconds_until_served(proxy, *names(number)))
+    return row(what, {Bare: "–", **{kind: times(values, found.get(Shoal)) for kind, values in found.items()}})
 
 
 def measured(quick: bool) -> list[str]:
