@@ -107,3 +107,32 @@ core.register_action("shoal_await_reload", { "http-req" }, function(txn)
   local begun = now_ms()
   while has_to_wait(txn, nil, function() return false end) and now_ms() - begun < 3 * LONGEST_MS do core.msleep(20) end
 end)
+
+-- Waits for the response to a request that must not be sent again, and answers 502 if the worker closes its connection
+-- instead. The rule leaves out the first delivery of an idempotent request, which `retry-on` may repeat:
+--
+--   backend:  tcp-response inspect-delay 24d
+--             tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE }
+--                     { var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }
+--
+-- Without it, HAProxy repeats a request as often as `retries` allows, although that request may be what has killed the
+-- workers. In the end HAProxy often closes without an answer, so that browsers and curl send it again, even a POST.
+-- Failed connects do not come here, and keep all their retries. The rule does not work in a `defaults` section.
+--
+-- A condition on `status` could wait without Lua, but HAProxy 2.6.12 then passes a worker's close on to the client.
+core.register_action("shoal_last_try", { "tcp-res" }, function(txn)
+  if txn.f:status() then return act.CONTINUE end
+  -- HAProxy neither repeats nor drops a POST that is the first of its connection, and counts its loss as the server's.
+  local is_first = txn.f:http_first_req() -- 2.6 gives a number.
+  if (is_first == true or is_first == 1) and not txn:get_var("txn.shoal_tries") then return act.CONTINUE end
+  local begun = txn:get_var("txn.shoal_sent_at") or now_ms()
+  if txn.res:may_recv() then
+    txn:set_var("txn.shoal_sent_at", begun)
+    return act.YIELD
+  end
+  -- HAProxy itself handles a client that has left, and `timeout server`, which it measures with a clock of its own.
+  local timeout = txn.f:cur_server_timeout() or 0
+  if not txn.req:may_recv() or (timeout > 0 and now_ms() - begun >= 0.95 * timeout) then return act.CONTINUE end
+  local headers = { ["content-type"] = { "text/plain" }, ["cache-control"] = { "no-cache" } }
+  txn:done(txn:reply({ status = 502, headers = headers, body = "The server did not answer.\n" }))
+end)

@@ -167,6 +167,7 @@ class Loader {
     const Given* role = last_given(*find_setting("role"));
     if (role == nullptr || role->words[0] != to_text(Role::kProxy)) return;
     given_.insert(given_.begin(), Given{find_setting("haproxy.eject"), {}, {"true"}, {}});
+    given_.insert(given_.begin(), Given{find_setting("haproxy.server_options"), {}, {proxy_server_options()}, {}});
   }
 
   void settle(const Setting& setting) {

@@ -195,7 +195,15 @@ std::string check_server_options(std::string_view said, std::string& clean) {
   return {};
 }
 
-bool are_built_in(std::string_view clean) { return clean == find_setting("haproxy.server_options")->fallback; }
+std::string proxy_server_options() {
+  constexpr std::string_view kSidecars = "pool-purge-delay 5s";
+  std::string options(find_setting("haproxy.server_options")->fallback);
+  return options.replace(options.find(kSidecars), kSidecars.size(), "pool-purge-delay 100ms");
+}
+
+bool are_built_in(std::string_view clean) {
+  return clean == find_setting("haproxy.server_options")->fallback || clean == proxy_server_options();
+}
 
 std::string check_server_options_for(const Haproxy& settings, std::string_view clean, std::string_view backend) {
   const haproxy::ServerWords words(clean);

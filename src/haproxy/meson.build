@@ -8,7 +8,8 @@ haproxy_sources = files(
   'advice/config_advice.cc', 'advice/config_advice_hand_over.cc', 'advice/config_advice_hold.cc',
   'advice/config_advice_old_process.cc', 'advice/config_advice_options.cc', 'advice/config_advice_persistence.cc',
   'advice/config_advice_process.cc', 'advice/config_advice_retries.cc', 'advice/config_advice_routing.cc',
-  'advice/config_advice_servers.cc', 'advice/config_review.cc', 'advice/fix.cc', 'advice/hand_over_socket.cc',
+  'advice/config_advice_requests.cc', 'advice/config_advice_servers.cc',
+  'advice/config_review.cc', 'advice/fix.cc', 'advice/hand_over_socket.cc',
   'advice/retry_guard.cc', 'advice/server_counts.cc', 'advice/shipped_rules.cc',
 )
 haproxy_lib = static_library('haproxy', haproxy_sources, implicit_include_directories: false, cpp_args: haproxy_root, dependencies: [base_dep])

@@ -1,10 +1,13 @@
 #include "proxy/proxy_config.h"
 
+#include <algorithm>
 #include <initializer_list>
 #include <utility>
 
 #include "base/json.h"
 #include "base/words.h"
+#include "haproxy/advice/request_rules.h"
+#include "haproxy/advice/retry_guard.h"
 #include "haproxy/advice/shipped_rules.h"
 
 namespace shoal::proxy {
@@ -82,13 +85,20 @@ class ConfigText {
     while (!text.empty()) line({take_until(text, '\n')});
   }
 
+  [[nodiscard]] bool user_mentions(std::string_view word) const {
+    return std::any_of(lines_.begin(), lines_.end(),
+                       [word](const auto& placed) { return placed.second.find(word) != std::string::npos; });
+  }
+
   void write_global() {
     section({"global"});
     line({"stats socket ", files_.admin_socket, " mode 600 level admin expose-fd listeners"});
     lines({"stats timeout 1h", "stats maxconn 20",
            "fd-hard-limit 65536   # maxconn follows from it, or from `ulimit -Hn`.",
            "noreuseport           # A port that is taken is an error.",
-           "hard-stop-after 24h   # Websockets outlive the reload for another service."});
+           "hard-stop-after 24h   # Websockets outlive the reload for another service.",
+           "tune.bufsize 65536    # A request's or a response's headers have to fit.", "tune.http.maxhdr 500",
+           "tune.h2.max-concurrent-streams 250"});
     if (options_.has_lua) {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
       line({"lua-load ", files_.hold_script});
@@ -103,17 +113,23 @@ class ConfigText {
 
   void write_defaults() {
     section({"defaults shoal_common"});
-    lines({"mode http", "timeout connect 1s", "timeout client 60s", "timeout server 60s", "timeout tunnel 1h",
-           "timeout queue 5s", "timeout http-request 10s", "timeout http-keep-alive 30s", "timeout check 1s",
-           "option srvtcpka", "srvtcpka-idle 2s", "srvtcpka-intvl 1s", "srvtcpka-cnt 8", "retries 3",
-           "option redispatch 1", "option idle-close-on-response"});
+    lines({"mode http", "timeout connect 1s", "timeout client 1h", "timeout server 1h", "timeout tunnel 1h",
+           "timeout queue 5s", "timeout http-request 75s", "timeout check 1s"});
+    // A load balancer has to close an idle connection first. Cloudflare keeps one for 15 minutes.
+    line({"timeout http-keep-alive ", options_.trusted.empty() ? "75s" : "16m"});
+    lines({".if version_atleast(2.9)", "timeout client-hs 75s", ".endif"});
+    line({"# These end an exchange when one side is gone, so the timeouts can be long."});
+    lines({"option abortonclose", "option clitcpka", "clitcpka-idle 30s", "clitcpka-intvl 10s", "clitcpka-cnt 3",
+           "option srvtcpka", "srvtcpka-idle 2s", "srvtcpka-intvl 1s", "srvtcpka-cnt 8"});
+    lines({"retries 3", "option redispatch 1", "option idle-close-on-response"});
     user_lines(lines_for(lines_, "defaults"));
 
     section({"# The retries, the hold and the hand-over are explained in docs/haproxy.md.\n",
              "defaults shoal_service from shoal_common"});
-    lines({"balance roundrobin", "http-reuse safe", "retry-on conn-failure empty-response response-timeout",
-           "http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }"});
-    line({"http-request set-timeout server 1h if ", kIsGrpc});
+    lines({"balance roundrobin", "http-reuse safe"});
+    write_retries();
+    lines({".if !version_atleast(3.4)", haproxy::kUploadGuard, ".endif"});
+    if (user_mentions("timeout")) line({"http-request set-timeout server 1h if ", kIsGrpc});
     if (options_.has_lua) {
       line({"http-request lua.shoal_hold if ", haproxy::kIsEmpty, " ", kHasRoom, " || ", haproxy::kIsFilling, " ",
             kHasRoom});
@@ -133,6 +149,14 @@ class ConfigText {
     section({"defaults from shoal_common"});
   }
 
+  void write_retries() {
+    lines({"retry-on conn-failure empty-response", haproxy::kRetryGuard});
+    if (!has_last_try_ && lines_for(lines_, "defaults").find("retries") == std::string_view::npos) line({"retries 1"});
+    if (!has_last_try_) return;
+    line({"# HAProxy cannot repeat what does not fit into its buffer, so the first try is the last."});
+    line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr_val(content-length) gt 65536 }"});
+  }
+
   void write_binds(const std::optional<Endpoint>& where, std::string_view options) {
     if (!where) return;
     const std::string port = std::to_string(where->port);
@@ -148,6 +172,7 @@ class ConfigText {
     if (options_.has_access_log) lines({"log stdout format raw daemon info", "option httplog", "option dontlognull"});
     if (options_.has_access_log) line({"capture request header Host len 255"});
     line({"http-request deny status 400 if { req.fhdr(host) -m sub / }"});
+    line({"http-request set-uri %[pathq] if { url_beg -i http } { fc_http_major 1 } { path_beg / }"});
     if (options_.answers_challenges) {
       line({"acl shoal_challenge path_beg ", kChallengePath});
       line({"http-request allow if shoal_challenge"});
@@ -171,13 +196,25 @@ class ConfigText {
     line({"# With underscores too: CGI and its heirs cannot tell them from dashes."});
     line({"http-request del-header '^(x[-_]forwarded[-_]|x[-_]real[-_]ip$|forwarded$)' -m reg",
           has_trusted ? " unless shoal_trusted" : ""});
-    if (has_trusted) line({R"(http-request replace-header X-Forwarded-For (.*) '\1, %[src]')"});
-    for (const auto& [name, value] :
-         {std::pair("X-Forwarded-For", "%[src]"), std::pair("X-Forwarded-Proto", "%[ssl_fc,iif(https,http)]"),
-          std::pair("X-Forwarded-Host", "%[req.fhdr(host)]")}) {
-      const std::string condition = has_trusted ? " unless { req.fhdr(" + std::string(name) + ") -m found }" : "";
-      line({"http-request add-header ", name, " ", value, condition});
+    // Only a trusted peer's headers are left, and they stay.
+    const auto add = [&](std::string_view name, std::string_view value, const std::string& condition = {}) {
+      const std::string all = condition + (has_trusted ? " !{ req.fhdr(" + std::string(name) + ") -m found }" : "");
+      line({"http-request add-header ", name, " ", value, all.empty() ? "" : " if", all});
+    };
+    if (has_trusted) {
+      add("X-Real-IP", "%[req.hdr_ip(X-Forwarded-For,-1)]", " { req.hdr_ip(X-Forwarded-For,-1) -m found }");
+      line({R"(http-request replace-header X-Forwarded-For (.*) '\1, %[src]')"});
     }
+    add("X-Real-IP", "%[src]");
+    add("X-Forwarded-For", "%[src]");
+    add("X-Forwarded-Proto", "%[ssl_fc,iif(https,http)]");
+    add("X-Forwarded-Host", "%[req.fhdr(host)]");
+    line({"# The port that the client has named, which a port mapping makes another than the listener's."});
+    line({"acl shoal_names_port req.fhdr(host) -m reg :[0-9]+$"});
+    add("X-Forwarded-Port", "%[req.fhdr(host),field(-1,:)]", " shoal_names_port");
+    if (has_trusted) add("X-Forwarded-Port", "443", " { req.hdr(X-Forwarded-Proto) -i https }");
+    add("X-Forwarded-Port", "%[ssl_fc,iif(443,80)]", " !shoal_names_port");
+    line({"http-request add-header X-Request-ID %[uuid] unless { req.fhdr(X-Request-ID) -m found }"});
   }
 
   void write_redirect() {
@@ -249,12 +286,13 @@ class ConfigText {
 
   void write_backend(const std::string& name) {
     section({"backend ", name, " from shoal_service"});
+    if (has_last_try_) lines({haproxy::kLastTryDelay, haproxy::kLastTryRule});
     const std::string own = std::string(lines_for(lines_, "backend")) + "\n" +
                             std::string(lines_for(lines_, std::string(kOneBackend) + name));
     user_lines(own.substr(own.starts_with('\n') ? 1 : 0));
     if (own.find("cookie") != std::string::npos || lines_for(lines_, "defaults").find("cookie") != std::string::npos) {
       line({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
-            " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 7000 }"});
+            " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 30000 }"});
       line({"ignore-persist if ", haproxy::kIsStale});
     }
     line({"use-server next if ", kGoesToNext});
@@ -266,6 +304,8 @@ class ConfigText {
   const ConfigOptions& options_;
   const Files& files_ = options_.files;
   const Lines& lines_;
+  // A section can have only one `tcp-response inspect-delay`, so the user's own rules exclude ours.
+  const bool has_last_try_ = options_.has_lua && !user_mentions("tcp-response");
   std::string out_;
 };
 

@@ -17,11 +17,13 @@ struct HoldScript {
     use.hold_script = path;
     use.has_hold_script = exists;
     use.old_hold_script = outdated;
+    use.lacks_last_try = lacks_last_try;
   }
 
   std::string path;  // Absolute, as HAProxy sees it.
   bool exists = false;
-  std::string outdated{};  // What the configuration loads, if that is from an earlier release.
+  std::string outdated{};       // What the configuration loads, if its hold does not wait for the last server.
+  bool lacks_last_try = false;  // What the configuration loads has no action `shoal_last_try`.
 };
 
 }  // namespace shoal::app

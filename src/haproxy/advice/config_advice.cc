@@ -169,6 +169,7 @@ std::vector<ConfigAdvice> advise_on_config(const Configuration& config, const Si
   review_process(review);
   review_retries(review);
   review_hold(review);
+  review_requests(review);
   review_old_process(review);
   return std::move(review.findings);
 }

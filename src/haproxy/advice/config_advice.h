@@ -58,6 +58,7 @@ struct SidecarUse {
   std::string hold_script = "/usr/share/shoal/hold.lua";  // Where it is, or is to be.
   bool has_hold_script = true;
   std::string old_hold_script;   // One from an earlier release.
+  bool lacks_last_try = false;   // The script that the configuration loads has no action `shoal_last_try`.
   std::string socket;            // haproxy.socket, if it is to be looked for in the configuration.
   bool is_socket_given = false;  // It is not the default.
   std::string default_backend;   // What the settings should name, and do not.

@@ -51,7 +51,8 @@ constexpr std::string_view kAddsNoAddress = "option forwardfor except 0.0.0.0/0 
 
 /// Rules that the next process has to run as well, and those of the hand-over itself.
 bool runs_in_both_processes(const ConfigLine& line) {
-  return line.mentions("shoal_") || line.word(1) == "pause" || line.word(1) == "disable-l7-retry";
+  return line.mentions("shoal_") || line.word(1) == "pause" || line.word(1) == "disable-l7-retry" ||
+         line.starts_with("http-request set-header Connection close");
 }
 
 /// Undoes what the hand-over's server would get from `default-server`.

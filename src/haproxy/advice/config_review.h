@@ -145,6 +145,7 @@ void review_routing(ConfigReview& review);  // After the hand-over, whose fronte
 void review_process(ConfigReview& review);
 void review_retries(ConfigReview& review);
 void review_hold(ConfigReview& review);
+void review_requests(ConfigReview& review);     // After the hold, which says whether a script is loaded.
 void review_old_process(ConfigReview& review);  // After the hold and the retries, whose rules come first.
 
 }  // namespace shoal::haproxy

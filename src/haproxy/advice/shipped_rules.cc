@@ -3,21 +3,6 @@
 namespace shoal::haproxy {
 namespace {
 
-void load_hold_script(const ConfigReview& review, Fix& fix) {
-  if (hold_script_line(review.config) != nullptr) return;
-  const bool has_shared = review.config.find_global("lua-load") != nullptr;
-  const bool has_lua = has_shared || review.config.find_global("lua-load-per-thread") != nullptr;
-  if (has_lua && review.calls_hold) return;  // It has the script under another name.
-  std::string lines =
-      (has_lua && !has_shared ? "lua-load-per-thread " : "lua-load ") + config_word(review.sidecar.hold_script);
-  // It must come before every script, and changes what others do. With those, HAProxy warns already.
-  if (!has_lua && review.config.find_global("tune.lua.bool-sample-conversion") == nullptr) {
-    lines.insert(0, ".if version_atleast(3.1)\ntune.lua.bool-sample-conversion normal\n.endif\n");
-  }
-  review.write_global(fix, lines);
-  if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
-}
-
 void write_hold_without_lua(const ConfigReview& review, Fix& fix, const ConfigSection& section, const HoldRule& rule) {
   if (!review.is_at_least({3, 2}) || rule.stage != Stage::kRequest || !rule.at_start_for.empty()) {
     fix.note("this HAProxy has no Lua: use one that has, or set haproxy.template and haproxy.config_file");
@@ -39,6 +24,21 @@ const ConfigLine* hold_script_line(const Configuration& config) {
     }
   }
   return nullptr;
+}
+
+void load_hold_script(const ConfigReview& review, Fix& fix) {
+  if (hold_script_line(review.config) != nullptr) return;
+  const bool has_shared = review.config.find_global("lua-load") != nullptr;
+  const bool has_lua = has_shared || review.config.find_global("lua-load-per-thread") != nullptr;
+  if (has_lua && review.calls_hold) return;  // It has the script under another name.
+  std::string lines =
+      (has_lua && !has_shared ? "lua-load-per-thread " : "lua-load ") + config_word(review.sidecar.hold_script);
+  // It must come before every script, and changes what others do. With those, HAProxy warns already.
+  if (!has_lua && review.config.find_global("tune.lua.bool-sample-conversion") == nullptr) {
+    lines.insert(0, ".if version_atleast(3.1)\ntune.lua.bool-sample-conversion normal\n.endif\n");
+  }
+  review.write_global(fix, lines);
+  if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
 }
 
 bool starts_held(const ConfigReview& review) {

@@ -23,6 +23,8 @@ inline constexpr std::string_view kHandOverId = "id 1048576";
 
 /// Whether a new process holds requests until the sidecar releases them, whatever servers it has.
 [[nodiscard]] bool starts_held(const ConfigReview& review);
+/// Unless the configuration loads it already.
+void load_hold_script(const ConfigReview& review, Fix& fix);
 /// Unless the configuration has it as it is needed.
 void write_steering_variable(const ConfigReview& review, Fix& fix);
 

@@ -244,7 +244,7 @@ TEST_CASE("a count of a backend whose name is computed is corrected too") {
 }
 
 TEST_CASE("a pause is a hold also if a named ACL counts the servers") {
-  expect(plain + "  acl empty nbsrv eq 0\n  http-request pause 1s if empty\n", {"~lua", "~left:"});
+  expect(plain + "  acl empty nbsrv eq 0\n  http-request pause 1s if empty\n", {"~lua.shoal_hold", "~left:"});
   expect(plain + "  acl slow path /login\n  http-request pause 1s if slow\n", {"lua.shoal_hold"});
 }
 

@@ -99,6 +99,7 @@ const std::string slot_line = "server-template shoal- 1-4 127.0.0.1:1 disabled c
 const std::string hold_rule = " lua.shoal_hold if { nbsrv le 1 }\n";
 const std::string tcp_hold = "tcp-request inspect-delay 6s\ntcp-request content" + hold_rule;
 const std::string start_hold = " lua.shoal_hold_at_start shoal if { nbsrv(shoal) lt 1 }\n";
+const std::string last_try = "tcp-response content lua.shoal_last_try\n";
 const std::string to_api = "use_backend api if { path /api }";
 const std::string old_rule = "use-server next if { stopping }\n";
 const std::string new_rule = "use-server next if { var(txn.shoal_next) -m found }\n";
@@ -107,8 +108,8 @@ std::string next_server(const std::string& address) { return "server next " + ad
 
 /// The backend api as earlier releases had it, with a hand-over to `address`.
 std::string with_old_api(const std::string& address, const std::string& more) {
-  return with_frontend(to_api, with("backend api\nretry-on conn-failure\nhttp-request" + hold_rule + old_rule +
-                                    next_server(address) + more));
+  return with_frontend(to_api, with("backend api\nretry-on conn-failure\nhttp-reuse never\nhttp-request" + hold_rule +
+                                    old_rule + next_server(address) + more));
 }
 
 std::string next_frontend(const std::string& name, const std::string& address, const std::string& backend) {
@@ -160,6 +161,36 @@ TEST_CASE("each line that docs/haproxy.md asks for is missed, and no other") {
   }
   check_cases({{with("option redispatch 0"), "no `option redispatch`"}, {with("no option redispatch"), "redispatch"}});
   check_cases({{changed("", "    option httpchk GET /health\n"), "option httpchk", cannot_read}});
+}
+
+TEST_CASE("a backend that repeats slow requests is reported") {
+  check_cases({{with("retry-on conn-failure response-timeout 503"), "write `retry-on conn-failure 503` in place of"},
+               {with("retry-on response-timeout"), "write `retry-on conn-failure` in place of"},
+               {with("retry-on all-retryable-errors"), "empty-response junk-response 0rtt-rejected 500"},
+               {with("retry-on response-timeout\nretries 0"), ""}});
+}
+
+TEST_CASE("a backend that sends a request to more than two workers is reported") {
+  const std::string without = replaced(changed("tcp-response content"), "tcp-response inspect-delay 24d", "");
+  const Change has_no_lua = [](SidecarUse& sidecar) { sidecar.has_lua = false; };
+  const Change has_old_script = [](SidecarUse& sidecar) { sidecar.lacks_last_try = true; };
+  check_cases({{without, "`tcp-response content lua.shoal_last_try unless"},
+               {without, "write `/usr/share/shoal/hold.lua` in place of `/etc/haproxy/hold.lua`", has_old_script},
+               {without, "write `retries 1`", has_no_lua},
+               {without + "tcp-response content accept\n", "write `retries 1`"},
+               {without + "retries 1\n", ""},
+               {without + "retry-on conn-failure 503\n", ""},
+               // HAProxy skips the rules of `defaults` when it comes back to a rule that has waited.
+               {replaced(without, "defaults shoal-http from common\n", "defaults shoal-http from common\n" + last_try),
+                "more than two workers"}});
+}
+
+TEST_CASE("a backend that can mix a refused upload with the next request is reported") {
+  const std::string without = changed("http-request set-header Connection close");
+  check_cases({{without, "after an upload over HTTP/2"},
+               {without, "", [](SidecarUse& sidecar) { sidecar.version = "3.4.7"; }},
+               {without + "http-reuse never\n", ""},
+               {without + "option http-server-close\n", ""}});
 }
 
 TEST_CASE("sections, their defaults and comments are read as HAProxy does") {
@@ -252,7 +283,7 @@ TEST_CASE("the examples in the packaged configuration have no finding") {
     text = replaced(text, start, start + 1);
   }
   while (text.find("\n#    ") != std::string::npos) text = replaced(text, "\n#    ", "\n    ");
-  text += "backend api from shoal-http\n" + new_rule + next_server("/run/haproxy/handover.sock");
+  text += "backend api from shoal-http\n" + last_try + new_rule + next_server("/run/haproxy/handover.sock");
   check_cases({{text, ""}}, {"shoal", "api", "db"});
 }
 
@@ -460,7 +491,7 @@ TEST_CASE("whatever sees the empty backend after a reload is reported") {
 TEST_CASE("a hand-over that does not lead back to its backend is reported") {
   const std::string own = next_frontend("api-next", "unix@/run/api.sock", "api");
   const std::string shared = "unix@/var/run/haproxy/handover.sock";
-  const std::string new_api = "backend api from shoal-http\n";
+  const std::string new_api = "backend api from shoal-http\n" + last_try;
   const std::string open = "frontend api-next\nbind /run/api.sock";
   check_cases(
       {
@@ -471,7 +502,8 @@ TEST_CASE("a hand-over that does not lead back to its backend is reported") {
           {replaced(with_old_api("/run/api.sock", own), old_rule,
                     "use-server next if { stopping } { be_conn_free eq 0 }\n"),
            "only if the old process has no server"},
-          {with_frontend(to_api, with("backend api\nretry-on none\nhttp-request" + hold_rule)), "has no hand-over"},
+          {with_frontend(to_api, with("backend api\nretry-on none\nhttp-reuse never\nhttp-request" + hold_rule)),
+           "has no hand-over"},
           {replaced(with_old_api("/run/b.sock", own), old_rule, "acl old stopping\nuse-server next if old\n"),
            "no `bind`"},
           {replaced(packaged(), "send-proxy-v2 weight 0", "send-proxy-v2"), "add `weight 0`"},
@@ -531,7 +563,7 @@ TEST_CASE("ten thousand backends are reviewed") {
     const std::string& name = names.emplace_back("b" + std::to_string(i));
     routes.append("acl ").append(name).append(" path /a\nuse_backend ").append(name).append(" if ").append(name) +=
         '\n';
-    backends.append("backend ").append(name).append(" from shoal-http\n").append(new_rule);
+    backends.append("backend ").append(name).append(" from shoal-http\n").append(last_try).append(new_rule);
     backends += next_server("/run/haproxy/handover.sock");
   }
   CHECK(advise(with_frontend(routes, with(backends)), names).empty());

@@ -37,6 +37,14 @@ TEST_CASE("A user's lines stand in their sections, and one backend's in no other
   CHECK_FALSE(contains(section(text, "backend web "), "leastconn"));
 }
 
+TEST_CASE("A request reaches at most two workers, also beside a user's own tcp-response rules") {
+  CHECK(contains(section(text_of({}), "backend web "), "lua.shoal_last_try"));
+  CHECK_FALSE(contains(text_of({}), "retries 1"));
+  const std::string text = text_of({{"backend.api", "tcp-response inspect-delay 1s"}});
+  CHECK_FALSE(contains(text, "inspect-delay 24d"));
+  CHECK(contains(section(text, "defaults shoal_service"), "retries 1"));
+}
+
 TEST_CASE("A user's use_backend comes behind every http-request and before the routes, with its condition whole") {
   const std::string www = section(
       text_of({{"frontend", "http-request deny if METH_TRACE\n.if defined(OLD)\nuse_backend old if METH_PUT\n.endif"}}),

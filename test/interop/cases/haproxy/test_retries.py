@@ -1,15 +1,18 @@
-"""HAProxy sends only idempotent requests twice: as packaged, and as `shoal doctor` advises."""
+"""HAProxy sends only idempotent requests twice, and none more often: as packaged, and as `shoal doctor` advises."""
 import collections
 import contextlib
 import http.client
+import os
 import pathlib
 import re
 import socketserver
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from rig import POOL, HAProxy, check, test, wait_until
-from rig.cli.doctor import of, wait_for
+from rig import POOL, ROOT, SHOAL, HAProxy, check, test, wait_until
+from rig.cli.doctor import CLEAN, wait_for
+from rig.reference.worker import Script, ScriptedWorker
 
 IDEMPOTENT = ("GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE")
 OTHERS = ("POST", "PATCH", "LOCK", "CHARGE", "GETX")
@@ -32,7 +35,25 @@ class FailingWorker(socketserver.ThreadingTCPServer):
                 request.recv(1)
 
 
-def check_runs(haproxy, retried=("/slow", "/crash")):
+def curl(haproxy, path, *words):
+    """The status of a request over HTTP/2."""
+    return subprocess.run(["curl", "-s", "--noproxy", "*", "--http2-prior-knowledge", "-m", "20", "-o", os.devnull,
+                           "-w", "%{http_code}", *words, f"http://127.0.0.1:{haproxy.http_port}{path}"],
+                          capture_output=True, text=True, timeout=30).stdout
+
+
+def patch(haproxy):
+    """Applies `shoal doctor --diff` to its file."""
+    def run(*argv, stdin=""):
+        return subprocess.run(argv, input=stdin, cwd=haproxy.scene.dir, env=CLEAN, capture_output=True, text=True,
+                              timeout=60)
+    doctor = (SHOAL, "doctor", "--diff", "--backend", POOL, os.path.basename(haproxy.config))
+    diff = run(*doctor)
+    check(diff.stdout and run("patch", "-p0", stdin=diff.stdout).returncode == 0, f"no patch: {diff}")
+    check(not run(*doctor).stdout, "doctor objects to its own advice")
+
+
+def check_runs(haproxy):
     """Starts this HAProxy with a worker that fails each request."""
     worker, config = FailingWorker(), pathlib.Path(haproxy.config)
     config.write_text(f"{config.read_text()}    timeout server 500ms\n"
@@ -43,7 +64,7 @@ def check_runs(haproxy, retried=("/slow", "/crash")):
         connection = http.client.HTTPConnection("127.0.0.1", haproxy.http_port, timeout=30)
         connection.request(*request)
         return connection.getresponse().status
-    wanted = {(method, path): 4 if method in IDEMPOTENT and path in retried else 1
+    wanted = {(method, path): 2 if method in IDEMPOTENT and path == "/crash" else 1
               for method in IDEMPOTENT + OTHERS for path in ("/slow", "/crash")}
     with ThreadPoolExecutor(len(wanted)) as pool:
         statuses = set(pool.map(send, wanted))
@@ -51,6 +72,12 @@ def check_runs(haproxy, retried=("/slow", "/crash")):
     wait_until(lambda: len(worker.runs) >= sum(wanted.values()), 10, "all runs at the worker")
     runs = collections.Counter(worker.runs)
     check(runs == wanted, f"wrong numbers of runs: {sorted(runs.items() - wanted.items())}")
+    # HAProxy never takes a request over HTTP/2 for the first of its connection, and curl repeats a refused stream.
+    for method, path, status, count in (("GET", "/crash", "502", 2), ("POST", "/crash", "502", 1),
+                                        ("POST", "/slow", "504", 1)):
+        worker.runs.clear()
+        said = curl(haproxy, path, "-X", method)
+        check((said, len(worker.runs)) == (status, count), f"{method} {path} got {said} after {len(worker.runs)} runs")
     haproxy.scene.say(f"HAProxy {haproxy.version()} ran {', '.join(OTHERS)} once")
 
 
@@ -64,14 +91,44 @@ def test_a_haproxy_set_up_as_doctor_advises_retries_idempotent_methods_only(scen
     haproxy = scene.haproxy(bare=True)
     sidecar = scene.sidecar(haproxy)
     scene.task(sidecar, "a")
-    finding, _ = wait_for(sidecar, "no `retry-on`")
-    config = pathlib.Path(haproxy.config)
-    advised = re.findall(r"`((?:retry-on|http-request) [^`]+)`", finding["fix"])
-    config.write_text(config.read_text() + "".join(f"    {line}\n" for line in advised))
-    check(not [f for f in of(sidecar) if "retry-on" in f["seen"]], "doctor objects to its own advice")
+    wait_for(sidecar, "no `retry-on`")
     sidecar.kill()
     haproxy.kill()
-    check_runs(haproxy, retried=["/crash"])  # The advice does not multiply slow requests.
+    patch(haproxy)
+    check_runs(haproxy)
+
+
+@test(seconds=90)
+def test_doctor_mends_the_retries_and_the_script_of_an_earlier_release(scene):
+    haproxy, script = HAProxy(scene), pathlib.Path(scene.path("hold.lua"))
+    config = pathlib.Path(haproxy.config)
+    script.write_text(pathlib.Path(ROOT, "packaging", "hold.lua").read_text().partition("\n-- Waits for the resp")[0])
+    text = re.sub(r"(?m)^ *(tcp-response|http-request set-header Connection) .*\n", "", config.read_text())
+    text = re.sub(r"(?m)^( *lua-load) \S+", rf"\1 {script}", text)
+    config.write_text(text.replace("conn-failure empty-response", "conn-failure empty-response response-timeout"))
+    patch(haproxy)
+    check_runs(haproxy)
+
+
+@test(seconds=90)
+def test_a_refused_upload_does_not_take_in_the_next_request_as_packaged_or_as_doctor_advises(scene):
+    def refuse(request):
+        request.answer(413)
+        request.read()
+    worker, advised = ScriptedWorker(), HAProxy(scene, "advised")
+    config, body = pathlib.Path(advised.config), pathlib.Path(scene.path("body"))
+    body.write_bytes(b"x" * 300_000)
+    config.write_text(re.sub(r"(?m)^ *http-request set-header Connection .*\n", "", config.read_text()))
+    patch(advised)
+    for haproxy in (HAProxy(scene), advised):
+        with open(haproxy.config, "a", encoding="utf-8") as f:
+            f.write(f"    server refusing 127.0.0.1:{worker.port}\n")
+        haproxy.start()
+        for _ in range(5):
+            upload, later = Script(refuse), Script()
+            curl(haproxy, upload.path, "--data-binary", f"@{body}")
+            status = curl(haproxy, later.path)
+            check(upload.requests and later.requests and status == "200", f"{haproxy.name}: the next one got {status}")
 
 
 @test(seconds=60)

@@ -3,7 +3,7 @@ import os
 import pathlib
 import subprocess
 
-from rig import PROGRAMS, PYTHON, check, test, wait_until
+from rig import PROGRAMS, PYTHON, check, free_port, test, wait_until
 from rig.proxy.authorities import Authority
 from rig.proxy.client import Client, RoutedLoad, Websocket
 from rig.proxy.proxy import Proxy, routed_task, serving_task
@@ -36,7 +36,8 @@ def test_clients_cannot_forge_forwarded_headers(scene):
     proxy.client.get("plain.test", connection=kept)
     for client, host, scheme in ((proxy.client, "plain.test", "http"), (secure, APP, "https")):
         seen = forwarded(client, host, FORGED)
-        check(seen == {"x-forwarded-for": ["127.0.0.1"], "x-forwarded-proto": [scheme], "x-forwarded-host": [host]},
+        check(seen == {"x-forwarded-for": ["127.0.0.1"], "x-forwarded-proto": [scheme], "x-forwarded-host": [host],
+                       "x-real-ip": ["127.0.0.1"], "x-forwarded-port": ["80" if scheme == "http" else "443"]},
               f"the worker sees {seen}")
     check(proxy.client.get(APP, FORGED).status == 308, "a forged X-Forwarded-Proto avoids the redirect")
     check(proxy.client.get("plain.test", [("Shoal-Backend", "in.test")]).worker == "web", "a client picks the backend")
@@ -53,7 +54,21 @@ def test_a_trusted_load_balancer_keeps_its_forwarded_headers(scene):
     secured(scene, proxy, APP)
     seen = forwarded(proxy.client, APP, FORGED[:2])
     check(seen == {"x-forwarded-for": ["10.1.1.1, 127.0.0.1"], "x-forwarded-proto": ["https"],
-                   "x-forwarded-host": [APP]}, f"the worker sees {seen}")
+                   "x-forwarded-host": [APP], "x-real-ip": ["10.1.1.1"], "x-forwarded-port": ["443"]},
+          f"the worker sees {seen}")
+    seen = forwarded(proxy.client, APP, FORGED)
+    check((seen["x-real-ip"], seen["x-forwarded-port"]) == (["10.3.3.3"], ["1"]), f"the worker sees {seen}")
+
+
+@test()
+def test_a_worker_gets_the_port_that_the_client_named_and_an_id_for_each_request(scene):
+    proxy = Proxy(scene)
+    serving_task(scene, proxy, "web")
+    for host, port in ((f"{APP}:8443", "8443"), ("[::1]", "80"), ("[::1]:81", "81"), ("10.0.0.1", "80")):
+        seen = forwarded(proxy.client, host, [])
+        check(seen["x-forwarded-port"] == [port], f"for {host} the worker sees {seen}")
+    ids = [proxy.client.seen_by_worker(APP, own)[1]["x-request-id"] for own in ([], [], [("X-Request-Id", "mine")])]
+    check(ids[0] != ids[1] and len(ids[0][0]) == 36 and ids[2] == ["mine"], f"the ids are {ids}")
 
 
 @test()
@@ -120,6 +135,17 @@ def test_a_get_is_retried_when_its_worker_dies_and_a_post_is_not(scene):
                 held.unlink()
             status = s.recv(100).split()[1]
         check(status == wanted, f"the {method} ends with {status}")
+
+
+@test()
+def test_a_request_finds_the_one_worker_of_four_that_accepts(scene):
+    """The limit of two deliveries leaves a request all its retries for failed connects."""
+    servers = "".join(f"server dead{number} 127.0.0.1:{free_port()}\n" for number in range(3))
+    proxy = Proxy(scene, more={"proxy": {"lines": {"backend": servers.replace("\n", " weight 100\n")}}})
+    serving_task(scene, proxy, "web", APP)
+    kept = proxy.client.connect(APP)
+    answers = [proxy.client.get(APP, method=method, connection=kept).worker for method in ("GET", "POST") * 8]
+    check(set(answers) == {"web"}, f"answered by {answers}")
 
 
 @test()

@@ -2,6 +2,7 @@
 
 The test itself is on host 1, with HAProxy and the sidecar. Gossip has its default timing, and needs longer than all of
 this."""
+import collections
 import contextlib
 import ctypes
 import http.client
@@ -9,14 +10,15 @@ import json
 import os
 import pathlib
 import queue
+import re
 import signal
 import socket
 import threading
 import time
 
 from programs.websocket import TEXT, frame, new_key, read_frame
-from rig import (POOL, PYTHON, WORKER, Worker, can_abort_connections, check, etcd, freeze, hold_true, keeping, merged,
-                 test, wait_until)
+from rig import (POOL, PYTHON, WORKER, Skip, Worker, can_abort_connections, check, etcd, freeze, hold_true, keeping,
+                 merged, test, wait_until)
 from rig.haproxy.reloads import ReloadedHAProxy
 from rig.haproxy.written_file import Reloading
 from rig.hosts import Hosts, inside, run, shoal_on
@@ -145,11 +147,14 @@ class Clients:
     def end_load(self):
         self._ends.set()
 
-    def slowest(self):
-        """Ends the load. All have to succeed."""
+    def finish(self):
         self.end_load()
         for thread in self._threads:
             thread.join()
+
+    def slowest(self):
+        """Ends the load. All have to succeed."""
+        self.finish()
         failed = [answer for answer in self.answers if answer[1] != 200]
         check(not failed, f"{len(failed)} of {len(self.answers)} requests failed: {failed[:5]}")
         return max(answer[0] for answer in self.answers)
@@ -203,6 +208,37 @@ def test_a_sidecar_without_capabilities_frees_them_where_haproxy_retries_and_fai
     with Hosts(4) as hosts:
         cluster = RemoteBackend(scene, hosts, slots=4)
         silence_under_load(scene, cluster, lambda host: hosts.drop(host, ""), hosts.heal)
+
+
+@test(seconds=400, home="long-variations")
+def test_two_hosts_that_fail_at_once_cost_only_the_requests_that_reached_both(scene):
+    """It prints what the limit of two deliveries costs, beside HAProxy's own ways to count retries."""
+    with Hosts(5) as hosts:
+        cluster = RemoteBackend(scene, hosts, privileged=True)
+        if not cluster.frees_requests:
+            raise Skip("this kernel cannot abort connections")
+        config = pathlib.Path(cluster.haproxy.config)
+        shipped = config.read_text("utf-8")
+        unlimited = re.sub(r"(?m)^ *tcp-response .*\n", "", shipped)
+        for name, text in (("retries 3 alone", unlimited), ("retries 1", unlimited.replace("retries 3", "retries 1")),
+                           ("as shipped", shipped)):
+            config.write_text(text, "utf-8")
+            cluster.haproxy.reload()
+            statuses = collections.Counter()
+            for _ in range(3):
+                cluster.wait_whole()
+                wait_until(lambda: cluster.lifelines() == len(cluster.tasks), 60, "the lifelines", every=0.1)
+                clients = Clients(cluster.haproxy.http_port).steadily("/slow?ms=200")
+                for host in (2, 3):
+                    cluster.link(host, "down")
+                wait_until(lambda: cluster.serving() == {4, 5}, 20, "both out of rotation")
+                clients.finish()
+                statuses.update(answer[1] for answer in clients.answers)
+                for host in (2, 3):
+                    cluster.link(host, "up")
+            scene.say(f"{name}: {dict(statuses)}")
+        # 503 would mean that a request has run out of retries without reaching a worker.
+        check(statuses[503] <= statuses.total() / 50 and set(statuses) <= {200, 502, 503}, f"{statuses}")
 
 
 @test(seconds=120)

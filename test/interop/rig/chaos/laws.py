@@ -390,7 +390,13 @@ def failed_request(route, request):
     if request.cuts or not all(route.owns(task) for task, _ in request.visits):
         return  # Other laws judge these.
     is_final = request.method == "POST" and request.status != 503  # A failed connect is always repeated.
-    yield (is_final and not_repeatable(route, request)) or out_of_retries(route, request) or no_servers(route, request)
+    yield ((is_final and not_repeatable(route, request)) or timed_out(route, request) or
+           out_of_retries(route, request) or no_servers(route, request))
+
+
+def timed_out(route, request):
+    has_waited = request.status == 504 and request.ended - request.sent >= SERVER_TIMEOUT - SLACK
+    return Limit.TIMED_OUT if has_waited and not_repeatable(route, request) else None
 
 
 def not_repeatable(route, request):
@@ -415,7 +421,11 @@ def out_of_retries(route, request):
     faults = in_rotation(route, request.sent, request.ended)
     if request.in_old_process or route.paused(UNINFORMED, since - KEY_GRACE, request.ended):
         faults += [fault for fault in route.faults(("stop", "renew"), since, request.ended) if route.owns(fault.task)]
-    return Limit.OUT_OF_RETRIES if request.retries >= RETRIES and len({fault.task for fault in faults}) > 1 else None
+    if len({fault.task for fault in faults}) < 2:
+        return None
+    if request.retries >= RETRIES:
+        return Limit.OUT_OF_RETRIES
+    return Limit.LOST_TWICE if request.retries and request.status == 502 else None
 
 
 def no_servers(route, request):

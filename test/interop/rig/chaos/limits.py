@@ -72,6 +72,8 @@ class Limit(enum.Enum):
     UNKNOWN_SIDECAR = DRAINS, "A task cannot wait for a sidecar that failed before the task started"
 
     NOT_REPEATABLE = NEEDS, "a POST or PATCH gets 502 or 504"
+    TIMED_OUT = NEEDS, "A request is never repeated because it is slow"
+    LOST_TWICE = NEEDS, "A request reaches at most two workers"
     OUT_OF_RETRIES = NEEDS, "`retries 3`"
     STANDBY_NOT_OPEN = "releases.md#limits", "last active server"
     NOT_RESTORED = "haproxy.md#the-hold", "returns 503 until the sidecar has restored them"

@@ -118,7 +118,7 @@ class HAProxy:
         text = head + extra_backends
         without = ["option redispatch", "retry-on", "http-request disable-l7-retry"] if bare else []
         if bare or not hold:
-            without += ["lua-load", r"\S+-request (content )?lua\.shoal_hold", "(use-)?server next",
+            without += ["lua-load", r"\S+-request (content )?lua\.shoal_hold", "(use-)?server next", "tcp-response",
                         r"http-\S+ .*txn\.shoal_(next|backend)", r"(set-var|ignore-persist) .*proc\.shoal_"]
         for line in without:
             text = re.sub(rf"(?m)^ *{line}.*\n", "", text)

@@ -1,13 +1,13 @@
 """The haproxy.cfg of either side of the twin test. A seed orders its lines and chooses what `default-server` supplies,
 for both alike.
 
-The static side has nothing of shoal's and is never patched. Where a patch changes the behaviour on purpose, that side
-has the change from the start: RETRIES and GUARD here, and a row's `intended`.
+The static side has nothing else of shoal's and is never patched. Where a patch changes the behaviour on purpose, that
+side has the change from the start: RETRIES, GUARD and LAST_TRY here, and a row's `intended`.
 """
 import random
 import re
 
-from rig import POOL, check
+from rig import POOL, ROOT, check
 from rig.twin.table import DEFAULT_SERVER, FILE, INHERIT, PLAIN, RELOAD, SECOND, SLOTS, TASKS
 
 SECOND_TASK = "o"  # The one task of the second backend.
@@ -23,6 +23,10 @@ RULES = ("http-request add-header x-rule first", "http-request add-header x-rule
 PLAIN_RULES = (*RULES, "http-request allow unless { path_beg /admin }", "option forwardfor")
 RETRIES = ("option redispatch 1", "retry-on conn-failure empty-response")
 GUARD = "http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }"
+LAST_TRY = ("tcp-response inspect-delay 24d",
+            "tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE } "
+            "!{ var(txn.shoal_tries) -m found }",
+            "tcp-response content set-var(txn.shoal_tries) int(1)")
 
 PLAIN_DEFAULTS = """
     mode http
@@ -123,6 +127,9 @@ class Files:
             blocks = [blocks[index] for index in self.order]
             if is_static:
                 top += [*RETRIES, GUARD] if example.mode == "http" else RETRIES[:1]
+        if is_static and example.retries and example.mode == "http":
+            global_lines.append(f"lua-load {ROOT}/packaging/hold.lua")
+            top += LAST_TRY
         text = add_lines(text, "global", global_lines + split(example.global_lines))
         text = add_lines(text, "defaults (?:first|shoal-http)", last=self._default_server("defaults"))
         text = add_lines(text, "frontend www", split(example.frontend))
