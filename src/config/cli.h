@@ -67,6 +67,7 @@ struct Command {
   bool coalesce = false;  // event
   std::string wish;       // kSteer: "drain", "ready" or "maint", the command itself.
   bool stop = false;      // drain, maint
+  bool says_yes = false;  // drain, maint: --yes.
   bool diff = false;      // doctor
   bool ready = false;     // health: the strict question.
   bool follow = false;    // events --follow, status and servers --watch.

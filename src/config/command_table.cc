@@ -163,6 +163,8 @@ constexpr std::array kOptionRows = {
     OptionRow{"--prune", &Command::prune, nullptr},
     OptionRow{"--coalesce", &Command::coalesce, nullptr},
     OptionRow{"--stop", &Command::stop, nullptr},
+    OptionRow{"--yes", &Command::says_yes, nullptr},
+    OptionRow{"-y", &Command::says_yes, nullptr},
     OptionRow{"--follow", &Command::follow, nullptr},
     OptionRow{"-f", &Command::follow, nullptr},
     OptionRow{"--watch", &Command::follow, nullptr},
@@ -206,7 +208,8 @@ std::string take_paths(const Words& words, Command& command) {
 }
 
 std::string take_task_names(const Words& words, Command& command) {
-  if (words.empty() && command.tags.empty()) return "an argument is missing; name a task, or write --tag NAME=VALUE";
+  if (words.empty() && command.tags.empty())
+    return "an argument is missing; name a task, or write --tag NAME=VALUE --backend BACKEND";
   if (!words.empty() && !command.tags.empty()) return "write names or --tag, not both";
   if (std::find(words.begin(), words.end(), "") != words.end()) return "an empty argument; name a task";
   if (command.timeout > Duration{} && !command.waits) return "--timeout requires --wait";
@@ -280,7 +283,7 @@ std::string take_url_or_route(const Words& words, Command& command) {
 using RowKind = Command::Kind;
 
 constexpr std::string_view kSteerUsage = "shoal drain|ready|maint NAME... [--stop] [--wait]";
-constexpr std::string_view kTakeOutOptions = "--stop --tag --backend --wait --timeout ";
+constexpr std::string_view kTakeOutOptions = "--stop --tag --backend --wait --timeout --yes -y ";
 
 constexpr std::array kCommandRows = {
     CommandRow{"health", RowKind::kHealth, "shoal health [--ready]", 0, 0, "--ready --timeout ", take_subject},

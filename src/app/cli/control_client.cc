@@ -146,6 +146,7 @@ ControlOutcome ask(const Command& command, const config::Loaded& loaded, int key
     return host_status(command, choice.candidates, wait_of(command));
   }
   if (choice.failure) return *choice.failure;
+  if (auto called_off = ask_about_one_task(command, choice.socket)) return *std::move(called_off);
   std::string warning;
   if (command.kind == Command::Kind::kSteer && command.wish != "ready") {
     warning = last_server_warning(choice.socket, command.subject);

@@ -5,6 +5,7 @@
 
 #include "admin/status.h"
 #include "app/cli/cluster_look.h"
+#include "app/cli/confirmation.h"
 #include "app/cli/control_answer.h"
 #include "app/cli/control_text.h"
 #include "app/cli/share_client.h"
@@ -122,6 +123,15 @@ bool steers_a_set(const config::Command& command) {
          (command.names.size() > 1 || !command.tags.empty() || !command.backend.empty() || command.waits);
 }
 
+std::optional<ControlOutcome> ask_about_one_task(const config::Command& command, const std::string& socket) {
+  if (!may_need_consent(command)) return std::nullopt;
+  std::vector<admin::Member> members;
+  std::vector<admin::Server> servers;
+  // A task has to stay within reach while no sidecar answers.
+  if (!look_for_tasks(command, socket, members, servers).ok()) return std::nullopt;
+  return ask_for_consent(command, servers, choose_tasks(command, members, servers, {}).tasks);
+}
+
 ControlOutcome run_steer_set(const config::Command& command, const config::Loaded& loaded) {
   const ControlChoice asked = choose_control_socket(loaded, true, command.subject);
   if (asked.failure) return *asked.failure;
@@ -136,6 +146,11 @@ ControlOutcome run_steer_set(const config::Command& command, const config::Loade
     out.exit_code = kExitFailed;
     out.errors.emplace_back("nothing was changed");
     return out;
+  }
+  if (auto called_off = ask_for_consent(command, servers, choice.tasks)) return *std::move(called_off);
+  if (const std::string line = several_backends_warning(command, servers, choice.tasks);
+      !line.empty() && !may_need_consent(command)) {
+    out.errors.push_back("warning: " + line);
   }
   const bool stops_asked_task = command.stop && put_asked_task_last(asked.socket, choice.tasks);
   std::string text;

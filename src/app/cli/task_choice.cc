@@ -153,7 +153,10 @@ void refuse_last_standby(const config::Command& command, const std::vector<admin
 bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted) {
   return std::all_of(wanted.begin(), wanted.end(), [&tags](std::string_view one) {
     const std::size_t equals = one.find('=');
-    return fits_pattern(one.substr(equals + 1), value_in(tags, one.substr(0, equals)));
+    const std::string_view pattern = one.substr(equals + 1);
+    const auto is_it = [name = one.substr(0, equals)](const auto& tag) { return tag.first == name; };
+    const auto found = std::find_if(tags.begin(), tags.end(), is_it);
+    return found == tags.end() ? pattern.empty() : fits_pattern(pattern, found->second);
   });
 }
 
@@ -209,28 +212,33 @@ TaskChoice choose_tasks(const config::Command& command, const std::vector<admin:
   return out;
 }
 
-std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
-                                              const std::vector<std::string>& names) {
+std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,
+                                                              const std::vector<std::string>& names) {
   const auto is_named = [&names](const std::string& name) {
     return std::binary_search(names.begin(), names.end(), name);
   };
-  std::map<std::string, std::set<std::string>> leaving;  // The nodes of each backend.
+  std::map<std::string, std::set<std::string>> leaving;
   std::set<std::string> served;
   for (const admin::Server& server : servers) {
     // One on standby gets the requests when no other is left.
     if (server.proxies_in_rotation + server.proxies_standby == 0) continue;
     // A task knows of itself alone: each of its rows is a sidecar's word.
-    const bool is_known =
-        server.told_by == "gossip" || server.told_by == "gossip and etcd" || server.told_by == "last pool";
+    const bool is_known = server.told_by == "gossip" || server.told_by == "gossip and etcd" ||
+                          server.told_by == "last pool" || (server.told_by == "etcd" && !server.node.empty());
     if (!is_named(server.node) && !is_named(server.server) && !is_named(server.pool + "/" + server.server)) {
       served.insert(server.pool);
     } else if (is_known) {
       leaving[server.pool].insert(server.node);
     }
   }
+  std::erase_if(leaving, [&served](const auto& backend) { return served.contains(backend.first); });
+  return leaving;
+}
+
+std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
+                                              const std::vector<std::string>& names) {
   std::vector<std::string> out;
-  for (const auto& [pool, nodes] : leaving) {
-    if (served.contains(pool)) continue;
+  for (const auto& [pool, nodes] : emptied_backends(servers, names)) {
     const std::string node = plain_text(*nodes.begin());
     std::string& line = out.emplace_back();
     if (nodes.size() == 1) {

@@ -1,6 +1,8 @@
 // Which tasks a command is about, by names, tags and backend. Nobody is asked here.
 #pragma once
 
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,7 +14,7 @@
 
 namespace shoal::app {
 
-/// `wanted`: NAME=PATTERN each. A tag that is not there is empty.
+/// `wanted`: NAME=PATTERN each. A tag that is not there fits only the empty pattern, and not `*`.
 [[nodiscard]] bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted);
 /// For rows without tags, as older sidecars tell them.
 void add_tags_of_members(std::vector<admin::Server>& servers, const std::vector<admin::Member>& members);
@@ -36,8 +38,11 @@ struct TaskChoice {
                                       const std::vector<admin::Server>& servers,
                                       const std::vector<admin::SidecarShares>& shares);
 
-/// Before tasks are taken out of rotation: one line for each backend that then has no server. `names` are sorted, and
-/// those of nodes or servers.
+/// Returns the backends that have no server left once `names` are out of rotation, each with the tasks that it loses.
+/// `names` are sorted, and those of nodes or servers.
+[[nodiscard]] std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<admin::Server>& servers,
+                                                                            const std::vector<std::string>& names);
+/// Returns one line for each of those backends.
 [[nodiscard]] std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
                                                             const std::vector<std::string>& names);
 

@@ -143,6 +143,13 @@ TEST_CASE_FIXTURE(Drain, "tags are refused only where tasks at 0% are all that a
   CHECK_FALSE(is_refused_with("version=v1 0%"));
 }
 
+TEST_CASE("a wildcard needs the tag, and only an empty pattern stands for a missing one") {
+  CHECK(has_all_tags({{"canary", ""}}, {"canary=*"}));
+  CHECK_FALSE(has_all_tags({{"version", "v1"}}, {"canary=*"}));
+  CHECK_FALSE(has_all_tags({}, {"canary=**"}));
+  CHECK(has_all_tags({}, {"canary="}));
+}
+
 TEST_CASE("a warning names each backend that loses its last servers") {
   std::vector<admin::Server> servers = {server("a", "web"), server("b", "api"), server("c", "web")};
   CHECK(last_server_warnings(servers, {"a"}).empty());
