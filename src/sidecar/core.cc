@@ -134,6 +134,13 @@ void Core::on_file_servers(Instant now, std::span<const haproxy::FileServer> lin
   pump(now, out);
 }
 
+void Core::follow_file(Instant now, const FileState& file) {
+  if (!loads_.follow(now, file, proxies_.view())) return;
+  for (std::uint32_t i = 0; i < registry_.size(); ++i) {
+    if (registry_[i].used && registry_[i].departs()) shared_.changes.statuses.insert(i);
+  }
+}
+
 /// Whom gossip had time to find and did not.
 void Core::give_up_remembered(Instant now) {
   has_remembered_ = false;
@@ -435,7 +442,10 @@ announce::Standing Core::standing(std::string_view node, const announce::Generat
 }
 
 announce::Standing Core::standing(const TaskRecord& record, const announce::Generation& generation) const {
-  return task_status(shared_, proxies_.view(), record, generation);
+  announce::Standing status = task_status(shared_, proxies_.view(), record, generation);
+  if (status.drained && record.departs())
+    status.drained = !loads_.may_have(record.announcement->pool, record.server.view());
+  return status;
 }
 
 std::string_view Core::why_out(const TaskRecord& record) const { return sidecar::why_out(candidate(record).cause); }

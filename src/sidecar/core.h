@@ -24,6 +24,7 @@
 #include "sidecar/table/outbox.h"
 #include "sidecar/task_probes.h"
 #include "sidecar/tasks/key_facts.h"
+#include "sidecar/unseen_loads.h"
 
 namespace shoal::sidecar {
 
@@ -97,6 +98,8 @@ class Core final {
 
   /// The servers that the written configuration file had at the start. They count until a HAProxy has been read.
   void on_file_servers(Instant now, std::span<const haproxy::FileServer> lines, Outbox& out);
+  /// Takes the present state of that file. Call it at the end of each turn; the next input acts upon it.
+  void follow_file(Instant now, const FileState& file);
   /// Every task has had time to say that it is there: a server that nobody has claimed is nobody's.
   [[nodiscard]] bool knows_all(Instant now) const {
     const bool awaits_keys = options_.has_keys && shared_.startup.keys_read_at == kNever;
@@ -199,6 +202,7 @@ class Core final {
   Registry& registry_;
   TaskProbes probes_;
   FixedVector<HaproxyInstance> proxies_;
+  UnseenLoads loads_;
   Instant facts_at_ = kNever;  // When a record changes by time alone.
   bool has_remembered_ = false;
   std::optional<Options> new_options_;  // They wait.

@@ -1,10 +1,12 @@
 sidecar_sources = files(
   'core.cc', 'sidecar.cc', 'silent_hosts.cc', 'stop.cc', 'task_probes.cc', 'task_status.cc', 'unnamed_versions.cc',
+  'unseen_loads.cc',
   'file/config_sync.cc', 'file/file_servers.cc',
   'gossip/answers.cc', 'gossip/failure_reports.cc', 'gossip/queries.cc', 'gossip/solicits.cc',
   'gossip/waiting_queries.cc',
   'policy/backups.cc', 'policy/decide.cc', 'policy/desired_state.cc', 'policy/ledger.cc', 'policy/load.cc',
-  'policy/outliers.cc', 'policy/reconciler.cc', 'policy/share_rules.cc', 'policy/traffic.cc', 'policy/vacancies.cc',
+  'policy/outliers.cc', 'policy/reconciler.cc', 'policy/share_rules.cc', 'policy/stalls.cc',
+  'policy/traffic.cc', 'policy/vacancies.cc',
   'rotation/adoption.cc', 'rotation/candidates.cc', 'rotation/check_gaps.cc', 'rotation/ejector.cc',
   'rotation/rotation.cc', 'rotation/share_progress.cc', 'rotation/succession.cc', 'rotation/suspect_probes.cc',
   'runtime/batch.cc', 'runtime/drain_poller.cc', 'runtime/haproxy_instance.cc', 'runtime/health_checks.cc',

@@ -61,6 +61,7 @@ class Sidecar final : private Standings {
   }
 
   void set_solicit_interval(Duration interval) { solicits_.set_interval(interval); }
+  void follow_file(Instant now, const FileState& file) { core_.follow_file(now, file); }
 
   [[nodiscard]] SilentHosts& silent_hosts() { return silent_hosts_; }
   [[nodiscard]] const Core& core() const { return core_; }

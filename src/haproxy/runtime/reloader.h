@@ -85,6 +85,8 @@ class Reloader {
   [[nodiscard]] bool will_reload_first(Instant now) const;
   /// The first socket's HAProxy has been told to reload, and its new process has not answered yet.
   [[nodiscard]] bool is_loading() const { return !targets_.empty() && targets_.front().phase == Phase::kLoading; }
+  /// The first socket's HAProxy has loaded the last file that was written, as far as is known.
+  [[nodiscard]] bool is_idle() const { return targets_.empty() || targets_.front().phase == Phase::kIdle; }
   /// How many reloads have been confirmed.
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
   [[nodiscard]] std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }

@@ -69,6 +69,7 @@ LedgerEntry Ledger::add(const haproxy::CountRow& row) {
   const Totals more = growth.value_or(Totals{});
   LedgerEntry entry;
   entry.started = minus(more.started, 0);
+  entry.balanced = std::min(entry.started, minus(more.balanced, 0));
   bound_ += minus(more.started, more.balanced + minus(more.retries, more.redispatches));
   entry.requests = minus(open_ + entry.started, minus(row.in_flight, row.queued));
   open_ = minus(open_ + entry.started, entry.requests);

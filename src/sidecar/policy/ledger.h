@@ -30,9 +30,10 @@ inline constexpr std::array kBadEndings = {&Tally::retries, &Tally::errors, &Tal
 /// Between two readings.
 struct LedgerEntry : Tally {
   std::uint32_t started = 0;
-  std::uint32_t bound = 0;    // Of `requests`, by a cookie or a stick table. In doubt, the failures are.
-  std::uint32_t timed = 0;    // Response heads,
-  std::uint32_t mean_ms = 0;  // and how long they took.
+  std::uint32_t balanced = 0;  // Of those, how many `balance` has sent here.
+  std::uint32_t bound = 0;     // Of `requests`, by a cookie or a stick table. In doubt, the failures are.
+  std::uint32_t timed = 0;     // Response heads,
+  std::uint32_t mean_ms = 0;   // and how long they took.
   std::uint32_t status_3xx = 0;
   bool has_answered = false;
 };

@@ -15,6 +15,7 @@ constexpr share::Standard kFailing{
 constexpr share::Standard kFailingAlone{
     .seen = kFailing.seen, .proven = {}, .evidence_in_window = 7.5, .evidence_with_history = 14.5};
 constexpr share::Standard kAborted{.seen = {1, 0.5}, .proven = {}, .evidence_in_window = 19, .bad_min = 10};
+constexpr double kAbortsNewRequestsMin = 8;
 // Of readings. By Markov's inequality a tenth of them can be ten times above the mean.
 constexpr share::Standard kSlower{.seen = {1, 0.5}, .proven = {1, 0.1}, .evidence_with_history = 14};
 constexpr double kSlowdown = 10;
@@ -46,6 +47,11 @@ double bound_requests(const ServerTraffic& traffic, const BackendSample& backend
   return backend.hashes_clients ? traffic.last().requests : traffic.last().bound;
 }
 
+StallEvidence::Sample requests_of(const ServerTraffic& traffic, const BackendSample& backend) {
+  const bool is_hashed = backend.hashes_clients || backend.hashes_urls;
+  return {is_hashed ? 0.0 : traffic.last().balanced, static_cast<double>(traffic.waiting())};
+}
+
 double log_pace_of(const ServerTraffic& traffic) {
   return std::log(std::max({1.0, traffic.latest().mean_ms(), static_cast<double>(traffic.response_ms())}));
 }
@@ -72,6 +78,8 @@ void OutlierDetector::add_to(BackendSample& backend, Instant now, const ServerTr
   backend.uneven += now < uneven_until_ ? 1 : 0;
   backend.aborts += traffic.last().aborts;
   backend.bound += bound_requests(traffic, backend);
+  const StallEvidence::Sample own = requests_of(traffic, backend);
+  backend.requests = {backend.requests.balanced + own.balanced, backend.requests.waiting + own.waiting};
 }
 
 Outlier OutlierDetector::judge(Instant now, const ServerTraffic& traffic, const BackendSample& backend,
@@ -147,9 +155,14 @@ bool OutlierDetector::blames_clients() const {
 
 bool OutlierDetector::is_aborted(const ServerTraffic& traffic, const BackendSample& backend) {
   const Outcomes last{static_cast<double>(traffic.last().requests), static_cast<double>(traffic.last().aborts)};
+  if (!aborts_.is_open()) given_ = 0;
   aborts_.add(kAborted.seen, last, Outcomes{backend.last.requests, backend.aborts} - last);
-  // Clients end streams by aborting them, and an older server has more of those.
-  return last.bad > 0 && completes_little(aborts_) && aborts_.is_worse(for_one_of(backend.servers, kAborted), {});
+  // Clients end streams by aborting them, and one server may have all the streams: it is older, or their clients are
+  // bound to it. So it must also get new requests, and complete few of those.
+  const bool begins_responses = traffic.is_http() && traffic.last().has_answered;
+  given_ += begins_responses ? requests_of(traffic, backend).balanced : traffic.last().started;
+  if (last.bad == 0 || given_ < std::max(kAbortsNewRequestsMin, 2 * aborts_.own().good())) return false;
+  return completes_little(aborts_) && aborts_.is_worse(for_one_of(backend.servers, kAborted), {});
 }
 
 bool OutlierDetector::is_slow(Instant now, const ServerTraffic& traffic, const BackendSample& backend) {
@@ -180,14 +193,18 @@ bool OutlierDetector::is_slow(Instant now, const ServerTraffic& traffic, const B
 bool OutlierDetector::stalls(Instant now, const ServerTraffic& traffic, const BackendSample& backend,
                              bool is_on_trial) {
   is_stalled_ = false;
+  const StallEvidence::Sample own = requests_of(traffic, backend);
+  stall_.add(now, traffic, own, {backend.requests.balanced - own.balanced, backend.requests.waiting - own.waiting});
   if (traffic.waiting_since() == kNever) return false;
   const Duration waited = now - traffic.waiting_since();
   const std::chrono::milliseconds usual(backend.response_ms / std::max(backend.timed, 1U));
   if (waited < usual * kStallResponseTimes) return false;
+  const bool hangs =
+      stall_.is_worse_than_peers(is_on_trial) || stall_.has_stopped_answering() || (is_on_trial && stall_.looks_hung());
   const bool is_outlier =
-      backend.answering >= backend.waiting && waited >= (is_on_trial ? kStallMinOnTrial : kStallMin);
+      hangs && backend.answering >= backend.waiting && waited >= (is_on_trial ? kStallMinOnTrial : kStallMin);
   // Connections that stay open are a fault only beside peers that close theirs.
-  is_stalled_ = is_outlier || (traffic.is_http() && waited >= kStallMinWithoutPeers);
+  is_stalled_ = is_outlier || (traffic.is_http() && waited >= kStallMinWithoutPeers && stall_.looks_hung());
   return is_outlier;
 }
 

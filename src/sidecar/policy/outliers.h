@@ -5,7 +5,7 @@
 // against one that completes as much as its peers do.
 //
 // Stalls. A server that has answered none of several requests, for much longer than the backend's responses take, is an
-// outlier if at least half of the servers with traffic do answer.
+// outlier if at least half of the servers with traffic do answer, and if long requests do not explain it (stalls.h).
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "sidecar/policy/decide.h"
+#include "sidecar/policy/stalls.h"
 #include "sidecar/policy/traffic.h"
 
 namespace shoal::sidecar {
@@ -32,6 +33,7 @@ struct BackendSample {
   std::uint32_t uneven = 0;       // Have had slow responses lately.
   double aborts = 0;              // Among `last`.
   double bound = 0;               // Requests of bound clients since the last reading.
+  StallEvidence::Sample requests;
   Duration slow_above = 250ms;
   bool ejects_slow = false;
   bool hashes_clients = false;  // Every client is bound.
@@ -76,6 +78,8 @@ class OutlierDetector {
   share::Comparison failures_;
   share::Comparison aborts_;
   share::Comparison slow_;
+  StallEvidence stall_;
+  double given_ = 0;  // New requests in the window of `aborts_`, without bound ones that it has answered.
   Outcomes history_;  // Fades with time.
   Outcomes latest_;   // Its last few dozen requests.
   // Requests of bound clients in the window of `failures_`.

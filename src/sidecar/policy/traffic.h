@@ -72,6 +72,9 @@ class ServerTraffic {
   /// Since when those are too many for chance; kNever = they are not.
   [[nodiscard]] Instant waiting_since() const { return waiting_since_; }
 
+  /// Its requests that have no response yet. In TCP mode, its open connections.
+  [[nodiscard]] std::uint64_t waiting() const { return is_http_ ? ledger_.waiting() : in_flight_; }
+
   /// For how long at least the oldest of several requests has waited, with no answer to any since.
   [[nodiscard]] Duration backlog_age(Instant now) const;
   [[nodiscard]] bool has_backlog() const { return ledger_.waiting() > 0 && !last_.has_answered; }

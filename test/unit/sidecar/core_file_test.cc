@@ -107,4 +107,36 @@ TEST_CASE("With reloads HAProxy is told nothing, and a task is accepted and drai
   CHECK(h.haproxy().commands.empty());
 }
 
+TEST_CASE("No drain is confirmed during the sidecar's own reload, unless that is stuck") {
+  Harness h;
+  h.serve("a", 1);
+  h.core->follow_file(h.now, {0, {}, OwnReload::kLoading});
+  h.depart("a", 1, 2);
+  h.run(1s);
+  CHECK(h.standing("a").out);
+  CHECK_FALSE(h.standing("a").drained);
+  h.run(UnseenLoads::kStageCountsFor);
+  h.core->follow_file(h.now, {0, {}, OwnReload::kLoading});
+  CHECK(h.standing("a").drained);
+}
+
+TEST_CASE("A line that no process has shown delays its task's drain, and one that was shown does not") {
+  for (const bool was_shown : {false, true}) {
+    Harness h(was_shown ? Harness::default_options() : reading());
+    h.member("a", 1);
+    h.announce("a", Harness::word(1, 1));
+    h.run(1s);
+    const std::vector<haproxy::FileServer> lines = file_servers(h.now, *h.core, {});
+    REQUIRE(lines.size() == 1);
+    h.core->follow_file(h.now, {1, lines});
+    h.depart("a", 1, 2);
+    h.run(1s);
+    h.core->follow_file(h.now, {2, {}});
+    CHECK(h.standing("a").drained == was_shown);
+    h.run(UnseenLoads::kLoadTakes);
+    h.core->follow_file(h.now, {2, {}});
+    CHECK(h.standing("a").drained);
+  }
+}
+
 }  // namespace core_file_test

@@ -88,6 +88,69 @@ TEST_CASE_FIXTURE(Ejecting, "A stalled server is ejected beside peers that answe
   CHECK(ejection_reason(table[0].ejection) == "it answered none of its last 62 requests, while its peers answered");
 }
 
+TEST_CASE_FIXTURE(Ejecting, "Long polls are no stall, however many and however long") {
+  for (const bool is_bound : {false, true}) {
+    are_all_bound = is_bound;
+    for (const unsigned polls : {4, 40, 400}) {
+      run("gggg", 5s);
+      haproxy::CountRow& counts = counters[0];
+      counts.totals.started += counts.in_flight = polls;
+      counts.totals.balanced += is_bound ? 0 : polls;
+      run("-ggg", 10min);
+      CHECK(!table[0].outlier().is_stalled());
+      counts.totals.answered += std::exchange(counts.in_flight, 0);
+    }
+  }
+  CHECK(logged(EventKind::kServerEjected) == 0);
+}
+
+TEST_CASE_FIXTURE(Ejecting, "Nor are those of bound clients that come one by one") {
+  are_all_bound = true;
+  run("gggg", 5s);
+  for (int second = 0; second < 60; ++second) {
+    run("hggg", 200ms);
+    run("-ggg", 800ms);
+  }
+  CHECK(logged(EventKind::kServerEjected) == 0);
+}
+
+TEST_CASE_FIXTURE(Ejecting, "A hang is found by a few balanced requests, however slowly they come") {
+  run("gggg", 5s);
+  for (int round = 0; round < 6; ++round) {
+    run("----", 5s);
+    run("hggg", 200ms);
+  }
+  CHECK(is_ejected(0));
+}
+
+TEST_CASE_FIXTURE(Ejecting, "A hang is found by bound requests that keep pouring in") {
+  are_all_bound = true;
+  run("gggg", 5s);
+  run("hggg", 4s);
+  CHECK(is_ejected(0));
+}
+
+TEST_CASE_FIXTURE(Ejecting, "A hang is found by bound clients that give up and ask again") {
+  are_all_bound = true;
+  run("gggg", 5s);
+  haproxy::CountRow& counts = counters[0];
+  counts.totals.started += counts.in_flight = 3;
+  for (int round = 0; round < 2; ++round) {
+    run("-ggg", 5s);
+    counts.totals.started += 3;
+    counts.totals.client_aborts += 3;
+  }
+  run("-ggg", 200ms);
+  CHECK(is_ejected(0));
+}
+
+TEST_CASE_FIXTURE(Ejecting, "Bound clients that end their streams do not eject their server") {
+  are_all_bound = true;
+  run("gggg", 5s);
+  run("aggg", 1min);
+  CHECK(logged(EventKind::kServerEjected) == 0);
+}
+
 TEST_CASE_FIXTURE(Ejecting, "Failures need peers that do better at the same time") {
   run("gggg", 5s);
   run("f---", 10s);
