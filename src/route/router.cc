@@ -29,6 +29,28 @@ void Router::set_rules(Rules rules) {
   must_review_all_ = true;
 }
 
+void Router::set_lines(BackendLines lines) {
+  lines_ = std::move(lines);
+  must_review_all_ = true;
+}
+
+bool Router::loses_lines(std::string_view from, std::string_view to) const {
+  const auto had = lines_.find(from);
+  if (had == lines_.end()) return false;
+  const auto gets = lines_.find(to);
+  if (gets == lines_.end()) return !had->second.empty();
+  return !std::includes(gets->second.begin(), gets->second.end(), had->second.begin(), had->second.end());
+}
+
+std::string Router::guard_of(const std::string& route, const std::string& backend) const {
+  if (lines_.empty()) return {};
+  const Entry* const entry = table_.find(route);
+  if (entry != nullptr && entry->target.backend == backend) return {};
+  if (entry != nullptr && loses_lines(entry->target.backend, backend)) return entry->target.backend;
+  const std::string namesake = route == kAnyHost ? rules_.default_backend : backend_name_of(route);
+  return loses_lines(namesake, backend) ? namesake : "";
+}
+
 void Router::set_knowledge(const Knowledge& knowledge) {
   if (std::exchange(knowledge_, knowledge) != knowledge) has_news_ = true;
 }
@@ -92,6 +114,11 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
   const Entry* const entry = table_.find(route);
   const bool is_owned = entry != nullptr && !entry->is_removed();
   if (is_owned && entry->target == wanted) return {Outcome::kHeld};
+  if (const std::string guard = guard_of(route, wanted.backend); !guard.empty()) {
+    return {Outcome::kGuarded, about(route, "would lose the lines of the backend `" + guard +
+                                                "`; keep that name with --backend, or give `" + wanted.backend +
+                                                "` the same lines in the proxy's settings")};
+  }
   if (is_owned) {
     const std::string& owner = entry->target.backend;
     const bool is_own = owner == wanted.backend;
@@ -135,10 +162,18 @@ Router::Verdict Router::judge(std::int64_t now_ms, TaskId id, const Task& task) 
   const auto target_of = [&task](const std::string& route) {
     return Target{task.backend, task.declaration.strips && !path_of(route).empty()};
   };
-  const auto bars_task = [&](const std::string& route) { return weigh(now_ms, id, route, target_of(route)).bars_task; };
-  const bool is_barred = std::any_of(routes.begin(), routes.end(), bars_task);
+  bool is_barred = false;
   for (const std::string& route : routes) {
     const Claim claim = weigh(now_ms, id, route, target_of(route));
+    is_barred = is_barred || claim.bars_task;
+    if (claim.outcome != Outcome::kGuarded) continue;
+    if (out.guarded.empty()) out.refusal = claim.refusal;
+    out.guarded.push_back(route);
+  }
+  for (const std::string& route : routes) {
+    const Claim claim = weigh(now_ms, id, route, target_of(route));
+    // The task is most likely the guarded service itself, which any new route would open to everybody.
+    if (!out.guarded.empty() && claim.outcome != Outcome::kHeld && !claim.bars_task) continue;
     const bool takes_it = claim.outcome == Outcome::kFree && task.is_ready && !is_barred;
     if (takes_it) write(now_ms, route, target_of(route));
     if (takes_it || claim.outcome == Outcome::kHeld) {
@@ -188,6 +223,13 @@ std::string Router::remove_route(std::int64_t now_ms, std::string_view route) {
                                     [route](const auto& task) { return grants(task.second.verdict, route); });
   if (claims > 0)
     return about(route, "is claimed by " + std::to_string(claims) + " of the running tasks; stop them first");
+  for (const TaskId id : unsettled_) {
+    const Claimant& claimant = tasks_.find(id)->second;
+    const std::vector<std::string>& guarded = claimant.verdict.guarded;
+    if (std::find(guarded.begin(), guarded.end(), route) == guarded.end()) continue;
+    return about(route, "is wanted by the backend `" + claimant.task.backend +
+                            "`, which lacks its lines; give it those lines, or stop its tasks first");
+  }
   if (!knows_tasks_of(*entry)) return "the proxy has just started, and may not know all tasks; try again in a minute";
   write(now_ms, route, {});
   return {};

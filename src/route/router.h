@@ -6,6 +6,9 @@
 //   another backend's, which has tasks          refused
 //   another backend's, which has none           granted, once this proxy can be sure of that
 //
+// A backend's own lines may hold a password. So a route is refused to a backend that lacks a line of its present owner,
+// or of the backend that is named after the route. The latter also guards it at a proxy that has lost its table.
+//
 // Proxies that cannot hear each other may grant one route to two backends. The newer entry then wins, except where a
 // proxy has seen the earlier owner keep its tasks all along: that proxy renews the earlier claim, and all follow it.
 // It does the same if the route was removed by a proxy that could not see those tasks.
@@ -33,6 +36,8 @@ class Router {
     std::string default_backend;                    // Its tasks without a route claim kAnyHost. Empty: nobody does.
     std::set<std::string, std::less<>> reserved{};  // No task may join these, nor any with kReservedPrefix.
   };
+  /// The lines that HAProxy has for single backends, by backend.
+  using BackendLines = std::map<std::string, std::set<std::string>, std::less<>>;
   struct Task {
     std::string backend;
     Declaration declaration;
@@ -41,9 +46,10 @@ class Router {
   };
   struct Verdict {
     std::vector<std::string> granted;
-    std::string refusal;      // Of the first route that is refused, with the fix.
-    bool waits = false;       // Some claim cannot be decided yet.
-    bool is_admitted = true;  // It may get its backend's requests.
+    std::string refusal;                 // Of the first route that is refused, with the fix.
+    bool waits = false;                  // Some claim cannot be decided yet.
+    bool is_admitted = true;             // It may get its backend's requests.
+    std::vector<std::string> guarded{};  // The routes that are refused because its backend lacks their lines.
     friend bool operator==(const Verdict&, const Verdict&) = default;
   };
   /// What this proxy has heard so far.
@@ -59,6 +65,7 @@ class Router {
 
   // `now_ms` is Unix time.
   void set_rules(Rules rules);
+  void set_lines(BackendLines lines);
   void set_knowledge(const Knowledge& knowledge);
   /// A task that lives, and whose backend lets it in.
   const Verdict& set_task(std::int64_t now_ms, TaskId id, Task task);
@@ -86,6 +93,8 @@ class Router {
   [[nodiscard]] std::uint64_t changes() const { return table_.changes() + rule_changes_; }
   /// Those that are admitted.
   [[nodiscard]] std::size_t tasks_of(std::string_view backend) const;
+  /// Returns true if the backend `from` has a line that `to` lacks.
+  [[nodiscard]] bool loses_lines(std::string_view from, std::string_view to) const;
   [[nodiscard]] const RouteTable& table() const { return table_; }
   [[nodiscard]] const Rules& rules() const { return rules_; }
 
@@ -98,7 +107,7 @@ class Router {
     std::set<TaskId> tasks;
     std::int64_t has_tasks_since_ms = 0;
   };
-  enum class Outcome : std::uint8_t { kHeld, kFree, kWaits, kRefused };
+  enum class Outcome : std::uint8_t { kHeld, kFree, kWaits, kRefused, kGuarded };
   struct Claim {
     Outcome outcome = Outcome::kRefused;
     std::string refusal{};
@@ -110,6 +119,8 @@ class Router {
     return knowledge_.has_all_tasks || entry.since_ms >= knowledge_.started_ms;
   }
   [[nodiscard]] bool is_claimed(std::string_view route, const Backend& backend) const;
+  /// Returns the backend whose lines the route would lose at `backend`, or nothing.
+  [[nodiscard]] std::string guard_of(const std::string& route, const std::string& backend) const;
   [[nodiscard]] Claim weigh(std::int64_t now_ms, TaskId id, const std::string& route, const Target& wanted) const;
   [[nodiscard]] Verdict judge(std::int64_t now_ms, TaskId id, const Task& task);
   void store(std::int64_t now_ms, TaskId id, Claimant& claimant, Verdict verdict);
@@ -117,6 +128,7 @@ class Router {
   void write(std::int64_t now_ms, std::string_view route, const Target& target);
 
   Rules rules_;
+  BackendLines lines_;
   Knowledge knowledge_;
   RouteTable table_;
   std::map<TaskId, Claimant> tasks_;

@@ -52,6 +52,7 @@ class ConfigWriter {
   [[nodiscard]] bool awaits_first_servers() const { return blockers_ && blockers_->awaits_first_servers(); }
   /// Those that the file has.
   [[nodiscard]] std::span<const haproxy::FileServer> servers() const;
+  [[nodiscard]] std::uint64_t file_hash() const { return sync_ ? sync_->file_hash() : 0; }
   /// False if the template is known to have no marker for it.
   [[nodiscard]] bool may_have_backend(std::string_view backend) const;
   /// Why HAProxy does not have the present rules' weights from its file yet; empty: it has, as far as can be seen.

@@ -190,6 +190,14 @@ void RouteDesk::on_published() {
   std::size_t lines = 0;
   for (const auto& [route, target] : *logged_routes_) {
     const auto old = before->find(route);
+    // The router refuses this to a task, but proxy.routes or a proxy with other settings can do it.
+    if (old != before->end() && router_.loses_lines(old->second.backend, target.backend)) {
+      log_.warn("a route has moved to a backend that lacks the lines of its last one",
+                {{"route", route},
+                 {"backend", target.backend},
+                 {"from", old->second.backend},
+                 {"fix", "copy the lines to the new backend, in the settings of every proxy"}});
+    }
     if ((old != before->end() && old->second == target) || ++lines > kRoutesLoggedMax) continue;
     log_.info("route is in effect", {{"route", route}, {"backend", target.backend}});
   }

@@ -23,6 +23,7 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::
   if (config_.proxy.is_on) reloads_ = std::make_unique<ProxyReloads>(loop_, config_, log_, core, writer);
   desk_ = std::make_unique<RouteDesk>(loop_, config_, log_, core, router_, reloads_.get(), std::move(tell_core));
   if (reloads_ == nullptr) return;
+  tables_.set_loaded_lines(reloads_->lines());
   if (config_.proxy.https) {
     https_ = std::make_unique<HttpsService>(loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); });
   }
@@ -55,9 +56,12 @@ void Routing::on_announcement(std::string_view node, Bytes payload) {
 
 void Routing::poll(bool awaits_etcd) {
   if (is_closed_) return;
+  if (reloads_ != nullptr && reloads_->has_loaded_lines()) tables_.set_loaded_lines(reloads_->lines());
   desk_->poll(awaits_etcd || peers_.is_catching_up());
   if (gossip_.is_on()) peers_.poll();
-  if (reloads_ != nullptr) reloads_->poll();
+  if (reloads_ == nullptr) return;
+  reloads_->poll();
+  if (has_caught_up()) tables_.poll(loop_.now());
   if (https_ == nullptr) return;
   https_->poll();
   if (std::exchange(seen_routes_, &desk_->routes()) != &desk_->routes()) https_->on_hosts_changed();
@@ -74,6 +78,11 @@ void Routing::close() {
   if (desk_ != nullptr) desk_->close();
   if (reloads_ != nullptr) reloads_->close();
   if (https_ != nullptr) https_->close();
+}
+
+sidecar::OwnReload Routing::reload_stage() const {
+  if (is_reloading()) return sidecar::OwnReload::kLoading;
+  return reloads_ != nullptr && reloads_->is_reload_due() ? sidecar::OwnReload::kDue : sidecar::OwnReload::kNone;
 }
 
 std::set<std::string> Routing::served_hosts() const {
@@ -115,6 +124,7 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
                    "its requests get 503", "start its tasks, or remove it with `shoal routes --remove`",
                    admin::kWarning, first->backend});
   }
+  if (reloads_ != nullptr && has_caught_up()) tables_.find_trouble(out);
   if (https_ != nullptr) https_->find_trouble(out);
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "app/proxy/backend_tables.h"
 #include "app/proxy/https_service.h"
 #include "app/proxy/proxy_reloads.h"
 #include "app/proxy/route_desk.h"
@@ -39,6 +40,7 @@ class Routing {
 
   [[nodiscard]] bool has_caught_up() const { return desk_->has_caught_up(); }
   [[nodiscard]] bool is_reloading() const { return reloads_ != nullptr && reloads_->is_loading(); }
+  [[nodiscard]] sidecar::OwnReload reload_stage() const;
   [[nodiscard]] admin::RouteList list() const;
   /// Returns why it cannot be done, or nothing.
   [[nodiscard]] std::string remove_route(std::string_view route);
@@ -56,6 +58,7 @@ class Routing {
   GossipDriver& gossip_;
   route::Router router_;
   RoutePeers peers_;
+  BackendTables tables_{config_, log_, router_};
   std::unique_ptr<ProxyReloads> reloads_;  // Only in a proxy.
   std::unique_ptr<RouteDesk> desk_;
   std::unique_ptr<HttpsService> https_;  // Only with proxy.https.

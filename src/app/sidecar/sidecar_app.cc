@@ -444,6 +444,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     }
     if (routing_ != nullptr) routing_->poll(etcd_ != nullptr && etcd_->routes()->is_awaited());
     config_writer_.poll();
+    const auto reload = routing_ != nullptr ? routing_->reload_stage() : sidecar::OwnReload::kNone;
+    sidecar_->follow_file(loop_.now(), {config_writer_.file_hash(), config_writer_.servers(), reload});
     configs_.poll();
     if (!stop_.is_asked()) blocker_log_.update(loop_.now(), view_.blockers(), log_);
     blocker_timer_.at(stop_.is_asked() ? kNever : blocker_log_.next_deadline());

@@ -52,6 +52,32 @@ TEST_CASE_FIXTURE(Proxy, "A free route is granted, and a backend has the routes 
   CHECK_FALSE(router.has_unsettled());
 }
 
+TEST_CASE_FIXTURE(Proxy, "A route moves only to a backend that has all the lines of its owner") {
+  router.set_lines({{"admin", {"auth", "timeout"}}, {"next", {"timeout"}}});
+  claim(1, "admin", "a.com");
+  router.remove_task(1);
+  CHECK(contains(claim(2, "next", "b.com a.com").refusal, "would lose the lines of the backend `admin`"));
+  CHECK_FALSE(verdict(2).is_admitted);
+  CHECK(contains(router.remove_route(now_ms, "a.com"), "lacks its lines"));
+  pass(60'000);
+  CHECK(router.in_force() == Routes{{"a.com", {"admin"}}});
+  router.set_lines({{"admin", {"auth", "timeout"}}, {"next", {"auth", "more", "timeout"}}});
+  CHECK(settle() == Ids{2});
+  CHECK(router.in_force() == Routes{{"a.com", {"next"}}, {"b.com", {"next"}}});
+}
+
+TEST_CASE_FIXTURE(Proxy, "A free route is guarded by the backend of its name, and one that is held stays") {
+  claim(1, "web", "held.com");
+  router.set_lines({{"a.com:admin", {"auth"}}, {"held.com", {"auth"}}});
+  CHECK(settle().empty());
+  CHECK(claim(2, "web", "held.com a.com/admin").guarded == Names{"a.com/admin"});
+  CHECK(verdict(2).granted == Names{"held.com"});
+  CHECK(verdict(2).is_admitted);
+  router.set_rules({{}, {{"a.com/admin", {"web"}}}, ""});
+  settle();
+  CHECK(verdict(2).refusal.empty());
+}
+
 TEST_CASE_FIXTURE(Proxy, "A task that is not ready takes no route") {
   CHECK(router.set_task(now_ms, 1, {"api", {"a.com/api"}, false}).waits);
   pass(60'000);

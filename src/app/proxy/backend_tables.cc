@@ -1,0 +1,147 @@
+#include "app/proxy/backend_tables.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/words.h"
+#include "config/text.h"
+#include "haproxy/config/config_template.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kTableCheckGap = 2s;
+constexpr Duration kUnusedTableGrace = 4s;  // At the first start, the tasks are about to claim their routes.
+
+using Names = std::set<std::string, std::less<>>;
+
+/// Returns the words of a line with one space between two, and nothing for a comment.
+std::string normal_form(std::string_view line) {
+  std::string out;
+  for (std::string_view word; !(word = take_word(line, " \t")).empty();)
+    out.append(out.empty() ? "" : " ").append(word);
+  return out.starts_with('#') ? "" : out;
+}
+
+/// A backend among the user's own sections has that section's lines, and not those of its table.
+route::Router::BackendLines lines_by_backend(const proxy::Lines& lines) {
+  route::Router::BackendLines out;
+  for (const auto& [place, text] : lines) {
+    std::set<std::string>* its_lines = nullptr;
+    if (place.starts_with(proxy::kOneBackend)) its_lines = &out[place.substr(proxy::kOneBackend.size())];
+    for (std::string_view rest = text; !rest.empty();) {
+      const std::string line = normal_form(take_until(rest, '\n'));
+      std::string_view words = line;
+      const std::string_view keyword = take_word(words);
+      if (haproxy::begins_section(keyword)) {  // "sections" sorts after the tables.
+        const bool is_backend = keyword == "backend" || keyword == "listen";
+        its_lines = is_backend ? &(out[std::string(take_word(words, " \"'#"))] = {}) : nullptr;
+      } else if (its_lines != nullptr && !line.empty()) {
+        its_lines->insert(line);
+      }
+    }
+  }
+  return out;
+}
+
+/// Returns the keys that each table sets, as in "lines, eject".
+std::map<std::string, std::string> keys_by_backend(const config::Config& config) {
+  std::map<std::string, std::string> out;
+  const auto add = [&out](const std::string& backend, std::string_view key) {
+    std::string& keys = out[backend];
+    keys.append(keys.empty() ? "" : ", ").append(key);
+  };
+  for (const auto& [place, text] : config.proxy.lines) {
+    if (place.starts_with(proxy::kOneBackend) && !text.empty()) add(place.substr(proxy::kOneBackend.size()), "lines");
+  }
+  for (const auto& one : config.haproxy.members) add(one.pool, "members");
+  for (const auto& one : config.haproxy.pools) add(one.pool, "server_options");
+  for (const auto& one : config.haproxy.backend_ejects) add(one.backend, "eject");
+  for (const auto& one : config.haproxy.backend_shares) add(one.backend, "share");
+  return out;
+}
+
+/// The user's own rules may send requests to a backend that has no route. One that computes the name may mean any.
+bool is_chosen_by_lines(const proxy::Lines& lines, std::string_view backend) {
+  for (const auto& [place, text] : lines) {
+    for (std::string_view rest = text; !rest.empty();) {
+      std::string_view line = take_until(rest, '\n');
+      const std::string_view keyword = take_word(line, " \t");
+      if (keyword != "use_backend" && keyword != "default_backend") continue;
+      const std::string_view name = take_word(line, " \t\"'#");
+      if (name == backend || name.find("%[") != std::string_view::npos) return true;
+    }
+  }
+  return false;
+}
+
+admin::Finding table_finding(const std::string& backend, std::string seen, std::string fix, const char* severity) {
+  return {"[haproxy.backend." + config::in_quotes(backend) + "]",
+          std::move(seen),
+          "what it sets, such as a password, applies to no request",
+          std::move(fix),
+          severity,
+          backend};
+}
+
+admin::Finding unrouted_table(const std::string& backend, const std::string& keys, const route::Routes& routes,
+                              const route::Router& router) {
+  std::string seen = "its settings (" + keys + ") are unused: no route leads to that backend";
+  std::vector<std::string_view> routed;
+  for (const auto& [route, target] : routes) {
+    routed.push_back(target.backend);
+    if (route == route::kAnyHost || route::backend_name_of(route) != backend) continue;
+    seen.append(", and ").append(route).append(" leads to `").append(target.backend).append("`");
+    return table_finding(backend, seen, "move the settings to that backend's table",
+                         router.loses_lines(backend, target.backend) ? admin::kError : admin::kWarning);
+  }
+  return table_finding(backend, seen,
+                       "start its tasks, or give the table a backend's name from `shoal routes`" +
+                           config::did_you_mean(config::nearest(backend, routed)),
+                       admin::kWarning);
+}
+
+}  // namespace
+
+void BackendTables::set_loaded_lines(const proxy::Lines& lines) {
+  if (lines == loaded_) return;
+  loaded_ = lines;
+  router_.set_lines(lines_by_backend(lines));
+}
+
+void BackendTables::find_trouble(std::vector<admin::Finding>& out) const {
+  const proxy::Lines& lines = config_.proxy.lines;
+  Names own = proxy::own_sections(lines, "backend");
+  own.merge(proxy::own_sections(lines, "listen"));
+  const route::Router::Rules& rules = router_.rules();
+  for (const auto& [backend, keys] : keys_by_backend(config_)) {
+    if (own.contains(backend) && keys.starts_with("lines")) {
+      out.push_back(table_finding(backend, "its lines are unused: proxy.lines.sections has that backend",
+                                  "move the lines into that section", admin::kError));
+    }
+    const auto leads_there = [&name = backend](const auto& route) { return route.second.backend == name; };
+    const bool is_routed =
+        router_.table().is_owner(backend) || std::any_of(rules.fixed.begin(), rules.fixed.end(), leads_there);
+    if (is_routed || own.contains(backend) || is_chosen_by_lines(lines, backend)) continue;
+    out.push_back(unrouted_table(backend, keys, router_.in_force(), router_));
+  }
+}
+
+void BackendTables::poll(Instant now) {
+  if (now < check_at_) return;
+  check_at_ = now + kTableCheckGap;
+  std::vector<admin::Finding> unused;
+  find_trouble(unused);
+  const std::map<std::string, Instant> before = std::exchange(warn_at_, {});
+  for (const admin::Finding& finding : unused) {
+    const auto known = before.find(finding.backend);
+    Instant& warn_at = warn_at_[finding.backend] = known == before.end() ? now + kUnusedTableGrace : known->second;
+    if (now < warn_at) continue;
+    warn_at = kNever;
+    log_.warn("a backend's settings apply to no request",
+              {{"backend", finding.backend}, {"reason", finding.seen}, {"fix", finding.fix}});
+  }
+}
+
+}  // namespace shoal::app
