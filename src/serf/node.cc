@@ -170,7 +170,7 @@ void Node::advance_leave() {
       // And those whom we have told have to have told the others: without this pause one in six members of a cluster
       // of eight heard of the death first (simulated), and called us failed for a moment.
       leave_ = Leave::kIntentOut;
-      leave_deadline_ = now_ + (swim_.others_alive() > 1 ? options_.swim.timing.gossip_interval : Duration{});
+      leave_deadline_ = now_ + (swim_.others_alive() > 1 ? swim_.options().timing.gossip_interval : Duration{});
       [[fallthrough]];
     case Leave::kIntentOut:
       if (now_ < leave_deadline_) return;

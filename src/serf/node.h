@@ -136,6 +136,12 @@ class Node final : private swim::Upper, private wire::SerfStateVisitor {
   bool force_leave(Instant now, std::string_view node, bool prune, Outbox& out);
   /// The graceful leave: intent, then death by own hand, then a moment more of answering pings; ends in Outbox::left.
   void leave(Instant now, Outbox& out);
+  /// Sends the same messages as `leave`, but within about 150 ms. In a large cluster, some members then hear of the
+  /// death before the intent, and call this node failed for a moment.
+  void leave_quickly(Instant now, Outbox& out) {
+    swim_.hurry(now);
+    leave(now, out);
+  }
   /// This host has another address. A living name cannot take its address along, so we go on under a new one, and the
   /// old one has left; Outbox::renames tells it. Nothing happens once we leave.
   void move(Instant now, const Endpoint& advertise, Outbox& out);

@@ -470,6 +470,13 @@ void Core::leave(Instant now, Outbox& out) {
   out_ = nullptr;
 }
 
+void Core::hurry(Instant now) {
+  constexpr Duration kHurriedRound = 20ms;
+  options_.timing.gossip_interval = std::min(options_.timing.gossip_interval, kHurriedRound);
+  options_.timing.leave_propagate_delay = std::min(options_.timing.leave_propagate_delay, kHurriedRound);
+  if (deadline(Timer::kGossip) != kNever) deadline(Timer::kGossip) = now;
+}
+
 void Core::advance_leave() {
   switch (leave_.phase) {
     case Leave::Phase::kNo:

@@ -201,6 +201,8 @@ class Core final : private wire::MessageSink {
   void move(Instant now, const NodeName& name, const Endpoint& advertise, Outbox& out);
   /// The graceful dead about ourselves. Pings are answered and nothing is refuted from here on; `left()` when told.
   void leave(Instant now, Outbox& out);
+  /// Shortens the rounds of gossip and the wait after a leave for good. Only for a node that is about to leave.
+  void hurry(Instant now);
   /// One user message by datagram, or over a stream of its own (false: no stream is free). `payload` starts with the SF
   /// type. The only two commands that an Upper may give from inside its callbacks, so that it can answer a message.
   void send_user(Instant now, const Destination& to, Bytes payload, Outbox& out);

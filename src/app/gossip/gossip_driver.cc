@@ -592,7 +592,8 @@ void GossipDriver::close() { snapshot_.close(); }
 void GossipDriver::leave() {
   snapshot_.leave();
   left_alone_ = !node_->swim().is_known_to_others();
-  drive([&](Instant now) { node_->leave(now, outbox_); });
+  // A proxy's ports are closed by now, and its next start waits for this process.
+  drive([&](Instant now) { config_.proxy.is_on ? node_->leave_quickly(now, outbox_) : node_->leave(now, outbox_); });
 }
 
 }  // namespace shoal::app

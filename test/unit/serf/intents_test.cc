@@ -251,6 +251,21 @@ TEST_CASE("on a leave the intent goes out before the death, and both end with `l
   CHECK(intents.back() <= deaths.front());
 }
 
+TEST_CASE("a quick leave sends the intent and the death as often as any other") {
+  LoneNode me;
+  me.know("b", 2);
+  me.run_for(50ms);
+  const std::string intent = "user " + test::to_hex(encoded(LeaveIntent{me.node.clock(), "me", false}));
+  me.command([&] { me.node.leave_quickly(me.now, me.out()); });
+  me.run_for(200ms);
+  CHECK(me.left);
+  std::string sent;
+  for (const LoneNode::Sent& packet : me.sent) {
+    for (const std::string& part : packet.parts) sent += part == intent ? "i" : part == "dead 1 me from me" ? "d" : "";
+  }
+  CHECK(sent == "iiiidddd");
+}
+
 TEST_CASE("pings are still answered for a second after the death has been told, and nothing is refuted") {
   LoneNode me;
   me.know("b", 2);
