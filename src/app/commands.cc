@@ -33,6 +33,7 @@
 #include "app/gossip/gossip_keys.h"
 #include "app/gossip/own_address.h"
 #include "app/haproxy/file_preflight.h"
+#include "app/keeper/proxy_lock.h"
 #include "app/keeper/supervised_app.h"
 #include "app/observer/observer.h"
 #include "app/proxy/proxy_setup.h"
@@ -210,9 +211,10 @@ int print_values(const Command& command, const config::Loaded& loaded) {
   return print(command.json ? config::values_json(loaded) : config::values_text(loaded));
 }
 
-int run_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input) {
+int run_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input,
+               reactor::AppendFile* lock = nullptr) {
   const Result<reactor::OwnedFd> settings = input.hand_over(arguments);
-  if (settings.ok()) return run_supervised(config, arguments, settings.value().get());
+  if (settings.ok()) return run_supervised(config, arguments, settings.value().get(), lock);
   print_problem(
       "", "cannot keep the settings for the sidecar: " + settings.error().message + "; name a regular file after -c");
   return kExitUnavailable;
@@ -223,10 +225,14 @@ int fail_with(const Error& error) {
   return error.code;
 }
 
-int run_proxy_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input) {
+int run_proxy_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input,
+                     bool replaces) {
   reactor::AppendFile lock;
-  if (const Result<void> prepared = prepare_proxy(config, lock); !prepared.ok()) return fail_with(prepared.error());
-  const int code = run_parent(config, std::move(arguments), input);
+  const auto take_lock = [&](const std::string& path) { return lock_proxy_directory(config, path, replaces, lock); };
+  if (const Result<void> prepared = prepare_proxy(config, take_lock); !prepared.ok()) {
+    return fail_with(prepared.error());
+  }
+  const int code = run_parent(config, std::move(arguments), input, &lock);
   const std::vector<std::string> problems = code == 1 ? port_problems(config) : std::vector<std::string>();
   for (const std::string& problem : problems) print_problem("", problem);
   return problems.empty() ? code : kExitUnavailable;
@@ -243,17 +249,20 @@ int print_proxy_config(config::Loaded loaded) {
 
 /// `load`: reads all settings again; null without a file.
 int run(config::Loaded loaded, const std::function<config::Loaded()>& load, const std::vector<std::string>& arguments,
-        const SettingsInput& input, bool is_supervised) {
+        const SettingsInput& input, bool is_supervised, bool replaces) {
   if (!loaded.errors.empty()) {
     // A mistyped variable is only a warning, but may well be the cause of the error. A run that starts logs them
     // itself.
     print_warnings(loaded);
     return fail_with(loaded);
   }
+  if (replaces && !loaded.config.proxy.is_on) {
+    return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});
+  }
   if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
   if (loaded.config.proxy.is_on) {
     if (const Result<void> found = find_haproxy(loaded.config); !found.ok()) return fail_with(found.error());
-    if (!is_supervised) return run_proxy_parent(loaded.config, arguments, input);
+    if (!is_supervised) return run_proxy_parent(loaded.config, arguments, input, replaces);
   }
   const bool is_parent = !loaded.config.haproxy.command.empty() && !is_supervised;
   const bool is_task = *loaded.config.role == config::Role::kTask;
@@ -391,7 +400,7 @@ int run_command(int argc, char** argv, char** environment) {
       const auto load = [&] { return load_settings(command, variables, input); };
       if (command.prints_config) return print_proxy_config(load());
       return run(load(), command.file.empty() ? std::function<config::Loaded()>() : load, arguments, input,
-                 is_supervised);
+                 is_supervised, command.replaces);
     }
   }
   SHOAL_UNREACHABLE();

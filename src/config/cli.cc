@@ -230,6 +230,9 @@ class ArgumentWalk {
     } else if (argument == "--print" && command_.kind == Kind::kRun) {
       ++at_;
       command_.prints_config = true;
+    } else if (argument == "--replace" && command_.kind == Kind::kRun) {
+      ++at_;
+      command_.replaces = true;
     } else if (flag == "--worker") {
       if (argument != flag) return fail("--worker takes all that follows: write --worker COMMAND ARGS..., without =");
       ++at_;
@@ -307,7 +310,7 @@ class ArgumentWalk {
       return fail("there is no flag " + flag + did_you_mean(nearest(flag, known)));
     }
     if (flag == "--role") return fail("--role is not a flag; write shoal sidecar or shoal task");
-    std::vector<std::string> flags = {"--config", "--output", "--help", "--join-srv", "--print"};
+    std::vector<std::string> flags = {"--config", "--output", "--help", "--join-srv", "--print", "--replace"};
     for (const Setting& setting : settings()) {
       const std::string known = flag_of(setting);
       if (known.empty()) continue;

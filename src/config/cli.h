@@ -62,6 +62,7 @@ struct Command {
   std::string subject;
   std::string payload;    // event
   bool prints_config = false;  // proxy --print
+  bool replaces = false;       // proxy --replace
   bool removes = false;        // routes: `subject` is a route to remove, and no URL.
   bool prune = false;     // force-leave
   bool coalesce = false;  // event

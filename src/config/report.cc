@@ -79,10 +79,11 @@ std::string role_help(Role role) {
         "With --attach it announces a server that something else starts, and never signals it.\n\n";
   } else if (role == Role::kProxy) {
     out =
-        "Usage: shoal proxy [flags] [--print]\n\n"
+        "Usage: shoal proxy [flags] [--print | --replace]\n\n"
         "Runs HAProxy with a configuration of its own, and a sidecar. It serves the routes that tasks claim\n"
         "(shoal task --route), with certificates from a directory or by ACME.\n"
-        "--print prints that configuration, and starts nothing.\n\n";
+        "--print prints that configuration, and starts nothing.\n"
+        "--replace takes over from the proxy that runs with the same proxy.dir, while HAProxy keeps serving.\n\n";
   } else {
     out =
         "Usage: shoal sidecar [flags] [-- HAPROXY ARGS...]\n\n"

@@ -240,6 +240,27 @@ void Keeper::on_stop_signal(Instant now, bool fast, KeeperOutbox& out) {
   if (!finished_) happen(now, fast ? ProxyEvent::kStopFast : ProxyEvent::kStop, out);
 }
 
+void Keeper::on_make_way_signal(Instant now, KeeperOutbox& out) {
+  tick(now, out);
+  if (finished_) return;
+  if (stop_began_ != kNever) return happen(now, SidecarEvent::kStopFast, out);
+  stop_began_ = now;
+  deadline(Timer::kRender) = kNever;
+  deadline(Timer::kKillSidecar) = now + kFastKillSidecar;
+  deadline(Timer::kBudget) = now + kFastTotal;
+  note(Note::Kind::kMakingWay, Duration{}, 0, out);
+  happen(now, SidecarEvent::kStopFast, out);
+  proxy_gone(now, out);
+}
+
+void Keeper::on_proxy_idle(Instant now, KeeperOutbox& out) {
+  tick(now, out);
+  if (proxy_ != ProxyState::kStopping) return;
+  note(Note::Kind::kProxyIdle, since_stop(now), 0, out);
+  deadline(Timer::kSoft) = kNever;
+  end_requested(now, out);
+}
+
 void Keeper::on_reload_signal(Instant now, KeeperOutbox& out) {
   tick(now, out);
   if (stop_began_ != kNever || finished_) return;

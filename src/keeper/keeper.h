@@ -39,6 +39,8 @@
 //
 // Each step comes as soon as the one before is done. A second or a fast request: SIGTERM to HAProxy and SIGQUIT to the
 // sidecar at once, and 3 s for all.
+//
+// To make way for the next shoal, the keeper stops only the sidecar, and exits while HAProxy serves on.
 #pragma once
 
 #include <array>
@@ -97,6 +99,8 @@ struct Note {
     kForeignLeft,    // stopping: somebody else's HAProxy is left alone
     kProxyGone,      // from here on elapsed: since the stop began
     kProxyCutShort,  // SIGTERM: requests in flight may be cut
+    kProxyIdle,      // SIGTERM: no request is left
+    kMakingWay,      // HAProxy is left to the next shoal
     kProxyKilled,
     kSidecarKilled,
     kAbandoned,   // the budget is over and not even SIGKILL has worked
@@ -200,6 +204,11 @@ class Keeper final {
   void on_sidecar_exit(Instant now, ChildExit exit, KeeperOutbox& out);
   /// SIGTERM, SIGINT, SIGUSR1; `fast`: SIGQUIT.
   void on_stop_signal(Instant now, bool fast, KeeperOutbox& out);
+  /// Handles SIGALRM, by which the next shoal asks for our place. A stop of HAProxy that has begun is seen through,
+  /// with its deadline, but the sidecar goes at once.
+  void on_make_way_signal(Instant now, KeeperOutbox& out);
+  /// Ends a stopping HAProxy that has no request in flight any more.
+  void on_proxy_idle(Instant now, KeeperOutbox& out);
   /// SIGHUP, SIGUSR2.
   void on_reload_signal(Instant now, KeeperOutbox& out);
   /// The sidecar's reply to a SIGHUP.

@@ -1,5 +1,5 @@
 # `shoal sidecar -- haproxy ...`: the parent of both.
-app_keeper_sources = files('proxy_process.cc', 'supervised_app.cc')
+app_keeper_sources = files('idle_watch.cc', 'proxy_lock.cc', 'proxy_process.cc', 'supervised_app.cc')
 app_keeper_deps = [app_common_dep, app_haproxy_dep, keeper_dep, task_dep]
 app_keeper_lib = static_library('app-keeper', app_keeper_sources, implicit_include_directories: false,
   cpp_args: app_keeper_root + version_args, dependencies: app_keeper_deps)

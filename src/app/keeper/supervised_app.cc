@@ -11,6 +11,8 @@
 #include "app/common/render_reply.h"
 #include "app/common/service_manager.h"
 #include "app/haproxy/config_writer.h"
+#include "app/keeper/idle_watch.h"
+#include "app/keeper/proxy_lock.h"
 #include "app/keeper/proxy_process.h"
 #include "base/rng.h"
 #include "keeper/keeper.h"
@@ -25,8 +27,8 @@ namespace shoal::app {
 namespace {
 
 // HAProxy's own signals too: its images stop it with SIGUSR1, and tools reload it with SIGUSR2.
-constexpr std::initializer_list<int> kSupervisedSignals = {SIGTERM, SIGINT,  SIGQUIT,      SIGHUP,
-                                                           SIGUSR1, SIGUSR2, kReplyReload, kReplyNoReload};
+constexpr std::initializer_list<int> kSupervisedSignals = {
+    SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, kMakeWaySignal, kReplyReload, kReplyNoReload};
 constexpr pid_t kInit = 1;
 constexpr Duration kSweepMost = 500ms;
 constexpr reactor::Loop::Options kSmallLoop = {.watches_max = 16, .posts_max = 32, .hooks_max = 4};
@@ -39,10 +41,12 @@ keeper::Keeper::Options keeper_options(const config::Config& config) {
 
 class SupervisedApp {
  public:
-  SupervisedApp(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd)
+  SupervisedApp(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd,
+                reactor::AppendFile* lock)
       : config_(config),
         arguments_(arguments),
         settings_fd_(settings_fd),
+        lock_(lock),
         process_log_(config.log),
         log_(process_log_.log()),
         loop_(kSmallLoop),
@@ -53,6 +57,7 @@ class SupervisedApp {
               [this](HaproxyLook::Answer answer, pid_t pid) { on_look(answer, pid); }),
         proxy_(loop_, config.haproxy.sockets[0].text,
                [this](int status) { drive([&](Instant now) { keeper_.on_proxy_exit(now, {status}, out_); }); }),
+        idle_watch_(loop_, config, [this] { drive([this](Instant now) { keeper_.on_proxy_idle(now, out_); }); }),
         keeper_(keeper_options(config), Rng(reactor::entropy_u64()), loop_.now()),
         timer_(loop_, [this] { drive([this](Instant now) { keeper_.on_deadline(now, out_); }); }) {}
 
@@ -75,7 +80,7 @@ class SupervisedApp {
     }
     loop_.run();
     reactor::ignore_signals(kSupervisedSignals);
-    if (!reactor::end_all_children(kSweepMost)) log_.error("some processes outlived SIGKILL");
+    if (!leaves_proxy_ && !reactor::end_all_children(kSweepMost)) log_.error("some processes outlived SIGKILL");
     log_.info("supervision ended", {{"exit_code", exit_code_}});
     return exit_code_;
   }
@@ -91,7 +96,17 @@ class SupervisedApp {
       service_manager_.reload_begins();
       return drive([this](Instant now) { keeper_.on_reload_signal(now, out_); });
     }
+    if (signal == kMakeWaySignal) return make_way();
     drive([&](Instant now) { keeper_.on_stop_signal(now, signal == SIGQUIT, out_); });
+  }
+
+  void make_way() {
+    if (::getpid() == kInit) {
+      return log_.warn("SIGALRM is ignored: shoal is process 1, so HAProxy would end with it",
+                       {{"fix", "start a new container beside this one, then stop this one"}});
+    }
+    is_lock_wanted_ = true;
+    drive([this](Instant now) { keeper_.on_make_way_signal(now, out_); });
   }
 
   void on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
@@ -132,7 +147,8 @@ class SupervisedApp {
   }
 
   void start_proxy() {
-    const std::vector<std::string>& command = config_.haproxy.command;
+    std::vector<std::string> command = config_.haproxy.command;
+    if (config_.proxy.is_on) command.insert(command.end(), {"-S", master_socket_of(config_) + ",mode,600"});
     std::vector<std::string> environment = task::inherited_environment(reactor::environment());
     // The shipped haproxy.cfg then takes IPv6 clients, the only ones that there can be.
     if (config_.is_host_ipv6_only && !reactor::environment_variable("BIND_IPV6")) {
@@ -192,6 +208,7 @@ class SupervisedApp {
     while (!effects_.empty()) carry_out(effects_.pop());
     carrying_out_ = false;
     if (!keeper_.awaits_render()) service_manager_.reload_ends();
+    if (is_lock_wanted_ && lock_ != nullptr && keeper_.sidecar() == keeper::Keeper::SidecarState::kGone) lock_->close();
   }
 
   void carry_out(const keeper::KeeperEffect& effect) {
@@ -268,9 +285,18 @@ class SupervisedApp {
       case Kind::kSidecarRetry: return log_.info("the sidecar is started again", {{"in_ms", n.elapsed}});
       case Kind::kStopRequested:
         stopping_ = true;
+        if (config_.proxy.is_on && proxy_.pid() != 0) idle_watch_.start(proxy_.pid());
         return log_.info("stop of HAProxy requested", {{"fast", n.number != 0}, {"elapsed_ms", n.elapsed}});
       case Kind::kForeignLeft: return log_.info("HAProxy goes on: shoal did not start it", {{"pid", pid}});
-      case Kind::kProxyGone: return log_.info("HAProxy stopped", {{"status", n.number}, {"elapsed_ms", n.elapsed}});
+      case Kind::kProxyGone:
+        idle_watch_.stop();
+        return log_.info("HAProxy stopped", {{"status", n.number}, {"elapsed_ms", n.elapsed}});
+      case Kind::kProxyIdle:
+        return log_.info("no request is left; HAProxy's idle connections and websockets are closed",
+                         {{"elapsed_ms", n.elapsed}});
+      case Kind::kMakingWay:
+        stopping_ = leaves_proxy_ = true;
+        return log_.info("making way for the next shoal; HAProxy keeps serving", {{"pid", proxy_.pid()}});
       case Kind::kProxyCutShort:
         return log_.warn("HAProxy still has requests at the end of the stop's budget; they are cut",
                          {{"elapsed_ms", n.elapsed}, {"reason", "stop timeout reached"}});
@@ -295,7 +321,7 @@ class SupervisedApp {
     if (kind == Kind::kProxyExited || kind == Kind::kForeignGone) service_manager_.status("HAProxy has exited");
     if (kind == Kind::kSocketUnreachable) service_manager_.status("HAProxy's socket cannot be opened");
     if (kind == Kind::kStopRequested) service_manager_.status("stopping HAProxy");
-    if (kind == Kind::kStopRequested) service_manager_.stopping();
+    if (kind == Kind::kStopRequested || kind == Kind::kMakingWay) service_manager_.stopping();
   }
 
   void ended(std::string_view words, const keeper::Note& n) {
@@ -305,6 +331,7 @@ class SupervisedApp {
   const config::Config& config_;
   const std::vector<std::string>& arguments_;
   const int settings_fd_;
+  reactor::AppendFile* const lock_;
   ProcessLog process_log_;
   Log& log_;
   reactor::Loop loop_;
@@ -314,6 +341,7 @@ class SupervisedApp {
   std::unique_ptr<ConfigWriter> config_writer_;  // Until the file is there.
   HaproxyLook look_;
   ProxyProcess proxy_;
+  IdleWatch idle_watch_;
   keeper::Keeper keeper_;
   keeper::KeeperOutbox out_;
   Ring<keeper::KeeperEffect> effects_{2 * keeper::KeeperOutbox::kEffectsMax};
@@ -323,14 +351,17 @@ class SupervisedApp {
   std::string unreachable_;  // Why the last look could not connect.
   bool carrying_out_ = false;
   bool stopping_ = false;
+  bool is_lock_wanted_ = false;  // The next proxy waits for proxy.dir.
+  bool leaves_proxy_ = false;    // HAProxy is to outlive this process.
   int exit_code_ = kExitOk;
 };
 
 }  // namespace
 
-int run_supervised(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd) {
+int run_supervised(const config::Config& config, const std::vector<std::string>& arguments, int settings_fd,
+                   reactor::AppendFile* lock) {
   reactor::ignore_sigpipe();
-  return std::make_unique<SupervisedApp>(config, arguments, settings_fd)->run();
+  return std::make_unique<SupervisedApp>(config, arguments, settings_fd, lock)->run();
 }
 
 }  // namespace shoal::app

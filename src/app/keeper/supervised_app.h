@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "config/config.h"
+#include "reactor/fs/file.h"
 
 namespace shoal::app {
 
@@ -14,7 +15,8 @@ inline constexpr const char* kSupervisedMark = "--supervised";
 
 /// Runs until asked to stop. Gives the exit code. `arguments`: our own, without the program's name.
 /// `settings_fd`: becomes descriptor 3 of each sidecar; -1: none.
+/// `lock` is the lock of proxy.dir, or null. It is closed early if the next proxy asks for it during a stop.
 [[nodiscard]] int run_supervised(const config::Config& config, const std::vector<std::string>& arguments,
-                                 int settings_fd);
+                                 int settings_fd, reactor::AppendFile* lock);
 
 }  // namespace shoal::app

@@ -142,7 +142,8 @@ void CertificateStore::on_copied(const Result<void>& copied) {
 
 void CertificateStore::check_candidates() {
   if (candidates_.empty()) return settle();
-  std::string text = "defaults\n    timeout client 1s\nfrontend check\n";
+  // Without the global line, HAProxy spends most of the check on reading the system's CAs, which delays the start.
+  std::string text = "global\n    httpclient.ssl.verify none\ndefaults\n    timeout client 1s\nfrontend check\n";
   for (const auto& [copy, candidate] : candidates_) text.append("    bind unix@check ssl crt ").append(copy) += '\n';
   check_file_ = {};
   check_.start({config_.haproxy.command.front(), "-c", "-f", check_file_.add("check", text)}, FileCheck::kTimeout,

@@ -1,5 +1,7 @@
 #include "app/proxy/proxy_reloads.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -7,6 +9,7 @@
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/proxy_files.h"
 #include "base/hash.h"
+#include "reactor/process/process_info.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -16,6 +19,9 @@ namespace {
 constexpr int kReloadBurst = 10;
 constexpr Duration kReloadInterval = 1s;
 constexpr Duration kLostReloadCheck = 5s;
+constexpr Duration kRejoinWaitMax = 3s;
+// A task that has joined gets its first answer within this time.
+constexpr Duration kAnnounceWait = 250ms;
 constexpr Duration kOldProcessPatience = 10s;  // One that is older has websockets, and will not end soon.
 
 }  // namespace
@@ -67,6 +73,7 @@ void ProxyReloads::poll() {
   if (is_loading() || routed_.empty()) return;
   if (stage_ == Stage::kRendering && !writer_.is_rereading()) reload_if_needed();
   if (stage_ != Stage::kIdle) return;
+  reload_if_adopted();
   if (must_check_lines_) return check_lines();
   if (must_write_ || is_forced_) {
     const Instant due = std::max(write_at_, disk_retry_.not_before());
@@ -75,7 +82,22 @@ void ProxyReloads::poll() {
     if (disk_fault_.empty()) return;
   }
   if (std::exchange(is_reply_owed_, false)) writer_.reply_to_parent(kReplyNoReload);
-  if (now >= compare_at_) compare();
+  if (has_checked_origin_ && now >= compare_at_) compare();
+}
+
+/// A HAProxy that an earlier shoal started has that one's configuration and script, and may be an older program too.
+void ProxyReloads::reload_if_adopted() {
+  if (has_checked_origin_ || !core_.proxy_up(0) || !core_.instance(0).has_read()) return;
+  // A task whose first answer from this sidecar names another HAProxy process than it knew must assume an unwatched old
+  // one, and would drain slowly for ten minutes. So the reload waits for the tasks.
+  for (std::uint32_t i = 0; i < core_.registry().size(); ++i) {
+    if (core_.registry()[i].used && core_.registry()[i].is_remembered()) tasks_missed_at_ = loop_.now();
+  }
+  const Instant due = std::min(tasks_missed_at_ + kAnnounceWait, started_at_ + kRejoinWaitMax);
+  if (loop_.now() < due) return timer_.at(due);
+  has_checked_origin_ = true;
+  const pid_t master = reactor::parent_of(static_cast<pid_t>(core_.session(0).info().pid));
+  if (master > 0 && reactor::parent_of(master) != ::getppid()) request_reload();
 }
 
 void ProxyReloads::check_lines() {

@@ -53,6 +53,7 @@ class ProxyReloads {
  private:
   enum class Stage : std::uint8_t { kIdle, kCheckingLines, kWriting, kRendering, kMarking };
 
+  void reload_if_adopted();
   void check_lines();
   void write_template();
   void on_written(const Result<void>& written);
@@ -88,6 +89,9 @@ class ProxyReloads {
   std::string disk_fault_;
   Instant write_at_ = Instant::min();
   Instant compare_at_{};
+  const Instant started_at_ = loop_.now();
+  Instant tasks_missed_at_ = started_at_;  // The last time that a task of the stored pool had not joined yet.
+  bool has_checked_origin_ = false;
 };
 
 }  // namespace shoal::app

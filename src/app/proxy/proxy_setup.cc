@@ -12,6 +12,7 @@
 #include "config/proxy.h"
 #include "haproxy/versions.h"
 #include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
 #include "reactor/net/listener.h"
 #include "route/route_map.h"
 
@@ -147,14 +148,16 @@ Result<void> find_haproxy(config::Config& config) {
   return {};
 }
 
-Result<void> prepare_proxy(const config::Config& config, reactor::AppendFile& lock) {
+Result<void> prepare_proxy(const config::Config& config,
+                           const std::function<Result<void>(const std::string& path)>& take_lock) {
   const proxy::Files files(config.proxy.dir);
   if (Result<void> found = check_lego(config); !found.ok()) return found;
   if (Result<void> made = make_proxy_directories(config); !made.ok()) return made;
-  if (const Result<void> locked = lock.open(files.lock, kPrivateFile); !locked.ok()) {
+  if (const Result<void> locked = take_lock(files.lock); !locked.ok()) {
     if (locked.error().code != EWOULDBLOCK) return directory_error(locked.error(), "proxy.dir");
-    return Error{kExitUnavailable,
-                 "another proxy uses " + config.proxy.dir + "; give each its own proxy.dir, and share acme.dir"};
+    return Error{kExitUnavailable, "another proxy uses " + config.proxy.dir +
+                                       "; give each its own proxy.dir, and share acme.dir, or take its place with "
+                                       "--replace, as the same user and in the same container"};
   }
   route::Router router;
   const Result<std::size_t> damaged = load_routes(config, router);

@@ -2,12 +2,12 @@
 // exit code.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "config/load.h"
-#include "reactor/fs/file.h"
 
 namespace shoal::app {
 
@@ -17,8 +17,10 @@ void name_proxy_files(config::Loaded& loaded);
 [[nodiscard]] Result<void> find_haproxy(config::Config& config);
 
 // These REQUIRE both of the above.
-/// Locks proxy.dir with `lock`, and writes all that HAProxy's first start reads: routes, certificates, the template.
-[[nodiscard]] Result<void> prepare_proxy(const config::Config& config, reactor::AppendFile& lock);
+/// Has `take_lock` lock the file in proxy.dir, and writes all that HAProxy's first start reads: routes, certificates,
+/// the template.
+[[nodiscard]] Result<void> prepare_proxy(const config::Config& config,
+                                         const std::function<Result<void>(const std::string& path)>& take_lock);
 /// Why HAProxy could not bind its ports, with the settings to change. Only for after its failure: it may have a
 /// capability that shoal lacks, or hold the ports already.
 [[nodiscard]] std::vector<std::string> port_problems(const config::Config& config);

@@ -68,6 +68,8 @@ struct Trace {
   Trace& sidecar_failed(int code) { return keeper.on_sidecar_failed(now, code, out), drain(); }
   Trace& sidecar_exited(int status) { return keeper.on_sidecar_exit(now, {status}, out), drain(); }
   Trace& stop(bool fast = false) { return keeper.on_stop_signal(now, fast, out), drain(); }
+  Trace& make_way() { return keeper.on_make_way_signal(now, out), drain(); }
+  Trace& idle() { return keeper.on_proxy_idle(now, out), drain(); }
   Trace& reload() { return keeper.on_reload_signal(now, out), drain(); }
   Trace& rendered(bool should_reload) { return keeper.on_rendered(now, should_reload, out), drain(); }
   /// To the next deadline, and over it.
@@ -90,6 +92,29 @@ struct Trace {
     return *this;
   }
 };
+
+TEST_CASE("making way for the next shoal stops the sidecar, and never signals HAProxy") {
+  Trace t;
+  t.up().make_way();
+  CHECK(t.take() == "sidecar 3");
+  SUBCASE("the sidecar leaves") { CHECK(t.reload().idle().sidecar_exited(0).take() == "exit 0"); }
+  SUBCASE("the sidecar hangs") { CHECK(t.wait(1min).take() == "sidecar 9, exit 0"); }
+}
+
+TEST_CASE("a stop that has begun keeps its deadline when the next shoal asks for the place") {
+  Trace t;
+  t.up().stop().make_way().sidecar_exited(0);
+  CHECK(t.take() == "haproxy 10, sidecar 3");
+  CHECK(t.wait(25s).take().ends_with("haproxy 10, haproxy 15"));
+  CHECK(t.proxy_exited(0).take() == "retire, exit 0");
+}
+
+TEST_CASE("a HAProxy without requests is ended only in a stop") {
+  Trace t;
+  CHECK(t.up().idle().take().empty());
+  CHECK(t.stop().idle().idle().take() == "haproxy 10, haproxy 15");
+  CHECK(t.wait(1min).count(Note::Kind::kProxyCutShort) == 0);
+}
 
 TEST_CASE("HAProxy is started when nobody answers, and the sidecar once HAProxy does") {
   Trace t;
@@ -489,11 +514,11 @@ struct World {
         if (adopts) CHECK(keeper.proxy() == Proxy::kServing);
         break;
       }
-      case 5: keeper.on_reload_signal(now, out); break;
+      case 5: rng.one_in(4) ? keeper.on_proxy_idle(now, out) : keeper.on_reload_signal(now, out); break;
       case 6:
         if (!rng.one_in(20)) break;
         if (stop_at == kNever) stop_at = now;
-        keeper.on_stop_signal(now, rng.one_in(3), out);
+        rng.one_in(4) ? keeper.on_make_way_signal(now, out) : keeper.on_stop_signal(now, rng.one_in(3), out);
         break;
       default:
         now += rng.below(Duration(300ms));

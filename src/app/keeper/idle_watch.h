@@ -1,0 +1,43 @@
+// Watches the stopping HAProxy of `shoal proxy`, and says when its last request has ended (keeper/stop_report.h).
+// Where it cannot tell, as with a HAProxy that an older shoal started without a master's socket, it says nothing.
+#pragma once
+
+#include <sys/types.h>
+
+#include <functional>
+
+#include "base/backoff.h"
+#include "config/config.h"
+#include "keeper/stop_report.h"
+#include "reactor/loop.h"
+#include "reactor/net/client_stream.h"
+
+namespace shoal::app {
+
+class IdleWatch final : private reactor::ClientStreamHandler {
+ public:
+  /// `config` must outlive it.
+  IdleWatch(reactor::Loop& loop, const config::Config& config, std::function<void()> on_idle);
+
+  /// Asks until `on_idle` has been called, or until `stop`.
+  void start(pid_t master);
+  void stop();
+
+ private:
+  void ask();
+  void ask_later();
+  [[nodiscard]] bool has_undelivered_response() const;
+  void on_bytes(Bytes bytes) override { report_.read(as_text(bytes)); }
+  void on_closed(const Error& why) override;
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  std::function<void()> on_idle_;
+  reactor::ClientStream stream_;
+  reactor::Timer timer_;
+  keeper::StopReport report_;
+  DoublingWait pause_{50ms, 100ms};
+  pid_t master_ = 0;
+};
+
+}  // namespace shoal::app

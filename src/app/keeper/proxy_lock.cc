@@ -1,0 +1,95 @@
+#include "app/keeper/proxy_lock.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <charconv>
+
+#include "app/common/haproxy_look.h"
+#include "base/words.h"
+#include "reactor/fs/directory.h"
+#include "reactor/process/process.h"
+#include "reactor/process/process_info.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kLockPoll = 20ms;
+constexpr Duration kPlainStopTime = 200ms;  // Without requests in flight, HAProxy has ended by then.
+constexpr Duration kUnaskedExitWait = 2s;
+constexpr Duration kAskedExitWait = 10s;
+constexpr std::size_t kLockTableSizeMax = std::size_t{16} << 20;
+
+/// Returns the process of this user that has locked the file, or 0.
+pid_t holder_of_lock(const std::string& path) {
+  const Result<std::string> table = reactor::read_file("/proc/locks", kLockTableSizeMax);
+  for (std::string_view rest = table.ok() ? std::string_view(table.value()) : ""; !rest.empty();) {
+    std::string_view line = take_until(rest, '\n');  // 1: FLOCK  ADVISORY  WRITE 4711 fe:01:1234 0 EOF
+    take_word(line);
+    if (take_word(line) != "FLOCK") continue;
+    take_word(line);
+    take_word(line);
+    const std::string_view number = take_word(line);
+    pid_t pid = 0;
+    std::from_chars(number.data(), number.data() + number.size(), pid);
+    if (pid <= 0 || reactor::user_of(pid) != ::geteuid()) continue;
+    // The table's device numbers differ from those of stat on btrfs and overlayfs, so compare the open files.
+    const std::string descriptors = "/proc/" + std::to_string(pid) + "/fd/";
+    bool has_file = false;
+    reactor::each_number_in(descriptors, [&](int fd) {
+      has_file = has_file || reactor::is_same_file(descriptors + std::to_string(fd), path);
+    });
+    if (has_file) return pid;
+  }
+  return 0;
+}
+
+HaproxyLook::Answer who_answers_at(const std::string& path, bool is_master) {
+  config::RuntimeSocket socket{.text = path, .name = path, .place = {}};
+  socket.is_master = is_master;
+  reactor::Loop loop;
+  HaproxyLook::Answer found = HaproxyLook::Answer::kSilent;
+  HaproxyLook look(loop, socket, [&](HaproxyLook::Answer answer, pid_t /*pid*/) {
+    found = answer;
+    loop.stop();
+  });
+  look.start();
+  loop.run();
+  return found;
+}
+
+/// A stopping worker has closed its own socket, but still answers through its master.
+bool is_haproxy_stopping(const config::Config& config) {
+  return who_answers_at(master_socket_of(config), true) == HaproxyLook::Answer::kHaproxy &&
+         who_answers_at(config.haproxy.sockets[0].name, false) == HaproxyLook::Answer::kNobody;
+}
+
+}  // namespace
+
+Result<void> lock_proxy_directory(const config::Config& config, const std::string& path, bool replaces,
+                                  reactor::AppendFile& lock) {
+  constexpr mode_t kOwnerOnly = 0600;
+  Result<void> locked = lock.open(path, kOwnerOnly);
+  const auto is_taken = [&locked] { return !locked.ok() && locked.error().code == EWOULDBLOCK; };
+  if (!is_taken()) return locked;
+
+  reactor::Loop loop;
+  const Instant ask_at = loop.now() + (replaces ? Duration{} : kPlainStopTime);
+  Instant give_up_at = loop.now() + kUnaskedExitWait;
+  bool has_asked = false;
+  reactor::Timer timer(loop, [&] {
+    locked = lock.open(path, kOwnerOnly);
+    if (!is_taken() || loop.now() >= give_up_at) return loop.stop();
+    if (!has_asked && loop.now() >= ask_at && (replaces || is_haproxy_stopping(config))) {
+      const pid_t holder = holder_of_lock(path);
+      has_asked = holder > 0 && reactor::signal_process(holder, kMakeWaySignal).ok();
+      if (has_asked) give_up_at = loop.now() + kAskedExitWait;
+    }
+    timer.at(loop.now() + kLockPoll);
+  });
+  timer.at(loop.now());
+  loop.run();
+  return locked;
+}
+
+}  // namespace shoal::app

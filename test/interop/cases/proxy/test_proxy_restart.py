@@ -1,0 +1,154 @@
+"""The only proxy is replaced, or stopped and started, while it has clients."""
+import pathlib
+import signal
+import socket
+import time
+
+from rig import accepts_tcp, check, hold_true, test, wait_until
+from rig.cli.commands import said
+from rig.clients import HeldRequest
+from rig.proxy.authorities import Authority
+from rig.proxy.client import Client, RoutedLoad, Websocket
+from rig.proxy.proxy import Proxy, serving_task
+from rig.proxy.restarts import idle_http1, idle_http2, replace, start_beside
+
+APP, SECURE = "app.example.com", "secure.example.com"
+SOON = 8  # Seconds. A stop that waits for an idle client takes 25, and one that waits for a silent one 10.
+
+
+def is_open(proxy):
+    return accepts_tcp(f"127.0.0.1:{proxy.http_port}")
+
+
+@test()
+def test_a_proxy_is_replaced_without_a_failed_request_or_a_closed_websocket(scene):
+    proxy = Proxy(scene)
+    first = serving_task(scene, proxy, "web-1")
+    held, websocket = HeldRequest(scene, proxy.http_port), Websocket(proxy.client, APP)
+    idle, load = idle_http1(proxy.client, APP), RoutedLoad([proxy.client], {APP: "web"})
+    for _ in range(2):  # The second time, the proxy that goes has itself adopted HAProxy.
+        check(replace(proxy) == 0, "the replaced proxy did not exit with 0")
+        load.wait(50)
+    websocket.check_echoes()
+    check(proxy.client.get(APP, connection=idle).status == 200, "a kept connection has failed")
+    websocket.close()
+    serving_task(scene, proxy, "web-2")
+    first.signal(signal.SIGTERM)
+    hold_true(first.running, 1, "the task waits for the request that began before the replacement")
+    check(held.release() == 200, "the long request has failed")
+    check(first.wait(40) == 0, "the task did not stop with 0")
+    load.finish()
+    idle = idle_http1(proxy.client, APP)
+    check(proxy.stop(SOON) == 0 and not is_open(proxy), "the adopted HAProxy was not stopped")
+
+
+@test()
+def test_a_task_that_stops_between_two_proxies_waits_for_the_second(scene):
+    proxy = Proxy(scene, more={"node": {"name": None}})
+    tasks = [serving_task(scene, proxy, name) for name in ("web-1", "web-2")]
+    load = RoutedLoad([proxy.client], {APP: "web"})
+    proxy.signal(signal.SIGALRM)
+    check(proxy.wait(SOON) == 0, "the proxy did not exit with 0")
+    tasks[0].signal(signal.SIGTERM)
+    load.wait(50)
+    proxy.start()
+    check(tasks[0].wait(40) == 0 and tasks[0].worker.first("end")["after_term"] == 0, "the task was not drained")
+    load.finish()
+
+
+@test()
+def test_a_replacement_with_bad_settings_leaves_the_proxy_alone(scene):
+    proxy = Proxy(scene)
+    code, _, errors = said("-c", proxy.config, "--replace", "--proxy-http", "no port")
+    check(code == 78 and proxy.running(), f"exit code {code}: {errors}")
+    code, _, errors = said("sidecar", "--replace")
+    check(code == 64 and "only to shoal proxy" in errors, f"exit code {code}: {errors}")
+    other = Proxy(scene, "other", start=False)
+    start_beside(other, "--replace")  # Nobody runs in its directory, so this is a plain start.
+    other.wait_for_control_socket()
+    check(proxy.running(), "the proxy of another directory was replaced")
+
+
+@test()
+def test_idle_clients_and_websockets_do_not_delay_a_stop(scene):
+    authority = Authority(scene)
+    proxy = Proxy(scene, https=True, more={"gossip": {"profile": "lan"}})
+    pathlib.Path(f"{proxy.certificates}/a.pem").write_text("".join(authority.issue(SECURE)), encoding="ascii")
+    task = serving_task(scene, proxy, "web")
+    secure = Client(proxy.https_port, authority.ca_file)
+    secure.wait_certificate(SECURE)
+
+    def connect_all():
+        return [idle_http1(proxy.client, APP), idle_http1(secure, SECURE), proxy.client.socket_to(APP),
+                idle_http2(proxy.https_port, SECURE, authority.ca_file), Websocket(proxy.client, APP)]
+    clients = connect_all()
+    serving_task(scene, proxy, "api", f"{APP}/api")  # Its reload leaves those clients with an old process.
+    clients += connect_all()
+    began = time.monotonic()
+    check(proxy.stop(SOON) == 0, "the proxy did not stop with 0")
+    proxy.start(wait=False)
+    wait_until(lambda: is_open(proxy), 30, "the port", every=0.005)
+    scene.say(f"the port was closed for {time.monotonic() - began:.2f} s, with {len(clients)} idle clients")
+    proxy.client.expect({APP: "web", f"{APP}/api": "api"})
+    proxy.wait_for_control_socket()
+    proxy.wait_serving(task)
+
+
+def read_to(connection, end):
+    answer = b""
+    while not answer.endswith(end) and (part := connection.recv(1 << 20)):
+        answer += part
+    return answer
+
+
+@test()
+def test_a_stop_waits_for_a_request_from_its_first_byte_to_the_last_of_its_response(scene):
+    proxy = Proxy(scene)
+    task = serving_task(scene, proxy, "web")
+
+    def stop_around(finish):
+        """The idle client keeps HAProxy from exiting by itself."""
+        idle = idle_http1(proxy.client, APP)
+        proxy.signal(signal.SIGTERM)
+        wait_until(lambda: not is_open(proxy), 10, "the port to close")
+        hold_true(proxy.running, 1, "the proxy waits for the request")
+        check(finish(), "the request has failed")
+        check(proxy.wait(SOON) == 0, "the proxy did not stop with 0")
+        idle.close()
+
+    held = HeldRequest(scene, proxy.http_port)
+    serving_task(scene, proxy, "api", f"{APP}/api")  # Its reload leaves that request with an old process.
+    stop_around(lambda: held.release() == 200)
+
+    proxy.start().wait_serving(task)
+    with proxy.client.socket_to(APP) as slow_sender:
+        slow_sender.sendall(b"GET / HTTP/1.1\r\nHo")
+        stop_around(lambda: not slow_sender.sendall(b"st: a\r\n\r\n") and b" 200 " in slow_sender.recv(65536))
+
+    proxy.start().wait_serving(task)
+    with socket.socket() as slow_reader:
+        slow_reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2048)
+        slow_reader.settimeout(30)
+        slow_reader.connect(("127.0.0.1", proxy.http_port))
+        slow_reader.sendall(b"GET /stream?ms=0&parts=3000 HTTP/1.1\r\nHost: a\r\n\r\n")
+        slow_reader.recv(1)
+        stop_around(lambda: read_to(slow_reader, b"\r\n0\r\n\r\n").endswith(b"\r\n0\r\n\r\n"))
+
+
+@test()
+def test_a_start_does_not_wait_for_the_last_requests_of_a_proxy_that_is_stopping(scene):
+    proxy = Proxy(scene)
+    task = serving_task(scene, proxy, "web")
+    held = HeldRequest(scene, proxy.http_port)
+    proxy.signal(signal.SIGTERM)
+    wait_until(lambda: not is_open(proxy), 10, "the port to close")
+    stopping = start_beside(proxy)
+    wait_until(lambda: is_open(proxy), SOON, "the port of the new proxy")
+    proxy.client.expect({APP: "web"})
+    check(stopping.running() and held.release() == 200, "the long request has failed")
+    check(stopping.wait(SOON) == 0, "the earlier proxy did not stop with 0")
+    proxy.wait_for_control_socket()
+    proxy.wait_serving(task)
+    idle = idle_http1(proxy.client, APP)
+    check(proxy.stop(SOON) == 0, "the earlier HAProxy has taken the new one's sockets along")
+    idle.close()
