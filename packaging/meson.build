@@ -15,7 +15,7 @@ endforeach
 meson.add_install_script('links', doc_dir)
 meson.override_find_program('shoal', shoal_executable)  # For projects that have this one as a subproject.
 # They start the program that is installed with them.
-foreach unit : ['shoal-proxy.service', 'shoal-sidecar.service', 'shoal-task@.service']
+foreach unit : ['shoal-proxy.service', 'shoal-proxy-cleanup.service', 'shoal-sidecar.service', 'shoal-task@.service']
   configure_file(input: 'systemd' / unit, output: unit, capture: true,
     command: ['sed', 's|/usr/bin/shoal|' + get_option('prefix') / get_option('bindir') / 'shoal|', '@INPUT@'],
     install: true, install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')

@@ -17,6 +17,7 @@ WANTED = {
     "share/bash-completion/completions/shoal",
     "share/fish/vendor_completions.d/shoal.fish",
     "share/zsh/site-functions/_shoal",
+    "lib/systemd/system/shoal-proxy-cleanup.service",
     "lib/systemd/system/shoal-proxy.service",
     "lib/systemd/system/shoal-sidecar.service", "lib/systemd/system/shoal-task@.service",
 }
