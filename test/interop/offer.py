@@ -19,14 +19,15 @@ import sys
 import time
 import tomllib
 
-from rig import (KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, documents, free_port, offer_cluster, offer_shares,
-                 toml_text, wait_until)
+from rig import (KEY_TEXT, ROOT, SHOAL, Failure, Log, Scene, check, documents, free_port, offer_cluster, offer_proxy,
+                 offer_shares, toml_text, wait_until)
 from rig.core.privileges import drop_for_all_children
 from rig.offer_cluster import fields
 
 RELEASED = os.path.join(ROOT, "test", "vectors", "released")
 FIRST_RELEASE = "de8c104"  # It had no HTTP port, no etcd, no written haproxy.cfg and one backend for each task.
 BEFORE_SHARES = (FIRST_RELEASE, "a81b911")  # And before etcd's lease flags.
+BEFORE_PROXY = (*BEFORE_SHARES, "50a9a1b")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "SHOAL_CONTROL_SOCKET": "off"}
 NEW_KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s="
 IN_USE = "PORT-IN-USE"  # In the words of a command: a port of this host that somebody listens at.
@@ -67,6 +68,10 @@ def for_later_releases(function, but=(FIRST_RELEASE,)):
 
 def for_releases_with_shares(function):
     for_later_releases(function, BEFORE_SHARES)
+
+
+def for_releases_with_proxy(function):
+    for_later_releases(function, BEFORE_PROXY)
 
 
 def for_each_release(function):
@@ -313,10 +318,11 @@ def main(log_document):
     with open(log_document, encoding="utf-8") as f:
         events = sorted(documents.events_of(f.read()))
     shares, lease_flags = in_own_scene(offer_shares.shares), in_own_scene(offer_shares.lease_flags)
+    proxy = in_own_scene(lambda own: offer_proxy.FullProxy(own).offer())
     scene = Scene()
     try:
         found = {
-            "shares": shares, "lease flags": lease_flags,
+            "shares": shares, "lease flags": lease_flags, "proxy": proxy,
             "version": json.loads(run(["version", "-o", "json"])[1])["version"],
             "settings": settings(), "defaults": defaults(), "values": values(scene.dir), "commands": commands(),
             "ends": [{"words": words, "answer": end_of(words, scene.dir)} for words in ENDS],

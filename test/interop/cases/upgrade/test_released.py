@@ -4,7 +4,7 @@ import os
 import time
 
 import offer
-from rig import ROOT, check, documents, offer_cluster, offer_shares, test
+from rig import ROOT, check, documents, offer_cluster, offer_proxy, offer_shares, test
 
 # Their default says now what held then, too: a stop ended 2 s before task.stop_timeout, whatever this one said.
 SAID_OTHERWISE = {"task.drain_timeout"}
@@ -121,4 +121,11 @@ def test_released_routes_metrics_etcd_values_and_stored_files_keep_their_form(sc
 @test(seconds=120)
 def test_released_share_rules_keep_their_form_in_etcd_in_files_and_in_answers(scene, commit):
     wrong = differences(offer.released(commit)["shares"], offer_shares.shares(scene))
+    check(not wrong, "\n".join(wrong))
+
+
+@offer.for_releases_with_proxy
+@test(seconds=90)
+def test_a_proxy_keeps_the_released_form_of_its_files_and_answers(scene, commit):
+    wrong = differences(offer.released(commit)["proxy"], offer_proxy.FullProxy(scene).offer())
     check(not wrong, "\n".join(wrong))
