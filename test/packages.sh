@@ -17,7 +17,7 @@ PROXY_PACKAGES="haproxy python3"
 UNIT_PACKAGES="doctest-dev ccache"
 # For `test/run`, and what `test/run --all` needs beyond that.
 TEST_PACKAGES="$UNIT_PACKAGES serf etcd-server etcd-client openssl haproxy procps iproute2 nftables curl socat git
-  python3-yaml ca-certificates patch strace"
+  python3-yaml ca-certificates patch strace bindfs"
 EXTRA_PACKAGES="groff-base systemd python3-grpcio runsc lego pebble libnss3-tools $EXAMPLE_PACKAGES $IMAGE_PACKAGES
   $ZOO_PACKAGES $LOOK_PACKAGES"
 LINT_PACKAGES="git python3 python3-yaml clang-format-14 shellcheck flake8 mypy"

@@ -46,6 +46,8 @@
 #include "config/load.h"
 #include "config/report.h"
 #include "config/text.h"
+#include "reactor/fs/output_relay.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/process/crash_report.h"
 #include "reactor/process/process_info.h"
 #include "reactor/system.h"
@@ -232,6 +234,7 @@ int run_proxy_parent(const config::Config& config, std::vector<std::string> argu
   if (const Result<void> prepared = prepare_proxy(config, take_lock); !prepared.ok()) {
     return fail_with(prepared.error());
   }
+  lock.keep_only_lock();
   const int code = run_parent(config, std::move(arguments), input, &lock);
   const std::vector<std::string> problems = code == 1 ? port_problems(config) : std::vector<std::string>();
   for (const std::string& problem : problems) print_problem("", problem);
@@ -260,6 +263,7 @@ int run(config::Loaded loaded, const std::function<config::Loaded()>& load, cons
     return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});
   }
   if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
+  reactor::relay_remote_output();
   if (loaded.config.proxy.is_on) {
     if (const Result<void> found = find_haproxy(loaded.config); !found.ok()) return fail_with(found.error());
     if (!is_supervised) return run_proxy_parent(loaded.config, arguments, input, replaces);
@@ -395,7 +399,9 @@ int run_command(int argc, char** argv, char** environment) {
     case Command::Kind::kShare:
     case Command::Kind::kRollout:
     case Command::Kind::kRoutes:
-    case Command::Kind::kSteer: return ask(command, load_settings(command, variables, input));
+    case Command::Kind::kSteer:
+      if (command.kind == Command::Kind::kDoctor && !command.diff) reactor::guard_against_stalls();
+      return ask(command, load_settings(command, variables, input));
     case Command::Kind::kRun: {
       const auto load = [&] { return load_settings(command, variables, input); };
       if (command.prints_config) return print_proxy_config(load());

@@ -1,8 +1,10 @@
 # libuv and c-ares are seen by this folder alone.
 reactor_sources = files(
-  'descriptor_limit.cc', 'fd.cc', 'handle.cc', 'loop.cc', 'signals.cc', 'socket_address.cc', 'system.cc',
+  'bare_fork.cc', 'descriptor_limit.cc', 'fd.cc', 'handle.cc', 'loop.cc', 'output.cc', 'signals.cc',
+  'socket_address.cc', 'system.cc',
   'dns/name_search.cc', 'dns/name_server.cc', 'dns/resolv_conf.cc', 'dns/resolver.cc',
-  'fs/directory.cc', 'fs/file.cc', 'fs/file_watch.cc', 'fs/input_file.cc',
+  'fs/directory.cc', 'fs/file.cc', 'fs/file_watch.cc', 'fs/forked_call.cc', 'fs/input_file.cc', 'fs/mounts.cc',
+  'fs/output_relay.cc', 'fs/parked_file.cc', 'fs/stall_guard.cc',
   'net/accepted.cc', 'net/client_stream.cc', 'net/connect_probe.cc', 'net/connection_block.cc', 'net/hang_ups.cc',
   'net/http2_probe.cc', 'net/listener.cc', 'net/peer_connections.cc', 'net/socket_lock.cc', 'net/tcp_stream.cc',
   'net/udp_socket.cc', 'net/unix_address.cc', 'net/unix_listener.cc', 'net/unix_names.cc',

@@ -21,6 +21,7 @@
 #include <ctime>
 
 #include "base/check.h"
+#include "reactor/output.h"
 #include "reactor/socket_address.h"
 
 namespace shoal::reactor {
@@ -128,7 +129,8 @@ void fill_standard_descriptors() {
 
 bool is_terminal(int fd) { return ::isatty(fd) == 1; }
 
-LogSink::LogSink(int fd) : fd_(fd) {
+LogSink::LogSink(int fd)
+    : own_fd_(is_terminal(fd) ? OwnedFd() : reopen_without_waiting(fd)), fd_(own_fd_.open() ? own_fd_.get() : fd) {
   struct stat info {};
   is_socket_ = ::fstat(fd, &info) == 0 && S_ISSOCK(info.st_mode);
 }
@@ -140,8 +142,8 @@ LogSink::Fits LogSink::fits(Duration wait_most) const {
 }
 
 // A pipe that polls as writable has room for PIPE_BUF bytes (4,096), which is as long as a line may be, so the write
-// below does not wait (unless another writer of the same pipe is faster; it then waits for one line's room). A line
-// that a socket took only in part is cut.
+// below does not wait. If another writer of the same pipe is faster, it fails on `own_fd_`; without that it waits for
+// one line's room. A line that a socket took only in part is cut.
 bool LogSink::write_now(std::string_view line) {
   line = line.substr(0, PIPE_BUF);
   const ssize_t size = is_socket_ ? ::send(fd_, line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL)

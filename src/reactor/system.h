@@ -13,6 +13,7 @@
 #include "base/endpoint.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "reactor/fd.h"
 
 namespace shoal::reactor {
 
@@ -56,8 +57,8 @@ struct Interface {
 void fill_standard_descriptors();
 
 /// Log lines to a descriptor that is shared with others (stderr), without ever waiting: where a line does not fit now,
-/// it is kept, if so wished, or dropped and counted. O_NONBLOCK is not set, since the worker writes to the same open
-/// file.
+/// it is kept, if so wished, or dropped and counted. O_NONBLOCK is set only on a descriptor of the sink's own, since
+/// the worker writes to the same open file.
 class LogSink {
  public:
   explicit LogSink(int fd);
@@ -80,6 +81,7 @@ class LogSink {
   bool write_now(std::string_view line);
   void wait_in_line(std::string_view line);
 
+  OwnedFd own_fd_;
   int fd_;
   bool is_socket_;
   std::uint64_t dropped_ = 0;

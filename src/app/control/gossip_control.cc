@@ -83,6 +83,7 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
              [this](std::uint64_t ref, const std::vector<admin::Server>& servers) { answer_servers(ref, servers); },
              [this](std::uint64_t ref, std::vector<admin::Finding> found) {
                gossip_.find_trouble(found);
+               StallReport::find_trouble(found);
                for (admin::Finding& finding : found) finding.node = gossip_.name();
                server_.answer(ref, found);
              }}),
@@ -91,7 +92,11 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       list_survey_(loop, queries_),
       name_survey_(loop, queries_),
       steer_self_(std::move(steer_self)),
-      shares_(loop, config, log, gossip, view_, server_) {
+      shares_(loop, config, log, gossip, view_, server_),
+      stalls_(loop, log) {
+  loop.at_end_of_turn([this] {
+    if (gossip_.started()) stalls_.poll();
+  });
   log.set_keeper([](void* self, std::string_view json) { static_cast<GossipControl*>(self)->events_.add(json); }, this);
 }
 

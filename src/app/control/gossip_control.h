@@ -13,6 +13,7 @@
 #include "app/control/role_view.h"
 #include "app/control/server_queries.h"
 #include "app/control/share_desk.h"
+#include "app/control/stall_report.h"
 #include "app/control/status_desk.h"
 #include "app/gossip/gossip_driver.h"
 
@@ -79,6 +80,7 @@ class GossipControl final : private ControlHandler {
   ServersSurvey name_survey_;  // Of all, to resolve a server's name and for `shoal wait`.
   SteerSelf steer_self_;
   ShareDesk shares_;
+  StallReport stalls_;
 };
 
 }  // namespace shoal::app

@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/saved_text.h"
 #include "reactor/fs/file.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -115,8 +116,9 @@ void EtcdCredentials::read_password(std::string& password) {
 }
 
 bool EtcdCredentials::has_new_certificate() {
+  const reactor::StallCheck stalls;
   const std::uint64_t hash = hash_certificate();
-  return std::exchange(certificate_, hash) != hash;
+  return !stalls.has_met_one() && std::exchange(certificate_, hash) != hash;
 }
 
 /// With its key: the two files are seldom replaced in the same instant.

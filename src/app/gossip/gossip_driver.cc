@@ -121,6 +121,7 @@ GossipDriver::GossipDriver(reactor::Loop& loop, const config::Config& config, Lo
       outbox_(members_max(config)),
       news_(members_max(config)),
       snapshot_(loop, log),
+      keyring_writer_(loop, config.gossip, log),
       questions_(kQuestionsMax),
       pending_asks_(kPendingAsksMax),
       failed_asks_(kQuestionsMax),

@@ -22,6 +22,7 @@
 #include "announce/member.h"
 #include "app/gossip/exposure_watch.h"
 #include "app/gossip/gossip_address.h"
+#include "app/gossip/gossip_keys.h"
 #include "app/gossip/gossip_sockets.h"
 #include "app/gossip/gossip_troubles.h"
 #include "app/gossip/join_gate.h"
@@ -323,6 +324,7 @@ class GossipDriver final : private reactor::StreamHandler {
   KeysDone keys_done_;
   serf::EventCoalescer coalescer_;
   SnapshotFile snapshot_;
+  KeyringWriter keyring_writer_;
   std::vector<serf::SnapshotNode> rejoin_;  // Of an earlier life, not tried yet.
   Endpoint rejoining_;
 

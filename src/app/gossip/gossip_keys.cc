@@ -2,8 +2,10 @@
 
 #include <cerrno>
 #include <string>
+#include <utility>
 
 #include "reactor/fs/file.h"
+#include "reactor/fs/stall_guard.h"
 
 namespace shoal::app {
 
@@ -38,6 +40,37 @@ Result<void> save_gossip_keys(const config::Gossip& gossip, const wire::Keyring&
   }
   return reactor::replace_file(gossip.keyring_file, serf::format_keyring_file({keys.begin(), keys.size()}).view(),
                                0600);
+}
+
+KeyringWriter::KeyringWriter(reactor::Loop& loop, const config::Gossip& gossip, Log& log)
+    : gossip_(gossip), log_(log), job_(loop, [this](const Result<void>& written) { on_written(written); }) {
+  job_.set_path(gossip.keyring_file);
+}
+
+Result<void> KeyringWriter::save(const wire::Keyring& ring) {
+  constexpr Duration kWaitMost = 500ms;
+  if (job_.is_running()) {
+    changed_ring_ = &ring;
+  } else {
+    is_late_ = false;
+    write(ring);
+    job_.wait(kWaitMost);
+  }
+  is_late_ = job_.is_running();
+  if (!is_late_) return result_;
+  return Error{reactor::kStalled, gossip_.keyring_file + " does not answer yet, and is written as soon as it does"};
+}
+
+void KeyringWriter::write(const wire::Keyring& ring) {
+  job_.start([&] { return save_gossip_keys(gossip_, ring); });
+}
+
+void KeyringWriter::on_written(const Result<void>& written) {
+  result_ = written;
+  if (changed_ring_ != nullptr) return write(*std::exchange(changed_ring_, nullptr));
+  if (!is_late_ || written.ok()) return;
+  log_.error("the changed keys could not be written; after a restart the old ones are used",
+             {{"reason", written.error().message}});
 }
 
 }  // namespace shoal::app

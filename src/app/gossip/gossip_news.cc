@@ -323,7 +323,7 @@ std::string GossipDriver::written_keyring() {
         "gossip.keyring_file to keep them");
     return {};
   }
-  const auto saved = save_gossip_keys(config_.gossip, node_->keyring());
+  const auto saved = keyring_writer_.save(node_->keyring());
   if (saved.ok()) return {};
   log_.error("the changed keys could not be written; after a restart the old ones are used",
              {{"reason", saved.error().message}});
@@ -334,6 +334,9 @@ void GossipDriver::reload_keys() {
   if (config_.gossip.keyring_file.empty() || node_ == nullptr) {
     return log_.info("SIGHUP: nothing to read anew; change the settings by a restart",
                      {{"reason", "no settings file or keyring file to reload"}});
+  }
+  if (keyring_writer_.is_behind()) {
+    return log_.error("SIGHUP: the keys stay as they are", {{"reason", "the last change is still being written"}});
   }
   const auto keys = load_gossip_keys(config_.gossip);
   if (!keys.ok()) return log_.error("SIGHUP: the keys stay as they are", {{"reason", keys.error().message}});

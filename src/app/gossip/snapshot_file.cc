@@ -3,6 +3,9 @@
 #include <cerrno>
 #include <utility>
 
+#include "reactor/fs/file.h"
+#include "reactor/fs/stall_guard.h"
+
 namespace shoal::app {
 namespace {
 
@@ -10,6 +13,12 @@ constexpr mode_t kSnapshotMode = 0644;
 constexpr mode_t kDirectoryMode = 0755;
 /// More than any honest file: 10,000 members make some 3 MB before it is compacted.
 constexpr std::uint64_t kSnapshotMost = std::uint64_t{256} << 20;
+
+Result<void> open_into(const reactor::ParkedFile& parked, const std::string& path, reactor::AppendFile::Start start) {
+  reactor::AppendFile file;
+  const Result<void> opened = file.open(path, kSnapshotMode, start);
+  return opened.ok() ? parked.park(file.fd()) : opened;
+}
 
 }  // namespace
 
@@ -23,11 +32,26 @@ swim::NodeId SnapshotFile::open(const std::string& dir, std::string_view role, s
                                 swim::NodeId fresh_id) {
   if (dir.empty()) return fresh_id;
   path_ = dir + "/" + std::string(role) + ".snapshot";
+  syncing_.set_path(path_);
+  Result<void> opened = file_.reserve();
+  const auto answered = reactor::call_at_start(
+      path_,
+      [&]() -> Result<std::string> {
+        Result<void> made = opened.ok() ? reactor::make_directory(dir, kDirectoryMode) : opened;
+        if (made.ok()) made = open_into(file_, path_, reactor::AppendFile::Start::kAtEnd);
+        return made.ok() ? Result<std::string>("") : made.error();
+      },
+      file_.fds());
+  if (!answered.ok()) opened = answered.error();
+  const bool is_stalled = !opened.ok() && opened.error().code == reactor::kStalled;
   serf::SnapshotReplay replay(members_max, false);
-  const auto read = reactor::read_file_pieces(path_, kSnapshotMost, [&replay](Bytes piece) { replay.on_bytes(piece); });
+  const auto on_bytes = [&replay](Bytes piece) { replay.on_bytes(piece); };
+  const auto read = is_stalled ? opened : reactor::read_file_pieces(path_, kSnapshotMost, on_bytes);
+  if (!opened.ok()) file_.close();
   if (!read.ok() && read.error().code != ENOENT && read.error().code != ENOTDIR) {
     log_.warn("the snapshot cannot be read; members are found again through gossip.join alone",
               {{"reason", read.error().message}});
+    file_.close();
     return fresh_id;
   }
   for (const Slot slot : replay.nodes().slots()) known_.push_back(replay.nodes()[slot]);
@@ -36,8 +60,6 @@ swim::NodeId SnapshotFile::open(const std::string& dir, std::string_view role, s
     log_.warn("the snapshot has lines that make no sense; they were skipped",
               {{"file", path_}, {"lines", replay.lines_bad() + replay.lines_long()}, {"reason", "malformed lines"}});
   }
-  auto opened = reactor::make_directory(dir, kDirectoryMode);
-  if (opened.ok()) opened = file_.open(path_, kSnapshotMode);
   if (!opened.ok()) {
     log_.warn("no snapshot is kept: after a restart members are found again through gossip.join alone",
               {{"reason", opened.error().message},
@@ -91,19 +113,24 @@ void SnapshotFile::pump() {
   timer_.at(writer_->next_deadline());
 }
 
-/// Writing ends in the kernel's cache. What waits for the disk is done in the background.
+/// Even an append can wait, for a frozen disk or a file server. So every effect is a job.
 void SnapshotFile::carry_out(const serf::SnapshotEffect& effect) {
-  switch (effect.kind) {
-    case serf::SnapshotEffect::Kind::kAppend: return on_done(file_.append(effect.bytes));
-    case serf::SnapshotEffect::Kind::kSync: return syncing_.start([this] { return file_.sync(); }, file_.fd());
-    case serf::SnapshotEffect::Kind::kBeginCompaction:
-      compacted_.close();
-      return on_done(compacted_.open(path_ + ".compact", kSnapshotMode, reactor::AppendFile::Start::kEmpty));
-    case serf::SnapshotEffect::Kind::kCompactionPart: return on_done(compacted_.append(effect.bytes));
-    case serf::SnapshotEffect::Kind::kFinishCompaction:
-      is_renaming_ = true;
-      return syncing_.start([this] { return compacted_.rename_to(path_); }, compacted_.fd());
+  using Kind = serf::SnapshotEffect::Kind;
+  const bool is_compacting = effect.kind != Kind::kAppend && effect.kind != Kind::kSync;
+  const reactor::ParkedFile& parked = is_compacting ? compacted_ : file_;
+  if (effect.kind == Kind::kBeginCompaction) {
+    if (const Result<void> reserved = compacted_.reserve(); !reserved.ok()) return on_done(reserved);
   }
+  is_renaming_ = effect.kind == Kind::kFinishCompaction;
+  const auto work = [&]() -> Result<void> {
+    const std::string path = is_compacting ? path_ + ".compact" : path_;
+    if (effect.kind == Kind::kBeginCompaction) return open_into(parked, path, reactor::AppendFile::Start::kEmpty);
+    reactor::AppendFile file;
+    if (Result<void> adopted = file.adopt(parked.borrow(), path); !adopted.ok()) return adopted;
+    if (effect.kind == Kind::kSync) return file.sync();
+    return effect.kind == Kind::kFinishCompaction ? file.rename_to(path_) : file.append(effect.bytes);
+  };
+  syncing_.start(work, parked.fds());
 }
 
 void SnapshotFile::on_done(const Result<void>& done) {
@@ -119,7 +146,6 @@ void SnapshotFile::on_done(const Result<void>& done) {
   writer_->on_written(loop_.now());
   if (!was_renaming) return;
   file_ = std::move(compacted_);
-  file_.on_renamed(path_);
   compacted_.close();
   if (std::exchange(failing_, false)) log_.info("the snapshot can be written again", {{"file", path_}});
 }

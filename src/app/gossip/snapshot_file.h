@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/log.h"
-#include "reactor/fs/file.h"
+#include "reactor/fs/parked_file.h"
 #include "reactor/loop.h"
 #include "reactor/process/background_job.h"
 #include "serf/outbox.h"
@@ -44,8 +44,8 @@ class SnapshotFile {
   reactor::Loop& loop_;
   Log& log_;
   std::string path_;
-  reactor::AppendFile file_;
-  reactor::AppendFile compacted_;
+  reactor::ParkedFile file_;
+  reactor::ParkedFile compacted_;
   std::unique_ptr<serf::SnapshotWriter> writer_;  // None: off, or the directory cannot be used.
   std::vector<serf::SnapshotNode> known_;
   serf::SnapshotClocks clocks_;

@@ -7,8 +7,10 @@
 
 #include "app/common/render_reply.h"
 #include "app/haproxy/pool_file.h"
+#include "base/packed.h"
 #include "config/server_options.h"
 #include "haproxy/config/backend_settings.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/process/process.h"
 #include "reactor/system.h"
 #include "sidecar/file/file_servers.h"
@@ -37,8 +39,12 @@ ConfigWriter::ConfigWriter(reactor::Loop& loop, const config::Config& config, Lo
       config_(config),
       log_(log),
       check_(loop, haproxy_),
+      staging_(loop, [this](const Result<void>& staged) { on_staged(staged); }),
       replacing_(loop, [this](const Result<void>& replaced) { on_replaced(replaced); }),
-      timer_(loop, [this] { on_timer(); }) {}
+      timer_(loop, [this] { on_timer(); }) {
+  staging_.set_path(haproxy_.config_file);
+  replacing_.set_path(haproxy_.config_file);
+}
 
 void ConfigWriter::follow(const sidecar::Core& core) {
   if (haproxy_.config_file.empty()) return;
@@ -109,6 +115,7 @@ void ConfigWriter::on_config_read(const LocatedConfig& config) {
 }
 
 void ConfigWriter::close() {
+  staging_.finish();
   replacing_.finish();
   core_ = nullptr;
   blockers_.reset();
@@ -140,7 +147,7 @@ void ConfigWriter::on_timer() {
   const Instant now = loop_.now();
   if (now < start_at_) return timer_.at(start_at_);
   poll_at_ = now + kFilePollInterval;
-  if (!sync_->is_writing()) read_changed_files();
+  if (!sync_->is_writing() && !read_changed_files()) return timer_.at(start_at_ = poll_at_);
   if (keeps_foreign_file()) return timer_.at(start_at_ = now + kKeysPollInterval);
   if (awaits_table()) return timer_.at(start_at_ = now + kTablePollInterval);
   table_due_at_ = {};
@@ -149,14 +156,7 @@ void ConfigWriter::on_timer() {
     rendered_shares_ = core_->shares().changes();
     sync_->on_shares_changed();
   }
-  if (is_due && sync_->begin(now, wanted_servers())) {
-    const auto staged = staged_.write(haproxy_.config_file, sync_->rendered().text, haproxy_.template_file);
-    if (staged.ok()) {
-      check_.start(staged_.name(), [this](const ShortCommand::Answer& answer) { on_checked(answer); });
-    } else {
-      sync_->on_write_failed(now, staged.error().message);
-    }
-  }
+  if (is_due && sync_->begin(now, wanted_servers())) stage();
   if (core_ != nullptr && reload_ && !haproxy_.dry_run && now >= compare_at_ && sync_->is_settled()) {
     compare_at_ = now + kCompareInterval;
     const auto written_sec = static_cast<std::uint64_t>(file_mark_->changed_ns / 1'000'000'000);
@@ -167,21 +167,48 @@ void ConfigWriter::on_timer() {
   flush();
 }
 
-void ConfigWriter::read_changed_files() {
+void ConfigWriter::stage() {
+  staging_.start_with_output([this]() -> Result<std::string> {
+    reactor::StagedFile file;
+    const auto written = file.write(haproxy_.config_file, sync_->rendered().text, haproxy_.template_file);
+    return written.ok() ? Result<std::string>(file.hand_over()) : written.error();
+  });
+}
+
+void ConfigWriter::on_staged(const Result<void>& staged) {
+  if (staged.ok()) {
+    staged_.take_over(staging_.take_output());
+    return check_.start(staged_.name(), [this](const ShortCommand::Answer& answer) { on_checked(answer); });
+  }
+  sync_->on_write_failed(loop_.now(), staged.error().message);
+  compare();
+  flush();
+}
+
+bool ConfigWriter::read_changed_files() {
   if (reread_ == Reread::kRequested) {
     reread_ = Reread::kRendering;
     template_mark_.reset();
     sync_->reset_backoff(loop_.now());
   }
-  if (const auto mark = reactor::mark_of(haproxy_.config_file); std::exchange(file_mark_, mark) != mark) {
-    sync_->on_file_read(loop_.now(), reactor::read_file(haproxy_.config_file, kFileSizeMax));
+  // A file whose file system is stalled is neither missing nor broken.
+  const reactor::StallCheck stalls;
+  if (const auto mark = reactor::mark_of(haproxy_.config_file); file_mark_ != mark) {
+    const auto text = reactor::read_file(haproxy_.config_file, kFileSizeMax);
+    if (stalls.has_met_one()) return false;
+    file_mark_ = mark;
+    sync_->on_file_read(loop_.now(), text);
   }
-  if (const auto mark = reactor::mark_of(haproxy_.template_file); std::exchange(template_mark_, mark) != mark) {
+  if (const auto mark = reactor::mark_of(haproxy_.template_file); template_mark_ != mark) {
     const auto text = reactor::read_file(haproxy_.template_file, kFileSizeMax);
+    // The servers go on into the last good template.
+    if (stalls.has_met_one()) return static_cast<bool>(sync_->last_good());
+    template_mark_ = mark;
     if (!text.ok()) template_mark_.reset();  // The repair, such as a chmod, may leave the mark as it is.
     if (text.ok()) read_default_servers(text.value());
     sync_->on_template_read(loop_.now(), text);
   }
+  return true;
 }
 
 /// With haproxy.inherit_default_server, shoal's default options give way to `default-server`. On a line in the file
@@ -208,7 +235,12 @@ void ConfigWriter::on_checked(const ShortCommand::Answer& answer) {
   if (answer.is_missing()) result = ConfigSync::Check::kNoProgram;
   const std::string reason = check_.reason_of(answer, staged_.name(), sync_->rendered());
   if (sync_->on_checked(loop_.now(), result, reason)) {
-    return replacing_.start([this] { return staged_.take_place(kLastGood); });
+    return replacing_.start_with_output([this]() -> Result<std::string> {
+      if (const Result<void> replaced = staged_.take_place(kLastGood); !replaced.ok()) return replaced.error();
+      Packer mark;
+      mark.put_value(reactor::mark_of(haproxy_.config_file));
+      return mark.take();
+    });
   }
   staged_.drop();
   compare();
@@ -220,7 +252,7 @@ void ConfigWriter::on_replaced(const Result<void>& replaced) {
   if (!replaced.ok()) {
     sync_->on_write_failed(loop_.now(), replaced.error().message);
   } else {
-    file_mark_ = reactor::mark_of(haproxy_.config_file);
+    file_mark_ = Unpacker(replacing_.take_output()).take_value<reactor::FileMark>();
     sync_->on_written(loop_.now());
   }
   compare();
@@ -313,7 +345,8 @@ std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
 
 std::vector<haproxy::FileServer> ConfigWriter::last_pool() const {
   if (haproxy_.state_file.empty()) return {};
-  const auto bytes = reactor::read_file(haproxy_.state_file, kFileSizeMax);
+  const std::string& path = haproxy_.state_file;
+  const auto bytes = reactor::call_at_start(path, [&path] { return reactor::read_file(path, kFileSizeMax); });
   const auto pool = bytes.ok() ? sidecar::last_pool_from_json(bytes.value(), config_.gossip.members_max) : std::nullopt;
   const std::int64_t most = std::chrono::duration_cast<std::chrono::milliseconds>(PoolFile::kAgeMost).count();
   if (!pool || reactor::wall_clock_ms() - pool->written_ms > most) return {};

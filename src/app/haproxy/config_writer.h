@@ -73,7 +73,10 @@ class ConfigWriter {
   [[nodiscard]] bool keeps_foreign_file();
   [[nodiscard]] bool awaits_table() const;
   void on_timer();
-  void read_changed_files();
+  /// False if a stalled file system keeps it from writing.
+  [[nodiscard]] bool read_changed_files();
+  void stage();
+  void on_staged(const Result<void>& staged);
   void read_default_servers(const std::string& template_text);
   void on_checked(const ShortCommand::Answer& answer);
   void on_replaced(const Result<void>& replaced);
@@ -99,6 +102,7 @@ class ConfigWriter {
   reactor::Reaper::Handler other_children_;
   FileCheck check_;
   reactor::StagedFile staged_;
+  reactor::BackgroundJob staging_;
   reactor::BackgroundJob replacing_;
   reactor::Timer timer_;
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "reactor/fs/file.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -25,7 +26,8 @@ PoolFile::PoolFile(reactor::Loop& loop, Log& log)
 sidecar::LastPool PoolFile::open(const std::string& path, std::size_t servers_max) {
   path_ = path;
   if (path_.empty()) return {};
-  const auto read = reactor::read_file(path_, kPoolFileMost);
+  writing_.set_path(path_);
+  const auto read = reactor::call_at_start(path_, [this] { return reactor::read_file(path_, kPoolFileMost); });
   if (!read.ok()) {
     if (read.error().code != ENOENT) {
       log_.warn("the last pool cannot be read; the sidecar serves once gossip has found the tasks",
@@ -67,7 +69,8 @@ void PoolFile::write_soon() {
 
 void PoolFile::close() {
   writing_.finish();
-  if (core_ != nullptr) on_written(write());
+  if (core_ != nullptr) writing_.start([this] { return write(); });
+  writing_.finish();
   timer_.stop();
   core_ = nullptr;
 }

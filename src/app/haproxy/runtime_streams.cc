@@ -3,6 +3,9 @@
 #include <cerrno>
 #include <utility>
 
+#include "reactor/fs/directory.h"
+#include "reactor/fs/stall_guard.h"
+
 namespace shoal::app {
 namespace {
 
@@ -62,6 +65,15 @@ class RuntimeStreams::Line final : public reactor::ClientStreamHandler {
 
   void connect() {
     Proxy& proxy = owner_.proxies_[proxy_];
+    // To take the lock would wait for a stalled file system.
+    if (!proxy.lock.is_held() && proxy.socket->kind == config::RuntimeSocket::Kind::kPath) {
+      const reactor::StallCheck stalls;
+      static_cast<void>(reactor::owner_of(reactor::SocketLock::file_of(proxy.socket->name)));
+      if (stalls.has_met_one()) {
+        fail(reactor::stall_error(proxy.socket->name));
+        return owner_.loop_.post([this] { tell(); });
+      }
+    }
     if (!proxy.lock.try_lock()) {
       state_ = State::kFailed;
       failure_ = RuntimeFailure::kTaken;

@@ -48,6 +48,8 @@ Result<pid_t> ProxyProcess::start(const std::vector<std::string>& argv, std::vec
   options.argv = argv;
   options.env = std::move(env);
   options.die_with_parent = false;
+  options.drops_unread_output =
+      true;  // HAProxy prints each change of a server, and would stop serving until it is read.
   const Result<pid_t> spawned = reactor::spawn(options);
   if (spawned.ok()) group_ = child_ = spawned.value();
   return spawned;

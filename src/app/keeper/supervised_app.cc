@@ -16,6 +16,7 @@
 #include "app/keeper/proxy_process.h"
 #include "base/rng.h"
 #include "keeper/keeper.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 #include "reactor/process/reaper.h"
@@ -244,6 +245,7 @@ class SupervisedApp {
     using Kind = keeper::Note::Kind;
     const auto pid = static_cast<std::int64_t>(answering_);
     tell_service(n.kind);
+    if (n.kind == Kind::kProxyUp || n.kind == Kind::kProxyAdopted) reactor::guard_against_stalls();
     switch (n.kind) {
       case Kind::kProxyUp: return log_.info("HAProxy is up", {{"pid", pid}, {"elapsed_ms", n.elapsed}});
       case Kind::kProxyAdopted:

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "app/proxy/proxy_files.h"
+#include "base/packed.h"
+#include "reactor/fs/file.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
@@ -25,48 +27,76 @@ AcmeOrders::AcmeOrders(reactor::Loop& loop, const config::Acme& settings, Log& l
       served_hosts_(std::move(served_hosts)),
       book_file_(settings.dir + "/orders.json"),
       rng_(reactor::entropy_u64()),
-      writing_(loop, [this](const Result<void>& written) { on_book_written(written); }),
+      job_(loop, [this](const Result<void>& done) { on_job_done(done); }),
       lego_(loop),
       timer_(loop, [this] { look(); }) {
+  job_.set_path(settings.dir);
   lego_.keep_files_private();  // lego 4.9 would leave its account's key readable.
 }
 
 void AcmeOrders::wake() {
+  is_woken_ = true;
   if (stage_ == Stage::kIdle && fault_.empty()) timer_.at(loop_.now());
 }
 
 void AcmeOrders::retry() {
-  ends_waits_ = true;
+  ends_waits_ = is_woken_ = true;
   if (stage_ == Stage::kIdle) timer_.at(loop_.now());
 }
 
 void AcmeOrders::close() {
   timer_.stop();
   lego_.stop();
+  if (stage_ == Stage::kLooking) job_.cancel();
 }
 
 void AcmeOrders::look() {
   if (store_.list() == nullptr || store_.is_checking()) return rest(kLockedPause);
-  const std::int64_t now_ms = reactor::wall_clock_ms();
-  if (reactor::mark_of(book_file_) != book_mark_) read_book();
-  if (!ends_waits_ && next_host(now_ms).empty()) return rest(kLookInterval);
-  if (const Result<void> locked = lock_.open(settings_.dir + "/lock", kPrivateFile); !locked.ok()) {
-    if (locked.error().code != EWOULDBLOCK) set_fault(locked.error().message);
-    return rest(fault_.empty() ? kLockedPause : kFaultPause);
-  }
-  read_book();
-  if (std::exchange(ends_waits_, false)) book_.end_waits(now_ms);
-  host_ = next_host(now_ms);
-  if (host_.empty()) return write_book(Stage::kConcluding);
-  book_.on_begin(now_ms, host_, store_.list()->renew_at_ms(host_), rng_);
-  write_book(Stage::kRecording);
+  if (const Result<void> reserved = lock_.reserve(); !reserved.ok()) return on_job_done(reserved);
+  stage_ = Stage::kLooking;
+  is_woken_ = false;
+  job_.start_with_output([this, rng = rng_.fork()] { return look_in_directory(ends_waits_, rng); }, lock_.fds());
+}
+
+/// Runs as a job. If it returns a host, the attempt is recorded and `lock_` holds the lock: an order that is not
+/// recorded could be repeated without end.
+Result<std::string> AcmeOrders::look_in_directory(bool ends_waits, Rng rng) const {
+  proxy::OrderBook book = read_book();
+  const auto outcome = [&book, ends_waits](Look look, std::string_view host) {
+    Packer out;
+    out.put_value(look);
+    out.put_value(ends_waits && look == Look::kRecorded);
+    out.put(host);
+    out.put(book.to_json());
+    return out.take();
+  };
+  if (!ends_waits && next_host(book).empty()) return outcome(Look::kNothingDue, "");
+  reactor::AppendFile lock;
+  Result<void> done = make_directories(settings_);  // A start leaves them out while acme.dir hangs.
+  if (done.ok()) done = lock.open(settings_.dir + "/lock", kPrivateFile);
+  if (!done.ok() && done.error().code == EWOULDBLOCK) return outcome(Look::kLocked, "");
+  if (!done.ok()) return done.error();
+  book = read_book();
+  if (ends_waits) book.end_waits(reactor::wall_clock_ms());
+  const std::string host = next_host(book);
+  if (!host.empty()) book.on_begin(reactor::wall_clock_ms(), host, store_.list()->renew_at_ms(host), rng);
+  done = update_file(book_file_, book.to_json(), kPrivateFile);
+  if (done.ok() && !host.empty()) done = lock_.park(lock.fd());
+  if (!done.ok()) return done.error();
+  return outcome(Look::kRecorded, host);
+}
+
+Result<void> AcmeOrders::make_directories(const config::Acme& settings) {
+  const Result<void> made = reactor::make_directories(settings.dir + "/certificates", kPrivateDirectory);
+  return made.ok() ? reactor::make_directories(webroot_of(settings), kPrivateDirectory) : made;
 }
 
 /// Of those that may be ordered, the one that has waited longest.
-std::string AcmeOrders::next_host(std::int64_t now_ms) const {
+std::string AcmeOrders::next_host(const proxy::OrderBook& book) const {
+  const std::int64_t now_ms = reactor::wall_clock_ms();
   std::multimap<std::int64_t, std::string> due;
   for (std::string& host : served_hosts_()) {
-    const std::int64_t at_ms = book_.may_order_at_ms(host, store_.list()->renew_at_ms(host));
+    const std::int64_t at_ms = book.may_order_at_ms(host, store_.list()->renew_at_ms(host));
     if (at_ms <= now_ms) due.emplace(at_ms, std::move(host));
   }
   for (const auto& [at_ms, host] : due) {
@@ -83,21 +113,27 @@ bool AcmeOrders::has_fresh_file(const std::string& host, std::int64_t now_ms) co
   return !store_.has_refused(stem + ".crt");
 }
 
-void AcmeOrders::read_book() {
-  book_mark_ = reactor::mark_of(book_file_);
+proxy::OrderBook AcmeOrders::read_book() const {
   const Result<std::string> text = reactor::read_file(book_file_, kStateFileSizeMax);
-  if (text.ok() || text.error().code == ENOENT) book_ = proxy::OrderBook::from_json(text.ok() ? text.value() : "");
+  if (!text.ok() && text.error().code != ENOENT) return book_;
+  return proxy::OrderBook::from_json(text.ok() ? text.value() : "");
 }
 
-void AcmeOrders::write_book(Stage stage) {
-  stage_ = stage;
-  writing_.start([this] { return update_file(book_file_, book_.to_json(), kPrivateFile); });
+void AcmeOrders::on_job_done(const Result<void>& done) {
+  if (done.ok() && stage_ == Stage::kLooking) return on_looked(job_.take_output());
+  set_fault(done.ok() ? "" : done.error().message);
+  rest(done.ok() ? Duration{} : kFaultPause);
 }
 
-void AcmeOrders::on_book_written(const Result<void>& written) {
-  set_fault(written.ok() ? "" : written.error().message);
-  // An order that is not recorded could be repeated without end.
-  if (!written.ok() || stage_ == Stage::kConcluding) return rest(written.ok() ? Duration{} : kFaultPause);
+void AcmeOrders::on_looked(std::string_view output) {
+  Unpacker outcome(output);
+  const Look look = outcome.take_value<Look>();
+  if (outcome.take_value<bool>()) ends_waits_ = false;
+  host_ = outcome.take();
+  book_ = proxy::OrderBook::from_json(outcome.take());
+  if (look == Look::kLocked) return rest(fault_.empty() ? kLockedPause : kFaultPause);
+  if (look == Look::kRecorded) set_fault("");
+  if (host_.empty()) return rest(is_woken_ ? Duration{} : kLookInterval);
   stage_ = Stage::kOrdering;
   log_.info("ordering a certificate", {{"host", host_}});
   run_lego();
@@ -144,7 +180,13 @@ void AcmeOrders::on_lego_exit(const ShortCommand::Answer& answer) {
     log_.warn("a certificate cannot be ordered",
               {{"host", host_}, {"reason", error}, {"next_try_ms", book_.may_order_at_ms(host_, 0) - now_ms}});
   }
-  write_book(Stage::kConcluding);
+  stage_ = Stage::kConcluding;
+  const auto conclude = [this] {
+    Result<void> written = update_file(book_file_, book_.to_json(), kPrivateFile);
+    lock_.release();
+    return written;
+  };
+  job_.start(conclude, lock_.fds());
 }
 
 void AcmeOrders::rest(Duration pause) {

@@ -3,6 +3,7 @@
 //   lock acme.dir -> read the book again -> record the attempt -> lego -> record the outcome -> unlock
 //
 // So of the proxies that share the directory one orders, and the others find the attempt or the certificate there.
+// A shared directory can hang, so only jobs touch it.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,7 @@
 #include "app/proxy/certificate_store.h"
 #include "base/log.h"
 #include "proxy/order_book.h"
-#include "reactor/fs/file.h"
+#include "reactor/fs/parked_file.h"
 #include "reactor/process/background_job.h"
 
 namespace shoal::app {
@@ -47,16 +48,20 @@ class AcmeOrders {
   [[nodiscard]] std::uint64_t failed() const { return failed_; }
 
   [[nodiscard]] static std::string webroot_of(const config::Acme& settings) { return settings.dir + "/challenges"; }
+  [[nodiscard]] static Result<void> make_directories(const config::Acme& settings);
 
  private:
-  enum class Stage : std::uint8_t { kIdle, kRecording, kOrdering, kConcluding };
+  enum class Stage : std::uint8_t { kIdle, kLooking, kOrdering, kConcluding };
+  /// What a look at acme.dir has come to.
+  enum class Look : std::uint8_t { kNothingDue, kLocked, kRecorded };
 
   void look();
-  [[nodiscard]] std::string next_host(std::int64_t now_ms) const;
+  [[nodiscard]] Result<std::string> look_in_directory(bool ends_waits, Rng rng) const;
+  [[nodiscard]] std::string next_host(const proxy::OrderBook& book) const;
   [[nodiscard]] bool has_fresh_file(const std::string& host, std::int64_t now_ms) const;
-  void read_book();
-  void write_book(Stage stage);
-  void on_book_written(const Result<void>& written);
+  [[nodiscard]] proxy::OrderBook read_book() const;
+  void on_job_done(const Result<void>& done);
+  void on_looked(std::string_view output);
   void run_lego();
   void on_lego_exit(const ShortCommand::Answer& answer);
   void rest(Duration pause);
@@ -69,16 +74,16 @@ class AcmeOrders {
   std::function<std::vector<std::string>()> served_hosts_;
   const std::string book_file_;
   Rng rng_;
-  reactor::AppendFile lock_;
-  reactor::BackgroundJob writing_;
+  reactor::ParkedFile lock_;
+  reactor::BackgroundJob job_;
   ShortCommand lego_;
   reactor::Timer timer_;
   proxy::OrderBook book_;
-  reactor::FileMark book_mark_;
   Stage stage_ = Stage::kIdle;
   std::string host_;  // Being ordered.
   std::string fault_;
   bool ends_waits_ = false;
+  bool is_woken_ = false;  // The present look may have missed a change.
   bool is_lego_5_ = false;
   std::uint64_t succeeded_ = 0;
   std::uint64_t failed_ = 0;

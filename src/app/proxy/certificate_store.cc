@@ -5,7 +5,6 @@
 #include <charconv>
 
 #include "app/haproxy/file_check.h"
-#include "app/proxy/certificate_files.h"
 #include "app/proxy/proxy_files.h"
 #include "base/hash.h"
 #include "base/utc.h"
@@ -15,8 +14,8 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kScanInterval = 1s;
-constexpr Duration kScanPausePerFile = 2ms;   // Keeps a large directory's share of the time small.
+constexpr Duration kSettleInterval = 1s;
+constexpr Duration kFirstScanMost = 2s;
 constexpr Duration kCopySweepInterval = 30s;  // Longer than a HAProxy takes from reading the list to reading a copy.
 constexpr Duration kRefusedRetry = 30s;       // The repair, such as a chmod or a free disk, may leave no mark.
 constexpr std::size_t kHashDigits = 16;
@@ -48,7 +47,9 @@ CertificateStore::CertificateStore(reactor::Loop& loop, const config::Config& co
       files_(config.proxy.dir),
       copying_(loop, [this](const Result<void>& copied) { on_copied(copied); }),
       check_(loop),
-      timer_(loop, [this] { scan(); }) {}
+      timer_(loop, [this] { on_timer(); }) {
+  copying_.set_path(files_.copies);
+}
 
 void CertificateStore::start(bool checks_copies) {
   const Result<std::string> text = reactor::read_file(files_.crt_list, kStateFileSizeMax);
@@ -63,45 +64,47 @@ void CertificateStore::start(bool checks_copies) {
       accepted_[copy] = std::move(bundle.value());
     }
   }
+  add_scan({config_.proxy.certificates, files_.copies, 2});
+  if (!config_.acme.email.empty()) add_scan({config_.acme.dir + "/certificates", "", 0});
+  first_list_at_ = loop_.now() + kFirstScanMost;
   check_candidates();
 }
 
+void CertificateStore::add_scan(CertificateScan::Place place) {
+  scans_.push_back(std::make_unique<CertificateScan>(
+      loop_, std::move(place),
+      [this](const std::string& file, const auto& marks, bool retries) { return must_read(file, marks, retries); },
+      [this] { take_scans(); }));
+}
+
 void CertificateStore::reread() {
-  takes_at_once_ = true;
-  retry_at_ = loop_.now();
-  if (!is_checking()) timer_.at(loop_.now());
+  for (const auto& scan : scans_) scan->hurry();
 }
 
 void CertificateStore::close() {
   timer_.stop();
   check_.stop();
+  for (const auto& scan : scans_) scan->stop();
 }
 
-void CertificateStore::scan() {
-  CertificateFiles files;
-  files.search(config_.proxy.certificates, files_.copies);
-  if (!config_.acme.email.empty()) files.search(config_.acme.dir + "/certificates", "", 0);
-  for (const auto& [directory, why] : files.unreadable) {
-    if (log_ == nullptr || unreadable_.contains(directory)) continue;
-    log_->warn("a directory of certificates cannot be read; those loaded from it stay", {{"reason", why}});
+void CertificateStore::on_timer() {
+  if (loop_.now() >= retry_at_) {
+    retry_at_ = kNever;
+    for (const auto& scan : scans_) scan->retry();
   }
-  unreadable_ = std::move(files.unreadable);
-  const bool at_once = std::exchange(takes_at_once_, false);
-  const bool retries = loop_.now() >= retry_at_;
-  if (retries) retry_at_ = kNever;
-  for (const auto& [file, key_file] : files.found) {
-    const std::string id = hash_text(file);
-    Source& source = sources_[id];
-    source.file = file;
-    source.is_missing = false;
-    const Source::Marks marks(reactor::mark_of(file), reactor::mark_of(key_file));
-    const bool is_steady = std::exchange(source.seen, marks) == marks || at_once;
-    if (is_steady && (std::exchange(source.read, marks) != marks || (retries && !source.fault.empty()))) {
-      read_source(id, source, key_file);
-    }
+  take_scans();
+}
+
+bool CertificateStore::must_read(const std::string& file, const CertificateScan::Marks& marks, bool retries) const {
+  const auto source = sources_.find(hash_text(file));
+  return source == sources_.end() || source->second.read != marks || (retries && !source->second.fault.empty());
+}
+
+void CertificateStore::take_scans() {
+  if (is_busy()) return;
+  for (const auto& scan : scans_) {
+    if (std::optional<CertificateScan::Outcome> outcome = scan->take()) take_scan(*scan, *outcome);
   }
-  drop_missing(files.found, at_once);
-  has_scanned_ = true;
   if (candidates_.empty()) return settle();
   copying_.start([this] {
     for (const auto& [copy, candidate] : candidates_) {
@@ -111,22 +114,51 @@ void CertificateStore::scan() {
   });
 }
 
-void CertificateStore::drop_missing(const std::map<std::string, std::string>& found, bool at_once) {
+void CertificateStore::take_scan(const CertificateScan& scan, const CertificateScan::Outcome& outcome) {
+  for (const auto& [directory, why] : scan.unreadable()) {
+    if (log_ == nullptr || unreadable_.contains(directory)) continue;
+    log_->warn("a directory of certificates cannot be read; those loaded from it stay", {{"reason", why}});
+  }
+  unreadable_.clear();
+  for (const auto& one : scans_) unreadable_.insert(one->unreadable().begin(), one->unreadable().end());
+  for (const auto& [file, marks] : scan.found()) {
+    Source& source = sources_[hash_text(file)];
+    source.file = file;
+    source.found_by = &scan;
+    source.is_missing = false;
+  }
+  for (const CertificateScan::Reading& reading : outcome.readings) {
+    const std::string id = hash_text(reading.file);
+    sources_[id].read = reading.marks;
+    read_source(id, sources_[id], reading.texts);
+  }
+  drop_missing(scan, outcome.is_hurried);
+}
+
+void CertificateStore::drop_missing(const CertificateScan& scan, bool at_once) {
   for (auto next = sources_.begin(); next != sources_.end();) {
     const auto entry = next++;
     Source& source = entry->second;
     const auto hides_it = [&source](const auto& one) {
       return source.file.empty() || source.file.starts_with(one.first);
     };
-    if (found.contains(source.file) || std::any_of(unreadable_.begin(), unreadable_.end(), hides_it)) continue;
+    // A copy from before the start may belong to a directory that has not answered yet.
+    if (source.found_by == nullptr ? !has_scanned() : source.found_by != &scan) continue;
+    if (scan.found().contains(source.file) || std::any_of(unreadable_.begin(), unreadable_.end(), hides_it)) continue;
     if (!std::exchange(source.is_missing, true) && !at_once) continue;  // It may be being replaced.
     has_changed_ = accepted_.erase(source.copy) > 0 || has_changed_;
+    std::erase_if(candidates_, [&entry](const auto& candidate) { return candidate.second.source == entry->first; });
     sources_.erase(entry);
   }
 }
 
-void CertificateStore::read_source(const std::string& id, Source& source, const std::string& key_file) {
-  Result<proxy::Bundle> bundle = read_bundle_from(source.file, key_file);
+bool CertificateStore::has_scanned() const {
+  return std::all_of(scans_.begin(), scans_.end(), [](const auto& scan) { return scan->has_answered(); });
+}
+
+void CertificateStore::read_source(const std::string& id, Source& source,
+                                   const Result<std::vector<std::string>>& texts) {
+  Result<proxy::Bundle> bundle = texts.ok() ? proxy::read_bundle(texts.value()) : texts.error();
   if (!bundle.ok()) {
     const bool is_other_file = bundle.error().code == proxy::kNoServerCertificate && source.copy.empty();
     return refuse(source, is_other_file ? "" : bundle.error().message);
@@ -188,9 +220,9 @@ void CertificateStore::give_up_round(const std::string& fault) {
 }
 
 void CertificateStore::settle() {
-  const Duration pause = kScanInterval + kScanPausePerFile * static_cast<std::int64_t>(sources_.size());
-  timer_.at(loop_.now() + (takes_at_once_ ? Duration{} : pause));
-  if (!has_scanned_) return;
+  const bool has_news = std::any_of(scans_.begin(), scans_.end(), [](const auto& scan) { return scan->has_news(); });
+  timer_.at(loop_.now() + (has_news ? Duration{} : kSettleInterval));
+  if (list_ == nullptr && !has_scanned() && loop_.now() < first_list_at_) return;
   if (loop_.now() >= sweep_at_) sweep_copies();
   const std::int64_t now_ms = reactor::wall_clock_ms();
   if (!std::exchange(has_changed_, false) && now_ms < list_->changes_at_ms()) return;
@@ -207,9 +239,13 @@ void CertificateStore::sweep_copies() {
   for (const std::string& name : names.value()) unused.insert(files_.copies + "/" + name);
   for (const std::string& copy : proxy::CertificateList::files_in(listed.value())) unused.erase(copy);
   for (const auto& [copy, bundle] : accepted_) unused.erase(copy);
-  for (const std::string& copy : std::exchange(unused_copies_, unused)) {
-    if (unused.contains(copy)) reactor::remove_file(copy);
-  }
+  std::set<std::string> old = std::exchange(unused_copies_, unused);
+  std::erase_if(old, [&unused](const std::string& copy) { return !unused.contains(copy); });
+  if (old.empty()) return;
+  copying_.start([&old] {
+    for (const std::string& copy : old) reactor::remove_file(copy);
+    return Result<void>();
+  });
 }
 
 bool CertificateStore::has_refused(const std::string& file) const {
@@ -224,14 +260,8 @@ const proxy::Certificate* CertificateStore::served(const Source& source) const {
 }
 
 Result<proxy::Bundle> read_bundle_from(const std::string& file, const std::string& key_file) {
-  std::vector<std::string> texts;
-  for (const std::string& path : {file, key_file}) {
-    if (path.empty()) continue;
-    Result<std::string> text = reactor::read_file(path, proxy::Bundle::kFileSizeMax);
-    if (!text.ok()) return Error{0, text.error().message};
-    texts.push_back(std::move(text.value()));
-  }
-  return proxy::read_bundle(texts);
+  const Result<std::vector<std::string>> texts = read_certificate_texts(file, key_file);
+  return texts.ok() ? proxy::read_bundle(texts.value()) : texts.error();
 }
 
 Result<void> save_certificate_list(const proxy::Files& files, const proxy::CertificateList& list) {

@@ -14,6 +14,7 @@
 
 #include "app/haproxy/memory_files.h"
 #include "app/haproxy/short_command.h"
+#include "app/proxy/certificate_scan.h"
 #include "base/log.h"
 #include "config/config.h"
 #include "proxy/certificate_list.h"
@@ -30,13 +31,13 @@ class CertificateStore {
     std::string copy;   // The last good one; empty if there is none.
     std::string fault;  // Of the file as it is now.
 
-    using Marks = std::pair<reactor::FileMark, reactor::FileMark>;  // Of the file and its key's.
-    Marks seen{};
-    Marks read{};
+    CertificateScan::Marks read{};
+    const CertificateScan* found_by = nullptr;
     bool is_missing = false;
   };
 
-  /// `log` may be null. `on_settled` is called after each change of `list`, and once when the first is complete.
+  /// `log` may be null. `on_settled` is called after each change of `list`, and once when the first is
+  /// complete, or has waited some seconds for a directory that hangs.
   CertificateStore(reactor::Loop& loop, const config::Config& config, Log* log, std::function<void()> on_settled);
 
   /// `checks_copies`: the copies from before may have been accepted by another HAProxy.
@@ -63,9 +64,15 @@ class CertificateStore {
     proxy::Bundle bundle;
   };
 
-  void scan();
-  void drop_missing(const std::map<std::string, std::string>& found, bool at_once);
-  void read_source(const std::string& id, Source& source, const std::string& key_file);
+  void add_scan(CertificateScan::Place place);
+  void on_timer();
+  [[nodiscard]] bool is_busy() const { return is_checking() || copying_.is_running(); }
+  [[nodiscard]] bool must_read(const std::string& file, const CertificateScan::Marks& marks, bool retries) const;
+  void take_scans();
+  void take_scan(const CertificateScan& scan, const CertificateScan::Outcome& outcome);
+  [[nodiscard]] bool has_scanned() const;
+  void drop_missing(const CertificateScan& scan, bool at_once);
+  void read_source(const std::string& id, Source& source, const Result<std::vector<std::string>>& texts);
   void on_copied(const Result<void>& copied);
   void check_candidates();
   void on_checked(const ShortCommand::Answer& answer);
@@ -83,6 +90,7 @@ class CertificateStore {
   MemoryFiles check_file_;
   ShortCommand check_;
   reactor::Timer timer_;
+  std::vector<std::unique_ptr<CertificateScan>> scans_;  // One for each directory, so that none waits for another.
 
   std::map<std::string, Source> sources_;        // By the hash of the file's name, with which its copies' names begin.
   proxy::CertificateList::ByFile accepted_;      // By copy.
@@ -91,9 +99,8 @@ class CertificateStore {
   std::shared_ptr<const proxy::CertificateList> list_;
   std::set<std::string> unused_copies_;  // At the last sweep.
   Instant sweep_at_{};
-  Instant retry_at_ = kNever;  // For the files that were refused.
-  bool takes_at_once_ = true;
-  bool has_scanned_ = false;
+  Instant retry_at_ = kNever;       // For the files that were refused.
+  Instant first_list_at_ = kNever;  // Then it is made even if a directory has not answered.
   bool has_changed_ = true;
 };
 

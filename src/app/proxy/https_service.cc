@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "app/proxy/proxy_files.h"
 #include "base/utc.h"
 #include "reactor/system.h"
 
@@ -59,7 +60,7 @@ HttpsService::HttpsService(reactor::Loop& loop, const config::Config& config, Lo
   store_.start(false);
   if (config.acme.email.empty()) return;
   const Result<void> listens =
-      challenges_.emplace(loop, AcmeOrders::webroot_of(config.acme)).listen(files_.challenge_socket);
+      challenges_.emplace(loop, AcmeOrders::webroot_of(config.acme)).listen(challenge_socket_of(config));
   if (!listens.ok()) log.error("ACME challenges cannot be answered", {{"reason", listens.error().message}});
   orders_.emplace(loop, config.acme, log, store_, [this] { return orderable_hosts(); });
 }

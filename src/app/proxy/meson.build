@@ -1,5 +1,6 @@
 # What a sidecar does beside its servers in `shoal proxy`, or with haproxy.route_map.
-app_proxy_sources = files('acme_orders.cc', 'certificate_files.cc', 'certificate_store.cc', 'challenge_server.cc',
+app_proxy_sources = files('acme_orders.cc', 'certificate_files.cc', 'certificate_scan.cc', 'certificate_store.cc',
+  'challenge_server.cc',
   'cli_session.cc', 'declared_routes.cc', 'https_service.cc', 'lines_check.cc', 'proxy_files.cc', 'proxy_reloads.cc',
   'backend_tables.cc', 'proxy_setup.cc', 'publisher.cc', 'route_desk.cc', 'route_peers.cc', 'routing.cc')
 app_proxy_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_haproxy_dep, proxy_dep, sidecar_dep,

@@ -1,9 +1,15 @@
 #include "app/proxy/proxy_files.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
+#include "base/hash.h"
+#include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
+#include "reactor/fs/mounts.h"
 #include "route/route_map.h"
 
 namespace shoal::app {
@@ -13,9 +19,23 @@ Result<void> update_file(const std::string& path, std::string_view text, mode_t 
   return present.ok() && present.value() == text ? Result<void>() : reactor::replace_file(path, text, mode);
 }
 
+std::string challenge_socket_of(const config::Config& config) {
+  const std::string& dir = config.proxy.dir;
+  if (config.acme.email.empty() || reactor::RemoteMounts().on_way_to(dir).empty()) {
+    return proxy::Files(dir).challenge_socket;
+  }
+  // Any stranger can make HAProxy connect to this socket. On a stalled file system, that would stop all its requests.
+  const std::string local = reactor::real_path("/dev/shm") + "/shoal-" + std::to_string(::geteuid());
+  const bool is_ours = reactor::make_directory(local, kPrivateDirectory).ok() && reactor::real_path(local) == local &&
+                       reactor::owner_of(local) == ::geteuid();
+  return is_ours ? local + "/" + std::to_string(hash64(as_bytes(dir))) + ".sock" : proxy::Files(dir).challenge_socket;
+}
+
 proxy::ConfigOptions config_options(const config::Config& config) {
   const config::Proxy& settings = config.proxy;
-  return {.files = proxy::Files(settings.dir),
+  proxy::Files files(settings.dir);
+  files.challenge_socket = challenge_socket_of(config);
+  return {.files = std::move(files),
           .http = settings.http,
           .https = settings.https,
           .trusted = settings.trusted,

@@ -22,6 +22,8 @@ inline constexpr std::size_t kStateFileSizeMax = std::size_t{64} << 20;
 /// As reactor::replace_file, unless the file has that text already.
 [[nodiscard]] Result<void> update_file(const std::string& path, std::string_view text, mode_t mode);
 
+/// Where HAProxy passes ACME's challenges on to the sidecar. It may make the socket's directory.
+[[nodiscard]] std::string challenge_socket_of(const config::Config& config);
 [[nodiscard]] proxy::ConfigOptions config_options(const config::Config& config);
 [[nodiscard]] route::Router::Rules router_rules(const config::Config& config);
 /// Those of the routes and of the settings.

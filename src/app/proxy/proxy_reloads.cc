@@ -9,6 +9,7 @@
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/proxy_files.h"
 #include "base/hash.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/process/process_info.h"
 #include "reactor/system.h"
 
@@ -43,6 +44,7 @@ ProxyReloads::ProxyReloads(reactor::Loop& loop, const config::Config& config, Lo
       lines_(last_good_lines(files_).value_or(proxy::Lines())),
       must_check_lines_(lines_ != config.proxy.lines),
       compare_at_(loop.now() + 1s) {
+  writing_.set_path(files_.config_template);
   reload_.set_old_process_patience(kOldProcessPatience);
   const Result<std::string> text = reactor::read_file(files_.config_template, kStateFileSizeMax);
   if (text.ok()) written_hash_ = hash64(as_bytes(text.value()));
@@ -165,8 +167,10 @@ void ProxyReloads::compare() {
   compare_at_ = loop_.now() + kLostReloadCheck;
   timer_.at(compare_at_);
   if (!core_.instance(0).has_read() || writer_.is_rereading() || !fault().empty()) return;
+  const reactor::StallCheck stalls;
   const auto written_sec =
       static_cast<std::uint64_t>(reactor::mark_of(files_.config_template).changed_ns / 1'000'000'000);
+  if (stalls.has_met_one()) return;
   reload_.reloader().compare(loop_.now(), written_hash_, written_sec, has_all_backends());
   reload_.poll();
 }

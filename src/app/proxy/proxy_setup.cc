@@ -13,6 +13,7 @@
 #include "haproxy/versions.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/file.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/net/listener.h"
 #include "route/route_map.h"
 
@@ -91,13 +92,22 @@ Result<void> make_proxy_directories(const config::Config& config) {
 
 Result<void> prepare_certificates(const config::Config& config) {
   if (!config.proxy.https) return {};
+  // A directory that hangs must not keep the proxy from starting with the copies that it has. The sidecar reports it.
+  const auto make_unless_stalled = [](const std::string& path, const auto& make) -> Result<void> {
+    const auto work = [&make]() -> Result<std::string> {
+      const Result<void> done = make();
+      return done.ok() ? Result<std::string>("") : done.error();
+    };
+    const Result<std::string> made = reactor::call_at_start(path, work, reactor::kNoFds, 1s);
+    return made.ok() || made.error().code == reactor::kStalled ? Result<void>() : made.error();
+  };
   // One that is somebody else's, and missing, is reported by the sidecar.
-  if (config.proxy.certificates.starts_with(config.proxy.dir + "/")) {
-    static_cast<void>(reactor::make_directories(config.proxy.certificates, kPrivateDirectory));
+  if (const std::string& own = config.proxy.certificates; own.starts_with(config.proxy.dir + "/")) {
+    static_cast<void>(make_unless_stalled(own, [&own] { return reactor::make_directories(own, kPrivateDirectory); }));
   }
-  for (const std::string& directory : {config.acme.dir + "/certificates", AcmeOrders::webroot_of(config.acme)}) {
+  if (!config.acme.email.empty()) {
     const Result<void> made =
-        config.acme.email.empty() ? Result<void>() : reactor::make_directories(directory, kPrivateDirectory);
+        make_unless_stalled(config.acme.dir, [&config] { return AcmeOrders::make_directories(config.acme); });
     if (!made.ok()) return directory_error(made.error(), "acme.dir");
   }
   reactor::Loop loop;

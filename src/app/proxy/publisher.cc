@@ -33,15 +33,13 @@ Publisher::Publisher(reactor::Loop& loop, const config::Haproxy& settings, std::
       saving_job_(loop, [this](const Result<void>& saved) { on_saved(saved); }),
       session_(loop),
       timer_(loop, [] {}),
-      synced_(settings.sockets.size()) {}
+      synced_(settings.sockets.size()) {
+  saving_job_.set_path(file_);
+}
 
 void Publisher::poll(const sidecar::Core& core, bool may_send) {
   const bool may_retry = loop_.now() >= retry_at_;
-  if (is_stale_ && !saving_job_.is_running() && (may_retry || !is_disk_fault_)) {
-    is_stale_ = false;
-    saving_ = handlers_.make();
-    saving_job_.start([this] { return saving_->save(); });
-  }
+  if (is_stale_ && !saving_job_.is_running() && (may_retry || !is_disk_fault_)) save();
   if (saved_ == nullptr || session_.is_busy() || !may_send) return;
   if (sending_ == nullptr || failures_ > 0) {
     sending_ = saved_;
@@ -69,7 +67,14 @@ void Publisher::poll(const sidecar::Core& core, bool may_send) {
 void Publisher::close() {
   session_.close();
   saving_job_.finish();
-  if (std::exchange(is_stale_, false)) static_cast<void>(handlers_.make()->save());
+  if (is_stale_) save();
+  saving_job_.finish();
+}
+
+void Publisher::save() {
+  is_stale_ = false;
+  saving_ = handlers_.make();
+  saving_job_.start([this] { return saving_->save(); });
 }
 
 void Publisher::on_saved(const Result<void>& saved) {

@@ -41,7 +41,7 @@ class Publisher {
   void invalidate() { is_stale_ = true; }
   /// At the end of each turn. `may_send` is false while a reload may have read the files already.
   void poll(const sidecar::Core& core, bool may_send);
-  /// For the way out: waits until the present state is in the files.
+  /// For the way out: waits until the present state is in the files, unless they hang.
   void close();
 
   /// The last that all HAProxies have got; null before the first.
@@ -58,6 +58,7 @@ class Publisher {
     friend bool operator==(const Process&, const Process&) = default;
   };
 
+  void save();
   void on_saved(const Result<void>& saved);
   void ask(std::size_t socket, std::vector<std::string> commands);
   void on_replies(std::size_t socket, std::size_t changes, const CliSession::Replies& replies);

@@ -5,6 +5,7 @@
 
 #include "app/inspect/config_findings.h"
 #include "base/backoff.h"
+#include "reactor/fs/stall_guard.h"
 
 namespace shoal::app {
 namespace {
@@ -78,10 +79,15 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
   Instance& instance = *instances_[proxy];
   const haproxy::Info* const process = running ? &running->report.info : nullptr;
   const bool is_same = process != nullptr && is_same_process(*process, instance.process);
+  const reactor::StallCheck stalls;
   // What was read when the process was new is truer than what the files say now.
   if (process != nullptr && !(is_same && instance.config.is_found() && instance.config.problem.empty())) {
     instance.process = *process;
     instance.config = locate_config(*running, settings_);
+    if (stalls.has_met_one()) {
+      instance.config = {};
+      instance.config.problem = "the file system of one of HAProxy's files does not answer";
+    }
     instance.checked_with.reset();
     handler_.on_config_read(proxy, instance.config);
     check_soon(kCheckAfterRead);
@@ -92,7 +98,9 @@ void ConfigMonitor::on_report(std::size_t proxy, const std::optional<RunningHapr
   }
   // A file that the settings name may come later.
   const bool is_missing = !instance.config.problem.empty() && !settings_.config_paths.empty();
-  if (process == nullptr || is_missing || is_of_another_process(proxy)) {
+  if (stalls.has_met_one()) {
+    instance.retry_timer.at(loop_.now() + kFirstRetry);
+  } else if (process == nullptr || is_missing || is_of_another_process(proxy)) {
     const Duration first = instance.is_awaited && instance.is_late ? kFirstRetryWhileAwaited : kFirstRetry;
     instance.retry_timer.at(loop_.now() + rng_.jittered(wait_after(instance.failures++, first, kMaxRetry)));
   } else {

@@ -15,6 +15,7 @@
 #include "base/containers.h"
 #include "base/joined.h"
 #include "reactor/fields.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/handle.h"
 #include "reactor/socket_address.h"
 
@@ -117,8 +118,9 @@ void srv_targets_in(const std::string& packet, std::size_t most, std::vector<Srv
   ::ares_free_data(records);
 }
 
-void add_addresses_in_hosts_file(std::string_view name, DnsAddresses& out) {
-  if (name.ends_with('.')) name.remove_suffix(1);
+namespace {
+
+DnsAddresses with_those_in_hosts_file(std::string_view name, DnsAddresses out) {
   std::array<char, 256> terminated{};
   name.copy(terminated.data(), terminated.size() - 1);
   char file_alone[] = "f";
@@ -139,6 +141,14 @@ void add_addresses_in_hosts_file(std::string_view name, DnsAddresses& out) {
     ::ares_getaddrinfo(channel, terminated.data(), nullptr, &both_families, take, &out);
     ::ares_destroy(channel);
   }
+  return out;
+}
+
+}  // namespace
+
+void add_addresses_in_hosts_file(std::string_view name, DnsAddresses& out) {
+  if (name.ends_with('.')) name.remove_suffix(1);
+  out = guarded_value("/etc/hosts", out, [&] { return with_those_in_hosts_file(name, out); });
   if (out.empty() && name == "localhost") {  // c-ares 1.18 fails to say so where there is no /etc/hosts.
     out.push_back(IpAddress::v4(127, 0, 0, 1));
     add_address(out, &in6addr_loopback, sizeof in6addr_loopback);

@@ -12,6 +12,7 @@
 #include "reactor/dns/name_server.h"
 #include "reactor/dns/resolv_conf.h"
 #include "reactor/fs/file.h"
+#include "reactor/fs/stall_guard.h"
 
 namespace shoal::reactor {
 namespace {
@@ -148,11 +149,14 @@ void Resolver::Impl::Question::write(Resolved& answer) const {
 
 void Resolver::Impl::read_conf_if_changed() {
   // Before it is read: a change in between is then found again, not missed.
+  const StallCheck stalls;
   const FileMark present = mark_of(options.resolv_conf);
   // While it is being replaced there may be none for a moment; the old servers are better than none.
   if (!conf.servers.empty() && (present == read_at || present == FileMark{})) return;
-  read_at = present;
-  conf = ResolvConf::read(options.resolv_conf);
+  ResolvConf fresh = ResolvConf::read(options.resolv_conf);
+  if (stalls.has_met_one() && !conf.servers.empty()) return;
+  read_at = stalls.has_met_one() ? FileMark{} : present;
+  conf = std::move(fresh);
   for (const auto& question : questions) question->begin();
 }
 

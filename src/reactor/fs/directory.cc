@@ -8,6 +8,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "reactor/fs/stall_guard.h"
+
 namespace shoal::reactor {
 
 namespace {
@@ -29,32 +31,58 @@ Result<std::vector<std::string>> entries_of_type(const std::string& directory, s
   return out;
 }
 
+Result<std::vector<std::string>> guarded_entries(const std::string& directory, std::size_t entries_max, mode_t type) {
+  if (!may_stall(directory)) return entries_of_type(directory, entries_max, type);
+  const Result<std::string> packed = call_guarded(directory, [&]() -> Result<std::string> {
+    const Result<std::vector<std::string>> names = entries_of_type(directory, entries_max, type);
+    if (!names.ok()) return names.error();
+    Packer out;
+    for (const std::string& name : names.value()) out.put(name);
+    return out.take();
+  });
+  if (!packed.ok()) return packed.error();
+  std::vector<std::string> out;
+  for (Unpacker names(packed.value()); !names.at_end();) out.emplace_back(names.take());
+  return out;
+}
+
+std::optional<struct stat> status_of(const std::string& path) {
+  return guarded_value<std::optional<struct stat>>(path, std::nullopt, [&path] {
+    struct stat info {};
+    return ::stat(path.c_str(), &info) == 0 ? std::optional(info) : std::nullopt;
+  });
+}
+
 }  // namespace
 
 Result<std::vector<std::string>> regular_files_in(const std::string& directory, std::size_t entries_max) {
-  return entries_of_type(directory, entries_max, S_IFREG);
+  return guarded_entries(directory, entries_max, S_IFREG);
 }
 
 Result<std::vector<std::string>> directories_in(const std::string& directory, std::size_t entries_max) {
-  return entries_of_type(directory, entries_max, S_IFDIR);
+  return guarded_entries(directory, entries_max, S_IFDIR);
 }
 
-void remove_file(const std::string& path) { ::unlink(path.c_str()); }
+void remove_file(const std::string& path) {
+  static_cast<void>(guarded_value(path, -1, [&path] { return ::unlink(path.c_str()); }));
+}
 
 std::optional<uid_t> owner_of(const std::string& path) {
-  struct stat info {};
-  if (::stat(path.c_str(), &info) != 0) return std::nullopt;
-  return info.st_uid;
+  const std::optional<struct stat> info = status_of(path);
+  return info ? std::optional(info->st_uid) : std::nullopt;
 }
 
 bool is_same_file(const std::string& one, const std::string& other) {
-  struct stat first {};
-  struct stat second {};
-  return ::stat(one.c_str(), &first) == 0 && ::stat(other.c_str(), &second) == 0 && first.st_dev == second.st_dev &&
-         first.st_ino == second.st_ino;
+  const std::optional<struct stat> first = status_of(one);
+  const std::optional<struct stat> second = first ? status_of(other) : std::nullopt;
+  return first && second && first->st_dev == second->st_dev && first->st_ino == second->st_ino;
 }
 
 std::string real_path(const std::string& path) {
+  if (may_stall(path)) {
+    const Result<std::string> found = call_guarded(path, [&path] { return real_path(path); });
+    return found.ok() ? found.value() : path;
+  }
   char* real = ::realpath(path.c_str(), nullptr);
   if (real == nullptr) return path;
   std::string out(real);

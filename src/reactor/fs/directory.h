@@ -1,4 +1,4 @@
-// Names in the file system. Every call blocks for as long as the disk takes.
+// Names in the file system. Every call blocks for as long as a local disk takes; for others see stall_guard.h.
 #pragma once
 
 #include <sys/types.h>

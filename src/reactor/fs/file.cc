@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "reactor/fs/directory.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/socket_address.h"
 #include "reactor/system.h"
 
@@ -99,6 +100,7 @@ Result<void> read_file_pieces(const std::string& path, std::uint64_t size_max_by
 }
 
 Result<std::string> read_file(const std::string& path, std::size_t size_max_bytes) {
+  if (may_stall(path)) return call_guarded(path, [&] { return read_file(path, size_max_bytes); });
   std::string out;
   const Result<void> read = read_file_pieces(path, size_max_bytes, [&](Bytes bytes) { out += as_text(bytes); });
   if (!read.ok()) return read.error();
@@ -106,10 +108,12 @@ Result<std::string> read_file(const std::string& path, std::size_t size_max_byte
 }
 
 FileMark mark_of(const std::string& path) {
-  struct stat info {};
-  if (::stat(path.c_str(), &info) != 0) return {};
-  return {info.st_dev, info.st_ino, info.st_mtim.tv_sec * std::int64_t{1'000'000'000} + info.st_mtim.tv_nsec,
-          info.st_size};
+  return guarded_value(path, FileMark{}, [&path]() -> FileMark {
+    struct stat info {};
+    if (::stat(path.c_str(), &info) != 0) return {};
+    return {info.st_dev, info.st_ino, info.st_mtim.tv_sec * std::int64_t{1'000'000'000} + info.st_mtim.tv_nsec,
+            info.st_size};
+  });
 }
 
 Result<void> replace_file(const std::string& path, std::string_view content, mode_t mode) {
@@ -195,8 +199,21 @@ Result<void> StagedFile::take_place(const std::string& suffix) const {
 }
 
 void StagedFile::drop() {
-  if (!name_.empty()) static_cast<void>(::unlink(name_.c_str()));
+  if (!name_.empty()) remove_file(name_);
   name_.clear();
+}
+
+std::string StagedFile::hand_over() {
+  Packer names;
+  names.put(path_);
+  names.put(std::exchange(name_, {}));
+  return names.take();
+}
+
+void StagedFile::take_over(std::string_view handed_over) {
+  Unpacker names(handed_over);
+  path_ = names.take();
+  name_ = names.take();
 }
 
 Result<void> make_directory(const std::string& path, mode_t mode) {
@@ -237,6 +254,16 @@ Result<void> AppendFile::open(const std::string& path, mode_t mode, Start start)
     if (::ftruncate(fd.get(), 0) != 0) return file_error(errno, "empty", path);
     info.st_size = 0;
   }
+  fd_ = std::move(fd);
+  path_ = path;
+  size_bytes_ = static_cast<std::uint64_t>(info.st_size);
+  return {};
+}
+
+Result<void> AppendFile::adopt(OwnedFd fd, const std::string& path) {
+  SHOAL_ASSERT(!is_open());
+  struct stat info {};
+  if (::fstat(fd.get(), &info) != 0) return file_error(errno, "open", path);
   fd_ = std::move(fd);
   path_ = path;
   size_bytes_ = static_cast<std::uint64_t>(info.st_size);

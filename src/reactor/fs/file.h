@@ -1,5 +1,6 @@
 // Files as the snapshot, the keyring and the settings need them: read whole, appended to, replaced as a whole. Every
-// call blocks for as long as the disk takes, so they are for small files and rare moments. Errors name the path.
+// call blocks for as long as the disk takes, so they are for small files and rare moments. Only read_file and mark_of
+// give up on a remote file system (stall_guard.h); a running loop leaves the others to a job. Errors name the path.
 #pragma once
 
 #include <sys/types.h>
@@ -12,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "reactor/fd.h"
+#include "reactor/fs/parked_file.h"
 
 namespace shoal::reactor {
 
@@ -62,6 +64,9 @@ class StagedFile {
   /// object, so that a BackgroundJob can do it: call `drop` afterwards. REQUIRES: is_there().
   [[nodiscard]] Result<void> take_place(const std::string& suffix) const;
   void drop();
+  /// These carry the file from the BackgroundJob that has written it to the job's parent.
+  [[nodiscard]] std::string hand_over();
+  void take_over(std::string_view handed_over);
 
  private:
   [[nodiscard]] Result<void> write(const std::string& path, std::string_view content, const std::string& like,
@@ -83,6 +88,8 @@ class AppendFile {
   enum class Start : std::uint8_t { kAtEnd, kEmpty };  // kEmpty: what was in the file is gone.
   /// Opens or creates; `mode` is for a new file. REQUIRES: not open. The error leaves it closed.
   [[nodiscard]] Result<void> open(const std::string& path, mode_t mode, Start start = Start::kAtEnd);
+  /// Goes on with a descriptor that `open` has made. REQUIRES: not open.
+  [[nodiscard]] Result<void> adopt(OwnedFd fd, const std::string& path);
   /// All of it or an error; after an error the file is cut back to what it was, so that no half line stays (if even
   /// that fails, the error says so). REQUIRES: open.
   [[nodiscard]] Result<void> append(Bytes bytes);
@@ -92,7 +99,13 @@ class AppendFile {
   /// object, so that a BackgroundJob can do it: call `on_renamed` afterwards. REQUIRES: open.
   [[nodiscard]] Result<void> rename_to(const std::string& path) const;
   void on_renamed(const std::string& path) { path_ = path; }
-  void close() { fd_.reset(); }
+  /// For a file of which only the lock is needed from now on: on a remote file system it counts as closed, and keeps
+  /// its lock until `close`.
+  void keep_only_lock() { parked_.take_if_remote(fd_, path_); }
+  void close() {
+    fd_.reset();
+    parked_.close();
+  }
 
   [[nodiscard]] bool is_open() const { return fd_.open(); }
   [[nodiscard]] int fd() const { return fd_.get(); }
@@ -101,6 +114,7 @@ class AppendFile {
 
  private:
   OwnedFd fd_;
+  ParkedFile parked_;
   std::uint64_t size_bytes_ = 0;
   std::string path_;
 };

@@ -6,6 +6,8 @@
 #include <array>
 #include <utility>
 
+#include "reactor/fs/stall_guard.h"
+
 namespace shoal::reactor {
 
 FileWatch::FileWatch(Loop& loop, std::function<void()> touched)
@@ -14,7 +16,10 @@ FileWatch::FileWatch(Loop& loop, std::function<void()> touched)
           loop, [](void* self, Watch::Ready) { static_cast<FileWatch*>(self)->on_events(); }, this) {}
 
 int FileWatch::number_of(const std::string& path) {
-  return ::inotify_add_watch(watch_.fd(), path.c_str(), IN_OPEN | IN_ATTRIB | IN_MOVE_SELF | IN_DELETE_SELF);
+  const auto add = [&] {
+    return ::inotify_add_watch(watch_.fd(), path.c_str(), IN_OPEN | IN_ATTRIB | IN_MOVE_SELF | IN_DELETE_SELF);
+  };
+  return guarded_value(path, -1, add, watch_.fd());
 }
 
 bool FileWatch::follow(const std::vector<std::string>& paths) {

@@ -12,6 +12,8 @@
 #include <chrono>
 #include <cstring>
 
+#include "reactor/fs/stall_guard.h"
+
 namespace shoal::reactor {
 namespace {
 
@@ -40,6 +42,15 @@ std::optional<int> descriptor_named(std::string_view path) {
 }
 
 Result<InputFile> read_input(const std::string& path, std::size_t size_max_bytes, Duration wait) {
+  if (may_stall(path)) {
+    Result<std::string> bytes = call_guarded(path, [&]() -> Result<std::string> {
+      const Result<InputFile> input = read_input(path, size_max_bytes, Duration{});
+      return input.ok() ? Result<std::string>(input.value().bytes) : input.error();
+    });
+    if (bytes.ok()) return InputFile{std::move(bytes.value()), false};
+    if (bytes.error().code != kStalled) return bytes.error();
+    return Error{kStalled, "its file system does not answer; try again when it does"};
+  }
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0) return input_error();
   if (S_ISDIR(info.st_mode)) return Error{EISDIR, "it is a directory"};

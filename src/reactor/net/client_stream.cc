@@ -12,6 +12,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "reactor/fs/stall_guard.h"
 #include "reactor/net/unix_address.h"
 #include "reactor/socket_address.h"
 
@@ -89,13 +90,20 @@ Result<void> ClientStream::connect(const std::string& path, bool padded) {
     error.message += advice_for_connect(code, path);
     return error;
   };
-  Result<UnixAddress> address = to_unix_address(path);
-  if (!address.ok()) return fail(address.error().code);
-  UnixAddress& to = address.value();
-  if (padded) to.size = sizeof to.address;
   OwnedFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!fd.open()) return fail(errno);
-  if (::connect(fd.get(), to.get(), to.size) != 0) return fail(errno);
+  const auto reach = [&]() -> Result<std::string> {
+    Result<UnixAddress> address = to_unix_address(path);
+    if (!address.ok()) return fail(address.error().code);
+    UnixAddress& to = address.value();
+    if (padded) to.size = sizeof to.address;
+    if (::connect(fd.get(), to.get(), to.size) != 0) return fail(errno);
+    return std::string();
+  };
+  // O_NONBLOCK does not cover the lookup of the path.
+  const bool is_remote = !path.starts_with('@') && may_stall(path);
+  const Result<std::string> reached = is_remote ? call_guarded(path, reach, {fd.get(), -1}) : reach();
+  if (!reached.ok()) return reached.error();
   const Result<void> opened = open(std::move(fd), path, false);
   return opened.ok() ? opened : fail(opened.error().code);
 }

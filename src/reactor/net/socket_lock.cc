@@ -58,6 +58,7 @@ bool SocketLock::try_lock() {
     file_.reset();
     listener_.reset();
   }
+  parked_file_.take_if_remote(file_, file_of(path_));
   return held_;
 }
 

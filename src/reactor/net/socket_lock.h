@@ -8,6 +8,7 @@
 #include <string>
 
 #include "reactor/fd.h"
+#include "reactor/fs/parked_file.h"
 
 namespace shoal::reactor {
 
@@ -20,6 +21,7 @@ class SocketLock {
   /// True when it is ours, now or already. Else `holder` says who has it. What cannot be looked at (a folder that may
   /// not be written, a name that a stranger took) counts as free: the lock keeps mistakes away, not enemies.
   [[nodiscard]] bool try_lock();
+  [[nodiscard]] bool is_held() const { return held_; }
   [[nodiscard]] const std::string& holder() const { return holder_; }
 
   /// The file beside a socket.
@@ -34,6 +36,7 @@ class SocketLock {
   std::string me_;
   std::string holder_;
   OwnedFd file_;
+  ParkedFile parked_file_;  // Takes over from `file_` on a remote file system.
   OwnedFd listener_;
   bool held_ = false;
 };

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "reactor/fs/directory.h"
+#include "reactor/fs/file.h"
 #include "reactor/net/client_stream.h"
 #include "reactor/net/unix_address.h"
 #include "reactor/socket_address.h"
@@ -192,9 +194,8 @@ void UnixListener::close() {
   retry_.stop();
   if (inode_ != 0) {
     // Whoever has replaced it keeps its own.
-    struct stat info {};
-    const bool ours = ::lstat(name_.c_str(), &info) == 0 && info.st_dev == device_ && info.st_ino == inode_;
-    if (ours) (void)::unlink(name_.c_str());
+    const FileMark file = mark_of(name_);
+    if (file.device == device_ && file.inode == inode_) remove_file(name_);
   }
   device_ = 0;
   inode_ = 0;

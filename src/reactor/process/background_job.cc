@@ -1,35 +1,23 @@
 #include "reactor/process/background_job.h"
 
-#include <sys/wait.h>
-#include <unistd.h>
+#include <fcntl.h>
 
-#include <array>
-#include <cerrno>
-#include <cstring>
-#include <string>
-#include <utility>
+#include <algorithm>
 
 #include "base/check.h"
-#include "reactor/process/process.h"
+#include "reactor/fs/stall_guard.h"
 
 namespace shoal::reactor {
 namespace {
 
-/// What the child writes as its last act. Small enough for a pipe to take it whole.
-struct JobReport {
-  bool is_ok = false;
-  int code = 0;
-  std::array<char, 1024> message{};
-};
+constexpr Duration kUnwatchedJobPoll = 10ms;
+constexpr Duration kLastJobMost = 3s;
+constexpr Duration kLastJobLeast = 300ms;
 
-[[noreturn]] void run_job(const BackgroundJob::Work& work, int report_fd) {
-  const Result<void> result = work();
-  JobReport report{.is_ok = result.ok()};
-  if (!result.ok()) {
-    report.code = result.error().code;
-    result.error().message.copy(report.message.data(), report.message.size() - 1);
-  }
-  ::_exit(::write(report_fd, &report, sizeof report) == sizeof report ? 0 : 1);
+/// Whether this process has left a job behind. A stop has several jobs, and must not wait for a stall once for each.
+bool& has_given_up_a_job() {
+  static bool has_given_up = false;
+  return has_given_up;
 }
 
 }  // namespace
@@ -37,47 +25,61 @@ struct JobReport {
 BackgroundJob::BackgroundJob(Loop& loop, Done done)
     : loop_(loop),
       done_(std::move(done)),
-      report_(loop, [this] { finish(); }),
-      done_here_(loop, [this] { finish(); }) {}
+      report_(
+          loop, [](void* self, Watch::Ready) { static_cast<BackgroundJob*>(self)->wait({}); }, this),
+      timer_(loop, [this] { on_timer(); }) {}
 
-BackgroundJob::~BackgroundJob() { wait_for_result(); }
+BackgroundJob::~BackgroundJob() {
+  if (is_running()) static_cast<void>(wait_on_way_out());
+}
 
-void BackgroundJob::start(const Work& work, int kept_fd) {
-  SHOAL_ASSERT(!is_running_);
-  is_running_ = true;
-  const Result<OwnedFd> pipe = report_.open();
-  const pid_t pid = pipe.ok() ? fork_bare({pipe.value().get(), kept_fd}) : -1;
-  if (pid == 0) run_job(work, pipe.value().get());
-  if (pid > 0) {
-    pid_ = pid;
-    return;
-  }
-  report_.close();
-  result_ = work();
-  done_here_.at(loop_.now());
+void BackgroundJob::start(const Work& work, KeptFds kept_fds) {
+  start_with_output(
+      [&work]() -> Result<std::string> {
+        if (const Result<void> result = work(); !result.ok()) return result.error();
+        return std::string();
+      },
+      kept_fds);
+}
+
+void BackgroundJob::start_with_output(const ForkedCall::Work& work, KeptFds kept_fds) {
+  SHOAL_ASSERT(!is_running());
+  OwnedFd report(::fcntl(call_.emplace(path_, work, kept_fds).fd(), F_DUPFD_CLOEXEC, 0));
+  if (report.open() && report_.open(std::move(report)).ok()) return report_.want(true, false);
+  timer_.at(loop_.now());
+}
+
+void BackgroundJob::on_timer() {
+  timer_.at(loop_.now() + kUnwatchedJobPoll);
+  wait({});
+}
+
+void BackgroundJob::wait(Duration most) {
+  if (!call_ || !call_->wait(most)) return;
+  Result<std::string> result = call_->take_result();
+  cancel();
+  output_ = result.ok() ? std::move(result.value()) : std::string();
+  done_(result.ok() ? Result<void>() : result.error());
 }
 
 void BackgroundJob::finish() {
-  if (!std::exchange(is_running_, false)) return;
-  done_here_.stop();
-  wait_for_result();
-  done_(std::exchange(result_, {}));
+  if (!is_running()) return;
+  if (wait_on_way_out()) return wait({});
+  cancel();
+  done_(stall_error(path_));
 }
 
-void BackgroundJob::wait_for_result() {
-  if (pid_ == 0) return;
-  // A Reaper may have been quicker, which is why the result does not come as an exit status.
-  while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
-  }
-  pid_ = 0;
-  std::array<std::uint8_t, sizeof(JobReport)> bytes{};
-  JobReport report;
-  if (report_.read(bytes) != bytes.size()) {
-    result_ = Error{EINTR, "the process that writes the file was killed"};
-  } else if (std::memcpy(&report, bytes.data(), bytes.size()); !report.is_ok) {
-    result_ = Error{report.code, report.message.data()};
-  }
+void BackgroundJob::cancel() {
   report_.close();
+  timer_.stop();
+  call_.reset();
+}
+
+bool BackgroundJob::wait_on_way_out() {
+  const bool is_stall_known = has_given_up_a_job() || !stalled_paths().empty();
+  if (call_->wait(std::max(is_stall_known ? Duration{} : kLastJobMost - call_->age(), kLastJobLeast))) return true;
+  has_given_up_a_job() = true;
+  return false;
 }
 
 }  // namespace shoal::reactor

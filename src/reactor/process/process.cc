@@ -5,7 +5,6 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,8 +14,12 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "reactor/bare_fork.h"
 #include "reactor/descriptor_limit.h"
 #include "reactor/fd.h"
+#include "reactor/fs/directory.h"
+#include "reactor/fs/stall_guard.h"
+#include "reactor/output.h"
 #include "reactor/process/process_info.h"
 #include "reactor/socket_address.h"
 
@@ -33,7 +36,7 @@ struct Plan {
   const char* path;
   char* const* argv;
   char* const* envp;
-  char* pid_text;  // Room for the child's pid behind "LISTEN_PID="; null when not wanted.
+  char* pid_text;       // Room for the child's pid behind "LISTEN_PID="; null when not wanted.
   const int* pass_fds;  // All of them above those that they become.
   int passed;           // How many.
   int stdout_fd;
@@ -46,6 +49,7 @@ struct Plan {
   bool own_session;
   bool die_with_parent;
   bool has_private_files;
+  bool drops_unread_output;
   pid_t parent;
 };
 
@@ -59,16 +63,6 @@ void write_decimal(char* out, pid_t value) {
   } while (value > 0);
   while (size > 0) *out++ = digits[--size];
   *out = '\0';
-}
-
-// Plain close_range works from Linux 5.9; its CLOEXEC flag only from 5.11. Where a sandbox refuses it, one by one.
-void close_all_but(int first, int keep, int end) {
-  const auto close_span = [](unsigned low, unsigned high) { return ::syscall(SYS_close_range, low, high, 0U) == 0; };
-  const bool below = keep <= first || close_span(static_cast<unsigned>(first), static_cast<unsigned>(keep - 1));
-  if (below && close_span(static_cast<unsigned>(std::max(first, keep + 1)), ~0U)) return;
-  for (int fd = first; fd < end; ++fd) {
-    if (fd != keep) ::close(fd);
-  }
 }
 
 void default_signal_handlers() {
@@ -95,6 +89,10 @@ int become(const Plan& plan) {
   // Before the listeners, which may take the number of one of them.
   if (plan.stdout_fd >= 0 && ::dup2(plan.stdout_fd, STDOUT_FILENO) < 0) return errno;
   if (plan.stderr_fd >= 0 && ::dup2(plan.stderr_fd, STDERR_FILENO) < 0) return errno;
+  if (plan.drops_unread_output) {
+    stop_waiting_for_reader(STDOUT_FILENO);
+    stop_waiting_for_reader(STDERR_FILENO);
+  }
   for (int i = 0; i < plan.passed; ++i) {
     if (::dup2(plan.pass_fds[i], kFirstPassed + i) < 0) return errno;  // Without close-on-exec.
   }
@@ -109,13 +107,6 @@ int become(const Plan& plan) {
   return errno;
 }
 
-int end_of_open_fds() {
-  int end = 1024;
-  const bool known = each_number_in("/proc/self/fd", [&](int fd) { end = std::max(end, fd + 1); });
-  if (!known) return static_cast<int>(std::min<long>(::sysconf(_SC_OPEN_MAX), 65536));
-  return end;
-}
-
 // As execvp does it, but before the fork. Gives what to execute; a name that is nowhere is given back as ENOENT, one
 // that is there but not executable as EACCES.
 Result<std::string> find_program(const SpawnOptions& options) {
@@ -126,12 +117,14 @@ Result<std::string> find_program(const SpawnOptions& options) {
     if (variable.compare(0, 5, "PATH=") == 0) search = variable.substr(5);
   }
   bool seen = false;
+  const StallCheck stalls;
   for (std::size_t begin = 0; !name.empty() && begin <= search.size();) {
     const std::size_t end = std::min(search.find(':', begin), search.size());
     std::string path = end == begin ? "." : search.substr(begin, end - begin);
     path += "/" + name;
     if (is_program(path)) return path;
-    seen = seen || ::access(path.c_str(), F_OK) == 0;
+    if (stalls.has_met_one()) return Error{kStalled, search};  // One further on may be another program.
+    seen = seen || owner_of(path).has_value();
     begin = end + 1;
   }
   return Error{seen ? EACCES : ENOENT, search};
@@ -143,6 +136,7 @@ Error exec_error(int code, const std::string& program) {
   Error error = system_error(code, std::move(doing));
   if (code == ENOENT) error.message += "; check that it is in the image and in PATH, and that its interpreter exists";
   if (code == EACCES) error.message += "; it needs the x bit, on a file system that is not mounted noexec";
+  if (code == kStalled) error.message += "; the file system of a directory in PATH does not answer";
   if (code == ENOEXEC) error.message += "; it is not a program for this machine, or a script without #!";
   return error;
 }
@@ -154,8 +148,11 @@ std::vector<char*> pointers_to(std::vector<std::string>& strings) {
   return out;
 }
 
-// The errno that the child sent, or 0 when the pipe closed by the exec.
-int read_outcome(int fd) {
+// The errno that the child sent, or 0 when the pipe closed by the exec. A program on a remote file system may hang in
+// the exec. It then counts as started, and a failure comes as its exit status.
+int read_outcome(int fd, bool is_remote) {
+  constexpr int kRemoteExecMostMs = 100;
+  if (pollfd outcome{fd, POLLIN, 0}; is_remote && ::poll(&outcome, 1, kRemoteExecMostMs) == 0) return 0;
   int code = 0;
   for (;;) {
     const ssize_t size = ::read(fd, &code, sizeof code);
@@ -167,8 +164,10 @@ int read_outcome(int fd) {
 }  // namespace
 
 bool is_program(const std::string& path) {
-  struct stat info {};
-  return ::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && ::access(path.c_str(), X_OK) == 0;
+  return guarded_value(path, false, [&path] {
+    struct stat info {};
+    return ::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && ::access(path.c_str(), X_OK) == 0;
+  });
 }
 
 Result<pid_t> spawn(const SpawnOptions& options) {
@@ -219,6 +218,7 @@ Result<pid_t> spawn(const SpawnOptions& options) {
                   .own_session = options.own_session,
                   .die_with_parent = options.die_with_parent,
                   .has_private_files = options.has_private_files,
+                  .drops_unread_output = options.drops_unread_output,
                   .parent = ::getpid()};
   // Blocked over the fork: none of our handlers may run in the child.
   sigset_t all;
@@ -239,7 +239,7 @@ Result<pid_t> spawn(const SpawnOptions& options) {
     return error;
   }
   write_end.reset();
-  if (const int code = read_outcome(read_end.get()); code != 0) {
+  if (const int code = read_outcome(read_end.get(), may_stall(program.value())); code != 0) {
     while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
     }
     return exec_error(code, args[0]);
@@ -247,29 +247,11 @@ Result<pid_t> spawn(const SpawnOptions& options) {
   return pid;
 }
 
-pid_t fork_bare(std::array<int, 2> kept_fds) {
-  const pid_t parent = ::getpid();
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  ::sigprocmask(SIG_SETMASK, &all, &before);
-  const pid_t pid = ::fork();
-  if (pid != 0) {
-    ::sigprocmask(SIG_SETMASK, &before, nullptr);
-    return pid;
-  }
-  if (::prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && ::getppid() != parent) ::_exit(1);
-  // A copy of a socket would keep its connection open, or its port bound, after the parent has closed it.
-  const auto [low, high] = std::minmax(kept_fds[0], kept_fds[1]);
-  for (int fd = kFirstPassed; fd < low; ++fd) ::close(fd);
-  close_all_but(std::max(kFirstPassed, low + 1), high, end_of_open_fds());
-  return 0;
-}
-
 int exec_exit_code(const Error& error) { return error.code == ENOENT || error.code == ENOTDIR ? 127 : 126; }
 
 bool is_resource_error(const Error& error) {
-  return error.code == EMFILE || error.code == ENFILE || error.code == EAGAIN || error.code == ENOMEM;
+  return error.code == EMFILE || error.code == ENFILE || error.code == EAGAIN || error.code == ENOMEM ||
+         error.code == kStalled;
 }
 
 Result<void> signal_process(pid_t pid, int signal) {

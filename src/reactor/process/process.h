@@ -4,7 +4,6 @@
 
 #include <sys/types.h>
 
-#include <array>
 #include <string>
 #include <vector>
 
@@ -17,15 +16,16 @@ struct SpawnOptions {
   std::vector<std::string> argv;  // argv[0] without a slash is looked for in PATH of `env`. REQUIRES: not empty.
   std::string program;            // What is executed under the name argv[0]; empty: argv[0] itself.
   std::vector<std::string> env;   // The whole environment, NAME=VALUE each; nothing is inherited.
-  std::vector<int> pass_fds;  // Become descriptors 3, 4, ... of the child, which then has its own pid in LISTEN_PID.
-  int stdout_fd = -1;             // Becomes descriptor 1 of the child; -1: as ours.
-  int stderr_fd = -1;             // The same for 2.
-  bool without_stdin = false;     // Descriptor 0 is /dev/null, where there is one.
-  bool own_group = true;          // A process group of its own, with the child's pid as number.
-  bool own_session = false;       // Besides; then our terminal is none of its controlling one, and it may read there.
-  int blocked_signal = 0;         // Waits until the child takes it, instead of ending it before it can; 0 = none.
-  bool die_with_parent = true;    // SIGKILL when this process dies (lost if the child changes its uid).
-  bool has_private_files = false;  // umask 077.
+  std::vector<int> pass_fds;    // Become descriptors 3, 4, ... of the child, which then has its own pid in LISTEN_PID.
+  int stdout_fd = -1;           // Becomes descriptor 1 of the child; -1: as ours.
+  int stderr_fd = -1;           // The same for 2.
+  bool without_stdin = false;   // Descriptor 0 is /dev/null, where there is one.
+  bool own_group = true;        // A process group of its own, with the child's pid as number.
+  bool own_session = false;     // Besides; then our terminal is none of its controlling one, and it may read there.
+  int blocked_signal = 0;       // Waits until the child takes it, instead of ending it before it can; 0 = none.
+  bool die_with_parent = true;  // SIGKILL when this process dies (lost if the child changes its uid).
+  bool has_private_files = false;    // umask 077.
+  bool drops_unread_output = false;  // Its writes to descriptors 1 and 2 fail where they would wait for the reader.
 };
 
 /// Starts a child with default signal handlers, no signal blocked unless said above, descriptors 0 to 2 as ours unless
@@ -35,16 +35,12 @@ struct SpawnOptions {
 /// touched.
 [[nodiscard]] Result<pid_t> spawn(const SpawnOptions& options);
 
-/// A fork whose child has no descriptor from 3 on but these (-1: none), takes no signal, and dies with its parent.
-/// Returns as fork does.
-[[nodiscard]] pid_t fork_bare(std::array<int, 2> kept_fds);
-
 /// A file that this process may execute.
 [[nodiscard]] bool is_program(const std::string& path);
 
 /// What a shell would exit with: 127 when there is no such program, 126 when it cannot be executed.
 [[nodiscard]] int exec_exit_code(const Error& error);
-/// Whether `spawn` ran out of descriptors, processes or memory. The command is not to blame then.
+/// Whether `spawn` ran out of descriptors, processes or memory, or met a stall. The command is not to blame then.
 [[nodiscard]] bool is_resource_error(const Error& error);
 
 /// REQUIRES: pid > 0. An absent process is an error with code ESRCH.

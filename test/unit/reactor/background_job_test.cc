@@ -17,7 +17,7 @@ namespace {
 struct Jobs {
   [[nodiscard]] Result<void> run(const BackgroundJob::Work& work, int kept_fd = -1) {
     results.clear();
-    job.start(work, kept_fd);
+    job.start(work, {kept_fd, -1});
     CHECK(results.empty());
     REQUIRE(t.run_until([this] { return !job.is_running(); }));
     REQUIRE(results.size() == 1);
@@ -48,7 +48,7 @@ TEST_CASE("the loop goes on while a job waits, and finish waits for it") {
         char byte = 0;
         return ::read(disk.reading.get(), &byte, 1) == 1 ? Result<void>() : Error{1, "no byte"};
       },
-      disk.reading.get());
+      {disk.reading.get(), -1});
   jobs.t.run_for(20ms);
   CHECK(jobs.job.is_running());
   REQUIRE(::write(disk.writing.get(), "x", 1) == 1);

@@ -1,0 +1,72 @@
+#include "reactor/fs/output_relay.h"
+
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <string>
+
+#include "reactor/bare_fork.h"
+#include "reactor/fs/directory.h"
+#include "reactor/fs/mounts.h"
+
+namespace shoal::reactor {
+namespace {
+
+constexpr int kRelayPipeBytes = 1 << 20;  // The most that an ordinary user gets. It bridges a short stall.
+
+std::string path_of_descriptor(int fd) { return "/proc/self/fd/" + std::to_string(fd); }
+
+[[noreturn]] void copy_until_end(int from, int to) {
+  ::prctl(PR_SET_NAME, "shoal-log");
+  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (fd != to) ::close(fd);
+  }
+  std::array<char, 65'536> piece{};
+  for (ssize_t size = 0; (size = ::read(from, piece.data(), piece.size())) > 0;) {
+    static_cast<void>(!::write(to, piece.data(), static_cast<std::size_t>(size)));  // A full disk loses lines.
+  }
+  ::_exit(0);
+}
+
+void relay(int fd) {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return;
+  const OwnedFd reading(ends[0]);
+  const OwnedFd writing(ends[1]);
+  ::fcntl(writing.get(), F_SETPIPE_SZ, kRelayPipeBytes);
+  // The relay is a grandchild: it must outlive this process, which ends all its children on the way out.
+  const pid_t child = fork_bare({reading.get(), -1, -1});
+  if (child == 0) {
+    const pid_t grandchild = ::fork();
+    if (grandchild == 0) copy_until_end(reading.get(), fd);
+    ::_exit(grandchild > 0 ? 0 : 1);
+  }
+  int status = 1;
+  while (child > 0 && ::waitpid(child, &status, 0) < 0 && errno == EINTR) {
+  }
+  if (status == 0) ::dup2(writing.get(), fd);
+}
+
+}  // namespace
+
+void relay_remote_output() {
+  if (::getpid() == 1) return;  // The relay would be a child, and would die with this process.
+  RemoteMounts mounts;
+  const auto is_remote_file = [&mounts](int fd) {
+    struct stat info {};
+    return !mounts.on_way_to(path_of_descriptor(fd)).empty() && ::fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
+  };
+  if (is_remote_file(STDOUT_FILENO)) {
+    const bool is_one_file = is_same_file(path_of_descriptor(STDOUT_FILENO), path_of_descriptor(STDERR_FILENO));
+    relay(STDOUT_FILENO);
+    if (is_one_file) ::dup2(STDOUT_FILENO, STDERR_FILENO);
+  }
+  if (is_remote_file(STDERR_FILENO)) relay(STDERR_FILENO);
+}
+
+}  // namespace shoal::reactor
