@@ -121,3 +121,18 @@ def test_a_check_of_the_configuration_that_hangs_holds_up_only_the_file(scene):
     hold_true(lambda: sum(map(is_running, children_of(sidecar.pid))) <= 3, 1, "no pile of checks")
     hangs.unlink()
     written.wait_nodes("two", timeout=45)
+
+
+@test(seconds=60)
+def test_a_health_command_on_a_stalled_mount_fails_and_does_not_freeze_its_task(scene):
+    with RemoteFolder(scene) as remote:
+        haproxy = scene.haproxy()
+        task = scene.task(scene.sidecar(haproxy), "one", more={"worker": {
+            "health_command": [shutil.copy("/bin/true", remote.path)], "health_interval": "200ms",
+            "health_timeout": "1s", "health_fall": 2, "health_rise": 1}})
+        haproxy.wait_in_rotation("one")
+        mark = task.log.mark()
+        with remote.stalled():
+            task.log.wait_for("the worker is unhealthy", 20, mark)
+            check_no_pile(task.pid, 4)
+        task.log.wait_for("the worker is healthy", 20, mark)
