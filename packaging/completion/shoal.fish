@@ -49,6 +49,7 @@ complete -c shoal -n '__fish_seen_subcommand_from drain' -l tag
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l backend
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l wait
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from drain' -l yes
 complete -c shoal -n '__fish_seen_subcommand_from drain' -l join
 complete -c shoal -n '__fish_seen_subcommand_from drain' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
 complete -c shoal -n __fish_use_subcommand -a maint -d 'take tasks out of rotation'
@@ -57,6 +58,7 @@ complete -c shoal -n '__fish_seen_subcommand_from maint' -l tag
 complete -c shoal -n '__fish_seen_subcommand_from maint' -l backend
 complete -c shoal -n '__fish_seen_subcommand_from maint' -l wait
 complete -c shoal -n '__fish_seen_subcommand_from maint' -l timeout
+complete -c shoal -n '__fish_seen_subcommand_from maint' -l yes
 complete -c shoal -n '__fish_seen_subcommand_from maint' -l join
 complete -c shoal -n '__fish_seen_subcommand_from maint' -a '(shoal members 2>/dev/null | sed \'1d; s/ .*//\')'
 complete -c shoal -n __fish_use_subcommand -a ready -d 'put tasks back into rotation'
@@ -124,6 +126,7 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l etcd-value -x -a 'add
 complete -c shoal -n '__fish_seen_subcommand_from task' -l gossip-enabled -x -a 'false true' -d 'Enable gossip; if false, discovery uses etcd only.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l gossip-label -r -d 'Members with different labels ignore each other; serf agents have none.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l gossip-members-max -r -d 'Maximum cluster size; memory is reserved for it.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l gossip-public-needs-key -x -a 'false true' -d 'Without a key, refuse gossip from public addresses, except those in gossip.allow.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l gossip-reap-after -r -d 'How long failed and left members are remembered.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l gossip-timing-awareness-max -r -d 'Maximum factor by which poor local health slows probing; 1 disables.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l gossip-timing-dead-gossip-time -r -d 'How long failed members still receive gossip, so they can refute.'
@@ -144,6 +147,7 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l health-min-proxies -r
 complete -c shoal -n '__fish_seen_subcommand_from task' -l http -r -d 'Read-only HTTP server for metrics, health and status; a bare port binds loopback.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l join -r -d 'Seeds: members to join the cluster through.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l listen -r -d 'Service listen address; port 0 picks a free port.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l local -x -a 'false true' -d 'For one machine: gossip and a task\'s listener stay on loopback, and a task needs no --join.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l log-format -x -a 'auto text json' -d 'Log format; auto is text on a terminal, otherwise JSON.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l log-level -x -a 'debug info warn error' -d 'Minimum level to log.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l node -r -d 'Node name in the cluster; must be unique.'
@@ -208,6 +212,7 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -l etcd-user -r -d 'Use
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l gossip-enabled -x -a 'false true' -d 'Enable gossip; if false, discovery uses etcd only.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l gossip-label -r -d 'Members with different labels ignore each other; serf agents have none.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l gossip-members-max -r -d 'Maximum cluster size; memory is reserved for it.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l gossip-public-needs-key -x -a 'false true' -d 'Without a key, refuse gossip from public addresses, except those in gossip.allow.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l gossip-reap-after -r -d 'How long failed and left members are remembered.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l gossip-timing-awareness-max -r -d 'Maximum factor by which poor local health slows probing; 1 disables.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l gossip-timing-dead-gossip-time -r -d 'How long failed members still receive gossip, so they can refute.'
@@ -240,6 +245,7 @@ complete -c shoal -n '__fish_seen_subcommand_from proxy' -l haproxy-state-file -
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l haproxy-verify -x -a 'connect check none' -d 'Test before enabling a server: one connection, HAProxy\'s health check, or none.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l http -r -d 'Read-only HTTP server for metrics, health and status; a bare port binds loopback.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l join -r -d 'Seeds: members to join the cluster through.'
+complete -c shoal -n '__fish_seen_subcommand_from proxy' -l local -x -a 'false true' -d 'For one machine: gossip and a task\'s listener stay on loopback, and a task needs no --join.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l log-format -x -a 'auto text json' -d 'Log format; auto is text on a terminal, otherwise JSON.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l log-level -x -a 'debug info warn error' -d 'Minimum level to log.'
 complete -c shoal -n '__fish_seen_subcommand_from proxy' -l node -r -d 'Node name in the cluster; must be unique.'
@@ -279,6 +285,7 @@ complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l etcd-user -r -d 'U
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l gossip-enabled -x -a 'false true' -d 'Enable gossip; if false, discovery uses etcd only.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l gossip-label -r -d 'Members with different labels ignore each other; serf agents have none.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l gossip-members-max -r -d 'Maximum cluster size; memory is reserved for it.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l gossip-public-needs-key -x -a 'false true' -d 'Without a key, refuse gossip from public addresses, except those in gossip.allow.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l gossip-reap-after -r -d 'How long failed and left members are remembered.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l gossip-timing-awareness-max -r -d 'Maximum factor by which poor local health slows probing; 1 disables.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l gossip-timing-dead-gossip-time -r -d 'How long failed members still receive gossip, so they can refute.'
@@ -319,6 +326,7 @@ complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-template -
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l haproxy-verify -x -a 'connect check none' -d 'Test before enabling a server: one connection, HAProxy\'s health check, or none.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l http -r -d 'Read-only HTTP server for metrics, health and status; a bare port binds loopback.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l join -r -d 'Seeds: members to join the cluster through.'
+complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l local -x -a 'false true' -d 'For one machine: gossip and a task\'s listener stay on loopback, and a task needs no --join.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l log-format -x -a 'auto text json' -d 'Log format; auto is text on a terminal, otherwise JSON.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l log-level -x -a 'debug info warn error' -d 'Minimum level to log.'
 complete -c shoal -n '__fish_seen_subcommand_from sidecar' -l node -r -d 'Node name in the cluster; must be unique.'

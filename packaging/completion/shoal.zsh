@@ -64,6 +64,7 @@ _shoal() {
         '--gossip-enabled[Enable gossip; if false, discovery uses etcd only.]:value:(false true)' \
         '--gossip-label[Members with different labels ignore each other; serf agents have none.]:value:_files' \
         '--gossip-members-max[Maximum cluster size; memory is reserved for it.]:value:_files' \
+        '--gossip-public-needs-key[Without a key, refuse gossip from public addresses, except those in gossip.allow.]:value:(false true)' \
         '--gossip-reap-after[How long failed and left members are remembered.]:value:_files' \
         '--gossip-timing-awareness-max[Maximum factor by which poor local health slows probing; 1 disables.]:value:_files' \
         '--gossip-timing-dead-gossip-time[How long failed members still receive gossip, so they can refute.]:value:_files' \
@@ -84,6 +85,7 @@ _shoal() {
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
         '*--join[Seeds\: members to join the cluster through.]:value:_files' \
         '--listen[Service listen address; port 0 picks a free port.]:value:_files' \
+        '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
         '--node[Node name in the cluster; must be unique.]:value:_files' \
@@ -150,6 +152,7 @@ _shoal() {
         '--gossip-enabled[Enable gossip; if false, discovery uses etcd only.]:value:(false true)' \
         '--gossip-label[Members with different labels ignore each other; serf agents have none.]:value:_files' \
         '--gossip-members-max[Maximum cluster size; memory is reserved for it.]:value:_files' \
+        '--gossip-public-needs-key[Without a key, refuse gossip from public addresses, except those in gossip.allow.]:value:(false true)' \
         '--gossip-reap-after[How long failed and left members are remembered.]:value:_files' \
         '--gossip-timing-awareness-max[Maximum factor by which poor local health slows probing; 1 disables.]:value:_files' \
         '--gossip-timing-dead-gossip-time[How long failed members still receive gossip, so they can refute.]:value:_files' \
@@ -182,6 +185,7 @@ _shoal() {
         '--haproxy-verify[Test before enabling a server\: one connection, HAProxy'\''s health check, or none.]:value:(connect check none)' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
         '*--join[Seeds\: members to join the cluster through.]:value:_files' \
+        '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
         '--node[Node name in the cluster; must be unique.]:value:_files' \
@@ -223,6 +227,7 @@ _shoal() {
         '--gossip-enabled[Enable gossip; if false, discovery uses etcd only.]:value:(false true)' \
         '--gossip-label[Members with different labels ignore each other; serf agents have none.]:value:_files' \
         '--gossip-members-max[Maximum cluster size; memory is reserved for it.]:value:_files' \
+        '--gossip-public-needs-key[Without a key, refuse gossip from public addresses, except those in gossip.allow.]:value:(false true)' \
         '--gossip-reap-after[How long failed and left members are remembered.]:value:_files' \
         '--gossip-timing-awareness-max[Maximum factor by which poor local health slows probing; 1 disables.]:value:_files' \
         '--gossip-timing-dead-gossip-time[How long failed members still receive gossip, so they can refute.]:value:_files' \
@@ -263,6 +268,7 @@ _shoal() {
         '--haproxy-verify[Test before enabling a server\: one connection, HAProxy'\''s health check, or none.]:value:(connect check none)' \
         '--http[Read-only HTTP server for metrics, health and status; a bare port binds loopback.]:value:_files' \
         '*--join[Seeds\: members to join the cluster through.]:value:_files' \
+        '--local[For one machine\: gossip and a task'\''s listener stay on loopback, and a task needs no --join.]:value:(false true)' \
         '--log-format[Log format; auto is text on a terminal, otherwise JSON.]:value:(auto text json)' \
         '--log-level[Minimum level to log.]:value:(debug info warn error)' \
         '--node[Node name in the cluster; must be unique.]:value:_files' \
@@ -289,8 +295,8 @@ _shoal() {
     keygen) _arguments --help ;;
     event) _arguments --coalesce --help ;;
     force-leave) _arguments --prune --help '*:member:_shoal_members' ;;
-    drain) _arguments --stop --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
-    maint) _arguments --stop --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
+    drain) _arguments --stop --tag --backend --wait --timeout --yes --join --help '*:member:_shoal_members' ;;
+    maint) _arguments --stop --tag --backend --wait --timeout --yes --join --help '*:member:_shoal_members' ;;
     ready) _arguments --tag --backend --wait --timeout --join --help '*:member:_shoal_members' ;;
     weight) _arguments --join --help '*:member:_shoal_members' ;;
     wait) _arguments --backend --tag --serving --gone --timeout --join --help ;;
