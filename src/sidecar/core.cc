@@ -60,6 +60,8 @@ void Core::on_shares_changed(std::string_view backend) {
 
 void Core::change(Instant now, const Options& options, Outbox& out) {
   begin_input(now, out);
+  // The caller matches every member's tags against these rules next, so they cannot wait with the rest.
+  shared_.options.policy.members = options.policy.members;
   new_options_ = options;
   pump(now, out);
 }
@@ -72,7 +74,6 @@ void Core::take_new_options(Instant now) {
   if (!new_options_ || !std::all_of(proxies_.begin(), proxies_.end(), is_quiet)) return;
   Options& options = shared_.options;
   options.policy.pools = new_options_->policy.pools;
-  options.policy.members = new_options_->policy.members;
   options.policy.grace = new_options_->policy.grace;
   options.policy.removal_floor = new_options_->policy.removal_floor;
   options.server_options = new_options_->server_options;

@@ -158,6 +158,17 @@ TEST_CASE("a key of etcd is judged by its address, and told that it has no tags"
         "key's value to another");
 }
 
+TEST_CASE("new rules count at once, also while commands are under way") {
+  Harness h;
+  h.serve("web-1", 1);
+  const auto outbox = [&h] { return std::make_unique<Outbox>(1, h.core->options().session, false); };
+  const auto unanswered = outbox(), later = outbox();
+  h.core->recheck(h.now, *unanswered);
+  REQUIRE_FALSE(h.core->instance(0).session().can_begin());
+  h.core->change(h.now, guarded(), *later);
+  CHECK(h.core->options().policy.members.marks_of([](std::string_view) { return "web"; }) == TagMarks(1));
+}
+
 TEST_CASE("of many rules a refusal names as many as fit, whole ones") {
   for (const int rules : {0, 1, 40}) {
     Options options = Harness::default_options();
