@@ -262,6 +262,11 @@ int run(config::Loaded loaded, const std::function<config::Loaded()>& load, cons
   if (replaces && !loaded.config.proxy.is_on) {
     return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});
   }
+  if (replaces && !load && drops_all_lines(loaded.config)) {
+    return fail_with(Error{config::kExitBadSettings,
+                           "--replace would drop your HAProxy lines, which may hold a password; name the proxy's "
+                           "settings file with -c"});
+  }
   if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
   reactor::relay_remote_output();
   if (loaded.config.proxy.is_on) {

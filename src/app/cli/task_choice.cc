@@ -244,11 +244,11 @@ std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& 
     if (nodes.size() == 1) {
       line.append(node).append(" is the last server of the backend ").append(plain_text(pool));
       line.append(" in rotation: requests will fail until another is added; `shoal ready ").append(node);
-      line.append("` undoes this");
+      line.append("` undoes this, but not --stop");
     } else {
       line.append("these ").append(std::to_string(nodes.size())).append(" tasks are the last servers of the backend ");
       line.append(plain_text(pool)).append(" in rotation: requests will fail until another is added; ");
-      line.append("`shoal ready` undoes this");
+      line.append("`shoal ready` undoes this, but not --stop");
     }
   }
   return out;

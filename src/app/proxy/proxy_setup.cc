@@ -173,6 +173,13 @@ Result<void> prepare_proxy(const config::Config& config,
   const Result<std::size_t> damaged = load_routes(config, router);
   if (!damaged.ok()) return Error{kExitUnavailable, damaged.error().message};
   warn_of_damaged_routes(ProcessLog(config.log).log(), config, damaged.value());
+  if (drops_all_lines(config)) {
+    ProcessLog(config.log)
+        .log()
+        .warn("the lines of the last start no longer apply",
+              {{"reason", "these settings have no proxy.lines and no lines for a backend, such as a password"},
+               {"fix", "if that is a mistake, start the proxy with -c and its settings file"}});
+  }
   const route::Routes routes = router.in_force();
   // With lines that have worked before the proxy starts all the same, and the sidecar reports the new ones.
   const std::string fault = fault_of_lines(config, routes);
@@ -184,6 +191,11 @@ Result<void> prepare_proxy(const config::Config& config,
   if (saved.ok()) saved = update_file(files.good_lines, proxy::to_json(*lines), kPrivateFile);
   if (saved.ok()) saved = update_file(files.config_template, text, kPrivateFile);
   return saved.ok() ? prepare_certificates(config) : directory_error(saved.error(), "proxy.dir");
+}
+
+bool drops_all_lines(const config::Config& config) {
+  return config.proxy.lines.empty() &&
+         !last_good_lines(proxy::Files(config.proxy.dir)).value_or(proxy::Lines()).empty();
 }
 
 std::vector<std::string> port_problems(const config::Config& config) {

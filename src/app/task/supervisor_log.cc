@@ -29,7 +29,9 @@ void log_with_cure(Log& log, const task::Note& note, const NoteContext& context)
 void warn_of_early_end(Log& log, const task::Note& note) {
   log.warn("the server stopped before the drain was over; requests may have been cut",
            {{"elapsed_ms", note.elapsed},
-            {"fix", "send the stop signal to shoal alone, and stop an attached server only after shoal has exited"}});
+            {"fix",
+             "if it has crashed, see its output and worker.restart; otherwise send the stop signal to shoal alone, and "
+             "stop an attached server only after shoal has exited"}});
 }
 
 }  // namespace

@@ -70,6 +70,17 @@ def test_a_replacement_with_bad_settings_leaves_the_proxy_alone(scene):
 
 
 @test()
+def test_a_proxy_without_its_settings_file_does_not_drop_its_lines_unnoticed(scene):
+    proxy = Proxy(scene, more={"proxy": {"lines": {"frontend": "http-request deny"}}})
+    code, _, errors = said("proxy", "--replace", "--proxy-dir", proxy.dir, "--proxy-http", str(proxy.http_port),
+                           "--bind", proxy.gossip)
+    check(code == 78 and "-c" in errors and proxy.client.get(APP).status == 403, f"exit code {code}: {errors}")
+    proxy.stop()
+    proxy.change({"proxy": {"lines": None}})
+    proxy.start().log.wait_for("the lines of the last start no longer apply", 10)
+
+
+@test()
 def test_idle_clients_and_websockets_do_not_delay_a_stop(scene):
     authority = Authority(scene)
     proxy = Proxy(scene, https=True, more={"gossip": {"profile": "lan"}})
