@@ -80,7 +80,8 @@ void Endpoints::update(Instant now, std::uint32_t index, const Claim& claim) {
   compare_gossip_addresses(now, index);
   if (before.service != claim.service) rank_claims(now, before.service);
   rank_claims(now, claim.service);
-  if (state.is_live() && (is_new || before.lease_owner != claim.lease_owner)) on_arrival(now, index);
+  const bool may_listen = state.is_live() || claim.is_drained_key;
+  if (may_listen && (is_new || before.lease_owner != claim.lease_owner)) on_arrival(now, index);
 }
 
 void Endpoints::release(Instant now, std::uint32_t index) {
@@ -202,8 +203,10 @@ void Endpoints::on_arrival(Instant now, std::uint32_t index) {
   const Claim& newcomer = states_[index].claim_;
   by_service_.each(newcomer.service, [&](std::uint32_t i) {
     const Claim& other = states_[i].claim_;
-    if (other.node == newcomer.node || !other.has_server || states_[i].stage() < ClaimStage::kRemembered) return;
+    const bool has_server = other.has_server && states_[i].stage() >= ClaimStage::kRemembered;
+    if (other.node == newcomer.node || !(has_server || other.is_drained_key)) return;
     if (other.is_key && newcomer.is_key) return on_rival_key(now, i, index);
+    if (!has_server || !states_[index].is_live()) return;
     // A task's own key is no rival.
     const Claim& key = other.is_key ? other : newcomer;
     const auto is_its_task = [&, node = other.is_key ? newcomer.node : other.node](const ClaimState& member) {

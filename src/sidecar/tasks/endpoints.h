@@ -42,8 +42,9 @@ struct Claim {
   };
   Stage stage = Stage::kLeft;
   bool is_key = false;
-  bool has_server = false;  // It has announced itself, and not departed for good.
-  bool is_refused = false;  // No HAProxy will take its server.
+  bool has_server = false;      // It has announced itself, and not departed for good.
+  bool is_drained_key = false;  // It has departed, but its key stands, so its task may still listen there.
+  bool is_refused = false;      // No HAProxy will take its server.
   bool answers_solicits = false;
   announce::WorkerKind worker = announce::WorkerKind::kUnknown;
   std::uint32_t node = 0;

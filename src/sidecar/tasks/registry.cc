@@ -170,6 +170,7 @@ void Registry::update_claim(Instant now, std::uint32_t index) {
                     {.stage = stage_of(record),
                      .is_key = record.by_key,
                      .has_server = record.announcement.exists() && !record.announcement.has_departed(),
+                     .is_drained_key = record.by_key && record.is_present() && record.announcement.has_departed(),
                      .is_refused = !record.servable,
                      .answers_solicits = peer.is_shoal && peer.is_task,
                      .worker = peer.worker,

@@ -1,6 +1,7 @@
 """With etcd alone, a server whose address was silent returns only when its key's lease is renewed.
 
 Host 1 has etcd, HAProxy and the sidecar, host 2 the address that is reused, host 3 the task that stays."""
+import contextlib
 import json
 import os
 import socket
@@ -77,6 +78,23 @@ def check_only_the_living_key_serves(scene, has_dead_successor):
         etcd.wait_served(haproxy, port, pool="api")
         etcd.wait_served(haproxy, timeout=5)
         check(len(cluster.get()) == 2, "the dead task's lease has ended too soon to tell")
+
+
+@test(seconds=90)
+def test_a_sidecar_keeps_a_dead_tasks_key_out_beside_a_drained_key_of_another_backend(scene):
+    cluster, haproxy = etcd.Cluster(scene), scene.haproxy(pools=(POOL, "api"))
+    with contextlib.ExitStack() as stack:
+        # A sidecar reads keys in the order of their names, and both orders have to work.
+        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=1000)).getsockname()[1]
+                 for _ in range(3)]
+        for port, dead, drained in zip(ports, ("a-dead", "z-dead"), ("z-drained", "a-drained")):
+            cluster.put(etcd.PREFIX + dead, f"127.0.0.1:{port}", cluster.grant(60))
+            value = {"address": f"127.0.0.1:{port}", "backend": "api", "state": "draining"}
+            cluster.put(etcd.PREFIX + drained, json.dumps(value), cluster.grant(60))
+        cluster.put(etcd.PREFIX + "living", f"127.0.0.1:{ports[2]}", cluster.grant(60))
+        scene.sidecar(haproxy, more=cluster.settings())
+        etcd.wait_served(haproxy, ports[2])
+        hold_true(lambda: set(etcd.served_ports(haproxy)) == {ports[2]}, 2, "only the living task's server in rotation")
 
 
 @test(seconds=90)
