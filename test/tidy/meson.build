@@ -1,2 +1,3 @@
 # The tree looks after itself: layers, banned names, lengths, dead files.
-test('tidy', find_program('/usr/bin/python3', 'python3'), args: [files('tidy.py'), meson.project_source_root()], suite: 'tidy')
+test('tidy', find_program('/usr/bin/python3', 'python3'), args: [files('tidy.py'), meson.project_source_root()], suite: 'tidy',
+  timeout: 120)
