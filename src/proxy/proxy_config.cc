@@ -151,10 +151,12 @@ class ConfigText {
 
   void write_retries() {
     lines({"retry-on conn-failure empty-response", haproxy::kRetryGuard});
-    if (!has_last_try_ && lines_for(lines_, "defaults").find("retries") == std::string_view::npos) line({"retries 1"});
-    if (!has_last_try_) return;
-    line({"# HAProxy cannot repeat what does not fit into its buffer, so the first try is the last."});
-    line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr_val(content-length) gt 65536 }"});
+    if (has_last_try_) {
+      line({"# HAProxy cannot repeat what does not fit into its buffer, so the first try is the last."});
+      line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr_val(content-length) gt 65536 }"});
+    } else if (lines_for(lines_, "defaults").find("retries") == std::string_view::npos) {
+      line({"retries 1"});
+    }
   }
 
   void write_binds(const std::optional<Endpoint>& where, std::string_view options) {

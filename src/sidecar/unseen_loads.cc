@@ -3,28 +3,25 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/hash.h"
+#include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
 namespace {
 
 constexpr Duration kUnseenCheckGap = 20ms;  // Thousands of lines may wait for a reload, and `follow` is called often.
 
-std::uint64_t hash_of_line(const haproxy::BackendName& backend, const haproxy::ServerName& server) {
-  return hash64(as_bytes(server.view()), hash64(as_bytes(backend.view())));
-}
-
 }  // namespace
 
 void UnseenLoads::on_file_changed(Instant now, std::span<const haproxy::FileServer> servers) {
   const std::vector<std::uint64_t> before = std::exchange(in_file_, {});
   for (const haproxy::FileServer& line : servers) {
-    in_file_.push_back(hash_of_line(line.pool, line.name));
+    in_file_.push_back(server_hash(line.pool.view(), line.name.view()));
     if (!std::binary_search(before.begin(), before.end(), in_file_.back())) unseen_.push_back({line.pool, line.name});
   }
   std::sort(in_file_.begin(), in_file_.end());
   for (Line& line : unseen_) {
-    if (std::binary_search(in_file_.begin(), in_file_.end(), hash_of_line(line.backend, line.server))) continue;
+    if (std::binary_search(in_file_.begin(), in_file_.end(), server_hash(line.backend.view(), line.server.view())))
+      continue;
     line.until = earlier(line.until, now + kLoadTakes);
   }
   check_at_ = now;

@@ -349,8 +349,7 @@ void review_hold(ConfigReview& review) {
   const ConfigLine* const script = hold_script_line(review.config);
   if (script != nullptr && needs_all_servers && script->word(1) == review.sidecar.old_hold_script) {
     Fix fix = review.report(kOldHoldScript, *review.config.globals().front(), *script, {script->word(1)});
-    fix.replace_word(*script, 1, config_word(review.sidecar.hold_script));
-    if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
+    replace_hold_script(review, fix, *script);
   }
 }
 

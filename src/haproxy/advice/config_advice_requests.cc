@@ -60,8 +60,7 @@ void review_deadly_requests(ConfigReview& review, const ConfigSection& section, 
   const ConfigLine* const script = hold_script_line(review.config);
   if (script == nullptr) return load_hold_script(review, fix);
   if (!review.sidecar.lacks_last_try || script->word(1) == review.sidecar.hold_script) return;
-  fix.replace_word(*script, 1, config_word(review.sidecar.hold_script));
-  if (!review.sidecar.has_hold_script) fix.create_hold_script(review.sidecar.hold_script);
+  replace_hold_script(review, fix, *script);
 }
 
 /// Every HTTP frontend without TLS also takes HTTP/2, so the `bind` lines say nothing about this.

@@ -23,8 +23,10 @@ inline constexpr std::string_view kHandOverId = "id 1048576";
 
 /// Whether a new process holds requests until the sidecar releases them, whatever servers it has.
 [[nodiscard]] bool starts_held(const ConfigReview& review);
-/// Unless the configuration loads it already.
+/// Writes the lines that load hold.lua, unless the configuration loads it already.
 void load_hold_script(const ConfigReview& review, Fix& fix);
+/// Makes the `lua-load` line `script` name this release's hold.lua, and creates that file if it is missing.
+void replace_hold_script(const ConfigReview& review, Fix& fix, const ConfigLine& script);
 /// Unless the configuration has it as it is needed.
 void write_steering_variable(const ConfigReview& review, Fix& fix);
 
