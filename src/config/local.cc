@@ -70,7 +70,7 @@ void keep_services_local(Loaded& loaded) {
   const IpAddress& home = loaded.config.gossip.bind.addr;
   for (Service& service : task.services) {
     Endpoint& listen = service.listen;
-    // Port 0 on a wildcard is the default. For an attached server a wildcard only says that the address is not known.
+    // A wildcard that the user did not choose becomes loopback: the default listener's, and an attached server's.
     if (listen.addr.is_unspecified() && (listen.port == 0 || task.attach)) listen.addr = home;
     if (same_host(listen.addr, home)) continue;
     const bool is_attached = task.attach && task.attach->port == listen.port;

@@ -72,7 +72,7 @@ struct Setting {
 [[nodiscard]] std::string flag_of(const Setting& setting);
 /// "SHOAL_GOSSIP_JOIN"; empty when the setting can only stand in the file.
 [[nodiscard]] std::string variable_of(const Setting& setting);
-/// "SHOAL_JOIN", the variable that a short flag suggests; empty when the setting has no short flag.
+/// Returns the variable that is named after the short flag: SHOAL_JOIN for --join. It is empty without such a flag.
 [[nodiscard]] std::string short_variable_of(const Setting& setting);
 /// "--gossip-join", also for a setting that has a shorter flag.
 [[nodiscard]] std::string long_flag_of(std::string_view key);

@@ -28,7 +28,7 @@ bool is_buffering_client(std::string_view line) {
 std::string stop_question(std::span<const int> workers) {
   std::string question;
   for (const int worker : workers) {
-    // Streams come last: a request whose head is completed between two commands then shows in one of the answers.
+    // `show fd` sees an incomplete request, and `show sess` a complete one. In this order, none slips between them.
     for (const std::string_view command : {"show fd", "show sess all", "show info"}) {
       question.append("@!").append(std::to_string(worker)).append(" ").append(command).append(";");
     }

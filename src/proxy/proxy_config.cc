@@ -198,7 +198,7 @@ class ConfigText {
     line({"# With underscores too: CGI and its heirs cannot tell them from dashes."});
     line({"http-request del-header '^(x[-_]forwarded[-_]|x[-_]real[-_]ip$|forwarded$)' -m reg",
           has_trusted ? " unless shoal_trusted" : ""});
-    // Only a trusted peer's headers are left, and they stay.
+    // The rule above has deleted these headers unless the peer is trusted. A trusted peer's values are kept.
     const auto add = [&](std::string_view name, std::string_view value, const std::string& condition = {}) {
       const std::string all = condition + (has_trusted ? " !{ req.fhdr(" + std::string(name) + ") -m found }" : "");
       line({"http-request add-header ", name, " ", value, all.empty() ? "" : " if", all});
@@ -211,7 +211,7 @@ class ConfigText {
     add("X-Forwarded-For", "%[src]");
     add("X-Forwarded-Proto", "%[ssl_fc,iif(https,http)]");
     add("X-Forwarded-Host", "%[req.fhdr(host)]");
-    line({"# The port that the client has named, which a port mapping makes another than the listener's."});
+    line({"# The port that the client has named, which differs from the listener's behind a port mapping."});
     line({"acl shoal_names_port req.fhdr(host) -m reg :[0-9]+$"});
     add("X-Forwarded-Port", "%[req.fhdr(host),field(-1,:)]", " shoal_names_port");
     if (has_trusted) add("X-Forwarded-Port", "443", " { req.hdr(X-Forwarded-Proto) -i https }");

@@ -13,7 +13,7 @@
 namespace shoal::reactor {
 namespace {
 
-// Plain close_range works from Linux 5.9; its CLOEXEC flag only from 5.11. Where a sandbox refuses it, one by one.
+// Closes the descriptors from `first` to before `end`. It closes them one by one if close_range (Linux 5.9) fails.
 void close_span(int first, int end) {
   if (first >= end || ::syscall(SYS_close_range, first, end - 1, 0U) == 0) return;
   for (int fd = first; fd < end; ++fd) ::close(fd);

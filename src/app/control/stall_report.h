@@ -26,7 +26,7 @@ class StallReport {
 
   reactor::Loop& loop_;
   Log& log_;
-  reactor::Timer timer_;  // Only makes a turn of the loop.
+  reactor::Timer timer_;  // This timer only wakes the loop.
   Instant poll_at_{};
   std::vector<std::string> logged_paths_;
   Instant output_full_since_ = kNever;

@@ -193,7 +193,7 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Hapr
   const auto statuses = ask_each_for(answering, admin::Operation::kStatus);
   for (std::size_t i = 0; i < answering.size(); ++i) {
     complete_config_findings(answering[i], statuses[i].ok() ? statuses[i].value() : "", settings, of_each[i]);
-    // Every shoal of a host has the same note about its private network, and one is enough.
+    // Every shoal on this host reports the same finding about its private network, so doctor shows it once.
     std::erase_if(of_each[i], [&out](const Finding& finding) {
       return finding.about == kAboutExposure && finding.severity == admin::kInfo && admin::has_finding(out, finding);
     });

@@ -35,7 +35,7 @@ class KeyringWriter {
   const config::Gossip& gossip_;
   Log& log_;
   reactor::BackgroundJob job_;
-  const wire::Keyring* changed_ring_ = nullptr;  // It has changed again while the job was running.
+  const wire::Keyring* changed_ring_ = nullptr;  // The keyring has changed again while the job was running.
   Result<void> result_;
   bool is_late_ = false;
 };

@@ -100,7 +100,7 @@ class CertificateStore {
   std::set<std::string> unused_copies_;  // At the last sweep.
   Instant sweep_at_{};
   Instant retry_at_ = kNever;       // For the files that were refused.
-  Instant first_list_at_ = kNever;  // Then it is made even if a directory has not answered.
+  Instant first_list_at_ = kNever;  // From then on, the list is made even if a directory has not answered.
   bool has_changed_ = true;
 };
 

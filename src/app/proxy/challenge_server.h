@@ -24,7 +24,7 @@ class ChallengeServer final : private reactor::UnixListenerHandler {
   struct Request {
     enum class Stage : std::uint8_t { kArriving, kWaiting, kReading, kOver };
     Stage stage = Stage::kOver;
-    std::string line;  // Its first, as far as it has come.
+    std::string line;  // The request's first line, as far as it has arrived.
   };
 
   void on_accepted(reactor::UnixConnection& connection) override;

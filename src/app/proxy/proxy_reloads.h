@@ -42,7 +42,7 @@ class ProxyReloads {
   [[nodiscard]] bool is_reload_due() const { return stage_ != Stage::kIdle || !reload_.reloader().is_idle(); }
   /// The last of the user's lines that `haproxy -c` has accepted.
   [[nodiscard]] const proxy::Lines& lines() const { return lines_; }
-  /// The running process has those.
+  /// Returns true if the running HAProxy process has loaded those lines.
   [[nodiscard]] bool has_loaded_lines() const { return !is_reload_due() && !is_forced_ && fault().empty(); }
   /// HAProxy has that backend, or is to get it.
   [[nodiscard]] bool wants(std::string_view backend) const { return backends_.contains(backend); }

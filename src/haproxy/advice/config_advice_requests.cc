@@ -38,7 +38,7 @@ void review_slow_requests(ConfigReview& review, const ConfigSection& section, co
       .write_instead(section, &retry_on, "retry-on" + (rest.empty() ? " conn-failure" : rest));
 }
 
-/// The rule needs a long `inspect-delay`, which would change the operator's own `tcp-response` rules.
+/// kLastTryRule needs Lua, and a long `inspect-delay`, which would change the operator's own `tcp-response` rules.
 bool can_use_last_try(const ConfigReview& review, const ConfigSection& section) {
   const bool has_unknown_script = review.calls_hold && hold_script_line(review.config) == nullptr;
   const bool is_too_old = !review.sidecar.version.empty() && !review.is_at_least({2, 6});

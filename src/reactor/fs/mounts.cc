@@ -14,13 +14,13 @@
 namespace shoal::reactor {
 namespace {
 
-constexpr int kLinksMax = 40;  // The kernel gives up there too.
+constexpr int kLinksMax = 40;  // The kernel follows no more symbolic links in one path either.
 /// These answer a lookup from the kernel's memory. A type that is unknown here counts as remote, which costs only time.
 constexpr std::string_view kLocalTypes =
     " bcachefs btrfs cgroup cgroup2 devpts devtmpfs erofs ext2 ext3 ext4 f2fs overlay proc ramfs squashfs sysfs tmpfs "
     "xfs zfs ";
 
-/// The table writes a space as \040.
+/// Decodes a path from /proc/self/mounts, which writes special characters in octal: a space is \040.
 std::string without_octal_escapes(std::string_view text) {
   std::string out;
   for (std::size_t i = 0; i < text.size(); ++i) {

@@ -10,13 +10,13 @@ namespace {
 
 using StallClock = std::chrono::steady_clock;
 
-constexpr Duration kPatienceMost = 500ms;  // Gossip would soon call this node suspect.
+constexpr Duration kPatienceMost = 500ms;  // If the loop waited longer, other members would suspect this node.
 constexpr Duration kPatienceLeast = 100ms;
-constexpr int kTimePerPatience = 5;  // Five seconds that pass earn one second of waiting.
+constexpr int kTimePerPatience = 5;  // The loop spends at most a fifth of its time waiting for one mount.
 constexpr Duration kPatienceSlice = 20ms;
 constexpr Duration kStarvedCallMost = 2s;
 constexpr Duration kLocalStartMost = 10s;
-constexpr Duration kRefusalsEndAfter = 2s;  // Whoever was refused tries again within a second.
+constexpr Duration kRefusalsEndAfter = 2s;  // A caller that got kStalled tries again within a second.
 
 struct GuardedMount {
   std::string point;
@@ -60,7 +60,7 @@ struct StallGuard {
 };
 
 StallGuard& stall_guard() {
-  static_cast<void>(ForkedCall::pending());  // That list must be made first, so that it outlives the late calls.
+  static_cast<void>(ForkedCall::pending());  // The guard's destructor uses this static list, so it is made first.
   static StallGuard guard;
   return guard;
 }

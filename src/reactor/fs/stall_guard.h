@@ -25,9 +25,9 @@ inline constexpr int kStalled = ETIME;
 /// Turns the guard on for the rest of this process's life. Before that, a start waits for the files that it needs.
 void guard_against_stalls();
 
-/// Whether the guard is on, and `path` is remote.
+/// Returns true if guard_against_stalls has been called, and `path` leads onto a remote file system such as NFS.
 [[nodiscard]] bool may_stall(const std::string& path);
-/// Work that fails with kStalled may still be carried out later. REQUIRES: the guard is on.
+/// Runs `work` in a forked copy. After kStalled the work may still be carried out. REQUIRES: the guard is on.
 [[nodiscard]] Result<std::string> call_guarded(const std::string& path, const ForkedCall::Work& work,
                                                KeptFds kept_fds = kNoFds);
 /// For a start, which can do without `path`: gives up after `most`, or somewhat later on a local disk, and kills
@@ -35,7 +35,7 @@ void guard_against_stalls();
 [[nodiscard]] Result<std::string> call_at_start(const std::string& path, const ForkedCall::Work& work,
                                                 KeptFds kept_fds = kNoFds, Duration most = 3s);
 
-/// Returns what `work` returns, or `if_stalled`. It calls `work` directly unless `path` may stall.
+/// Returns the result of `work`, or `if_stalled` if the file system of `path` hangs. Only a remote path needs a fork.
 template <typename T, typename F>
 [[nodiscard]] T guarded_value(const std::string& path, const T& if_stalled, const F& work, int kept_fd = -1) {
   if (!may_stall(path)) return work();

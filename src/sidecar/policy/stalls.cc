@@ -12,13 +12,13 @@ namespace {
 // A page opens its long polls together. Those that come this soon after the first ones belong to them.
 constexpr Duration kBurstLasts = 500ms;
 
-// The evidence is the logarithm of the odds against chance. With four servers, 12 takes seven requests.
+// Evidence is the logarithm of the odds against chance. Among four servers, seven waiting requests add up to 12.
 constexpr double kStallEvidence = 12;
 constexpr double kStallEvidenceOnTrial = 5;
 // Long requests come in runs more often than chance would have it, however rare they are at the peers.
 constexpr double kEvidencePerRequestMax = 2;
 
-// A flood takes 3 s at ten requests a second, and is never reached below four.
+// Ten unanswered requests a second count as a flood after 3 s. Fewer than four a second never do.
 constexpr double kFloodRequests = 20;
 constexpr double kFloodRequestsPerSecondMax = 12;
 constexpr Duration kFloodFadesIn = 5s;
