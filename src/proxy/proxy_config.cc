@@ -28,6 +28,8 @@ std::string_view lines_for(const Lines& lines, std::string_view place) {
   return found == lines.end() ? std::string_view() : found->second;
 }
 
+bool mentions(std::string_view lines, std::string_view word) { return lines.find(word) != std::string_view::npos; }
+
 /// HAProxy wants `http-request` before `use_backend`. This is where the latter begin, outside any `.if`.
 std::size_t start_of_switching_rules(std::string_view lines) {
   std::size_t start = 0;
@@ -87,7 +89,7 @@ class ConfigText {
 
   [[nodiscard]] bool user_mentions(std::string_view word) const {
     return std::any_of(lines_.begin(), lines_.end(),
-                       [word](const auto& placed) { return placed.second.find(word) != std::string::npos; });
+                       [word](const auto& placed) { return mentions(placed.second, word); });
   }
 
   void write_global() {
@@ -99,6 +101,7 @@ class ConfigText {
            "hard-stop-after 24h   # Websockets outlive the reload for another service.",
            "tune.bufsize 65536    # A request's or a response's headers have to fit.", "tune.http.maxhdr 500",
            "tune.h2.max-concurrent-streams 250"});
+    lines({".if version_atleast(3.4)", "tune.bufsize.small 4096   # The copy of a usual request fits.", ".endif"});
     if (options_.has_lua) {
       lines({".if version_atleast(3.1)", "tune.lua.bool-sample-conversion normal", ".endif"});
       line({"lua-load ", files_.hold_script});
@@ -151,10 +154,18 @@ class ConfigText {
 
   void write_retries() {
     lines({"retry-on conn-failure empty-response", haproxy::kRetryGuard});
-    if (has_last_try_) {
-      line({"# HAProxy cannot repeat what does not fit into its buffer, so the first try is the last."});
-      line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr_val(content-length) gt 65536 }"});
-    } else if (lines_for(lines_, "defaults").find("retries") == std::string_view::npos) {
+    line({"# Without this option, HAProxy copies a whole buffer for each request that it may repeat."});
+    lines({".if version_atleast(3.4)", "option use-small-buffers l7-retries", ".endif"});
+    line({"# HAProxy cannot repeat what does not fit into its buffer, so the first try is the last."});
+    line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr_val(content-length) gt 65536 }"});
+  }
+
+  /// A backend can have only one `tcp-response inspect-delay`, so the user's own rules exclude the last try.
+  void write_delivery_limit(std::string_view own_lines) {
+    const std::string_view defaults = lines_for(lines_, "defaults");
+    if (options_.has_lua && !mentions(own_lines, "tcp-response") && !mentions(defaults, "tcp-response")) {
+      lines({haproxy::kLastTryDelay, haproxy::kLastTryRule});
+    } else if (!mentions(defaults, "retries")) {
       line({"retries 1"});
     }
   }
@@ -288,11 +299,11 @@ class ConfigText {
 
   void write_backend(const std::string& name) {
     section({"backend ", name, " from shoal_service"});
-    if (has_last_try_) lines({haproxy::kLastTryDelay, haproxy::kLastTryRule});
     const std::string own = std::string(lines_for(lines_, "backend")) + "\n" +
                             std::string(lines_for(lines_, std::string(kOneBackend) + name));
+    write_delivery_limit(own);
     user_lines(own.substr(own.starts_with('\n') ? 1 : 0));
-    if (own.find("cookie") != std::string::npos || lines_for(lines_, "defaults").find("cookie") != std::string::npos) {
+    if (mentions(own, "cookie") || mentions(lines_for(lines_, "defaults"), "cookie")) {
       line({"http-request set-header Shoal-Cookie %[req.fhdr(Cookie)] if ", kGoesToNext,
             " { req.fhdr_cnt(Cookie) eq 1 } { req.hdrs,length lt 30000 }"});
       line({"ignore-persist if ", haproxy::kIsStale});
@@ -306,8 +317,6 @@ class ConfigText {
   const ConfigOptions& options_;
   const Files& files_ = options_.files;
   const Lines& lines_;
-  // A section can have only one `tcp-response inspect-delay`, so the user's own rules exclude ours.
-  const bool has_last_try_ = options_.has_lua && !user_mentions("tcp-response");
   std::string out_;
 };
 

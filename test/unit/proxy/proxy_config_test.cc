@@ -41,8 +41,10 @@ TEST_CASE("A request reaches at most two workers, also beside a user's own tcp-r
   CHECK(contains(section(text_of({}), "backend web "), "lua.shoal_last_try"));
   CHECK_FALSE(contains(text_of({}), "retries 1"));
   const std::string text = text_of({{"backend.api", "tcp-response inspect-delay 1s"}});
-  CHECK_FALSE(contains(text, "inspect-delay 24d"));
-  CHECK(contains(section(text, "defaults shoal_service"), "retries 1"));
+  CHECK_FALSE(contains(section(text, "backend api "), "inspect-delay 24d"));
+  CHECK(contains(section(text, "backend api "), "retries 1"));
+  CHECK(contains(section(text, "backend web "), "lua.shoal_last_try"));
+  CHECK_FALSE(contains(section(text, "backend web "), "retries 1"));
 }
 
 TEST_CASE("A user's use_backend comes behind every http-request and before the routes, with its condition whole") {

@@ -39,10 +39,13 @@ def deadly_request(front, client, method, most):
     check(reply.status != 200, "200")
 
 
-@exchange("a GET whose first worker dies", CURLS)
-def one_death(front, client):
+@exchange("a GET whose first worker dies", CURLS, size=1)
+@exchange("a GET with 7 kB of cookies whose first worker dies", CURLS, size=7000)  # It exceeds tune.bufsize.small.
+def one_death(front, client, size):
+    cookie = "s=" + "x" * size
     script = Script(lambda request: request.close() if len(script.requests) == 1 else request.answer())
-    expect(client.fetch(front, script.path, service="pair"))
+    expect(client.fetch(front, script.path, headers=[("Cookie", cookie)], service="pair"))
+    check(script.requests[-1].header("cookie") == cookie, "the second worker gets another cookie")
 
 
 @exchange("502 on a kept connection when the worker dies")
