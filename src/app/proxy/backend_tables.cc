@@ -7,12 +7,14 @@
 #include "base/words.h"
 #include "config/text.h"
 #include "haproxy/config/config_template.h"
+#include "haproxy/words.h"
 
 namespace shoal::app {
 namespace {
 
 constexpr Duration kTableCheckGap = 2s;
-constexpr Duration kUnusedTableGrace = 4s;  // At the first start, the tasks are about to claim their routes.
+constexpr Duration kWarningGrace = 4s;  // At the first start, the tasks are about to claim their routes.
+constexpr std::size_t kBypassesMax = 32;
 
 using Names = std::set<std::string, std::less<>>;
 
@@ -102,15 +104,61 @@ admin::Finding unrouted_table(const std::string& backend, const std::string& key
                        admin::kWarning);
 }
 
+/// Returns whether the line turns some requests away, as a password or a list of addresses does.
+bool restricts_access(std::string_view line) {
+  const std::string_view stage = take_word(line);
+  if (stage == "tcp-request") take_word(line);
+  return (stage == "http-request" || stage == "tcp-request") &&
+         haproxy::is_one_of(take_word(line), "auth deny reject tarpit silent-drop");
+}
+
+/// Returns the route that would get this route's requests if it were removed. The default route does not count, since
+/// it says nothing about the hosts that have routes.
+route::Routes::const_iterator enclosing_route(const route::Routes& routes, const std::string& inner) {
+  for (const std::string& candidate : route::routes_matching(inner)) {
+    if (candidate == inner || candidate == route::kAnyHost) continue;
+    if (const auto found = routes.find(candidate); found != routes.end()) return found;
+  }
+  return routes.end();
+}
+
 }  // namespace
 
 void BackendTables::set_loaded_lines(const proxy::Lines& lines) {
   if (lines == loaded_) return;
   loaded_ = lines;
-  router_.set_lines(lines_by_backend(lines));
+  route::Router::BackendLines all = lines_by_backend(lines);
+  restricted_.clear();
+  for (const auto& [backend, its_lines] : all) {
+    if (std::any_of(its_lines.begin(), its_lines.end(), restricts_access)) restricted_.insert(backend);
+  }
+  router_.set_lines(std::move(all));
 }
 
 void BackendTables::find_trouble(std::vector<admin::Finding>& out) const {
+  find_unused(out);
+  find_bypasses(out);
+}
+
+void BackendTables::find_bypasses(std::vector<admin::Finding>& out) const {
+  if (restricted_.empty()) return;
+  const route::Routes routes = router_.in_force();
+  std::size_t count = 0;
+  for (const auto& [inner, target] : routes) {
+    if (restricted_.contains(target.backend) || router_.rules().fixed.contains(inner)) continue;
+    const auto outer = enclosing_route(routes, inner);
+    if (outer == routes.end() || !restricted_.contains(outer->second.backend)) continue;
+    if (++count > kBypassesMax) return;
+    out.push_back({inner,
+                   "it takes requests from " + outer->first + ", whose backend `" + outer->second.backend +
+                       "` restricts access, to the backend `" + target.backend + "`, which does not",
+                   "a password or another restriction does not apply to these requests",
+                   "copy the lines to that backend's table; if the route is meant to be open, name it in proxy.routes",
+                   admin::kWarning, target.backend});
+  }
+}
+
+void BackendTables::find_unused(std::vector<admin::Finding>& out) const {
   const proxy::Lines& lines = config_.proxy.lines;
   Names own = proxy::own_sections(lines, "backend");
   own.merge(proxy::own_sections(lines, "listen"));
@@ -131,16 +179,24 @@ void BackendTables::find_trouble(std::vector<admin::Finding>& out) const {
 void BackendTables::poll(Instant now) {
   if (now < check_at_) return;
   check_at_ = now + kTableCheckGap;
-  std::vector<admin::Finding> unused;
-  find_trouble(unused);
+  std::vector<admin::Finding> found;
+  find_unused(found);
+  const std::size_t unused_count = found.size();
+  find_bypasses(found);
   const std::map<std::string, Instant> before = std::exchange(warn_at_, {});
-  for (const admin::Finding& finding : unused) {
-    const auto known = before.find(finding.backend);
-    Instant& warn_at = warn_at_[finding.backend] = known == before.end() ? now + kUnusedTableGrace : known->second;
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    const admin::Finding& finding = found[i];
+    const auto known = before.find(finding.about);
+    Instant& warn_at = warn_at_[finding.about] = known == before.end() ? now + kWarningGrace : known->second;
     if (now < warn_at) continue;
     warn_at = kNever;
-    log_.warn("a backend's settings apply to no request",
-              {{"backend", finding.backend}, {"reason", finding.seen}, {"fix", finding.fix}});
+    if (i < unused_count) {
+      log_.warn("a backend's settings apply to no request",
+                {{"backend", finding.backend}, {"reason", finding.seen}, {"fix", finding.fix}});
+    } else {
+      log_.warn("a route bypasses a restriction",
+                {{"route", finding.about}, {"reason", finding.seen}, {"fix", finding.fix}});
+    }
   }
 }
 

@@ -1,8 +1,10 @@
 // The settings under [haproxy.backend.NAME] follow a backend's name, which tasks may change. This tells the router
-// which lines a route must not lose, and tells people of settings that apply to no request.
+// which lines a route must not lose, and tells people of settings that apply to no request, and of routes that
+// bypass a password.
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,16 +24,21 @@ class BackendTables {
 
   /// Takes the lines that HAProxy has loaded. Newer ones in the settings protect nothing yet.
   void set_loaded_lines(const proxy::Lines& lines);
-  /// Warns once of each table that has been unused for a few seconds. Call it at the end of each turn.
+  /// Warns once of each finding that has lasted for a few seconds. Call it at the end of each turn.
   void poll(Instant now);
   void find_trouble(std::vector<admin::Finding>& out) const;
 
  private:
+  void find_unused(std::vector<admin::Finding>& out) const;
+  /// Finds the routes that take a part of a restricted route's requests to a backend without restrictions.
+  void find_bypasses(std::vector<admin::Finding>& out) const;
+
   const config::Config& config_;
   Log& log_;
   route::Router& router_;
   proxy::Lines loaded_;
-  std::map<std::string, Instant> warn_at_;  // By backend; kNever once the warning is logged.
+  std::set<std::string> restricted_;        // The loaded lines of these backends turn some requests away.
+  std::map<std::string, Instant> warn_at_;  // The key is a finding's `about`. The time is kNever once it is logged.
   Instant check_at_{};
 };
 

@@ -94,3 +94,21 @@ def test_settings_of_a_backend_that_no_request_reaches_are_reported(scene):
     found = {one["backend"]: one["seen"] for one in doctor.of(proxy) if one["about"].startswith("[haproxy.backend")}
     check(set(found) == {"admn.test", "gone", "own"} and "(eject)" in found["gone"], f"{found}")
     proxy.log.wait_for(UNUSED + ',"backend":"admn.test"', 30)
+
+
+@test(seconds=60)
+def test_a_more_specific_route_that_bypasses_a_password_is_reported(scene):
+    proxy = Proxy(scene, more={"proxy": {"routes": [f"{ADMIN}/health health"]}, **table(ADMIN), **table("closed"),
+                               **table("preview"), **table(OTHER, "timeout server 5m")})
+    routes = {ADMIN: [ADMIN], OTHER: [OTHER], "preview": ["*.preview.test"], "closed": [f"{ADMIN}/closed"],
+              "open": [f"{ADMIN}/api", f"{OTHER}/api", "one.preview.test"]}
+    proxy.wait_serving(*(routed_task(scene, proxy, name, *own, backend=name) for name, own in routes.items()))
+    proxy.client.expect({ADMIN: 401, "two.preview.test": 401, f"{ADMIN}/api": "open", "one.preview.test": "open"})
+    found = {one["about"] for one in doctor.of(proxy) if "restricts access" in one["seen"]}
+    check(found == {f"{ADMIN}/api", "one.preview.test"}, f"doctor reports {found}")
+    proxy.log.wait_for(f'"event":"a route bypasses a restriction","route":"{ADMIN}/api"', 30)
+
+    proxy.change(table("open"))
+    wait_until(lambda: not any("restricts access" in one["seen"] for one in doctor.of(proxy)), 30, "a quiet doctor",
+               every=0.3)
+    proxy.client.expect({f"{ADMIN}/api": 401})
