@@ -41,6 +41,10 @@ services:
       SHOAL_ETCD_ENDPOINTS: &endpoints etcd1:2379,etcd2:2379,etcd3:2379
       SHOAL_GOSSIP_ENABLED: "false"
       SHOAL_HAPROXY_EJECT: "true"
+      # These are the default options, except that HAProxy closes an idle connection before its worker does.
+      SHOAL_HAPROXY_SERVER_OPTIONS: >-
+        check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
+        observe layer4 error-limit 5 on-error mark-down
       SHOAL_LOG_FORMAT: text
     ports: ["127.0.0.1:8082:8080"]  # For this machine alone.
     depends_on: [etcd1, etcd2, etcd3]

@@ -30,6 +30,10 @@ services:
     user: "65532:99"
     environment:
       SHOAL_HAPROXY_EJECT: "true"
+      # These are the default options, except that HAProxy closes an idle connection before its worker does.
+      SHOAL_HAPROXY_SERVER_OPTIONS: >-
+        check inter 2s fastinter 200 downinter 200 rise 1 fall 3 pool-max-conn -1 pool-purge-delay 100ms
+        observe layer4 error-limit 5 on-error mark-down
       SHOAL_GOSSIP_KEY:  # From your shell, if set: another one for each environment.
       SHOAL_LOG_FORMAT: text
     volumes:
