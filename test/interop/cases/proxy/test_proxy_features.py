@@ -1,6 +1,9 @@
 """The sidecar's features in a route's backend, while the proxy reloads HAProxy for new services."""
 import collections
 import pathlib
+import select
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 from rig import check, hold_true, own_network, test, wait_until
 from rig.cli import doctor
@@ -8,6 +11,7 @@ from rig.cli.commands import asking
 from rig.gossip.partition import cut, heal, side_of
 from rig.proxy.client import RoutedLoad
 from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.proxy.restarts import replace
 from rig.shares.rollout import Rollout
 
 APP = "app.example.com"
@@ -46,23 +50,66 @@ def test_shares_and_a_drain_hold_across_the_reload_for_a_new_service(scene):
     check(APP in proxy.command("explain", "v2"), "`shoal explain` does not show the route")
 
 
-@test(seconds=120)
-def test_a_rollout_of_a_routes_backend_is_rolled_back_while_new_services_come(scene):
-    proxy, status = Proxy(scene), pathlib.Path(scene.path("status"))
-    status.write_text("500", encoding="ascii")
-
-    def task(name, *worker):
-        return routed_task(scene, proxy, name, APP, worker=worker, more={"node": {"tags": {"version": name[:2]}}})
+def staged_rollout(scene, proxy, worker):
+    """Starts two tasks of v1 and one of v2, whose worker gets these arguments, and then the rollout of v2."""
+    def task(name, arguments=()):
+        return routed_task(scene, proxy, name, APP, worker=arguments, more={"node": {"tags": {"version": name[:2]}}})
     proxy.wait_serving(task("v1-a"), task("v1-b"))
     proxy.command("share", APP, "version=v2", "0%")
-    task("v2", "--status-file", status)
+    task("v2", worker)
     proxy.command("wait", "--tag", "version=v2", "--serving", "1")
-    rollout = Rollout(scene, "app", asking(proxy, *f"rollout {APP} version=v2 --steps 50 --hold 10s -o json".split()))
-    serving_task(scene, proxy, "new", "new.example.com")
+    words = f"rollout {APP} version=v2 --steps 50 --hold 10s -o json".split()
+    return Rollout(scene, "app", asking(proxy, *words))
+
+
+def failing_worker(scene):
+    status = pathlib.Path(scene.path("status"))
+    status.write_text("500", encoding="ascii")
+    return ["--status-file", status]
+
+
+def check_rolled_back(proxy, rollout):
     wait_until(lambda: proxy.client.get(f"{APP}/status") and rollout.process.poll() is not None, 90, "the verdict",
                every=0.005)
     rollout.check_ends(1, "rolled_back")
     check({proxy.client.who(APP) for _ in range(20)} == {"v1-a", "v1-b"}, "the bad version still gets requests")
+
+
+@test(seconds=120)
+def test_a_rollout_of_a_routes_backend_is_rolled_back_while_new_services_come(scene):
+    proxy = Proxy(scene)
+    rollout = staged_rollout(scene, proxy, failing_worker(scene))
+    serving_task(scene, proxy, "new", "new.example.com")
+    check_rolled_back(proxy, rollout)
+
+
+@test(seconds=180, home="long-rollouts")
+def test_a_rollout_is_rolled_back_although_the_proxy_is_replaced_meanwhile(scene):
+    proxy = Proxy(scene)
+    rollout = staged_rollout(scene, proxy, failing_worker(scene))
+    wait_until(lambda: rollout.events("progress"), 30, "the first step")
+    check(replace(proxy) == 0, "the replaced proxy did not exit with 0")
+    check_rolled_back(proxy, rollout)
+
+
+@test(seconds=180, home="long-rollouts")
+def test_a_rollout_of_a_version_that_hangs_is_rolled_back_long_before_the_proxys_timeout(scene):
+    """The clients give up first, so HAProxy counts no error of the server."""
+    proxy, hang = Proxy(scene), pathlib.Path(scene.path("hang"))
+    rollout = staged_rollout(scene, proxy, ["--hang-file", hang])
+    hang.touch()
+
+    def visit(_):
+        for _ in range(2000):
+            if rollout.process.poll() is not None:
+                return
+            with proxy.client.socket_to(APP) as client:
+                client.sendall(f"GET / HTTP/1.1\r\nHost: {APP}\r\n\r\n".encode())
+                select.select([client], [], [], 1)
+            time.sleep(0.05)
+    with ThreadPoolExecutor(8) as pool:
+        pool.map(visit, range(8))
+        rollout.check_ends(1, "rolled_back")
 
 
 @test()

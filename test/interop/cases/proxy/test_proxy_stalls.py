@@ -8,8 +8,9 @@ import socket
 from rig import PYTHON, Log, check, own_tmpfs, test, wait_until
 from rig.cli import doctor
 from rig.proxy.authorities import Authority, Pebble
-from rig.proxy.client import Client
+from rig.proxy.client import Client, RoutedLoad
 from rig.proxy.proxy import Proxy, routed_task, serving_task
+from rig.proxy.restarts import replace
 from rig.stalls import APP, RemoteFolder, check_no_pile, replace_under_load, wait_recovered, wait_reported
 
 CHALLENGE = f"{APP}/.well-known/acme-challenge/token"
@@ -47,14 +48,18 @@ def test_a_stalled_acme_dir_holds_up_only_the_orders(scene):
         check(pebble.orders() == 2, f"{pebble.orders()} orders")
 
 
+def with_remote_certificates(scene, remote, authority):
+    """Returns a proxy whose certificate is in the remote folder, a client of its HTTPS port, and its task."""
+    put_certificate(remote.behind, authority, APP)
+    proxy = Proxy(scene, https=True, more={"proxy": {"certificates": remote.path}})
+    return proxy, Client(proxy.https_port, authority.ca_file), serving_task(scene, proxy, "web-1", APP, backend="web")
+
+
 @test(seconds=120)
 def test_a_stalled_directory_of_certificates_holds_up_only_its_news(scene):
     authority = Authority(scene)
     with RemoteFolder(scene) as remote:
-        put_certificate(remote.behind, authority, APP)
-        proxy = Proxy(scene, https=True, more={"proxy": {"certificates": remote.path}})
-        secure = Client(proxy.https_port, authority.ca_file)
-        task = serving_task(scene, proxy, "web-1", APP, backend="web")
+        proxy, secure, task = with_remote_certificates(scene, remote, authority)
         with remote.stalled():
             proxy.signal(signal.SIGHUP)
             replace_under_load(scene, proxy, task, "web-2", [secure])
@@ -67,6 +72,18 @@ def test_a_stalled_directory_of_certificates_holds_up_only_its_news(scene):
             check_no_pile(proxy.sidecar_pid, 3)
         secure.wait_certificate("new.example.com")
         wait_recovered(proxy, remote.path)
+
+
+@test(seconds=120, home="long-variations")
+def test_a_proxy_is_replaced_while_its_directory_of_certificates_is_stalled(scene):
+    authority = Authority(scene)
+    with RemoteFolder(scene) as remote:
+        proxy, secure, task = with_remote_certificates(scene, remote, authority)
+        with remote.stalled():
+            load = RoutedLoad([secure], {APP: "web"}, threads=2)
+            check(replace(proxy) == 0, "the replaced proxy did not exit with 0")
+            load.finish()
+            replace_under_load(scene, proxy, task, "web-2", [secure])
 
 
 def with_hanging_lego(scene, settings):
