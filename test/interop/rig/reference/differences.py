@@ -13,6 +13,8 @@ DIFFERENCES = [
     Difference("the case of header names", None, "lower case", "Header names arrive in lower case"),
     Difference("a worker that dies between two chunks", "curl/2", "the client takes half for the whole",
                "an HTTP/2 client is not told", before=(3, 0)),
+    Difference("103 Early Hints in one packet with the final headers", None, "the body does not arrive",
+               "an interim response and the final headers arrive together", before=(3, 2)),
 ]
 
 

@@ -2,14 +2,17 @@
 import contextlib
 import random
 import threading
+import time
 
-from rig import check
+from rig import Failure, check
 from rig.proxy.client import Websocket
 from rig.reference.clients import CURLS, NODES, head_of, raw, reply_on
 from rig.reference.exchange import exchange, expect, expect_deliveries
 from rig.reference.worker import Script, echo_websocket
 
 LARGE = random.Random(1).randbytes(8_000_000)
+HINTS = "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n"
+FINAL_HEAD = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n"
 
 
 def cookies(count, size):
@@ -79,8 +82,8 @@ def until_close(request):
 
 
 def early_hints(request):
-    request.begin(103, [("Link", "</a.css>; rel=preload")])
-    request.answer()
+    request.send(HINTS)
+    request.send(f"{FINAL_HEAD}ok")
 
 
 @exchange("a download of 8 MB", CURLS + NODES, act=lambda request: request.answer(body=LARGE), body=LARGE)
@@ -95,6 +98,18 @@ def early_hints(request):
 @exchange("a response header with a space in its name", CURLS, act=lambda r: r.answer(headers=[("X Served", "a")]))
 def downloads(front, client, act, method="GET", status=200, body=b"ok"):
     expect(client.fetch(front, Script(act).path, method), status, body)
+
+
+@exchange("103 Early Hints in one packet with the final headers", CURLS)
+def hints_with_the_head(front, client):
+    def act(request):
+        request.send(HINTS + FINAL_HEAD)
+        time.sleep(0.3)
+        request.send("ok")
+    try:
+        expect(client.fetch(front, Script(act).path, give_up_after=5))
+    except Failure as failure:
+        raise Failure("the body does not arrive") from failure
 
 
 @exchange("HTTP/1.0", text="GET PATH HTTP/1.0\r\nHost: HOST\r\n\r\n")
