@@ -1,6 +1,7 @@
 #include "app/proxy/backend_tables.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -87,22 +88,40 @@ admin::Finding table_finding(const std::string& backend, std::string seen, std::
           backend};
 }
 
-admin::Finding unrouted_table(const std::string& backend, const std::string& keys, const route::Routes& routes,
-                              const route::Router& router) {
-  std::string seen = "its settings (" + keys + ") are unused: no route leads to that backend";
-  std::vector<std::string_view> routed;
-  for (const auto& [route, target] : routes) {
-    routed.push_back(target.backend);
-    if (route == route::kAnyHost || route::backend_name_of(route) != backend) continue;
-    seen.append(", and ").append(route).append(" leads to `").append(target.backend).append("`");
-    return table_finding(backend, seen, "move the settings to that backend's table",
-                         router.loses_lines(backend, target.backend) ? admin::kError : admin::kWarning);
+/// Describes the tables to whose backends no route leads. It goes through the routes once, however many tables it gets.
+class UnroutedTables {
+ public:
+  explicit UnroutedTables(const route::Router& router) : router_(router), routes_(router.in_force()) {
+    std::set<std::string_view> routed;
+    for (const auto& [route, target] : routes_) {
+      routed.insert(target.backend);
+      if (route != route::kAnyHost) namesakes_.emplace(route::backend_name_of(route), route);
+    }
+    routed_.assign(routed.begin(), routed.end());
   }
-  return table_finding(backend, seen,
-                       "start its tasks, or give the table a backend's name from `shoal routes`" +
-                           config::did_you_mean(config::nearest(backend, routed)),
-                       admin::kWarning);
-}
+
+  admin::Finding describe(const std::string& backend, const std::string& keys) {
+    std::string seen = "its settings (" + keys + ") are unused: no route leads to that backend";
+    if (const auto namesake = namesakes_.find(backend); namesake != namesakes_.end()) {
+      const std::string& owner = routes_.find(namesake->second)->second.backend;
+      seen.append(", and ").append(namesake->second).append(" leads to `").append(owner).append("`");
+      return table_finding(backend, seen, "move the settings to that backend's table",
+                           router_.loses_lines(backend, owner) ? admin::kError : admin::kWarning);
+    }
+    std::string fix = "start its tasks, or give the table a backend's name from `shoal routes`";
+    if (++guesses_ <= kGuessesMax) fix += config::did_you_mean(config::nearest(backend, routed_));
+    return table_finding(backend, seen, fix, admin::kWarning);
+  }
+
+ private:
+  static constexpr std::size_t kGuessesMax = 8;  // Each guess compares a name with those of all backends.
+
+  const route::Router& router_;
+  const route::Routes routes_;
+  std::map<std::string, std::string_view> namesakes_;  // This maps a backend's name to the route that it is made of.
+  std::vector<std::string_view> routed_;
+  std::size_t guesses_ = 0;
+};
 
 /// Returns whether the line turns some requests away, as a password or a list of addresses does.
 bool restricts_access(std::string_view line) {
@@ -163,6 +182,7 @@ void BackendTables::find_unused(std::vector<admin::Finding>& out) const {
   Names own = proxy::own_sections(lines, "backend");
   own.merge(proxy::own_sections(lines, "listen"));
   const route::Router::Rules& rules = router_.rules();
+  std::optional<UnroutedTables> unrouted;
   for (const auto& [backend, keys] : keys_by_backend(config_)) {
     if (own.contains(backend) && keys.starts_with("lines")) {
       out.push_back(table_finding(backend, "its lines are unused: proxy.lines.sections has that backend",
@@ -172,7 +192,8 @@ void BackendTables::find_unused(std::vector<admin::Finding>& out) const {
     const bool is_routed =
         router_.table().is_owner(backend) || std::any_of(rules.fixed.begin(), rules.fixed.end(), leads_there);
     if (is_routed || own.contains(backend) || is_chosen_by_lines(lines, backend)) continue;
-    out.push_back(unrouted_table(backend, keys, router_.in_force(), router_));
+    if (!unrouted) unrouted.emplace(router_);
+    out.push_back(unrouted->describe(backend, keys));
   }
 }
 
