@@ -30,6 +30,16 @@ std::string_view lines_for(const Lines& lines, std::string_view place) {
 
 bool mentions(std::string_view lines, std::string_view word) { return lines.find(word) != std::string_view::npos; }
 
+/// The last try does not work beside a filter, and its `inspect-delay` would change the user's `tcp-response` rules.
+bool excludes_last_try(std::string_view lines) {
+  while (!lines.empty()) {
+    std::string_view line = take_until(lines, '\n');
+    const std::string_view first = take_word(line, " \t");
+    if (first == "tcp-response" || !haproxy::filter_keyword(first, take_word(line, " \t")).empty()) return true;
+  }
+  return false;
+}
+
 /// HAProxy wants `http-request` before `use_backend`. This is where the latter begin, outside any `.if`.
 std::size_t start_of_switching_rules(std::string_view lines) {
   std::size_t start = 0;
@@ -160,12 +170,10 @@ class ConfigText {
     line({"http-request set-var(txn.shoal_tries) int(1) if METH_PUT { req.hdr_val(content-length) gt 65536 }"});
   }
 
-  /// A backend can have only one `tcp-response inspect-delay`, so the user's own rules exclude the last try.
   void write_delivery_limit(std::string_view own_lines) {
-    const std::string_view defaults = lines_for(lines_, "defaults");
-    if (options_.has_lua && !mentions(own_lines, "tcp-response") && !mentions(defaults, "tcp-response")) {
+    if (allows_last_try_ && !excludes_last_try(own_lines)) {
       lines({haproxy::kLastTryDelay, haproxy::kLastTryRule});
-    } else if (!mentions(defaults, "retries")) {
+    } else if (!mentions(lines_for(lines_, "defaults"), "retries")) {
       line({"retries 1"});
     }
   }
@@ -317,6 +325,10 @@ class ConfigText {
   const ConfigOptions& options_;
   const Files& files_ = options_.files;
   const Lines& lines_;
+  // These lines may apply to the requests of any backend, since the user's sections can have frontends.
+  const bool allows_last_try_ = options_.has_lua && !excludes_last_try(lines_for(lines_, "defaults")) &&
+                                !excludes_last_try(lines_for(lines_, "frontend")) &&
+                                !excludes_last_try(lines_for(lines_, "sections"));
   std::string out_;
 };
 

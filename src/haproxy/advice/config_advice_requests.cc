@@ -1,5 +1,6 @@
 // Findings about ordinary requests that do harm: they are repeated too often, or end up in another client's upload.
 #include <algorithm>
+#include <map>
 
 #include "haproxy/advice/config_review.h"
 #include "haproxy/advice/request_rules.h"
@@ -14,6 +15,9 @@ constexpr AdviceText kRepeatsSlowRequests = {
 constexpr AdviceText kRepeatsDeadlyRequests = {
     Severity::kWarning, "the backend %0 can send one request to more than two workers",
     "a request that crashes its worker is repeated until it has crashed several"};
+constexpr AdviceText kLastTryLeaks = {
+    Severity::kWarning, "the backend %0 has `lua.shoal_last_try` beside a filter (`%1`)",
+    "HAProxy never ends a request that this rule answers with 502, so each keeps a connection and delays drains"};
 constexpr AdviceText kMixesUploads = {
     Severity::kWarning, "the backend %0 reuses a connection after an upload over HTTP/2",
     "if a worker refuses an upload unread, it can get the next client's request as the rest of that upload"};
@@ -38,25 +42,65 @@ void review_slow_requests(ConfigReview& review, const ConfigSection& section, co
       .write_instead(section, &retry_on, "retry-on" + (rest.empty() ? " conn-failure" : rest));
 }
 
+/// Knows which backends' requests pass a filter. It reads each section once, because a frontend may lead to thousands.
+class SectionFilters {
+ public:
+  explicit SectionFilters(const ConfigReview& review) {
+    for (const ConfigSection& section : review.config.sections()) {
+      for (const ConfigLine* line : review.lines_of(section)) {
+        const std::string_view keyword = filter_keyword(line->word(0), line->word(1));
+        if (!keyword.empty()) keywords_[&section] = keyword;
+      }
+    }
+    for_all_ = first_of(review.dynamic_frontends);
+  }
+
+  /// Returns the keyword of a line that gives the backend's requests a filter, or nothing.
+  [[nodiscard]] std::string_view keyword_for(const ReviewedBackend& backend) const {
+    if (const std::string_view own = first_of({backend.section}); !own.empty()) return own;
+    return for_all_.empty() ? first_of(backend.frontends) : for_all_;
+  }
+
+ private:
+  [[nodiscard]] std::string_view first_of(const std::vector<const ConfigSection*>& sections) const {
+    for (const ConfigSection* section : sections) {
+      if (const auto found = keywords_.find(section); found != keywords_.end()) return found->second;
+    }
+    return {};
+  }
+
+  std::map<const ConfigSection*, std::string_view> keywords_;
+  std::string_view for_all_;  // A frontend that computes a backend's name has this filter.
+};
+
 /// kLastTryRule needs Lua, and a long `inspect-delay`, which would change the operator's own `tcp-response` rules.
 bool can_use_last_try(const ConfigReview& review, const ConfigSection& section) {
   const bool has_unknown_script = review.calls_hold && hold_script_line(review.config) == nullptr;
   const bool is_too_old = !review.sidecar.version.empty() && !review.is_at_least({2, 6});
+  const std::vector<const ConfigLine*> lines = review.config.find_all(section, "tcp-response");
   return review.sidecar.has_lua && !has_unknown_script && !is_too_old &&
-         review.config.find(section, "tcp-response") == nullptr;
+         std::all_of(lines.begin(), lines.end(), [](const ConfigLine* line) { return line->text() == kLastTryDelay; });
 }
 
-void review_deadly_requests(ConfigReview& review, const ConfigSection& section, const ConfigLine& retry_on) {
+void write_single_retry(const ConfigReview& review, Fix& fix, const ConfigSection& section) {
+  fix.write_instead(section, review.config.find(section, "retries"), "retries 1")
+      .note("a request then also fails if it cannot connect to two servers in a row");
+}
+
+void review_deadly_requests(ConfigReview& review, const ConfigSection& section, const ConfigLine& retry_on,
+                            std::string_view filter) {
   if (!has_word(retry_on, "empty-response") && !has_word(retry_on, kAllErrors)) return;
   const ConfigLine* const limit = review.config.find(section, "tcp-response content lua.shoal_last_try");
-  if (review.value(section, "retries") == "1" || (limit != nullptr && section.has(*limit))) return;
-  Fix fix = review.report(kRepeatsDeadlyRequests, section, retry_on);
-  if (!can_use_last_try(review, section)) {
-    fix.write_instead(section, review.config.find(section, "retries"), "retries 1")
-        .note("a request then also fails if it cannot connect to two servers in a row");
-    return;
+  const bool has_last_try = limit != nullptr && section.has(*limit);
+  if (has_last_try && !filter.empty()) {
+    Fix fix = review.report(kLastTryLeaks, section, *limit, {filter});
+    return write_single_retry(review, fix.remove(*limit), section);
   }
-  fix.write(section, concat({kLastTryDelay, "\n", kLastTryRule}));
+  if (review.value(section, "retries") == "1" || has_last_try) return;
+  Fix fix = review.report(kRepeatsDeadlyRequests, section, retry_on);
+  if (!filter.empty() || !can_use_last_try(review, section)) return write_single_retry(review, fix, section);
+  if (review.config.find(section, kLastTryDelay) == nullptr) fix.write(section, kLastTryDelay);
+  fix.write(section, kLastTryRule);
   const ConfigLine* const script = hold_script_line(review.config);
   if (script == nullptr) return load_hold_script(review, fix);
   if (!review.sidecar.lacks_last_try || script->word(1) == review.sidecar.hold_script) return;
@@ -76,6 +120,7 @@ void review_uploads(ConfigReview& review, const ConfigSection& section) {
 }  // namespace
 
 void review_requests(ConfigReview& review) {
+  const SectionFilters filters(review);
   for (const ReviewedBackend& backend : review.backends) {
     if (backend.use == nullptr || !backend.is_http) continue;
     const ConfigSection& section = *backend.section;
@@ -83,7 +128,7 @@ void review_requests(ConfigReview& review) {
     const ConfigLine* const retry_on = review.config.find(section, "retry-on");
     if (retry_on == nullptr || review.value(section, "retries") == "0") continue;
     review_slow_requests(review, section, *retry_on);
-    review_deadly_requests(review, section, *retry_on);
+    review_deadly_requests(review, section, *retry_on, filters.keyword_for(backend));
   }
 }
 

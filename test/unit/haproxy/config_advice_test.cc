@@ -185,6 +185,16 @@ TEST_CASE("a backend that sends a request to more than two workers is reported")
                 "more than two workers"}});
 }
 
+TEST_CASE("the last try is neither advised nor left beside a filter") {
+  const std::string without = changed("tcp-response content");
+  const std::string with = without + last_try;
+  check_cases({{with, ""},
+               {with + "compression algo gzip\n", "beside a filter (`compression`)"},
+               {with_frontend("http-request cache-use pages", with), "beside a filter (`cache-use`)"},
+               {without + "compression algo gzip\n", "write `retries 1`"},
+               {without + "compression algo gzip\nretries 1\n", ""}});
+}
+
 TEST_CASE("a backend that can mix a refused upload with the next request is reported") {
   const std::string without = changed("http-request set-header Connection close");
   check_cases({{without, "after an upload over HTTP/2"},

@@ -47,6 +47,18 @@ TEST_CASE("A request reaches at most two workers, also beside a user's own tcp-r
   CHECK_FALSE(contains(section(text, "backend web "), "retries 1"));
 }
 
+TEST_CASE("A filter takes the last try from the backends whose requests pass it") {
+  for (const char* place : {"defaults", "frontend", "backend", "backend.web"}) {
+    for (const char* filter : {"compression algo gzip", "\thttp-request  cache-use pages", "filter bwlim-out a"}) {
+      const std::string text = text_of({{place, filter}});
+      CHECK_FALSE(contains(section(text, "backend web "), "lua.shoal_last_try"));
+      CHECK(contains(section(text, "backend web "), "retries 1"));
+      CHECK(contains(section(text, "backend api "), "lua.shoal_last_try") == (std::string(place) == "backend.web"));
+    }
+  }
+  CHECK(contains(text_of({{"frontend", "# compression algo gzip"}}), "lua.shoal_last_try"));
+}
+
 TEST_CASE("A user's use_backend comes behind every http-request and before the routes, with its condition whole") {
   const std::string www = section(
       text_of({{"frontend", "http-request deny if METH_TRACE\n.if defined(OLD)\nuse_backend old if METH_PUT\n.endif"}}),

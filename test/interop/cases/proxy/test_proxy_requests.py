@@ -138,6 +138,20 @@ def test_a_get_is_retried_when_its_worker_dies_and_a_post_is_not(scene):
 
 
 @test()
+def test_a_request_whose_worker_dies_ends_also_beside_compression(scene):
+    proxy, held = Proxy(scene, more={"proxy": {"lines": {"frontend": "compression algo gzip"}}}), scene.path("held")
+    task, kept = serving_task(scene, proxy, "web", APP), proxy.client.connect(APP)
+    proxy.client.get(APP, connection=kept)
+    pathlib.Path(held).touch()
+    kept.request("POST", f"/held?by={held}")
+    wait_until(pathlib.Path(held).read_text, 20, "the request to reach the worker")
+    task.kill()
+    check(not kept.sock.recv(100).startswith(b"HTTP/1.1 200"), "the dead worker has answered")
+    kept.close()
+    wait_until(lambda: "fe=shoal_www" not in proxy.tell("show sess"), 10, "the end of the request in HAProxy")
+
+
+@test()
 def test_a_request_finds_the_one_worker_of_four_that_accepts(scene):
     """The limit of two deliveries leaves a request all its retries for failed connects."""
     servers = "".join(f"server dead{number} 127.0.0.1:{free_port()}\n" for number in range(3))
