@@ -259,8 +259,9 @@ def why_not_here(kind: type[Proxy]) -> str:
     return "no network namespace here" if kind in (Traefik, Caddy) and traefik.has_way_out() else ""
 
 
-def start_all(site: Site, access_log: bool) -> Proxies:
+def start_all(site: Site, quick: bool, access_log: bool) -> Proxies:
     started = {kind: tried(kind, lambda kind=kind: kind(site, access_log)) for kind in KINDS if not why_not_here(kind)}
+    time.sleep(1 if quick else 5)  # The proxies come to rest, and the processes that a reload has replaced exit.
     return {kind: proxy for kind, proxy in started.items() if proxy}
 
 
@@ -356,8 +357,7 @@ def measured(quick: bool) -> list[str]:
         return [f"Not measured: no `{missing}` here."]
     count = 2 if quick else 9
     with staged() as scene:
-        proxies = start_all(start_site(scene), access_log=False)
-        time.sleep(1 if quick else 5)  # Until they are at rest.
+        proxies = start_all(start_site(scene), quick, access_log=False)
         at_rest = memory_row("resident memory at rest", proxies)
         loads = [load_row("requests per CPU-second", proxies, False, quick),
                  load_row("with HTTPS", proxies, True, quick)]
@@ -365,5 +365,6 @@ def measured(quick: bool) -> list[str]:
         services = change_row("a new service", proxies, count, lambda i: (f"service{i}.example.com", f"service{i}"))
         routes = change_row("a new route", proxies, count, lambda i: (f"route{i}.example.com", f"service{i}"))
     with staged() as scene:
-        loads.append(load_row("HTTP with access log", start_all(start_site(scene), access_log=True), False, quick))
+        proxies = start_all(start_site(scene), quick, access_log=True)
+        loads.append(load_row("HTTP with access log", proxies, False, quick))
     return [table(["", *(kind.title for kind in KINDS)], [routes, services, *loads, at_rest, after_load])]
