@@ -126,8 +126,9 @@ class ConfigText {
 
   void write_defaults() {
     section({"defaults shoal_common"});
-    lines({"mode http", "timeout connect 1s", "timeout client 1h", "timeout server 1h", "timeout tunnel 1h",
-           "timeout queue 5s", "timeout http-request 75s", "timeout check 1s"});
+    lines({"mode http", "timeout connect 4s   # The kernel repeats a SYN that a full listen queue has dropped."});
+    lines({"timeout client 1h", "timeout server 1h", "timeout tunnel 1h", "timeout queue 5s",
+           "timeout http-request 75s", "timeout check 1s"});
     // A load balancer has to close an idle connection first. Cloudflare keeps one for 15 minutes.
     line({"timeout http-keep-alive ", options_.trusted.empty() ? "75s" : "16m"});
     lines({".if version_atleast(2.9)", "timeout client-hs 75s", ".endif"});

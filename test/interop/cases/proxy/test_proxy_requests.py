@@ -1,7 +1,10 @@
 """What the proxy's configuration does to requests: headers, protocols, retries, ejection."""
 import os
 import pathlib
+import signal
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 from rig import PROGRAMS, PYTHON, check, free_port, test, wait_until
 from rig.proxy.authorities import Authority
@@ -149,6 +152,19 @@ def test_a_request_whose_worker_dies_ends_also_beside_compression(scene):
     check(not kept.sock.recv(100).startswith(b"HTTP/1.1 200"), "the dead worker has answered")
     kept.close()
     wait_until(lambda: "fe=shoal_www" not in proxy.tell("show sess"), 10, "the end of the request in HAProxy")
+
+
+@test()
+def test_a_burst_that_overflows_the_listen_queue_of_the_only_worker_is_served(scene):
+    proxy, port = Proxy(scene), free_port()
+    server = scene.run("server", [PYTHON, "-m", "http.server", "-b", "127.0.0.1", port], folder=scene.dir)
+    serving_task(scene, proxy, "web", APP, listen=None, attach=str(port), more={"worker": None})
+    server.signal(signal.SIGSTOP)  # Its queue has room for six connections.
+    with ThreadPoolExecutor(12) as pool:
+        answers = pool.map(proxy.client.who, [APP] * 12)
+        time.sleep(1.5)
+        server.signal(signal.SIGCONT)
+    check(set(answers) == {200}, "a request has failed")
 
 
 @test()
