@@ -2,7 +2,7 @@
 import pathlib
 
 from rig import check, hold_true, own_network, test, wait_until
-from rig.hosts import run
+from rig.gossip.partition import nft
 from rig.proxy.client import is_readable
 from rig.proxy.proxy import Proxy, serving_task
 from rig.proxy.restarts import idle_http1
@@ -39,8 +39,8 @@ def test_the_request_of_a_vanished_client_ends_and_that_of_a_silent_one_stays(sc
     (held, silent), (_, vanished) = begin_request("silent"), begin_request("vanished")
     check(requests_in_flight() == 2, "HAProxy does not show both requests")
     port = vanished.getsockname()[1]
-    run("nft", "add table inet cut; add chain inet cut in { type filter hook input priority 0; }; "
-               f"add rule inet cut in tcp dport {port} drop; add rule inet cut in tcp sport {port} drop")
+    nft("add table inet cut", "add chain inet cut in { type filter hook input priority 0; }",
+        f"add rule inet cut in tcp dport {port} drop", f"add rule inet cut in tcp sport {port} drop")
     wait_until(lambda: requests_in_flight() < 2, 100, "the end of the vanished client's request", every=1)
     hold_true(lambda: requests_in_flight() == 1, 15, "the silent client's request stays", every=1)
     held.unlink()
