@@ -30,7 +30,8 @@ std::string_view lines_for(const Lines& lines, std::string_view place) {
 
 bool mentions(std::string_view lines, std::string_view word) { return lines.find(word) != std::string_view::npos; }
 
-/// The last try does not work beside a filter, and its `inspect-delay` would change the user's `tcp-response` rules.
+/// Returns whether the user's lines rule out haproxy::kLastTryRule. That rule leaks requests beside a filter such as
+/// compression, and its `inspect-delay` would change the user's own `tcp-response` rules.
 bool excludes_last_try(std::string_view lines) {
   while (!lines.empty()) {
     std::string_view line = take_until(lines, '\n');

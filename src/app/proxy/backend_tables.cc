@@ -14,7 +14,8 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kTableCheckGap = 2s;
-constexpr Duration kWarningGrace = 4s;  // At the first start, the tasks are about to claim their routes.
+// A warning waits this long, because every backend looks unused at the first start, until its tasks claim routes.
+constexpr Duration kWarningGrace = 4s;
 constexpr std::size_t kBypassesMax = 32;
 
 using Names = std::set<std::string, std::less<>>;
@@ -88,7 +89,8 @@ admin::Finding table_finding(const std::string& backend, std::string seen, std::
           backend};
 }
 
-/// Describes the tables to whose backends no route leads. It goes through the routes once, however many tables it gets.
+/// UnroutedTables writes the finding for each [haproxy.backend.NAME] table whose backend has no route. It indexes the
+/// routes once, so that many such tables do not each search all routes.
 class UnroutedTables {
  public:
   explicit UnroutedTables(const route::Router& router) : router_(router), routes_(router.in_force()) {
@@ -114,11 +116,13 @@ class UnroutedTables {
   }
 
  private:
-  static constexpr std::size_t kGuessesMax = 8;  // Each guess compares a name with those of all backends.
+  // Only this many findings get a "did you mean", because each compares its name with the names of all backends.
+  static constexpr std::size_t kGuessesMax = 8;
 
   const route::Router& router_;
   const route::Routes routes_;
-  std::map<std::string, std::string_view> namesakes_;  // This maps a backend's name to the route that it is made of.
+  // A task without --backend names its backend after its route. This maps such a name back to the route.
+  std::map<std::string, std::string_view> namesakes_;
   std::vector<std::string_view> routed_;
   std::size_t guesses_ = 0;
 };
@@ -131,8 +135,8 @@ bool restricts_access(std::string_view line) {
          haproxy::is_one_of(take_word(line), "auth deny reject tarpit silent-drop");
 }
 
-/// Returns the route that would get this route's requests if it were removed. The default route does not count, since
-/// it says nothing about the hosts that have routes.
+/// Returns the route that would get this route's requests if it were removed. It skips the default route, or a
+/// password on that one would make every other route a bypass.
 route::Routes::const_iterator enclosing_route(const route::Routes& routes, const std::string& inner) {
   for (const std::string& candidate : route::routes_matching(inner)) {
     if (candidate == inner || candidate == route::kAnyHost) continue;

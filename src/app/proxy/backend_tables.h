@@ -24,20 +24,20 @@ class BackendTables {
 
   /// Takes the lines that HAProxy has loaded. Newer ones in the settings protect nothing yet.
   void set_loaded_lines(const proxy::Lines& lines);
-  /// Warns once of each finding that has lasted for a few seconds. Call it at the end of each turn.
+  /// Logs each finding once, after it has lasted for a few seconds. Call this at the end of each turn of the loop.
   void poll(Instant now);
   void find_trouble(std::vector<admin::Finding>& out) const;
 
  private:
   void find_unused(std::vector<admin::Finding>& out) const;
-  /// Finds the routes that take a part of a restricted route's requests to a backend without restrictions.
+  /// Finds routes such as admin.example.com/api, whose backend lacks the password that admin.example.com has.
   void find_bypasses(std::vector<admin::Finding>& out) const;
 
   const config::Config& config_;
   Log& log_;
   route::Router& router_;
   proxy::Lines loaded_;
-  std::set<std::string> restricted_;        // The loaded lines of these backends turn some requests away.
+  std::set<std::string> restricted_;        // These backends have a rule such as `http-request auth` or `deny`.
   std::map<std::string, Instant> warn_at_;  // The key is a finding's `about`. The time is kNever once it is logged.
   Instant check_at_{};
 };

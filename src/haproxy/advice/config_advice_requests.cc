@@ -55,7 +55,7 @@ class SectionFilters {
     for_all_ = first_of(review.dynamic_frontends);
   }
 
-  /// Returns the keyword of a line that gives the backend's requests a filter, or nothing.
+  /// Returns a keyword such as `compression` if the backend or one of its frontends has a filter, or else nothing.
   [[nodiscard]] std::string_view keyword_for(const ReviewedBackend& backend) const {
     if (const std::string_view own = first_of({backend.section}); !own.empty()) return own;
     return for_all_.empty() ? first_of(backend.frontends) : for_all_;

@@ -20,8 +20,8 @@ inline constexpr std::string_view kLastTryRule =
     "tcp-response content lua.shoal_last_try unless { method GET HEAD OPTIONS TRACE PUT DELETE } "
     "{ var(txn.shoal_tries,0),add(1),set-var(txn.shoal_tries) -m int eq 1 }";
 
-/// Takes the first two words of a line, and returns the one that gives requests a filter, or nothing. Beside a filter,
-/// HAProxy never ends a request that kLastTryRule answers.
+/// Takes the first two words of a line of haproxy.cfg. If the line adds a HAProxy filter, such as compression or a
+/// cache, this returns the keyword that does so. With a filter, HAProxy never ends a request that kLastTryRule answers.
 [[nodiscard]] inline std::string_view filter_keyword(std::string_view first, std::string_view second) {
   if (is_one_of(first, "compression filter use-fcgi-app")) return first;
   return is_one_of(second, "cache-use cache-store") ? second : std::string_view();
