@@ -70,7 +70,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
         gossip_(loop_, config, log_, *this),
         etcd_(loop_, config, log_, rng_.fork()),
         announcements_(loop_, config, log_, gossip_, rng_.fork()),
-        view_(announcements_, config.health.min_proxies, view_source()),
+        view_(announcements_, config, view_source()),
         service_manager_(loop_, log_),
         control_(loop_, config, log_, gossip_, view_,
                  [this](const announce::Steering& wish) { return steer(wish, config_.node.name); }),

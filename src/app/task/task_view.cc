@@ -127,8 +127,11 @@ admin::WorkerPhase worker_phase_of(task::Supervisor::State state, bool runs) {
   SHOAL_UNREACHABLE();
 }
 
-TaskView::TaskView(Announcements& announcements, std::uint32_t min_proxies, Source source)
-    : announcements_(announcements), source_(std::move(source)), health_(min_proxies) {}
+TaskView::TaskView(Announcements& announcements, const config::Config& config, Source source)
+    : announcements_(announcements),
+      source_(std::move(source)),
+      health_(config.health.min_proxies),
+      is_local_(config.node.local) {}
 
 /// With etcd there need not be a sidecar that tells of its HAProxies.
 bool TaskView::counts_proxies(const Facts& facts) const {
@@ -384,6 +387,19 @@ void TaskView::find_unreachable(std::vector<admin::Finding>& out) const {
   });
 }
 
+/// --local cannot keep a server that binds its own port on loopback, so this reports one that listens everywhere.
+void TaskView::find_open_ports(const admin::TaskStatus& task, std::vector<admin::Finding>& out) const {
+  for (const admin::ServiceRow& service : task.services) {
+    const std::optional<Endpoint> listen = Endpoint::parse(service.listen);
+    const std::string places = listen ? wildcard_listeners_at(listen->port) : "";
+    if (places.empty()) continue;
+    admin::Finding finding{source_.name(), "the task is local, but its server listens on " + places,
+                           "unless a firewall closes that port, other machines can bypass the proxy and its passwords",
+                           kListenOnLoopback};
+    if (!admin::has_finding(out, finding)) out.push_back(std::move(finding));  // A service has a row for each backend.
+  }
+}
+
 void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const {
   admin::TaskStatus task;
   source_.fill(now, task);
@@ -394,6 +410,7 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
     out.push_back(is_served ? rotation_finding(now, since, facts, found.reason) : worker_finding(facts, found.reason));
   }
   if (is_served) find_unreachable(out);
+  if (is_local_) find_open_ports(task, out);
   // No sidecar can do anything for a worker that does not serve.
   for (const admin::Server& row : is_served ? servers_of(task, false, since) : std::vector<admin::Server>()) {
     // What the first line says already is not said again.

@@ -9,6 +9,7 @@
 #include "app/task/announcements.h"
 #include "app/worker/worker.h"
 #include "base/containers.h"
+#include "config/config.h"
 #include "task/supervisor.h"
 
 namespace shoal::app {
@@ -40,7 +41,7 @@ class TaskView final : public RoleView {
     std::function<std::string()> name;                     // Of this node, as the cluster knows it.
   };
 
-  TaskView(Announcements& announcements, std::uint32_t min_proxies, Source source);
+  TaskView(Announcements& announcements, const config::Config& config, Source source);
 
   /// For a service manager: what has changed since the last call, as one line; empty when nothing has.
   [[nodiscard]] std::string_view take_line();
@@ -71,10 +72,12 @@ class TaskView final : public RoleView {
   [[nodiscard]] admin::Finding rotation_finding(Instant now, Instant since, const Facts& facts,
                                                 const std::string& seen) const;
   void find_unreachable(std::vector<admin::Finding>& out) const;
+  void find_open_ports(const admin::TaskStatus& task, std::vector<admin::Finding>& out) const;
 
   Announcements& announcements_;
   Source source_;
   admin::TaskHealth health_;
+  const bool is_local_;
   // What the line was made from.
   Facts shown_;
   std::uint32_t shown_proxies_ = 0;

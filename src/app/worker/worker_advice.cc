@@ -1,12 +1,14 @@
 #include "app/worker/worker_advice.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "config/placeholders.h"
 #include "reactor/net/listener.h"
+#include "reactor/net/tcp_table.h"
 #include "reactor/process/worker_sockets.h"
 
 namespace shoal::app {
@@ -242,16 +244,21 @@ const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted)
                                              : "make the server listen on all addresses, or set gossip.advertise";
 }
 
+std::string wildcard_listeners_at(std::uint16_t port) {
+  std::set<std::string> places;  // With SO_REUSEPORT, each process of a server has its own socket.
+  static_cast<void>(reactor::each_listener_at(port, [&](const reactor::PortListener& listener) {
+    if (listener.address.unmapped().is_unspecified()) places.emplace(to_text(Endpoint{listener.address, port}).view());
+  }));
+  std::string out;
+  for (const std::string& place : places) out.append(out.empty() ? "" : ", ").append(place);
+  return out;
+}
+
 void say_if_not_local(Log& log, const WatchedWorker& worker) {
-  if (worker.listener_fd >= 0) return;
-  std::vector<ListeningSocket> open = reactor::WorkerSockets(worker.family.processes()).listeners(0);
-  std::erase_if(open, [&worker](const ListeningSocket& s) {
-    return !s.path.empty() || s.at.port != worker.port.port || s.at.addr.is_loopback();
-  });
-  if (open.empty()) return;
+  const std::string places = wildcard_listeners_at(worker.port.port);
+  if (places.empty()) return;
   log.warn("the worker listens outside loopback, so clients can bypass the proxy",
-           {{"listens_on", places_of(open)},
-            {"fix", "make the server listen on 127.0.0.1, which it gets as {addr} and SHOAL_ADDR"}});
+           {{"listens_on", std::string_view(places)}, {"fix", kListenOnLoopback}});
 }
 
 void say_ended_early(Log& log, const config::Worker& settings) {

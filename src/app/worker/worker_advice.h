@@ -56,7 +56,13 @@ void say_ended_early(Log& log, const config::Worker& settings);
 /// Returns what to do about a server that listens on one address, while HAProxy connects to another.
 [[nodiscard]] const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted);
 
-/// Warns if the worker of a local task has bound its port itself, and not on loopback.
+/// Returns the sockets that listen on this port at all of the host's addresses, as in "0.0.0.0:3000, [::]:3000". A
+/// socket on a single other address is left out, because it may belong to another program.
+[[nodiscard]] std::string wildcard_listeners_at(std::uint16_t port);
+inline constexpr const char* kListenOnLoopback =
+    "make the server listen on 127.0.0.1; a worker that shoal starts gets that address as {addr} and SHOAL_ADDR";
+
+/// Warns if the server of a local task has bound its port on all addresses.
 void say_if_not_local(Log& log, const WatchedWorker& worker);
 
 }  // namespace shoal::app

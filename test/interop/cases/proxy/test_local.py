@@ -87,6 +87,27 @@ def test_a_local_proxy_serves_a_task_that_is_not_local_and_the_open_ports_are_re
 
 
 @test(seconds=90)
+def test_doctor_reports_a_local_tasks_server_for_as_long_as_it_listens_on_all_addresses(scene):
+    def open_to_others():
+        return {f["about"] for f in doctor() if "listens on 0.0.0.0" in f["seen"] and f["severity"] == "warning"}
+
+    host = RentedServer(scene)
+    everywhere = [PYTHON, "-m", "http.server", "--bind", "0.0.0.0"]
+    host.start("proxy", "proxy", "--local", "--proxy-http", "8080")
+    host.start("own", "task", "--local", "--node", "own", "--worker-socket", "reserve", "--", *everywhere, "{port}")
+    server = scene.run("server", [*everywhere, "9000"], folder=scene.dir)
+    attached = host.start("attached", "task", "--local", "--node", "attached", "--attach", "9000")
+    host.wait_serving(2)
+    attached.wait_for("the worker listens outside loopback.*0.0.0.0:9000", 10)
+    check(open_to_others() == {"own", "attached"}, f"doctor finds {doctor()}")
+    server.kill()
+    attached.wait_for("warn.*waiting for the attached server", 10)
+    scene.run("corrected", [*ON_LOOPBACK, "9000"], folder=scene.dir)
+    attached.wait_for("the attached server is ready again", 20)
+    check(open_to_others() == {"own"}, f"doctor finds {doctor()}")
+
+
+@test(seconds=90)
 def test_beside_a_proxy_that_is_not_local_each_way_to_loopback_is_told_to_use_local(scene):
     host = RentedServer(scene)
     host.start("proxy", "proxy", "--proxy-http", "8080")
