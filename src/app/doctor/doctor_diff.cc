@@ -52,9 +52,9 @@ std::string diff_of(const PatchInputs& patched, std::vector<std::string>& notes)
     changes_template |= file.is_template;
     if (!file.path.starts_with(here)) here.clear();
     if (file.is_new) {
-      notes.push_back(file.path +
-                      (is_settings ? " is new: start the sidecar with it (-c), and add gossip.join or etcd.endpoints"
-                                   : " is new: if HAProxy sees it at another path, correct `lua-load`"));
+      notes.push_back(file.path + (is_settings
+                                       ? " is new: start the sidecar with it (-c) and --local, --join or etcd.endpoints"
+                                       : " is new: if HAProxy sees it at another path, correct `lua-load`"));
     }
   }
   std::string out;
@@ -116,6 +116,8 @@ bool add_choices(const Patch& patch, std::vector<std::string>& notes) {
     grouped.add("by hand: " + finding.about + ": " + finding.seen + " [" + finding.severity + "]",
                 "\n  impact  " + finding.matters + (finding.fix.empty() ? "" : "\n  fix     " + finding.fix));
   }
+  for (const haproxy::ConfigAdvice& hint : patch.hints)
+    grouped.add("hint: " + hint.seen, "\n  impact  " + std::string(hint.matters) + "\n  fix     " + hint.fix);
   std::vector<admin::Finding> unresolved;
   for (const PatchTarget& target : patch.result.targets)
     add_unresolved(patch.result.configuration_of(target), unresolved);

@@ -57,7 +57,7 @@ std::string setting_name(std::string_view backend, std::string_view key) {
 class PatchAttempt {
  public:
   PatchAttempt(const PatchInputs& inputs, std::set<std::string>& ineffective)
-      : patch_{inputs, {}, {}}, ineffective_(ineffective) {}
+      : patch_{inputs, {}, {}, {}}, ineffective_(ineffective) {}
 
   /// Nothing if it has found an ineffective fix.
   std::optional<Patch> run() {
@@ -65,6 +65,7 @@ class PatchAttempt {
     for (int round = 0; round < kPatchRoundsMax; ++round) {
       const std::size_t fixed = patch_.fixed.size();
       patch_.left.clear();
+      patch_.hints.clear();
       for (std::size_t target = 0; target < patch_.result.targets.size(); ++target) {
         fix_once(target);
         if (ineffective_.size() != known) return std::nullopt;
@@ -83,7 +84,7 @@ class PatchAttempt {
     for (ConfigAdvice& advice : now.review(target)) {
       const std::string identity = identity_of(advice, index);
       if (!advice.has_edits() || ineffective_.contains(identity) || !can_change(advice.settings)) {
-        patch_.left.push_back(std::move(advice));
+        (advice.is_hint ? patch_.hints : patch_.left).push_back(std::move(advice));
         continue;
       }
       // A finding may return once: another fix can put a rule above its own.
@@ -208,6 +209,7 @@ std::vector<ConfigAdvice> PatchInputs::review(const PatchTarget& target) const {
     backend.may_use_slots = config::method_of(own, backend.name) != config::Method::kDynamic;
   }
   target.hold_script.tell(use);
+  use.wants_hints = true;
   use.has_lua = target.has_lua;
   use.reads_config = !target.is_hidden_from_sidecar;
   use.socket = setup.socket;

@@ -58,7 +58,8 @@ struct PatchInputs {
 struct Patch {
   PatchInputs result;
   std::vector<haproxy::ConfigAdvice> fixed;
-  std::vector<haproxy::ConfigAdvice> left;  // With the line numbers of the result.
+  std::vector<haproxy::ConfigAdvice> left;   // With the line numbers of the result.
+  std::vector<haproxy::ConfigAdvice> hints;  // These are about the result too, but ask for no decision.
 };
 
 [[nodiscard]] Result<Patch> plan_patch(const PatchInputs& inputs);

@@ -95,8 +95,10 @@ haproxy::SidecarUse use_of(const haproxy::Configuration& config, const admin::Si
 }
 
 Finding finding_of(const haproxy::ConfigAdvice& advice) {
-  return {advice.location, advice.seen, std::string(advice.matters), advice.fix, severity_name(advice.severity),
-          advice.backend};
+  Finding out{advice.location, advice.seen, std::string(advice.matters), advice.fix, severity_name(advice.severity),
+              advice.backend};
+  out.intended = advice.is_hint;
+  return out;
 }
 
 void add_unresolved(const haproxy::Configuration& config, std::vector<Finding>& out) {

@@ -26,6 +26,7 @@ struct ConfigAdvice {
   std::vector<ConfigEdit> edits;
   std::vector<SettingEdit> settings;
   bool creates_hold_script = false;
+  bool is_hint = false;  // The file may be right as it is, so the finding changes no exit code.
 
   [[nodiscard]] bool has_edits() const { return !edits.empty() || !settings.empty() || creates_hold_script; }
 };
@@ -54,6 +55,7 @@ struct SidecarUse {
   std::vector<std::string> adopt;
   std::vector<BackendUse> backends;
   bool reads_config = true;  // False: only `shoal doctor` can.
+  bool wants_hints = false;  // A person is preparing the files. A running sidecar reports only faults.
   bool has_lua = true;
   std::string hold_script = "/usr/share/shoal/hold.lua";  // Where it is, or is to be.
   bool has_hold_script = true;

@@ -1,4 +1,5 @@
-// Findings about ordinary requests that do harm: they are repeated too often, or end up in another client's upload.
+// Findings about ordinary requests that do harm: they are repeated too often, end up in another client's upload, or
+// meet a connection that the worker is closing.
 #include <algorithm>
 #include <map>
 
@@ -21,6 +22,10 @@ constexpr AdviceText kLastTryLeaks = {
 constexpr AdviceText kMixesUploads = {
     Severity::kWarning, "the backend %0 reuses a connection after an upload over HTTP/2",
     "if a worker refuses an upload unread, it can get the next client's request as the rest of that upload"};
+constexpr AdviceText kKeepsIdleConnections = {
+    Severity::kInfo, "shoal's servers in the backend %0 keep idle connections for up to 40 s",
+    "a POST fails if its worker closes the connection just then, as gunicorn does after 2 s and Node after 5 s",
+    "unless your workers keep idle connections for a minute, %1"};
 
 constexpr std::string_view kAllErrors = "all-retryable-errors";
 constexpr std::string_view kAllErrorsButTimeout =
@@ -107,14 +112,39 @@ void review_deadly_requests(ConfigReview& review, const ConfigSection& section, 
   replace_hold_script(review, fix, *script);
 }
 
+bool closes_after_each_response(const ConfigReview& review, const ConfigSection& section) {
+  return review.config.find(section, "option http-server-close") != nullptr ||
+         review.config.find(section, "option httpclose") != nullptr;
+}
+
 /// Every HTTP frontend without TLS also takes HTTP/2, so the `bind` lines say nothing about this.
 void review_uploads(ConfigReview& review, const ConfigSection& section) {
   if (review.is_at_least({3, 4}) || review.value(section, "http-reuse") == "never") return;
-  for (const char* line :
-       {"http-request set-header Connection close", "option http-server-close", "option httpclose"}) {
-    if (review.config.find(section, line) != nullptr) return;
-  }
+  if (closes_after_each_response(review, section)) return;
+  if (review.config.find(section, "http-request set-header Connection close") != nullptr) return;
   review.report(kMixesUploads, section, section.header).write(section, kUploadGuard);
+}
+
+/// This is only a hint, because no file says when the workers close idle connections. An operator who has changed
+/// HAProxy's default delay has already chosen. HTTP/2 announces a close, so it loses no request.
+void review_idle_connections(ConfigReview& review, const ReviewedBackend& backend) {
+  constexpr std::uint64_t kDefaultDelayMs = 5000;
+  const ConfigSection& section = *backend.section;
+  if (closes_after_each_response(review, section) || review.value(section, "http-reuse") == "never") return;
+  const bool has_slots = backend.uses_slots && backend.in_file != nullptr;
+  ServerWords words = has_slots ? backend.in_file->words : ServerWords(backend.use->server_options);
+  const auto has = [&words](const ServerWord& word) {
+    return std::find(words.all().begin(), words.all().end(), word) != words.all().end();
+  };
+  if (has({"pool-max-conn", "0"}) || has({"proto", "h2"})) return;
+  const ServerWord* const delay = words.find("pool-purge-delay");
+  if (delay != nullptr && milliseconds_of(delay->value) != kDefaultDelayMs) return;
+  words.set({"pool-purge-delay", "100ms"});
+  const std::string fix =
+      has_slots ? "give its `server-template` the option `pool-purge-delay 100ms`"
+                : "set `server_options = \"" + words.text() + "\"` under [haproxy.backend.NAME] in shoal's settings";
+  review.report(kKeepsIdleConnections, section, section.header, {fix});
+  review.findings.back().is_hint = true;
 }
 
 }  // namespace
@@ -125,6 +155,7 @@ void review_requests(ConfigReview& review) {
     if (backend.use == nullptr || !backend.is_http) continue;
     const ConfigSection& section = *backend.section;
     review_uploads(review, section);
+    if (review.sidecar.wants_hints) review_idle_connections(review, backend);
     const ConfigLine* const retry_on = review.config.find(section, "retry-on");
     if (retry_on == nullptr || review.value(section, "retries") == "0") continue;
     review_slow_requests(review, section, *retry_on);
