@@ -229,6 +229,7 @@ int fail_with(const Error& error) {
 
 int run_proxy_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input,
                      bool replaces) {
+  if (config.proxy.access_log) reactor::relay_appended_stdout();
   reactor::AppendFile lock;
   const auto take_lock = [&](const std::string& path) { return lock_proxy_directory(config, path, replaces, lock); };
   if (const Result<void> prepared = prepare_proxy(config, take_lock); !prepared.ok()) {

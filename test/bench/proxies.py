@@ -133,6 +133,8 @@ class Shoal(Proxy):
         (self.dir / "pem" / "site.pem").write_text(
             "".join(pathlib.Path(path).read_text() for path in (self.site.certificate, self.site.key)))
         proxy = self.site.scene.run(self.name, [
+            # A log that is appended to is written by a process that family() would not find.
+            "sh", "-c", 'exec "$@" >"$0"', self.dir / "access.log",
             SHOAL, "proxy", "--bind", self._gossip, "--control-socket", "off",
             "--proxy-http", f"127.0.0.1:{self.http}", "--proxy-https", f"127.0.0.1:{self.https}",
             "--proxy-dir", self.dir / "state", "--proxy-certificates", self.dir / "pem",

@@ -23,6 +23,7 @@ std::string path_of_descriptor(int fd) { return "/proc/self/fd/" + std::to_strin
 
 [[noreturn]] void copy_until_end(int from, int to) {
   ::prctl(PR_SET_NAME, "shoal-log");
+  ::setpgid(0, 0);  // HAProxy survives a kill of shoal's process group, and still needs its log.
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (fd != to) ::close(fd);
   }
@@ -67,6 +68,14 @@ void relay_remote_output() {
     if (is_one_file) ::dup2(STDOUT_FILENO, STDERR_FILENO);
   }
   if (is_remote_file(STDERR_FILENO)) relay(STDERR_FILENO);
+}
+
+void relay_appended_stdout() {
+  struct stat info {};
+  if (::fstat(STDOUT_FILENO, &info) != 0 || !S_ISREG(info.st_mode)) return;
+  if ((::fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) == 0) return;
+  ::lseek(STDOUT_FILENO, 0, SEEK_END);  // This saves the earlier lines even where there can be no relay.
+  if (::getpid() != 1) relay(STDOUT_FILENO);
 }
 
 }  // namespace shoal::reactor

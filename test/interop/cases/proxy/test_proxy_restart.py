@@ -4,7 +4,7 @@ import signal
 import socket
 import time
 
-from rig import accepts_tcp, check, hold_true, test, wait_until
+from rig import SHOAL, accepts_tcp, check, hold_true, test, wait_until
 from rig.cli.commands import said
 from rig.clients import HeldRequest
 from rig.proxy.authorities import Authority
@@ -78,6 +78,29 @@ def test_a_proxy_without_its_settings_file_does_not_drop_its_lines_unnoticed(sce
     proxy.stop()
     proxy.change({"proxy": {"lines": None}})
     proxy.start().log.wait_for("the lines of the last start no longer apply", 10)
+
+
+@test()
+def test_an_access_log_that_is_appended_to_keeps_its_lines_and_can_be_truncated(scene):
+    proxy, log = Proxy(scene, start=False), pathlib.Path(scene.path("access.log"))
+
+    def log_after_request(path):
+        proxy.client.get(APP + path)
+        wait_until(lambda: path in log.read_text(), 10, f"{path} in the access log")
+        return log.read_text()
+
+    log.write_text("an earlier line\n")
+    proxy.program = scene.run(proxy.name, ["sh", "-c", 'exec "$@" >>"$0"', log, SHOAL, "-c", proxy.config],
+                              env={"PATH": "/usr/sbin:/usr/bin"})
+    proxy.wait_for_control_socket()
+    wait_until(lambda: is_open(proxy), 20, "HAProxy to listen")
+    check(log_after_request("/first").startswith("an earlier line\n"), "the earlier line is overwritten")
+    replace(proxy)
+    with log.open("a") as other:
+        other.write("another writer's line\n")
+    check("another writer's line\n" in log_after_request("/second"), "another writer's line is overwritten")
+    log.write_text("")  # logrotate does this with copytruncate.
+    check("\0" not in log_after_request("/third"), "the truncated log has a hole")
 
 
 @test()
