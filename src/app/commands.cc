@@ -263,10 +263,8 @@ int run(config::Loaded loaded, const std::function<config::Loaded()>& load, cons
   if (replaces && !loaded.config.proxy.is_on) {
     return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});
   }
-  if (replaces && !load && drops_all_lines(loaded.config)) {
-    return fail_with(Error{config::kExitBadSettings,
-                           "--replace would drop your HAProxy lines, which may hold a password; name the proxy's "
-                           "settings file with -c"});
+  if (replaces) {
+    if (const auto safe = check_replacement(loaded.config, load != nullptr); !safe.ok()) return fail_with(safe.error());
   }
   if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
   reactor::relay_remote_output();

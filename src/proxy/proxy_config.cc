@@ -349,7 +349,8 @@ Files::Files(const std::string& directory)
       hand_over_socket(directory + "/handover.sock"),
       reroute_socket(directory + "/reroute.sock"),
       challenge_socket(directory + "/acme.sock"),
-      lock(directory + "/lock") {}
+      lock(directory + "/lock"),
+      closed_mark(directory + "/gossip-closed") {}
 
 std::string to_json(const Lines& lines) {
   std::string out;

@@ -30,6 +30,7 @@ struct Files {
   std::string reroute_socket;
   std::string challenge_socket;
   std::string lock;
+  std::string closed_mark;  // This empty file exists if the last proxy's gossip was closed to strangers.
 };
 
 /// The user's own lines, by where they go: "global", "defaults", "frontend", "backend", "sections", and kOneBackend

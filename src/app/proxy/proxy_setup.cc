@@ -117,6 +117,22 @@ Result<void> prepare_certificates(const config::Config& config) {
   return saved.ok() ? saved : directory_error(saved.error(), "proxy.dir");
 }
 
+/// Returns true if the last proxy in this directory had lines of the user's, and these settings have none.
+bool drops_all_lines(const config::Config& config) {
+  return config.proxy.lines.empty() &&
+         !last_good_lines(proxy::Files(config.proxy.dir)).value_or(proxy::Lines()).empty();
+}
+
+bool is_closed_to_strangers(const config::Gossip& gossip) {
+  return !gossip.enabled || gossip.has_key() || gossip.bind.addr.is_loopback();
+}
+
+Result<void> update_closed_mark(const proxy::Files& files, const config::Gossip& gossip) {
+  if (is_closed_to_strangers(gossip)) return update_file(files.closed_mark, "", kPublicFile);
+  reactor::remove_file(files.closed_mark);
+  return {};
+}
+
 }  // namespace
 
 void name_proxy_files(config::Loaded& loaded) {
@@ -190,12 +206,22 @@ Result<void> prepare_proxy(const config::Config& config,
   Result<void> saved = update_file(files.route_map, route::map_file_text(routes, router.table()), kPublicFile);
   if (saved.ok()) saved = update_file(files.good_lines, proxy::to_json(*lines), kPrivateFile);
   if (saved.ok()) saved = update_file(files.config_template, text, kPrivateFile);
+  if (saved.ok()) saved = update_closed_mark(files, config.gossip);
   return saved.ok() ? prepare_certificates(config) : directory_error(saved.error(), "proxy.dir");
 }
 
-bool drops_all_lines(const config::Config& config) {
-  return config.proxy.lines.empty() &&
-         !last_good_lines(proxy::Files(config.proxy.dir)).value_or(proxy::Lines()).empty();
+Result<void> check_replacement(const config::Config& config, bool has_settings_file) {
+  if (!has_settings_file && drops_all_lines(config)) {
+    return Error{
+        config::kExitBadSettings,
+        "--replace would drop your HAProxy lines, which may hold a password; name the proxy's settings file with -c"};
+  }
+  if (!is_closed_to_strangers(config.gossip) && reactor::owner_of(proxy::Files(config.proxy.dir).closed_mark)) {
+    return Error{config::kExitBadSettings,
+                 "--replace would open gossip to other machines without a key; give the last proxy's --local or gossip "
+                 "key, or stop that proxy and start this one without --replace"};
+  }
+  return {};
 }
 
 std::vector<std::string> port_problems(const config::Config& config) {

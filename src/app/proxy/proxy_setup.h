@@ -21,8 +21,8 @@ void name_proxy_files(config::Loaded& loaded);
 /// the template.
 [[nodiscard]] Result<void> prepare_proxy(const config::Config& config,
                                          const std::function<Result<void>(const std::string& path)>& take_lock);
-/// Returns true if the last proxy in this directory had lines of the user's, and these settings have none.
-[[nodiscard]] bool drops_all_lines(const config::Config& config);
+/// Refuses a --replace that lacks what has protected the last proxy: its settings file, --local or its gossip key.
+[[nodiscard]] Result<void> check_replacement(const config::Config& config, bool has_settings_file);
 /// Why HAProxy could not bind its ports, with the settings to change. Only for after its failure: it may have a
 /// capability that shoal lacks, or hold the ports already.
 [[nodiscard]] std::vector<std::string> port_problems(const config::Config& config);

@@ -3,6 +3,7 @@ import json
 import os
 import re
 import shlex
+import signal
 import subprocess
 
 from rig import PYTHON, SHOAL, WORKER, Log, check, documents, own_run_directory, test, wait_until
@@ -105,6 +106,28 @@ def test_doctor_reports_a_local_tasks_server_for_as_long_as_it_listens_on_all_ad
     scene.run("corrected", [*ON_LOOPBACK, "9000"], folder=scene.dir)
     attached.wait_for("the attached server is ready again", 20)
     check(open_to_others() == {"own"}, f"doctor finds {doctor()}")
+
+
+@test(seconds=90)
+def test_a_replacement_that_forgets_local_or_the_key_is_refused(scene):
+    host = RentedServer(scene)
+    proxy = ("proxy", "--proxy-http", "8080")
+
+    def start(name, *flags, **variables):
+        host.start(name, *proxy, "--node", name, *flags, **variables)
+        wait_until(lambda: name in host.ask("status").stdout and host.ask("health", "--ready").returncode == 0, 30,
+                   name, every=0.2)
+        return scene.programs[-1]
+
+    for name, variables in (("local-proxy", {"SHOAL_LOCAL": "true"}),
+                            ("keyed-proxy", {"SHOAL_GOSSIP_KEY": host.ask("keygen").stdout.strip()})):
+        running = start(name, "--replace", **variables)
+        done = host.ask(*proxy, "--replace")
+        check(done.returncode == 78 and "--local" in done.stderr and running.running(), f"beside {name}: {done}")
+    running.signal(signal.SIGTERM)
+    running.wait(30)
+    start("open-proxy")
+    start("next-proxy", "--replace")
 
 
 @test(seconds=90)
