@@ -4,6 +4,7 @@
 
 #include "app/cli/cluster_look.h"
 #include "app/cli/control_exchange.h"
+#include "app/cli/task_choice.h"
 #include "app/control/task_names.h"
 #include "base/safe_text.h"
 
@@ -62,7 +63,13 @@ std::string ShareClient::suggest_backend() const {
   if (!all.ok()) return {};
   std::vector<std::string_view> known;
   known.reserve(all.value().size());
-  for (const admin::Server& server : all.value()) known.push_back(server.pool);
+  for (const admin::Server& server : all.value()) {
+    if (server.pool != backend_) {
+      known.push_back(server.pool);
+    } else if (server.state != "gone" && !server.reason.empty()) {
+      return plain_text("; its task " + task_name_of(server) + " is " + server.state + ": " + server.reason);
+    }
+  }
   return plain_text(suggest_name(backend_, known));
 }
 

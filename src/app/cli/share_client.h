@@ -25,7 +25,8 @@ class ShareClient {
   /// Of all backends; a server is listed once for each sidecar that has it.
   [[nodiscard]] Result<std::vector<admin::Server>> servers() const;
 
-  /// "; did you mean X?" with a backend that has servers, or nothing.
+  /// "; did you mean X?" with a backend that has servers, or nothing. If a task asks for this very backend, the name
+  /// is no typo, and the text says why that task does not serve.
   [[nodiscard]] std::string suggest_backend() const;
 
  private:

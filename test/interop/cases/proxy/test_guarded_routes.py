@@ -35,6 +35,8 @@ def test_a_release_that_renames_a_backend_does_not_lose_its_password(scene):
     check(old.stop() == 0, "the task's exit code")
     check_stays_closed(proxy)
     proxy.wait_refused(new, "would lose the lines", "--backend")
+    code, text = ask(proxy, "wait", "--backend", OTHER, "--serving", "1")
+    check(code == 1 and "would lose the lines" in text, f"shoal wait does not give the reason: {text}")
     code, text = ask(proxy, "routes", "--remove", ADMIN)
     check(code == 1 and "lacks its lines" in text, f"a removal hands the route over: {text}")
 
