@@ -71,6 +71,13 @@ std::vector<std::string> variable_names() {
   return names;
 }
 
+/// Returns the key of the setting that has this variable, or nothing. `names` comes from variable_names.
+std::string_view key_of_variable(std::string_view variable, const std::vector<std::string>& names) {
+  const auto found = std::find(names.begin(), names.end(), variable);
+  if (variable.empty() || found == names.end()) return {};
+  return settings()[static_cast<std::size_t>(found - names.begin()) % settings().size()].key;
+}
+
 /// SHOAL_JOIN_SRV=NAME is SHOAL_JOIN=srv:NAME. Like the two flags, the two variables add up.
 void add_srv_seeds(std::string_view names, std::vector<Given>& shorts, std::vector<Problem>& problems) {
   Given seeds{find_setting("gossip.join"), {}, {}, Origin{Origin::Kind::kEnvironment, std::string(kJoinSrv), 0}};
@@ -117,6 +124,7 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
     if (const std::string meant = meant_variable(name, names); !meant.empty()) {
       const std::string odd = "env " + in_quotes(name);
       warnings.push_back({odd, {}, odd + ": is not a setting of shoal and has no effect; its name has to be " + meant});
+      warnings.back().meant_key = key_of_variable(meant, names);
     }
     if (name.substr(0, kPrefix.size()) != kPrefix) continue;
     std::string_view value = all.substr(equals + 1);
@@ -158,8 +166,9 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
     for (const std::string& known : names) {
       if (!known.empty()) candidates.push_back(known);
     }
-    warnings.push_back(
-        {place, {}, place + ": is not a setting of shoal and has no effect" + did_you_mean(nearest(name, candidates))});
+    const std::string_view meant = nearest(name, candidates);
+    warnings.push_back({place, {}, place + ": is not a setting of shoal and has no effect" + did_you_mean(meant)});
+    if (!value.empty()) warnings.back().meant_key = key_of_variable(meant, names);
   }
   if (!srv_names.empty()) add_srv_seeds(srv_names, shorts, problems);
   add_short_variables(std::move(shorts), given, warnings);

@@ -90,6 +90,22 @@ void keep_services_local(Loaded& loaded) {
   }
 }
 
+/// A task whose route is in a misspelt variable would join the default backend, and get another service's requests.
+/// Only a local task is refused, because released versions start the others with a warning.
+void refuse_misspelt_route(Loaded& loaded) {
+  for (const char* key : {"task.route", "task.backend", "task.service"}) {
+    if (loaded.is_given(key)) return;
+  }
+  for (const Problem& warning : loaded.warnings) {
+    if (warning.meant_key != "task.route" && warning.meant_key != "task.backend") continue;
+    const std::string key(warning.meant_key);
+    loaded.errors.push_back({warning.place, key,
+                             warning.place + ": seems to be meant for " + key +
+                                 ", without which this task would get the default backend's requests; correct the "
+                                 "variable's name, or remove it"});
+  }
+}
+
 }  // namespace
 
 void settle_local(Loaded& loaded) {
@@ -97,7 +113,10 @@ void settle_local(Loaded& loaded) {
   // A command that only asks has no role, and may name any cluster. After an error the fields may hold anything.
   if (!config.node.local || !config.role || !loaded.errors.empty()) return;
   keep_gossip_local(loaded);
-  if (config.role == Role::kTask) keep_services_local(loaded);
+  if (config.role == Role::kTask) {
+    keep_services_local(loaded);
+    refuse_misspelt_route(loaded);
+  }
   if (config.http.bind && !config.http.bind->addr.is_loopback()) {
     refuse_beside_local(loaded, "http.bind", "write only the port");
   }

@@ -40,6 +40,17 @@ Config good(std::string_view line, const std::vector<std::string>& variables = {
 IpAddress address(std::string_view text) { return IpAddress::parse(text).value_or(IpAddress()); }
 std::string text_of(const Endpoint& place) { return std::string(to_text(place).view()); }
 
+TEST_CASE("a local task does not join the default backend because of a misspelt variable") {
+  for (const char* slip : {"SHOAL_ROUTES=a.test", "SHOAL_TASK_ROUTES=a.test", "shoal_route=a.test", "SHOAL_BAKEND=a"}) {
+    CAPTURE(slip);
+    CHECK(run("task --local -- w", {slip}).errors.size() == 1);
+    for (const char* line : {"task --local --route b.test -- w", "task --local --backend b -- w", "task -- w"})
+      CHECK(run(line, {slip}).errors.empty());
+  }
+  for (const char* other : {"SHOAL_ROUTES=", "SHOAL_WEIGTH=5", "SHOAL_SOMETHING_ELSE=1"})
+    CHECK(run("task --local -- w", {other}).errors.empty());
+}
+
 TEST_CASE("a local task stays on loopback and joins the local proxy, whichever source says so") {
   for (const Config& config : {good("task --local -- w"), good("--local task -- w"),
                                good("task -- w", {"SHOAL_LOCAL=true"}), good("task -- w", {}, "node.local = true")}) {
