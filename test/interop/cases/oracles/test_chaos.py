@@ -56,7 +56,7 @@ def check_promises(scene, seconds, uses_etcd):
     stalled = sum(fault.end - fault.start for fault in ledger.faults if fault.kind == "stall")
     scene.say(f"seed {SEED}: {len(ledger.lives)} tasks, {len(ledger.faults)} faults; {served} of "
               f"{len(ledger.requests)} requests served; the machine stalled for {stalled:.1f} s")
-    verdict = Verdict(ledger)
+    verdict = Verdict(ledger, dict(zip(PROXY_ADDRESSES, (proxy.sidecar.log for proxy in cluster.proxies))))
     for line in verdict.exemptions():
         scene.say(line)
     check(not verdict.breaches, verdict.report())

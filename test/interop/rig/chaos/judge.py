@@ -1,6 +1,7 @@
 """Applies the laws to a ledger, and reports breaches and exemptions. Times are printed as shoal logs them."""
 import collections
 import math
+import re
 import time
 
 from rig.chaos import laws
@@ -34,8 +35,10 @@ def listed(counts):
 
 
 class Verdict:
-    def __init__(self, ledger):
+    def __init__(self, ledger, sidecar_logs=None):
+        """The report quotes `sidecar_logs`, whose keys are the proxies' addresses. The verdict does not use them."""
         self._ledger, history = ledger, History(ledger)
+        self._sidecar_logs = sidecar_logs or {}
         self.breaches = {}  # By law: the requests, or the deletions of keys.
         self.excused = collections.defaultdict(collections.Counter)  # By law and limit.
         for law in (*OF_REQUESTS, LOST_KEY):
@@ -76,6 +79,13 @@ class Verdict:
                 for fault in self._ledger.faults if fault.overlaps(start - CONTEXT, end) and
                 fault.task in (None, *tasks) and fault.proxy in (None, proxy)]
 
+    def _logged_before(self, request):
+        """The last lines that the sidecar wrote about the request's backend. They say why a server was in rotation."""
+        log = self._sidecar_logs.get(request.proxy)
+        seconds = {self._clock(request.sent - ago)[:8] for ago in range(-1, CONTEXT)}
+        lines = re.findall(rf'(?m)^{{"time":"[^T]*T([^Z]*)Z",(.*"{request.backend}".*)}}$', log.text() if log else "")
+        return [f"    {clock}: {rest}" for clock, rest in lines if clock[:8] in seconds][-20:]
+
     def _describe_loss(self, loss):
         return [f"  {loss.task} at {self._clock(loss.at)}", *self._faults(loss.at, loss.at, [loss.task], None)]
 
@@ -89,4 +99,5 @@ class Verdict:
                 *self._faults(request.sent, request.ended, tasks, request.proxy),
                 *(f"    {self._clock(key.at)}: {key.task}'s key is {'deleted' if key.is_deleted else 'put'}"
                   for key in self._ledger.keys
-                  if key.task in tasks and request.sent - CONTEXT < key.at < request.ended + 5)]
+                  if key.task in tasks and request.sent - CONTEXT < key.at < request.ended + 5),
+                *self._logged_before(request)]
