@@ -32,6 +32,14 @@ Goal limit_of(const Candidate& server) {
   return server.may_open() ? Goal::kInRotation : Goal::kUnverified;
 }
 
+/// Returns true if the server's task is lost and its address may have been reused. An accepted connection then does
+/// not show that the server lives.
+bool may_be_a_stranger(const Candidate& server) {
+  const bool is_lost =
+      server.cause == Cause::kSilent || server.cause == Cause::kFailed || server.cause == Cause::kKeyGone;
+  return is_lost && server.ownership == Ownership::kDoubted;
+}
+
 Rank rank_of(const Candidate& server, Goal limit) {
   if (server.intent != Intent::kServe || server.mark != Mark::kNone) return Rank::kOutside;
   if (limit == Goal::kOut) return server.is_suspect() && server.probe != Probe::kDead ? Rank::kMissing : Rank::kOutside;
@@ -160,7 +168,7 @@ class BackendDecision {
       if (out.rank == Rank::kOutside || is_idle || tier_of(server) != active_tier_) return;
       const bool is_silent = server.suspicion > Suspicion::kSlight && server.probe == Probe::kSilent;
       if (!server.is_uncounted) ++summary_.size;
-      if (!server.is_uncounted && is_silent) ++silent;
+      if (!server.is_uncounted && (is_silent || may_be_a_stranger(server))) ++silent;
       if (out.rank == Rank::kLost || out.rank == Rank::kUnproven) summary_.has_lost_server = true;
       if (out.rank == Rank::kHealthy) count_healthy(server);
       // One without a task may be what an earlier sidecar had yet to delete of a retired version.

@@ -441,6 +441,28 @@ TEST_CASE("Unready tasks ask the floor too") {
   CHECK(h.haproxy().count("shoal") == 2);  // An unready one is kept in maintenance.
 }
 
+TEST_CASE("Silent servers do not keep an unready one in when strangers take their addresses") {
+  Harness h;
+  h.leaving_result = kTimedOut;
+  h.time_outs_take_a_second = true;
+  serve(h, 5);
+  fail(h, 1);
+  fail(h, 2);
+  h.run(2s);
+  for (const int i : {1, 2}) {  // SilentHosts does this when the address of a silent host answers again.
+    h.core->registry().endpoints().doubt(h.now, h.core->registry().find(web(i)), Endpoints::Doubt::kEverywhere);
+  }
+  h.leaving_result = kConnected;
+  h.run(12s);
+  REQUIRE((!serves(h, 1) && !serves(h, 2)));
+  unready(h, 3, 2);
+  h.run(1s);
+  CHECK(!serves(h, 3));
+  unready(h, 4, 2);
+  h.run(1s);
+  CHECK(serves(h, 4));  // The floor of the three living servers is two.
+}
+
 TEST_CASE("An adopted server without a fact asks the floor") {
   Harness h;
   serve(h, 2);
