@@ -48,8 +48,8 @@ void SilentHosts::on_probe_result(Instant now, std::uint32_t index, const Endpoi
   const std::uint32_t first = record.is_further() ? record.first : index;
   if (is_lifeline(record, Lifeline::kQuiet)) registry_[first].silence.lifeline_ = Lifeline::kBlocked;
   const GossipPeer& peer = registry_[first].peer;
-  if (record.silence.is_silent() && result == ConnectResult::kConnected &&
-      !registry_.claim_of(record).has_just_waited(now))
+  // A refusal raises the doubt too: it may come from a new host whose server listens before the next probe.
+  if (record.silence.is_silent() && !registry_.claim_of(record).has_just_waited(now))
     registry_.endpoints().doubt(now, index, Endpoints::Doubt::kEverywhere);
   if (!record.silence.is_silent() || !peer.may_speak || !peer.is_shoal) return dismiss(now, index);
   // Another host may have the address by now: only the task's own answer brings its server back.

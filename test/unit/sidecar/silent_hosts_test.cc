@@ -125,6 +125,32 @@ TEST_CASE("silent hosts: whoever accepts at the address later is not the task un
   CHECK(s.hosts[0].aborts.empty());
 }
 
+TEST_CASE("silent hosts: a key's server waits for a renewal, whether its address first accepts or refuses") {
+  SilentStage s(2, false);
+  SilentStage::Host& host = s.hosts.emplace_back();
+  host.has_lifeline = false;
+  KeyFact key;
+  key.node.assign_cut("etcd:k");
+  key.value.place = {Harness::host(3), 8080};
+  key.value.pool.assign_cut("shoal");
+  key.value.owner = owner_of_key("k", "shoal");
+  s.h.lease(LeaseFact::Kind::kCanAsk);
+  s.h.key(key);
+  const auto serves = [&s] { return test::FakeHaproxy::serves(*s.h.haproxy().find("shoal", "shoal-etcd:k-8080")); };
+  s.run(2s);
+  REQUIRE(serves());
+  host.is_up = false;
+  s.run(4s);
+  REQUIRE(!serves());
+  host.is_up = true;
+  SUBCASE("accepts") {}
+  SUBCASE("refuses") { host.refuses_next_probe = true; }
+  s.run(4s, [&] { REQUIRE(!serves()); });
+  s.h.lease(LeaseFact::Kind::kRenewed, "etcd:k");
+  s.run(1s);
+  CHECK(serves());
+}
+
 TEST_CASE("silent hosts: when all are silent the floor holds, and no request is aborted") {
   SilentStage s(4);
   s.run(2s);

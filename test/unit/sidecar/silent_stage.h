@@ -18,6 +18,7 @@ class SilentStage {
     bool has_lifeline = true;  // Else it is known as a key of etcd is, and cannot speak.
     bool is_up = true;
     bool takes_connections = true;
+    bool refuses_next_probe = false;  // The host is up a moment before its server listens.
     bool passes_gossip = true;
     Duration round_trip = 1ms;
     SilentHosts::Survey connections{2, 0, 2};  // HAProxy's, while it is not up.
@@ -129,8 +130,9 @@ class SilentStage {
       ++host.probes;
       const bool is_heard = hears_quick_probes || probe.timeout == Connect::kDeadline;
       const bool connects = host.takes_connections && host.round_trip < probe.timeout && is_heard && passes(host);
-      answers_.insert({h.now + (connects ? host.round_trip : probe.timeout),
-                       {probe, connects ? ConnectResult::kConnected : ConnectResult::kTimedOut}});
+      ConnectResult result = connects ? ConnectResult::kConnected : ConnectResult::kTimedOut;
+      if (connects && std::exchange(host.refuses_next_probe, false)) result = ConnectResult::kRefused;
+      answers_.insert({h.now + (connects ? host.round_trip : probe.timeout), {probe, result}});
     }
     for (const std::uint32_t index : out.surveys) {
       Host& host = hosts[index];
