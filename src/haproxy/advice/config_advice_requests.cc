@@ -112,15 +112,15 @@ void review_deadly_requests(ConfigReview& review, const ConfigSection& section, 
   replace_hold_script(review, fix, *script);
 }
 
-bool closes_after_each_response(const ConfigReview& review, const ConfigSection& section) {
-  return review.config.find(section, "option http-server-close") != nullptr ||
-         review.config.find(section, "option httpclose") != nullptr;
+bool pools_connections(const ConfigReview& review, const ConfigSection& section) {
+  return review.value(section, "http-reuse") != "never" &&
+         review.config.find(section, "option http-server-close") == nullptr &&
+         review.config.find(section, "option httpclose") == nullptr;
 }
 
 /// Every HTTP frontend without TLS also takes HTTP/2, so the `bind` lines say nothing about this.
 void review_uploads(ConfigReview& review, const ConfigSection& section) {
-  if (review.is_at_least({3, 4}) || review.value(section, "http-reuse") == "never") return;
-  if (closes_after_each_response(review, section)) return;
+  if (review.is_at_least({3, 4}) || !pools_connections(review, section)) return;
   if (review.config.find(section, "http-request set-header Connection close") != nullptr) return;
   review.report(kMixesUploads, section, section.header).write(section, kUploadGuard);
 }
@@ -130,7 +130,7 @@ void review_uploads(ConfigReview& review, const ConfigSection& section) {
 void review_idle_connections(ConfigReview& review, const ReviewedBackend& backend) {
   constexpr std::uint64_t kDefaultDelayMs = 5000;
   const ConfigSection& section = *backend.section;
-  if (closes_after_each_response(review, section) || review.value(section, "http-reuse") == "never") return;
+  if (!pools_connections(review, section)) return;
   const bool has_slots = backend.uses_slots && backend.in_file != nullptr;
   ServerWords words = has_slots ? backend.in_file->words : ServerWords(backend.use->server_options);
   const auto has = [&words](const ServerWord& word) {
