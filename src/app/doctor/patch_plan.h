@@ -58,8 +58,8 @@ struct PatchInputs {
 struct Patch {
   PatchInputs result;
   std::vector<haproxy::ConfigAdvice> fixed;
-  std::vector<haproxy::ConfigAdvice> left;   // With the line numbers of the result.
-  std::vector<haproxy::ConfigAdvice> hints;  // These are about the result too, but ask for no decision.
+  std::vector<haproxy::ConfigAdvice> left;   // A person has to fix these. Their line numbers refer to `result`.
+  std::vector<haproxy::ConfigAdvice> hints;  // These suggestions for the patched files are optional.
 };
 
 [[nodiscard]] Result<Patch> plan_patch(const PatchInputs& inputs);

@@ -135,8 +135,8 @@ bool restricts_access(std::string_view line) {
          haproxy::is_one_of(take_word(line), "auth deny reject tarpit silent-drop");
 }
 
-/// Returns the route that would get this route's requests if it were removed. It skips the default route, or a
-/// password on that one would make every other route a bypass.
+/// Returns the route that would get this route's requests if it were removed. It never returns the default route.
+/// Otherwise a password on the default route would have every other route reported as bypassing it.
 route::Routes::const_iterator enclosing_route(const route::Routes& routes, const std::string& inner) {
   for (const std::string& candidate : route::routes_matching(inner)) {
     if (candidate == inner || candidate == route::kAnyHost) continue;

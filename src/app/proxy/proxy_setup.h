@@ -21,7 +21,8 @@ void name_proxy_files(config::Loaded& loaded);
 /// the template.
 [[nodiscard]] Result<void> prepare_proxy(const config::Config& config,
                                          const std::function<Result<void>(const std::string& path)>& take_lock);
-/// Refuses a --replace that lacks what has protected the last proxy: its settings file, --local or its gossip key.
+/// Returns an error if --replace would drop the user's HAProxy lines because -c is missing, or would open gossip to
+/// strangers because --local or the gossip key is missing.
 [[nodiscard]] Result<void> check_replacement(const config::Config& config, bool has_settings_file);
 /// Why HAProxy could not bind its ports, with the settings to change. Only for after its failure: it may have a
 /// capability that shoal lacks, or hold the ports already.

@@ -387,7 +387,8 @@ void TaskView::find_unreachable(std::vector<admin::Finding>& out) const {
   });
 }
 
-/// --local cannot keep a server that binds its own port on loopback, so this reports one that listens everywhere.
+/// Reports a local task's server that listens on 0.0.0.0 or [::]. If the server opens its port itself, --local cannot
+/// prevent that.
 void TaskView::find_open_ports(const admin::TaskStatus& task, std::vector<admin::Finding>& out) const {
   for (const admin::ServiceRow& service : task.services) {
     const std::optional<Endpoint> listen = Endpoint::parse(service.listen);

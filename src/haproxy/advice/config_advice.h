@@ -55,7 +55,7 @@ struct SidecarUse {
   std::vector<std::string> adopt;
   std::vector<BackendUse> backends;
   bool reads_config = true;  // False: only `shoal doctor` can.
-  bool wants_hints = false;  // A person is preparing the files. A running sidecar reports only faults.
+  bool wants_hints = false;  // Only `shoal doctor FILE` and `--diff` ask for findings with `is_hint`.
   bool has_lua = true;
   std::string hold_script = "/usr/share/shoal/hold.lua";  // Where it is, or is to be.
   bool has_hold_script = true;

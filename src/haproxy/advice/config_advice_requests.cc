@@ -125,8 +125,8 @@ void review_uploads(ConfigReview& review, const ConfigSection& section) {
   review.report(kMixesUploads, section, section.header).write(section, kUploadGuard);
 }
 
-/// This is only a hint, because no file says when the workers close idle connections. An operator who has changed
-/// HAProxy's default delay has already chosen. HTTP/2 announces a close, so it loses no request.
+/// Suggests a shorter `pool-purge-delay` for servers that have HAProxy's default. This is only a hint, because no file
+/// says when the workers close idle connections. HTTP/2 workers announce a close, so they get no hint.
 void review_idle_connections(ConfigReview& review, const ReviewedBackend& backend) {
   constexpr std::uint64_t kDefaultDelayMs = 5000;
   const ConfigSection& section = *backend.section;

@@ -1,9 +1,10 @@
-// Keeps a log file on a remote file system from stopping those who write to it, and HAProxy from overwriting one.
+// A separate process writes a log file when writing it directly would do harm: a remote file system can hang, and
+// HAProxy overwrites a file that it should append to.
 #pragma once
 
 namespace shoal::reactor {
 
-/// If stdout or stderr is such a file, a pipe takes its place, and a process of its own copies from the pipe to the
+/// If stdout or stderr is a remote file, a pipe takes its place, and a process of its own copies from the pipe to the
 /// file. That process ends when the last writer has gone. To be called before this process becomes a subreaper.
 void relay_remote_output();
 
