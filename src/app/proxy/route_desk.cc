@@ -18,6 +18,19 @@ constexpr Duration kReviewInterval = 250ms;
 constexpr Duration kSweepInterval = 1min;
 constexpr std::size_t kRoutesLoggedMax = 100;  // Of one change.
 
+/// Returns true if a HAProxy uses a failed task's server, or is about to use it again. While the sidecar cannot read
+/// HAProxy's table, as during a reload, the server counts as it was last seen.
+bool may_get_requests(const sidecar::Core& core, const sidecar::TaskRecord& record) {
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    const sidecar::HaproxyInstance& haproxy = core.instance(proxy);
+    const sidecar::Server* const server = haproxy.find(record);
+    if (server == nullptr) continue;
+    if (haproxy.has_read() ? server->gets_requests() : server->was_in_rotation()) return true;
+    if (server->decision().is_kept() && !server->has_failed_check()) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 class RouteDesk::Snapshot final : public Publication {
@@ -167,8 +180,7 @@ void RouteDesk::poll(bool is_catching_up) {
 void RouteDesk::tick() {
   std::erase_if(failed_, [this](std::uint32_t id) {
     const sidecar::TaskRecord& record = core_.registry()[id];
-    const bool is_served =
-        record.used && core_.standing(record, record.announcement->generation).proxies_in_rotation > 0;
+    const bool is_served = record.used && may_get_requests(core_, record);
     if (!is_served) forget(id);
     return !is_served;
   });

@@ -143,10 +143,16 @@ def test_the_floor_keeps_a_routes_tasks_and_its_owner_while_gossip_is_cut(scene)
     proxy = started(Proxy(scene, more={"gossip": {"bind": f"127.0.1.1:{gossip_port}"}}, start=False), 0)
     owners = [task(1, "owner-1", APP, "127.0.2.2"), task(1, "owner-2", APP, "127.0.2.4")]
     proxy.wait_serving(*owners)
+    bystander = proxy.wait_serving(task(0, "bystander", "other.example.com", "127.0.2.5"))
     load = RoutedLoad([proxy.client], {APP: "owner"})
-    cut(f"meta l4proto {{ tcp, udp }} th dport {gossip_port}")
-    for owner in owners:
-        proxy.wait_status(owner.name, "failed", 60)
+    # The reload for the new service below also hides HAProxy's servers from the sidecar, but only for a moment.
+    with proxy.socket_hidden():
+        wait_until(lambda: proxy.server_row(bystander)["state"] != "serving", 10, "the sidecar to lose the socket")
+        cut(f"meta l4proto {{ tcp, udp }} th dport {gossip_port}")
+        for owner in owners:
+            proxy.wait_status(owner.name, "failed", 60)
+        hold_true(lambda: proxy.routes()[APP]["tasks"] == 2, 1, "the route's tasks without the runtime socket")
+    proxy.wait_serving(bystander)
     rival = task(0, "rival", APP, "127.0.2.1")
     proxy.wait_refused(rival, "belongs to the backend `owner`")
     proxy.wait_serving(task(0, "new", "new.example.com", "127.0.2.3"))
@@ -154,6 +160,22 @@ def test_the_floor_keeps_a_routes_tasks_and_its_owner_while_gossip_is_cut(scene)
     heal()
     proxy.wait_serving(*owners, timeout=60)
     load.finish()
+
+
+@test(seconds=120)
+def test_a_route_is_free_once_the_host_of_its_last_task_has_vanished(scene):
+    own_network()
+    proxy = Proxy(scene, more={"gossip": {"bind": "127.0.1.1:7946"}}, start=False)
+    proxy.inside = side_of(0)
+    proxy.start()
+    owner = serving_task(scene, proxy, "owner", APP, backend="owner", listen="0.0.0.0:0",
+                         more={"gossip": {"bind": "127.0.2.2:7946"}})
+    rival = routed_task(scene, proxy, "rival", APP, backend="rival")
+    proxy.wait_refused(rival, "belongs to the backend `owner`")
+    cut()
+    owner.program.kill()
+    proxy.wait_serving(rival, timeout=60)
+    proxy.client.expect({APP: "rival"})
 
 
 @test()

@@ -71,6 +71,18 @@ class Proxy(Shoal):
     def tell(self, command):
         return runtime(f"{self.dir}/admin.sock", command, timeout=15)
 
+    @contextlib.contextmanager
+    def socket_hidden(self):
+        """Closes the sidecar's connections to the runtime socket, and refuses new ones. HAProxy goes on serving."""
+        path, hidden = f"{self.dir}/admin.sock", f"{self.dir}/hidden.sock"
+        os.rename(path, hidden)
+        # The pattern leaves out the connection that asks, because a client's request soon reuses its id.
+        lasting = re.compile(r"(?m)^(0x\w+): .* fe=GLOBAL .* age=(?!0s)")
+        for session in wait_until(lambda: lasting.findall(runtime(hidden, "show sess")), 10, "the sidecar's session"):
+            runtime(hidden, f"shutdown session {session}")
+        yield
+        os.rename(hidden, path)
+
     def haproxy_pid(self):
         """Changes with each reload."""
         return wait_until(lambda: re.search(r"(?m)^Pid: (\d+)", self.tell("show info")), 10, "HAProxy's answer")[1]
