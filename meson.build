@@ -60,7 +60,29 @@ include_roots = meson.project_build_root() / 'include-roots'
 # Relative, as ccache would make it: the program is the same bytes with and without ccache.
 include_roots_from_build = run_command('realpath', '--relative-to', meson.global_build_root(), include_roots,
   check: true).stdout().strip()
-foreach folder : ['base', 'share', 'route', 'proxy', 'config', 'wire', 'swim', 'serf', 'rpc', 'announce', 'haproxy', 'sidecar', 'task', 'keeper', 'etcd', 'tls', 'admin', 'reactor', 'app']
+# The folders of src/, each after those that it includes.
+folders = [
+  'base',
+  'share',
+  'route',
+  'haproxy',
+  'config',
+  'wire',
+  'swim',
+  'serf',
+  'rpc',
+  'announce',
+  'sidecar',
+  'task',
+  'keeper',
+  'etcd',
+  'tls',
+  'proxy',
+  'admin',
+  'reactor',
+  'app',
+]
+foreach folder : folders
   run_command('sh', '-c', 'mkdir -p "$1/$2" && ln -sfn "$3/src/$2" "$1/$2/$2"', 'sh',
     include_roots, folder, meson.project_source_root(), check: true)
   set_variable(folder + '_root', ['-I' + include_roots_from_build / folder])

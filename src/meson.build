@@ -1,3 +1,3 @@
-foreach folder : ['base', 'share', 'route', 'haproxy', 'config', 'wire', 'swim', 'serf', 'rpc', 'announce', 'sidecar', 'task', 'keeper', 'etcd', 'tls', 'proxy', 'admin', 'reactor', 'app']
+foreach folder : folders
   subdir(folder)
 endforeach

@@ -6,7 +6,7 @@ source_path = static_library('source-path', '../support/source_path.cc', implici
 # doctest's implementation, once for all.
 doctest_main = static_library('doctest-main', 'main.cc', implicit_include_directories: false, cpp_args: doctest_args,
   link_with: source_path)
-foreach folder : ['base', 'share', 'route', 'proxy', 'config', 'wire', 'swim', 'serf', 'rpc', 'announce', 'haproxy', 'sidecar', 'task', 'keeper', 'etcd', 'tls', 'admin', 'reactor', 'app']
+foreach folder : folders
   subdir(folder)
 endforeach
 doctest_args = all_doctest_args
