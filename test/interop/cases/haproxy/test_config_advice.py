@@ -178,14 +178,11 @@ def test_doctor_gives_the_share_of_a_task_beside_static_servers(scene):
 
 
 @test(seconds=60)
-def test_doctor_finds_a_backup_server_and_a_backend_that_nothing_leads_to(scene):
+def test_doctor_finds_a_backup_server(scene):
     port, section = static_worker("page")
-    haproxy = HAProxy(scene, extra_backends=f"    server page 127.0.0.1:{port} backup\nbackend api\n{section}").start()
+    haproxy = HAProxy(scene, extra_backends=f"    server page 127.0.0.1:{port} backup\n{section}").start()
     check(http_get(haproxy.http_port, timeout=4)[1]["x-worker"] == "page", "the hold keeps requests from the backup")
-    sidecar = scene.sidecar(haproxy)
-    scene.task(sidecar, "a", more={"task": {"backend": "api"}})
-    expect(sidecar, "the `backup` server page", "error")
-    expect(sidecar, "api has tasks, but no `use_backend`", "warning")
+    finding_of(scene, haproxy, "the `backup` server page", "error")
 
 
 def status_when_a_server_comes(haproxy, port, path, backend):

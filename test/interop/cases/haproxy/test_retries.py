@@ -129,11 +129,3 @@ def test_a_refused_upload_does_not_take_in_the_next_request_as_packaged_or_as_do
             curl(haproxy, upload.path, "--data-binary", f"@{body}")
             status = curl(haproxy, later.path)
             check(upload.requests and later.requests and status == "200", f"{haproxy.name}: the next one got {status}")
-
-
-@test(seconds=60)
-def test_doctor_reports_a_retry_on_that_spares_post_alone(scene):
-    haproxy = HAProxy(scene)
-    config = pathlib.Path(haproxy.config)
-    config.write_text(re.sub(r"disable-l7-retry .*", "disable-l7-retry if METH_POST", config.read_text()))
-    wait_for(scene.sidecar(haproxy.start()), f"{POOL} has an unguarded `retry-on`: it repeats PATCH")

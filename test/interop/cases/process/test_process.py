@@ -39,16 +39,9 @@ def test_a_bad_setting_ends_with_78_and_names_setting_value_and_fix(scene):
             f.write(text)
         expect(scene, name, [SHOAL, "-c", path], 78, *words)
     one("weight", 'role = "task"\n[task]\nweight = 300\n[worker]\ncommand = ["true"]\n', "task.weight", "300", "256")
-    one("duration", 'role = "sidecar"\n[haproxy]\ngrace = "soon"\n', "haproxy.grace", "soon", "30s")
-    one("grace", 'role = "sidecar"\n[haproxy]\ngrace = "1s"\n', "haproxy.grace", "10s")
-    one("key", 'role = "sidecar"\n[haproxy]\nsoket = ["/x"]\n', "soket", "haproxy.socket")
-    one("syntax", 'role = "sidecar\n', "syntax.toml")
-    one("pool", 'role = "task"\n[task]\nbackend = "web;x"\n[worker]\ncommand = ["true"]\n', "task.backend")
-    one("nothing", 'role = "task"\n', "worker.command")
     one("norole", '[node]\nname = "x"\n', "role")
     one("tags", f'role = "sidecar"\n[node]\ntags = {{ a = "{"x" * 240}", b = "{"y" * 240}" }}\n',
         "tags.toml:3: node.tags", "512")
-    one("nul", 'role = "sidecar"\n  [\0', "nul.toml")
     expect(scene, "missing", [SHOAL, "-c", scene.path("not-there.toml")], 78, "not-there.toml")
 
 

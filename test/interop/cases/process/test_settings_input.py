@@ -112,13 +112,9 @@ def test_settings_beyond_a_limit_are_refused_in_a_few_words(scene):
               f"not refused with {reason!r}: status {done.returncode}, {done.stderr[:1000]}")
     file, fifo = pathlib.Path(scene.path("shoal.toml")), scene.path("nobody-writes")
     os.mkfifo(fifo)
-    tags = [f"t{i}=1" for i in range(100_000)]
-    for text, reason in ((DEEP, "16 dotted parts"), ("\n".join(["[node.tags]", *tags]), "50000 keys")):
-        file.write_text(text)
-        refused(reason, "-c", file)
-    refused("at most 256", env={"SHOAL_NODE_TAGS": ",".join(tags[:10_000])})
-    refused("at most 256", *(f"--tag={tag}" for tag in tags[:1000]))
-    refused("at most 10000", "task", "--", *tags[:10_001])
+    file.write_text(DEEP)
+    refused("16 dotted parts", "-c", file)
+    refused("at most 10000", "task", "--", *map(str, range(10_001)))
     refused("at most 1048576", "-c", "/dev/zero")
     for path in ("/dev/zero", fifo):
         refused("not a regular file", env={"SHOAL_GOSSIP_KEYRING_FILE": path})

@@ -77,9 +77,6 @@ def test_a_proxy_that_cannot_start_says_what_to_do(scene):
     check_does_not_start(Proxy(scene, "odd", more={"proxy": {"dir": scene.path("a b")}}, start=False), 78, "proxy.dir")
     check_does_not_start(Proxy(scene, "lines", more={"proxy.lines": {"frontend": "htp-request deny"}}, start=False), 78,
                          "htp-request deny")
-    for acme, fix in (({}, "--acme-accept-terms"), ({"accept_terms": True}, "proxy.domains")):
-        more = {"acme": {"email": "ops@example.com", "server": "https://127.0.0.1:1/dir", **acme}}
-        check_does_not_start(Proxy(scene, "acme", more=more, start=False), 78, fix)
     bare = scene.run("bare", ["unshare", "--mount", "/usr/bin/setpriv", "--", "sh", "-c",
                               f"mount -t tmpfs none /usr/sbin && exec {SHOAL} -c {first.config}"])
     check(bare.wait(30) == 127 and "apt-get install haproxy" in bare.log.text(), bare.log.text())

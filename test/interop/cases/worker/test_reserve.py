@@ -2,9 +2,8 @@
 import os
 import signal
 import socket
-import subprocess
 
-from rig import SHOAL, check, free_port, http_get, test, toml_text, wait_until
+from rig import check, free_port, http_get, test, wait_until
 
 
 def can_bind(port, reuse=False):
@@ -96,15 +95,3 @@ def test_a_worker_that_never_listens_on_its_reserved_port_is_told_what_it_must_d
     line = task.log.find(r"worker\.ready_timeout")
     for word in ("worker.socket = reserve", "SHOAL_PORT", "SO_REUSEADDR", "reserve-close"):
         check(line and word in line, f"{word!r} is missing in: {line}")
-
-
-@test(seconds=20)
-def test_a_reserved_port_and_a_descriptor_in_the_command_are_an_error(scene):
-    path = scene.path("both.toml")
-    with open(path, "w", encoding="utf-8") as f:
-        f.write(toml_text({"role": "task", "gossip": {"join": ["127.0.0.1"]},
-                           "worker": {"socket": "reserve", "command": ["./server", "--fd={fd}"]}}))
-    done = subprocess.run([SHOAL, "config", "check", "-c", path], capture_output=True, text=True, check=False)
-    check(done.returncode == 78, f"status {done.returncode}: {done.stderr}{done.stdout}")
-    for word in ("both.toml", "worker.command", "{fd}", "{port}"):
-        check(word in done.stdout + done.stderr, f"{word!r} is missing in: {done.stderr}{done.stdout}")

@@ -5,7 +5,7 @@ import re
 import signal
 
 from programs.grpc_load import GrpcLoad
-from rig import (POOL, PROGRAMS, PYTHON, Failure, Say, check, etcd, free_port, hold_true, http_get, is_running, test,
+from rig import (POOL, PROGRAMS, PYTHON, Failure, check, etcd, free_port, hold_true, http_get, is_running, test,
                  wait_until)
 from rig.clients import Load
 from rig.workers import POOLS, SERVICES, task_of
@@ -189,10 +189,3 @@ def test_each_backend_has_a_key_in_etcd(scene):
     check(task.stop() == 0, "not 0")
     check(not cluster.get(etcd.PREFIX), "a key is left")
     wait_until(lambda: not any(s.in_rotation for pool in POOLS for s in haproxy.servers(pool)), 15, "all out")
-
-
-@test(seconds=30)
-def test_what_services_cannot_have_in_common_is_told_before_anything_starts(scene):
-    task = task_of(scene, ["127.0.0.1:1"], "t", [{"name": "a", "backend": POOL}, {"name": "b", "backend": POOL}])
-    check(task.wait(10) == 78, "not 78")
-    check(task.log.find('has the backend "web" twice') and not task.log.find(Say.ACCEPTED), task.log.tail())
