@@ -26,7 +26,7 @@ prepare_builds() {
   mkdir -p "$base/done" "$TEST_CACHE/debian"
   # shellcheck disable=SC2086
   need_packages $BUILD_PACKAGES $TEST_PACKAGES $EXTRA_PACKAGES $TIDY_PACKAGES $CI_PACKAGES $ARM64_PACKAGES \
-    $ENGINE_PACKAGES
+    $ENGINE_PACKAGES $QUICK_PACKAGES
 }
 
 # Whoever comes while a build is under way waits for it. Its output is in $base/done/NAME.log.

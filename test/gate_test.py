@@ -101,14 +101,15 @@ class Plan(unittest.TestCase):
             for name in set(os.listdir(HERE.parent)) - {"test", ".ci"}:
                 Path(folder, name).symlink_to(HERE.parent / name)
             Path(folder, ".ci").mkdir()
-            Path(folder, ".ci/run").write_text((HERE.parent / ".ci/run").read_text().replace("--suite platforms", ""))
+            script = (HERE.parent / ".ci/run").read_text()
+            Path(folder, ".ci/run").write_text(script.replace("--suite platforms", "").replace("--release", ""))
             for name, (text, _) in planted.items():
                 path = Path(folder, "test/interop/cases", name)
                 path.parent.mkdir(exist_ok=True)
                 path.write_text(f"import os\nfrom rig import test\n{text}\n")
             done = subprocess.run([sys.executable, f"{folder}/test/tidy/interop.py"], capture_output=True, text=True,
                                   check=False)
-        for _, said in [*planted.values(), (None, "its home in runner/suites.py is platforms")]:
+        for _, said in [*planted.values(), (None, "its home in runner/suites.py is platforms"), (None, "--release")]:
             self.assertIn(said, done.stderr)
 
     def test_each_test_is_in_exactly_one_shard(self):
@@ -203,6 +204,29 @@ class Inputs(unittest.TestCase):
         self.assertEqual(said.returncode, 1)
         self.assertIn("lists packaging/systemd,", said.stderr)
         self.assertNotIn("lists packaging/deb,", said.stderr)
+
+
+class Builds(unittest.TestCase):
+    def compile_with(self, command):
+        """Returns the exit status and the output of a build whose only step is this command."""
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, "build.ninja").write_text(f"rule r\n command = {command}\n description = x\nbuild x: r\n")
+            return summary(["bash", "-c", f'. "$root/test/parts.sh"; compile {folder} 2>&1'], root=str(HERE.parent))
+
+    def test_a_build_shows_its_progress_without_a_terminal(self):
+        self.assertEqual(self.compile_with("echo noise"), (0, ["building: step 1 of 1: x"]))
+
+    def test_a_failed_build_fails_and_shows_the_message(self):
+        status, lines = self.compile_with("echo no such type; false")
+        self.assertEqual(status, 1)
+        self.assertIn("no such type", lines)
+
+    def test_idle_work_ends_with_the_run_and_leaves_its_status_alone(self):
+        with tempfile.NamedTemporaryFile("r") as pid:
+            script = f"""start_in_idle_time sh -c 'echo $$ >{pid.name}; exec sleep 100'
+                until [ -s {pid.name} ]; do sleep 0.1; done; part a false"""
+            self.assertEqual(run_parts(script)[0], 1)
+            self.assertFalse(Path("/proc", pid.read().strip()).exists())
 
 
 class Summary(unittest.TestCase):

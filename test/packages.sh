@@ -15,6 +15,8 @@ command -v npm >/dev/null || ZOO_PACKAGES="$ZOO_PACKAGES npm"
 LOOK_PACKAGES="chromium prometheus fish zsh"
 PROXY_PACKAGES="haproxy python3"
 UNIT_PACKAGES="doctest-dev ccache"
+# The compiler and the linker of the quick build.
+QUICK_PACKAGES="clang mold"
 # For `test/run`, and what `test/run --all` needs beyond that.
 TEST_PACKAGES="$UNIT_PACKAGES serf etcd-server etcd-client openssl haproxy procps iproute2 nftables curl socat git
   python3-yaml ca-certificates patch strace bindfs"
@@ -63,26 +65,56 @@ shoal_in() {
   echo "$1/src/app/shoal"
 }
 
-# Configures a build directory anew or again, and compiles. need_build DIR MESON-OPTIONS... BUILD_TARGETS: only these;
-# CROSS_FILE: for another machine. Meson uses ccache if it is there; with relative paths all checkouts share it.
-need_build() {
-  local dir=$1 log
+# Configures a build directory anew or again. CROSS_FILE names the cross file of a build for another machine.
+configure_build() {  # configure_build DIR MESON-OPTION...
+  local dir=$1 output
   shift
-  log=$(mktemp)
-  # `ninja build.ninja` first: an older build directory does not know a new option.
-  if ! { if [ -f "$dir/build.ninja" ]; then
-           [ "$(cat "$dir/options")" = "$*" ] || { ninja -C "$dir" build.ninja; meson configure "$dir" "$@"; }
-         else meson setup --wrap-mode=nodownload ${CROSS_FILE:+--cross-file "$CROSS_FILE"} "$dir" "$root" "$@"; fi &&
-         echo "$*" >"$dir/options" &&
-         CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 ninja -C "$dir" -j "$(nproc)" ${BUILD_TARGETS:-}; } >"$log" 2>&1; then
-    tail -n 60 "$log" >&2
-    rm -f "$log"
-    return 1
-  fi
-  rm -f "$log"
+  output=$(
+    exec 2>&1
+    if [ ! -f "$dir/build.ninja" ]; then
+      meson setup --wrap-mode=nodownload ${CROSS_FILE:+--cross-file "$CROSS_FILE"} "$dir" "$root" "$@"
+    else
+      # `ninja build.ninja` comes first because an older build directory does not know a new option, and last because
+      # callers read the list of tests.
+      [ "$(cat "$dir/options")" = "$*" ] || { ninja -C "$dir" build.ninja; meson configure "$dir" "$@"; } &&
+        ninja -C "$dir" build.ninja
+    fi
+  ) || { echo "$output" | tail -n 60 >&2; return 1; }
+  echo "$*" >"$dir/options"
 }
 
-# The one build of test/run, test/quick and CI: the release with its tests. Warnings are errors with CI's compiler.
+# Passes ninja's command line to RUNNER, such as `command`. Meson uses ccache if it is there, and with relative paths
+# all checkouts share it.
+with_ninja() {  # with_ninja RUNNER DIR [TARGET...]
+  local runner=$1
+  shift
+  "$runner" env CCACHE_BASEDIR="$root" CCACHE_NOHASHDIR=1 NINJA_STATUS='building: step %f of %t: ' \
+    ninja -j "$(nproc)" -C "$@"
+}
+
+# Reads ninja's output, and prints its status at most every ten seconds, in whole lines that also suit a log.
+print_progress() {
+  local line due=$SECONDS
+  while IFS= read -r line; do
+    if [[ $line = 'building: '* ]] && [ $SECONDS -ge $due ]; then
+      echo "${line%%.p/*}"  # The rest would name an object file inside the target's folder.
+      due=$((SECONDS + 10))
+    fi
+  done
+}
+
+# Builds the targets, or all if none is named. Progress goes to stderr, and so do the compiler's messages if it fails.
+compile() {  # compile DIR [TARGET...]
+  (set -o pipefail && with_ninja command "$@" 2>&1 | tee "$1/compile.log" | print_progress >&2) ||
+    { tail -n 60 "$1/compile.log" >&2; return 1; }
+}
+
+# Configures and compiles. BUILD_TARGETS limits the build to the targets that it names.
+need_build() {  # need_build DIR MESON-OPTION...
+  configure_build "$@" && compile "$1" ${BUILD_TARGETS:-}
+}
+
+# The build of `test/run --release` and CI: the release with its tests. Warnings are errors with CI's compiler.
 need_test_build() {  # need_test_build DIR
   local werror=false
   [ "$(${CXX:-c++} -dumpversion)" != 12 ] || werror=true

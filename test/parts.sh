@@ -6,7 +6,24 @@ export PYTHONDONTWRITEBYTECODE=1
 logs=$(mktemp -d)
 export PASSED_TESTS=${PASSED_TESTS:-$logs/.passed}  # For count.py. A list within a list shares it.
 touch "$PASSED_TESTS"
-trap 'rm -rf "$logs"' EXIT
+idle_work=  # The process that start_in_idle_time has started.
+trap 'stop_idle_work; rm -rf "$logs"' EXIT
+
+# Starts a command in the background that gets only the processor time which the tests leave over. Where Linux shares
+# the processors by session, a low priority counts only as that of a whole session.
+start_in_idle_time() {  # start_in_idle_time COMMAND...
+  # shellcheck disable=SC2016  # For the inner shell.
+  setsid nice -n 19 chrt --idle 0 sh -c '[ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec "$@"' \
+    sh "$@" >/dev/null 2>&1 &
+  idle_work=$!
+}
+
+stop_idle_work() {
+  [ -n "$idle_work" ] || return 0
+  kill -- "-$idle_work" 2>/dev/null
+  wait "$idle_work"
+  idle_work=
+}
 
 # Runs a command and keeps its output. It counts as its last line says, `N passed, N failed`; without such a line, as
 # one test. A command that fails always counts as a failure.
@@ -54,6 +71,15 @@ usage() {  # The comment at the top of the script.
 
 meson_test_names() {  # meson_test_names DIR [MESON-TEST-ARGUMENT...]
   meson test -C "$@" --no-rebuild --list 2>/dev/null | sed 's/.* \/ //'
+}
+
+# Prints the targets that have to be built for these tests. A test that is a script has none.
+meson_test_programs() {  # meson_test_programs DIR NAME...
+  meson introspect --tests "$1" | /usr/bin/python3 -c '
+import json, pathlib, sys
+build, *names = sys.argv[1:]
+programs = {pathlib.Path(test["cmd"][0]) for test in json.load(sys.stdin) if test["name"] in names}
+print(*sorted(program.relative_to(build) for program in programs if program.is_relative_to(build)))' "$@"
 }
 
 within=()  # The words in front of `meson test`.

@@ -3,7 +3,8 @@
 
 They run side by side while the processors have time to spare; those that measure run alone, at the end. The last line
 is `N passed, N failed`, with `, N skipped` if any was. With CI=true an unexpected skip fails. SHOAL_BIN names the
-program under test; SHOAL_TEST_KEEP=1 keeps the files of failed tests.
+program under test; the default is the newer one of those in build-quick and build.
+SHOAL_TEST_KEEP=1 keeps the files of failed tests.
 """
 import argparse
 import os
@@ -19,6 +20,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 RETRIES_MAX = 2  # More failures than this are no accident.
 sys.path[:0] = [HERE, os.path.dirname(HERE)]
 sys.dont_write_bytecode = False  # Otherwise each test's process compiles the rig again.
+BUILT = [os.path.join(HERE, "../..", build, "src/app/shoal") for build in ("build-quick", "build")]
+# The rig reads the variable when it is imported.
+os.environ.setdefault("SHOAL_BIN",
+                      os.path.abspath(max(filter(os.path.exists, BUILT), key=os.path.getmtime, default=BUILT[0])))
 import rig  # noqa: E402
 from count import Tally  # noqa: E402
 from rig.platforms import tools  # noqa: E402
@@ -53,6 +58,7 @@ class Run:
     def __init__(self, tests):
         self.tests = tests
         self._results = {name: (Verdict.FAILED, "") for name in tests}  # Until it has run.
+        self._finished = set()
         self._lock = threading.Lock()
 
     def one(self, name):
@@ -63,7 +69,9 @@ class Run:
         word = {Verdict.PASSED: "ok", Verdict.SKIPPED: "skip"}.get(status, "FAILED")
         with self._lock:
             self._results[name] = status, text
-            print(f"{word} {name} ({time.monotonic() - begun:.1f} s, CPU {cpu:.1f} s)",
+            self._finished.add(name)
+            progress = f"[{len(self._finished)}/{len(self.tests)}]"
+            print(f"{word} {name} ({time.monotonic() - begun:.1f} s, CPU {cpu:.1f} s) {progress}",
                   *(f"   {line}" for line in text.splitlines()), sep="\n", flush=True)
 
     def all(self, jobs_max, retries_max):
@@ -143,6 +151,7 @@ def main(arguments):
         if not shutil.which(program):
             print(f"{program} is missing: apt-get install {program}", file=sys.stderr)
             return 2
+    print(f"with shoal: {rig.SHOAL}")
     for words in (["haproxy", "-v"], ["serf", "version"], ["etcd", "--version"]):
         if shutil.which(words[0]):
             out = subprocess.run(words, capture_output=True, text=True, check=False).stdout

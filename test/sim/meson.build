@@ -57,7 +57,7 @@ test('sim-conversation-more', sim_conversation, args: '--test-case=*seeds more',
 executable('sim-sidecar', files('sidecar_main.cc'), implicit_include_directories: false, cpp_args: doctest_args,
   dependencies: sidecar_sim_dep)
 
-# One folder for each further simulator.
+# One folder for each further simulator. The suite `sample` has as many of their seeds as the quick build runs in seconds.
 foreach folder : ['address_reuse', 'config_file', 'drain', 'ejection', 'etcd_outage', 'laws', 'releases', 'rollout',
   'routes', 'rules', 'silent_host']
   subdir(folder)

@@ -34,6 +34,8 @@ def suites_run_by(*scripts):
 
 
 def homeless_tests():
+    if 'test/run" --release' not in (ROOT / ".ci/run").read_text(encoding="utf-8"):
+        yield ".ci/run has to call test/run with --release, or it runs only the quick selection"
     homes = (suites_run_by("test/run", ".ci/run") & set(suites.CI_HOMES) |
              suites_run_by("test/long") & set(suites.LONG_HOMES))
     for name, test in all_tests().items():
@@ -53,7 +55,8 @@ def conditional_tests():
 def unknown_subjects():
     files = collections.Counter(module.rpartition(".test_")[2] for module in modules())
     named = [*" ".join(suites.SUBJECTS.values()).split(), *suites.ZERO_FAILURE, *suites.SANITIZED_AGAIN,
-             *suites.EXPERIMENTAL_AGAIN, *suites.FOREIGN_INPUT, *suites.NOT_SANITIZED, *suites.WITH_LONG_PROFILE]
+             *suites.EXPERIMENTAL_AGAIN, *suites.FOREIGN_INPUT, *suites.NOT_SANITIZED, *suites.WITH_LONG_PROFILE,
+             *suites.QUICK, *suites.MEASURING]
     yield from (f"the subject {name} has {files[name]} files" for name in sorted({*named, *files}) if files[name] != 1)
 
 

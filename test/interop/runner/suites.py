@@ -7,7 +7,7 @@ EXPERIMENTAL_AGAIN and SANITIZED_AGAIN run a second time. test/long has all othe
 # A test's home is the one that its `@test` names, else that of its subject, else that of its folder.
 FOLDERS = {"main": "cli etcd gossip haproxy process proxy rotation shares worker", "extra": "manual upgrade"}
 SUBJECTS = {
-    # test/run: the release, with Debian 12's HAProxy, serf and etcd, which are the oldest.
+    # test/run --release: the release, with Debian 12's HAProxy, serf and etcd, which are the oldest.
     "main": "ecs_tags install released",
     # The same, but they need large packages or the released programs, or take long.
     "extra": """acme background chaos cut ecs examples first_https floor gvisor launchers look many_services
@@ -32,6 +32,13 @@ ORDINARY_HOMES = ("main", "extra", "newest", "sanitized", "release")
 CI_HOMES = (*ORDINARY_HOMES, "experimental", "platforms")
 LONG_HOMES = ("long-pairs", "long-platforms", "long-rollouts", "long-twin", "long-variations", "long-zoo")
 
+# test/run runs these on the quick build. They cover shoal's main job: a server enters HAProxy's rotation when it is
+# ready, and leaves it without a failed request, by gossip and by etcd, behind a sidecar and behind `shoal proxy`.
+QUICK = """accept attach churn drained etcd_walk first_steps hand_over leave local minimal_task proxy_start reload
+    restart rotation routes serf_agent share_status share_stops status stop stop_signals wait worker_restart
+    zero_drop""".split()
+# These measure the release's memory or allocations, or rely on its size.
+MEASURING = "footprint idle process_limits".split()
 # No request fails while tasks come and go, or HAProxy reloads: on the oldest versions, and again on the newest.
 ZERO_FAILURE = "churn etcd_walk hand_over many_services old_process reload zero_drop".split()
 # The few that run on experimental's HAProxy, too.
@@ -69,12 +76,25 @@ def can_be_sanitized(test):
             (marks["seconds"] <= 60 or subject(test) in FOREIGN_INPUT))
 
 
+def can_be_unoptimised(test):
+    """The quick build is slow, large and not static, so it does not suit the tests that measure the release."""
+    measures = test.shoal_test["alone"] or home(test) == "release" or subject(test) in MEASURING
+    return is_ordinary(test) and not measures
+
+
+def is_quick(test):
+    """Tests with another home than `main` would need large packages, or a build of each released program."""
+    return subject(test) in QUICK and home(test) == "main" and can_be_unoptimised(test)
+
+
 def needs_released_programs(test):
     return subject(test) in ("share_upgrade", "upgrade") or test.shoal_test["needs_released"]
 
 
 SUITES = {name: lambda test, name=name: home(test) == name for name in (*CI_HOMES, *LONG_HOMES)} | {
     "all": is_ordinary,
+    "quick": is_quick,
+    "all-unoptimised": can_be_unoptimised,
     "zero-failure": lambda test: subject(test) in ZERO_FAILURE,
     "experimental-again": lambda test: subject(test) in EXPERIMENTAL_AGAIN and is_ordinary(test),
     "sanitized-again": lambda test: subject(test) in SANITIZED_AGAIN and can_be_sanitized(test),

@@ -1,3 +1,6 @@
 # sidecar::ConfigSync and haproxy::Reloader against a disk, `haproxy -c` and HAProxies on virtual time.
-test('sim-config-file', executable('sim-config-file', files('config_file_test.cc', 'world.cc'), link_with: doctest_main,
-  implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_dep), timeout: 300, suite: 'sim')
+simulator = executable('sim-config-file', files('config_file_test.cc', 'world.cc'), link_with: doctest_main,
+  implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_dep)
+test('sim-config-file', simulator, timeout: 300, suite: 'sim')
+test('sim-config-file-sample', simulator, args: '--test-case=The file and every*',
+  env: {'SHOAL_SIM_SEEDS': '1..50'}, timeout: 120, suite: 'sample')
