@@ -3,9 +3,12 @@
 
     tidy.py ROOT      prints each breach as FILE:LINE: WHAT and exits 1 when there is one
 
+A line that begins with `note` names a long function, file or class. It asks for a look, and fails nothing.
+
 Layers: arrows point down. A folder may include itself and what its row names; a third-party header belongs to one
 folder.
 """
+import collections
 import os
 import re
 import sys
@@ -86,9 +89,7 @@ QUIET_TESTS = (os.path.join("test", "unit"), os.path.join("test",
 
 LINE_LENGTH, LINE_LENGTH_OF_TESTS = 120, 160  # In a test the expected line stands in one piece.
 FUNCTION_SAID, FUNCTION_FAILS = 70, 100
-FILE_LENGTH = 600
-# The ratchet: a file that is longer for now, and how long it may be. Numbers here only ever go down.
-LONGER_FILES = {}
+FILE_OR_CLASS_SAID = 600  # A longer one gets a note, because it may have several jobs. That is never a breach.
 CODE = (".cc", ".h")
 TEXT = CODE + (".py", ".proto", ".options", ".build", ".md", ".toml", ".example", ".cfg", ".lua", ".sh", ".yml")
 SKIPPED_FOLDERS = {".git", "__pycache__", "subprojects", "vectors", "corpus"}
@@ -97,6 +98,7 @@ SKIPPED_FOLDERS = {".git", "__pycache__", "subprojects", "vectors", "corpus"}
 class Tidy:
     def __init__(self, root):
         self.root, self.breaches, self.notes = root, [], []
+        self.classes = ClassLengths()
 
     def breach(self, path, line, what):
         self.breaches.append(f"{path}:{line}: {what}")
@@ -132,27 +134,27 @@ def without_comments(text):
                   text, flags=re.S)
 
 
-def functions(code):
-    """(line, length) of each function body: a brace whose enclosing braces are namespaces and types alone."""
+def bodies(code):
+    """Returns (kind, head, line, length) for each pair of braces. The head is the code in front of it. The kind is
+    "scope" for a namespace or a type, "function" for a function that only scopes enclose, and else "block"."""
     out, stack, head, line = [], [], "", 1
     for c in code:
         if c == "\n":
             line += 1
         if c == "{":
-            outer = all(kind == "scope" for kind, _ in stack)
+            outer = all(kind == "scope" for kind, _, _ in stack)
             words = re.sub(r"<[^<>]*>|\[\[.*?\]\]", "", head)
             if outer and re.search(r"\b(namespace|class|struct|union|enum)\b(?!.*\))|extern \"\"", words, re.S):
-                stack.append(("scope", line))
+                stack.append(("scope", words, line))
             elif outer and "(" in words and not re.search(r"=\s*$", words):
-                stack.append(("function", line))
+                stack.append(("function", words, line))
             else:
-                stack.append(("block", line))
+                stack.append(("block", words, line))
             head = ""
         elif c == "}":
             if stack:
-                kind, begun = stack.pop()
-                if kind == "function":
-                    out.append((begun, line - begun + 1))
+                kind, words, begun = stack.pop()
+                out.append((kind, words, begun, line - begun + 1))
             head = ""
         elif c == ";":
             head = ""
@@ -213,17 +215,43 @@ def check_names(tidy, path, code):
                 tidy.breach(path, number, f"{found.group(0)} in a test that must not wait")
 
 
+class ClassLengths:
+    """Adds up the declaration of each class and the member functions that are defined outside it, in any file of its
+    folder. So spreading a class over more files does not hide its size."""
+
+    def __init__(self):
+        self._places = {}
+        self._lines = collections.defaultdict(collections.Counter)
+
+    def add(self, path, kind, head, line, length):
+        if kind == "scope" and (found := re.search(r"\b(?:class|struct)\s+(\w+)", head)):
+            self._places[folder_of(path), found[1]] = f"{path}:{line}"
+        elif kind == "function":
+            found = re.search(r"\b([A-Z]\w*)::(\w+::)*(~?\w+|operator.*)$", head.partition("(")[0])
+        else:
+            return
+        if found:
+            self._lines[folder_of(path), found[1]][os.path.basename(path)] += length
+
+    def notes(self):
+        for (folder, name), place in self._places.items():
+            lines = self._lines[folder, name]
+            if lines.total() > FILE_OR_CLASS_SAID:
+                yield (f"{place}: the class {name} has {lines.total()} lines in {', '.join(sorted(lines))} "
+                       f"(about {FILE_OR_CLASS_SAID} is the aim)")
+
+
 def check_lengths(tidy, path, text, code):
-    if path.endswith(CODE):
-        for line, length in functions(code):
-            if length > FUNCTION_FAILS:
-                tidy.breach(path, line, f"a function of {length} lines (at most {FUNCTION_FAILS})")
-            elif length > FUNCTION_SAID:
-                tidy.notes.append(f"{path}:{line}: a function of {length} lines (about {FUNCTION_SAID} is the aim)")
-    if path.startswith("src" + os.sep) and path.endswith(CODE):
-        most, length = LONGER_FILES.get(path, FILE_LENGTH), text.count("\n")
-        if length > most:
-            tidy.breach(path, length, f"{length} lines (at most {most})")
+    is_source = path.startswith("src" + os.sep) and path.endswith(CODE)
+    for kind, head, line, length in bodies(code):
+        if kind == "function" and length > FUNCTION_FAILS:
+            tidy.breach(path, line, f"a function of {length} lines (at most {FUNCTION_FAILS})")
+        elif kind == "function" and length > FUNCTION_SAID:
+            tidy.notes.append(f"{path}:{line}: a function of {length} lines (about {FUNCTION_SAID} is the aim)")
+        if is_source:
+            tidy.classes.add(path, kind, head, line, length)
+    if is_source and (length := text.count("\n")) > FILE_OR_CLASS_SAID:
+        tidy.notes.append(f"{path}:1: a file of {length} lines (about {FILE_OR_CLASS_SAID} is the aim)")
     if path.endswith(CODE + (".py", ".sh", ".proto")) or "." not in os.path.basename(path):
         most, table = LINE_LENGTH_OF_TESTS if path.startswith("test") and path.endswith(CODE) else LINE_LENGTH, False
         for number, line in enumerate(text.splitlines(), 1):
@@ -303,13 +331,8 @@ def main(root):
             check_names(tidy, path, code)
         if path.endswith(".cc"):
             check_built(tidy, path, builds)
-    for path in LONGER_FILES:
-        if path not in paths:
-            tidy.breach(path, 1, "stands in LONGER_FILES and does not exist")
-    for line in tidy.notes:
+    for line in [*tidy.notes, *tidy.classes.notes()]:
         print("note " + line)
-    for path, most in LONGER_FILES.items():
-        print(f"note {path} may have {most} lines for now")
     for line in tidy.breaches:
         print(line)
     print(f"{len(paths)} files, {len(tidy.breaches)} breaches")
