@@ -70,6 +70,14 @@ build_released() { "$root/test/released"; }
 build_tidy() { "$root/test/lint" --tidy ${CI_CHANGED_ONLY:+--changed}; }
 build_partners() { "$root/test/with" sid true && "$root/test/with" trixie true && "$root/test/with" experimental true; }
 
+# A part of test/long needs only one of these two portions of the gcc build.
+build_program() { BUILD_TARGETS="src/app/shoal src/app/LICENSE.third-party test/shoal-counted" build_gcc; }
+build_simulators() {
+  local folder targets="test/sim/sim test/sim/sim-sidecar test/sim/sim-tests"
+  for folder in $(basename -a "$root"/test/sim/*/); do targets+=" test/sim/$folder/sim-${folder//_/-}"; done
+  BUILD_TARGETS=$targets build_gcc
+}
+
 build_platform_tools() {
   local name
   for name in compose nomad terraform aws; do "$root/test/tools" $name || return 1; done

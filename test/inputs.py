@@ -44,7 +44,11 @@ def files_of(paths):
 
 def changed_since_passed(paths=()):
     """Returns the files that differ from the commit in .ci/passed, or None if the history lacks that commit."""
-    commit = (ROOT / ".ci/passed").read_text(encoding="utf-8").split()[-1]
+    return changed_since((ROOT / ".ci/passed").read_text(encoding="utf-8").split()[-1], paths)
+
+
+def changed_since(commit, paths=()):
+    """Returns the files that differ from the commit, committed or not, or None if the history lacks it."""
     differing = git("diff", "-z", "--name-only", "--no-renames", commit, "--", *paths)
     if differing.returncode != 0:
         return None

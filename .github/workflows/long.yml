@@ -1,4 +1,5 @@
-# Each part of test/long as a job of its own, once a week. For a release's tag release.yml calls this, and waits for it.
+# Runs each part of test/long as a job of its own. The weekly run takes the parts whose turn it is. A run by hand takes
+# all, and so does a release's tag, for which release.yml calls this and waits for it.
 name: long
 
 on:
@@ -17,10 +18,14 @@ jobs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # The weekly run looks at what has changed.
       - id: list
         shell: bash
         run: |
-          parts=$(test/long --list | jq --null-input --raw-input --compact-output '[inputs]')
+          selection=()
+          if [ "$GITHUB_EVENT_NAME" = schedule ]; then selection=(--weekly); fi
+          parts=$(test/long --list "${selection[@]}" | jq --null-input --raw-input --compact-output '[inputs]')
           echo "parts=$parts" >>"$GITHUB_OUTPUT"
 
   part:

@@ -46,14 +46,13 @@ if has_tls
   fuzz_targets += {'certificate': [tls_dep, '']}
 endif
 
-fuzzers = []
 if not has_libfuzzer
   replay_main = static_library('replay-main', 'replay_main.cc', implicit_include_directories: false, cpp_args: fuzz_args)
 endif
 foreach target, what : fuzz_targets
   source = files(target + '_fuzz.cc')
   if has_libfuzzer
-    fuzzers += executable('fuzz-' + target, source, implicit_include_directories: false, cpp_args: fuzz_args,
+    executable('fuzz-' + target, source, implicit_include_directories: false, cpp_args: fuzz_args,
       link_args: '-fsanitize=fuzzer', dependencies: what[0])
     dictionary = what[1] == '' ? '' : fuzz_seeds / what[1] + '.dict'
     configure_file(input: 'dictionary.in', output: target + '.dictionary', configuration: {'dictionary': dictionary})
@@ -67,6 +66,3 @@ foreach target, what : fuzz_targets
     test('replay-' + target, replay, args: inputs, timeout: 60, suite: 'fuzz')
   endif
 endforeach
-if has_libfuzzer
-  alias_target('fuzzers', fuzzers)
-endif
