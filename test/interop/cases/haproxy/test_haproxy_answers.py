@@ -37,7 +37,7 @@ def test_haproxy_answers_shoals_lines_as_recorded(scene):
     installed = version()
     path = recording(installed)
     if path is None:
-        raise Skip(f"no recording of HAProxy {installed}; test/README.md says how to add one")
+        raise Skip(f"no recording of HAProxy {installed}; test/sim/README.md says how to add one")
     scene.say(f"HAProxy {installed}, compared with {os.path.basename(path)}")
     with open(path, encoding="ascii") as f:
         recorded = f.read().split("\n\n", 1)[1]  # Without the line that names the version.
