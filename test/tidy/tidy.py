@@ -225,7 +225,8 @@ class ClassLengths:
 
     def add(self, path, kind, head, line, length):
         if kind == "scope" and (found := re.search(r"\b(?:class|struct)\s+(\w+)", head)):
-            self._places[folder_of(path), found[1]] = f"{path}:{line}"
+            if not head.startswith("::", found.end()):  # `struct Outer::Inner` only adds to Outer.
+                self._places[folder_of(path), found[1]] = f"{path}:{line}"
         elif kind == "function":
             found = re.search(r"\b([A-Z]\w*)::(\w+::)*(~?\w+|operator.*)$", head.partition("(")[0])
         else:
