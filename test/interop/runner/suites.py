@@ -34,8 +34,8 @@ LONG_HOMES = ("long-pairs", "long-platforms", "long-rollouts", "long-twin", "lon
 
 # test/run runs these on the quick build. They cover shoal's main job: a server enters HAProxy's rotation when it is
 # ready, and leaves it without a failed request, by gossip and by etcd, behind a sidecar and behind `shoal proxy`.
-QUICK = """accept attach churn drained etcd_walk first_steps hand_over leave local minimal_task proxy_start reload
-    restart rotation routes serf_agent share_status share_stops status stop stop_signals wait worker_restart
+QUICK = """accept attach churn drained etcd_walk first_steps hand_over leave local minimal_task proxy_start recorded
+    reload restart rotation routes serf_agent share_status share_stops status stop stop_signals wait worker_restart
     zero_drop""".split()
 # These measure the release's memory or allocations, or rely on its size.
 MEASURING = "footprint idle process_limits".split()
