@@ -1,16 +1,14 @@
-#include "app/inspect/config_findings.h"
+#include "doctor/config_findings.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "app/inspect/hold_script.h"
 #include "config/server_options.h"
 #include "haproxy/config/backend_settings.h"
-#include "haproxy/config/config_source.h"
 #include "haproxy/server_options.h"
 #include "haproxy/versions.h"
 
-namespace shoal::app {
+namespace shoal::doctor {
 namespace {
 
 using admin::Finding;
@@ -26,11 +24,11 @@ const char* severity_name(haproxy::Severity severity) {
 
 /// Errors first, so that the limit drops none of them for a warning.
 std::vector<Finding> advise(const haproxy::Configuration& config, const admin::SidecarSetup& setup,
-                            const LocatedConfig& located) {
-  const std::string& version = located.environment.version;
+                            const ConfigContext& context) {
+  const std::string& version = context.version;
   haproxy::SidecarUse use = use_of(config, setup, version);
-  use.reads_config = !located.is_hidden_from_sidecar;
-  HoldScript::find(located, config).tell(use);
+  use.reads_config = !context.is_hidden_from_sidecar;
+  context.hold_script.tell(use);
   const std::vector<haproxy::ConfigAdvice> all = haproxy::advise_on_config(config, use);
   std::vector<Finding> out;
   bool can_crash = false;
@@ -53,14 +51,13 @@ std::vector<Finding> advise(const haproxy::Configuration& config, const admin::S
   return out;
 }
 
-void add_doubts(const LocatedConfig& config, const admin::SidecarSetup& setup, std::vector<Finding>& out) {
-  if (!config.problem.empty()) {
-    out.push_back({setup.socket, config.problem, "HAProxy's own " + config.loaded.summary() + " is checked instead",
+void add_doubts(const ConfigContext& context, const admin::SidecarSetup& setup, std::vector<Finding>& out) {
+  if (!context.problem.empty()) {
+    out.push_back({setup.socket, context.problem, "HAProxy's own " + context.files + " is checked instead",
                    "correct the setting, or leave it out"});
   }
-  if (config.is_guess) {
-    out.push_back({config.loaded.summary(),
-                   "HAProxy's process cannot be seen from here, so its own copy is not checked",
+  if (context.is_guess) {
+    out.push_back({context.files, "HAProxy's process cannot be seen from here, so its own copy is not checked",
                    "the file of that name here is checked instead: it has the same backends, but may differ otherwise",
                    kNameTheFiles, admin::kInfo});
   }
@@ -149,59 +146,46 @@ void count_task(admin::BackendSetup& backend, std::uint16_t weight) {
   backend.weight_max = std::max(backend.weight_max, weight);
 }
 
-std::vector<Finding> check_loaded_config(const LocatedConfig& config, const admin::SidecarSetup& setup) {
+std::vector<Finding> review_unread_config(const std::string& problem, const admin::SidecarSetup& setup) {
   std::vector<Finding> out;
-  if (!config.is_found()) {
-    if (config.problem.empty()) return out;
-    out.push_back({setup.socket, "HAProxy's configuration is not checked: " + config.problem,
-                   "mistakes in retries, the hold, checks and `default-server` go unnoticed", kNameTheFiles,
-                   admin::kInfo});
-    out.back().setup = setup;
-    out.back().setup->inherits_default_server = false;  // It has nothing to inherit from.
-    if (setup.inherits_default_server) {
-      out.push_back({"haproxy.inherit_default_server", "it has no effect: the sidecar cannot read HAProxy's files",
-                     "servers are added without the options of `default-server`, such as `ssl`", kNameTheFiles,
-                     admin::kError});
-    }
-    return out;
+  if (problem.empty()) return out;
+  out.push_back({setup.socket, "HAProxy's configuration is not checked: " + problem,
+                 "mistakes in retries, the hold, checks and `default-server` go unnoticed", kNameTheFiles,
+                 admin::kInfo});
+  out.back().setup = setup;
+  out.back().setup->inherits_default_server = false;  // It has nothing to inherit from.
+  if (setup.inherits_default_server) {
+    out.push_back({"haproxy.inherit_default_server", "it has no effect: the sidecar cannot read HAProxy's files",
+                   "servers are added without the options of `default-server`, such as `ssl`", kNameTheFiles,
+                   admin::kError});
   }
-  out = advise(config.parse(), setup, config);
-  add_doubts(config, setup, out);
-  if (!config.edited_file.empty()) {
-    out.push_back({config.edited_file,
+  return out;
+}
+
+std::vector<Finding> review_loaded_config(const haproxy::Configuration& config, const ConfigContext& context,
+                                          const admin::SidecarSetup& setup) {
+  std::vector<Finding> out = advise(config, setup, context);
+  add_doubts(context, setup, out);
+  if (!context.edited_file.empty()) {
+    out.push_back({context.edited_file,
                    "it was changed after HAProxy started, so the running configuration is not checked",
                    "the findings are about the file as it is now", "reload HAProxy", admin::kInfo});
   }
   return out;
 }
 
-std::vector<Finding> check_config_on_disk(const LocatedConfig& config, const admin::SidecarSetup& setup,
-                                          std::vector<Finding> loaded) {
-  if (!config.is_found()) return loaded;
-  const Result<std::vector<std::string>> names = config.paths.file_names();
-  const auto is_unchanged = [&](const std::string& name, const reactor::FileMark& mark) {
-    return reactor::mark_of(config.paths.path_of(name)) == mark;
-  };
-  const std::vector<reactor::FileMark>& marks = config.loaded.marks;
-  if (!names.ok() || std::equal(names.value().begin(), names.value().end(), marks.begin(), marks.end(), is_unchanged)) {
-    return loaded;
-  }
-  const Result<ConfigFiles> now = ConfigFiles::read(config.paths);
-  if (!now.ok()) return loaded;
-  haproxy::ConfigEnvironment environment = config.environment;
-  environment.is_known = false;  // The edit may name a variable that was not kept.
-  const haproxy::Configuration edited = haproxy::Configuration::read(now.value().files, environment);
-  const haproxy::Configuration running = haproxy::Configuration::read(config.loaded.files, environment);
-  if (haproxy::has_same_settings(running, edited, setup.server_prefix)) return loaded;
-  std::vector<Finding> out = advise(edited, setup, config);
-  add_doubts(config, setup, out);
+std::vector<Finding> review_edited_config(const haproxy::Configuration& edited, const std::string& edited_files,
+                                          const ConfigContext& context, const admin::SidecarSetup& setup,
+                                          std::vector<admin::Finding> loaded) {
+  std::vector<Finding> out = advise(edited, setup, context);
+  add_doubts(context, setup, out);
   for (Finding& finding : loaded) {
     const auto is_same = [&](const Finding& other) { return other.seen == finding.seen; };
     if (finding.severity != admin::kError || std::any_of(out.begin(), out.end(), is_same)) continue;
     finding.fix = "reload HAProxy: the file has been corrected";
-    if (config.edited_file.empty()) out.push_back(std::move(finding));
+    if (context.edited_file.empty()) out.push_back(std::move(finding));
   }
-  out.push_back({now.value().summary(), "it has been changed, and HAProxy still runs the previous version",
+  out.push_back({edited_files, "it has been changed, and HAProxy still runs the previous version",
                  "the findings are about the file as it is now", "reload HAProxy"});
   return out;
 }
@@ -212,4 +196,4 @@ void add_new_findings(const std::vector<Finding>& findings, std::vector<Finding>
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::doctor

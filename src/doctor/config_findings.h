@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "admin/findings.h"
-#include "app/inspect/config_locator.h"
 #include "config/config.h"
+#include "doctor/hold_script.h"
 #include "haproxy/advice/config_advice.h"
 
-namespace shoal::app {
+namespace shoal::doctor {
 
 /// What the findings depend on, of a sidecar with these settings and no task.
 [[nodiscard]] admin::SidecarSetup setup_of(const config::Haproxy& settings, const std::string& socket);
@@ -23,16 +23,33 @@ void count_task(admin::BackendSetup& backend, std::uint16_t weight);
 /// Adds a finding if some lines depend on conditions or variables that could not be resolved.
 void add_unresolved(const haproxy::Configuration& config, std::vector<admin::Finding>& out);
 
-/// About the files as they were read. Where none were, that is the one finding, and it carries `setup`.
-[[nodiscard]] std::vector<admin::Finding> check_loaded_config(const LocatedConfig& config,
-                                                              const admin::SidecarSetup& setup);
-/// `loaded`: what check_loaded_config has given. If the files have been edited since, the findings are about what the
-/// next reload will load, with the errors of what runs now and a finding that says so.
-[[nodiscard]] std::vector<admin::Finding> check_config_on_disk(const LocatedConfig& config,
+/// Holds what a review needs to know beside the text of the configuration.
+struct ConfigContext {
+  std::string files;    // This names the loaded files, such as "a.cfg and 2 more".
+  std::string version;  // HAProxy's version is empty if it is not known.
+  HoldScript hold_script;
+  std::string problem;                  // This says why haproxy.config_paths was not used.
+  std::string edited_file;              // This file had changed since HAProxy's start when it was read.
+  bool is_guess = false;                // HAProxy may be in another container, with other files of these names.
+  bool is_hidden_from_sidecar = false;  // Only `shoal doctor` can read the files.
+};
+
+/// Reports that the files could not be read, unless `problem` is empty. The first finding carries `setup`.
+[[nodiscard]] std::vector<admin::Finding> review_unread_config(const std::string& problem,
+                                                               const admin::SidecarSetup& setup);
+/// Returns the findings about the files that HAProxy has loaded.
+[[nodiscard]] std::vector<admin::Finding> review_loaded_config(const haproxy::Configuration& config,
+                                                               const ConfigContext& context,
+                                                               const admin::SidecarSetup& setup);
+/// Returns the findings about files that HAProxy has yet to reload. `loaded` is the result of review_loaded_config. Its
+/// errors are kept even if the edit corrects them, because they hold until the reload.
+[[nodiscard]] std::vector<admin::Finding> review_edited_config(const haproxy::Configuration& edited,
+                                                               const std::string& edited_files,
+                                                               const ConfigContext& context,
                                                                const admin::SidecarSetup& setup,
                                                                std::vector<admin::Finding> loaded);
 
 /// Appends those that `out` does not have yet: several HAProxies may load one file.
 void add_new_findings(const std::vector<admin::Finding>& findings, std::vector<admin::Finding>& out);
 
-}  // namespace shoal::app
+}  // namespace shoal::doctor

@@ -3,15 +3,26 @@
 
 #include <string>
 
-#include "app/inspect/config_locator.h"
 #include "haproxy/advice/config_advice.h"
 
-namespace shoal::app {
+namespace shoal::doctor {
+
+/// Gives access to files by the names under which HAProxy sees them.
+class ScriptFiles {
+ public:
+  /// Returns an empty text if the file cannot be read.
+  [[nodiscard]] virtual std::string read(const std::string& name) const = 0;
+  [[nodiscard]] virtual bool exists(const std::string& name) const = 0;
+  /// Returns the absolute directory of HAProxy's first configuration file, with a slash at its end.
+  [[nodiscard]] virtual std::string config_directory() const = 0;
+
+ protected:
+  ~ScriptFiles() = default;
+};
 
 struct HoldScript {
   /// One beside HAProxy's first file, or the installed one; failing that, a free name beside that file.
-  /// REQUIRES: `located` is found.
-  [[nodiscard]] static HoldScript find(const LocatedConfig& located, const haproxy::Configuration& config);
+  [[nodiscard]] static HoldScript find(const ScriptFiles& files, const haproxy::Configuration& config);
 
   void tell(haproxy::SidecarUse& use) const {
     use.hold_script = path;
@@ -28,4 +39,4 @@ struct HoldScript {
   bool ignores_maxconn = false;  // What the configuration loads holds requests however few connections are left.
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::doctor

@@ -1,4 +1,4 @@
-#include "app/doctor/patch_plan.h"
+#include "doctor/patch_plan.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -6,15 +6,14 @@
 #include <set>
 #include <utility>
 
-#include "app/haproxy/haproxy_program.h"
-#include "app/inspect/config_findings.h"
 #include "config/settings_edit.h"
+#include "doctor/config_findings.h"
 #include "haproxy/advice/added_lines.h"
 #include "haproxy/advice/shared_defaults.h"
 #include "haproxy/config/config_template.h"
 #include "haproxy/versions.h"
 
-namespace shoal::app {
+namespace shoal::doctor {
 namespace {
 
 using haproxy::ConfigAdvice;
@@ -66,8 +65,8 @@ void apply_to(PatchInputs& inputs, const PatchTarget& target, std::vector<haprox
 /// One attempt, from the original files.
 class PatchAttempt {
  public:
-  PatchAttempt(const PatchInputs& inputs, std::set<std::string>& ineffective)
-      : patch_{inputs, {}, {}, {}}, ineffective_(ineffective) {}
+  PatchAttempt(const PatchInputs& inputs, std::string_view hold_script, std::set<std::string>& ineffective)
+      : patch_{inputs, {}, {}, {}}, hold_script_(hold_script), ineffective_(ineffective) {}
 
   /// Nothing if it has found an ineffective fix.
   std::optional<Patch> run() {
@@ -134,7 +133,7 @@ class PatchAttempt {
   void create_hold_script(const std::string& path) {
     std::vector<PatchFile>& files = patch_.result.files;
     if (std::any_of(files.begin(), files.end(), [&](const PatchFile& file) { return file.path == path; })) return;
-    files.push_back({path, EditedText(hold_script_text()), true});
+    files.push_back({path, EditedText(hold_script_), true});
   }
 
   /// A value may be refused, or overridden by a variable or a flag.
@@ -167,6 +166,7 @@ class PatchAttempt {
   };
 
   Patch patch_;
+  std::string_view hold_script_;
   std::set<std::string>& ineffective_;
   std::map<std::string, int> times_applied_;
   std::map<std::string, Reservation> settings_;  // Of this round.
@@ -276,13 +276,13 @@ std::vector<ConfigAdvice> PatchInputs::review(const PatchTarget& target) const {
   return haproxy::advise_on_config(config, use);
 }
 
-Result<Patch> plan_patch(const PatchInputs& inputs) {
+Result<Patch> plan_patch(const PatchInputs& inputs, std::string_view hold_script) {
   std::set<std::string> ineffective;
   for (int attempt = 0; attempt < kPatchAttemptsMax; ++attempt) {
-    if (std::optional<Patch> patch = PatchAttempt(inputs, ineffective).run())
+    if (std::optional<Patch> patch = PatchAttempt(inputs, hold_script, ineffective).run())
       return patch->fixed.empty() ? std::move(*patch) : made_readable(std::move(*patch));
   }
   return Error{EINVAL, "the fixes get in each other's way; `shoal doctor` without --diff describes them"};
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::doctor

@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "admin/findings.h"
-#include "app/inspect/hold_script.h"
 #include "base/edited_text.h"
 #include "base/result.h"
 #include "config/load.h"
+#include "doctor/hold_script.h"
 #include "haproxy/advice/config_advice.h"
 
-namespace shoal::app {
+namespace shoal::doctor {
 
 struct PatchFile {
   std::string path;
@@ -62,6 +62,7 @@ struct Patch {
   std::vector<haproxy::ConfigAdvice> hints;  // These suggestions for the patched files are optional.
 };
 
-[[nodiscard]] Result<Patch> plan_patch(const PatchInputs& inputs);
+/// `hold_script` is the text of hold.lua, for a patch that has to create that file.
+[[nodiscard]] Result<Patch> plan_patch(const PatchInputs& inputs, std::string_view hold_script);
 
-}  // namespace shoal::app
+}  // namespace shoal::doctor

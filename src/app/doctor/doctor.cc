@@ -7,7 +7,6 @@
 #include "admin/findings.h"
 #include "app/cli/cluster_reports.h"
 #include "app/cli/control_text.h"
-#include "app/common/exposure.h"
 #include "app/common/haproxy_look.h"
 #include "app/common/host_settings.h"
 #include "app/doctor/doctor_cluster.h"
@@ -15,6 +14,7 @@
 #include "app/doctor/doctor_diff.h"
 #include "app/haproxy/file_preflight.h"
 #include "config/config.h"
+#include "gossip/exposure.h"
 #include "reactor/dns/resolver.h"
 #include "reactor/net/connect_probe.h"
 #include "reactor/system.h"
@@ -131,7 +131,7 @@ class SeedLook {
 /// Reports settings that would open gossip to strangers. A service may get a key that this command does not have.
 void look_at_exposure(const config::Gossip& gossip, Findings& out) {
   const std::vector<IpAddress> addresses = host_addresses();
-  std::optional<Finding> found = judge_exposure(gossip, {addresses, gossip.advertise.addr});
+  std::optional<Finding> found = gossip::judge_exposure(gossip, {addresses, gossip.advertise.addr});
   if (!found || found->severity != admin::kError) return;
   found->seen.insert(0, "with these settings and this command's environment, ");
   out.push_back(std::move(*found));
@@ -197,7 +197,8 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Hapr
     complete_config_findings(answering[i], statuses[i].ok() ? statuses[i].value() : "", settings, of_each[i]);
     // Every shoal on this host reports the same finding about its private network, so doctor shows it once.
     std::erase_if(of_each[i], [&out](const Finding& finding) {
-      return finding.about == kAboutExposure && finding.severity == admin::kInfo && admin::has_finding(out, finding);
+      return finding.about == gossip::kAboutExposure && finding.severity == admin::kInfo &&
+             admin::has_finding(out, finding);
     });
     out.insert(out.end(), of_each[i].begin(), of_each[i].end());
   }

@@ -6,8 +6,9 @@
 #include "admin/servers.h"
 #include "admin/status.h"
 #include "app/cli/control_exchange.h"
-#include "app/inspect/config_findings.h"
+#include "app/inspect/config_check.h"
 #include "config/runtime_socket.h"
+#include "doctor/config_findings.h"
 
 namespace shoal::app {
 namespace {
@@ -26,12 +27,12 @@ void check_for_older_sidecar(const std::string& control_socket, const admin::Sid
   if (!body.ok() || !from_json(body.value(), servers)) servers.clear();
   for (const admin::ProxyRow& proxy : sidecar.proxies) {
     if (!proxy.connected) continue;
-    admin::SidecarSetup setup = setup_of(settings, proxy.socket);
+    admin::SidecarSetup setup = doctor::setup_of(settings, proxy.socket);
     setup.inherits_default_server = false;
     for (const admin::Server& server : servers) {
-      admin::BackendSetup& backend = backend_in(setup, settings, server.pool);
+      admin::BackendSetup& backend = doctor::backend_in(setup, settings, server.pool);
       backend.uses_slots = !proxy.method.empty();
-      if (server.state != "gone") count_task(backend, static_cast<std::uint16_t>(server.weight));
+      if (server.state != "gone") doctor::count_task(backend, static_cast<std::uint16_t>(server.weight));
     }
     const LocatedConfig config = locate_config_of(proxy, settings);
     std::vector<admin::Finding> found = all_findings(config, setup);
@@ -40,7 +41,7 @@ void check_for_older_sidecar(const std::string& control_socket, const admin::Sid
                        "HAProxy's configuration is checked against doctor's own settings",
                        "give doctor the sidecar's settings with -c", admin::kInfo});
     }
-    add_new_findings(found, out);
+    doctor::add_new_findings(found, out);
   }
 }
 
@@ -87,20 +88,20 @@ void complete_config_findings(const std::string& control_socket, const std::stri
     for (const admin::ProxyRow& proxy : sidecar.proxies) {
       if (!setup || proxy.socket != setup->socket) continue;
       const LocatedConfig config = locate_config_of(proxy, settings);
-      if (config.is_found()) add_new_findings(all_findings(config, *setup), own);
+      if (config.is_found()) doctor::add_new_findings(all_findings(config, *setup), own);
       // A setting that names the wrong files is still to be corrected.
       return config.is_found() && !setup->has_config_paths;
     }
     return false;
   });
-  add_new_findings(own, findings);
+  doctor::add_new_findings(own, findings);
 }
 
 void check_configs_by_settings(const config::Haproxy& settings, std::vector<admin::Finding>& out) {
   for (const config::RuntimeSocket& socket : settings.sockets) {
     const std::optional<RunningHaproxy> running = ask_haproxy(socket);
     const LocatedConfig config = running ? locate_config(*running, settings) : locate_config(settings);
-    add_new_findings(all_findings(config, setup_of(settings, socket.text)), out);
+    doctor::add_new_findings(all_findings(config, doctor::setup_of(settings, socket.text)), out);
   }
 }
 

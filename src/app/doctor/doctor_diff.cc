@@ -10,8 +10,8 @@
 #include "app/common/process.h"
 #include "app/doctor/patch_check.h"
 #include "app/doctor/patch_inputs.h"
-#include "app/inspect/config_findings.h"
 #include "config/text.h"
+#include "doctor/config_findings.h"
 #include "reactor/fs/directory.h"
 
 namespace shoal::app {
@@ -31,7 +31,7 @@ std::string name_for_patch(const std::string& name) {
   return name.find(' ') == std::string::npos ? name : name + '\t';
 }
 
-std::string hunks_of(const PatchFile& file) {
+std::string hunks_of(const doctor::PatchFile& file) {
   if (!file.is_new) return file.text.hunks(may_hold_a_secret);
   EditedText whole;
   for (std::size_t number = 1; number <= file.text.lines(); ++number) whole.insert_after(0, file.text.line(number));
@@ -40,13 +40,13 @@ std::string hunks_of(const PatchFile& file) {
 }
 
 /// `patch` takes names below its working directory only, so they are absolute unless all are below ours.
-std::string diff_of(const PatchInputs& patched, std::vector<std::string>& notes) {
-  std::vector<const PatchFile*> changed;
+std::string diff_of(const doctor::PatchInputs& patched, std::vector<std::string>& notes) {
+  std::vector<const doctor::PatchFile*> changed;
   std::string here = reactor::real_path(".") + "/";
   bool changes_settings = false;
   bool changes_template = false;
   for (std::size_t i = 0; i < patched.files.size(); ++i) {
-    const PatchFile& file = patched.files[i];
+    const doctor::PatchFile& file = patched.files[i];
     const bool is_settings = patched.settings_file == i;
     if ((is_settings || !file.is_new) && file.text.hunks(may_hold_a_secret).empty()) continue;
     changed.push_back(&file);
@@ -60,7 +60,7 @@ std::string diff_of(const PatchInputs& patched, std::vector<std::string>& notes)
     }
   }
   std::string out;
-  for (const PatchFile* file : changed) {
+  for (const doctor::PatchFile* file : changed) {
     const std::string name = name_for_patch(file->path.substr(here.size()));
     out.append("--- ")
         .append(file->is_new ? "/dev/null" : name)
@@ -105,9 +105,9 @@ class GroupedNotes {
 };
 
 /// Returns the lines of all sections but the hand-over's own, without comments.
-std::string lines_for_clients(const PatchInputs& inputs) {
+std::string lines_for_clients(const doctor::PatchInputs& inputs) {
   std::string lines;
-  for (const PatchTarget& target : inputs.targets) {
+  for (const doctor::PatchTarget& target : inputs.targets) {
     const haproxy::Configuration config = inputs.configuration_of(target);
     for (const haproxy::ConfigSection& section : config.sections()) {
       if (section.name == "shoal-next") continue;
@@ -118,7 +118,8 @@ std::string lines_for_clients(const PatchInputs& inputs) {
 }
 
 /// Says what clients will notice of the rules that the patch brings into the files.
-void add_changed_behaviour(const PatchInputs& before, const PatchInputs& after, std::vector<std::string>& notes) {
+void add_changed_behaviour(const doctor::PatchInputs& before, const doctor::PatchInputs& after,
+                           std::vector<std::string>& notes) {
   constexpr std::array<std::pair<std::string_view, const char*>, 3> kChanges = {{
       {"lua.shoal_hold", "a request for a backend without servers now waits for up to 5 s, also before its own rules"},
       {"lua.shoal_last_try",
@@ -137,7 +138,7 @@ void add_changed_behaviour(const PatchInputs& before, const PatchInputs& after, 
 }
 
 /// True if something is left to a person.
-bool add_choices(const Patch& patch, std::vector<std::string>& notes) {
+bool add_choices(const doctor::Patch& patch, std::vector<std::string>& notes) {
   GroupedNotes grouped;
   std::set<std::string> choices;
   for (const haproxy::ConfigAdvice& advice : patch.left) choices.insert(advice.backend + advice.note);
@@ -146,15 +147,15 @@ bool add_choices(const Patch& patch, std::vector<std::string>& notes) {
       grouped.add("fixed: " + advice.seen, "\n  note    " + advice.note);
   }
   for (const haproxy::ConfigAdvice& advice : patch.left) {
-    const admin::Finding finding = finding_of(advice);
+    const admin::Finding finding = doctor::finding_of(advice);
     grouped.add("by hand: " + finding.about + ": " + finding.seen + " [" + finding.severity + "]",
                 "\n  impact  " + finding.matters + (finding.fix.empty() ? "" : "\n  fix     " + finding.fix));
   }
   for (const haproxy::ConfigAdvice& hint : patch.hints)
     grouped.add("hint: " + hint.seen, "\n  impact  " + std::string(hint.matters) + "\n  fix     " + hint.fix);
   std::vector<admin::Finding> unresolved;
-  for (const PatchTarget& target : patch.result.targets)
-    add_unresolved(patch.result.configuration_of(target), unresolved);
+  for (const doctor::PatchTarget& target : patch.result.targets)
+    doctor::add_unresolved(patch.result.configuration_of(target), unresolved);
   for (const admin::Finding& finding : unresolved) grouped.add(finding.seen, "\n  impact  " + finding.matters);
   grouped.append_to(notes);
   return !patch.left.empty();
@@ -165,11 +166,12 @@ bool add_choices(const Patch& patch, std::vector<std::string>& notes) {
 ControlOutcome run_doctor_diff(const config::Command& command, const config::Loaded& loaded) {
   ControlOutcome out;
   const HaproxyProgram program = HaproxyProgram::find(loaded.config.haproxy);
-  const Result<PatchInputs> inputs = gather_patch_inputs(command, loaded, program, out.errors);
-  const Result<Patch> patch = inputs.ok() ? plan_patch(inputs.value()) : inputs.error();
+  const Result<doctor::PatchInputs> inputs = gather_patch_inputs(command, loaded, program, out.errors);
+  const Result<doctor::Patch> patch =
+      inputs.ok() ? doctor::plan_patch(inputs.value(), hold_script_text()) : inputs.error();
   if (!patch.ok()) return failed(kExitUnavailable, patch.error().message);
   const bool has_choices = add_choices(patch.value(), out.errors);
-  for (const PatchTarget& target : inputs.value().targets) {
+  for (const doctor::PatchTarget& target : inputs.value().targets) {
     if (patch.value().fixed.empty() || accepts_patch(program, inputs.value(), patch.value().result, target, out.errors))
       continue;
     out.errors.emplace_back(
@@ -187,13 +189,13 @@ ControlOutcome run_doctor_diff(const config::Command& command, const config::Loa
 
 void check_named_files(const config::Command& command, const config::Loaded& loaded, std::vector<admin::Finding>& out) {
   std::vector<std::string> notes;
-  const Result<PatchInputs> inputs =
+  const Result<doctor::PatchInputs> inputs =
       gather_patch_inputs(command, loaded, HaproxyProgram::find(loaded.config.haproxy), notes);
   if (!inputs.ok())
     return out.push_back({command.paths.front(), inputs.error().message, "it was not checked", "", admin::kError});
-  const PatchTarget& target = inputs.value().targets.front();
-  for (const haproxy::ConfigAdvice& advice : inputs.value().review(target)) out.push_back(finding_of(advice));
-  add_unresolved(inputs.value().configuration_of(target), out);
+  const doctor::PatchTarget& target = inputs.value().targets.front();
+  for (const haproxy::ConfigAdvice& advice : inputs.value().review(target)) out.push_back(doctor::finding_of(advice));
+  doctor::add_unresolved(inputs.value().configuration_of(target), out);
   for (const std::string& note : notes) out.push_back(admin::intended_finding(command.paths.front(), note, ""));
 }
 

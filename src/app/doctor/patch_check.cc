@@ -14,14 +14,15 @@ namespace shoal::app {
 namespace {
 
 /// What has to change in a file that HAProxy reads from memory.
-std::vector<haproxy::ConfigEdit> edits_for_check(const haproxy::Configuration& config, const PatchInputs& inputs,
-                                                 std::uint32_t file, const std::string& path, MemoryFiles& memory) {
+std::vector<haproxy::ConfigEdit> edits_for_check(const haproxy::Configuration& config,
+                                                 const doctor::PatchInputs& inputs, std::uint32_t file,
+                                                 const std::string& path, MemoryFiles& memory) {
   std::vector<haproxy::ConfigEdit> edits;
   const auto rewrite = [&](const haproxy::ConfigLine& line, std::string text) {
     edits.push_back({haproxy::ConfigEdit::Kind::kRewrite, file, line.number, std::move(text)});
   };
   const haproxy::ConfigLine* const script = haproxy::hold_script_line(config);
-  for (const PatchFile& created : inputs.files) {
+  for (const doctor::PatchFile& created : inputs.files) {
     if (script == nullptr || script->file != file || created.path != script->word(1)) continue;
     rewrite(*script, script->words[0] + ' ' + memory.add(created.path, created.text.text()));
   }
@@ -38,7 +39,8 @@ struct CheckResult {
   std::vector<std::string> messages;
 };
 
-CheckResult check_with(const std::string& program, const PatchInputs& inputs, const PatchTarget& target) {
+CheckResult check_with(const std::string& program, const doctor::PatchInputs& inputs,
+                       const doctor::PatchTarget& target) {
   const std::vector<haproxy::ConfigFile> files = inputs.files_of(target);
   const haproxy::Configuration config = haproxy::Configuration::read(files, target.environment);
   MemoryFiles memory;
@@ -68,8 +70,8 @@ std::string without_digits(std::string text) {
 
 }  // namespace
 
-bool accepts_patch(const HaproxyProgram& program, const PatchInputs& before, const PatchInputs& after,
-                   const PatchTarget& target, std::vector<std::string>& notes) {
+bool accepts_patch(const HaproxyProgram& program, const doctor::PatchInputs& before, const doctor::PatchInputs& after,
+                   const doctor::PatchTarget& target, std::vector<std::string>& notes) {
   const std::string& path = program.path;
   const std::string& version = program.version;
   const auto unchecked = [&](const std::string& why) {

@@ -9,9 +9,10 @@
 #include "admin/status.h"
 #include "app/cli/control_exchange.h"
 #include "app/doctor/doctor_config.h"
-#include "app/inspect/config_findings.h"
+#include "app/inspect/config_check.h"
 #include "config/limits.h"
 #include "config/text.h"
+#include "doctor/config_findings.h"
 #include "haproxy/config/config_origin.h"
 #include "haproxy/config/config_template.h"
 #include "haproxy/words.h"
@@ -49,8 +50,8 @@ std::vector<admin::BackendSetup> backends_in_use(const RunningSidecar& sidecar, 
   const std::vector<std::string>& allowed = settings.backends;
   for (const admin::Server& server : servers) {
     if (!allowed.empty() && std::find(allowed.begin(), allowed.end(), server.pool) == allowed.end()) continue;
-    admin::BackendSetup& backend = backend_in(setup, settings, server.pool);
-    if (server.state != "gone") count_task(backend, static_cast<std::uint16_t>(server.weight));
+    admin::BackendSetup& backend = doctor::backend_in(setup, settings, server.pool);
+    if (server.state != "gone") doctor::count_task(backend, static_cast<std::uint16_t>(server.weight));
   }
   return setup.backends;
 }
@@ -76,7 +77,7 @@ class InputFinder {
     for (const std::string_view variable : reactor::environment()) out_.variables.emplace_back(variable);
   }
 
-  Result<PatchInputs> find() {
+  Result<doctor::PatchInputs> find() {
     const std::vector<RunningSidecar> sidecars =
         command_.paths.empty() ? sidecars_at(control_sockets_here(out_.settings)) : std::vector<RunningSidecar>();
     if (sidecars.size() > 1) return Error{EINVAL, "several sidecars run here; choose one with -c or --control-socket"};
@@ -120,7 +121,7 @@ class InputFinder {
       out_.settings = std::move(without_file);
   }
 
-  void use_settings(PatchFile file) {
+  void use_settings(doctor::PatchFile file) {
     out_.settings_file = out_.files.size();
     out_.files.push_back(std::move(file));
     config::Loaded loaded = out_.load_settings();
@@ -187,7 +188,7 @@ class InputFinder {
       return Error{ENOENT, (located.problem.empty() ? "HAProxy does not answer" : located.problem) +
                                "; name its files: shoal doctor --diff /etc/haproxy/haproxy.cfg"};
     }
-    PatchTarget target;
+    doctor::PatchTarget target;
     target.environment = located.environment;
     target.directory = patchable_path(located.paths.directory);
     target.has_lua = program_.has_lua || program_.version != located.environment.version;
@@ -206,7 +207,7 @@ class InputFinder {
     const haproxy::Configuration config = out_.configuration_of(target);
     if (config.sections().empty())
       return Error{EINVAL, located.loaded.summary() + " has no section of HAProxy's; shoal's settings go after -c"};
-    target.hold_script = HoldScript::find(located, config);
+    target.hold_script = find_hold_script(located, config);
     if (sidecar_) target.in_use = backends_in_use(*sidecar_, settings());
     if (Result<void> chosen = choose_backends(config, target); !chosen.ok()) return chosen;
     out_.targets.push_back(std::move(target));
@@ -214,7 +215,7 @@ class InputFinder {
   }
 
   /// In place of the written file it takes the template.
-  Result<void> add_file(const std::string& name, bool is_running, PatchTarget& target) {
+  Result<void> add_file(const std::string& name, bool is_running, doctor::PatchTarget& target) {
     constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
     bool is_template =
         reactor::is_same_file(name, settings().config_file) || reactor::is_same_file(name, settings().template_file);
@@ -222,8 +223,8 @@ class InputFinder {
     if (path.empty())
       return Error{ENOENT, (is_template ? settings().template_file : name) +
                                " cannot be patched from here; name your copy: shoal doctor --diff FILE"};
-    const auto known =
-        std::find_if(out_.files.begin(), out_.files.end(), [&](const PatchFile& file) { return file.path == path; });
+    const auto known = std::find_if(out_.files.begin(), out_.files.end(),
+                                    [&](const doctor::PatchFile& file) { return file.path == path; });
     target.files.push_back(known - out_.files.begin());
     if (known != out_.files.end()) return {};
     const Result<ConfigFiles> read = ConfigFiles::read({{path}});
@@ -270,7 +271,7 @@ class InputFinder {
     return {};
   }
 
-  Result<void> choose_backends(const haproxy::Configuration& config, PatchTarget& target) {
+  Result<void> choose_backends(const haproxy::Configuration& config, doctor::PatchTarget& target) {
     haproxy::SidecarUse use;
     use.server_prefix = settings().server_prefix;
     const std::vector<haproxy::CandidateBackend> candidates = haproxy::candidate_backends(config, use);
@@ -284,7 +285,7 @@ class InputFinder {
                      "--backend " + config::in_quotes(name) + ": there is none of that name, only " + listed(all)};
     }
     if (target.in_use.empty()) {
-      for (const admin::BackendSetup& named : setup_of(settings(), "").backends) {
+      for (const admin::BackendSetup& named : doctor::setup_of(settings(), "").backends) {
         if (config.backend(named.name) != nullptr) chosen.insert(named.name);
       }
       if (all.size() == 1 && settings().backends.empty()) target.only_backend = all.front();
@@ -344,18 +345,18 @@ class InputFinder {
   const HaproxyProgram& program_;
   std::vector<std::string>& notes_;
   std::optional<RunningSidecar> sidecar_;
-  PatchInputs out_;
+  doctor::PatchInputs out_;
 };
 
 }  // namespace
 
-Result<PatchInputs> gather_patch_inputs(const config::Command& command, const config::Loaded& loaded,
-                                        const HaproxyProgram& program, std::vector<std::string>& notes) {
+Result<doctor::PatchInputs> gather_patch_inputs(const config::Command& command, const config::Loaded& loaded,
+                                                const HaproxyProgram& program, std::vector<std::string>& notes) {
   constexpr int kAttemptsMax = 4;
   const std::size_t earlier_notes = notes.size();
   for (int attempt = 1;; ++attempt) {
     InputFinder finder(command, loaded, program, notes);
-    Result<PatchInputs> inputs = finder.find();
+    Result<doctor::PatchInputs> inputs = finder.find();
     if (inputs.ok() || attempt == kAttemptsMax || !finder.has_missed_a_reload()) return inputs;
     notes.resize(earlier_notes);
   }

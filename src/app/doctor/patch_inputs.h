@@ -4,14 +4,16 @@
 #include <string>
 #include <vector>
 
-#include "app/doctor/patch_plan.h"
 #include "app/haproxy/haproxy_program.h"
 #include "config/cli.h"
+#include "doctor/patch_plan.h"
 
 namespace shoal::app {
 
 /// `loaded`: doctor's own settings, without errors. `notes` get what was assumed.
-[[nodiscard]] Result<PatchInputs> gather_patch_inputs(const config::Command& command, const config::Loaded& loaded,
-                                                      const HaproxyProgram& program, std::vector<std::string>& notes);
+[[nodiscard]] Result<doctor::PatchInputs> gather_patch_inputs(const config::Command& command,
+                                                              const config::Loaded& loaded,
+                                                              const HaproxyProgram& program,
+                                                              std::vector<std::string>& notes);
 
 }  // namespace shoal::app

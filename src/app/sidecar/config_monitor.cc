@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "app/inspect/config_findings.h"
+#include "app/inspect/config_check.h"
 #include "base/backoff.h"
+#include "doctor/config_findings.h"
 #include "reactor/fs/stall_guard.h"
 
 namespace shoal::app {
@@ -155,7 +156,7 @@ void ConfigMonitor::check_soon(Duration delay) {
 }
 
 admin::SidecarSetup ConfigMonitor::setup_now(std::size_t proxy) const {
-  admin::SidecarSetup setup = setup_of(settings_, settings_.sockets[proxy].text);
+  admin::SidecarSetup setup = doctor::setup_of(settings_, settings_.sockets[proxy].text);
   const sidecar::Registry& registry = core_->registry();
   const std::vector<std::string>& allowed = settings_.backends;
   for (std::uint32_t i = 0; i < registry.size(); ++i) {
@@ -164,11 +165,11 @@ admin::SidecarSetup ConfigMonitor::setup_now(std::size_t proxy) const {
     const std::string_view name = record.announcement->pool.view();
     const bool is_allowed = allowed.empty() || std::find(allowed.begin(), allowed.end(), name) != allowed.end();
     if (!is_allowed || (record.by_key && registry.claim_of(record).is_taken())) continue;
-    count_task(backend_in(setup, settings_, name), record.announcement->weight);
+    doctor::count_task(doctor::backend_in(setup, settings_, name), record.announcement->weight);
   }
   core_->each_server([&](const sidecar::ServerView& server) {
     if (server.proxy != proxy || !server.observed.present) return;
-    admin::BackendSetup& backend = backend_in(setup, settings_, server.pool);
+    admin::BackendSetup& backend = doctor::backend_in(setup, settings_, server.pool);
     backend.uses_slots = backend.uses_slots || !server.slot.empty();
     backend.has_restarted_task = backend.has_restarted_task || server.row->retry.id().had_predecessor();
   });
@@ -217,7 +218,7 @@ void ConfigMonitor::add_findings(std::vector<admin::Finding>& out) const {
     const admin::SidecarSetup setup = setup_now(i);
     std::vector<admin::Finding> loaded =
         instance.checked_with == setup ? instance.findings : check_loaded_config(instance.config, setup);
-    add_new_findings(check_config_on_disk(instance.config, setup, std::move(loaded)), out);
+    doctor::add_new_findings(check_config_on_disk(instance.config, setup, std::move(loaded)), out);
   }
 }
 

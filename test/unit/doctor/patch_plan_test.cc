@@ -1,4 +1,4 @@
-#include "app/doctor/patch_plan.h"
+#include "doctor/patch_plan.h"
 
 #include <doctest/doctest.h>
 
@@ -13,10 +13,11 @@
 namespace patch_plan_test {
 
 using namespace shoal;
-using namespace shoal::app;
+using namespace shoal::doctor;
 
 namespace {
 
+constexpr std::string_view kHoldScript = "-- The hold.\n";
 const std::string global = "global\n  stats socket /var/run/haproxy/admin.sock level admin\n";
 const std::string defaults = "defaults\n  mode http\n  timeout connect 1s\n  timeout client 9s\n  timeout server 9s\n";
 const std::string frontend = "frontend www\n  bind :80\n  default_backend web\n";
@@ -39,9 +40,9 @@ PatchInputs inputs_for(const std::string& text, const std::string& settings = ""
 
 /// Both patched files, and a line for each finding that is left. A second patch must be empty.
 std::string patched(const PatchInputs& inputs) {
-  const Result<Patch> patch = plan_patch(inputs);
+  const Result<Patch> patch = plan_patch(inputs, kHoldScript);
   REQUIRE(patch.ok());
-  const Result<Patch> second = plan_patch(patch.value().result);
+  const Result<Patch> second = plan_patch(patch.value().result, kHoldScript);
   CHECK((second.ok() && second.value().fixed.empty()));
   std::string out;
   for (const PatchFile& file : patch.value().result.files) out += file.text.text();
@@ -101,7 +102,7 @@ TEST_CASE("a patch adds at most four lines to a backend, and the others once") {
     text.append("backend ").append(name).append("\n").append(kinds[number % kinds.size()]);
   }
   inputs.files[0].text = EditedText(text);
-  const Patch patch = plan_patch(inputs).value();
+  const Patch patch = plan_patch(inputs, kHoldScript).value();
   const haproxy::Configuration before = inputs.configuration_of(inputs.targets[0]);
   const haproxy::Configuration after = patch.result.configuration_of(inputs.targets[0]);
   std::size_t most = 0;
@@ -331,7 +332,7 @@ TEST_CASE("a patch does not change which backends seem to be meant for tasks") {
                  "backend onward\n  server any 0.0.0.0\n"
                  "listen health\n  bind :2\n  monitor-uri /\n  monitor fail if { nbsrv(web) lt 1 }\n");
   CHECK(guesses(inputs) == "web\nspare unused\ndb.example\n");
-  CHECK(guesses(plan_patch(inputs).value().result) == guesses(inputs));
+  CHECK(guesses(plan_patch(inputs, kHoldScript).value().result) == guesses(inputs));
 }
 
 TEST_CASE("a value that the settings refuse costs no other option") {
@@ -402,6 +403,15 @@ TEST_CASE("a count of a backend whose name is computed is corrected too") {
 TEST_CASE("a pause is a hold also if a named ACL counts the servers") {
   expect(plain + "  acl empty nbsrv eq 0\n  http-request pause 1s if empty\n", {"~lua.shoal_hold", "~left:"});
   expect(plain + "  acl slow path /login\n  http-request pause 1s if slow\n", {"lua.shoal_hold"});
+}
+
+TEST_CASE("the patch creates hold.lua if it is missing") {
+  PatchInputs inputs = inputs_for(plain, "", "2.6.12");
+  inputs.targets[0].hold_script.exists = false;
+  const PatchFile created = plan_patch(inputs, kHoldScript).value().result.files.back();
+  CHECK(created.is_new);
+  CHECK(created.path == "/etc/hold.lua");
+  CHECK(created.text.text() == kHoldScript);
 }
 
 TEST_CASE("hold.lua is loaded like the other scripts") {

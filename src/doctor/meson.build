@@ -1,0 +1,10 @@
+# doctor: the findings about HAProxy's configuration, and the patch that fixes them.
+doctor_sources = files(
+  'config_findings.cc',
+  'hold_script.cc',
+  'patch_plan.cc',
+)
+doctor_deps = [base_dep, config_dep, haproxy_dep, admin_dep]
+doctor_lib = static_library('doctor', doctor_sources, implicit_include_directories: false, cpp_args: doctor_root,
+  dependencies: doctor_deps)
+doctor_dep = declare_dependency(link_with: doctor_lib, compile_args: doctor_root, dependencies: doctor_deps)
