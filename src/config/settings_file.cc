@@ -1,4 +1,4 @@
-#include "app/common/settings_file.h"
+#include "config/settings_file.h"
 
 #include <algorithm>
 #include <string>
@@ -6,10 +6,10 @@
 
 #include "config/changes.h"
 
-namespace shoal::app {
+namespace shoal::config {
 namespace {
 
-std::string list_of(const std::vector<std::string>& keys) {
+std::string joined_keys(const std::vector<std::string>& keys) {
   std::string out;
   for (const std::string& key : keys) out += (out.empty() ? "" : ", ") + key;
   return out;
@@ -19,27 +19,27 @@ std::string list_of(const std::vector<std::string>& keys) {
 
 bool SettingsFile::reread(Log& log) {
   if (!has_file()) return false;
-  const config::Loaded anew = load_();
-  for (const config::Problem& error : anew.errors) {
+  const Loaded anew = load_();
+  for (const Problem& error : anew.errors) {
     log.error("SIGHUP: the settings stay as they are", {{"reason", error.text}});
   }
   if (!anew.errors.empty()) return false;
   // The same reload may change the log level, and must not hide its own warning by that.
   log.set_level(std::min(in_force_.config.log.level, anew.config.log.level));
-  const config::Changes changes = config::take_changes(anew, in_force_);
-  for (const config::RemovedRule& rule : changes.removed_rules) {
+  const Changes changes = take_changes(anew, in_force_);
+  for (const RemovedRule& rule : changes.removed_rules) {
     log.warn("SIGHUP: an access rule was removed", {{"setting", rule.key}, {"now", rule.now}, {"before", rule.before}});
   }
   log.set_level(in_force_.config.log.level);
   if (!changes.waiting.empty()) {
-    log.warn("SIGHUP: changed settings need a restart", {{"settings", list_of(changes.waiting)}});
+    log.warn("SIGHUP: changed settings need a restart", {{"settings", joined_keys(changes.waiting)}});
   }
   if (!changes.taken.empty()) {
-    log.info("SIGHUP: changed settings are in force", {{"settings", list_of(changes.taken)}});
+    log.info("SIGHUP: changed settings are in force", {{"settings", joined_keys(changes.taken)}});
   } else if (changes.waiting.empty()) {
     log.info("SIGHUP: the settings file has nothing new");
   }
   return !changes.taken.empty();
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::config

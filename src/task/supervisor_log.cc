@@ -1,11 +1,11 @@
-#include "app/task/supervisor_log.h"
+#include "task/supervisor_log.h"
 
-namespace shoal::app {
+namespace shoal::task {
 namespace {
 
 /// What nobody wanted who started the task so, with what to change.
-void log_with_cure(Log& log, const task::Note& note, const NoteContext& context) {
-  using Kind = task::Note::Kind;
+void log_with_cure(Log& log, const Note& note, const NoteContext& context) {
+  using Kind = Note::Kind;
   if (note.kind == Kind::kDrainSkipped) {
     log.warn(
         "SIGQUIT stops the worker without a drain, and requests in flight may fail; where the platform sends it "
@@ -26,7 +26,7 @@ void log_with_cure(Log& log, const task::Note& note, const NoteContext& context)
   }
 }
 
-void warn_of_early_end(Log& log, const task::Note& note) {
+void warn_of_early_end(Log& log, const Note& note) {
   log.warn("the server stopped before the drain was over; requests may have been cut",
            {{"elapsed_ms", note.elapsed},
             {"fix",
@@ -36,8 +36,8 @@ void warn_of_early_end(Log& log, const task::Note& note) {
 
 }  // namespace
 
-void log_note(Log& log, const task::Note& note, const NoteContext& context) {
-  using Kind = task::Note::Kind;
+void log_note(Log& log, const Note& note, const NoteContext& context) {
+  using Kind = Note::Kind;
   const auto line = [&](LogLevel level, std::string_view words, std::string_view key = {}) {
     if (key.empty()) return log.write(level, words, {{"elapsed_ms", note.elapsed}});
     log.write(level, words, {{key, note.number}, {"elapsed_ms", note.elapsed}});
@@ -120,4 +120,4 @@ void log_note(Log& log, const task::Note& note, const NoteContext& context) {
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::task

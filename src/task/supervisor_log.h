@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "task/supervisor_effects.h"
 
-namespace shoal::app {
+namespace shoal::task {
 
 struct NoteContext {
   bool stopping = false;              // A stop was asked for, so that the worker's end is no surprise.
@@ -22,6 +22,6 @@ struct NoteContext {
   bool left_alone = false;            // There was nobody to tell of the leave.
 };
 
-void log_note(Log& log, const task::Note& note, const NoteContext& context);
+void log_note(Log& log, const Note& note, const NoteContext& context);
 
-}  // namespace shoal::app
+}  // namespace shoal::task

@@ -31,7 +31,7 @@ std::vector<IpAddress> host_addresses() {
   std::vector<IpAddress> out;
   const auto all = reactor::interfaces();
   if (!all.ok()) return out;
-  for (const reactor::Interface& one : all.value()) {
+  for (const Interface& one : all.value()) {
     if (one.up) out.push_back(one.addr);
   }
   return out;

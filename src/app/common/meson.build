@@ -1,7 +1,7 @@
 # What every role needs: the process, its settings file, the service manager.
-app_common_sources = files('exposure.cc', 'haproxy_look.cc', 'host_settings.cc',
+app_common_sources = files('haproxy_look.cc', 'host_settings.cc',
   'process_limits.cc', 'reload_signal.cc', 'service_manager.cc',
-  'settings_file.cc', 'settings_input.cc')
+  'settings_input.cc')
 app_common_deps = [base_dep, config_dep, reactor_dep, admin_dep]
 app_common_lib = static_library('app-common', app_common_sources, implicit_include_directories: false,
   cpp_args: app_common_root + version_args, dependencies: app_common_deps)
