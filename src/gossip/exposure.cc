@@ -1,11 +1,11 @@
-#include "app/common/exposure.h"
+#include "gossip/exposure.h"
 
 #include <algorithm>
 #include <string>
 
 #include "config/private_ranges.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 namespace {
 
 constexpr const char* kCloseGossip =
@@ -66,4 +66,4 @@ std::optional<admin::Finding> judge_exposure(const config::Gossip& gossip, const
   return finding;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

@@ -8,7 +8,7 @@
 #include "admin/findings.h"
 #include "config/config.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 /// The `about` of the verdict's finding.
 inline constexpr std::string_view kAboutExposure = "gossip.key";
@@ -25,4 +25,4 @@ struct Surroundings {
 /// in the families that it accepts. gossip.allow softens only the words, because a source address can be forged.
 [[nodiscard]] std::optional<admin::Finding> judge_exposure(const config::Gossip& gossip, const Surroundings& around);
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

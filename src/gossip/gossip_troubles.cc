@@ -1,8 +1,8 @@
-#include "app/gossip/gossip_troubles.h"
+#include "gossip/gossip_troubles.h"
 
 #include <algorithm>
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 void GossipTroubles::note(Instant now, std::string_view what, const admin::Finding& finding, const Cure& cure) {
   std::erase_if(troubles_, [&](const Trouble& t) { return t.what == what || now - t.at >= kRecent; });
@@ -45,4 +45,4 @@ void GossipTroubles::tell(Instant now, std::vector<admin::Finding>& out) const {
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

@@ -9,7 +9,7 @@
 #include "base/endpoint.h"
 #include "base/time.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 class GossipTroubles {
  public:
@@ -50,4 +50,4 @@ class GossipTroubles {
   std::vector<Trouble> troubles_;
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

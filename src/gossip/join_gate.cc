@@ -1,11 +1,11 @@
-#include "app/gossip/join_gate.h"
+#include "gossip/join_gate.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "app/gossip/seed_hint.h"
+#include "gossip/seed_hint.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 void JoinGate::on_resolved(std::size_t seed, std::span<const Endpoint> addresses) {
   if (seed >= seeds_.size()) return;
@@ -80,4 +80,4 @@ void JoinGate::add_blockers(admin::Blockers& out) const {
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

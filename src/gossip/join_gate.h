@@ -18,7 +18,7 @@
 #include "base/endpoint.h"
 #include "base/time.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 /// The tag `state` of a sidecar whose gate is closed.
 inline constexpr std::string_view kStateJoining = "starting";
@@ -71,4 +71,4 @@ class JoinGate {
   Instant wait_until_ = kNever;  // For members to find it; kNever: it does not wait.
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

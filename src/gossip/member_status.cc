@@ -1,8 +1,8 @@
-#include "app/gossip/member_status.h"
+#include "gossip/member_status.h"
 
 #include "base/check.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 MemberStatus member_status(serf::MemberEventKind kind, const serf::Member* member) {
   if (kind == serf::MemberEventKind::kReap || member == nullptr) return MemberStatus::kReaped;
@@ -16,4 +16,4 @@ MemberStatus member_status(serf::MemberEventKind kind, const serf::Member* membe
   SHOAL_UNREACHABLE();
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

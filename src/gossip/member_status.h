@@ -4,9 +4,9 @@
 #include "base/member_status.h"
 #include "serf/node.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 /// `member` is null for a reaped one.
 [[nodiscard]] MemberStatus member_status(serf::MemberEventKind kind, const serf::Member* member);
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

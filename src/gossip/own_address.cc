@@ -1,8 +1,8 @@
-#include "app/gossip/own_address.h"
+#include "gossip/own_address.h"
 
 #include <algorithm>
 
-namespace shoal::app {
+namespace shoal::gossip {
 namespace {
 
 Reach reach_of(const IpAddress& bound) {
@@ -15,7 +15,7 @@ bool leads_elsewhere(Reach reach, const IpAddress& addr) {
 }
 
 /// Bridges of container engines lead to nobody else's machine.
-bool is_bridge(const reactor::Interface& one) {
+bool is_bridge(const Interface& one) {
   return one.name.starts_with("docker") || one.name.starts_with("br-") || one.name.starts_with("veth");
 }
 
@@ -30,9 +30,32 @@ Reach reach_of(const config::Config& config) {
   return common.v4 || common.v6 ? common : gossip;
 }
 
+IpAddress fixed_address(const config::Config& config) {
+  if (config.gossip.advertise.kind == config::Advertise::Kind::kAddress) return config.gossip.advertise.addr;
+  const IpAddress& service = config.task.listen.addr;
+  const bool is_bound = config.role == config::Role::kTask && !service.is_unspecified();
+  if (!config.gossip.enabled) return is_bound ? service : IpAddress{};
+  if (!config.gossip.bind.addr.is_unspecified()) return config.gossip.bind.addr;
+  return is_bound && !service.is_loopback() && reach_of(config).takes(service) ? service : IpAddress{};
+}
+
+std::vector<Endpoint> numeric_peers(const config::Config& config) {
+  std::vector<Endpoint> peers;
+  if (config.gossip.enabled) {
+    for (const config::Seed& seed : config.gossip.join) {
+      if (seed.kind == config::Seed::Kind::kAddress) peers.push_back(seed.address);
+    }
+    return peers;
+  }
+  for (const config::EtcdEndpoint& endpoint : config.etcd.endpoints) {
+    if (const auto addr = IpAddress::parse(endpoint.host)) peers.push_back({*addr, endpoint.port});
+  }
+  return peers;
+}
+
 IpAddress address_of_interface(const config::Advertise& wanted, Reach reach,
-                               std::span<const reactor::Interface> interfaces) {
-  for (const reactor::Interface& one : interfaces) {
+                               std::span<const Interface> interfaces) {
+  for (const Interface& one : interfaces) {
     const bool match = wanted.kind == config::Advertise::Kind::kNetwork ? wanted.network.contains(one.addr)
                                                                         : one.name == wanted.interface_name;
     if (match && one.up && !one.addr.is_link_local() && reach.takes(one.addr)) return one.addr;
@@ -52,16 +75,16 @@ IpAddress choose_address(Reach reach, const Ways& ways) {
   if (ways.seeds_hide && !loopback.empty()) return loopback;
   if (const IpAddress addr = first(ways.default_routes, usable); !addr.empty()) return addr;
   IpAddress found;
-  for (const reactor::Interface& one : ways.interfaces) {
+  for (const Interface& one : ways.interfaces) {
     if (!one.up || one.loopback || is_bridge(one) || !usable(one.addr)) continue;
     if (found.empty() || (!found.is_v4() && one.addr.is_v4())) found = one.addr;
   }
   return found.empty() ? loopback : found;
 }
 
-bool is_ipv6_only(std::span<const reactor::Interface> interfaces) {
+bool is_ipv6_only(std::span<const Interface> interfaces) {
   const auto has = [interfaces](Reach family) {
-    return std::any_of(interfaces.begin(), interfaces.end(), [family](const reactor::Interface& one) {
+    return std::any_of(interfaces.begin(), interfaces.end(), [family](const Interface& one) {
       return one.up && !is_bridge(one) && leads_elsewhere(family, one.addr);
     });
   };
@@ -81,4 +104,4 @@ bool listen_on_loopback_alone(std::span<const Endpoint> places, std::span<const 
   return any;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

@@ -6,10 +6,10 @@
 #include <span>
 #include <vector>
 
+#include "base/interface.h"
 #include "config/config.h"
-#include "reactor/system.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 /// The families in which the others can come to us.
 struct Reach {
@@ -21,16 +21,22 @@ struct Reach {
 /// address.
 [[nodiscard]] Reach reach_of(const config::Config& config);
 
+/// Returns the address that the settings name, or the only one that a socket is bound to. The result is empty if there
+/// is a choice.
+[[nodiscard]] IpAddress fixed_address(const config::Config& config);
+/// Returns the seeds, or without gossip the etcd endpoints, that are given as addresses.
+[[nodiscard]] std::vector<Endpoint> numeric_peers(const config::Config& config);
+
 /// The first address of an interface that is up and fits what was set: its name, or a network. Empty when there is
 /// none.
 [[nodiscard]] IpAddress address_of_interface(const config::Advertise& wanted, Reach reach,
-                                             std::span<const reactor::Interface> interfaces);
+                                             std::span<const Interface> interfaces);
 
 /// What is known of the ways to the others when `auto` is to be decided.
 struct Ways {
   std::vector<IpAddress> towards_seeds;
   std::vector<IpAddress> default_routes;
-  std::vector<reactor::Interface> interfaces;
+  std::vector<Interface> interfaces;
   /// All seeds are on this machine, and nobody but this machine reaches them: they listen on loopback alone.
   bool seeds_hide = false;
 };
@@ -42,10 +48,10 @@ struct Ways {
 
 /// Other machines can come here by IPv6 and not by IPv4. Bridges of container engines and link-local addresses, such as
 /// the one that leads to a cloud's metadata endpoint, do not count.
-[[nodiscard]] bool is_ipv6_only(std::span<const reactor::Interface> interfaces);
+[[nodiscard]] bool is_ipv6_only(std::span<const Interface> interfaces);
 
 /// Whether all of these places are on loopback and have a listener there that takes nothing from elsewhere.
 /// `listeners`: where this machine listens.
 [[nodiscard]] bool listen_on_loopback_alone(std::span<const Endpoint> places, std::span<const Endpoint> listeners);
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

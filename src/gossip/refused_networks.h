@@ -9,7 +9,7 @@
 #include "base/hash.h"
 #include "base/time.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 class RefusedNetworks {
  public:
@@ -49,4 +49,4 @@ class RefusedNetworks {
   InlineVector<Told, kNetworksMax> told_;
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 /// The reasons that this program finds by itself; the others are the peer's words, or say what is wrong with them.
 namespace seed_reason {
@@ -35,4 +35,4 @@ inline constexpr std::string_view kFailed = "the connection failed";
   return "check that this is the gossip port of a member with the same gossip.key and gossip.label";
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

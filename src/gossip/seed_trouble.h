@@ -9,7 +9,7 @@
 #include "base/hash.h"
 #include "base/time.h"
 
-namespace shoal::app {
+namespace shoal::gossip {
 
 class SeedTrouble {
  public:
@@ -42,4 +42,4 @@ class SeedTrouble {
   InlineVector<Told, kSeedsMax> told_;
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::gossip

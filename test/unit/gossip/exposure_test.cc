@@ -1,11 +1,11 @@
-#include "app/common/exposure.h"
+#include "gossip/exposure.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-namespace shoal::app::exposure_test {
+namespace shoal::gossip::exposure_test {
 namespace {
 
 IpAddress address(std::string_view text) { return IpAddress::parse(text).value_or(IpAddress()); }
@@ -58,4 +58,4 @@ TEST_CASE("gossip.allow changes what a stranger can do, but is no key") {
 }
 
 }  // namespace
-}  // namespace shoal::app::exposure_test
+}  // namespace shoal::gossip::exposure_test

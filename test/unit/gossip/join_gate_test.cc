@@ -1,12 +1,12 @@
-#include "app/gossip/join_gate.h"
+#include "gossip/join_gate.h"
 
 #include <doctest/doctest.h>
 
 #include <array>
 
-#include "app/gossip/seed_hint.h"
+#include "gossip/seed_hint.h"
 
-namespace shoal::app::join_gate_test {
+namespace shoal::gossip::join_gate_test {
 namespace {
 
 const Endpoint one = *Endpoint::parse("10.0.0.1:7946");
@@ -120,4 +120,4 @@ TEST_CASE("a proxy that is its own seed waits for a running cluster to find it, 
 }
 
 }  // namespace
-}  // namespace shoal::app::join_gate_test
+}  // namespace shoal::gossip::join_gate_test

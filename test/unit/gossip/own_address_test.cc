@@ -1,4 +1,4 @@
-#include "app/gossip/own_address.h"
+#include "gossip/own_address.h"
 
 #include <doctest/doctest.h>
 
@@ -7,8 +7,7 @@
 namespace own_address_test {
 
 using namespace shoal;
-using namespace shoal::app;
-using reactor::Interface;
+using namespace shoal::gossip;
 
 namespace {
 
@@ -34,7 +33,7 @@ config::Config bound_to(config::Role role, const char* gossip, const char* servi
 
 IpAddress choose_address(Reach reach, std::vector<IpAddress> towards_seeds, std::vector<IpAddress> default_routes,
                          std::vector<Interface> interfaces) {
-  return app::choose_address(reach, Ways{std::move(towards_seeds), std::move(default_routes), std::move(interfaces)});
+  return gossip::choose_address(reach, Ways{std::move(towards_seeds), std::move(default_routes), std::move(interfaces)});
 }
 
 constexpr Reach kV4{.v4 = true, .v6 = false};
@@ -152,6 +151,31 @@ TEST_CASE("an interface that is named gives its address in a family that is boun
   wanted.network = *Cidr::parse("2600::/16");
   CHECK(address_of_interface(wanted, kBoth, all) == ip("2600::2"));
   CHECK(address_of_interface(wanted, kV4, all).empty());
+}
+
+TEST_CASE("gossip.advertise, gossip.bind and task.listen fix the address, in that order") {
+  config::Config settings;
+  settings.role = config::Role::kTask;
+  settings.gossip.bind.addr = ip("0.0.0.0");
+  settings.task.listen.addr = ip("127.0.0.1");
+  CHECK(fixed_address(settings).empty());
+  settings.task.listen.addr = ip("10.0.0.1");
+  CHECK(fixed_address(settings) == ip("10.0.0.1"));
+  settings.gossip.bind.addr = ip("10.0.0.2");
+  CHECK(fixed_address(settings) == ip("10.0.0.2"));
+  settings.gossip.advertise.kind = config::Advertise::Kind::kAddress;
+  settings.gossip.advertise.addr = ip("10.0.0.3");
+  CHECK(fixed_address(settings) == ip("10.0.0.3"));
+}
+
+TEST_CASE("the peers that need no lookup are seeds, or etcd's endpoints if gossip is off") {
+  config::Config settings;
+  settings.gossip.join.emplace_back().kind = config::Seed::Kind::kHost;
+  settings.gossip.join.emplace_back().address = {ip("10.0.0.1"), 7946};
+  settings.etcd.endpoints = {{"etcd", 2379, false, ""}, {"10.0.0.2", 2379, false, ""}};
+  CHECK(numeric_peers(settings) == std::vector<Endpoint>{{ip("10.0.0.1"), 7946}});
+  settings.gossip.enabled = false;
+  CHECK(numeric_peers(settings) == std::vector<Endpoint>{{ip("10.0.0.2"), 2379}});
 }
 
 }  // namespace own_address_test

@@ -1,11 +1,11 @@
-#include "app/gossip/refused_networks.h"
+#include "gossip/refused_networks.h"
 
 #include <doctest/doctest.h>
 
 namespace refused_networks_test {
 
 using namespace shoal;
-using app::RefusedNetworks;
+using gossip::RefusedNetworks;
 
 TEST_CASE("one address of a refused network is told an hour") {
   RefusedNetworks networks;

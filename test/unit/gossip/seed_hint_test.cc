@@ -1,4 +1,4 @@
-#include "app/gossip/seed_hint.h"
+#include "gossip/seed_hint.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 
 namespace seed_hint_test {
 
-using namespace shoal::app;
+using namespace shoal::gossip;
 
 TEST_CASE("a seed's hint asks about what can be the cause, and about nothing else") {
   struct {

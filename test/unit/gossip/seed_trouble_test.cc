@@ -1,4 +1,4 @@
-#include "app/gossip/seed_trouble.h"
+#include "gossip/seed_trouble.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 namespace seed_trouble_test {
 
 using namespace shoal;
-using app::SeedTrouble;
+using gossip::SeedTrouble;
 
 TEST_CASE("a seed's trouble is told once, and again when it is another one") {
   SeedTrouble trouble;

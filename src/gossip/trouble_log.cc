@@ -1,0 +1,177 @@
+#include "gossip/trouble_log.h"
+
+#include "config/private_ranges.h"
+#include "gossip/seed_hint.h"
+
+namespace shoal::gossip {
+namespace {
+
+constexpr Duration kConflictPause = 30s;
+constexpr Duration kBlockedPause = 1h;
+constexpr Duration kForeignPause = 10min;
+
+/// Returns what the operator should check when gossip is refused for this reason.
+std::string_view hint_at(swim::Refusal why) {
+  if (why == swim::Refusal::kEncrypted) {
+    return "the peer encrypts and this node has no key: set gossip.key or gossip.keyring_file";
+  }
+  if (why == swim::Refusal::kNotEncrypted)
+    return "the peer does not encrypt and this node does: give it the cluster's key";
+  if (why == swim::Refusal::kBadKey) {
+    return "no installed key decrypts it: give both the same gossip.key, or rotate with `shoal keys`";
+  }
+  return "the labels differ: set the same gossip.label on both, or keep the clusters apart";
+}
+
+}  // namespace
+
+void TroubleLog::on_conflict(Instant now, const serf::ConflictEvent& conflict) {
+  troubles_.note(
+      now, "conflict",
+      {std::string(conflict.name.view()),
+       "two members have this name, at " + std::string(to_text(conflict.existing).view()) + " and " +
+           std::string(to_text(conflict.other).view()),
+       "one of them is not seen by the others", "give each its own node.name, or leave it unset", admin::kError},
+      {.renamed = conflict.other, .member = std::string(conflict.name.view())});
+  if (now < conflict_after_) return;  // The event recurs with every alive message of the other node.
+  conflict_after_ = now + kConflictPause;
+  log_.warn("name conflict: another node uses a member's name; give each node its own node.name",
+            {{"node", conflict.name}, {"member", to_text(conflict.existing)}, {"other", to_text(conflict.other)}});
+}
+
+void TroubleLog::on_rename(const serf::RenameEvent& rename, const Endpoint& own) {
+  if (rename.moved) {
+    log_.warn("another address of this host is told from now on, under a new name",
+              {{"name", rename.old_name},
+               {"new_name", rename.new_name},
+               {"advertise", to_text(own)},
+               {"reason", "advertise address changed"}});
+    return;
+  }
+  if (rename.other.addr.empty()) {
+    log_.error(
+        "somebody forged news about this node that it cannot contradict under its name; it goes on under a new one: "
+        "encrypt gossip (gossip.key), or change the cluster's key if it is",
+        {{"name", rename.old_name},
+         {"new_name", rename.new_name},
+         {"reason", "cannot refute a message with the maximum incarnation"}});
+    return;
+  }
+  log_.error(
+      "another node has this node's name and the cluster knows it by that; this node goes on under a new one: "
+      "give each node its own node.name, or none",
+      {{"name", rename.old_name}, {"new_name", rename.new_name}, {"other", to_text(rename.other)}});
+}
+
+void TroubleLog::on_blocked(Instant now, const serf::BlockedEvent& blocked, const Endpoint& own) {
+  troubles_.note(now, blocked.name.view(),
+                 {std::string(blocked.name.view()),
+                  "it answers over TCP and not over UDP, at " + std::string(to_text(blocked.endpoint).view()) +
+                      "; this node advertises " + std::string(to_text(own).view()),
+                  "updates spread slowly, and healthy members may be declared failed",
+                  "open UDP as well, both ways; behind NAT set gossip.advertise"},
+                 {.member = std::string(blocked.name.view())});
+  if (now < blocked_after_) {
+    return log_.debug("a member answers over TCP only", {{"node", blocked.name}, {"addr", to_text(blocked.endpoint)}});
+  }
+  blocked_after_ = now + kBlockedPause;
+  log_.warn(
+      "a member answers over TCP but not over UDP; it stays a member, but news travels slowly. Usual cause: a "
+      "firewall or security group that lets only TCP through to or from this port, or a gossip.advertise (own_addr) "
+      "that it cannot reach: behind NAT that has to be set",
+      {{"node", blocked.name},
+       {"addr", to_text(blocked.endpoint)},
+       {"port", blocked.endpoint.port},
+       {"own_addr", to_text(own)}});
+}
+
+bool TroubleLog::shuts_out(Instant now, const IpAddress& source) {
+  const config::Gossip& gossip = config_.gossip;
+  if (!gossip.refuses_public() || !config::is_public(source) || config::is_in(gossip.allow, source)) {
+    return false;
+  }
+  on_not_allowed(now, source);
+  return true;
+}
+
+void TroubleLog::on_not_allowed(Instant now, const IpAddress& address) {
+  const std::string text(to_text(address).view());
+  const bool needs_key = config_.gossip.refuses_public() && config::is_public(address);
+  if (needs_key || config_.gossip.is_allow_implied) {
+    const char* const reason = config_.node.local
+                                   ? "it is not on this machine (node.local)"
+                                   : "its address is public, and gossip has no key (gossip.public_needs_key)";
+    const char* const fix = config_.node.local
+                                ? "if it belongs here, give every member the same gossip key, and none of them --local"
+                                : "if it belongs here, give every member the same gossip key";
+    troubles_.note(now, "stranger", {text, std::string("this node refuses it: ") + reason, "", fix},
+                   {.allowed = address});
+    if (!refused_networks_.is_news(now, address)) return;
+    return log_.warn("a stranger was refused", {{"from", text}, {"reason", reason}, {"fix", fix}});
+  }
+  troubles_.note(now, "allow " + std::to_string(RefusedNetworks::network_of(address)),
+                 {text, "its address is outside gossip.allow, and this node refuses it as a member",
+                  "a sidecar that refuses a task's address gives it no requests",
+                  "add its network to gossip.allow, then send shoal SIGHUP"},
+                 {.allowed = address});
+  if (!refused_networks_.is_news(now, address)) return;
+  log_.warn("an address outside gossip.allow is refused as a member; add its network there if it belongs here",
+            {{"from", text}});
+}
+
+void TroubleLog::on_foreign(Instant now, const serf::ForeignEvent& foreign) {
+  if (foreign.why == swim::Refusal::kNotAllowed) return on_not_allowed(now, foreign.from.addr);
+  troubles_.note(now, swim::to_text(foreign.why),
+                 {std::string(to_text(foreign.from).view()),
+                  "its gossip cannot be read: " + std::string(swim::to_text(foreign.why)),
+                  "the two do not see each other", std::string(hint_at(foreign.why))},
+                 {.joined = foreign.from.addr});
+  Instant& after = foreign_after_[static_cast<std::size_t>(foreign.why)];
+  if (now < after) return;
+  after = now + kForeignPause;
+  log_.warn("gossip that cannot be read was refused",
+            {{"from", to_text(foreign.from)}, {"reason", swim::to_text(foreign.why)}, {"hint", hint_at(foreign.why)}});
+}
+
+void TroubleLog::on_seed_unresolved(Instant now, const std::string& seed, std::string_view reason) {
+  troubles_.note(now, GossipTroubles::kSeed + seed,
+                 {"gossip.join", "the seed " + seed + " cannot be resolved: " + std::string(reason),
+                  GossipTroubles::kAlone, "correct the name, or the DNS of this host"});
+  if (!seed_trouble_.is_news(now, seed, reason)) return;
+  log_.warn("cannot resolve a seed yet; tried again for ever", {{"seed", seed}, {"reason", reason}});
+}
+
+void TroubleLog::on_join_failed(Instant now, const serf::JoinEvent& join, bool has_joined, bool is_alone) {
+  const AddressText address = to_text(join.to);
+  const std::string_view reason = join.error.view();
+  const bool needs_this_seed = !has_joined && join.tried && !join.is_rejoin;
+  if (needs_this_seed && is_alone) {
+    const std::string seed(address.view());
+    troubles_.note(now, GossipTroubles::kSeed + seed,
+                   {"gossip.join", "the seed " + seed + " cannot be joined: " + std::string(reason),
+                    GossipTroubles::kAlone, std::string(hint_at_seed(reason))});
+  }
+  if (needs_this_seed && seed_trouble_.is_news(now, address.view(), reason)) {
+    log_.warn("cannot reach a seed yet; tried again for ever",
+              {{"seed", address}, {"reason", reason}, {"hint", hint_at_seed(reason)}});
+  } else {
+    log_.debug("push/pull failed", {{"peer", address}, {"reason", reason}});
+  }
+}
+
+void TroubleLog::on_joined() {
+  troubles_.forget_seeds();
+  seed_trouble_.clear();
+}
+
+void TroubleLog::on_member_alive(const serf::MemberEvent& event, const Endpoint& at) {
+  troubles_.forget_seeds();  // This node is not isolated, whatever is wrong with its seeds.
+  if (event.kind == serf::MemberEventKind::kJoin) troubles_.on_member_joined(event.name.view(), at);
+}
+
+void TroubleLog::on_settings_changed() {
+  troubles_.forget_seeds();  // The seeds that remain are tried again.
+  troubles_.on_allowed(config_.gossip.allow);
+}
+
+}  // namespace shoal::gossip
