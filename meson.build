@@ -79,6 +79,8 @@ folders = [
   'tls',
   'proxy',
   'admin',
+  'gossip',
+  'doctor',
   'reactor',
   'app',
 ]

@@ -24,7 +24,6 @@
 #include "app/commit.h"
 #include "app/common/process.h"
 #include "app/common/process_limits.h"
-#include "app/common/settings_file.h"
 #include "app/common/settings_input.h"
 #include "app/doctor/doctor.h"
 #include "app/doctor/doctor_diff.h"
@@ -32,7 +31,6 @@
 #include "app/etcd/etcd_tls.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/gossip/gossip_keys.h"
-#include "app/gossip/own_address.h"
 #include "app/haproxy/file_preflight.h"
 #include "app/keeper/proxy_lock.h"
 #include "app/keeper/supervised_app.h"
@@ -47,7 +45,9 @@
 #include "config/limits.h"
 #include "config/load.h"
 #include "config/report.h"
+#include "config/settings_file.h"
 #include "config/text.h"
+#include "gossip/own_address.h"
 #include "reactor/fs/output_relay.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/crash_report.h"
@@ -146,8 +146,8 @@ config::Problem etcd_problem(const config::Loaded& loaded, const std::string& wh
 
 void fit_defaults_to_host(config::Loaded& loaded) {
   const auto all = reactor::interfaces();
-  if (!all.ok() || !is_ipv6_only(all.value())) return;
-  const auto is_v4_loopback = [](const reactor::Interface& one) { return one.addr.is_v4() && one.addr.is_loopback(); };
+  if (!all.ok() || !gossip::is_ipv6_only(all.value())) return;
+  const auto is_v4_loopback = [](const Interface& one) { return one.addr.is_v4() && one.addr.is_loopback(); };
   config::default_to_ipv6(loaded, std::any_of(all.value().begin(), all.value().end(), is_v4_loopback));
 }
 
@@ -280,7 +280,7 @@ int run(config::Loaded loaded, const std::function<config::Loaded()>& load, cons
     reactor::relay_appended_stdout();  // The shipped haproxy.cfg logs there.
     return run_parent(loaded.config, arguments, input);
   }
-  SettingsFile settings(std::move(loaded), load);
+  config::SettingsFile settings(std::move(loaded), load);
   return is_task ? run_task(settings) : run_sidecar(settings);
 }
 

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/containers.h"
 #include "base/endpoint.h"
+#include "base/interface.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "reactor/fd.h"
@@ -35,12 +36,6 @@ void fill_with_entropy(MutableBytes out);
 /// Our addresses on the default routes, v4 before v6; as many as there are such routes.
 [[nodiscard]] std::vector<IpAddress> default_route_addresses();
 
-struct Interface {
-  std::string name;
-  IpAddress addr;
-  bool up = false;
-  bool loopback = false;
-};
 /// One entry an address, in the kernel's order.
 [[nodiscard]] Result<std::vector<Interface>> interfaces();
 /// One of an interface. Behind a port mapping others reach this machine at an address of somebody else's.

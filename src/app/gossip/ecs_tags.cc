@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "app/gossip/gossip_driver.h"
 #include "base/backoff.h"
+#include "gossip/tags.h"
 #include "reactor/system.h"
 #include "share/rule.h"
 
@@ -112,7 +112,7 @@ std::string EcsTags::missing() const {
 bool EcsTags::add(const std::string& name, const std::string& value) {
   if (!lacks(name)) return false;
   tags_.push_back({name, value});
-  const Result<void> fits = check_tags(tags_);
+  const Result<void> fits = gossip::check_tags(tags_);
   if (fits.ok()) return true;
   tags_.pop_back();
   problem_ = "no room for " + name + ": " + fits.error().message;

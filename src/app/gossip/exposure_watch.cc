@@ -3,9 +3,9 @@
 #include <utility>
 #include <vector>
 
-#include "app/common/exposure.h"
 #include "app/common/host_settings.h"
 #include "config/private_ranges.h"
+#include "gossip/exposure.h"
 
 namespace shoal::app {
 namespace {
@@ -48,7 +48,7 @@ std::optional<admin::Finding> ExposureWatch::verdict() const {
   if (!is_watching_) return std::nullopt;
   const bool is_wildcard = config_.gossip.bind.addr.is_unspecified();
   const std::vector<IpAddress> addresses = is_wildcard ? host_addresses() : std::vector<IpAddress>();
-  return judge_exposure(config_.gossip, {addresses, advertised_.addr, public_member_});
+  return gossip::judge_exposure(config_.gossip, {addresses, advertised_.addr, public_member_});
 }
 
 void ExposureWatch::check() {

@@ -1,4 +1,4 @@
-// Keeps the verdict of app/common/exposure.h true for a running node, and logs when it changes.
+// Keeps the verdict of gossip/exposure.h true for a running node, and logs when it changes.
 #pragma once
 
 #include <optional>

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "app/gossip/own_address.h"
+#include "gossip/own_address.h"
 #include "reactor/net/tcp_table.h"
 #include "reactor/system.h"
 
@@ -15,14 +15,14 @@ namespace {
 constexpr std::size_t kTowardsMax = 8;
 
 /// None where the kernel does not tell.
-std::vector<reactor::Interface> interfaces_here() {
+std::vector<Interface> interfaces_here() {
   auto all = reactor::interfaces();
-  return all.ok() ? std::move(all.value()) : std::vector<reactor::Interface>();
+  return all.ok() ? std::move(all.value()) : std::vector<Interface>();
 }
 
 bool has_several_addresses() {
-  const std::vector<reactor::Interface> all = interfaces_here();
-  return std::count_if(all.begin(), all.end(), [](const reactor::Interface& one) {
+  const std::vector<Interface> all = interfaces_here();
+  return std::count_if(all.begin(), all.end(), [](const Interface& one) {
            return one.up && !one.addr.is_loopback() && !one.addr.is_link_local();
          }) > 1;
 }
@@ -41,11 +41,11 @@ class HostAddresses {
     if (!addr.is_v4()) return false;
     if (!interfaces_) interfaces_ = interfaces_here();
     return std::any_of(interfaces_->begin(), interfaces_->end(),
-                       [&addr](const reactor::Interface& one) { return one.up && same_host(one.addr, addr); });
+                       [&addr](const Interface& one) { return one.up && same_host(one.addr, addr); });
   }
 
  private:
-  std::optional<std::vector<reactor::Interface>> interfaces_;
+  std::optional<std::vector<Interface>> interfaces_;
 };
 
 std::vector<Endpoint> listeners_here() {
@@ -55,21 +55,6 @@ std::vector<Endpoint> listeners_here() {
     return socket.listens;  // They come first.
   });
   return out;
-}
-
-/// The seeds, or without gossip the etcd endpoints, that are given as addresses.
-std::vector<Endpoint> numeric_peers(const config::Config& config) {
-  std::vector<Endpoint> peers;
-  if (config.gossip.enabled) {
-    for (const config::Seed& seed : config.gossip.join) {
-      if (seed.kind == config::Seed::Kind::kAddress) peers.push_back(seed.address);
-    }
-    return peers;
-  }
-  for (const config::EtcdEndpoint& endpoint : config.etcd.endpoints) {
-    if (const auto addr = IpAddress::parse(endpoint.host)) peers.push_back({*addr, endpoint.port});
-  }
-  return peers;
 }
 
 /// `targets` and a few living members.
@@ -92,14 +77,27 @@ GossipAddress::GossipAddress(reactor::Loop& loop, const config::Config& config, 
       resolve_timer_(loop, [this] { choose({}); }),
       check_timer_(loop, std::move(check_due)) {}
 
+Result<void> GossipAddress::check_interface() const {
+  const config::Advertise& told = config_.gossip.advertise;
+  const bool by_interface =
+      told.kind == config::Advertise::Kind::kNetwork || told.kind == config::Advertise::Kind::kInterface;
+  if (by_interface && interface_address().empty()) {
+    return Error{
+        0,
+        "gossip.advertise: no interface that is up has a matching address in the address family of gossip.bind (and "
+        "task.listen); use one of this host's addresses, networks or interfaces, or leave it unset"};
+  }
+  return {};
+}
+
 bool GossipAddress::find(const Endpoint& bound, std::function<void()> ready) {
   bound_ = bound;
   ready_ = std::move(ready);
   std::vector<Endpoint> peers;
   bool has_peers = false;
-  if (config_.gossip.advertise.kind == config::Advertise::Kind::kAuto && fixed_address().empty()) {
+  if (config_.gossip.advertise.kind == config::Advertise::Kind::kAuto && gossip::fixed_address(config_).empty()) {
     has_peers = !config_.gossip.enabled || !config_.gossip.join.empty();
-    peers = numeric_peers(config_);
+    peers = gossip::numeric_peers(config_);
   }
   if (has_peers && peers.empty()) {
     resolve_timer_.at(loop_.now() + (has_several_addresses() ? kResolveTimeoutWithChoice : kResolveTimeout));
@@ -119,7 +117,7 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
   resolve_timer_.stop();
   const config::Advertise& wanted = config_.gossip.advertise;
   const bool by_interface = wanted.kind == Kind::kNetwork || wanted.kind == Kind::kInterface;
-  IpAddress addr = by_interface ? interface_address() : fixed_address();
+  IpAddress addr = by_interface ? interface_address() : gossip::fixed_address(config_);
   Tracker::Source source = by_interface ? Tracker::Source::kInterface : Tracker::Source::kSettings;
   if (addr.empty()) {
     // An etcd that listens on loopback alone may have other members, with readers on other machines: a task says an
@@ -127,13 +125,13 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
     // etcd says that backends may be.
     const bool may_stay_local = config_.gossip.enabled || config_.role == config::Role::kSidecar;
     const bool seeds_hide = may_stay_local && !peers.empty() && peers.front().addr.is_loopback() &&
-                            listen_on_loopback_alone(peers, listeners_here());
+                            gossip::listen_on_loopback_alone(peers, listeners_here());
     addr = route_address(peers, seeds_hide);
     source = Tracker::source_of(addr, peers, seeds_hide);
   }
   if (addr.empty()) {
     addr = IpAddress::v4(127, 0, 0, 1);
-    if (!reach_of(config_).v6 && is_ipv6_only(interfaces_here())) {
+    if (!gossip::reach_of(config_).v6 && gossip::is_ipv6_only(interfaces_here())) {
       log_.warn(
           "no address but loopback was found: this host has IPv6 alone, and shoal listens for IPv4; write [::] as the "
           "address in task.listen and gossip.bind, and name the seeds by IPv6");
@@ -151,22 +149,12 @@ void GossipAddress::choose(std::span<const Endpoint> peers) {
   std::exchange(ready_, nullptr)();
 }
 
-/// The address that the settings name, or the only one that a socket is bound to. Empty: there is a choice.
-IpAddress GossipAddress::fixed_address() const {
-  if (config_.gossip.advertise.kind == config::Advertise::Kind::kAddress) return config_.gossip.advertise.addr;
-  const IpAddress& service = config_.task.listen.addr;
-  const bool is_bound = config_.role == config::Role::kTask && !service.is_unspecified();
-  if (!config_.gossip.enabled) return is_bound ? service : IpAddress{};
-  if (!config_.gossip.bind.addr.is_unspecified()) return config_.gossip.bind.addr;
-  return is_bound && !service.is_loopback() && reach_of(config_).takes(service) ? service : IpAddress{};
-}
-
 IpAddress GossipAddress::interface_address() const {
-  return address_of_interface(config_.gossip.advertise, reach_of(config_), interfaces_here());
+  return gossip::address_of_interface(config_.gossip.advertise, gossip::reach_of(config_), interfaces_here());
 }
 
 IpAddress GossipAddress::route_address(std::span<const Endpoint> towards, bool seeds_hide) const {
-  Ways ways;
+  gossip::Ways ways;
   for (const Endpoint& place : towards) {
     if (const auto local = reactor::local_address_towards(place); local.ok()) {
       ways.towards_seeds.push_back(local.value());
@@ -175,7 +163,7 @@ IpAddress GossipAddress::route_address(std::span<const Endpoint> towards, bool s
   ways.default_routes = reactor::default_route_addresses();
   ways.interfaces = interfaces_here();
   ways.seeds_hide = seeds_hide;
-  return choose_address(reach_of(config_), ways);
+  return gossip::choose_address(gossip::reach_of(config_), ways);
 }
 
 void GossipAddress::start() {
@@ -209,7 +197,7 @@ std::vector<IpAddress> GossipAddress::candidates(Tracker::Lookup lookup, const s
     if (member.status != serf::Status::kAlive || wire::tag_value(member.meta(), "role") != "sidecar") continue;
     const IpAddress addr = member.endpoint().addr;
     if (same_host(addr, advertised().addr)) return {addr};  // The usual case, without a system call.
-    if (reach_of(config_).takes(addr)) found.push_back(addr);
+    if (gossip::reach_of(config_).takes(addr)) found.push_back(addr);
   }
   HostAddresses host;
   std::erase_if(found, [&host](const IpAddress& addr) { return !host.contains(addr); });

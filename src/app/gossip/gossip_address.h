@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/result.h"
 #include "config/config.h"
 #include "reactor/loop.h"
 #include "serf/address_tracker.h"
@@ -33,8 +34,8 @@ class GossipAddress {
   void on_none_resolved() {
     if (ready_) resolve_timer_.at(loop_.now());
   }
-  /// Of the interface or network in gossip.advertise; empty when there is none.
-  [[nodiscard]] IpAddress interface_address() const;
+  /// Fails if gossip.advertise names an interface or network in which this host has no usable address.
+  [[nodiscard]] Result<void> check_interface() const;
 
   // As in serf::AddressTracker.
   void start();
@@ -50,7 +51,8 @@ class GossipAddress {
   using Tracker = serf::AddressTracker;
 
   void choose(std::span<const Endpoint> peers);
-  [[nodiscard]] IpAddress fixed_address() const;
+  /// Of the interface or network in gossip.advertise; empty when there is none.
+  [[nodiscard]] IpAddress interface_address() const;
   [[nodiscard]] IpAddress route_address(std::span<const Endpoint> towards, bool seeds_hide) const;
   [[nodiscard]] std::vector<IpAddress> candidates(Tracker::Lookup lookup, const serf::Node& node) const;
   void report_loss();

@@ -1,43 +1,42 @@
-// serf::Node on the reactor: its socket, its listener, its streams, its timer, its seeds. Both roles have one.
+// Gossip as the roles use it. The driver starts its parts in order, passes commands on to them, and delivers the node's
+// events. NodeRunner has the node and its sockets, ClusterJoiner the seeds, and KeyManager the keys.
 //
 // Packets and streams leave at once; news is given to the handler at the end of the turn, so that nothing happens in
 // the middle of a core's input.
 //
 // With gossip.enabled = false it is the same to everybody who uses it, and this node is the only one there is: nothing
-// is bound or sent, nobody joins, a leave is over at once. gossip_alone.cc has what is different then.
+// is bound or sent, nobody joins, a leave is over at once.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "announce/announcer_effects.h"
-#include "announce/codec.h"
-#include "announce/member.h"
+#include "app/gossip/cluster_joiner.h"
 #include "app/gossip/exposure_watch.h"
 #include "app/gossip/gossip_address.h"
-#include "app/gossip/gossip_keys.h"
-#include "app/gossip/gossip_sockets.h"
-#include "app/gossip/gossip_troubles.h"
-#include "app/gossip/join_gate.h"
-#include "app/gossip/refused_networks.h"
-#include "app/gossip/seed_trouble.h"
+#include "app/gossip/key_manager.h"
+#include "app/gossip/node_runner.h"
 #include "app/gossip/snapshot_file.h"
+#include "app/gossip/user_event_relay.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "config/config.h"
-#include "reactor/dns/resolver.h"
+#include "gossip/join_gate.h"
+#include "gossip/questions.h"
+#include "gossip/received_queries.h"
+#include "gossip/refusal_counts.h"
+#include "gossip/tags.h"
+#include "gossip/trouble_log.h"
 #include "reactor/loop.h"
-#include "reactor/net/tcp_stream.h"
-#include "serf/key_tally.h"
 #include "serf/node.h"
-#include "serf/seeds.h"
 
 namespace shoal::app {
 
@@ -80,38 +79,16 @@ class GossipListener {
   ~GossipListener() = default;
 };
 
-/// A question to one node.
-struct Question {
-  std::uint64_t token = 0;
-  announce::Route route = announce::Route::kDirectUdp;
-  Endpoint to;
-  std::string_view node;
-  std::string_view query;
-  Bytes payload;
-  Duration timeout = 5s;
-};
+// The driver's users read and write tags with these.
+using gossip::check_tags;
+using gossip::encode_meta;
+using gossip::kShoalTag;
+using gossip::shoal_version;
+using gossip::Tags;
+using gossip::tags_of;
 
-using Tags = std::vector<std::pair<std::string, std::string>>;
-
-/// Tag that tells shoal from a Go prototype or a stock agent with the same role: the version of our query fields.
-inline constexpr std::string_view kShoalTag = "shoal";
-/// From 2 on a sidecar knows several backends of one task; from 3 on a member knows rules for shares.
-inline constexpr std::string_view kShoalTagValue = "3";
-
-/// Of that tag's value; 0: no shoal. A word that is no number is a version that we do not know.
-[[nodiscard]] std::uint32_t shoal_version(std::string_view tag);
-
-/// The own tags and the operator's, of a node in this state.
-[[nodiscard]] Tags tags_of(std::span<const config::Tag> operators, std::string_view role, std::string_view state);
-/// All tags together have to fit into a member's 512 bytes, whatever its state.
-[[nodiscard]] Result<void> check_tags(std::span<const config::Tag> operators);
-
-/// Empty when the tags do not fit into a member's 512 bytes.
-[[nodiscard]] Bytes encode_meta(const Tags& tags, MutableBytes memory);
-
-class GossipDriver final : private reactor::StreamHandler {
+class GossipDriver final {
  public:
-  static constexpr std::size_t kMembersAlone = 16;  // Room for them where gossip is off; there is one.
   /// To whoever wants others told or asked then.
   static constexpr std::string_view kOffText = "gossip is off here (gossip.enabled), and this command needs it";
 
@@ -122,7 +99,7 @@ class GossipDriver final : private reactor::StreamHandler {
   [[nodiscard]] bool is_on() const { return config_.gossip.enabled; }
 
   /// Reads the operator's gossip keys. The error names the setting and the fix.
-  [[nodiscard]] Result<void> load_keys();
+  [[nodiscard]] Result<void> load_keys() { return keys_.load(); }
   /// Binds UDP and TCP, where gossip is on. The error names the address and the fix.
   [[nodiscard]] Result<void> bind();
   /// Finds the address to tell the others (at most a second), then calls `ready`. From `start` on it is followed: when
@@ -136,34 +113,38 @@ class GossipDriver final : private reactor::StreamHandler {
   void start(const Tags& tags);
 
   void set_tags(const Tags& tags);
-  void ask(const Question& question);
+  void ask(const gossip::Question& question);
   void ask(const announce::SendQuery& q) { ask({q.token, q.route, q.to, q.sidecar, q.query, q.payload, q.timeout}); }
   /// False: too large, too late, or answered before.
   bool answer(std::uint64_t ref, Bytes payload);
   /// A connection that stays open when gossip has said its one word on it (announce/lifelines.h). `done` gets it, or
   /// one that is not open: it failed.
-  using LifelineDone = std::function<void(std::uint64_t number, reactor::OwnedFd connection)>;
-  void open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to);
-  void set_lifeline_done(LifelineDone done) { lifeline_done_ = std::move(done); }
+  void open_lifeline(std::uint64_t number, std::string_view sidecar, const Endpoint& to) {
+    runner_.open_lifeline(number, sidecar, to);
+  }
+  void set_lifeline_done(OutboundLifelines::Done done) { runner_.set_lifeline_done(std::move(done)); }
   /// The connection that has brought this query `lifeline`; not open when it came another way. For the handler's
   /// on_query alone: what is not taken there is closed.
-  [[nodiscard]] reactor::OwnedFd take_lifeline(const serf::QueryRef& query);
+  [[nodiscard]] reactor::OwnedFd take_lifeline(const serf::QueryRef& ref) {
+    return runner_.inbound_lifelines().take(ref);
+  }
   /// Anti-entropy with that node, which need not be a member yet; with nobody else who may have its address.
   void push_pull(std::string_view node, const Endpoint& at);
   void leave();
   /// When the leave began nobody knew this node: there was nothing to leave.
   [[nodiscard]] bool left_alone() const { return left_alone_; }
   /// The last words of a program that ends.
-  void close();
+  void close() { snapshot_.close(); }
   /// Reads the keyring file anew.
-  void reload_keys();
+  void reload_keys() { keys_.reload(runner_); }
   /// Seeds and gossip.allow may have changed.
   void settings_changed();
 
   // For the operator's commands.
-  using KeysDone = std::function<void(const serf::KeyTally&)>;
   /// One at a time: false while another is under way. `done` comes later, always.
-  [[nodiscard]] bool key_operation(serf::KeyOperation operation, Bytes key, KeysDone done);
+  [[nodiscard]] bool key_operation(serf::KeyOperation operation, Bytes key, KeyManager::Done done) {
+    return keys_.begin_operation(runner_, operation, key, std::move(done));
+  }
   /// False: our own name, or none that a member can have.
   [[nodiscard]] bool force_leave(std::string_view node, bool prune);
   /// False: larger than serf::kUserEventLimit, or without a name.
@@ -175,116 +156,55 @@ class GossipDriver final : private reactor::StreamHandler {
   /// Changes the operator's tags of this node until its end: deletes, then sets. The role's app tells the others, by
   /// set_tags. The error says which tag is wrong; then nothing has changed.
   [[nodiscard]] Result<void> change_tags(std::span<const std::string_view> without,
-                                         std::span<const std::pair<std::string_view, std::string_view>> with);
+                                         std::span<const std::pair<std::string_view, std::string_view>> with) {
+    return gossip::change_tags(operator_tags_, without, with);
+  }
   [[nodiscard]] std::span<const config::Tag> operator_tags() const { return operator_tags_; }
   /// Null: nobody. It outlives this, or takes itself away.
   void set_listener(GossipListener* listener) { listener_ = listener; }
   /// One line about what came and could not be used; nothing when all was well.
   void log_refused();
   /// Calls `visit(reason, count)` for each reason why gossip was not used, with 0 too.
-  void each_refusal(const std::function<void(std::string_view, std::uint64_t)>& visit) const;
+  void each_refusal(const gossip::RefusalVisitor& visit) const;
 
   /// What is wrong with gossip now.
   void find_trouble(std::vector<admin::Finding>& out) const;
-  /// Returns who can join without a key; see app/common/exposure.h.
+  /// Returns who can join without a key; see gossip/exposure.h.
   [[nodiscard]] std::optional<admin::Finding> exposure() const { return exposure_.verdict(); }
 
-  /// Bytes of gossip, in the clear or sealed, without the headers of IP, UDP and TCP.
-  struct Traffic {
-    std::uint64_t udp_in = 0, udp_out = 0, tcp_in = 0, tcp_out = 0;
-  };
-  [[nodiscard]] const Traffic& traffic() const { return traffic_; }
+  using Traffic = NodeRunner::Traffic;
+  [[nodiscard]] Traffic traffic() const { return runner_.traffic(); }
 
-  [[nodiscard]] const serf::Node& node() const { return *node_; }
+  [[nodiscard]] const serf::Node& node() const { return runner_.node(); }
   /// 0 where gossip is off.
-  [[nodiscard]] std::uint16_t bound_port() const { return bound_.port; }
+  [[nodiscard]] std::uint16_t bound_port() const { return runner_.bound().port; }
   /// Port 0 where gossip is off.
   [[nodiscard]] const Endpoint& advertise() const { return address_.advertised(); }
   /// Why the others cannot reach this node at the address that they are told; empty when nothing is known against it.
   [[nodiscard]] const std::string& unreachable() const { return address_.unreachable(); }
-  [[nodiscard]] bool started() const { return node_ != nullptr; }
+  [[nodiscard]] bool started() const { return runner_.started(); }
   /// This node's, as the cluster knows it: it may have got another one than the settings say.
-  [[nodiscard]] std::string_view name() const { return started() ? node_->name() : config_.node.name; }
+  [[nodiscard]] std::string_view name() const { return started() ? node().name() : config_.node.name; }
   /// A join has succeeded, or there is nobody to join.
-  [[nodiscard]] bool joined() const { return joined_; }
+  [[nodiscard]] bool joined() const { return joiner_.joined(); }
   /// Open from the beginning, except in a sidecar with seeds.
-  [[nodiscard]] const JoinGate& gate() const { return gate_; }
+  [[nodiscard]] const gossip::JoinGate& gate() const { return joiner_.gate(); }
 
  private:
-  struct OpenQuestion {
-    serf::QueryToken query = 0;
-    std::uint64_t token = 0;
-  };
-  struct PendingAsk {  // Waits for its push/pull.
-    Question question;
-    serf::NodeName node;
-    std::array<std::uint8_t, announce::kPayloadBytesMax> payload{};
-    std::size_t payload_size = 0;
-  };
-
-  void on_accepted(reactor::TcpStream& stream) override;
-  void on_connected(reactor::TcpStream& stream) override;
-  void on_failed(reactor::TcpStream& stream, reactor::StreamEnd why) override;
-  void on_bytes(reactor::TcpStream& stream, Bytes bytes) override;
-  void on_end(reactor::TcpStream& stream) override;
-  void on_written(reactor::TcpStream& stream) override;
-  void on_closed(reactor::TcpStream& stream, reactor::StreamEnd why) override;
-
-  /// Runs one command or input of the node: f(now).
-  template <typename F>
-  void drive(F&& f) {
-    SHOAL_ASSERT(!driving_);
-    driving_ = true;
-    f(loop_.now());
-    drain();
-    driving_ = false;
-  }
-  void drain();
-  void carry_out(const swim::StreamEffect& effect);
-  void stream_over(reactor::TcpStream& stream, std::string_view why, bool refused = false);
-  void end_stream(reactor::TcpStream& stream);
-
-  // gossip_lifelines.cc
-  [[nodiscard]] bool has_brought_lifeline(const reactor::TcpStream& stream) const;
-  void keep_lifeline(reactor::TcpStream& stream);
-  void hold_lifeline(reactor::TcpStream& stream);
-  void fail_lifeline(std::uint32_t index);
-  void give_news();
-  void tell_join(const serf::JoinEvent& join);
-  void tell_conflict(const serf::ConflictEvent& conflict);
-  void tell_rename(const serf::RenameEvent& rename);
-  void tell_blocked(const serf::BlockedEvent& blocked);
-  void tell_foreign(const serf::ForeignEvent& foreign);
-  /// Returns true, and reports it, if gossip.public_needs_key forbids reading anything from this address.
-  [[nodiscard]] bool shuts_out(const IpAddress& source);
-  void tell_not_allowed(const IpAddress& address);
-  void tell_user_event(serf::LamportTime ltime, std::string_view name, Bytes payload, bool coalesce);
-  void give_user_events();
-  void give_queries();
-  void give_responses();
-  void on_member(const serf::MemberEvent& event);
-  void keep_keyring();
-  [[nodiscard]] std::string written_keyring();
-  void finish_keys();
-  void rejoin_next();
-  void on_stranger(const serf::StrangerEvent& stranger);
-  void send_question(const Question& question, serf::Route route);
-  void run_seeds(serf::Seeds::Effects& effects);
-  void on_resolved(const reactor::Resolved& answer);
-  void join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred = SIZE_MAX);
-  void update_contact();
-  void arm_seeds();
   void look_for_address(std::function<void()> ready);
   void check_address();
+  /// Starts the node of a process whose gossip is off. Others still ask it for names, tags and members.
+  void start_lone_node(Bytes meta);
+  void move_lone_node();
 
-  // gossip_alone.cc
-  void start_alone(const Tags& tags);
-  void become_alone(Bytes meta);
-  void move_alone();
-  void resolve_etcd();
-
-  [[nodiscard]] Result<void> bind_port(std::uint16_t port);
-  [[nodiscard]] reactor::TcpStream* stream_of(swim::StreamId id);
+  void collect_news(const serf::Outbox& outbox);
+  void give_news();
+  void give_member(const serf::MemberEvent& event);
+  void give_joins();
+  void give_queries();
+  void give_responses();
+  void give_troubles();
+  void update_contact();
 
   reactor::Loop& loop_;
   const config::Config& config_;
@@ -292,68 +212,23 @@ class GossipDriver final : private reactor::StreamHandler {
   GossipHandler& handler_;
   GossipListener* listener_ = nullptr;
   std::vector<config::Tag> operator_tags_;
-  std::unique_ptr<EcsTags> ecs_tags_;  // None unless node.ecs_tags is set.
-  Endpoint bound_;
-  GossipAddress address_;
-  ExposureWatch exposure_{loop_, config_, log_, address_.advertised()};
-  JoinGate gate_;
-
-  std::unique_ptr<TextStore> texts_;  // Of the node.
-  std::unique_ptr<serf::Node> node_;
-  std::unique_ptr<serf::Seeds> seeds_;
-  serf::Outbox outbox_;
   serf::Outbox news_;  // Of this turn.
-  bool driving_ = false;
   bool giving_news_ = false;
-  bool contact_stale_ = true;
-  bool joined_ = false;
   bool left_alone_ = false;
   bool is_observer_ = false;
-  SeedTrouble seed_trouble_;
-  GossipTroubles troubles_;
-  RefusedNetworks refused_networks_;
-  static constexpr Duration kStrangerPause = 1s;
-  Endpoint stranger_;  // With whom an exchange is under way.
-  Instant stranger_after_{};
-  Instant conflict_after_{};
-  Instant blocked_after_{};
-  std::array<Instant, static_cast<std::size_t>(swim::Refusal::kCount)> foreign_after_{};
 
-  serf::KeyList keys_;  // Until the node has them.
-  serf::KeyTally key_tally_;
-  KeysDone keys_done_;
-  serf::EventCoalescer coalescer_;
+  std::unique_ptr<EcsTags> ecs_tags_;  // None unless node.ecs_tags is set.
+  GossipAddress address_;
+  ExposureWatch exposure_{loop_, config_, log_, address_.advertised()};
+  gossip::TroubleLog troubles_;
+  gossip::Questions questions_;
+  gossip::ReceivedQueries received_queries_;
+  // These two may wait for the disk when they are destroyed. They precede the runner, so its ports are closed by then.
   SnapshotFile snapshot_;
-  KeyringWriter keyring_writer_;
-  std::vector<serf::SnapshotNode> rejoin_;  // Of an earlier life, not tried yet.
-  Endpoint rejoining_;
-
-  FixedVector<OpenQuestion> questions_;
-  FixedVector<PendingAsk> pending_asks_;
-  FixedVector<std::uint64_t> failed_asks_;
-  FixedVector<serf::QueryRef> refs_;  // Of the last queries, in a ring.
-  std::uint64_t last_ref_ = 0;
-  Traffic traffic_;
-
-  reactor::StreamPool streams_;
-  std::vector<swim::StreamId> stream_ids_;  // Beside the pool: which stream of the core a slot serves; 0 = none.
-  std::vector<bool> peer_ended_;            // It has said all while we were still writing.
-  struct BroughtLifeline {
-    serf::LamportTime ltime = 0;
-    std::uint32_t id = 0;
-    reactor::OwnedFd connection;
-  };
-  std::vector<std::uint64_t> lifelines_;  // Beside the pool: of our own that are being opened; 0 = none.
-  std::uint64_t opening_lifeline_ = 0;
-  LifelineDone lifeline_done_;
-  FixedVector<BroughtLifeline> brought_lifelines_;  // Of this turn.
-  const reactor::TcpStream* speaking_ = nullptr;
-  GossipSockets sockets_;
-  reactor::Resolver resolver_;
-  reactor::Timer node_timer_;
-  reactor::Timer seeds_timer_;
-  reactor::Timer keys_timer_;
-  reactor::Timer events_timer_;
+  KeyManager keys_;
+  NodeRunner runner_;
+  ClusterJoiner joiner_;
+  UserEventRelay user_events_;
 };
 
 }  // namespace shoal::app

@@ -1,6 +1,7 @@
 #include "app/gossip/gossip_sockets.h"
 
 #include <cerrno>
+#include <string>
 
 namespace shoal::app {
 
@@ -20,7 +21,34 @@ void GossipSockets::Family::close() {
   tcp.close();
 }
 
-Result<Endpoint> GossipSockets::bind(const IpAddress& addr, std::uint16_t port, std::uint16_t udp_port) {
+Result<Endpoint> GossipSockets::bind(const config::Gossip& gossip) {
+  constexpr std::uint16_t kTaskPortFirst = 7947;
+  constexpr std::uint16_t kTaskPortLast = 7999;
+  const config::Bind& wanted = gossip.bind;
+  if (wanted.port.has_value() && *wanted.port != 0) {
+    auto bound = bind_port(wanted.addr, *wanted.port, gossip.udp_port);
+    if (bound.ok()) return bound;
+    const AddressText where = to_text(Endpoint{wanted.addr, *wanted.port});
+    return Error{bound.error().code, "gossip.bind = \"" + std::string(where.view()) + "\": " + bound.error().message};
+  }
+  if (!wanted.port.has_value()) {
+    for (std::uint16_t port = kTaskPortFirst; port <= kTaskPortLast; ++port) {
+      auto bound = bind_port(wanted.addr, port, gossip.udp_port);
+      if (bound.ok()) return bound;
+      if (bound.error().code != EADDRINUSE) break;
+    }
+  }
+  // The kernel's choice for UDP may be taken for TCP: a few tries.
+  Error last;
+  for (int attempt = 0; attempt < 8; ++attempt) {
+    auto bound = bind_port(wanted.addr, 0, gossip.udp_port);
+    if (bound.ok()) return bound;
+    last = bound.error();
+  }
+  return Error{last.code, "gossip.bind: " + last.message};
+}
+
+Result<Endpoint> GossipSockets::bind_port(const IpAddress& addr, std::uint16_t port, std::uint16_t udp_port) {
   if (addr.is_v4()) return v4_.bind({addr.unmapped(), port}, udp_port);
   if (!addr.is_unspecified()) return v6_.bind({addr, port}, udp_port);
   return bind_both(port, udp_port);

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "base/result.h"
+#include "config/config.h"
 #include "reactor/loop.h"
 #include "reactor/net/tcp_stream.h"
 #include "reactor/net/udp_socket.h"
@@ -18,9 +19,9 @@ class GossipSockets {
   /// Accepted streams go into `pool`.
   GossipSockets(reactor::Loop& loop, reactor::StreamPool& pool, reactor::UdpSocket::Handler handler);
 
-  /// All sockets or none. Port 0: any, the same for all. Gives what is bound; the error names the address.
-  /// `udp_port`: 0, or another port for UDP alone.
-  [[nodiscard]] Result<Endpoint> bind(const IpAddress& addr, std::uint16_t port, std::uint16_t udp_port);
+  /// Binds gossip.bind, and returns the bound address. If the setting has no port, the first free one of the tasks'
+  /// range is used, or else any. The error names the setting and the address.
+  [[nodiscard]] Result<Endpoint> bind(const config::Gossip& gossip);
   /// False when the datagram was dropped. REQUIRES: bound.
   bool try_send(const Endpoint& to, Bytes bytes);
   /// Of a socket that is bound to everything: v4 as well as v6.
@@ -35,6 +36,9 @@ class GossipSockets {
     reactor::UdpSocket udp;
     reactor::TcpListener tcp;
   };
+  /// All sockets or none. Port 0: any, the same for all. Gives what is bound; the error names the address.
+  /// `udp_port`: 0, or another port for UDP alone.
+  [[nodiscard]] Result<Endpoint> bind_port(const IpAddress& addr, std::uint16_t port, std::uint16_t udp_port);
   [[nodiscard]] Result<Endpoint> bind_both(std::uint16_t port, std::uint16_t udp_port);
 
   Family v4_;

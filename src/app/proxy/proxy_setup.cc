@@ -149,7 +149,7 @@ void name_proxy_files(config::Loaded& loaded) {
   config.haproxy.template_file = files.config_template;
   config.haproxy.config_file = files.config;
   config.haproxy.route_map = files.route_map;
-  const Result<std::vector<reactor::Interface>> interfaces = reactor::interfaces();
+  const Result<std::vector<Interface>> interfaces = reactor::interfaces();
   for (std::size_t i = 0; interfaces.ok() && i < interfaces.value().size(); ++i) {
     config.proxy.has_ipv6 = config.proxy.has_ipv6 || !interfaces.value()[i].addr.is_v4();
   }

@@ -11,7 +11,7 @@ OwnTags::OwnTags(reactor::Loop& loop, GossipDriver& gossip, const ShareDesk& des
 
 Tags OwnTags::all() {
   is_joining_ = !gossip_.gate().is_open();
-  Tags tags = tags_of(gossip_.operator_tags(), "sidecar", is_joining_ ? kStateJoining : "ready");
+  Tags tags = tags_of(gossip_.operator_tags(), "sidecar", is_joining_ ? gossip::kStateJoining : "ready");
   digest_ = desk_.digest_tag();
   // check_tags has left room for a wish, which a sidecar never has, and for the longer state.
   if (!digest_.empty() && !is_joining_) tags.emplace_back(share::kDigestTag, digest_.view());

@@ -13,7 +13,6 @@
 #include "app/control/gossip_control.h"
 #include "app/control/rpc_server.h"
 #include "app/gossip/gossip_driver.h"
-#include "app/gossip/member_status.h"
 #include "app/haproxy/config_writer.h"
 #include "app/haproxy/connect_result.h"
 #include "app/haproxy/pool_file.h"
@@ -32,6 +31,7 @@
 #include "app/sidecar/silence_monitor.h"
 #include "base/stop_time.h"
 #include "config/cli.h"
+#include "gossip/member_status.h"
 #include "reactor/descriptor_limit.h"
 #include "reactor/net/connect_probe.h"
 #include "reactor/net/hang_ups.h"
@@ -78,7 +78,7 @@ std::size_t lifelines_max(const config::Config& config, Log& log) {
 
 class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, private ConfigMonitorHandler {
  public:
-  SidecarApp(SettingsFile& settings, const config::Config& config)
+  SidecarApp(config::SettingsFile& settings, const config::Config& config)
       : settings_(settings),
         config_(config),
         process_log_(config.log),
@@ -376,7 +376,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     const std::string_view role = member == nullptr ? "" : wire::tag_value(member->meta(), "role");
     sidecar::Member said;
     said.name = name;
-    said.status = member_status(kind, member);
+    said.status = gossip::member_status(kind, member);
     if (member != nullptr) {
       said.gossip = member->endpoint();
       said.is_shoal = !wire::tag_value(member->meta(), kShoalTag).empty();
@@ -544,7 +544,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     }
   }
 
-  SettingsFile& settings_;
+  config::SettingsFile& settings_;
   const config::Config& config_;  // Of these; some values change with a SIGHUP.
   ProcessLog process_log_;
   Log& log_;
@@ -590,7 +590,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
 
 }  // namespace
 
-int run_sidecar(SettingsFile& settings) {
+int run_sidecar(config::SettingsFile& settings) {
   reactor::ignore_sigpipe();
   return std::make_unique<SidecarApp>(settings, settings.config())->run();
 }

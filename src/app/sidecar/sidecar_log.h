@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "app/gossip/member_status.h"
 #include "base/log.h"
+#include "gossip/member_status.h"
 #include "sidecar/table/outbox.h"
 
 namespace shoal::app {

@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "app/control/role_view.h"
-#include "app/gossip/join_gate.h"
 #include "app/haproxy/config_writer.h"
 #include "app/proxy/routing.h"
 #include "app/sidecar/config_monitor.h"
@@ -15,6 +14,7 @@
 #include "app/sidecar/sidecar_shares.h"
 #include "base/containers.h"
 #include "config/config.h"
+#include "gossip/join_gate.h"
 #include "reactor/system.h"
 #include "sidecar/core.h"
 #include "sidecar/stop.h"
@@ -27,7 +27,7 @@ class SidecarView final : public RoleView {
   /// `count_requests` and `recheck` call those of the core.
   SidecarView(const config::Config& config, const sidecar::Core* const& core, const std::unique_ptr<EtcdSource>& etcd,
               const sidecar::Stop& stop, const ConfigMonitor& configs, const ConfigWriter& writer,
-              const SidecarShares& shares, const TaskTags& tags, const JoinGate& gate,
+              const SidecarShares& shares, const TaskTags& tags, const gossip::JoinGate& gate,
               std::function<void()> count_requests, std::function<void()> recheck)
       : config_(config),
         core_(core),
@@ -93,7 +93,7 @@ class SidecarView final : public RoleView {
   const ConfigWriter& writer_;
   const SidecarShares& shares_;
   const TaskTags& tags_;
-  const JoinGate& gate_;
+  const gossip::JoinGate& gate_;
   Routing* routing_ = nullptr;  // Null unless it keeps routes.
   const std::uint64_t start_id_ = reactor::entropy_u64();
   std::function<void()> count_requests_;

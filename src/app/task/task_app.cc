@@ -12,18 +12,18 @@
 #include "app/control/gossip_control.h"
 #include "app/control/rpc_server.h"
 #include "app/gossip/gossip_driver.h"
-#include "app/gossip/member_status.h"
 #include "app/task/announcements.h"
 #include "app/task/etcd_keys.h"
-#include "app/task/supervisor_log.h"
 #include "app/task/task_drain.h"
 #include "app/task/task_services.h"
 #include "app/task/task_view.h"
 #include "app/task/worker_setup.h"
 #include "config/cli.h"
+#include "gossip/member_status.h"
 #include "reactor/signals.h"
 #include "share/rule.h"
 #include "task/supervisor.h"
+#include "task/supervisor_log.h"
 
 namespace shoal::app {
 namespace {
@@ -58,7 +58,7 @@ std::string backends_tag(const config::Task& task) {
 
 class TaskApp final : private GossipHandler, private WorkerHandler, private WorkerWatchHandler {
  public:
-  TaskApp(SettingsFile& settings, const config::Config& config)
+  TaskApp(config::SettingsFile& settings, const config::Config& config)
       : settings_(settings),
         config_(config),
         process_log_(config.log),
@@ -395,16 +395,16 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       if (note->kind == task::Note::Kind::kDrainCutShort) left.requests = drain_.on_cut_short();
       const bool is_drained =
           note->kind == task::Note::Kind::kDrained || note->kind == task::Note::Kind::kDrainedWithoutConfirmation;
-      log_note(log_, *note,
-               {.stopping = stop_requested_,
-                .advice = advice_at_timeout(config_.worker, workers_->trouble(), services_.first().advice()),
-                .left_behind = workers_->left_behind(),
-                .port = services_.first().bound().port,
-                .taken_by_others = workers_->taken_by_others(),
-                .in_flight = left.requests,
-                .sidecars_silent = left.sidecars_silent,
-                .server_left_early = is_drained && workers_->has_left_early(),
-                .left_alone = !gossip_.started() || gossip_.left_alone()});
+      task::log_note(log_, *note,
+                     {.stopping = stop_requested_,
+                      .advice = advice_at_timeout(config_.worker, workers_->trouble(), services_.first().advice()),
+                      .left_behind = workers_->left_behind(),
+                      .port = services_.first().bound().port,
+                      .taken_by_others = workers_->taken_by_others(),
+                      .in_flight = left.requests,
+                      .sidecars_silent = left.sidecars_silent,
+                      .server_left_early = is_drained && workers_->has_left_early(),
+                      .left_alone = !gossip_.started() || gossip_.left_alone()});
     }
   }
 
@@ -519,7 +519,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     control_.shares().on_member(name, member);
     const bool reaped = member == nullptr;
     if (name == gossip_.node().name() || (!reaped && role != "sidecar")) return;
-    const MemberStatus status = member_status(kind, member);
+    const MemberStatus status = gossip::member_status(kind, member);
     const Endpoint where = reaped ? Endpoint{} : member->endpoint();
     announcements_.on_sidecar(name, where, status,
                               reaped ? 0 : shoal_version(wire::tag_value(member->meta(), kShoalTag)));
@@ -555,7 +555,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   void on_left() override { drain_.on_gossip_left(); }
 
-  SettingsFile& settings_;
+  config::SettingsFile& settings_;
   const config::Config& config_;  // Of these; some values change with a SIGHUP.
   ProcessLog process_log_;
   Log& log_;
@@ -591,7 +591,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
 }  // namespace
 
-int run_task(SettingsFile& settings) {
+int run_task(config::SettingsFile& settings) {
   reactor::ignore_sigpipe();
   return std::make_unique<TaskApp>(settings, settings.config())->run();
 }

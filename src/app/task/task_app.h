@@ -1,11 +1,11 @@
 // `shoal task`: the parent of one worker, which it announces to the sidecars.
 #pragma once
 
-#include "app/common/settings_file.h"
+#include "config/settings_file.h"
 
 namespace shoal::app {
 
 /// Runs until the worker has ended or a stop was asked for. Gives the exit code.
-[[nodiscard]] int run_task(SettingsFile& settings);
+[[nodiscard]] int run_task(config::SettingsFile& settings);
 
 }  // namespace shoal::app

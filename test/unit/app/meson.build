@@ -1,6 +1,6 @@
 # app: what can be tried without a whole program. The rest is wiring, and tried in test/interop.
-unit_app_sources = files('control_test.cc', 'etcd_files_test.cc', 'event_text_test.cc', 'haproxy_look_test.cc', 'own_address_test.cc', 'refused_networks_test.cc', 'seed_hint_test.cc', 'seed_trouble_test.cc', 'short_command_test.cc', 'sidecar_findings_test.cc', 'task_names_test.cc')
-unit_app_sources += files('exposure_test.cc', 'join_gate_test.cc', 'patch_plan_test.cc', 'task_choice_test.cc', 'wait_verdict_test.cc')
+unit_app_sources = files('control_test.cc', 'etcd_files_test.cc', 'event_text_test.cc', 'haproxy_look_test.cc', 'short_command_test.cc', 'sidecar_findings_test.cc', 'task_names_test.cc')
+unit_app_sources += files('task_choice_test.cc', 'wait_verdict_test.cc')
 test('unit-app', executable('unit-app', unit_app_sources, link_with: doctest_main, implicit_include_directories: false,
   cpp_args: doctest_args + ['-I' + meson.current_source_dir() / '../reactor'],
   dependencies: app_dep), timeout: 120, suite: 'unit')

@@ -1,0 +1,208 @@
+#include "app/gossip/cluster_joiner.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "gossip/node_options.h"
+#include "gossip/seed_hint.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+/// A node in contact with its cluster joins a seed only while fewer exchanges than this are running. Seeds behind a
+/// firewall that drops packets would otherwise occupy the streams that the cluster's own push/pulls need.
+constexpr std::size_t kSeedJoinsInContact = 3;
+
+gossip::JoinGate gate_of(const config::Config& config) {
+  return gossip::JoinGate(config.role == config::Role::kSidecar && config.gossip.enabled ? config.gossip.join.size()
+                                                                                         : 0);
+}
+
+}  // namespace
+
+ClusterJoiner::ClusterJoiner(reactor::Loop& loop, const config::Config& config, Log& log, NodeRunner& runner,
+                             GossipAddress& address, gossip::TroubleLog& troubles)
+    : loop_(loop),
+      config_(config),
+      log_(log),
+      runner_(runner),
+      address_(address),
+      troubles_(troubles),
+      gate_(gate_of(config)),
+      resolver_(loop, [this](const reactor::Resolved& answer) { on_resolved(answer); }),
+      timer_(loop, [this] { on_deadline(); }) {}
+
+void ClusterJoiner::resolve_peers() {
+  if (config_.gossip.enabled) {
+    for (std::size_t i = 0; i < config_.gossip.join.size(); ++i) resolve_seed(i);
+    return;
+  }
+  for (std::size_t i = 0; i < config_.etcd.endpoints.size(); ++i) {
+    const config::EtcdEndpoint& endpoint = config_.etcd.endpoints[i];
+    static_cast<void>(resolver_.resolve_host(i, endpoint.host, endpoint.port));
+  }
+}
+
+void ClusterJoiner::start(std::vector<serf::SnapshotNode> remembered) {
+  remembered_ = std::move(remembered);
+  std::erase_if(remembered_, [this](const serf::SnapshotNode& known) {
+    const bool is_out_of_reach = config_.node.local && !known.endpoint.addr.is_loopback();
+    return is_out_of_reach || same_place(known.endpoint, address_.advertised());
+  });
+  Rng(reactor::entropy_u64()).shuffle(std::span(remembered_));
+  rejoin_next();
+  start_seeds();
+}
+
+void ClusterJoiner::start_alone() {
+  seeds_ = std::make_unique<serf::Seeds>(serf::SeedOptions{.seeds = 0}, Rng(reactor::entropy_u64()));
+  has_joined_ = true;
+}
+
+void ClusterJoiner::start_seeds() {
+  seeds_ = std::make_unique<serf::Seeds>(gossip::seed_options(config_), Rng(reactor::entropy_u64()));
+  seeds_->start(loop_.now());
+  is_contact_stale_ = true;
+  timer_.at(seeds_->next_deadline());
+}
+
+void ClusterJoiner::on_settings_changed() {
+  if (!gate_.is_open()) gate_ = gate_of(config_);
+  if (runner_.started() && config_.gossip.enabled) start_seeds();
+}
+
+void ClusterJoiner::on_deadline() {
+  gate_.on_deadline(loop_.now());
+  is_contact_stale_ = is_contact_stale_ || !seeds_->contact();
+  serf::Seeds::Effects effects;
+  seeds_->on_deadline(loop_.now(), effects);
+  carry_out(effects);
+}
+
+void ClusterJoiner::carry_out(const serf::Seeds::Effects& effects) {
+  for (const serf::SeedEffect& effect : effects) {
+    switch (effect.kind) {
+      case serf::SeedEffect::Kind::kResolve: resolve_seed(effect.seed); break;
+      case serf::SeedEffect::Kind::kJoin: join_address(effect.to); break;
+    }
+  }
+  arm();
+}
+
+void ClusterJoiner::resolve_seed(std::size_t index) {
+  const config::Seed& seed = config_.gossip.join[index];
+  switch (seed.kind) {
+    case config::Seed::Kind::kAddress:
+      if (runner_.started()) join_seed(index, {&seed.address, 1});
+      break;
+    case config::Seed::Kind::kHost: static_cast<void>(resolver_.resolve_host(index, seed.host, seed.port)); break;
+    case config::Seed::Kind::kSrv: static_cast<void>(resolver_.resolve_srv(index, seed.host)); break;
+  }
+}
+
+void ClusterJoiner::on_resolved(const reactor::Resolved& answer) {
+  const std::span<const Endpoint> endpoints(answer.endpoints.begin(), answer.endpoints.size());
+  if (endpoints.empty() && resolver_.in_use() == 0) address_.on_none_resolved();
+  if (!config_.gossip.enabled) {
+    if (!endpoints.empty()) address_.on_resolved(endpoints);  // etcd's client logs a failure.
+    return;
+  }
+  if (answer.token >= config_.gossip.join.size()) return;  // The seeds have changed during the lookup.
+  const config::Seed& seed = config_.gossip.join[answer.token];
+  troubles_.on_seed_looked_up(seed.text);
+  if (endpoints.empty()) {
+    if (runner_.started() && answer.is_absent) join_seed(answer.token, {});
+    if (runner_.started() && !answer.is_absent) gate_.on_lookup_failed(answer.token);
+    if (!has_joined_) troubles_.on_seed_unresolved(loop_.now(), seed.text, answer.error.view());
+    return;
+  }
+  if (!runner_.started()) address_.on_resolved(endpoints);  // This call usually starts the node.
+  if (runner_.started()) join_seed(answer.token, endpoints, answer.preferred);
+}
+
+void ClusterJoiner::join_seed(std::size_t seed, std::span<const Endpoint> addresses, std::size_t preferred) {
+  if (!gate_.is_open()) {
+    std::vector<Endpoint> others(addresses.begin(), addresses.end());
+    std::erase_if(others, [this](const Endpoint& address) { return !serf::is_worth_joining(address, runner_.node()); });
+    const auto is_own = [this](const Endpoint& address) { return same_place(address, address_.advertised()); };
+    if (std::any_of(addresses.begin(), addresses.end(), is_own)) gate_.on_own_address(loop_.now());
+    gate_.on_resolved(seed, others);
+    is_contact_stale_ = true;
+  }
+  serf::Seeds::Effects joins;
+  seeds_->on_resolved(loop_.now(), seed, addresses, runner_.node(), joins, preferred);
+  carry_out(joins);
+}
+
+void ClusterJoiner::join_address(const Endpoint& to) {
+  const swim::Core& swim = runner_.node().swim();
+  const bool has_room = !seeds_->contact() || swim.exchanges_under_way() < kSeedJoinsInContact;
+  if (!has_room || swim.is_exchanging_with(to)) return;
+  runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) { core.join(now, to, out); });
+}
+
+/// Tries the next member of the snapshot. They are tried one after the other until a join succeeds.
+void ClusterJoiner::rejoin_next() {
+  rejoining_ = {};
+  if (remembered_.empty()) {
+    has_joined_ = has_joined_ || config_.gossip.join.empty();
+    return;
+  }
+  const serf::SnapshotNode known = remembered_.back();
+  remembered_.pop_back();
+  rejoining_ = known.endpoint;
+  runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) {
+    core.rejoin(now, known.name.view(), {known.endpoint, known.id}, out);
+  });
+}
+
+void ClusterJoiner::on_join(const serf::JoinEvent& join) {
+  if (join.ok) remembered_.clear();
+  if (join.ok && !join.is_rejoin) seeds_->on_joined(loop_.now(), join.to, runner_.node());
+  if (join.tried && !join.is_rejoin && !gate_.is_open()) {
+    const std::string_view error = join.error.empty() ? gossip::seed_reason::kHungUp : join.error.view();
+    gate_.on_join(loop_.now(), join.to, join.ok ? "" : error);
+    is_contact_stale_ = true;
+  }
+  strangers_.on_join(loop_.now(), join.to);
+  if (join.is_rejoin && rejoining_.port != 0 && same_place(rejoining_, join.to)) {
+    if (join.ok) log_.info("found the cluster again by the snapshot", {{"member", to_text(join.to)}});
+    // The next attempt may fail at once and add to the events that are being delivered, so it waits for the next turn.
+    loop_.post([this] { rejoin_next(); });
+  }
+}
+
+void ClusterJoiner::report_join(const serf::JoinEvent& join) {
+  const serf::Node& node = runner_.node();
+  if (!join.ok) return troubles_.on_join_failed(loop_.now(), join, has_joined_, node.swim().others_alive() == 0);
+  troubles_.on_joined();
+  if (!has_joined_) log_.info("joined", {{"seed", to_text(join.to)}, {"members", node.members().size()}});
+  has_joined_ = true;
+}
+
+void ClusterJoiner::on_stranger(const serf::StrangerEvent& stranger) {
+  // A ping for another name may come from any cluster, so a node that can use its own seeds ignores it. A restarted
+  // seed has no other quick way back to members of older releases.
+  const bool has_nobody_to_join =
+      config_.gossip.join.empty() || (config_.role == config::Role::kSidecar && gate_.is_open());
+  if (stranger.is_for_another && !has_nobody_to_join) return;
+  if (!strangers_.try_begin(loop_.now(), stranger.source, runner_.node().swim().options().timing.tcp_timeout)) return;
+  runner_.drive([&](serf::Node& core, Instant now, serf::Outbox& out) {
+    core.sync_with(now, stranger.name.view(), stranger.source, out);
+  });
+}
+
+void ClusterJoiner::on_member_replaced() {
+  seeds_->on_member_replaced(loop_.now());
+  arm();
+}
+
+void ClusterJoiner::on_contact(const gossip::Contact& contact) {
+  if (contact.has_settled_member) gate_.on_settled_member();
+  // While the gate is closed, the seeds are tried at the quick pace even if peers are known.
+  seeds_->on_contact(loop_.now(), contact.has_peer && gate_.is_open(), contact.members_alive);
+  arm();
+}
+
+}  // namespace shoal::app

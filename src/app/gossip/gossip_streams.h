@@ -1,0 +1,77 @@
+// Maps the streams that the serf node knows by id onto a pool of TCP connections.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "app/gossip/gossip_lifelines.h"
+#include "reactor/loop.h"
+#include "reactor/net/tcp_stream.h"
+#include "serf/outbox.h"
+
+namespace shoal::app {
+
+class GossipStreams final : private reactor::StreamHandler {
+ public:
+  /// Receives the inputs for the node. None of these is called from inside carry_out.
+  class Handler {
+   public:
+    /// The handler either closes the stream or passes it to `adopt`.
+    virtual void on_stream_accepted(reactor::TcpStream& stream) = 0;
+    virtual void on_stream_connected(swim::StreamId id) = 0;
+    virtual void on_stream_bytes(swim::StreamId id, Bytes bytes) = 0;
+    virtual void on_stream_closed(swim::StreamId id, std::string_view why, bool refused) = 0;
+
+   protected:
+    ~Handler() = default;
+  };
+
+  GossipStreams(reactor::Loop& loop, Handler& handler, bool accepts_lifelines);
+
+  /// Gives an accepted stream the id by which the node knows it.
+  void adopt(const reactor::TcpStream& stream, swim::StreamId id) { slots_[stream.index()].id = id; }
+  /// Connects, writes and closes as the outbox asks. Its queries show which stream has brought a lifeline.
+  void carry_out(const serf::Outbox& outbox);
+
+  [[nodiscard]] reactor::StreamPool& pool() { return pool_; }
+  [[nodiscard]] OutboundLifelines& outbound_lifelines() { return outbound_lifelines_; }
+  [[nodiscard]] InboundLifelines& inbound_lifelines() { return inbound_lifelines_; }
+  [[nodiscard]] std::uint64_t bytes_in() const { return bytes_in_; }
+  [[nodiscard]] std::uint64_t bytes_out() const { return bytes_out_; }
+
+ private:
+  struct Slot {
+    swim::StreamId id = 0;        // The id is 0 while the node does not use the slot.
+    bool has_peer_ended = false;  // The peer has closed its half while we were still writing.
+  };
+
+  void on_accepted(reactor::TcpStream& stream) override;
+  void on_connected(reactor::TcpStream& stream) override;
+  void on_failed(reactor::TcpStream& stream, reactor::StreamEnd why) override;
+  void on_bytes(reactor::TcpStream& stream, Bytes bytes) override;
+  void on_end(reactor::TcpStream& stream) override;
+  void on_written(reactor::TcpStream& stream) override;
+  void on_closed(reactor::TcpStream& stream, reactor::StreamEnd why) override;
+
+  void connect(swim::StreamId id, const Endpoint& to);
+  void write(swim::StreamId id, Bytes bytes);
+  void finish(swim::StreamId id);
+  void close(swim::StreamId id, const serf::Outbox& outbox);
+  void hand_over_lifeline(reactor::TcpStream& stream);
+  void end_exchange(reactor::TcpStream& stream);
+  void report_closed(const reactor::TcpStream& stream, std::string_view why, bool refused = false);
+  [[nodiscard]] reactor::TcpStream* stream_of(swim::StreamId id);
+
+  reactor::Loop& loop_;
+  Handler& handler_;
+  reactor::StreamPool pool_;
+  std::vector<Slot> slots_;  // These have the same indexes as the pool's streams.
+  OutboundLifelines outbound_lifelines_;
+  InboundLifelines inbound_lifelines_;
+  const reactor::TcpStream* reading_ = nullptr;  // The handler is processing this stream's bytes.
+  std::uint64_t bytes_in_ = 0;
+  std::uint64_t bytes_out_ = 0;
+};
+
+}  // namespace shoal::app
