@@ -5,13 +5,12 @@ namespace {
 
 /// What nobody wanted who started the task so, with what to change.
 void log_with_cure(Log& log, const Note& note, const NoteContext& context) {
-  using Kind = Note::Kind;
-  if (note.kind == Kind::kDrainSkipped) {
+  if (note.kind == Note::Kind::kDrainSkipped) {
     log.warn(
         "SIGQUIT stops the worker without a drain, and requests in flight may fail; where the platform sends it "
         "(STOPSIGNAL of an image based on nginx or php), set STOPSIGNAL SIGTERM or task.drain_on = [\"SIGQUIT\"]",
         {{"elapsed_ms", note.elapsed}});
-  } else if (note.kind == Kind::kEndedAfterSignal) {
+  } else if (note.kind == Note::Kind::kEndedAfterSignal) {
     log.warn(
         "the worker ended after a signal that was passed on to it, without a drain; where the platform stops the task "
         "with that signal (STOPSIGNAL of an image based on httpd: SIGWINCH, 28), set STOPSIGNAL SIGTERM, or name the "
@@ -37,7 +36,6 @@ void warn_of_early_end(Log& log, const Note& note) {
 }  // namespace
 
 void log_note(Log& log, const Note& note, const NoteContext& context) {
-  using Kind = Note::Kind;
   const auto line = [&](LogLevel level, std::string_view words, std::string_view key = {}) {
     if (key.empty()) return log.write(level, words, {{"elapsed_ms", note.elapsed}});
     log.write(level, words, {{key, note.number}, {"elapsed_ms", note.elapsed}});
@@ -45,41 +43,42 @@ void log_note(Log& log, const Note& note, const NoteContext& context) {
   const LogLevel if_expected = note.number != 0 && !context.stopping ? LogLevel::kWarn : LogLevel::kInfo;
   if (context.server_left_early) warn_of_early_end(log, note);
   switch (note.kind) {
-    case Kind::kEndedInDrain: return warn_of_early_end(log, note);
-    case Kind::kWorkerReady: return line(LogLevel::kInfo, "worker ready");
-    case Kind::kStopRequested:
+    case Note::Kind::kEndedInDrain: return warn_of_early_end(log, note);
+    case Note::Kind::kWorkerReady: return line(LogLevel::kInfo, "worker ready");
+    case Note::Kind::kStopRequested:
       return log.info("stop requested", {{"fast", note.number != 0}, {"elapsed_ms", note.elapsed}});
-    case Kind::kWorkerExited: return line(if_expected, "worker exited", "status");
-    case Kind::kDrainSkipped:
-    case Kind::kEndedAfterSignal:
-    case Kind::kInBackground: return log_with_cure(log, note, context);
-    case Kind::kWorkerNotStarted: return line(LogLevel::kError, "worker not started", "exit_code");
-    case Kind::kNotReadyInTime:
+    case Note::Kind::kWorkerExited: return line(if_expected, "worker exited", "status");
+    case Note::Kind::kDrainSkipped:
+    case Note::Kind::kEndedAfterSignal:
+    case Note::Kind::kInBackground: return log_with_cure(log, note, context);
+    case Note::Kind::kWorkerNotStarted: return line(LogLevel::kError, "worker not started", "exit_code");
+    case Note::Kind::kNotReadyInTime:
       return log.error("worker was not ready within worker.ready_timeout; it is stopped",
                        {{"elapsed_ms", note.elapsed}, {"advice", context.advice}, {"port", context.port}});
-    case Kind::kRestartDue:
+    case Note::Kind::kRestartDue:
       return log.warn("the worker is started anew",
                       {{"in_ms", note.elapsed}, {"restarts", note.number}, {"reason", "restarting the worker"}});
-    case Kind::kWithdrawn: return line(LogLevel::kInfo, "withdrawn until a worker is ready");
-    case Kind::kRestartWanted: return line(LogLevel::kWarn, "the unhealthy worker is replaced");
-    case Kind::kToldToEnd: return line(LogLevel::kInfo, "worker told to stop; a new one follows", "signal");
-    case Kind::kEndedByForce: return line(LogLevel::kWarn, "worker did not stop in time; killed");
-    case Kind::kGroupAbandoned:
+    case Note::Kind::kWithdrawn: return line(LogLevel::kInfo, "withdrawn until a worker is ready");
+    case Note::Kind::kRestartWanted: return line(LogLevel::kWarn, "the unhealthy worker is replaced");
+    case Note::Kind::kToldToEnd: return line(LogLevel::kInfo, "worker told to stop; a new one follows", "signal");
+    case Note::Kind::kEndedByForce: return line(LogLevel::kWarn, "worker did not stop in time; killed");
+    case Note::Kind::kGroupAbandoned:
       return log.error("something of the worker survives SIGKILL; going on without its end",
                        {{"generation", note.number},
                         {"elapsed_ms", note.elapsed},
                         {"reason", "a worker process did not exit after SIGKILL"}});
-    case Kind::kRenewalBegun: return line(LogLevel::kInfo, "renewal: a new generation of the worker", "generation");
-    case Kind::kRenewalRemembered:
+    case Note::Kind::kRenewalBegun:
+      return line(LogLevel::kInfo, "renewal: a new generation of the worker", "generation");
+    case Note::Kind::kRenewalRemembered:
       return log.info("renewal remembered until the present start is over",
                       {{"elapsed_ms", note.elapsed}, {"reason", "SIGHUP deferred while a worker is starting"}});
-    case Kind::kRenewed: return line(LogLevel::kInfo, "renewal: the new generation serves", "generation");
-    case Kind::kNewNotStarted:  // The reason has been said as an error.
+    case Note::Kind::kRenewed: return line(LogLevel::kInfo, "renewal: the new generation serves", "generation");
+    case Note::Kind::kNewNotStarted:  // The reason has been said as an error.
       return line(LogLevel::kInfo, "renewal given up; the present worker goes on", "exit_code");
-    case Kind::kNewExited:
+    case Note::Kind::kNewExited:
       return line(LogLevel::kError,
                   "renewal given up: the new generation exited before it served; the present worker goes on", "status");
-    case Kind::kNewNotReady:
+    case Note::Kind::kNewNotReady:
       if (context.taken_by_others > 0) {
         return log.error(
             "renewal given up: within worker.ready_timeout the present worker took every connection that shoal made to "
@@ -90,30 +89,30 @@ void log_note(Log& log, const Note& note, const NoteContext& context) {
                   "renewal given up: the new generation was not ready within worker.ready_timeout; the present worker "
                   "goes on",
                   "generation");
-    case Kind::kNewTakesOver:
+    case Note::Kind::kNewTakesOver:
       return line(LogLevel::kWarn, "the worker ended during its renewal; the new generation takes over", "generation");
-    case Kind::kOldTold: return line(LogLevel::kInfo, "a generation of the worker is told to stop", "signal");
-    case Kind::kOldKilled:
+    case Note::Kind::kOldTold: return line(LogLevel::kInfo, "a generation of the worker is told to stop", "signal");
+    case Note::Kind::kOldKilled:
       return line(LogLevel::kWarn, "a generation of the worker did not stop in time; killed", "generation");
-    case Kind::kOldExited: return line(LogLevel::kInfo, "a generation of the worker exited", "status");
-    case Kind::kOldGone: return line(LogLevel::kInfo, "a generation of the worker is gone", "generation");
-    case Kind::kDrained: return line(LogLevel::kInfo, "drained");
-    case Kind::kDrainedWithoutConfirmation:
+    case Note::Kind::kOldExited: return line(LogLevel::kInfo, "a generation of the worker exited", "status");
+    case Note::Kind::kOldGone: return line(LogLevel::kInfo, "a generation of the worker is gone", "generation");
+    case Note::Kind::kDrained: return line(LogLevel::kInfo, "drained");
+    case Note::Kind::kDrainedWithoutConfirmation:
       return line(LogLevel::kInfo, "departed; not every sidecar confirmed the drain");
-    case Kind::kDrainCutShort:
+    case Note::Kind::kDrainCutShort:
       return log.warn("drain cut short; requests may still be in flight", {{"in_flight", context.in_flight},
                                                                            {"sidecars_silent", context.sidecars_silent},
                                                                            {"elapsed_ms", note.elapsed}});
-    case Kind::kStopSignalSent: return line(LogLevel::kInfo, "worker told to stop", "signal");
-    case Kind::kWorkerKilled: return line(LogLevel::kWarn, "worker did not stop in time; killed");
-    case Kind::kLeft:
+    case Note::Kind::kStopSignalSent: return line(LogLevel::kInfo, "worker told to stop", "signal");
+    case Note::Kind::kWorkerKilled: return line(LogLevel::kWarn, "worker did not stop in time; killed");
+    case Note::Kind::kLeft:
       if (context.left_alone) return line(LogLevel::kInfo, "there was no cluster to leave");
       return line(LogLevel::kInfo, "left the cluster");
-    case Kind::kLeaveCutShort: return line(LogLevel::kWarn, "leave cut short; peers will find out by themselves");
-    case Kind::kWorkerAbandoned:
+    case Note::Kind::kLeaveCutShort: return line(LogLevel::kWarn, "leave cut short; peers will find out by themselves");
+    case Note::Kind::kWorkerAbandoned:
       return log.error("worker survived SIGKILL until the end of the budget",
                        {{"elapsed_ms", note.elapsed}, {"reason", "stop timeout reached"}});
-    case Kind::kUnexpected:
+    case Note::Kind::kUnexpected:
       return log.error(
           "bug: an event that this state rules out",
           {{"state_event", note.number}, {"elapsed_ms", note.elapsed}, {"reason", "invalid state transition"}});
