@@ -1,4 +1,4 @@
-// libuv's side of the loop. For loop.cc and handle.cc only; no public header includes this.
+// libuv's side of the loop. For loop.cc, handle.cc and reaper.cc only; no public header includes this.
 #pragma once
 
 #include <uv.h>
@@ -9,6 +9,8 @@
 #include "reactor/loop.h"
 
 namespace shoal::reactor {
+
+class ChildWatch;
 
 /// One libuv poll handle. Belongs to the loop: a Watch borrows it, and it comes back to the free list in libuv's close
 /// callback.
@@ -45,6 +47,8 @@ struct Loop::Impl {
   PollNode* free_nodes = nullptr;
   Ring<std::function<void()>> posts;
   FixedVector<std::function<void()>> hooks;
+  ChildWatch* child_watches = nullptr;  // The head of the list of those that wait for a child.
+  bool has_reaper = false;
 };
 
 }  // namespace shoal::reactor

@@ -3,8 +3,28 @@
 #include <sys/wait.h>
 
 #include <csignal>
+#include <utility>
+
+#include "base/check.h"
+#include "reactor/loop_impl.h"
 
 namespace shoal::reactor {
+
+ChildWatch::ChildWatch(Loop& loop, Callback callback) : loop_(loop), callback_(std::move(callback)) {}
+
+void ChildWatch::watch(pid_t pid) {
+  SHOAL_ASSERT(pid > 0 && loop_.impl().has_reaper);
+  cancel();
+  pid_ = pid;
+  next_ = std::exchange(loop_.impl().child_watches, this);
+}
+
+void ChildWatch::cancel() {
+  if (std::exchange(pid_, 0) == 0) return;
+  ChildWatch** link = &loop_.impl().child_watches;
+  while (*link != this) link = &(*link)->next_;
+  *link = next_;
+}
 
 Reaper::Reaper(Loop& loop, Handler handler, StopHandler on_stopped)
     : loop_(loop),
@@ -12,8 +32,12 @@ Reaper::Reaper(Loop& loop, Handler handler, StopHandler on_stopped)
       on_stopped_(std::move(on_stopped)),
       sigchld_(loop, {SIGCHLD}, [this](int, int) { reap(); }),
       sweep_(loop, [this] { reap(); }) {
+  SHOAL_ASSERT(!loop.impl().has_reaper);
+  loop.impl().has_reaper = true;
   sweep_.at(loop.now());
 }
+
+Reaper::~Reaper() { loop_.impl().has_reaper = false; }
 
 // One SIGCHLD may stand for many children.
 void Reaper::reap() {
@@ -33,8 +57,18 @@ void Reaper::reap() {
       out.code = WEXITSTATUS(status);
     }
     loop_.refresh();
-    handler_(pid, out);
+    dispatch(pid, out);
   }
+}
+
+void Reaper::dispatch(pid_t pid, const ExitStatus& status) {
+  for (ChildWatch* child = loop_.impl().child_watches; child != nullptr; child = child->next_) {
+    if (child->pid_ != pid) continue;
+    child->cancel();
+    const ChildWatch::Callback callback = child->callback_;  // The call may destroy the original.
+    return callback(status);
+  }
+  if (handler_) handler_(pid, status);
 }
 
 }  // namespace shoal::reactor

@@ -1,0 +1,101 @@
+// A Subprocess runs a program to its end, in a process group of its own, and reports its exit status and output.
+//
+//   process.start(command, 30s, [](const ProcessResult& result) { ... });
+//
+// It runs one program at a time, and holds no descriptor or buffer between runs. The loop must have a Reaper.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "reactor/fd.h"
+#include "reactor/loop.h"
+#include "reactor/process/pipe_reader.h"
+#include "reactor/process/process.h"
+#include "reactor/process/reaper.h"
+
+namespace shoal::reactor {
+
+struct ProcessResult {
+  /// The status is a shell's: 128 + n after signal n, 127 for a missing program, 126 for one that cannot be executed.
+  int status = 0;
+  bool timed_out = false;
+  /// This holds stdout and stderr together, or the reason why the program could not be started.
+  std::string output;
+
+  [[nodiscard]] bool succeeded() const { return status == 0 && !timed_out; }
+  [[nodiscard]] bool is_missing() const { return status == 126 || status == 127; }
+};
+
+class Subprocess {
+ public:
+  enum class Capture : std::uint8_t {
+    kHead,  // The first bytes of the output are kept.
+    kTail,  // The last bytes are kept.
+    kNone,  // The output goes where the SpawnOptions say.
+  };
+  struct Options {
+    Capture capture = Capture::kHead;
+    std::size_t output_bytes_max = 16'384;
+    /// If this is false, what the program has started outlives it, as the HAProxy of a reload command must.
+    bool kills_group_at_exit = false;
+  };
+  /// The callback comes once, and never inside the call that starts the program. It may start the next one.
+  using Done = std::function<void(const ProcessResult& result)>;
+
+  explicit Subprocess(Loop& loop);
+  Subprocess(Loop& loop, const Options& options);
+  ~Subprocess();
+  Subprocess(const Subprocess&) = delete;
+  Subprocess& operator=(const Subprocess&) = delete;
+
+  /// Starts the program, and kills its group after `timeout`. A failure to start is reported through `done` too. If no
+  /// pipe can be opened, the program runs without its output being captured. REQUIRES: !is_running().
+  void start(SpawnOptions command, Duration timeout, Done done);
+  /// Starts the program for a caller that keeps the deadline itself. If the program or its pipe cannot be set up, this
+  /// returns the error, and `done` is not called. REQUIRES: !is_running().
+  [[nodiscard]] Result<void> try_start(SpawnOptions command, Done done);
+  /// Kills a running program with its group, and returns the output so far. `done` is not called.
+  std::string stop();
+
+  /// Returns true while `done` is still to be called.
+  [[nodiscard]] bool is_running() const { return done_ != nullptr; }
+  /// Returns true until the last program has been reaped. On a hung file system that can be long after `stop`.
+  [[nodiscard]] bool has_child() const { return child_.pid() != 0; }
+  /// Returns the process group of the last program that was started, or 0.
+  [[nodiscard]] pid_t group() const { return group_; }
+
+ private:
+  [[nodiscard]] Result<OwnedFd> redirect_output(SpawnOptions& command);
+  [[nodiscard]] Result<void> launch(const SpawnOptions& command);
+  void read_output();
+  void kill();
+  void on_timer();
+  void on_exit(const ExitStatus& status);
+  [[nodiscard]] ProcessResult take_result();
+  void finish();
+
+  Loop& loop_;
+  const Options options_;
+  ChildWatch child_;
+  PipeReader pipe_;
+  Timer timer_;
+  pid_t group_ = 0;
+  ProcessResult result_;
+  Done done_;
+};
+
+/// Runs the program on a loop of its own, and blocks until it has ended. REQUIRES: the process has no Reaper.
+[[nodiscard]] ProcessResult run_to_end(SpawnOptions command, Duration timeout);
+
+/// Adds the variables (NAME=VALUE) to `environment`, in place of those with the same names.
+void set_variables(std::vector<std::string>& environment, std::span<const std::string> variables);
+
+}  // namespace shoal::reactor
