@@ -2,13 +2,12 @@
 
 #include <unistd.h>
 
-#include <algorithm>
-#include <csignal>
 #include <utility>
 
 #include "config/text.h"
 #include "config/values.h"
 #include "reactor/process/process.h"
+#include "reactor/system.h"
 
 namespace shoal::app {
 
@@ -35,31 +34,27 @@ RolloutCheck::RolloutCheck(reactor::Loop& loop, std::vector<std::string> argv, D
       timeout_(timeout),
       on_end_(std::move(on_end)),
       deadline_(loop, [this] { on_deadline(); }),
-      reaper_(loop, [this](pid_t pid, const reactor::ExitStatus& status) {
-        if (pid == pid_) end(status.shell_code() == 0 ? "" : "it exited with " + std::to_string(status.shell_code()));
-      }) {}
+      reaper_(loop),
+      process_(loop, {.capture = reactor::Subprocess::Capture::kNone, .kills_group_at_exit = true}) {}
 
-void RolloutCheck::run(std::vector<std::string> variables) {
+void RolloutCheck::run(const std::vector<std::string>& variables) {
   reactor::SpawnOptions options;
   options.argv = argv_;
-  options.env = variables;
-  for (char** inherited = environ; *inherited != nullptr; ++inherited) {
-    const std::string_view text = *inherited;
-    const auto is_it = [text](const std::string& own) { return own.starts_with(text.substr(0, text.find('=') + 1)); };
-    if (std::none_of(variables.begin(), variables.end(), is_it)) options.env.emplace_back(text);
-  }
+  for (const std::string_view inherited : reactor::environment()) options.env.emplace_back(inherited);
+  reactor::set_variables(options.env, variables);
   options.stdout_fd = STDERR_FILENO;
   options.without_stdin = true;
-  const Result<pid_t> spawned = reactor::spawn(options);
-  if (!spawned.ok()) return end(spawned.error().message);
-  pid_ = spawned.value();
+  const Result<void> started = process_.try_start(std::move(options), [this](const reactor::ProcessResult& result) {
+    end(result.succeeded() ? "" : "it exited with " + std::to_string(result.status));
+  });
+  if (!started.ok()) return end(started.error().message);
   is_overdue_ = false;
   deadline_.at(loop_.now() + timeout_);
 }
 
 void RolloutCheck::stop() {
   deadline_.stop();
-  if (pid_ != 0) static_cast<void>(reactor::signal_group(std::exchange(pid_, 0), SIGKILL));
+  process_.stop();
 }
 
 void RolloutCheck::on_deadline() {

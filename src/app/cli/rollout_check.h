@@ -1,8 +1,6 @@
 // `shoal rollout --check`: one run of the command at a time, in a process group that ends with it.
 #pragma once
 
-#include <sys/types.h>
-
 #include <functional>
 #include <string>
 #include <string_view>
@@ -12,6 +10,7 @@
 #include "base/time.h"
 #include "reactor/loop.h"
 #include "reactor/process/reaper.h"
+#include "reactor/process/subprocess.h"
 
 namespace shoal::app {
 
@@ -23,12 +22,9 @@ class RolloutCheck {
   /// `on_end` gets how a run has failed, or nothing.
   RolloutCheck(reactor::Loop& loop, std::vector<std::string> argv, Duration timeout,
                std::function<void(std::string)> on_end);
-  ~RolloutCheck() { stop(); }
-  RolloutCheck(const RolloutCheck&) = delete;
-  RolloutCheck& operator=(const RolloutCheck&) = delete;
 
   /// `variables`: NAME=VALUE each, beside the inherited ones. Its output goes to stderr.
-  void run(std::vector<std::string> variables);
+  void run(const std::vector<std::string>& variables);
   /// No result comes.
   void stop();
 
@@ -42,7 +38,7 @@ class RolloutCheck {
   std::function<void(std::string)> on_end_;
   reactor::Timer deadline_;
   reactor::Reaper reaper_;
-  pid_t pid_ = 0;
+  reactor::Subprocess process_;
   bool is_overdue_ = false;
 };
 

@@ -1,11 +1,10 @@
 #include "app/doctor/patch_check.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
-#include "app/haproxy/file_check.h"
 #include "app/haproxy/memory_files.h"
+#include "haproxy/config/config_check.h"
 #include "haproxy/config/config_source.h"
 #include "haproxy/versions.h"
 #include "haproxy/words.h"
@@ -44,28 +43,21 @@ CheckResult check_with(const std::string& program, const doctor::PatchInputs& in
   const std::vector<haproxy::ConfigFile> files = inputs.files_of(target);
   const haproxy::Configuration config = haproxy::Configuration::read(files, target.environment);
   MemoryFiles memory;
-  std::vector<std::string> argv = {program, "-c", "-dr"};  // Servers' names need not resolve from here.
-  if (!target.directory.empty()) argv.insert(argv.end(), {"-C", target.directory});
+  haproxy::ConfigCheck check{.program = program,
+                             .directory = target.directory,
+                             .variables = haproxy::variables_for_check(files, target.environment.variables),
+                             .ignores_unresolved_names = true};
   for (std::uint32_t i = 0; i < files.size(); ++i) {
     EditedText text(files[i].text);
     haproxy::apply_edits(edits_for_check(config, inputs, i, files[i].name, memory), text);
-    argv.insert(argv.end(), {"-f", memory.add(files[i].name, text.text())});
+    check.files.push_back(memory.add(files[i].name, text.text()));
   }
-  const ShortCommand::Answer answer = run_to_end(argv, variables_for_check(files, target.environment.variables));
-  CheckResult out{answer.status == 0 && !answer.timed_out, {}};
-  for (const std::string& line : haproxy::split_list(memory.with_real_names(answer.said), '\n')) {
-    if (line.starts_with("[WARNING]") || line.starts_with("[ALERT]")) out.messages.push_back(line);
-  }
+  const reactor::ProcessResult answer = run_config_check(check);
+  CheckResult out{answer.succeeded(), haproxy::warnings_and_alerts(memory.with_real_names(answer.output))};
   if (!out.has_passed)
     out.messages.push_back(answer.timed_out ? "[ALERT] it timed out"
                                             : "[ALERT] exit status " + std::to_string(answer.status));
   return out;
-}
-
-/// Line numbers and the pid differ between two runs.
-std::string without_digits(std::string text) {
-  std::erase_if(text, [](char c) { return c >= '0' && c <= '9'; });
-  return text;
 }
 
 }  // namespace
@@ -85,10 +77,8 @@ bool accepts_patch(const HaproxyProgram& program, const doctor::PatchInputs& bef
   if (!target.is_trusted) return unchecked("the files are another user's, and the check would run their Lua");
   const CheckResult patched = check_with(path, after, target);
   const CheckResult original = patched.messages.empty() ? CheckResult() : check_with(path, before, target);
-  std::set<std::string> known;
-  for (const std::string& message : original.messages) known.insert(without_digits(message));
-  for (const std::string& message : patched.messages) {
-    if (known.insert(without_digits(message)).second) notes.push_back("with the patch HAProxy says: " + message);
+  for (const std::string& message : haproxy::new_messages(original.messages, patched.messages)) {
+    notes.push_back("with the patch HAProxy says: " + message);
   }
   if (patched.has_passed) notes.push_back("`haproxy -c` of " + version + " accepts the result");
   if (patched.has_passed || original.has_passed) return patched.has_passed;

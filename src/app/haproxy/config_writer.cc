@@ -50,9 +50,7 @@ void ConfigWriter::follow(const sidecar::Core& core) {
   if (haproxy_.config_file.empty()) return;
   core_ = &core;
   if (haproxy_.mode == config::Mode::kReload) reload_.emplace(loop_, haproxy_, log_, core);
-  reaper_ = std::make_unique<reactor::Reaper>(loop_, [this](pid_t pid, const reactor::ExitStatus& status) {
-    if (!on_child_exit(pid, status) && other_children_) other_children_(pid, status);
-  });
+  reaper_ = std::make_unique<reactor::Reaper>(loop_);
   compare_at_ = loop_.now() + kCompareInterval;
   start_at_ = loop_.now() + kMaxWaitForConfig;
   table_due_at_ = loop_.now() + kMaxWaitForTable;
@@ -178,7 +176,7 @@ void ConfigWriter::stage() {
 void ConfigWriter::on_staged(const Result<void>& staged) {
   if (staged.ok()) {
     staged_.take_over(staging_.take_output());
-    return check_.start(staged_.name(), [this](const ShortCommand::Answer& answer) { on_checked(answer); });
+    return check_.start(staged_.name(), [this](const reactor::ProcessResult& answer) { on_checked(answer); });
   }
   sync_->on_write_failed(loop_.now(), staged.error().message);
   compare();
@@ -230,8 +228,8 @@ void ConfigWriter::read_default_servers(const std::string& template_text) {
   }
 }
 
-void ConfigWriter::on_checked(const ShortCommand::Answer& answer) {
-  auto result = answer.timed_out || answer.status != 0 ? ConfigSync::Check::kRefused : ConfigSync::Check::kPassed;
+void ConfigWriter::on_checked(const reactor::ProcessResult& answer) {
+  auto result = answer.succeeded() ? ConfigSync::Check::kPassed : ConfigSync::Check::kRefused;
   if (answer.is_missing()) result = ConfigSync::Check::kNoProgram;
   const std::string reason = check_.reason_of(answer, staged_.name(), sync_->rendered());
   if (sync_->on_checked(loop_.now(), result, reason)) {

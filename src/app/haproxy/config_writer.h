@@ -29,7 +29,8 @@ class ConfigWriter {
  public:
   ConfigWriter(reactor::Loop& loop, const config::Config& config, Log& log);
 
-  /// Writes what `core` wants from now on. It outlives this object's use.
+  /// Writes what `core` wants from now on. It outlives this object's use. If there is a file to write, this also gives
+  /// the loop its Reaper: only such a sidecar runs programs.
   void follow(const sidecar::Core& core);
   /// At the end of each turn of the loop: something may have changed.
   void poll();
@@ -41,8 +42,6 @@ class ConfigWriter {
   /// Why the file is not made from the present template; empty if it is. REQUIRES: `follow` has been called.
   [[nodiscard]] std::string_view template_fault() const;
   void reply_to_parent(int signal) const;
-  /// The process has one Reaper, which is this object's. The others' children go to `handler`.
-  void set_other_children(reactor::Reaper::Handler handler) { other_children_ = std::move(handler); }
   /// What a HAProxy loads, or that this is not known. The first write waits for it, for a second at most.
   void on_config_read(const LocatedConfig& config);
   void close();
@@ -62,10 +61,6 @@ class ConfigWriter {
   /// with the servers that it had, or those of the last pool (haproxy.state_file). `done` is called once, whatever came
   /// of it, never inside this call.
   void prepare(std::function<void()> done);
-  /// Only for who has a Reaper: false when the process is none of ours.
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    return check_.on_child_exit(pid, status) || (reload_ && reload_->on_child_exit(pid, status));
-  }
 
  private:
   enum class Reread : std::uint8_t { kNone, kRequested, kRendering };
@@ -78,7 +73,7 @@ class ConfigWriter {
   void stage();
   void on_staged(const Result<void>& staged);
   void read_default_servers(const std::string& template_text);
-  void on_checked(const ShortCommand::Answer& answer);
+  void on_checked(const reactor::ProcessResult& answer);
   void on_replaced(const Result<void>& replaced);
   void compare();
   void flush();
@@ -99,7 +94,6 @@ class ConfigWriter {
   std::optional<HaproxyReload> reload_;      // Only while following in mode "reload".
   std::optional<FileBlockers> blockers_;     // Only while following.
   std::unique_ptr<reactor::Reaper> reaper_;
-  reactor::Reaper::Handler other_children_;
   FileCheck check_;
   reactor::StagedFile staged_;
   reactor::BackgroundJob staging_;

@@ -1,9 +1,9 @@
 #include "app/haproxy/file_check.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
+#include "app/haproxy/haproxy_program.h"
 #include "haproxy/config/config_source.h"
 #include "reactor/fs/directory.h"
 #include "reactor/net/client_stream.h"
@@ -23,26 +23,12 @@ std::string absolute_path(const std::string& path) {
   return path.starts_with('/') ? path : reactor::real_path(".") + "/" + path;
 }
 
-bool has_passed(const ShortCommand::Answer& answer) { return answer.status == 0 && !answer.timed_out; }
-
 /// Whether another set of files may get another answer.
-bool is_refusal(const ShortCommand::Answer& answer) {
+bool is_refusal(const reactor::ProcessResult& answer) {
   return answer.status != 0 && !answer.timed_out && !answer.is_missing();
 }
 
 }  // namespace
-
-std::vector<std::string> variables_for_check(std::span<const haproxy::ConfigFile> files,
-                                             std::span<const std::string> all) {
-  std::vector<std::string> variables = haproxy::variables_named_in(files, all);
-  // HAProxy's own variables, and those that say which code a process runs, stay as we have them.
-  std::erase_if(variables, [](std::string_view text) {
-    constexpr std::array<std::string_view, 7> kOurs = {
-        "HAPROXY_MWORKER", "HAPROXY_PROCESSES", "PATH=", "LD_", "LUA_", "OPENSSL_", "GCONV_"};
-    return std::any_of(kOurs.begin(), kOurs.end(), [text](std::string_view start) { return text.starts_with(start); });
-  });
-  return variables;
-}
 
 FileCheck::FileSet FileCheck::file_set_of(const ConfigPaths& paths) const {
   const std::string& written = settings_.config_file;
@@ -113,11 +99,11 @@ bool FileCheck::on_config_read(const LocatedConfig& config) {
   return has_changed;
 }
 
-void FileCheck::start(const std::string& staged, ShortCommand::Done done) {
+void FileCheck::start(const std::string& staged, reactor::Subprocess::Done done) {
   staged_ = absolute_path(staged);
   done_ = std::move(done);
   if (const FileSet own = own_command_files(); !own.paths.empty()) {
-    return run(own, staged_, [this](const ShortCommand::Answer& answer) { finish(answer); });
+    return run(own, staged_, [this](const reactor::ProcessResult& answer) { finish(answer); });
   }
   const FileSet files = known_files();
   files.paths.empty() ? check_alone() : check_together(files);
@@ -126,51 +112,46 @@ void FileCheck::start(const std::string& staged, ShortCommand::Done done) {
 /// The other files may fail for the sidecar alone: it lacks the right to read a certificate, say. If they fail without
 /// the new file too, it is enough that the new file passes by itself.
 void FileCheck::check_together(const FileSet& files) {
-  run(files, staged_, [this, files](const ShortCommand::Answer& refusal) {
+  run(files, staged_, [this, files](const reactor::ProcessResult& refusal) {
     if (!is_refusal(refusal) || files.paths.size() == 1 || loads_template()) return finish(refusal);
     const std::string present = reactor::owner_of(settings_.config_file) ? files.paths[files.written] : "";
-    run(files, present, [this, refusal](const ShortCommand::Answer& before) {
+    run(files, present, [this, refusal](const reactor::ProcessResult& before) {
       if (!is_refusal(before)) return finish(refusal);
-      run({{""}, 0, ""}, staged_, [this, refusal](const auto& alone) { finish(has_passed(alone) ? alone : refusal); });
+      run({{""}, 0, ""}, staged_, [this, refusal](const auto& alone) { finish(alone.succeeded() ? alone : refusal); });
     });
   });
 }
 
 /// Nothing says what HAProxy loads; it may not have started yet. A file that fails alone may be one of a directory.
 void FileCheck::check_alone() {
-  run({{""}, 0, ""}, staged_, [this](const ShortCommand::Answer& alone) {
+  run({{""}, 0, ""}, staged_, [this](const reactor::ProcessResult& alone) {
     const FileSet files =
         is_refusal(alone) && !is_known_unloaded_ ? file_set_of({{parent_directory(settings_.config_file)}}) : FileSet();
     if (files.paths.size() < 2 || !is_trusted(files)) return finish(alone);
-    run(files, staged_, [this, alone](const auto& together) { finish(has_passed(together) ? together : alone); });
+    run(files, staged_, [this, alone](const auto& together) { finish(together.succeeded() ? together : alone); });
   });
 }
 
 /// `written` stands for haproxy.config_file; empty: that one is left out.
-void FileCheck::run(const FileSet& files, const std::string& written, ShortCommand::Done done) {
+void FileCheck::run(const FileSet& files, const std::string& written, reactor::Subprocess::Done done) {
   const std::span<const std::string> own = haproxy::haproxy_in_command(settings_.command);
-  std::vector<std::string> command = {own.empty() ? "haproxy" : own.front(), "-c"};
-  if (!files.directory.empty()) command.insert(command.end(), {"-C", files.directory});
-  ConfigPaths checked;
+  haproxy::ConfigCheck check{.program = own.empty() ? "haproxy" : own.front(), .directory = files.directory};
   for (std::size_t i = 0; i < files.paths.size(); ++i) {
     const std::string& path = i == files.written ? written : files.paths[i];
-    if (path.empty()) continue;
-    command.insert(command.end(), {"-f", path});
-    checked.names.push_back(path);
+    if (!path.empty()) check.files.push_back(path);
   }
-  std::vector<std::string> variables;
-  if (const Result<ConfigFiles> read = ConfigFiles::read(checked); read.ok()) {
-    variables = variables_for_check(read.value().files, environment_.variables);
+  if (const Result<ConfigFiles> read = ConfigFiles::read({check.files}); read.ok()) {
+    check.variables = haproxy::variables_for_check(read.value().files, environment_.variables);
   }
-  command_.start(command, kTimeout, std::move(done), variables);
+  start_config_check(command_, check, std::move(done));
 }
 
-std::string FileCheck::reason_of(const ShortCommand::Answer& answer, const std::string& staged,
+std::string FileCheck::reason_of(const reactor::ProcessResult& answer, const std::string& staged,
                                  const haproxy::RenderedConfig& rendered) const {
-  if (answer.is_missing()) return answer.said;
-  std::string reason = haproxy::retell_faults(answer.said, staged, settings_.template_file, rendered);
+  if (answer.is_missing()) return answer.output;
+  std::string reason = haproxy::retell_faults(answer.output, staged, settings_.template_file, rendered);
   if (reason.empty()) reason = "`haproxy -c` exited with status " + std::to_string(answer.status);
-  if (answer.said.find("(no listener)") != std::string::npos) reason += ": the configuration has no `bind`";
+  if (answer.output.find("(no listener)") != std::string::npos) reason += ": the configuration has no `bind`";
   if (answer.timed_out) reason = "`haproxy -c` timed out after 30 s";
   if (answer.status == 0 || !loads_template()) return reason;
   return "HAProxy loads haproxy.template too; give it a name that does not end in .cfg, or move it: " + reason;

@@ -5,21 +5,16 @@
 #include <utility>
 #include <vector>
 
-#include "app/haproxy/short_command.h"
 #include "app/inspect/config_locator.h"
 #include "config/config.h"
 #include "haproxy/config/config_reader.h"
 #include "haproxy/config/config_template.h"
+#include "reactor/process/subprocess.h"
 
 namespace shoal::app {
 
-/// Those of a running HAProxy's variables that `haproxy -c` needs for these files, and can safely be given.
-[[nodiscard]] std::vector<std::string> variables_for_check(std::span<const haproxy::ConfigFile> files,
-                                                           std::span<const std::string> all);
-
 class FileCheck {
  public:
-  static constexpr Duration kTimeout = 30s;  // 10,000 servers take a second; names to resolve may take longer.
   static constexpr std::size_t kFileSizeMax = std::size_t{16} << 20;
 
   FileCheck(reactor::Loop& loop, const config::Haproxy& settings) : settings_(settings), command_(loop) {}
@@ -27,14 +22,11 @@ class FileCheck {
   /// What a running HAProxy loads. True if that includes haproxy.config_file and changes the check.
   [[nodiscard]] bool on_config_read(const LocatedConfig& config);
   /// `done` is called once, never inside this call. REQUIRES: no check is under way.
-  void start(const std::string& staged, ShortCommand::Done done);
+  void start(const std::string& staged, reactor::Subprocess::Done done);
   void stop() { command_.stop(); }
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    return command_.on_child_exit(pid, status);
-  }
 
   /// Why the check of `staged` has not passed, with the template's lines.
-  [[nodiscard]] std::string reason_of(const ShortCommand::Answer& answer, const std::string& staged,
+  [[nodiscard]] std::string reason_of(const reactor::ProcessResult& answer, const std::string& staged,
                                       const haproxy::RenderedConfig& rendered) const;
   /// All of HAProxy's configuration, with `text` for haproxy.config_file.
   [[nodiscard]] haproxy::Configuration configuration_with(const std::string& text) const;
@@ -53,18 +45,18 @@ class FileCheck {
   /// HAProxy would load haproxy.template beside the file that is made from it.
   [[nodiscard]] bool loads_template() const;
   [[nodiscard]] bool is_trusted(const FileSet& files) const;
-  void run(const FileSet& files, const std::string& written, ShortCommand::Done done);
+  void run(const FileSet& files, const std::string& written, reactor::Subprocess::Done done);
   void check_together(const FileSet& files);
   void check_alone();
-  void finish(const ShortCommand::Answer& answer) { std::exchange(done_, nullptr)(answer); }
+  void finish(const reactor::ProcessResult& answer) { std::exchange(done_, nullptr)(answer); }
 
   const config::Haproxy& settings_;
-  ShortCommand command_;
+  reactor::Subprocess command_;
   ConfigPaths running_;             // Of the HAProxy that was last seen to load the file.
   bool is_known_unloaded_ = false;  // The last HAProxy whose files are known here does not load it.
   haproxy::ConfigEnvironment environment_{.version = {}, .variables = {}, .is_known = false};
   std::string staged_;
-  ShortCommand::Done done_;
+  reactor::Subprocess::Done done_;
 };
 
 }  // namespace shoal::app

@@ -20,14 +20,13 @@ void add_problem(const config::Loaded& loaded, std::string_view key, std::string
   }
 }
 
-ShortCommand::Answer run_haproxy_check(reactor::Loop& loop, FileCheck& check, const std::string& staged,
-                                       const haproxy::RenderedConfig& rendered) {
-  const reactor::Reaper reaper(
-      loop, [&](pid_t pid, const reactor::ExitStatus& status) { static_cast<void>(check.on_child_exit(pid, status)); });
-  ShortCommand::Answer out;
-  check.start(staged, [&](const ShortCommand::Answer& answer) {
+reactor::ProcessResult run_haproxy_check(reactor::Loop& loop, FileCheck& check, const std::string& staged,
+                                         const haproxy::RenderedConfig& rendered) {
+  const reactor::Reaper reaper(loop);
+  reactor::ProcessResult out;
+  check.start(staged, [&](const reactor::ProcessResult& answer) {
     out = answer;
-    out.said = check.reason_of(answer, staged, rendered);
+    out.output = check.reason_of(answer, staged, rendered);
     loop.stop();
   });
   loop.run();
@@ -56,17 +55,18 @@ void check_written_file(config::Loaded& loaded) {
   if (!parsed.ok()) return;
   reactor::Loop loop;
   FileCheck check(loop, settings);
-  const ShortCommand::Answer answer = run_haproxy_check(loop, check, staged.name(), rendered);
+  const reactor::ProcessResult answer = run_haproxy_check(loop, check, staged.name(), rendered);
   if (answer.is_missing()) {
-    add_problem(loaded, "haproxy.template", "is not checked, nor is the written file: " + answer.said, loaded.warnings);
-  } else if (answer.status != 0 || answer.timed_out) {
+    add_problem(loaded, "haproxy.template", "is not checked, nor is the written file: " + answer.output,
+                loaded.warnings);
+  } else if (!answer.succeeded()) {
     // Without a frontend it is only a part, and a running sidecar would learn from HAProxy where the rest is.
     const haproxy::Configuration config = check.configuration_with(rendered.text);
     const bool is_whole = std::any_of(config.sections().begin(), config.sections().end(),
                                       [](const haproxy::ConfigSection& section) { return section.is_frontend(); });
     add_problem(
         loaded, "haproxy.template",
-        "HAProxy refuses it: " + answer.said + "; if it loads other files too, list them all in haproxy.config_paths",
+        "HAProxy refuses it: " + answer.output + "; if it loads other files too, list them all in haproxy.config_paths",
         is_whole ? faults : loaded.warnings);
   }
 }

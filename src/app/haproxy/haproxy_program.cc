@@ -1,24 +1,28 @@
 #include "app/haproxy/haproxy_program.h"
 
-#include "app/haproxy/file_check.h"
+#include <utility>
+
 #include "haproxy/config/config_source.h"
+#include "reactor/system.h"
+#include "task/worker_env.h"
 
 namespace shoal::app {
 
-ShortCommand::Answer run_to_end(const std::vector<std::string>& argv, const std::vector<std::string>& variables) {
-  reactor::Loop loop;
-  ShortCommand command(loop);
-  const reactor::Reaper reaper(loop, [&](pid_t pid, const reactor::ExitStatus& status) {
-    static_cast<void>(command.on_child_exit(pid, status));
-  });
-  ShortCommand::Answer out;
-  const auto done = [&](const ShortCommand::Answer& answer) {
-    out = answer;
-    loop.stop();
-  };
-  command.start(argv, FileCheck::kTimeout, done, variables);
-  loop.run();
-  return out;
+reactor::SpawnOptions tool_command(std::vector<std::string> argv, std::span<const std::string> variables) {
+  reactor::SpawnOptions command;
+  command.argv = std::move(argv);
+  command.env = task::inherited_environment(reactor::environment());
+  reactor::set_variables(command.env, variables);
+  return command;
+}
+
+void start_config_check(reactor::Subprocess& process, const haproxy::ConfigCheck& check,
+                        reactor::Subprocess::Done done) {
+  process.start(tool_command(check.argv(), check.variables), kToolTimeout, std::move(done));
+}
+
+reactor::ProcessResult run_config_check(const haproxy::ConfigCheck& check) {
+  return reactor::run_to_end(tool_command(check.argv(), check.variables), kToolTimeout);
 }
 
 HaproxyProgram HaproxyProgram::find(const config::Haproxy& settings) {
@@ -26,7 +30,7 @@ HaproxyProgram HaproxyProgram::find(const config::Haproxy& settings) {
   std::vector<std::string> paths = {"haproxy", "/usr/local/sbin/haproxy", "/usr/sbin/haproxy"};
   if (const auto own = haproxy::haproxy_in_command(settings.command); !own.empty()) paths = {own.front()};
   for (const std::string& path : paths) {
-    const std::string said = run_to_end({path, "-vv"}).said;
+    const std::string said = reactor::run_to_end(tool_command({path, "-vv"}), kToolTimeout).output;
     const std::size_t at = said.find(kBeforeVersion);
     if (at == std::string::npos) continue;
     const std::size_t begin = at + kBeforeVersion.size();

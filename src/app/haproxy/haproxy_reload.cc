@@ -5,6 +5,7 @@
 #include <string>
 
 #include "app/common/reload_signal.h"
+#include "app/haproxy/haproxy_program.h"
 #include "reactor/net/client_stream.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
@@ -119,7 +120,8 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
   };
   switch (effect.kind) {
     case Kind::kRunCommand:
-      return command_.start(settings_.reload_command, kCommandTimeout, [this](const auto& a) { on_command_exit(a); });
+      return command_.start(tool_command(settings_.reload_command), kCommandTimeout,
+                            [this](const auto& a) { on_command_exit(a); });
     case Kind::kAskMaster: return report(effect.socket, masters_[effect.socket]->reload());
     case Kind::kSignalMaster: return signal_master();
     case Kind::kLoaded:
@@ -140,13 +142,13 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
   }
 }
 
-void HaproxyReload::on_command_exit(const ShortCommand::Answer& answer) {
+void HaproxyReload::on_command_exit(const reactor::ProcessResult& answer) {
   std::string error;
   if (answer.timed_out) {
     error = "haproxy.reload_command timed out after 60 s";
   } else if (answer.status != 0) {
     error =
-        "haproxy.reload_command exited with status " + std::to_string(answer.status) + ": " + reason_in(answer.said);
+        "haproxy.reload_command exited with status " + std::to_string(answer.status) + ": " + reason_in(answer.output);
   }
   reloader_.on_command_exit(loop_.now(), error);
 }

@@ -5,11 +5,11 @@
 #include <optional>
 #include <vector>
 
-#include "app/haproxy/short_command.h"
 #include "base/log.h"
 #include "config/config.h"
 #include "haproxy/runtime/reloader.h"
 #include "reactor/loop.h"
+#include "reactor/process/subprocess.h"
 #include "sidecar/core.h"
 
 namespace shoal::app {
@@ -29,14 +29,11 @@ class HaproxyReload {
   void set_old_process_patience(Duration age) { patience_ = age; }
   /// At the end of each turn of the loop.
   void poll();
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    return command_.on_child_exit(pid, status);
-  }
 
  private:
   class MasterConnection;
   void carry_out(const haproxy::Reloader::Effect& effect);
-  void on_command_exit(const ShortCommand::Answer& answer);
+  void on_command_exit(const reactor::ProcessResult& answer);
   [[nodiscard]] haproxy::Reloader::Master master_state(std::size_t socket) const;
   void signal_master();
   void report(std::size_t socket, const Result<void>& result);
@@ -46,7 +43,7 @@ class HaproxyReload {
   Log& log_;
   const sidecar::Core& core_;
   haproxy::Reloader reloader_;
-  ShortCommand command_;
+  reactor::Subprocess command_;
   std::vector<std::unique_ptr<MasterConnection>> masters_;  // By socket; null for the others.
   reactor::Timer timer_;
   std::optional<Duration> patience_;

@@ -36,7 +36,8 @@ bool is_master(pid_t pid) {
 }  // namespace
 
 ProxyProcess::ProxyProcess(reactor::Loop& loop, const std::string& socket, Ended ended)
-    : adopted_(loop, [this] { on_ended(-1); }),
+    : child_(loop, [this](const reactor::ExitStatus& status) { on_ended(status.shell_code()); }),
+      adopted_(loop, [this] { on_ended(-1); }),
       reload_signal_(loop, [this](pid_t) { signal(SIGUSR2); }),
       ended_(std::move(ended)),
       mark_("SHOAL_SUPERVISED=" + socket) {}
@@ -51,7 +52,10 @@ Result<pid_t> ProxyProcess::start(const std::vector<std::string>& argv, std::vec
   options.drops_unread_output =
       true;  // HAProxy prints each change of a server, and would stop serving until it is read.
   const Result<pid_t> spawned = reactor::spawn(options);
-  if (spawned.ok()) group_ = child_ = spawned.value();
+  if (spawned.ok()) {
+    group_ = spawned.value();
+    child_.watch(group_);
+  }
   return spawned;
 }
 
@@ -70,13 +74,6 @@ bool ProxyProcess::adopt(pid_t answering) {
   return false;
 }
 
-bool ProxyProcess::on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-  if (child_ == 0 || pid != child_) return false;
-  child_ = 0;
-  on_ended(status.shell_code());
-  return true;
-}
-
 void ProxyProcess::on_ended(int status) {
   reload_signal_.cancel();
   ended_(status);
@@ -85,7 +82,7 @@ void ProxyProcess::on_ended(int status) {
 void ProxyProcess::signal(int number) {
   reload_signal_.cancel();
   // It may have ended meanwhile; that is told another way.
-  if (child_ != 0) static_cast<void>(reactor::signal_process(child_, number));
+  if (child_.pid() != 0) static_cast<void>(reactor::signal_process(child_.pid(), number));
   if (adopted_.is_held()) static_cast<void>(adopted_.signal(number));
   if (number == SIGKILL && group_ > 1) static_cast<void>(reactor::signal_group(group_, number));
 }
@@ -105,7 +102,8 @@ bool ProxyProcess::leads_to(pid_t answering) const {
 }
 
 bool ProxyProcess::is_launcher_of(pid_t answering) const {
-  return child_ != 0 && reactor::same_program(answering, child_) && reactor::group_of(answering) != group_;
+  const pid_t child = child_.pid();
+  return child != 0 && reactor::same_program(answering, child) && reactor::group_of(answering) != group_;
 }
 
 }  // namespace shoal::app

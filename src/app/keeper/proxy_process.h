@@ -25,8 +25,6 @@ class ProxyProcess {
   /// The process that answers on the socket: takes hold of it, or of the master above it. False when no shoal started
   /// it, or when that cannot be known: it runs in another pid namespace, as another user, the kernel is too old.
   [[nodiscard]] bool adopt(pid_t answering);
-  /// False when the process is none of ours.
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status);
 
   /// SIGKILL goes to its whole group. A reload that still waits is dropped.
   void signal(int number);
@@ -40,16 +38,16 @@ class ProxyProcess {
   /// It has put the answering HAProxy into the background (`daemon`), and is about to exit.
   [[nodiscard]] bool is_launcher_of(pid_t answering) const;
 
-  [[nodiscard]] pid_t pid() const { return child_ != 0 ? child_ : adopted_.pid(); }
+  [[nodiscard]] pid_t pid() const { return child_.pid() != 0 ? child_.pid() : adopted_.pid(); }
 
  private:
   void on_ended(int status);
 
+  reactor::ChildWatch child_;
   reactor::AdoptedProcess adopted_;
   ReloadSignal reload_signal_;
   Ended ended_;
   std::string mark_;
-  pid_t child_ = 0;  // 0 = none of our own.
   pid_t group_ = 0;  // The last one's.
 };
 

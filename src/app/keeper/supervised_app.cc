@@ -52,7 +52,8 @@ class SupervisedApp {
         log_(process_log_.log()),
         loop_(kSmallLoop),
         service_manager_(loop_, log_),
-        reaper_(loop_, [this](pid_t pid, const reactor::ExitStatus& status) { on_child_exit(pid, status); }),
+        reaper_(loop_),
+        sidecar_(loop_, [this](const reactor::ExitStatus& status) { on_sidecar_exit(status); }),
         signals_(loop_, kSupervisedSignals, [this](int signal, int sender) { on_signal(signal, sender); }),
         look_(loop_, config.haproxy.sockets[0],
               [this](HaproxyLook::Answer answer, pid_t pid) { on_look(answer, pid); }),
@@ -89,7 +90,7 @@ class SupervisedApp {
  private:
   void on_signal(int signal, pid_t sender) {
     if (signal == kReplyReload || signal == kReplyNoReload) {
-      if (sidecar_ == 0 || sender != sidecar_) return;
+      if (sidecar_.pid() == 0 || sender != sidecar_.pid()) return;
       return drive([&](Instant now) { keeper_.on_rendered(now, signal == kReplyReload, out_); });
     }
     if (signal == SIGHUP || signal == SIGUSR2) {
@@ -110,10 +111,7 @@ class SupervisedApp {
     drive([this](Instant now) { keeper_.on_make_way_signal(now, out_); });
   }
 
-  void on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    if (config_writer_ != nullptr && config_writer_->on_child_exit(pid, status)) return;
-    if (proxy_.on_child_exit(pid, status) || pid != sidecar_) return;
-    sidecar_ = 0;
+  void on_sidecar_exit(const reactor::ExitStatus& status) {
     drive([&](Instant now) { keeper_.on_sidecar_exit(now, {status.shell_code()}, out_); });
   }
 
@@ -190,8 +188,8 @@ class SupervisedApp {
       log_.error("the sidecar cannot be started", {{"reason", started.error().message}, {"exit_code", code}});
       return drive([&](Instant now) { keeper_.on_sidecar_failed(now, code, out_); });
     }
-    sidecar_ = started.value();
-    log_.info("sidecar process started", {{"pid", sidecar_}});
+    sidecar_.watch(started.value());
+    log_.info("sidecar process started", {{"pid", sidecar_.pid()}});
     drive([this](Instant now) { keeper_.on_sidecar_started(now, out_); });
   }
 
@@ -223,7 +221,7 @@ class SupervisedApp {
       proxy_.signal(to_proxy->signal);
     } else if (const auto* to_sidecar = std::get_if<keeper::SignalSidecar>(&effect)) {
       // Until it is waited for here, its pid cannot be another's.
-      if (sidecar_ != 0) static_cast<void>(reactor::signal_process(sidecar_, to_sidecar->signal));
+      if (sidecar_.pid() != 0) static_cast<void>(reactor::signal_process(sidecar_.pid(), to_sidecar->signal));
     } else if (std::holds_alternative<keeper::ReloadProxy>(effect)) {
       if (proxy_.reload()) {
         log_.info("HAProxy is told to reload", {{"pid", proxy_.pid()}});
@@ -339,6 +337,7 @@ class SupervisedApp {
   reactor::Loop loop_;
   ServiceManager service_manager_;
   reactor::Reaper reaper_;
+  reactor::ChildWatch sidecar_;
   reactor::Signals signals_;
   std::unique_ptr<ConfigWriter> config_writer_;  // Until the file is there.
   HaproxyLook look_;
@@ -348,7 +347,6 @@ class SupervisedApp {
   keeper::KeeperOutbox out_;
   Ring<keeper::KeeperEffect> effects_{2 * keeper::KeeperOutbox::kEffectsMax};
   reactor::Timer timer_;
-  pid_t sidecar_ = 0;
   pid_t answering_ = 0;      // Who answered the last look.
   std::string unreachable_;  // Why the last look could not connect.
   bool carrying_out_ = false;

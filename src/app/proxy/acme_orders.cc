@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "app/haproxy/haproxy_program.h"
 #include "app/proxy/proxy_files.h"
 #include "base/packed.h"
 #include "reactor/fs/file.h"
@@ -31,7 +32,6 @@ AcmeOrders::AcmeOrders(reactor::Loop& loop, const config::Acme& settings, Log& l
       lego_(loop),
       timer_(loop, [this] { look(); }) {
   job_.set_path(settings.dir);
-  lego_.keep_files_private();  // lego 4.9 would leave its account's key readable.
 }
 
 void AcmeOrders::wake() {
@@ -156,19 +156,22 @@ void AcmeOrders::run_lego() {
   } else {
     words.emplace_back("run");
   }
-  lego_.start(
-      words, kOrderTimeout, [this](const ShortCommand::Answer& answer) { on_lego_exit(answer); }, variables);
+  reactor::SpawnOptions command = tool_command(std::move(words), variables);
+  command.has_private_files = true;  // lego 4.9 would leave its account's key readable.
+  lego_.start(std::move(command), kOrderTimeout,
+              [this](const reactor::ProcessResult& answer) { on_lego_exit(answer); });
 }
 
-void AcmeOrders::on_lego_exit(const ShortCommand::Answer& answer) {
+void AcmeOrders::on_lego_exit(const reactor::ProcessResult& answer) {
   // Since version 5 the flags follow the command. It has ordered nothing yet.
-  const bool is_misread = answer.status != 0 && answer.said.find("flag provided but not defined") != std::string::npos;
+  const bool is_misread =
+      answer.status != 0 && answer.output.find("flag provided but not defined") != std::string::npos;
   if (is_misread && !std::exchange(is_lego_5_, true)) return run_lego();
   is_lego_5_ = is_lego_5_ && !is_misread;
   const std::int64_t now_ms = reactor::wall_clock_ms();
   std::string error;
-  if (answer.timed_out || answer.status != 0) {
-    error = answer.timed_out ? "lego timed out" : proxy::lego_error(answer.said);
+  if (!answer.succeeded()) {
+    error = answer.timed_out ? "lego timed out" : proxy::lego_error(answer.output);
     if (error.empty()) error = "lego exited with status " + std::to_string(answer.status);
   }
   book_.on_end(now_ms, host_, error);

@@ -11,12 +11,12 @@
 #include <string>
 #include <vector>
 
-#include "app/haproxy/short_command.h"
 #include "app/proxy/certificate_store.h"
 #include "base/log.h"
 #include "proxy/order_book.h"
 #include "reactor/fs/parked_file.h"
 #include "reactor/process/background_job.h"
+#include "reactor/process/subprocess.h"
 
 namespace shoal::app {
 
@@ -36,9 +36,6 @@ class AcmeOrders {
   /// SIGHUP: failed orders are tried again at once.
   void retry();
   void close();
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    return lego_.on_child_exit(pid, status);
-  }
 
   /// Of served hosts that still need a certificate, whichever proxy has ordered.
   [[nodiscard]] std::vector<Failure> failures() const;
@@ -63,7 +60,7 @@ class AcmeOrders {
   void on_job_done(const Result<void>& done);
   void on_looked(std::string_view output);
   void run_lego();
-  void on_lego_exit(const ShortCommand::Answer& answer);
+  void on_lego_exit(const reactor::ProcessResult& answer);
   void rest(Duration pause);
   void set_fault(const std::string& fault);
 
@@ -76,7 +73,7 @@ class AcmeOrders {
   Rng rng_;
   reactor::ParkedFile lock_;
   reactor::BackgroundJob job_;
-  ShortCommand lego_;
+  reactor::Subprocess lego_;
   reactor::Timer timer_;
   proxy::OrderBook book_;
   Stage stage_ = Stage::kIdle;

@@ -4,7 +4,7 @@
 #include <array>
 #include <charconv>
 
-#include "app/haproxy/file_check.h"
+#include "app/haproxy/haproxy_program.h"
 #include "app/proxy/proxy_files.h"
 #include "base/hash.h"
 #include "base/utc.h"
@@ -178,14 +178,14 @@ void CertificateStore::check_candidates() {
   std::string text = "global\n    httpclient.ssl.verify none\ndefaults\n    timeout client 1s\nfrontend check\n";
   for (const auto& [copy, candidate] : candidates_) text.append("    bind unix@check ssl crt ").append(copy) += '\n';
   check_file_ = {};
-  check_.start({config_.haproxy.command.front(), "-c", "-f", check_file_.add("check", text)}, FileCheck::kTimeout,
-               [this](const ShortCommand::Answer& answer) { on_checked(answer); });
+  start_config_check(check_, {.program = config_.haproxy.command.front(), .files = {check_file_.add("check", text)}},
+                     [this](const reactor::ProcessResult& answer) { on_checked(answer); });
 }
 
-void CertificateStore::on_checked(const ShortCommand::Answer& answer) {
-  if (answer.status != 0 || answer.timed_out) {
+void CertificateStore::on_checked(const reactor::ProcessResult& answer) {
+  if (!answer.succeeded()) {
     const std::string_view alerts =
-        std::string_view(answer.said).substr(std::min(answer.said.find("[ALERT]"), answer.said.size()));
+        std::string_view(answer.output).substr(std::min(answer.output.find("[ALERT]"), answer.output.size()));
     const std::size_t refused = std::erase_if(candidates_, [&](const auto& candidate) {
       if (alerts.find(candidate.first) == std::string_view::npos) return false;
       refuse(sources_[candidate.second.source], refusal_of(alerts, candidate.first));

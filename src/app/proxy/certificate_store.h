@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "app/haproxy/memory_files.h"
-#include "app/haproxy/short_command.h"
 #include "app/proxy/certificate_scan.h"
 #include "base/log.h"
 #include "config/config.h"
@@ -21,6 +20,7 @@
 #include "proxy/proxy_config.h"
 #include "reactor/fs/file.h"
 #include "reactor/process/background_job.h"
+#include "reactor/process/subprocess.h"
 
 namespace shoal::app {
 
@@ -45,9 +45,6 @@ class CertificateStore {
   /// The files are known to be complete: takes them without waiting.
   void reread();
   void close();
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    return check_.on_child_exit(pid, status);
-  }
 
   /// Null before the first `on_settled`.
   [[nodiscard]] const std::shared_ptr<const proxy::CertificateList>& list() const { return list_; }
@@ -75,7 +72,7 @@ class CertificateStore {
   void read_source(const std::string& id, Source& source, const Result<std::vector<std::string>>& texts);
   void on_copied(const Result<void>& copied);
   void check_candidates();
-  void on_checked(const ShortCommand::Answer& answer);
+  void on_checked(const reactor::ProcessResult& answer);
   void refuse(Source& source, const std::string& fault);
   void give_up_round(const std::string& fault);
   void settle();
@@ -88,7 +85,7 @@ class CertificateStore {
   const proxy::Files files_;
   reactor::BackgroundJob copying_;
   MemoryFiles check_file_;
-  ShortCommand check_;
+  reactor::Subprocess check_;
   reactor::Timer timer_;
   std::vector<std::unique_ptr<CertificateScan>> scans_;  // One for each directory, so that none waits for another.
 

@@ -32,9 +32,6 @@ class HttpsService {
   void on_hosts_changed();
   void on_hangup();
   void close();
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    return store_.on_child_exit(pid, status) || (orders_ && orders_->on_child_exit(pid, status));
-  }
 
   /// Of the certificate that HAProxy serves for the host.
   [[nodiscard]] std::optional<std::int64_t> expiry_ms(std::string_view host) const;

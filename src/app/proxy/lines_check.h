@@ -6,9 +6,9 @@
 #include <string>
 
 #include "app/haproxy/memory_files.h"
-#include "app/haproxy/short_command.h"
 #include "config/config.h"
 #include "proxy/proxy_config.h"
+#include "reactor/process/subprocess.h"
 
 namespace shoal::app {
 
@@ -22,14 +22,11 @@ class LinesCheck {
   /// `done` is called once, never inside this call. REQUIRES: no check is under way.
   void start(const proxy::Lines& lines, const proxy::Backends& backends, Done done);
   void stop() { command_.stop(); }
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    return command_.on_child_exit(pid, status);
-  }
 
  private:
   const config::Config& config_;
   MemoryFiles files_;
-  ShortCommand command_;
+  reactor::Subprocess command_;
 };
 
 }  // namespace shoal::app

@@ -33,9 +33,6 @@ class ProxyReloads {
   /// At the end of each turn.
   void poll();
   void close();
-  [[nodiscard]] bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-    return lines_check_.on_child_exit(pid, status);
-  }
 
   [[nodiscard]] bool is_loading() const { return reload_.reloader().is_loading(); }
   /// A reload is being prepared, or has not succeeded yet.

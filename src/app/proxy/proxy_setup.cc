@@ -35,32 +35,23 @@ Error directory_error(const Error& error, std::string_view setting) {
           error.message + "; set " + std::string(setting) + " to a directory that this user can write"};
 }
 
-/// Runs the loop until `part`, which `start` sets going, stops it.
-template <typename Part, typename Start>
-void run_part(reactor::Loop& loop, Part& part, Start&& start) {
-  const reactor::Reaper reaper(loop, [&part](pid_t pid, const reactor::ExitStatus& status) {
-    static_cast<void>(part.on_child_exit(pid, status));
-  });
-  start();
-  loop.run();
-}
-
 std::string fault_of_lines(const config::Config& config, const route::Routes& routes) {
   if (config.proxy.lines.empty()) return {};
   reactor::Loop loop;
+  const reactor::Reaper reaper(loop);
   LinesCheck check(loop, config);
   std::string out;
-  run_part(loop, check, [&] {
-    check.start(config.proxy.lines, wanted_backends(config, config.proxy.lines, routes), [&](const std::string& fault) {
-      out = fault;
-      loop.stop();
-    });
+  check.start(config.proxy.lines, wanted_backends(config, config.proxy.lines, routes), [&](const std::string& fault) {
+    out = fault;
+    loop.stop();
   });
+  loop.run();
   return out.empty() ? out : "proxy.lines: " + out;
 }
 
 Result<void> check_lego(const config::Config& config) {
-  if (config.acme.email.empty() || !run_to_end({"lego", "--version"}).is_missing()) return {};
+  if (config.acme.email.empty()) return {};
+  if (!reactor::run_to_end(tool_command({"lego", "--version"}), kToolTimeout).is_missing()) return {};
   return Error{kExitNoProgram,
                "acme.email needs lego, which is not in PATH; install it (Debian: apt-get install lego)"};
 }
@@ -111,8 +102,10 @@ Result<void> prepare_certificates(const config::Config& config) {
     if (!made.ok()) return directory_error(made.error(), "acme.dir");
   }
   reactor::Loop loop;
+  const reactor::Reaper reaper(loop);
   CertificateStore store(loop, config, nullptr, [&loop] { loop.stop(); });
-  run_part(loop, store, [&store] { store.start(true); });
+  store.start(true);
+  loop.run();
   const Result<void> saved = save_certificate_list(proxy::Files(config.proxy.dir), *store.list());
   return saved.ok() ? saved : directory_error(saved.error(), "proxy.dir");
 }

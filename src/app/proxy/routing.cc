@@ -27,10 +27,6 @@ void Routing::start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::
   if (config_.proxy.https) {
     https_ = std::make_unique<HttpsService>(loop_, config_, log_, core, *reloads_, [this] { return served_hosts(); });
   }
-  writer.set_other_children([this](pid_t pid, const reactor::ExitStatus& status) {
-    static_cast<void>(reloads_->on_child_exit(pid, status) ||
-                      (https_ != nullptr && https_->on_child_exit(pid, status)));
-  });
 }
 
 bool Routing::on_query(std::uint64_t ref, const serf::QueryEvent& query) {

@@ -17,12 +17,7 @@ constexpr Duration kEndChecksWithin = 500ms;
 
 AttachedServer::AttachedServer(reactor::Loop& loop, const config::Config& config, Log& log, Rng rng,
                                WorkerHandler& handler)
-    : loop_(loop),
-      config_(config),
-      log_(log),
-      handler_(handler),
-      reaper_(loop, [this](pid_t pid, const reactor::ExitStatus& status) { checks_.on_child_exit(pid, status); }),
-      timer_(loop, [this] { look(); }) {
+    : loop_(loop), config_(config), log_(log), handler_(handler), reaper_(loop), timer_(loop, [this] { look(); }) {
   for (std::size_t i = 0; i < config.task.services.size(); ++i) {
     ports_.push_back({std::make_unique<ReadyProbe>(
         loop, config, log, rng.fork(), i, checks_, [this, i](task::ReadyBy by) { on_ready(i, by); }, [] {})});

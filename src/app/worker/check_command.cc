@@ -3,40 +3,19 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <csignal>
 #include <utility>
 
-#include "base/utf8.h"
 #include "config/services.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
+#include "task/check_failure.h"
 
 namespace shoal::app {
 namespace {
 
-constexpr std::size_t kOutputBytesKept = 300;
-constexpr int kOutputReadsPerTurn = 16;  // What a pipe holds.
-
-/// One line of UTF-8 without control characters, whatever a program has written.
-std::string as_one_line(std::string_view output) {
-  std::string line;
-  while (!output.empty()) {
-    const std::size_t size = utf8_size(output);
-    const std::string_view letter = output.substr(0, std::max<std::size_t>(size, 1));
-    output.remove_prefix(letter.size());
-    const bool is_control = letter <= " " || (letter >= "\x7f" && letter <= "\xc2\x9f");
-    if (size == 0) {
-      line += '?';
-    } else if (!is_control) {
-      line += letter;
-    } else if (!line.empty() && line.back() != ' ') {
-      line += ' ';
-    }
-  }
-  if (line.ends_with(' ')) line.pop_back();
-  return line;
-}
+// The end of the output is kept, because that is where a program says why it gives up.
+constexpr reactor::Subprocess::Options kCheckProcess = {
+    .capture = reactor::Subprocess::Capture::kTail, .output_bytes_max = 300, .kills_group_at_exit = true};
 
 }  // namespace
 
@@ -72,16 +51,9 @@ void CheckContext::aim(WorkerProbe& probe, const config::Check& check, std::size
   probe.aim(listeners[service], advertised, check.port);
 }
 
-bool CheckContext::on_child_exit(pid_t pid, const reactor::ExitStatus& status) const {
-  const auto found = std::find_if(commands.begin(), commands.end(), [&](const auto* one) { return one->pid_ == pid; });
-  if (found == commands.end()) return false;
-  (*found)->on_exit(status);
-  return true;
-}
-
 bool CheckContext::owns(pid_t pid) const {
   return std::any_of(commands.begin(), commands.end(), [&](const CheckCommand* one) {
-    return one->group_ != 0 && one->group_ == reactor::group_of(pid);
+    return one->group() != 0 && one->group() == reactor::group_of(pid);
   });
 }
 
@@ -91,7 +63,7 @@ CheckCommand::CheckCommand(reactor::Loop& loop, CheckContext& context, const std
       context_(context),
       argv_(argv),
       handler_(std::move(handler)),
-      pipe_(loop, [this] { read_output(); }),
+      process_(loop, kCheckProcess),
       soon_(loop, [this] { handler_(result_); }) {
   if (!argv.empty()) context_.commands.push_back(this);
 }
@@ -101,7 +73,7 @@ CheckCommand::~CheckCommand() { std::erase(context_.commands, this); }
 void CheckCommand::run(pid_t worker) {
   end();
   // So that commands which SIGKILL does not end (a hung file system) do not pile up.
-  if (pid_ != 0) return fail_soon(Result::kFailed, "the previous run of the command has not finished");
+  if (process_.has_child()) return fail_soon(Result::kFailed, "the previous run of the command has not finished");
   const AddressText address = to_text(context_.advertised);
   reactor::SpawnOptions options;
   for (const std::string& word : argv_) {
@@ -109,18 +81,12 @@ void CheckCommand::run(pid_t worker) {
   }
   options.env = context_.environment;
   if (worker != 0) options.env.push_back("MAINPID=" + std::to_string(worker));
-  const auto output = pipe_.open();
-  if (!output.ok()) return fail_soon(Result::kNotTried, output.error().message);
-  options.stdout_fd = options.stderr_fd = output.value().get();
   options.without_stdin = true;
-  const auto spawned = reactor::spawn(options);
-  if (!spawned.ok()) {
-    pipe_.close();
-    const bool is_ours = reactor::is_resource_error(spawned.error());
-    return fail_soon(is_ours ? Result::kNotTried : Result::kFailed, spawned.error().message);
-  }
-  pid_ = group_ = spawned.value();
-  is_wanted_ = true;
+  const auto started =
+      process_.try_start(std::move(options), [this](const reactor::ProcessResult& result) { on_exit(result); });
+  if (started.ok()) return;
+  const bool is_ours = reactor::is_resource_error(started.error());
+  fail_soon(is_ours ? Result::kNotTried : Result::kFailed, started.error().message);
 }
 
 void CheckCommand::fail_soon(Result result, std::string why) {
@@ -131,39 +97,13 @@ void CheckCommand::fail_soon(Result result, std::string why) {
 
 void CheckCommand::end() {
   soon_.stop();
-  if (is_wanted_) finish("the command timed out");
+  if (process_.is_running()) failure_ = task::check_failure("the command timed out", process_.stop());
 }
 
-void CheckCommand::on_exit(const reactor::ExitStatus& status) {
-  pid_ = 0;
-  if (!is_wanted_) return;
-  const bool passed = status.shell_code() == 0;
-  std::string before = failure_;
-  finish("the command exited with " + std::to_string(status.shell_code()));
-  if (passed) failure_ = std::move(before);
-  handler_(passed ? Result::kPassed : Result::kFailed);
-}
-
-void CheckCommand::finish(std::string what) {
-  is_wanted_ = false;
-  static_cast<void>(reactor::signal_group(group_, SIGKILL));
-  if (pid_ != 0) static_cast<void>(reactor::signal_process(pid_, SIGKILL));  // It may have left its group.
-  read_output();
-  pipe_.close();
-  failure_ = std::move(what);
-  const std::string line = as_one_line(std::exchange(output_, {}));
-  if (!line.empty()) failure_.append(": ").append(line);
-}
-
-// The end is kept: that is where a program says why it gives up.
-void CheckCommand::read_output() {
-  std::array<std::uint8_t, 4096> part;
-  for (int i = 0; i < kOutputReadsPerTurn; ++i) {
-    const std::size_t size = pipe_.read(part);
-    if (size == 0) return;
-    output_.append(as_text(Bytes(part).first(size).last(std::min(size, kOutputBytesKept))));
-    output_.erase(0, output_.size() - std::min(output_.size(), kOutputBytesKept));
-  }
+void CheckCommand::on_exit(const reactor::ProcessResult& result) {
+  if (result.succeeded()) return handler_(Result::kPassed);
+  failure_ = task::check_failure("the command exited with " + std::to_string(result.status), result.output);
+  handler_(Result::kFailed);
 }
 
 }  // namespace shoal::app

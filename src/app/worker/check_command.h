@@ -12,8 +12,7 @@
 #include "app/worker/worker_probe.h"
 #include "config/config.h"
 #include "config/placeholders.h"
-#include "reactor/process/pipe_reader.h"
-#include "reactor/process/reaper.h"
+#include "reactor/process/subprocess.h"
 #include "task/worker_env.h"
 
 namespace shoal::app {
@@ -34,8 +33,6 @@ struct CheckContext {
                                     const IpAddress& address);
   /// At the port that the check names, on the address of this service.
   void aim(WorkerProbe& probe, const config::Check& check, std::size_t service) const;
-  /// Each child that has ended is told here. True where it was a check.
-  bool on_child_exit(pid_t pid, const reactor::ExitStatus& status) const;
   [[nodiscard]] bool has_commands() const { return !commands.empty(); }
   /// It belongs to a check, and not to the worker.
   [[nodiscard]] bool owns(pid_t pid) const;
@@ -62,25 +59,20 @@ class CheckCommand {
   void end();
   /// Of the last run that did not pass, with the end of its output: one line of text.
   [[nodiscard]] const std::string& failure() const { return failure_; }
+  /// Returns the process group of the last run, or 0.
+  [[nodiscard]] pid_t group() const { return process_.group(); }
 
  private:
-  friend struct CheckContext;
-  void on_exit(const reactor::ExitStatus& status);
+  void on_exit(const reactor::ProcessResult& result);
   void fail_soon(Result result, std::string why);
-  void read_output();
-  void finish(std::string what);
 
   reactor::Loop& loop_;
   CheckContext& context_;
   const std::vector<std::string>& argv_;
   std::function<void(Result)> handler_;
-  reactor::PipeReader pipe_;
+  reactor::Subprocess process_;
   reactor::Timer soon_;
   Result result_ = Result::kFailed;  // That `soon_` delivers.
-  pid_t pid_ = 0;                    // Until it has been waited for.
-  pid_t group_ = 0;                  // Of the last run.
-  bool is_wanted_ = false;
-  std::string output_;
   std::string failure_;
 };
 

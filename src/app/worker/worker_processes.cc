@@ -34,7 +34,7 @@ WorkerProcesses::WorkerProcesses(reactor::Loop& loop, const config::Config& conf
       log_(log.log()),
       handler_(handler),
       reaper_(
-          loop, [this](pid_t pid, const reactor::ExitStatus& status) { on_child_exit(pid, status); },
+          loop, [this](pid_t pid, const reactor::ExitStatus& status) { on_leader_or_orphan_exit(pid, status); },
           [this](pid_t pid, int signal) { on_child_stopped(pid, signal); }),
       stop_watch_(loop, log_, config.task.services.size(), [this] { handler_.on_stopped_or_continued(); }),
       output_(loop, config.worker.log, log, kGenerationsMax),
@@ -214,8 +214,7 @@ std::uint32_t WorkerProcesses::accepts(std::uint32_t generation) const {
   return 0;
 }
 
-void WorkerProcesses::on_child_exit(pid_t pid, const reactor::ExitStatus& status) {
-  if (checks_.on_child_exit(pid, status)) return;
+void WorkerProcesses::on_leader_or_orphan_exit(pid_t pid, const reactor::ExitStatus& status) {
   auto* const found = std::find_if(generations_.begin(), generations_.end(),
                                    [&](const Generation& g) { return g.pid == pid && !g.exited; });
   if (found != generations_.end()) {

@@ -80,7 +80,7 @@ class WorkerProcesses final : public Worker {
     std::uint32_t accepts = 0;    // A bit for each service.
   };
 
-  void on_child_exit(pid_t pid, const reactor::ExitStatus& status);
+  void on_leader_or_orphan_exit(pid_t pid, const reactor::ExitStatus& status);
   void on_accepts(std::size_t service, task::ReadyBy by);
   void tell_if_ready();
   [[nodiscard]] std::uint32_t accepted_beside(std::uint32_t generation) const;
