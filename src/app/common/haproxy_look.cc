@@ -9,7 +9,14 @@ namespace {
 
 constexpr std::size_t kTextMost = 8192;  // The whole answer has 1 to 2 kB.
 
-reactor::ClientStream::Options small() { return {.write_buffer_bytes = 64, .read_buffer_bytes = 4096}; }
+// The master passes a command that begins with @1 on to its current worker.
+HaproxyRequest::Options show_info(bool is_master) {
+  return {.line = is_master ? "@1 show info\n" : "show info\n",
+          .timeout = HaproxyLook::kTimeout,
+          .reply_bytes_max = kTextMost,
+          .reserves_buffer = true,
+          .is_complete = [](std::string_view text) { return pid_in_info(text) > 0; }};
+}
 
 }  // namespace
 
@@ -29,26 +36,12 @@ pid_t pid_in_info(std::string_view text) {
 }
 
 HaproxyLook::HaproxyLook(reactor::Loop& loop, const config::RuntimeSocket& socket, Told told)
-    : loop_(loop), socket_(socket), told_(std::move(told)), stream_(loop, *this, small()), timer_(loop, [this] {
-        end(Answer::kSilent, 0);
-      }) {
-  text_.reserve(kTextMost);
-}
+    : told_(std::move(told)),
+      request_(loop, socket, show_info(socket.is_master), [this](HaproxyRequest::Reply& reply) { on_reply(reply); }) {}
 
 void HaproxyLook::start() {
-  using Kind = config::RuntimeSocket::Kind;
-  text_.clear();
   failure_.clear();
-  has_asked_ = false;
-  const Result<void> begun = socket_.kind == Kind::kTcp
-                                 ? stream_.connect(socket_.place)
-                                 : stream_.connect(socket_.name, socket_.kind == Kind::kAbstract);
-  if (!begun.ok()) {
-    loop_.post([this, answer = not_connected(begun.error())] { end(answer, 0); });
-    return;
-  }
-  timer_.at(loop_.now() + kTimeout);
-  if (socket_.kind != Kind::kTcp) ask();
+  request_.start();
 }
 
 HaproxyLook::Answer HaproxyLook::not_connected(const Error& why) {
@@ -58,24 +51,10 @@ HaproxyLook::Answer HaproxyLook::not_connected(const Error& why) {
   return Answer::kUnreachable;
 }
 
-// The master passes on what begins with @1, to the worker of now.
-void HaproxyLook::ask() {
-  has_asked_ = true;
-  static_cast<void>(stream_.write(as_bytes(std::string_view(socket_.is_master ? "@1 show info\n" : "show info\n"))));
-}
-
-// HAProxy closes behind its answer, its master does not.
-void HaproxyLook::on_bytes(Bytes bytes) {
-  text_.append(as_text(bytes).substr(0, kTextMost - text_.size()));
-  if (const pid_t pid = pid_in_info(text_); pid > 0) end(Answer::kHaproxy, pid);
-}
-
-void HaproxyLook::on_closed(const Error& why) { end(has_asked_ ? Answer::kSilent : not_connected(why), 0); }
-
-void HaproxyLook::end(Answer answer, pid_t pid) {
-  timer_.stop();
-  stream_.close();
-  told_(answer, pid);
+void HaproxyLook::on_reply(const HaproxyRequest::Reply& reply) {
+  if (reply.connect_error) return told_(not_connected(*reply.connect_error), 0);
+  const pid_t pid = pid_in_info(reply.text);
+  told_(pid > 0 ? Answer::kHaproxy : Answer::kSilent, pid);
 }
 
 }  // namespace shoal::app

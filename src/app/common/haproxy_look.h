@@ -7,13 +7,13 @@
 #include <functional>
 #include <string>
 
+#include "app/common/haproxy_request.h"
 #include "config/config.h"
 #include "reactor/loop.h"
-#include "reactor/net/client_stream.h"
 
 namespace shoal::app {
 
-class HaproxyLook final : private reactor::ClientStreamHandler {
+class HaproxyLook {
  public:
   enum class Answer : std::uint8_t {
     kNobody,       // No such socket, or nobody listens on it.
@@ -33,21 +33,12 @@ class HaproxyLook final : private reactor::ClientStreamHandler {
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
  private:
-  void ask();
   [[nodiscard]] Answer not_connected(const Error& why);
-  void on_opened() override { ask(); }
-  void on_bytes(Bytes bytes) override;
-  void on_closed(const Error& why) override;
-  void end(Answer answer, pid_t pid);
+  void on_reply(const HaproxyRequest::Reply& reply);
 
-  reactor::Loop& loop_;
-  const config::RuntimeSocket& socket_;
   Told told_;
-  reactor::ClientStream stream_;
-  reactor::Timer timer_;
-  std::string text_;  // As much of the answer as is of interest.
+  HaproxyRequest request_;
   std::string failure_;
-  bool has_asked_ = false;
 };
 
 /// The number in the line "Pid: N" of `show info`; 0 while there is no such line.

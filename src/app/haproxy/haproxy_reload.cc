@@ -6,7 +6,6 @@
 
 #include "app/common/reload_signal.h"
 #include "app/haproxy/haproxy_program.h"
-#include "reactor/net/client_stream.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 #include "reactor/system.h"
@@ -15,7 +14,8 @@ namespace shoal::app {
 namespace {
 
 constexpr Duration kCommandTimeout = 60s;
-constexpr std::size_t kMasterReplyMax = 4096;
+// The request has no timeout, because the Reloader keeps the deadline.
+constexpr HaproxyRequest::Options kReloadRequest = {.line = "reload\n", .reply_bytes_max = 4096};
 
 /// HAProxy's first alert, or else the first line. The process id is left out: it would make each try's reason a new
 /// one.
@@ -38,39 +38,6 @@ haproxy::Reloader::Options reloader_options(const config::Haproxy& settings) {
 
 }  // namespace
 
-/// One `reload` to one master. It answers with the result (3.x), or hangs up (2.6).
-class HaproxyReload::MasterConnection final : private reactor::ClientStreamHandler {
- public:
-  MasterConnection(HaproxyReload& owner, std::size_t index)
-      : owner_(owner),
-        index_(index),
-        stream_(owner.loop_, *this, {.write_buffer_bytes = 64, .read_buffer_bytes = 4096}) {}
-
-  [[nodiscard]] Result<void> reload() {
-    using Kind = config::RuntimeSocket::Kind;
-    const config::RuntimeSocket& socket = owner_.settings_.sockets[index_];
-    reply_.clear();
-    stream_.close();
-    Result<void> begun = socket.kind == Kind::kTcp ? stream_.connect(socket.place)
-                                                   : stream_.connect(socket.name, socket.kind == Kind::kAbstract);
-    if (begun.ok() && socket.kind != Kind::kTcp) on_opened();
-    return begun;
-  }
-
- private:
-  void on_opened() override { static_cast<void>(stream_.write(as_bytes(std::string_view("reload\n")))); }
-  void on_bytes(Bytes bytes) override { reply_ += as_text(bytes).substr(0, kMasterReplyMax - reply_.size()); }
-  void on_closed(const Error&) override {
-    if (reply_.substr(0, 9) != "Success=0") return;  // Only a new process proves a success.
-    owner_.report(index_, Error{0, reason_in(reply_)});
-  }
-
-  HaproxyReload& owner_;
-  std::size_t index_;
-  reactor::ClientStream stream_;
-  std::string reply_;
-};
-
 HaproxyReload::HaproxyReload(reactor::Loop& loop, const config::Haproxy& settings, Log& log, const sidecar::Core& core)
     : loop_(loop),
       settings_(settings),
@@ -80,11 +47,12 @@ HaproxyReload::HaproxyReload(reactor::Loop& loop, const config::Haproxy& setting
       command_(loop),
       timer_(loop, [this] { poll(); }) {
   for (std::size_t i = 0; i < settings.sockets.size(); ++i) {
-    masters_.push_back(settings.sockets[i].is_master ? std::make_unique<MasterConnection>(*this, i) : nullptr);
+    const config::RuntimeSocket& socket = settings.sockets[i];
+    const auto on_reply = [this, i](HaproxyRequest::Reply& reply) { on_master_reply(i, reply.text); };
+    masters_.push_back(socket.is_master ? std::make_unique<HaproxyRequest>(loop, socket, kReloadRequest, on_reply)
+                                        : nullptr);
   }
 }
-
-HaproxyReload::~HaproxyReload() = default;
 
 void HaproxyReload::poll() {
   for (std::size_t i = 0; i < core_.proxies(); ++i) {
@@ -122,7 +90,7 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
     case Kind::kRunCommand:
       return command_.start(tool_command(settings_.reload_command), kCommandTimeout,
                             [this](const auto& a) { on_command_exit(a); });
-    case Kind::kAskMaster: return report(effect.socket, masters_[effect.socket]->reload());
+    case Kind::kAskMaster: return report(effect.socket, masters_[effect.socket]->try_start());
     case Kind::kSignalMaster: return signal_master();
     case Kind::kLoaded:
       return log(LogLevel::kInfo, "HAProxy has loaded its configuration file", {"elapsed_ms", effect.elapsed});
@@ -140,6 +108,11 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
                  "HAProxy has been reloaded and does not have what its configuration file says; does it load that one?",
                  {"file", settings_.config_file});
   }
+}
+
+/// A master answers with the result (3.x), or hangs up (2.6). Only a new process proves a success.
+void HaproxyReload::on_master_reply(std::size_t socket, std::string_view reply) {
+  if (reply.starts_with("Success=0")) report(socket, Error{0, reason_in(reply)});
 }
 
 void HaproxyReload::on_command_exit(const reactor::ProcessResult& answer) {

@@ -3,8 +3,10 @@
 
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
+#include "app/common/haproxy_request.h"
 #include "base/log.h"
 #include "config/config.h"
 #include "haproxy/runtime/reloader.h"
@@ -18,7 +20,6 @@ class HaproxyReload {
  public:
   /// `core` sees HAProxy's processes come and go, and outlives this object's use.
   HaproxyReload(reactor::Loop& loop, const config::Haproxy& settings, Log& log, const sidecar::Core& core);
-  ~HaproxyReload();
   HaproxyReload(const HaproxyReload&) = delete;
   HaproxyReload& operator=(const HaproxyReload&) = delete;
 
@@ -31,8 +32,8 @@ class HaproxyReload {
   void poll();
 
  private:
-  class MasterConnection;
   void carry_out(const haproxy::Reloader::Effect& effect);
+  void on_master_reply(std::size_t socket, std::string_view reply);
   void on_command_exit(const reactor::ProcessResult& answer);
   [[nodiscard]] haproxy::Reloader::Master master_state(std::size_t socket) const;
   void signal_master();
@@ -44,7 +45,7 @@ class HaproxyReload {
   const sidecar::Core& core_;
   haproxy::Reloader reloader_;
   reactor::Subprocess command_;
-  std::vector<std::unique_ptr<MasterConnection>> masters_;  // By socket; null for the others.
+  std::vector<std::unique_ptr<HaproxyRequest>> masters_;  // By socket; null for the others.
   reactor::Timer timer_;
   std::optional<Duration> patience_;
 };

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "app/common/haproxy_request.h"
 #include "reactor/fs/directory.h"
 #include "reactor/fs/stall_guard.h"
 
@@ -82,8 +83,7 @@ class RuntimeStreams::Line final : public reactor::ClientStreamHandler {
     }
     const config::RuntimeSocket& socket = *proxy.socket;
     using Kind = config::RuntimeSocket::Kind;
-    const Result<void> begun = socket.kind == Kind::kTcp ? stream_.connect(socket.place)
-                                                         : stream_.connect(socket.name, socket.kind == Kind::kAbstract);
+    const Result<void> begun = connect_to_haproxy(stream_, socket);
     state_ = State::kConnecting;
     if (!begun.ok()) {
       fail(begun.error());

@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
+#include "app/common/haproxy_request.h"
 #include "config/config.h"
 #include "haproxy/config/config_source.h"
 #include "reactor/loop.h"
-#include "reactor/net/client_stream.h"
 
 namespace shoal::app {
 
@@ -21,7 +21,7 @@ struct RunningHaproxy {
   std::optional<pid_t> listener;
 };
 
-class ReportQuery final : private reactor::ClientStreamHandler {
+class ReportQuery {
  public:
   using Done = std::function<void(std::optional<RunningHaproxy> haproxy)>;
   static constexpr Duration kTimeout = 2s;
@@ -30,21 +30,13 @@ class ReportQuery final : private reactor::ClientStreamHandler {
   ReportQuery(reactor::Loop& loop, const config::RuntimeSocket& socket, Done done);
 
   /// `done` is called once, never inside this call, within kTimeout. A query that is under way is dropped.
-  void start();
+  void start() { request_.start(); }
 
  private:
-  void on_opened() override;
-  void on_bytes(Bytes bytes) override;
-  void on_closed(const Error&) override { finish(); }
-  void finish();
+  void on_reply(HaproxyRequest::Reply& reply);
 
-  reactor::Loop& loop_;
-  const config::RuntimeSocket& socket_;
   Done done_;
-  reactor::ClientStream stream_;
-  reactor::Timer timer_;
-  std::string answer_;
-  std::optional<pid_t> listener_;
+  HaproxyRequest request_;
 };
 
 }  // namespace shoal::app

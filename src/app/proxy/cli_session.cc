@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "app/common/haproxy_request.h"
+
 namespace shoal::app {
 namespace {
 
@@ -28,8 +30,7 @@ void CliSession::run(const config::RuntimeSocket& socket, std::vector<std::strin
   timer_.at(loop_.now() + kReplyTimeout);
   if (stream_.is_open()) return send_more();
   framing_.is_master = socket.is_master;
-  const Result<void> begun = socket.kind == Kind::kTcp ? stream_.connect(socket.place)
-                                                       : stream_.connect(socket.name, socket.kind == Kind::kAbstract);
+  const Result<void> begun = connect_to_haproxy(stream_, socket);
   if (!begun.ok()) {
     failure_ = begun.error();
     return timer_.at(loop_.now());
