@@ -81,6 +81,7 @@ folders = [
   'admin',
   'gossip',
   'doctor',
+  'diagnosis',
   'reactor',
   'app',
 ]

@@ -1,10 +1,11 @@
-#include "app/haproxy/file_blockers.h"
+#include "diagnosis/file_blockers.h"
 
+#include <algorithm>
 #include <string>
 
 #include "sidecar/file/file_servers.h"
 
-namespace shoal::app {
+namespace shoal::diagnosis {
 
 bool FileBlockers::has_marker(std::string_view backend) const {
   return !sync_.last_good() || sync_.last_good()->has_pool(backend);
@@ -94,4 +95,4 @@ void FileBlockers::add_to(admin::Blockers& out) const {
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::diagnosis

@@ -15,7 +15,7 @@
 #include "sidecar/file/config_sync.h"
 #include "sidecar/file/load_check.h"
 
-namespace shoal::app {
+namespace shoal::diagnosis {
 
 class FileBlockers {
  public:
@@ -47,4 +47,4 @@ class FileBlockers {
   bool is_file_behind_ = false;  // It has other servers than the wanted ones. Known only while writing fails.
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::diagnosis

@@ -1,21 +1,14 @@
-#include "app/worker/worker_advice.h"
+#include "diagnosis/worker_advice.h"
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "config/placeholders.h"
-#include "reactor/net/listener.h"
-#include "reactor/net/tcp_table.h"
-#include "reactor/process/worker_sockets.h"
 
-namespace shoal::app {
+namespace shoal::diagnosis {
 namespace {
-
-using reactor::Holds;
-using reactor::ListeningSocket;
 
 constexpr std::size_t kPlacesMost = 4;
 constexpr char kWorkerNotReady[] = "the worker is not ready yet";
@@ -25,22 +18,11 @@ constexpr char kPortIsTaken[] =
     "it cannot bind SHOAL_PORT ({port}): with worker.socket = \"pass\", shoal listens on that port";
 constexpr char kReserve[] = "set worker.socket = \"reserve\" and let it listen on SHOAL_PORT";
 
-/// On its own, and not where it should.
-std::vector<ListeningSocket> other_listeners(const reactor::WorkerSockets& sockets, const WatchedWorker& worker) {
-  std::vector<ListeningSocket> out = sockets.listeners(reactor::inode_of(worker.listener_fd));
-  if (worker.listener_fd < 0) {
-    out.erase(std::remove_if(out.begin(), out.end(),
-                             [&](const ListeningSocket& s) { return s.path.empty() && s.at.port == worker.port.port; }),
-              out.end());
-  }
-  return out;
-}
-
-std::string places_of(const std::vector<ListeningSocket>& listeners) {
+std::string places_of(const std::vector<std::string>& listeners) {
   std::string out;
   for (std::size_t i = 0; i < std::min(listeners.size(), kPlacesMost); ++i) {
     if (i > 0) out += ", ";
-    out += listeners[i].path.empty() ? std::string(to_text(listeners[i].at).view()) : listeners[i].path;
+    out += listeners[i];
   }
   return out;
 }
@@ -55,15 +37,6 @@ bool command_wants_port(const config::Worker& settings) {
   return port && !has([](const std::string& word) {
            return config::names_fd(word) || word.find("SHOAL_LISTENER_FD") != std::string::npos;
          });
-}
-
-/// A launcher has the socket and closes it for what it starts. Nobody can know that of processes that listen nowhere: a
-/// server's helpers look the same while it comes up.
-bool is_closed_on_the_way(const reactor::WorkerSockets& sockets, const WatchedWorker& worker,
-                          const std::vector<ListeningSocket>& elsewhere) {
-  const std::uint64_t ours = reactor::inode_of(worker.listener_fd);
-  return elsewhere.empty() ? sockets.holds_alone(worker.family.leader, ours)
-                           : sockets.holds(elsewhere[0].pid, ours) == Holds::kNo;
 }
 
 /// Why a worker is not ready.
@@ -117,14 +90,6 @@ NotReadyCause cause_with_passed_socket(bool elsewhere, bool closed, bool wants_p
   return {"", kNoCheckPassed, ""};
 }
 
-/// Its port was reserved for IPv6, and it has bound 0.0.0.0.
-bool listens_for_ipv4_alone(const reactor::WorkerSockets& sockets, const WatchedWorker& worker) {
-  if (worker.listener_fd >= 0 || worker.port.addr.is_v4()) return false;
-  std::vector<ListeningSocket> all = sockets.listeners(0);
-  std::erase_if(all, [&](const ListeningSocket& s) { return !s.path.empty() || s.at.port != worker.port.port; });
-  return !all.empty() && std::all_of(all.begin(), all.end(), [](const auto& s) { return s.at.addr.is_v4(); });
-}
-
 NotReadyCause cause_with_reserved_port(bool elsewhere, const std::string& claim) {
   if (elsewhere) {
     return {
@@ -140,23 +105,8 @@ NotReadyCause cause_with_reserved_port(bool elsewhere, const std::string& claim)
 
 }  // namespace
 
-task::Doubt doubt_about(const WatchedWorker& worker) {
-  const reactor::WorkerSockets sockets(worker.family.processes());
-  if (worker.listener_fd < 0) {
-    const std::vector<ListeningSocket> all = sockets.listeners(0);
-    const bool listens =
-        std::any_of(all.begin(), all.end(), [&](const ListeningSocket& s) { return s.at.port == worker.port.port; });
-    return listens || !sockets.are_all_seen() ? task::Doubt::kNone : task::Doubt::kSure;
-  }
-  const auto queue = reactor::accept_queue(worker.listener_fd);
-  if (queue && queue->depth > queue->limit) return task::Doubt::kSure;
-  if (sockets.holds(reactor::inode_of(worker.listener_fd)) == Holds::kNo) return task::Doubt::kSure;
-  const bool waits = sockets.is_polled(reactor::inode_of(worker.listener_fd));
-  return waits || !sockets.are_all_seen() ? task::Doubt::kNone : task::Doubt::kIdle;
-}
-
-WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const ReadyCheck& ready,
-                            const WatchedWorker& worker, const task::NotReadyYet& late, bool accepts, bool is_queued) {
+WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const ReadyCheck& ready, const ProbedPort& port,
+                            const task::NotReadyYet& late, const std::function<ListenerSurvey()>& survey) {
   if (late.http_status != 0) {
     log.warn("the worker is not ready yet: its answer is neither 2xx nor 3xx",
              {{"path", std::string_view(ready.path)}, {"status", late.http_status}, {"elapsed_ms", late.elapsed}});
@@ -164,52 +114,51 @@ WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const Read
                 ", expected 2xx or 3xx",
             "check the worker's output, or set another path in worker.ready"};
   }
-  if (ready.how == config::Ready::kHttp && accepts && !late.claims) {
+  if (ready.how == config::Ready::kHttp && port.accepts && !late.claims) {
     log.info("the worker is not ready yet: it accepts, and does not answer",
              {{"path", std::string_view(ready.path)}, {"elapsed_ms", late.elapsed}});
     return {"the worker is not ready yet: it accepts connections, but does not respond to " + ready.path, ""};
   }
-  if (worker.listener_fd < 0 && is_queued) {
+  if (!port.is_passed && port.is_queued) {
     log.info("the worker is not ready yet: it listens on SHOAL_PORT, and does not accept",
-             {{"shoal_port", worker.port.port}, {"elapsed_ms", late.elapsed}});
+             {{"shoal_port", port.number}, {"elapsed_ms", late.elapsed}});
     return {"the worker is not ready yet: it listens on SHOAL_PORT, but does not accept connections", ""};
   }
-  const reactor::WorkerSockets sockets(worker.family.processes());
-  const std::vector<ListeningSocket> others = other_listeners(sockets, worker);
+  const ListenerSurvey listeners = survey();
+  const std::vector<std::string>& others = listeners.elsewhere;
   NotReadyCause cause;
   LogLevel level = LogLevel::kWarn;
   if (ready.how == config::Ready::kNotify && !late.claims) {  // It may accept: nobody has tried.
     cause = {": it has not said READY=1, which worker.ready = \"notify\" waits for",
              "it has not sent READY=1 (worker.ready = \"notify\")", ""};
     level = LogLevel::kInfo;
-  } else if (listens_for_ipv4_alone(sockets, worker)) {
+  } else if (listeners.is_ipv4_only) {
     cause = {": it listens for IPv4 alone; let it listen on [::], which takes IPv6", "it listens on IPv4 only",
              "make the server listen on [::]"};
   } else {
     std::string claim;
     if (late.claims) claim = ready.how == config::Ready::kDelay ? "its delay is over" : "it says READY=1";
     if (late.claims && ready.is_elsewhere()) claim = "its ready check passes";
-    const bool passed = worker.listener_fd >= 0;
-    const bool closed = passed && is_closed_on_the_way(sockets, worker, others);
-    const bool wants_port = passed && command_wants_port(settings);
-    cause = passed ? cause_with_passed_socket(!others.empty(), closed, wants_port, claim)
-                   : cause_with_reserved_port(!others.empty(), claim);
+    const bool wants_port = port.is_passed && command_wants_port(settings);
+    cause = port.is_passed
+                ? cause_with_passed_socket(!others.empty(), listeners.is_closed_by_launcher, wants_port, claim)
+                : cause_with_reserved_port(!others.empty(), claim);
     if (others.empty() && !wants_port && !late.claims) level = LogLevel::kInfo;
   }
   const std::string event = kWorkerNotReady + cause.event;
   WorkerTrouble trouble = cause.trouble();
   if (others.empty()) {
-    log.write(level, event, {{"shoal_port", worker.port.port}, {"elapsed_ms", late.elapsed}, {"reason", cause.reason}});
+    log.write(level, event, {{"shoal_port", port.number}, {"elapsed_ms", late.elapsed}, {"reason", cause.reason}});
     return trouble;
   }
   const std::string places = places_of(others);
   log.write(level, event,
-            {{"pid", others[0].pid},
+            {{"pid", listeners.pid},
              {"listens_on", places},
-             {"shoal_port", worker.port.port},
+             {"shoal_port", port.number},
              {"elapsed_ms", late.elapsed},
              {"reason", cause.reason}});
-  trouble.seen += "; found " + places + ", expected port " + std::to_string(worker.port.port);
+  trouble.seen += "; found " + places + ", expected port " + std::to_string(port.number);
   return trouble;
 }
 
@@ -219,18 +168,17 @@ WorkerTrouble say_check_fails(Log& log, const config::Service& service, std::str
   return {(seen + ": ").append(reason), ""};
 }
 
-void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed,
-                        bool is_queued) {
+void say_nobody_accepts(Log& log, const config::Service& service, const ProbedPort& port, Duration elapsed) {
   log.warn(
-      worker.listener_fd < 0 && is_queued
+      !port.is_passed && port.is_queued
           ? "nobody accepts at a service of the worker, and its backends get no requests; it listens there already"
-      : worker.listener_fd >= 0
+      : port.is_passed
           ? "nobody accepts at a service of the worker, and its backends get no requests; let the worker accept on "
             "the descriptor in SHOAL_LISTENER_FD_NAME"
           : "nobody listens at a service of the worker, and its backends get no requests; let the worker listen on "
             "SHOAL_PORT_NAME",
       {{"service", std::string_view(service.name)},
-       {"shoal_port", worker.port.port},
+       {"shoal_port", port.number},
        {"elapsed_ms", elapsed},
        {"reason", "the worker does not accept connections for this service, so the service stays out of rotation"}});
 }
@@ -242,23 +190,6 @@ const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted)
   }
   return listener.is_v4() && !wanted.is_v4() ? "make the server listen on [::] for IPv6"
                                              : "make the server listen on all addresses, or set gossip.advertise";
-}
-
-std::string wildcard_listeners_at(std::uint16_t port) {
-  std::set<std::string> places;  // With SO_REUSEPORT, each process of a server has its own socket.
-  static_cast<void>(reactor::each_listener_at(port, [&](const reactor::PortListener& listener) {
-    if (listener.address.unmapped().is_unspecified()) places.emplace(to_text(Endpoint{listener.address, port}).view());
-  }));
-  std::string out;
-  for (const std::string& place : places) out.append(out.empty() ? "" : ", ").append(place);
-  return out;
-}
-
-void say_if_not_local(Log& log, const WatchedWorker& worker) {
-  const std::string places = wildcard_listeners_at(worker.port.port);
-  if (places.empty()) return;
-  log.warn("the worker listens outside loopback, so clients can bypass the proxy",
-           {{"listens_on", std::string_view(places)}, {"fix", kListenOnLoopback}});
 }
 
 void say_ended_early(Log& log, const config::Worker& settings) {
@@ -283,4 +214,4 @@ void say_ended_early(Log& log, const config::Worker& settings) {
       {{"reason", kExitedEarly}});
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::diagnosis

@@ -1,21 +1,33 @@
 // What an operator is told of a worker that serves nobody: where it listens instead, and what to change.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
+#include <vector>
 
-#include "app/worker/worker_notify.h"
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "config/config.h"
 #include "task/readiness.h"
 
-namespace shoal::app {
+namespace shoal::diagnosis {
 
-/// A worker that should serve at `port`.
-struct WatchedWorker {
-  WorkerFamily family;
-  int listener_fd = -1;  // Passed on to it; -1: it binds the port itself.
-  Endpoint port;
+/// A ProbedPort is the port of one service, and what became of shoal's last connection to it.
+struct ProbedPort {
+  std::uint16_t number = 0;
+  bool is_passed = false;  // shoal listens, and passes the socket on. Otherwise the worker binds the port itself.
+  bool accepts = false;
+  bool is_queued = false;  // The connection waits in the accept queue.
+};
+
+/// A ListenerSurvey says where the worker's processes listen, as far as /proc shows it.
+struct ListenerSurvey {
+  std::vector<std::string> elsewhere{};  // These addresses and paths are not the service's port.
+  int pid = 0;                           // This process listens on the first of them.
+  bool is_ipv4_only = false;             // The port was reserved for IPv6, and the worker has bound it for IPv4.
+  bool is_closed_by_launcher = false;    // The passed socket has not reached the server.
 };
 
 /// How one service is found ready: by its own settings, or by worker.ready.
@@ -45,32 +57,23 @@ struct WorkerTrouble {
   return is_checked ? trouble.seen + "; " + trouble.fix : std::string(socket_advice);
 }
 
-/// Looks at the worker's sockets.
-[[nodiscard]] task::Doubt doubt_about(const WatchedWorker& worker);
-/// It runs, and is not ready. `accepts`, `is_queued`: of the last connection that was made to it. Gives back what it
-/// has said.
+/// Logs why a running worker is not ready, and returns that. `survey` reads many files, so it is called only if the
+/// probe does not explain the delay.
 [[nodiscard]] WorkerTrouble say_not_ready(Log& log, const config::Worker& settings, const ReadyCheck& ready,
-                                          const WatchedWorker& worker, const task::NotReadyYet& late, bool accepts,
-                                          bool is_queued);
+                                          const ProbedPort& port, const task::NotReadyYet& late,
+                                          const std::function<ListenerSurvey()>& survey);
 /// Its ready check, or that of a service, keeps failing for this reason.
 [[nodiscard]] WorkerTrouble say_check_fails(Log& log, const config::Service& service, std::string_view reason,
                                             Duration elapsed);
 /// It is ready, and nobody accepts at this service, which is not its first.
-void say_nobody_accepts(Log& log, const config::Service& service, const WatchedWorker& worker, Duration elapsed,
-                        bool is_queued);
+void say_nobody_accepts(Log& log, const config::Service& service, const ProbedPort& port, Duration elapsed);
 /// It has ended by itself, and was never ready.
 void say_ended_early(Log& log, const config::Worker& settings);
 
 /// Returns what to do about a server that listens on one address, while HAProxy connects to another.
 [[nodiscard]] const char* fix_for_listener(const IpAddress& listener, const IpAddress& wanted);
 
-/// Returns the sockets that listen on this port at all of the host's addresses, as in "0.0.0.0:3000, [::]:3000". A
-/// socket on a single other address is left out, because it may belong to another program.
-[[nodiscard]] std::string wildcard_listeners_at(std::uint16_t port);
 inline constexpr const char* kListenOnLoopback =
     "make the server listen on 127.0.0.1; a worker that shoal starts gets that address as {addr} and SHOAL_ADDR";
 
-/// Warns if the server of a local task has bound its port on all addresses.
-void say_if_not_local(Log& log, const WatchedWorker& worker);
-
-}  // namespace shoal::app
+}  // namespace shoal::diagnosis

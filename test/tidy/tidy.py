@@ -33,9 +33,10 @@ LAYERS = {
     "admin": {"base"},
     "gossip": {"base", "config", "wire", "swim", "serf", "announce", "admin"},
     "doctor": {"base", "config", "haproxy", "admin"},
+    "diagnosis": {"base", "admin", "config", "haproxy", "proxy", "route", "sidecar", "task"},
     "reactor": {"base"},
 }
-APP_LAYERS = {  # Each may also include base, config, reactor, route, share and app/common.
+APP_LAYERS = {  # Each may also include base, config, reactor, route, share, diagnosis and app/common.
     "app/common": {"admin"},
     "app/gossip": {"gossip", "wire", "swim", "serf", "announce", "admin"},
     "app/control": {"app/gossip", "wire", "serf", "rpc", "announce", "admin"},
@@ -53,7 +54,7 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share and 
     "app/doctor": {"app/cli", "app/haproxy", "app/inspect", "admin", "haproxy", "gossip", "doctor"},
     "app/observer": {"app/gossip", "app/control", "app/etcd", "wire", "serf", "announce", "admin"},
 }
-LAYERS |= {folder: more | {"base", "config", "reactor", "route", "share", "app/common"}
+LAYERS |= {folder: more | {"base", "config", "reactor", "route", "share", "diagnosis", "app/common"}
            for folder, more in APP_LAYERS.items()}
 LAYERS["app"] = set(LAYERS)
 SUBFOLDERS = {  # Of one layer; "" is its top. Each may include only those before it.

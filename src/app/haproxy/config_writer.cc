@@ -9,7 +9,7 @@
 #include "app/haproxy/pool_file.h"
 #include "base/packed.h"
 #include "config/server_options.h"
-#include "haproxy/config/backend_settings.h"
+#include "diagnosis/file_log.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/process.h"
 #include "reactor/system.h"
@@ -215,17 +215,7 @@ void ConfigWriter::read_default_servers(const std::string& template_text) {
   reduced_options_.clear();
   if (!haproxy_.inherit_default_server || !config::are_built_in(haproxy_.server_options)) return;
   const haproxy::Configuration config = check_.configuration_with(template_text);
-  const haproxy::ServerWords built_in(haproxy_.server_options);
-  for (const haproxy::ConfigSection& section : config.sections()) {
-    if (!section.is_backend()) continue;
-    const haproxy::ServerWords inherited = default_server_of(config, section);
-    if (inherited.all().empty()) continue;
-    haproxy::ServerWords kept;
-    for (const haproxy::ServerWord& word : built_in.all()) {
-      if (inherited.find_setting(word.keyword) == nullptr) kept.set(word);
-    }
-    reduced_options_.emplace(section.name, kept.text());
-  }
+  reduced_options_ = haproxy::reduced_options(config, haproxy::ServerWords(haproxy_.server_options));
 }
 
 void ConfigWriter::on_checked(const reactor::ProcessResult& answer) {
@@ -276,36 +266,13 @@ void ConfigWriter::flush() {
 
 void ConfigWriter::handle(const ConfigSync::Event& event) {
   using Kind = ConfigSync::Event::Kind;
-  const Field file("file", haproxy_.config_file), servers("servers", sync_->file_servers().size());
-  const Field reason("reason", event.detail);
-  const bool is_written = event.kind == Kind::kWritten || event.kind == Kind::kWrittenFromFallback;
-  if (reload_ && is_written) reload_->reloader().on_file_written(loop_.now());
-  switch (event.kind) {
-    case Kind::kWritten: return log_.info("HAProxy's configuration file is written", {file, servers});
-    case Kind::kWrittenFromFallback:
-      return log_.warn("servers are written into the last good template; haproxy.template is not in effect",
-                       {file, servers, {"fix", "fix the last error logged for haproxy.template"}});
-    case Kind::kWouldWrite: return log_.info("dry run: would write HAProxy's configuration file", {file, servers});
-    case Kind::kTemplateAccepted:
-      if (reload_) reload_->reloader().reset_backoff(loop_.now());
-      if (reload_ && !std::exchange(advised_, true)) advise();
-      return;
-    case Kind::kTemplateRecovered: return log_.info("haproxy.template is accepted again", {file});
-    case Kind::kTemplateUnreadable: return log_.error("haproxy.template cannot be read", {reason});
-    case Kind::kTemplateInvalid:
-      return log_.error("haproxy.template cannot be used", {{"reason", haproxy_.template_file + ": " + event.detail}});
-    case Kind::kRefused:
-      return log_.error("HAProxy refuses the configuration file that haproxy.template makes; the file stays as it was",
-                        {reason});
-    case Kind::kWriteFailed:
-      return log_.error("HAProxy's configuration file cannot be written; it stays as it was", {reason});
-    case Kind::kUnchecked:
-      return log_.warn("no haproxy program is here to check the configuration file, which is written without",
-                       {reason, {"fix", "put your version of `haproxy` in the sidecar's PATH"}});
-    case Kind::kNoMarker:
-      if (config_.proxy.is_on) return;  // The backend is being added, or its task is told why not.
-      return log_.warn("a backend with tasks has no marker in haproxy.template: HAProxy begins without its servers",
-                       {{"backend", event.detail}, {"fix", "write `# shoal: servers` into that backend's section"}});
+  diagnosis::log_file_event(log_, config_, event, sync_->file_servers().size());
+  if (!reload_) return;
+  if (event.kind == Kind::kWritten || event.kind == Kind::kWrittenFromFallback) {
+    reload_->reloader().on_file_written(loop_.now());
+  } else if (event.kind == Kind::kTemplateAccepted) {
+    reload_->reloader().reset_backoff(loop_.now());
+    if (!std::exchange(advised_, true)) advise();
   }
 }
 
@@ -375,29 +342,7 @@ std::string_view ConfigWriter::options_of(std::string_view pool) const {
 void ConfigWriter::advise() const {
   const haproxy::Configuration config =
       check_.configuration_with(sync_->last_good()->render({}, [](auto) { return std::string_view(); }).text);
-  bool has_http = false, closes_idle = false, passes_sockets = false;
-  for (const haproxy::ConfigSection& section : config.sections()) {
-    if (section.is_frontend()) {
-      const haproxy::ConfigLine* const mode = config.find(section, "mode");
-      has_http = has_http || (mode != nullptr && mode->word(1) == "http");
-      closes_idle = closes_idle || config.find(section, "option idle-close-on-response") != nullptr;
-    }
-    for (const haproxy::ConfigLine* const line : config.find_all(section, "stats socket")) {
-      passes_sockets = passes_sockets || line->text().find(" expose-fd listeners") != std::string::npos;
-    }
-  }
-  if (has_http && !closes_idle) {
-    log_.warn("a reload may cost requests on connections that clients keep",
-              {{"fix", "write `option idle-close-on-response` into the template's `defaults`"}});
-  }
-  if (config.find_global("hard-stop-after") == nullptr) {
-    log_.warn("an old process of HAProxy may stay for as long as a client keeps its connection",
-              {{"fix", "write `hard-stop-after 60s` into the template's `global`"}});
-  }
-  if (!haproxy_.reload_command.empty() && !passes_sockets) {
-    log_.warn("a reload by a new process with -sf costs connections unless it takes the listening sockets over",
-              {{"fix", "add `expose-fd listeners` to the template's `stats socket`, and start with -x SOCKET"}});
-  }
+  diagnosis::warn_of_lossy_reloads(log_, config, !haproxy_.reload_command.empty());
 }
 
 }  // namespace shoal::app

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -11,11 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "app/haproxy/file_blockers.h"
 #include "app/haproxy/file_check.h"
 #include "app/haproxy/haproxy_reload.h"
 #include "base/log.h"
 #include "config/config.h"
+#include "diagnosis/file_blockers.h"
+#include "haproxy/config/reduced_options.h"
 #include "reactor/fs/file.h"
 #include "reactor/loop.h"
 #include "reactor/process/background_job.h"
@@ -90,9 +90,9 @@ class ConfigWriter {
   Log& log_;
   const sidecar::Core* core_ = nullptr;
   std::function<void()> prepared_;
-  std::optional<sidecar::ConfigSync> sync_;  // From `follow` or `prepare` on.
-  std::optional<HaproxyReload> reload_;      // Only while following in mode "reload".
-  std::optional<FileBlockers> blockers_;     // Only while following.
+  std::optional<sidecar::ConfigSync> sync_;          // From `follow` or `prepare` on.
+  std::optional<HaproxyReload> reload_;              // Only while following in mode "reload".
+  std::optional<diagnosis::FileBlockers> blockers_;  // Only while following.
   std::unique_ptr<reactor::Reaper> reaper_;
   FileCheck check_;
   reactor::StagedFile staged_;
@@ -100,8 +100,8 @@ class ConfigWriter {
   reactor::BackgroundJob replacing_;
   reactor::Timer timer_;
 
-  std::optional<reactor::FileMark> template_mark_, file_mark_;       // None: to be read at the next poll.
-  std::map<std::string, std::string, std::less<>> reduced_options_;  // By backend; see read_default_servers.
+  std::optional<reactor::FileMark> template_mark_, file_mark_;  // None: to be read at the next poll.
+  haproxy::OptionsByBackend reduced_options_;                   // See read_default_servers.
   std::uint64_t seen_changes_ = 0;
   std::uint64_t rendered_shares_ = 0;  // ShareRules::changes when the servers were last selected for a write.
   Instant poll_at_{};

@@ -1,8 +1,9 @@
-#include "app/common/haproxy_look.h"
+#include "app/haproxy/haproxy_look.h"
 
 #include <cerrno>
-#include <charconv>
 #include <utility>
+
+#include "haproxy/runtime/reply_texts.h"
 
 namespace shoal::app {
 namespace {
@@ -15,25 +16,10 @@ HaproxyRequest::Options show_info(bool is_master) {
           .timeout = HaproxyLook::kTimeout,
           .reply_bytes_max = kTextMost,
           .reserves_buffer = true,
-          .is_complete = [](std::string_view text) { return pid_in_info(text) > 0; }};
+          .is_complete = [](std::string_view text) { return haproxy::pid_in_info(text) > 0; }};
 }
 
 }  // namespace
-
-pid_t pid_in_info(std::string_view text) {
-  constexpr std::string_view kKey = "Pid: ";
-  for (std::size_t begin = 0; begin < text.size();) {
-    const std::size_t end = text.find('\n', begin);
-    if (end == std::string_view::npos) return 0;  // The number may go on.
-    const std::string_view line = text.substr(begin, end - begin);
-    begin = end + 1;
-    if (line.substr(0, kKey.size()) != kKey) continue;
-    pid_t pid = 0;
-    const auto [rest, error] = std::from_chars(line.data() + kKey.size(), line.data() + line.size(), pid);
-    return error == std::errc() && pid > 0 ? pid : 0;
-  }
-  return 0;
-}
 
 HaproxyLook::HaproxyLook(reactor::Loop& loop, const config::RuntimeSocket& socket, Told told)
     : told_(std::move(told)),
@@ -53,7 +39,7 @@ HaproxyLook::Answer HaproxyLook::not_connected(const Error& why) {
 
 void HaproxyLook::on_reply(const HaproxyRequest::Reply& reply) {
   if (reply.connect_error) return told_(not_connected(*reply.connect_error), 0);
-  const pid_t pid = pid_in_info(reply.text);
+  const pid_t pid = haproxy::pid_in_info(reply.text);
   told_(pid > 0 ? Answer::kHaproxy : Answer::kSilent, pid);
 }
 

@@ -41,7 +41,4 @@ class HaproxyLook {
   std::string failure_;
 };
 
-/// The number in the line "Pid: N" of `show info`; 0 while there is no such line.
-[[nodiscard]] pid_t pid_in_info(std::string_view text);
-
 }  // namespace shoal::app

@@ -1,11 +1,11 @@
 #include "app/haproxy/haproxy_reload.h"
 
-#include <algorithm>
 #include <csignal>
 #include <string>
 
 #include "app/common/reload_signal.h"
 #include "app/haproxy/haproxy_program.h"
+#include "haproxy/runtime/reply_texts.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
 #include "reactor/system.h"
@@ -16,18 +16,6 @@ namespace {
 constexpr Duration kCommandTimeout = 60s;
 // The request has no timeout, because the Reloader keeps the deadline.
 constexpr HaproxyRequest::Options kReloadRequest = {.line = "reload\n", .reply_bytes_max = 4096};
-
-/// HAProxy's first alert, or else the first line. The process id is left out: it would make each try's reason a new
-/// one.
-std::string reason_in(std::string_view text) {
-  if (const std::size_t alert = text.find("[ALERT]"); alert != std::string_view::npos) {
-    const std::size_t words = text.find(" : ", alert);
-    text.remove_prefix(words == std::string_view::npos ? alert : words + 3);
-  }
-  std::string out(text.substr(0, std::min(text.find('\n'), std::size_t{300})));
-  for (char& c : out) c = c >= ' ' && c <= '~' ? c : '?';
-  return out;
-}
 
 haproxy::Reloader::Options reloader_options(const config::Haproxy& settings) {
   haproxy::Reloader::Options options{{}, !settings.reload_command.empty(), !settings.command.empty()};
@@ -112,7 +100,7 @@ void HaproxyReload::carry_out(const haproxy::Reloader::Effect& effect) {
 
 /// A master answers with the result (3.x), or hangs up (2.6). Only a new process proves a success.
 void HaproxyReload::on_master_reply(std::size_t socket, std::string_view reply) {
-  if (reply.starts_with("Success=0")) report(socket, Error{0, reason_in(reply)});
+  if (reply.starts_with("Success=0")) report(socket, Error{0, haproxy::reload_failure_in(reply)});
 }
 
 void HaproxyReload::on_command_exit(const reactor::ProcessResult& answer) {
@@ -120,8 +108,8 @@ void HaproxyReload::on_command_exit(const reactor::ProcessResult& answer) {
   if (answer.timed_out) {
     error = "haproxy.reload_command timed out after 60 s";
   } else if (answer.status != 0) {
-    error =
-        "haproxy.reload_command exited with status " + std::to_string(answer.status) + ": " + reason_in(answer.output);
+    error = "haproxy.reload_command exited with status " + std::to_string(answer.status) + ": " +
+            haproxy::reload_failure_in(answer.output);
   }
   reloader_.on_command_exit(loop_.now(), error);
 }

@@ -1,24 +1,13 @@
 #include "app/haproxy/reload_hints.h"
 
-#include <algorithm>
 #include <utility>
+
+#include "haproxy/runtime/reply_texts.h"
 
 namespace shoal::app {
 namespace {
 
 constexpr Duration kRewatchInterval = 500ms;  // At the turns that come anyway.
-
-/// Separated by semicolons. None if one of them is relative to a folder that we do not know.
-std::vector<std::string> paths_in(std::string_view files) {
-  std::vector<std::string> paths;
-  while (!files.empty()) {
-    const std::string_view path = files.substr(0, files.find(';'));
-    if (path.empty() || path.front() != '/') return {};
-    paths.emplace_back(path);
-    files.remove_prefix(std::min(files.size(), path.size() + 1));
-  }
-  return paths;
-}
 
 }  // namespace
 
@@ -35,7 +24,7 @@ void ReloadHints::follow(const sidecar::Core& core, const std::function<bool(std
     const std::string_view files = core.session(i).config_files();
     if (files != proxy.files) {
       proxy.files = files;
-      const bool is_watched = is_visible(i) && proxy.watch->follow(paths_in(files));
+      const bool is_watched = is_visible(i) && proxy.watch->follow(haproxy::absolute_paths_in(files));
       watched_(i, is_watched);
     } else if (proxy.watch->is_following() && loop_.now() >= proxy.looked_at + kRewatchInterval) {
       proxy.looked_at = loop_.now();

@@ -5,7 +5,7 @@
 #include <cerrno>
 #include <charconv>
 
-#include "app/common/haproxy_look.h"
+#include "app/haproxy/haproxy_look.h"
 #include "base/words.h"
 #include "reactor/fs/directory.h"
 #include "reactor/process/process.h"

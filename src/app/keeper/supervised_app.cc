@@ -6,16 +6,17 @@
 #include <memory>
 #include <utility>
 
-#include "app/common/haproxy_look.h"
 #include "app/common/process.h"
 #include "app/common/render_reply.h"
 #include "app/common/service_manager.h"
 #include "app/haproxy/config_writer.h"
+#include "app/haproxy/haproxy_look.h"
 #include "app/keeper/idle_watch.h"
 #include "app/keeper/proxy_lock.h"
 #include "app/keeper/proxy_process.h"
 #include "base/rng.h"
 #include "keeper/keeper.h"
+#include "keeper/note_log.h"
 #include "reactor/fs/stall_guard.h"
 #include "reactor/process/process.h"
 #include "reactor/process/process_info.h"
@@ -241,75 +242,20 @@ class SupervisedApp {
 
   void note(const keeper::Note& n) {
     using Kind = keeper::Note::Kind;
-    const auto pid = static_cast<std::int64_t>(answering_);
     tell_service(n.kind);
     if (n.kind == Kind::kProxyUp || n.kind == Kind::kProxyAdopted) reactor::guard_against_stalls();
-    switch (n.kind) {
-      case Kind::kProxyUp: return log_.info("HAProxy is up", {{"pid", pid}, {"elapsed_ms", n.elapsed}});
-      case Kind::kProxyAdopted:
-        return log_.info("a HAProxy that an earlier shoal started is adopted", {{"pid", proxy_.pid()}});
-      case Kind::kProxyForeign:
-        return log_.warn("a HAProxy answers that shoal did not start: it is used, and neither stopped nor reloaded",
-                         {{"pid", pid}});
-      case Kind::kSocketSilent:
-        return log_.warn("the socket is held and no HAProxy answers: none is started beside it; tried again for ever",
-                         {{"socket", config_.haproxy.sockets[0].text},
-                          {"reason", "the process on HAProxy's socket does not respond"}});
-      case Kind::kSocketUnreachable:
-        return log_.error("HAProxy's socket cannot be opened: no HAProxy is started until it can; retrying",
-                          {{"socket", config_.haproxy.sockets[0].text}, {"reason", unreachable_}});
-      case Kind::kProxyNotAnswering:
-        if (!unreachable_.empty()) {
-          return log_.error("HAProxy's socket cannot be opened: the HAProxy that was started gets no servers",
-                            {{"socket", config_.haproxy.sockets[0].text}, {"reason", unreachable_}});
-        }
-        return log_.warn("HAProxy runs and does not answer: does its `stats socket` stand in haproxy.socket?",
-                         {{"socket", config_.haproxy.sockets[0].text}, {"elapsed_ms", n.elapsed}});
-      case Kind::kProxyExited: return ended("HAProxy ended", n);
-      case Kind::kProxyFailedAtStart:
-        return log_.error("HAProxy ended before it was up; its own words stand above", {{"status", n.number}});
-      case Kind::kProxyNotStarted: return;  // Said with its reason in start_proxy.
-      case Kind::kProxyInBackground:
-        return log_.error("HAProxy ended with status 0 and nobody answers; it must stay in the foreground (-db)",
-                          {{"socket", config_.haproxy.sockets[0].text}});
-      case Kind::kProxyRetry: return log_.info("HAProxy is started again", {{"in_ms", n.elapsed}});
-      case Kind::kForeignGone: return log_.warn("the HAProxy that shoal did not start has gone; one is started");
-      case Kind::kReloadNotOurs: return log_.warn("HAProxy is not reloaded: shoal did not start it", {{"pid", pid}});
-      case Kind::kRenderOverdue:
-        return log_.warn(
-            "haproxy.template is not rendered in time; reloading the file as it is",
-            {{"elapsed_ms", n.elapsed},
-             {"fix", "see why the sidecar is down or slow; HAProxy is reloaded again once it has rendered"}});
-      case Kind::kSidecarExited: return ended("the sidecar ended", n);
-      case Kind::kSidecarNotStarted: return;  // Said with its reason in start_sidecar.
-      case Kind::kSidecarRetry: return log_.info("the sidecar is started again", {{"in_ms", n.elapsed}});
-      case Kind::kStopRequested:
-        stopping_ = true;
-        if (config_.proxy.is_on && proxy_.pid() != 0) idle_watch_.start(proxy_.pid());
-        return log_.info("stop of HAProxy requested", {{"fast", n.number != 0}, {"elapsed_ms", n.elapsed}});
-      case Kind::kForeignLeft: return log_.info("HAProxy goes on: shoal did not start it", {{"pid", pid}});
-      case Kind::kProxyGone:
-        idle_watch_.stop();
-        return log_.info("HAProxy stopped", {{"status", n.number}, {"elapsed_ms", n.elapsed}});
-      case Kind::kProxyIdle:
-        return log_.info("no request is left; HAProxy's idle connections and websockets are closed",
-                         {{"elapsed_ms", n.elapsed}});
-      case Kind::kMakingWay:
-        stopping_ = leaves_proxy_ = true;
-        return log_.info("making way for the next shoal; HAProxy keeps serving", {{"pid", proxy_.pid()}});
-      case Kind::kProxyCutShort:
-        return log_.warn("HAProxy still has requests at the end of the stop's budget; they are cut",
-                         {{"elapsed_ms", n.elapsed}, {"reason", "stop timeout reached"}});
-      case Kind::kProxyKilled: return log_.warn("HAProxy did not stop in time; killed", {{"elapsed_ms", n.elapsed}});
-      case Kind::kSidecarKilled:
-        return log_.warn("the sidecar did not stop in time; killed", {{"elapsed_ms", n.elapsed}});
-      case Kind::kAbandoned:
-        return log_.error("the stop's budget is over; processes are left",
-                          {{"elapsed_ms", n.elapsed}, {"reason", "stop timeout reached"}});
-      case Kind::kUnexpected:
-        return log_.error("bug: an event that this state rules out",
-                          {{"state_event", n.number}, {"reason", "invalid state transition"}});
+    if (n.kind == Kind::kStopRequested) {
+      stopping_ = true;
+      if (config_.proxy.is_on && proxy_.pid() != 0) idle_watch_.start(proxy_.pid());
     }
+    if (n.kind == Kind::kProxyGone) idle_watch_.stop();
+    if (n.kind == Kind::kMakingWay) stopping_ = leaves_proxy_ = true;
+    keeper::log_note(log_, n,
+                     {.socket = config_.haproxy.sockets[0].text,
+                      .connect_failure = unreachable_,
+                      .proxy_pid = proxy_.pid(),
+                      .answering_pid = answering_,
+                      .is_stopping = stopping_});
   }
 
   /// Ready once a HAProxy serves: one that cannot even be started ends the parent.
@@ -322,10 +268,6 @@ class SupervisedApp {
     if (kind == Kind::kSocketUnreachable) service_manager_.status("HAProxy's socket cannot be opened");
     if (kind == Kind::kStopRequested) service_manager_.status("stopping HAProxy");
     if (kind == Kind::kStopRequested || kind == Kind::kMakingWay) service_manager_.stopping();
-  }
-
-  void ended(std::string_view words, const keeper::Note& n) {
-    log_.write(stopping_ ? LogLevel::kInfo : LogLevel::kError, words, {{"status", n.number}, {"up_ms", n.elapsed}});
   }
 
   const config::Config& config_;

@@ -6,6 +6,7 @@
 #include "app/haproxy/haproxy_program.h"
 #include "app/proxy/proxy_files.h"
 #include "base/packed.h"
+#include "proxy/acme.h"
 #include "reactor/fs/file.h"
 #include "reactor/system.h"
 
@@ -142,21 +143,12 @@ void AcmeOrders::on_looked(std::string_view output) {
 void AcmeOrders::run_lego() {
   std::vector<std::string> variables;
   if (!settings_.ca_file.empty()) variables.push_back("LEGO_CA_CERTIFICATES=" + settings_.ca_file);
-  std::vector<std::string> words = {"lego",
-                                    "--accept-tos",
-                                    "--email=" + settings_.email,
-                                    "--server=" + settings_.server,
-                                    "--path=" + settings_.dir,
-                                    "--key-type=ec256",
-                                    "--domains=" + host_,
-                                    "--http",
-                                    "--http.webroot=" + webroot_of(settings_)};
-  if (is_lego_5_) {
-    words.insert(words.begin() + 1, {"run", "--renew-force", "--no-random-sleep"});
-  } else {
-    words.emplace_back("run");
-  }
-  reactor::SpawnOptions command = tool_command(std::move(words), variables);
+  const proxy::LegoOrder order{.host = host_,
+                               .email = settings_.email,
+                               .server = settings_.server,
+                               .dir = settings_.dir,
+                               .webroot = webroot_of(settings_)};
+  reactor::SpawnOptions command = tool_command(proxy::lego_argv(order, is_lego_5_), variables);
   command.has_private_files = true;  // lego 4.9 would leave its account's key readable.
   lego_.start(std::move(command), kOrderTimeout,
               [this](const reactor::ProcessResult& answer) { on_lego_exit(answer); });

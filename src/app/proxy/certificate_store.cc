@@ -8,6 +8,7 @@
 #include "app/proxy/proxy_files.h"
 #include "base/hash.h"
 #include "base/utc.h"
+#include "proxy/certificate_intake.h"
 #include "reactor/fs/directory.h"
 #include "reactor/system.h"
 
@@ -24,16 +25,6 @@ std::string hash_text(std::string_view text) {
   std::array<char, kHashDigits> digits{};
   std::to_chars(digits.data(), digits.data() + digits.size(), hash64(as_bytes(text)) | std::uint64_t{1} << 63, 16);
   return {digits.data(), digits.size()};
-}
-
-/// What HAProxy says in the line that names the copy.
-std::string refusal_of(std::string_view said, const std::string& copy) {
-  said = said.substr(0, said.find('\n', said.find(copy)));
-  said = said.substr(said.rfind('\n') + 1);
-  if (said.find("inconsistencies between private key") != std::string_view::npos) {
-    return "has a key that does not belong to its certificate; put the right one there";
-  }
-  return "is refused by HAProxy: " + std::string(said.substr(std::min(said.rfind(" : ") + 3, said.size())));
 }
 
 }  // namespace
@@ -188,7 +179,7 @@ void CertificateStore::on_checked(const reactor::ProcessResult& answer) {
         std::string_view(answer.output).substr(std::min(answer.output.find("[ALERT]"), answer.output.size()));
     const std::size_t refused = std::erase_if(candidates_, [&](const auto& candidate) {
       if (alerts.find(candidate.first) == std::string_view::npos) return false;
-      refuse(sources_[candidate.second.source], refusal_of(alerts, candidate.first));
+      refuse(sources_[candidate.second.source], proxy::certificate_refusal(alerts, candidate.first));
       return true;
     });
     if (refused > 0) return check_candidates();

@@ -1,10 +1,7 @@
 #include "app/proxy/challenge_server.h"
 
-#include <algorithm>
-
-#include "base/ascii.h"
 #include "base/packed.h"
-#include "base/words.h"
+#include "proxy/acme.h"
 #include "proxy/proxy_config.h"
 #include "reactor/fs/file.h"
 #include "reactor/fs/stall_guard.h"
@@ -15,17 +12,6 @@ namespace {
 constexpr std::size_t kRequestLineMax = 512;
 constexpr std::size_t kAnswerSizeMax = 1024;
 constexpr Duration kReadingMost = 3s;
-
-/// Empty unless the line asks for a challenge.
-std::string_view token_in(std::string_view line) {
-  const std::string_view method = take_word(line);
-  const std::string_view target = take_word(line);
-  const std::size_t at = target.find(proxy::kChallengePath);  // From HTTP/2, it has a scheme and a host.
-  if (method != "GET" || at == std::string_view::npos) return {};
-  const std::string_view token = target.substr(at + proxy::kChallengePath.size());
-  const auto is_base64url = [](char c) { return is_ascii_letter(c) || is_ascii_digit(c) || c == '-' || c == '_'; };
-  return std::all_of(token.begin(), token.end(), is_base64url) ? token : std::string_view();
-}
 
 }  // namespace
 
@@ -54,7 +40,7 @@ void ChallengeServer::on_bytes(reactor::UnixConnection& connection, Bytes bytes)
   if (request.stage != Request::Stage::kArriving) return;
   request.line += as_text(bytes).substr(0, kRequestLineMax - request.line.size());
   if (request.line.find('\n') == std::string::npos && request.line.size() < kRequestLineMax) return;
-  if (token_in(request.line).empty()) return answer(connection.index(), Error{});
+  if (proxy::challenge_token_in(request.line).empty()) return answer(connection.index(), Error{});
   if (!reactor::may_stall(directory_)) {
     return answer(connection.index(), reactor::read_file(file_for(request), kAnswerSizeMax));
   }
@@ -66,7 +52,7 @@ void ChallengeServer::on_bytes(reactor::UnixConnection& connection, Bytes bytes)
 }
 
 std::string ChallengeServer::file_for(const Request& request) const {
-  return directory_ + std::string(token_in(request.line));
+  return directory_ + std::string(proxy::challenge_token_in(request.line));
 }
 
 void ChallengeServer::read_files() {

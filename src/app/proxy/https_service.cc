@@ -4,18 +4,13 @@
 #include <utility>
 
 #include "app/proxy/proxy_files.h"
-#include "base/utc.h"
+#include "diagnosis/certificate_report.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
 
 constexpr std::size_t kCertificateFindingsMax = 32;
-constexpr std::size_t kExpiryMetricsMax = 64;
-
-std::string moment_text(std::int64_t unix_ms) {
-  return std::string(utc_text(unix_ms / 1000, '-', ' ').view()) + " UTC";
-}
 
 }  // namespace
 
@@ -115,17 +110,8 @@ void HttpsService::find_trouble(std::vector<admin::Finding>& out) const {
       out.push_back({source.file, "the certificate " + source.fault,
                      served == nullptr ? "it is not served" : "its last good version is served", ""});
     }
-    if (served == nullptr || (served->is_valid_at(now_ms) && now_ms < served->warn_at_ms())) continue;
-    const bool is_early = now_ms < served->not_before_ms;
-    const bool is_valid = served->is_valid_at(now_ms);
-    if (is_retired(source, hosts)) continue;
-    const std::string when = is_early ? " is not valid before " : is_valid ? " expires at " : " has expired at ";
-    out.push_back({source.file.empty() ? source.copy : source.file,
-                   "the certificate for " + served->names.front() + when +
-                       moment_text(is_early ? served->not_before_ms : served->not_after_ms),
-                   is_valid ? "clients will refuse it" : "clients refuse it",
-                   is_early ? "check this host's clock" : "renew it, or delete the file",
-                   is_valid ? admin::kWarning : admin::kError});
+    if (served == nullptr || is_retired(source, hosts)) continue;
+    diagnosis::add_validity_finding(out, source.file.empty() ? source.copy : source.file, *served, now_ms);
   }
   find_in_orders(now_ms, out);
   out.resize(std::min(out.size(), before + kCertificateFindingsMax));
@@ -145,12 +131,7 @@ void HttpsService::find_in_orders(std::int64_t now_ms, std::vector<admin::Findin
   }
   for (const AcmeOrders::Failure& failure : orders_->failures()) {
     const proxy::Certificate* const present = store_.list()->find(failure.host);
-    const bool has_valid = present != nullptr && present->is_valid_at(now_ms);
-    out.push_back({failure.host, "its certificate cannot be ordered: " + failure.attempt.error,
-                   has_valid ? "the present one expires at " + moment_text(present->not_after_ms) : "it has no HTTPS",
-                   "check that its DNS name leads to the proxies, and that port 80 is open; the next try is at " +
-                       moment_text(failure.attempt.retry_at_ms) + ", or after SIGHUP",
-                   has_valid ? admin::kWarning : admin::kError});
+    out.push_back(diagnosis::failed_order_finding(failure.host, failure.attempt, present, now_ms));
   }
   for (const std::string& host : served_hosts_()) {
     if (!host.starts_with('*') || store_.list()->find(host) != nullptr) continue;
@@ -168,20 +149,7 @@ void HttpsService::measure(admin::Exposition& out) const {
     const proxy::Certificate* const served = store_.served(source);
     if (served != nullptr && !is_retired(source, hosts)) shown.push_back(served);
   }
-  std::stable_sort(shown.begin(), shown.end(),
-                   [](const auto* a, const auto* b) { return a->warn_at_ms() < b->warn_at_ms(); });
-  std::set<std::string_view> seen;
-  std::erase_if(shown, [&seen](const auto* certificate) { return !seen.insert(certificate->names.front()).second; });
-  shown.resize(std::min(shown.size(), kExpiryMetricsMax));
-  const auto moment = [&out](const proxy::Certificate& certificate, std::int64_t unix_ms) {
-    out.value({{"host", certificate.names.front()}},
-              static_cast<std::uint64_t>(std::max<std::int64_t>(unix_ms, 0) / 1000));
-  };
-  out.gauge("shoal_certificate_expiry_timestamp_seconds", "When a served certificate expires; the 64 most urgent.");
-  for (const proxy::Certificate* const certificate : shown) moment(*certificate, certificate->not_after_ms);
-  out.gauge("shoal_certificate_overdue_timestamp_seconds",
-            "When its renewal is overdue: a sixth of its life is left, and at most 14 days.");
-  for (const proxy::Certificate* const certificate : shown) moment(*certificate, certificate->warn_at_ms());
+  diagnosis::measure_expiry(out, std::move(shown));
   out.gauge("shoal_certificate_files_refused", "Certificate files and directories that cannot be used.");
   out.value(refused);
   if (!orders_) return;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "diagnosis/mixed_backend_finding.h"
 #include "route/mixed_backends.h"
 
 namespace shoal::app {
@@ -9,22 +10,6 @@ namespace {
 
 constexpr Duration kMixedLookDelay = 1s;  // One look then covers all tasks that start together.
 constexpr std::size_t kMixedBackendsMax = 32;
-
-admin::Finding mixed_finding(const route::MixedBackend& backend) {
-  std::string fix =
-      "give each service a backend of its own (--backend, SHOAL_TASK_BACKEND), or leave that out so that its route "
-      "names one; then free each route that moves with `shoal routes --remove`";
-  if (backend.tasks.begin()->first.empty()) {
-    fix +=
-        ". If the tasks without a route are meant to serve these routes, give them one too, or name it in proxy.routes";
-  }
-  return {"backend " + backend.name,
-          "its tasks have no route in common: " + describe_tasks(backend),
-          "every task of a backend gets the requests of all its routes, so requests reach the wrong service",
-          std::move(fix),
-          admin::kError,
-          backend.name};
-}
 
 }  // namespace
 
@@ -47,7 +32,9 @@ void MixedBackendWatch::find_trouble(std::vector<admin::Finding>& out) const {
     tasks.push_back(task);
   }
   const std::vector<route::MixedBackend> mixed = find_mixed_backends(tasks, router_.rules().fixed);
-  for (std::size_t i = 0; i < mixed.size() && i < kMixedBackendsMax; ++i) out.push_back(mixed_finding(mixed[i]));
+  for (std::size_t i = 0; i < mixed.size() && i < kMixedBackendsMax; ++i) {
+    out.push_back(diagnosis::mixed_finding(mixed[i]));
+  }
 }
 
 void MixedBackendWatch::log_news() {

@@ -4,23 +4,13 @@
 #include <utility>
 
 #include "base/safe_text.h"
+#include "haproxy/runtime/reply_texts.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
 
 constexpr std::uint32_t kFailuresUntilFault = 3;  // A reload breaks a connection now and then.
-
-/// The first reply that is not one of HAProxy's words for a success.
-std::string refusal_in(std::span<const std::string> replies) {
-  for (std::string_view reply : replies) {
-    reply.remove_prefix(std::min(reply.find_first_not_of("+ \n"), reply.size()));
-    const auto has = [reply](std::string_view word) { return reply.find(word) != std::string_view::npos; };
-    if (reply.empty() || has("Success!") || has("New empty") || has("Transaction") || has("deleted")) continue;
-    return "HAProxy refuses a change: " + plain_text(reply.substr(0, std::min<std::size_t>(reply.find('\n'), 200)));
-  }
-  return "HAProxy does not show what it was sent";
-}
 
 }  // namespace
 
@@ -109,7 +99,7 @@ void Publisher::on_replies(std::size_t socket, std::size_t changes, const CliSes
     failures_ = 0;
     return set_fault({});
   }
-  fail(commands.ok() ? refusal_in(all.first(changes)) : plain_text(commands.error().message), false);
+  fail(commands.ok() ? haproxy::refused_change_in(all.first(changes)) : plain_text(commands.error().message), false);
   if (std::exchange(refused_number_, sending_number_) != sending_number_) handlers_.on_refused();
 }
 

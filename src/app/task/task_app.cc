@@ -410,7 +410,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   TaskView::Source view_source() {
     return {[this] { return view_facts(); }, [this](Instant now, admin::TaskStatus& out) { fill_status(now, out); },
-            [this]() -> const WorkerTrouble& { return workers_->trouble(); },
+            [this]() -> const diagnosis::WorkerTrouble& { return workers_->trouble(); },
             [this] { return std::string(gossip_.name()); }};
   }
 

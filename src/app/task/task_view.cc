@@ -327,7 +327,7 @@ std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, b
 admin::Finding TaskView::worker_finding(const Facts& facts, const std::string& seen) const {
   if (facts.stopping) return admin::intended_finding(source_.name(), seen, "it gets no requests");
   admin::Finding out{source_.name(), seen, "it gets no requests", "check the worker's output", admin::kError};
-  const WorkerTrouble& trouble = source_.worker_trouble();
+  const diagnosis::WorkerTrouble& trouble = source_.worker_trouble();
   if (facts.worker == admin::WorkerPhase::kUnhealthy && facts.worker_fault == trouble.seen && !trouble.fix.empty()) {
     out.fix = trouble.fix;  // An attached server has gone away.
   } else if (facts.worker == admin::WorkerPhase::kUnhealthy) {
@@ -396,7 +396,7 @@ void TaskView::find_open_ports(const admin::TaskStatus& task, std::vector<admin:
     if (places.empty()) continue;
     admin::Finding finding{source_.name(), "the task is local, but its server listens on " + places,
                            "unless a firewall closes that port, other machines can bypass the proxy and its passwords",
-                           kListenOnLoopback};
+                           diagnosis::kListenOnLoopback};
     if (!admin::has_finding(out, finding)) out.push_back(std::move(finding));  // A service has a row for each backend.
   }
 }

@@ -37,8 +37,8 @@ class TaskView final : public RoleView {
   struct Source {
     std::function<Facts()> facts;
     std::function<void(Instant now, admin::TaskStatus& out)> fill;
-    std::function<const WorkerTrouble&()> worker_trouble;  // Of one that is not ready yet.
-    std::function<std::string()> name;                     // Of this node, as the cluster knows it.
+    std::function<const diagnosis::WorkerTrouble&()> worker_trouble;  // Of one that is not ready yet.
+    std::function<std::string()> name;                                // Of this node, as the cluster knows it.
   };
 
   TaskView(Announcements& announcements, const config::Config& config, Source source);

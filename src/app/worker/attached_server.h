@@ -27,7 +27,7 @@ class AttachedServer final : public Worker {
   void advertised_at(const IpAddress& address) override;
   void stop_watching() override;
   [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const override;
-  [[nodiscard]] const WorkerTrouble& trouble() const override;
+  [[nodiscard]] const diagnosis::WorkerTrouble& trouble() const override;
   [[nodiscard]] std::string_view why_not_ready() const override;
   [[nodiscard]] CheckContext& checks() override { return checks_; }
   [[nodiscard]] bool any_runs() const override { return ports_.front().attachment.listens(); }
@@ -42,13 +42,13 @@ class AttachedServer final : public Worker {
     std::unique_ptr<ReadyProbe> probe;
     task::Attachment attachment{};
     std::optional<IpAddress> for_proxies{};  // Where HAProxy connects, if that is a socket of this namespace.
-    WorkerTrouble absence{};                 // Why nobody counts as listening; else empty.
+    diagnosis::WorkerTrouble absence{};      // Why nobody counts as listening; else empty.
   };
 
   [[nodiscard]] bool is_away() const { return was_ready_ && !ports_.front().attachment.serves(); }
   void look();
   void look_at(std::size_t service);
-  void note_absence(std::size_t service, WorkerTrouble absence, bool is_wrong);
+  void note_absence(std::size_t service, diagnosis::WorkerTrouble absence, bool is_wrong);
   void on_ready(std::size_t service, task::ReadyBy by);
   void tell(std::size_t service);
 

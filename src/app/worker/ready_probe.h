@@ -8,7 +8,7 @@
 #include <string>
 
 #include "app/worker/check_command.h"
-#include "app/worker/worker_advice.h"
+#include "app/worker/worker_inspection.h"
 #include "app/worker/worker_notify.h"
 #include "app/worker/worker_probe.h"
 #include "base/log.h"
@@ -42,7 +42,7 @@ class ReadyProbe final {
   /// Of the last watch: connections of ours that were not accepted by the worker that is watched.
   [[nodiscard]] std::uint32_t taken_by_others() const { return readiness_.taken_by_others(); }
   /// What the log has said last of the worker that is watched, when it was not ready for some seconds; else empty.
-  [[nodiscard]] const WorkerTrouble& trouble() const { return trouble_; }
+  [[nodiscard]] const diagnosis::WorkerTrouble& trouble() const { return trouble_; }
   /// Why the check of that worker last failed, until it passes; may be empty.
   [[nodiscard]] std::string_view check_failure() const { return check_failure_; }
 
@@ -66,7 +66,7 @@ class ReadyProbe final {
   const config::Config& config_;
   Log& log_;
   const std::size_t service_;
-  const ReadyCheck ready_;
+  const diagnosis::ReadyCheck ready_;
   CheckContext& context_;
   task::Readiness readiness_;
   task::ReadinessOutbox out_;
@@ -82,7 +82,7 @@ class ReadyProbe final {
   WorkerNotify notify_;
   std::string mark_;
   WatchedWorker worker_;
-  WorkerTrouble trouble_;
+  diagnosis::WorkerTrouble trouble_;
 };
 
 }  // namespace shoal::app

@@ -12,7 +12,7 @@
 #include "admin/status.h"
 #include "app/worker/check_command.h"
 #include "app/worker/service_socket.h"
-#include "app/worker/worker_advice.h"
+#include "app/worker/worker_inspection.h"
 #include "reactor/process/process.h"
 #include "task/readiness.h"
 
@@ -52,7 +52,7 @@ class Worker {
   /// A bit for each service at which somebody of this generation was seen to accept.
   [[nodiscard]] virtual std::uint32_t accepts(std::uint32_t generation) const = 0;
   /// Why the last generation is not ready, as far as it was looked for.
-  [[nodiscard]] virtual const WorkerTrouble& trouble() const = 0;
+  [[nodiscard]] virtual const diagnosis::WorkerTrouble& trouble() const = 0;
   /// The same in a few words for `shoal health`; may be empty.
   [[nodiscard]] virtual std::string_view why_not_ready() const = 0;
   [[nodiscard]] virtual CheckContext& checks() = 0;

@@ -50,7 +50,7 @@ class WorkerProcesses final : public Worker {
   void stop_watching() override;
   [[nodiscard]] std::uint32_t accepts(std::uint32_t generation) const override;
   [[nodiscard]] std::uint32_t taken_by_others() const override { return probes_.front()->taken_by_others(); }
-  [[nodiscard]] const WorkerTrouble& trouble() const override { return probes_.front()->trouble(); }
+  [[nodiscard]] const diagnosis::WorkerTrouble& trouble() const override { return probes_.front()->trouble(); }
   /// Why its ready check last failed, where that is a command or on another port.
   [[nodiscard]] std::string_view why_not_ready() const override { return probes_.front()->check_failure(); }
   [[nodiscard]] CheckContext& checks() override { return checks_; }

@@ -1,0 +1,93 @@
+#include "app/worker/worker_inspection.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "reactor/net/listener.h"
+#include "reactor/net/tcp_table.h"
+#include "reactor/process/worker_sockets.h"
+
+namespace shoal::app {
+namespace {
+
+using reactor::Holds;
+using reactor::ListeningSocket;
+
+/// Returns the sockets that the worker has opened itself, apart from the one where it should listen.
+std::vector<ListeningSocket> other_listeners(const reactor::WorkerSockets& sockets, const WatchedWorker& worker) {
+  std::vector<ListeningSocket> out = sockets.listeners(reactor::inode_of(worker.listener_fd));
+  if (worker.listener_fd < 0) {
+    out.erase(std::remove_if(out.begin(), out.end(),
+                             [&](const ListeningSocket& s) { return s.path.empty() && s.at.port == worker.port.port; }),
+              out.end());
+  }
+  return out;
+}
+
+/// A launcher has the socket and closes it for what it starts. Nobody can know that of processes that listen nowhere: a
+/// server's helpers look the same while it comes up.
+bool is_closed_on_the_way(const reactor::WorkerSockets& sockets, const WatchedWorker& worker,
+                          const std::vector<ListeningSocket>& elsewhere) {
+  const std::uint64_t ours = reactor::inode_of(worker.listener_fd);
+  return elsewhere.empty() ? sockets.holds_alone(worker.family.leader, ours)
+                           : sockets.holds(elsewhere[0].pid, ours) == Holds::kNo;
+}
+
+/// Its port was reserved for IPv6, and it has bound 0.0.0.0.
+bool listens_for_ipv4_alone(const reactor::WorkerSockets& sockets, const WatchedWorker& worker) {
+  if (worker.listener_fd >= 0 || worker.port.addr.is_v4()) return false;
+  std::vector<ListeningSocket> all = sockets.listeners(0);
+  std::erase_if(all, [&](const ListeningSocket& s) { return !s.path.empty() || s.at.port != worker.port.port; });
+  return !all.empty() && std::all_of(all.begin(), all.end(), [](const auto& s) { return s.at.addr.is_v4(); });
+}
+
+}  // namespace
+
+task::Doubt doubt_about(const WatchedWorker& worker) {
+  const reactor::WorkerSockets sockets(worker.family.processes());
+  if (worker.listener_fd < 0) {
+    const std::vector<ListeningSocket> all = sockets.listeners(0);
+    const bool listens =
+        std::any_of(all.begin(), all.end(), [&](const ListeningSocket& s) { return s.at.port == worker.port.port; });
+    return listens || !sockets.are_all_seen() ? task::Doubt::kNone : task::Doubt::kSure;
+  }
+  const auto queue = reactor::accept_queue(worker.listener_fd);
+  if (queue && queue->depth > queue->limit) return task::Doubt::kSure;
+  if (sockets.holds(reactor::inode_of(worker.listener_fd)) == Holds::kNo) return task::Doubt::kSure;
+  const bool waits = sockets.is_polled(reactor::inode_of(worker.listener_fd));
+  return waits || !sockets.are_all_seen() ? task::Doubt::kNone : task::Doubt::kIdle;
+}
+
+diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker) {
+  const reactor::WorkerSockets sockets(worker.family.processes());
+  const std::vector<ListeningSocket> others = other_listeners(sockets, worker);
+  diagnosis::ListenerSurvey survey;
+  for (const ListeningSocket& other : others) {
+    survey.elsewhere.push_back(other.path.empty() ? std::string(to_text(other.at).view()) : other.path);
+  }
+  if (!others.empty()) survey.pid = others[0].pid;
+  survey.is_ipv4_only = listens_for_ipv4_alone(sockets, worker);
+  survey.is_closed_by_launcher = worker.listener_fd >= 0 && is_closed_on_the_way(sockets, worker, others);
+  return survey;
+}
+
+std::string wildcard_listeners_at(std::uint16_t port) {
+  std::set<std::string> places;  // With SO_REUSEPORT, each process of a server has its own socket.
+  static_cast<void>(reactor::each_listener_at(port, [&](const reactor::PortListener& listener) {
+    if (listener.address.unmapped().is_unspecified()) places.emplace(to_text(Endpoint{listener.address, port}).view());
+  }));
+  std::string out;
+  for (const std::string& place : places) out.append(out.empty() ? "" : ", ").append(place);
+  return out;
+}
+
+void say_if_not_local(Log& log, const WatchedWorker& worker) {
+  const std::string places = wildcard_listeners_at(worker.port.port);
+  if (places.empty()) return;
+  log.warn("the worker listens outside loopback, so clients can bypass the proxy",
+           {{"listens_on", std::string_view(places)}, {"fix", diagnosis::kListenOnLoopback}});
+}
+
+}  // namespace shoal::app

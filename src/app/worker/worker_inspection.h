@@ -1,0 +1,33 @@
+// These functions ask the kernel where a worker listens. diagnosis/worker_advice puts the result into words.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "app/worker/worker_notify.h"
+#include "base/endpoint.h"
+#include "base/log.h"
+#include "diagnosis/worker_advice.h"
+#include "task/readiness.h"
+
+namespace shoal::app {
+
+/// A worker that should serve at `port`.
+struct WatchedWorker {
+  WorkerFamily family;
+  int listener_fd = -1;  // Passed on to it; -1: it binds the port itself.
+  Endpoint port;
+};
+
+/// Returns how strongly the worker's sockets suggest that it will not accept connections.
+[[nodiscard]] task::Doubt doubt_about(const WatchedWorker& worker);
+[[nodiscard]] diagnosis::ListenerSurvey survey_listeners(const WatchedWorker& worker);
+
+/// Returns the sockets that listen on this port at all of the host's addresses, as in "0.0.0.0:3000, [::]:3000". A
+/// socket on a single other address is left out, because it may belong to another program.
+[[nodiscard]] std::string wildcard_listeners_at(std::uint16_t port);
+
+/// Warns if the server of a local task has bound its port on all addresses.
+void say_if_not_local(Log& log, const WatchedWorker& worker);
+
+}  // namespace shoal::app

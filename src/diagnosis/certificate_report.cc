@@ -1,0 +1,61 @@
+#include "diagnosis/certificate_report.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+#include "base/utc.h"
+
+namespace shoal::diagnosis {
+namespace {
+
+constexpr std::size_t kExpiryMetricsMax = 64;
+
+std::string moment_text(std::int64_t unix_ms) {
+  return std::string(utc_text(unix_ms / 1000, '-', ' ').view()) + " UTC";
+}
+
+}  // namespace
+
+void add_validity_finding(std::vector<admin::Finding>& out, const std::string& file, const proxy::Certificate& served,
+                          std::int64_t now_ms) {
+  const bool is_valid = served.is_valid_at(now_ms);
+  if (is_valid && now_ms < served.warn_at_ms()) return;
+  const bool is_early = now_ms < served.not_before_ms;
+  const std::string when = is_early ? " is not valid before " : is_valid ? " expires at " : " has expired at ";
+  out.push_back({file,
+                 "the certificate for " + served.names.front() + when +
+                     moment_text(is_early ? served.not_before_ms : served.not_after_ms),
+                 is_valid ? "clients will refuse it" : "clients refuse it",
+                 is_early ? "check this host's clock" : "renew it, or delete the file",
+                 is_valid ? admin::kWarning : admin::kError});
+}
+
+admin::Finding failed_order_finding(const std::string& host, const proxy::OrderBook::Attempt& attempt,
+                                    const proxy::Certificate* present, std::int64_t now_ms) {
+  const bool has_valid = present != nullptr && present->is_valid_at(now_ms);
+  return {host, "its certificate cannot be ordered: " + attempt.error,
+          has_valid ? "the present one expires at " + moment_text(present->not_after_ms) : "it has no HTTPS",
+          "check that its DNS name leads to the proxies, and that port 80 is open; the next try is at " +
+              moment_text(attempt.retry_at_ms) + ", or after SIGHUP",
+          has_valid ? admin::kWarning : admin::kError};
+}
+
+void measure_expiry(admin::Exposition& out, std::vector<const proxy::Certificate*> shown) {
+  std::stable_sort(shown.begin(), shown.end(),
+                   [](const auto* a, const auto* b) { return a->warn_at_ms() < b->warn_at_ms(); });
+  std::set<std::string_view> seen;
+  std::erase_if(shown, [&seen](const auto* certificate) { return !seen.insert(certificate->names.front()).second; });
+  shown.resize(std::min(shown.size(), kExpiryMetricsMax));
+  const auto moment = [&out](const proxy::Certificate& certificate, std::int64_t unix_ms) {
+    out.value({{"host", certificate.names.front()}},
+              static_cast<std::uint64_t>(std::max<std::int64_t>(unix_ms, 0) / 1000));
+  };
+  out.gauge("shoal_certificate_expiry_timestamp_seconds", "When a served certificate expires; the 64 most urgent.");
+  for (const proxy::Certificate* const certificate : shown) moment(*certificate, certificate->not_after_ms);
+  out.gauge("shoal_certificate_overdue_timestamp_seconds",
+            "When its renewal is overdue: a sixth of its life is left, and at most 14 days.");
+  for (const proxy::Certificate* const certificate : shown) moment(*certificate, certificate->warn_at_ms());
+}
+
+}  // namespace shoal::diagnosis

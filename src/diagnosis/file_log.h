@@ -1,0 +1,20 @@
+// These functions log what happens to the configuration file that a sidecar writes for HAProxy.
+#pragma once
+
+#include <cstddef>
+
+#include "base/log.h"
+#include "config/config.h"
+#include "haproxy/config/config_reader.h"
+#include "sidecar/file/config_sync.h"
+
+namespace shoal::diagnosis {
+
+/// `server_count` is the number of servers in the file.
+void log_file_event(Log& log, const config::Config& config, const sidecar::ConfigSync::Event& event,
+                    std::size_t server_count);
+
+/// Warns of each line that the configuration lacks for a reload without a failed request.
+void warn_of_lossy_reloads(Log& log, const haproxy::Configuration& config, bool has_reload_command);
+
+}  // namespace shoal::diagnosis

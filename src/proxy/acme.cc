@@ -1,0 +1,39 @@
+#include "proxy/acme.h"
+
+#include <algorithm>
+
+#include "base/ascii.h"
+#include "base/words.h"
+#include "proxy/proxy_config.h"
+
+namespace shoal::proxy {
+
+std::vector<std::string> lego_argv(const LegoOrder& order, bool is_lego_5) {
+  std::vector<std::string> words = {"lego",
+                                    "--accept-tos",
+                                    "--email=" + order.email,
+                                    "--server=" + order.server,
+                                    "--path=" + order.dir,
+                                    "--key-type=ec256",
+                                    "--domains=" + order.host,
+                                    "--http",
+                                    "--http.webroot=" + order.webroot};
+  if (is_lego_5) {
+    words.insert(words.begin() + 1, {"run", "--renew-force", "--no-random-sleep"});
+  } else {
+    words.emplace_back("run");
+  }
+  return words;
+}
+
+std::string_view challenge_token_in(std::string_view line) {
+  const std::string_view method = take_word(line);
+  const std::string_view target = take_word(line);
+  const std::size_t at = target.find(kChallengePath);  // From HTTP/2, it has a scheme and a host.
+  if (method != "GET" || at == std::string_view::npos) return {};
+  const std::string_view token = target.substr(at + kChallengePath.size());
+  const auto is_base64url = [](char c) { return is_ascii_letter(c) || is_ascii_digit(c) || c == '-' || c == '_'; };
+  return std::all_of(token.begin(), token.end(), is_base64url) ? token : std::string_view();
+}
+
+}  // namespace shoal::proxy
