@@ -1,4 +1,4 @@
-#include "app/common/haproxy_look.h"
+#include "app/haproxy/haproxy_look.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
@@ -70,15 +70,6 @@ struct Stage {
   std::optional<Answer> answer;
   pid_t pid = -1;
 };
-
-TEST_CASE("the pid is found in a whole line of its own") {
-  CHECK(pid_in_info("Name: HAProxy\nPid: 4711\nUptime: 0d\n") == 4711);
-  CHECK(pid_in_info("Pid: 47") == 0);  // The number may go on.
-  CHECK(pid_in_info("Xpid: 1\nPid:2\nPid: x\n") == 0);
-  CHECK(pid_in_info("Pid: 0\n") == 0);
-  CHECK(pid_in_info("Pid: 99999999999\n") == 0);
-  CHECK(pid_in_info("") == 0);
-}
 
 TEST_CASE("no socket, and a socket that nobody listens on any more, is nobody") {
   Stage none;

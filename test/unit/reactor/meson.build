@@ -3,7 +3,8 @@
 unit_reactor_sources = files('accepted_test.cc', 'adopted_process_test.cc', 'allocations.cc', 'connect_probe_test.cc', 'file_test.cc', 'file_watch_test.cc', 'hang_ups_test.cc', 'left_behind_test.cc', 'loop_test.cc', 'notify_sender_test.cc', 'notify_socket_test.cc', 'pipe_reader_test.cc', 'process_info_test.cc', 'process_test.cc',
   'resolver_test.cc', 'run_state_test.cc', 'system_test.cc', 'tcp_stream_test.cc', 'udp_socket_test.cc', 'unix_listener_test.cc',
   'client_stream_test.cc', 'peer_connections_test.cc', 'socket_lock_test.cc', 'tcp_table_test.cc', 'worker_sockets_test.cc',
-  'background_job_test.cc', 'connection_block_test.cc', 'http2_probe_test.cc', 'resolv_conf_test.cc', 'stalls_test.cc')
+  'background_job_test.cc', 'connection_block_test.cc', 'http2_probe_test.cc', 'resolv_conf_test.cc', 'stalls_test.cc',
+  'reaper_test.cc', 'subprocess_test.cc')
 # What qemu's user mode cannot do: adopt orphans, end with a parent, ask the kernel about TCP connections, pass on
 # a TCP MD5 key, and execute itself again.
 beyond_qemu = ['a worker*family are those in its group*', 'children that ignore SIGTERM*',
