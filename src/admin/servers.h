@@ -79,10 +79,6 @@ inline constexpr std::string_view kTaskIsStopping = "the task is stopping";
   return name == "role" || name == "state" || name == "shoal" || name == "wish" || name == kBackendsTag;
 }
 
-/// Whether a sidecar's reason says that somebody has taken the server out on purpose, which is no fault. Sidecars of
-/// every release begin such a reason, and no other, with these words.
-[[nodiscard]] inline bool is_by_operator(std::string_view reason) { return reason.starts_with("an operator "); }
-
 [[nodiscard]] std::string to_json(const std::vector<Server>& servers);
 /// False when the text is no such list; then `out` may hold anything.
 [[nodiscard]] bool from_json(std::string_view text, std::vector<Server>& out);

@@ -42,9 +42,8 @@ std::uint64_t refusal_hash(Reason reason, std::string_view text) {
 
 /// An older sidecar refuses the state "backup" without knowing what it means. Another program may ignore it.
 void explain_unknown_backup(bool is_shoal, AnnounceAnswer& answer) {
-  const std::string_view text = answer.reason_text;
-  if (is_shoal && !text.starts_with("the sidecar is too old") && !text.starts_with("this state word")) return;
-  answer.accepted = answer.pending = false;
+  if (is_shoal && !answer.is_state_unknown) return;
+  answer.accepted = answer.pending = answer.by_operator = false;
   answer.reason = Reason::kRetry;
   answer.reason_text = ReasonText(is_shoal ? "the sidecar is too old for task.backup, and adds no server; update it"
                                            : "the sidecar is not shoal, and may ignore task.backup; replace it");
@@ -212,7 +211,7 @@ void Announcer::begin(Instant now, Sidecar& sidecar, AnnouncerOutbox& out) {
   sidecar.last_refusal = 0;
   sidecar.asked.clear();
   sidecar.answered = Answered::kNothing;
-  if (!sidecar.reason_text.view().starts_with("an operator ")) sidecar.reason_text.clear();  // A mark outlasts this.
+  if (!sidecar.by_operator) sidecar.reason_text.clear();  // A mark outlasts this.
   sidecar.reason = Reason::kNone;
   sidecar.next_try = kNever;
   if (was_announced_) ask(now, sidecar, out);
@@ -403,6 +402,7 @@ void Announcer::keep(Instant now, Sidecar& sidecar, const AnyAnswer& answer) {
   sidecar.answered = answer.accepted ? Answered::kAccepted : answer.pending ? Answered::kPending : Answered::kRefused;
   sidecar.reason = answer.accepted ? Reason::kNone : answer.reason;
   sidecar.reason_text = answer.accepted ? ReasonText() : answer.reason_text;
+  sidecar.by_operator = !answer.accepted && answer.by_operator;
   if (!answer.server.empty()) sidecar.server = answer.server;
   sidecar.proxies_up = answer.proxies_up;
   sidecar.proxies_total = answer.proxies_total;
@@ -463,7 +463,7 @@ void Announcer::on_depart_answer(Instant now, Sidecar& sidecar, const DepartAnsw
     const std::uint64_t hash = refusal_hash(answer.reason, answer.reason_text);
     if (sidecar.last_refusal != hash) {
       sidecar.last_refusal = hash;
-      out.add(Refused{sidecar.name, answer.reason, answer.reason_text, kDepartMax});
+      out.add(Refused{sidecar.name, answer.reason, answer.reason_text, kDepartMax, answer.by_operator});
     }
   }
   // A peer that is not shoal keeps to its three tries, whatever it answers.
@@ -478,7 +478,7 @@ void Announcer::refused(Instant now, Sidecar& sidecar, Reason reason, const Reas
   sidecar.last_refusal = hash;
   const Duration wait = reason == Reason::kFix ? kFixWait : wait_after(sidecar.backoff_steps, kRetryMin, kRetryMax);
   ask_again_in(now, sidecar, wait);
-  if (is_news) out.add(Refused{sidecar.name, reason, text, sidecar.next_try - now});
+  if (is_news) out.add(Refused{sidecar.name, reason, text, sidecar.next_try - now, sidecar.by_operator});
 }
 
 void Announcer::ask_again_in(Instant now, Sidecar& sidecar, Duration wait) {

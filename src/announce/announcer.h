@@ -74,6 +74,7 @@ class Announcer final {
     MemberStatus status = MemberStatus::kAlive;
     Answered answered = Answered::kNothing;
     Reason reason = Reason::kNone;  // With kPending, kRefused.
+    bool by_operator = false;       // The reason is that an operator has taken the server out.
     std::string_view reason_text;
     std::string_view server;  // In HAProxy; empty until told.
     std::uint32_t proxies_up = 0;
@@ -180,6 +181,7 @@ class Announcer final {
     Instant answered_at = kNever;  // kNever = nothing in this life of it.
     Answered answered = Answered::kNothing;
     Reason reason = Reason::kNone;
+    bool by_operator = false;
     ReasonText reason_text;
     ServerName server;
     std::uint32_t proxies_up = 0;

@@ -43,6 +43,7 @@ struct Refused {
   Reason reason = Reason::kNone;
   ReasonText text;
   Duration next_try_in{};
+  bool by_operator = false;
 };
 /// Heard and wanted, and not in rotation yet for this reason; nobody has to mend anything. Told once for each reason.
 struct Pending {

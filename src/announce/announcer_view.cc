@@ -39,6 +39,7 @@ Announcer::SidecarView Announcer::view_of(const Sidecar& sidecar) {
   view.status = sidecar.status;
   view.answered = sidecar.answered;
   view.reason = sidecar.reason;
+  view.by_operator = sidecar.by_operator;
   view.reason_text = sidecar.reason_text;
   view.server = sidecar.server;
   view.proxies_up = sidecar.proxies_up;

@@ -138,6 +138,11 @@ shoal_v1_ReasonCode code_of(Reason reason) {
   SHOAL_UNREACHABLE();
 }
 
+/// Released sidecars refuse a state that they do not know with one of these two texts, and with no code of its own.
+bool refuses_unknown_state(std::string_view reason) {
+  return reason.starts_with("the sidecar is too old") || reason.starts_with("this state word");
+}
+
 /// The Go prototype's tasks say this when they were given no pool.
 constexpr std::string_view kNoPoolOfGo = "<none_backend>";
 
@@ -217,12 +222,14 @@ std::optional<AnnounceAnswer> decode_announce_answer(Bytes payload) {
   out.pending = raw.pending;
   out.reason = reason_of(raw.code);
   out.reason_text = reason_text_of(raw.reason);
+  out.by_operator = out.reason_text.view().starts_with(kOperatorPrefix);
   if (!out.server.assign(text_in(raw.server))) return std::nullopt;
   out.proxies_up = raw.proxies_up;
   out.proxies_total = raw.proxies_total;
   out.watch = {raw.watch_id, raw.processes};
   out.proxies_in_rotation = raw.proxies_in_rotation;
   out.takes_lifelines = raw.takes_lifelines;
+  out.is_state_unknown = refuses_unknown_state(out.reason_text);
   return out;
 }
 
@@ -284,6 +291,7 @@ std::optional<DepartAnswer> decode_depart_answer(Bytes payload) {
   out.in_flight = raw.in_flight;
   out.reason = reason_of(raw.code);
   out.reason_text = reason_text_of(raw.reason);
+  out.by_operator = out.reason_text.view().starts_with(kOperatorPrefix);
   if (!out.server.assign(text_in(raw.server))) return std::nullopt;
   out.proxies_up = raw.proxies_up;
   out.proxies_total = raw.proxies_total;

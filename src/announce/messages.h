@@ -76,6 +76,15 @@ struct Departure {
 
 enum class Reason : std::uint8_t { kNone, kRetry, kFix };
 
+/// The wire has no field for `by_operator`. Sidecars of every release begin such a reason, and no other, with these
+/// words, and only the decoder looks for them.
+inline constexpr std::string_view kOperatorPrefix = "an operator ";
+
+/// Returns true if somebody has to change something. An operator's drain is sent as kFix too, but is no fault.
+[[nodiscard]] constexpr bool needs_a_fix(Reason reason, bool by_operator) {
+  return reason == Reason::kFix && !by_operator;
+}
+
 /// Which HAProxy processes a sidecar's counts cover: see DepartResponse in shoal.proto. Zeros from an older sidecar.
 struct ProcessWatch {
   std::uint32_t id = 0;
@@ -98,6 +107,7 @@ struct Standing {
   ServerName server;
   ProcessWatch watch;
   bool lacks_route = false;  // A route of its task does not work, whatever HAProxy shows of the server.
+  bool by_operator = false;  // The reason is that an operator has taken the server out on purpose.
 };
 
 struct AnnounceAnswer {
@@ -111,6 +121,9 @@ struct AnnounceAnswer {
   std::uint32_t proxies_in_rotation = 0;
   bool takes_lifelines = false;  // The sidecar notices the end of a connection that the task holds to it.
   ProcessWatch watch;
+  // The decoder derives these two from `reason_text`, and the encoder ignores them.
+  bool by_operator = false;
+  bool is_state_unknown = false;  // The sidecar is too old for the announced state.
 };
 
 struct DepartAnswer {
@@ -124,6 +137,7 @@ struct DepartAnswer {
   std::uint32_t proxies_up = 0;
   std::uint32_t proxies_total = 0;
   ProcessWatch watch;
+  bool by_operator = false;  // The decoder derives this from `reason_text`, and the encoder ignores it.
 };
 
 /// What an operator wants of a task's server in every HAProxy, until it is undone. The task keeps it as a tag.

@@ -123,6 +123,7 @@ void Sidecar::note_refusal(const TaskRecord& record, const announce::Standing& s
   refusals_told_.push(mark);
   changed.kind = standing.reason == announce::Reason::kFix ? EventKind::kTaskNeedsFix : EventKind::kTaskWaits;
   changed.text = standing.reason_text;
+  changed.by_operator = standing.by_operator;
   if (const auto pool = haproxy::BackendName::parse(record.announcement->pool)) changed.pool = *pool;
 }
 

@@ -35,9 +35,9 @@ void explain_cause(Cause cause, const TaskRecord& record, const ClaimState& clai
   if (cause == Cause::kTaken && record.servable) {
     if (claim.is_displaced()) return because(standing, Reason::kFix, "a newer member has its gossip address");
     because(standing, Reason::kFix, "a newer task has announced the same address, ", record.endpoint());
-  } else if (cause == Cause::kOperator) {  // The first words are what admin::is_by_operator looks for.
-    because(standing, Reason::kFix, "an operator took it out of rotation (", record.wish, "); undo with `shoal ready ",
-            record.node, "`");
+  } else if (cause == Cause::kOperator) {
+    because_an_operator(standing, "took it out of rotation (", record.wish, "); undo with `shoal ready ", record.node,
+                        "`");
   } else if (cause == Cause::kUnready) {
     because(standing, Reason::kNone,
             standing.in_rotation ? "its worker is not ready; held in rotation by haproxy.removal_floor"

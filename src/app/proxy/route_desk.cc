@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/servers.h"
 #include "app/proxy/proxy_files.h"
 #include "reactor/system.h"
 #include "route/route_map.h"
@@ -110,7 +109,7 @@ void RouteDesk::forget(std::uint32_t record) {
 }
 
 void RouteDesk::amend(const sidecar::TaskRecord& record, announce::Standing& standing) const {
-  if (admin::is_by_operator(standing.reason_text) || !record.is_present()) return;
+  if (standing.by_operator || !record.is_present()) return;
   const auto lacks_route = [&standing](Reason reason, const auto&... parts) {
     standing.lacks_route = true;
     standing.in_rotation = false;

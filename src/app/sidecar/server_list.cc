@@ -66,9 +66,9 @@ void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, cons
   const bool is_ready = record.announcement->state == announce::TaskState::kReady;
   row.is_unready = !has_ended && !is_ready;
   row.reason = standing.reason_text.view();
-  if (row.by_hand && record.departs() && row.reason.empty())
-    row.reason = "an operator or its task has set its key in etcd to draining";
-  const bool is_intended = admin::is_by_operator(row.reason);
+  const bool is_key_draining = row.by_hand && record.departs() && row.reason.empty();
+  if (is_key_draining) row.reason = "an operator or its task has set its key in etcd to draining";
+  const bool is_intended = standing.by_operator || is_key_draining;
   const bool needs_a_fix = standing.reason == announce::Reason::kFix && !is_intended;
   const bool is_leaving = has_ended || record.departs();
   if (has_ended && !(record.by_key && row.by_hand)) {

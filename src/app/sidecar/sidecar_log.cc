@@ -2,8 +2,6 @@
 
 #include "base/endpoint.h"
 
-#include "admin/servers.h"
-
 namespace shoal::app {
 namespace {
 
@@ -91,7 +89,7 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
       return log.warn("old HAProxy process given up: it may still have requests", {at, reason});
     case Kind::kTaskWaits:
     case Kind::kTaskNeedsFix: {
-      const bool needs_a_fix = e.kind == Kind::kTaskNeedsFix && !admin::is_by_operator(e.text);
+      const bool needs_a_fix = e.kind == Kind::kTaskNeedsFix && !e.by_operator;
       return log.warn("task not in rotation", {node, pool, reason, {"needs_a_fix", needs_a_fix}});
     }
     case Kind::kWronglyFailed:

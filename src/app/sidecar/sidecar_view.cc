@@ -116,7 +116,7 @@ void SidecarView::fill_backends(admin::SidecarStatus& out) const {
     if (row.reason.empty() && standing.proxies_ejected > 0) row.reason = "it is temporarily ejected (haproxy.eject)";
     if (row.reason.empty() && !is_out) row.reason = role_text(*core_, record);
     if (row.reason.empty() && standing.proxies_standby > 0) row.reason = "it is on standby: its share is 0%";
-    row.needs_a_fix = standing.reason == announce::Reason::kFix && !admin::is_by_operator(row.reason);
+    row.needs_a_fix = announce::needs_a_fix(standing.reason, standing.by_operator);
     if (record.by_key && etcd_ != nullptr) row.key = etcd_->key_of(record.node);
     if (!record.by_key) row.node = record.node.view();
     row.source = source_of(*core_, record);

@@ -3,7 +3,6 @@
 #include "announce/route_codec.h"
 #include "reactor/system.h"
 
-#include "admin/servers.h"
 #include "announce/rule_codec.h"
 
 namespace shoal::app {
@@ -78,7 +77,7 @@ void Announcements::log_event(std::string_view pool, const announce::AnnouncerEf
   } else if (const auto* pending = std::get_if<announce::Pending>(&effect)) {
     log_.info("not in rotation yet", {{"sidecar", pending->sidecar}, {"reason", pending->text}, of});
   } else if (const auto* refused = std::get_if<announce::Refused>(&effect)) {
-    const bool needs_a_fix = refused->reason == announce::Reason::kFix && !admin::is_by_operator(refused->text);
+    const bool needs_a_fix = announce::needs_a_fix(refused->reason, refused->by_operator);
     log_.warn("refused", {{"sidecar", refused->sidecar},
                           {"reason", refused->text},
                           {"needs_a_fix", needs_a_fix},

@@ -51,7 +51,7 @@ std::string_view to_text(Announcer::Drain drain) {
 int trouble_of(const Announcer::SidecarView& sidecar) {
   if (!is_here(sidecar.status)) return 4;
   switch (sidecar.answered) {
-    case Announcer::Answered::kRefused: return admin::is_by_operator(sidecar.reason_text) ? 2 : 0;
+    case Announcer::Answered::kRefused: return sidecar.by_operator ? 2 : 0;
     case Announcer::Answered::kNothing: return 1;
     case Announcer::Answered::kPending: return 2;
     case Announcer::Answered::kAccepted:
@@ -66,9 +66,9 @@ admin::SidecarRow row_of(Instant now, const Announcer::SidecarView& sidecar) {
   row.address = to_text(sidecar.gossip).view();
   row.member = to_text(sidecar.status);
   row.reason = sidecar.reason_text;
-  const bool by_hand = sidecar.answered == Announcer::Answered::kRefused && admin::is_by_operator(row.reason);
+  const bool by_hand = sidecar.answered == Announcer::Answered::kRefused && sidecar.by_operator;
   row.state = by_hand ? "out" : to_text(sidecar.answered);
-  row.needs_a_fix = sidecar.reason == announce::Reason::kFix && !admin::is_by_operator(row.reason);
+  row.needs_a_fix = announce::needs_a_fix(sidecar.reason, sidecar.by_operator);
   row.server = sidecar.server;
   row.proxies_up = sidecar.proxies_up;
   row.proxies_total = sidecar.proxies_total;
@@ -203,7 +203,7 @@ bool TaskView::is_out_by_hand() const {
   for (const Announcements::Backend& backend : announcements_.backends()) {
     backend.announcer->each_sidecar([&](const Announcer::SidecarView& sidecar) {
       if (!is_here(sidecar.status) || sidecar.answered == Announcer::Answered::kAccepted) return;
-      (admin::is_by_operator(sidecar.reason_text) ? has_mark : has_fault) = true;
+      (sidecar.by_operator ? has_mark : has_fault) = true;
     });
   }
   return source_.facts().has_wish || (has_mark && !has_fault && announcements_.proxies_in_rotation() == 0);
@@ -299,7 +299,7 @@ std::vector<admin::Server> TaskView::servers_of(const admin::TaskStatus& task, b
       row.proxies_in_rotation = sidecar.proxies_in_rotation;
       row.told_by = sidecar.name;
       row.reason = sidecar.reason_text;
-      row.by_hand = facts.has_wish || admin::is_by_operator(row.reason);
+      row.by_hand = facts.has_wish || sidecar.by_operator;
       const bool is_withdrawn =
           facts.stopping || facts.worker != admin::WorkerPhase::kReady || service.state != "ready";
       if (row.proxies_in_rotation > 0) {
@@ -415,7 +415,7 @@ void TaskView::find_trouble(Instant now, Instant since, std::vector<admin::Findi
   // No sidecar can do anything for a worker that does not serve.
   for (const admin::Server& row : is_served ? servers_of(task, false, since) : std::vector<admin::Server>()) {
     // What the first line says already is not said again.
-    const bool is_intended = admin::is_by_operator(row.reason);
+    const bool is_intended = row.reason.starts_with(announce::kOperatorPrefix);
     const bool is_said = found.reason.find(row.reason) != std::string::npos;
     const bool is_known = is_said && (is_intended || !is_out_by_hand());  // A drain does not excuse a fault.
     if (row.proxies_in_rotation > 0 || row.reason.empty() || is_known) continue;

@@ -16,6 +16,13 @@ template <typename... Parts>
 void because(announce::Standing& standing, announce::Reason reason, const Parts&... parts) {
   standing.reason = reason;
   standing.reason_text = joined<announce::ReasonText>(parts...);
+  standing.by_operator = false;
+}
+/// Sets the reason that an operator has taken the server out. `parts` continue the sentence "an operator ...".
+template <typename... Parts>
+void because_an_operator(announce::Standing& standing, const Parts&... parts) {
+  because(standing, announce::Reason::kFix, announce::kOperatorPrefix, parts...);
+  standing.by_operator = true;
 }
 /// Where a pool is chosen.
 [[nodiscard]] const char* pool_setting(const TaskRecord& record);

@@ -71,6 +71,7 @@ struct Event {
   Endpoint place;
   Duration pause{};
   announce::ReasonText text;
+  bool by_operator = false;  // With kTaskNeedsFix: an operator has taken the server out on purpose.
 };
 
 /// With haproxy.dry_run: a command that HAProxy is not sent.

@@ -87,10 +87,10 @@ void explain_server(announce::Standing& status, const TaskRecord& task, const Se
   } else if (server->retry.is_refused()) {
     explain_refusal(*server, has_slots, socket, status);
   } else if (server->observed().is_operators()) {
-    because(status, announce::Reason::kFix, "an operator has put the server into ",
-            server->observed().in_maintenance() ? "maintenance" : "drain", " on HAProxy's socket ", socket,
-            "; undo with `set server ", server->backend, "/", name_in_haproxy(*server, options.registry.server_prefix),
-            " state ready`");
+    because_an_operator(status, "has put the server into ",
+                        server->observed().in_maintenance() ? "maintenance" : "drain", " on HAProxy's socket ", socket,
+                        "; undo with `set server ", server->backend, "/",
+                        name_in_haproxy(*server, options.registry.server_prefix), " state ready`");
   } else if (server->fails_check()) {
     explain_failing_check(status, task, *server, options.check_first);
   }

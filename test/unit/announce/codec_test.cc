@@ -164,6 +164,28 @@ TEST_CASE("every message comes back as it was, also at its largest") {
   CHECK(solicitation->nonce == UINT64_MAX);
 }
 
+TEST_CASE("the decoder recognises the reasons that released sidecars send without a code") {
+  struct Row {
+    const char* text;
+    bool by_operator;
+    bool is_state_unknown;
+  };
+  for (const Row& row : {Row{"an operator took it out of rotation (drain)", true, false},
+                         Row{"an operator has put the server into drain", true, false},
+                         Row{"the sidecar is too old to know the announced state; update it", false, true},
+                         Row{"this state word is not known", false, true}, Row{"ask an operator first", false, false},
+                         Row{"", false, false}}) {
+    std::array<std::uint8_t, kPayloadBytesMax> memory{};
+    AnnounceAnswer announced;
+    DepartAnswer departed;
+    announced.reason_text = departed.reason_text = ReasonText(row.text);
+    const AnnounceAnswer decoded = decode_announce_answer(encode(announced, memory)).value();
+    CHECK(decoded.by_operator == row.by_operator);
+    CHECK(decoded.is_state_unknown == row.is_state_unknown);
+    CHECK(decode_depart_answer(encode(departed, memory)).value().by_operator == row.by_operator);
+  }
+}
+
 TEST_CASE("an operator's wish and its answer come back as they were, and an unknown wish is refused") {
   std::array<std::uint8_t, kPayloadBytesMax> memory{};
   for (const Wish wish : {Wish::kNone, Wish::kDrain, Wish::kMaint}) {
