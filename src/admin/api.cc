@@ -22,7 +22,7 @@ void write_member(JsonWriter& w, const Member& member) {
   w.text("name", member.name);
   w.text("addr", member.addr);
   w.number("port", member.port);
-  w.text("status", member.status);
+  w.text("status", member.status.text());
   w.key("tags");
   w.begin_object();
   for (const auto& [name, value] : member.tags) w.text(name, value);
@@ -59,7 +59,9 @@ void read_member(JsonReader& r, Member& out) {
     } else if (key == "port") {
       r.number(out.port);
     } else if (key == "status") {
-      r.text(out.status);
+      std::string word;
+      r.text(word);
+      out.status.decode(word);
     } else if (key == "rtt_us") {
       std::uint32_t rtt_us = 0;
       r.number(rtt_us);
@@ -141,7 +143,20 @@ std::string encode(std::string_view bytes) {
   return out;
 }
 
+std::string_view member_tag(const Member& member, std::string_view name) {
+  for (const auto& [key, value] : member.tags) {
+    if (key == name) return value;
+  }
+  return {};
+}
+
 }  // namespace
+
+MemberRole Member::role() const { return decode_role(member_tag(*this, kRoleTag)); }
+
+TaskState Member::task_state() const {
+  return static_cast<TaskState>(index_of_word(words_of(TaskState{}), member_tag(*this, "state")));
+}
 
 std::string to_json(const std::vector<Member>& members) {
   std::string out;

@@ -30,6 +30,9 @@
 #include <utility>
 #include <vector>
 
+#include "admin/states.h"
+#include "base/member_role.h"
+
 namespace shoal::admin {
 
 /// {"min": 1, "max": 5, "current": 2}
@@ -43,11 +46,15 @@ struct Member {
   std::string name;
   std::string addr;  // Without port and brackets.
   std::uint16_t port = 0;
-  std::string status;  // serf's words: alive, leaving, left, failed.
+  OpenEnum<MemberState> status;
   std::vector<std::pair<std::string, std::string>> tags;
   std::optional<std::uint32_t> rtt_us;  // Estimated round trip from the node that was asked, microseconds.
   VersionRange protocol;                // memberlist's.
   VersionRange delegate;                // serf's.
+
+  // These decode the tags `role` and `state`.
+  [[nodiscard]] MemberRole role() const;
+  [[nodiscard]] TaskState task_state() const;
 };
 
 /// {"key": "base64", "nodes": 3, "primary_nodes": 3}

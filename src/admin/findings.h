@@ -7,12 +7,13 @@
 #include <string_view>
 #include <vector>
 
+#include "admin/states.h"
+
 namespace shoal::admin {
 
-// Severities.
-inline constexpr const char* kError = "error";  // Requests are lost or misrouted, now or at the next ordinary event.
-inline constexpr const char* kWarning = "warning";
-inline constexpr const char* kInfo = "info";  // Something was not checked, or is `intended`.
+inline constexpr Severity kError = Severity::kError;
+inline constexpr Severity kWarning = Severity::kWarning;
+inline constexpr Severity kInfo = Severity::kInfo;
 
 /// A backend that has tasks, or that the settings name.
 struct BackendSetup {
@@ -43,11 +44,11 @@ struct SidecarSetup {
 
 /// For people: each text is a sentence or less, without its full stop.
 struct Finding {
-  std::string about;                // The node, file or setting.
-  std::string seen;                 // What was found; may say what to do as well.
-  std::string matters;              // What follows from it.
-  std::string fix;                  // Empty where `seen` says it.
-  std::string severity = kWarning;  // Also where an older shoal names none.
+  std::string about;                       // The node, file or setting.
+  std::string seen;                        // What was found; may say what to do as well.
+  std::string matters;                     // What follows from it.
+  std::string fix;                         // Empty where `seen` says it.
+  OpenEnum<Severity> severity = kWarning;  // Also where an older shoal names none.
   std::string backend{};
   std::string node{};  // The shoal that says it; empty: `shoal doctor` has found it by itself.
   /// Where a sidecar cannot read HAProxy's configuration: for `shoal doctor`, which may have more rights.

@@ -4,7 +4,7 @@
 //   void visit(V& v, Row& x) { v("name", x.name); v("rows", x.rows); ... }
 //
 // A field may be a text, a whole number, a bool, such a struct, a vector of these, or optional: then it is left out
-// while it is empty. A vector of pairs of texts is an object.
+// while it is empty. A vector of pairs of texts is an object, and an OpenEnum is its word.
 #pragma once
 
 #include <optional>
@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "admin/open_enum.h"
 #include "base/json.h"
 
 namespace shoal::admin {
@@ -33,6 +34,10 @@ struct FieldWriter {
 
  private:
   void value(std::string& x) { w.text(x); }
+  template <typename Enum>
+  void value(OpenEnum<Enum>& x) {
+    w.text(x.text());
+  }
   void value(std::vector<std::pair<std::string, std::string>>& pairs) {
     w.begin_object();
     for (const auto& [name, text] : pairs) w.text(name, text);
@@ -76,6 +81,12 @@ struct FieldReader {
 
  private:
   void value(std::string& x) { r.text(x); }
+  template <typename Enum>
+  void value(OpenEnum<Enum>& x) {
+    std::string word;
+    r.text(word);
+    x.decode(word);
+  }
   void value(std::vector<std::pair<std::string, std::string>>& pairs) {
     pairs.clear();
     r.object([&](std::string_view name) { r.text(pairs.emplace_back(std::string(name), std::string()).second); });

@@ -7,17 +7,17 @@
 #include <string_view>
 #include <vector>
 
-namespace shoal::admin {
+#include "admin/states.h"
 
-inline constexpr std::string_view kRouteIsBeingRemoved = "removing";
+namespace shoal::admin {
 
 struct RouteRow {
   std::string route;
   std::string backend;
   bool strip_prefix = false;
-  std::string source;       // tasks, settings
-  std::string state;        // active; empty: it answers 503; adding, removing: HAProxy does not have that yet.
-  std::uint32_t tasks = 0;  // Of its backend.
+  std::string source;  // tasks, settings
+  OpenEnum<RouteState> state;
+  std::uint32_t tasks = 0;                               // Of its backend.
   std::optional<std::int64_t> certificate_expires_ms{};  // Unix time.
 };
 

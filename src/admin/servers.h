@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "admin/states.h"
+
 namespace shoal::admin {
 
 /// A server's attempts that have ended in the last `window_ms`, in all HAProxies.
@@ -35,19 +37,15 @@ struct Server {
   std::string server;   // Its name in HAProxy; empty while it has none.
   std::string address;  // "host:port"
   std::uint32_t weight = 0;
-  // serving; held: by the floor, although its task is called gone; waiting: to be served, and not yet; refused: not
-  // before somebody changes something; draining: out, with requests left; out: kept out of rotation; gone: to be
-  // deleted; ejected: out for a while, because it fails requests; standby: healthy, and its share is 0%, or it is an
-  // idle backup, or excused.
-  std::string state;
+  OpenEnum<ServerState> state;
   std::uint32_t proxies = 0;  // HAProxies that answer.
   std::uint32_t proxies_in_rotation = 0;
   std::optional<std::uint64_t> requests_now;  // That it has in all of them. Not told of more than 5,000 servers.
   std::optional<std::uint64_t> requests;      // That it has got since these HAProxies have it.
   std::optional<Traffic> traffic;
-  std::string reason;    // Why it does not serve, or serves badly.
-  std::string key;       // Of etcd, behind the prefix.
-  std::string told_by;   // gossip, etcd, gossip and etcd, last pool; of a task's own rows: the sidecar's name.
+  std::string reason;              // Why it does not serve, or serves badly.
+  std::string key;                 // Of etcd, behind the prefix.
+  OpenEnum<ServerSource> told_by;  // In a task's own rows, the word is the sidecar's name.
   bool by_hand = false;  // Taken out on purpose: `shoal drain` or `maint`, HAProxy's socket, or its key in etcd.
   std::uint32_t proxies_standby = 0;
   std::optional<TagPairs> tags;  // Its task's, without shoal's own. Absent: not known.

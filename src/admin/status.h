@@ -14,6 +14,7 @@
 #include "admin/blockers.h"
 #include "admin/findings.h"
 #include "admin/health.h"
+#include "admin/states.h"
 
 namespace shoal::admin {
 
@@ -67,14 +68,14 @@ struct ServiceRow {
   std::uint16_t port = 0;  // That HAProxy is told.
   std::string address;     // The same with the address, "host:port".
   std::uint32_t weight = 0;
-  std::string state;  // ready; closed: nobody accepts there; unhealthy.
+  OpenEnum<ServiceState> state;
   std::uint32_t proxies_in_rotation = 0;
   std::optional<AcceptQueue> accept_queue;
   std::optional<EtcdKey> etcd;  // Where it is used.
 };
 
 struct TaskStatus {
-  std::string state;  // Of the supervisor: idle, spawning, starting, ready, draining, ...
+  OpenEnum<TaskState> state;
   std::vector<WorkerRow> workers;
   std::string attached;  // With task.attach, the server: absent, starting, serving. Else empty.
   std::uint32_t restarts = 0;

@@ -17,7 +17,7 @@ constexpr std::size_t kMaxFindings = 200;
 constexpr const char* kNameTheFiles =
     "list HAProxy's files in haproxy.config_paths, by paths that the sidecar can read (in a container, mount them)";
 
-const char* severity_name(haproxy::Severity severity) {
+admin::Severity finding_severity(haproxy::Severity severity) {
   if (severity == haproxy::Severity::kError) return admin::kError;
   return severity == haproxy::Severity::kWarning ? admin::kWarning : admin::kInfo;
 }
@@ -92,7 +92,7 @@ haproxy::SidecarUse use_of(const haproxy::Configuration& config, const admin::Si
 }
 
 Finding finding_of(const haproxy::ConfigAdvice& advice) {
-  Finding out{advice.location, advice.seen, std::string(advice.matters), advice.fix, severity_name(advice.severity),
+  Finding out{advice.location, advice.seen, std::string(advice.matters), advice.fix, finding_severity(advice.severity),
               advice.backend};
   out.intended = advice.is_hint;
   return out;

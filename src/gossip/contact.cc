@@ -5,7 +5,7 @@
 namespace shoal::gossip {
 namespace {
 
-bool has_sidecar_role(const serf::Member& member) { return wire::tag_value(member.meta(), "role") == "sidecar"; }
+bool has_sidecar_role(const serf::Member& member) { return member.role() == MemberRole::kSidecar; }
 
 bool waits_at_gate(const serf::Member& member) {
   return has_sidecar_role(member) && wire::tag_value(member.meta(), "state") == kStateJoining;

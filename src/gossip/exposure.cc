@@ -34,7 +34,7 @@ bool admits_only_private(const config::Gossip& gossip) {
 }
 
 admin::Finding exposure_finding(std::string_view how, const IpAddress& address, const char* matters,
-                                const char* severity) {
+                                admin::Severity severity) {
   return {std::string(kAboutExposure), "gossip has no key, and " + std::string(how).append(to_text(address).view()),
           matters, kCloseGossip, severity};
 }

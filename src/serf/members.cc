@@ -1,6 +1,10 @@
 #include "serf/members.h"
 
+#include "wire/messages.h"
+
 namespace shoal::serf {
+
+MemberRole Member::role() const { return decode_role(wire::tag_value(meta(), kRoleTag)); }
 
 std::string_view to_text(Status status) {
   switch (status) {

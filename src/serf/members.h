@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "base/member_role.h"
 #include "base/named_table.h"
 #include "serf/coordinates.h"
 #include "serf/lamport.h"
@@ -32,6 +33,7 @@ struct Member {
   [[nodiscard]] Endpoint endpoint() const { return profile.endpoint(); }
   [[nodiscard]] swim::Versions versions() const { return profile.versions(); }
   [[nodiscard]] Bytes meta() const { return profile.meta(); }
+  [[nodiscard]] MemberRole role() const;
   [[nodiscard]] swim::Destination destination() const { return profile.destination(); }
 
   static constexpr std::uint32_t kNoCoordinate = ~std::uint32_t{0};  // It has told none. Else: see Members::coordinate.

@@ -18,7 +18,7 @@ using config::Command;
 
 bool is_asked_for(const Command& command, const admin::Member& member) {
   return (command.subject.empty() || fits_pattern(command.subject, member.name)) &&
-         (command.status.empty() || command.status == member.status) &&
+         (command.status.empty() || command.status == member.status.text()) &&
          (command.of_role.empty() || command.of_role == tag_of(member, "role")) &&
          has_all_tags(member.tags, command.tags);
 }
@@ -26,10 +26,10 @@ bool is_asked_for(const Command& command, const admin::Member& member) {
 bool is_asked_for(const Command& command, const admin::Server& server) {
   if (!has_all_tags(server.tags.value_or(admin::TagPairs()), command.tags)) return false;
   if (command.subject.empty()) return true;
-  const std::string* const columns[] = {&server.node, &server.key,     &server.server,
-                                        &server.pool, &server.address, &server.state};
+  const std::string_view columns[] = {server.node, server.key,     server.server,
+                                      server.pool, server.address, server.state.text()};
   return std::any_of(std::begin(columns), std::end(columns),
-                     [&command](const std::string* text) { return fits_pattern(command.subject, *text); });
+                     [&command](std::string_view text) { return fits_pattern(command.subject, text); });
 }
 
 /// Well or not, and why: a health check's log shows both streams.
@@ -77,8 +77,8 @@ ControlOutcome tell_answer(const Command& command, int status, const std::string
     if (!admin::from_json(body, servers)) return unreadable();
     std::erase_if(servers, [&command](const admin::Server& server) { return !is_asked_for(command, server); });
     std::sort(servers.begin(), servers.end(), [](const admin::Server& a, const admin::Server& b) {
-      return std::tie(a.pool, a.node, a.key, a.server, a.told_by) <
-             std::tie(b.pool, b.node, b.key, b.server, b.told_by);
+      return std::forward_as_tuple(a.pool, a.node, a.key, a.server, a.told_by.text()) <
+             std::forward_as_tuple(b.pool, b.node, b.key, b.server, b.told_by.text());
     });
     out.out = command.json ? admin::to_json(servers) + "\n" : servers_text(servers, command.has_colours);
   } else if (command.kind == Command::Kind::kEvents) {

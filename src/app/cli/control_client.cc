@@ -85,7 +85,7 @@ Duration wait_of(const Command& command) {
 
 bool is_task_without_gossip(const std::string& socket) {
   const std::vector<admin::Member> members = members_at(socket);
-  return is_without_gossip(members) && tag_of(members[0], "role") == "task";
+  return is_without_gossip(members) && members[0].role() == MemberRole::kTask;
 }
 
 /// An older shoal lists servers without tags, but has those of the members.

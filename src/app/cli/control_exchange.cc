@@ -320,12 +320,13 @@ std::vector<ControlPlace> fitting_places(const std::vector<std::string>& sockets
 bool is_one_cluster(const std::vector<std::vector<admin::Member>>& views) {
   const auto has = [&](const admin::Member& member) {
     return std::any_of(views[0].begin(), views[0].end(), [&](const admin::Member& other) {
-      return other.status == "alive" && other.name == member.name && other.addr == member.addr &&
+      return other.status == admin::MemberState::kAlive && other.name == member.name && other.addr == member.addr &&
              other.port == member.port;
     });
   };
   return std::all_of(views.begin(), views.end(), [&](const std::vector<admin::Member>& view) {
-    return std::any_of(view.begin(), view.end(), [&](const admin::Member& m) { return m.status == "alive" && has(m); });
+    return std::any_of(view.begin(), view.end(),
+                       [&](const admin::Member& m) { return m.status == admin::MemberState::kAlive && has(m); });
   });
 }
 

@@ -21,9 +21,9 @@ std::size_t width_of(std::string_view text) {
   return width;
 }
 
-Tone tone_of_status(std::string_view status) {
-  if (status == "alive") return Tone::kGood;
-  return status == "failed" ? Tone::kBad : Tone::kQuiet;
+Tone tone_of_status(admin::MemberState status) {
+  if (status == admin::MemberState::kAlive) return Tone::kGood;
+  return status == admin::MemberState::kFailed ? Tone::kBad : Tone::kQuiet;
 }
 
 std::string number_or_dash(const std::optional<std::uint64_t>& number) {
@@ -52,10 +52,10 @@ std::string round_trip_of(const admin::Member& member) {
 
 }  // namespace
 
-Tone tone_of_state(std::string_view state) {
-  if (state == "serving") return Tone::kGood;
-  if (state == "standby") return Tone::kQuiet;
-  return state == "refused" ? Tone::kBad : Tone::kWarn;
+Tone tone_of_state(admin::ServerState state) {
+  if (state == admin::ServerState::kServing) return Tone::kGood;
+  if (state == admin::ServerState::kStandby) return Tone::kQuiet;
+  return state == admin::ServerState::kRefused ? Tone::kBad : Tone::kWarn;
 }
 
 std::string toned(std::string text, Tone tone, bool has_colours) {
@@ -100,8 +100,8 @@ std::string members_text(const std::vector<admin::Member>& members, bool has_col
   std::vector<std::vector<std::string>> rows = {{"NAME", "ADDRESS", "STATUS", "RTT", "TAGS"}};
   for (const admin::Member& member : members) {
     rows.push_back({plain_text(member.name), address_of(member),
-                    toned(plain_text(member.status), tone_of_status(member.status), has_colours), round_trip_of(member),
-                    tags_text(member.tags)});
+                    toned(plain_text(member.status.text()), tone_of_status(member.status.value()), has_colours),
+                    round_trip_of(member), tags_text(member.tags)});
   }
   return columns(rows);
 }
@@ -130,13 +130,13 @@ std::string servers_text(const std::vector<admin::Server>& servers, bool has_col
   if (has_tags) rows[0].insert(rows[0].end() - 1, "TAGS");
   for (const admin::Server& server : servers) {
     const std::string& name = !server.node.empty() ? server.node : !server.key.empty() ? server.key : server.server;
-    std::string state = plain_text(server.state);
+    std::string state = plain_text(server.state.text());
     const bool is_part = server.proxies_in_rotation > 0 && server.proxies_in_rotation < server.proxies;
     if (is_part) state += " " + of_all(server.proxies_in_rotation, server.proxies);
     const TrafficText traffic = traffic_text(server.traffic);
     rows.push_back({plain_text(name), server.pool.empty() ? "(default)" : plain_text(server.pool),
                     plain_text(server.address), std::to_string(server.weight),
-                    toned(state, tone_of_state(server.state), has_colours), number_or_dash(server.requests_now),
+                    toned(state, tone_of_state(server.state.value()), has_colours), number_or_dash(server.requests_now),
                     number_or_dash(server.requests), traffic.rate, traffic.errors, traffic.retries, traffic.response,
                     plain_text(server.reason)});
     if (has_tags) rows.back().insert(rows.back().end() - 1, is_tagged(server) ? tags_text(*server.tags) : "-");

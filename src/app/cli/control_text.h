@@ -15,7 +15,7 @@ namespace shoal::app {
 
 enum class Tone : std::uint8_t { kGood, kWarn, kBad, kQuiet };
 /// Of an admin::Server's state.
-[[nodiscard]] Tone tone_of_state(std::string_view state);
+[[nodiscard]] Tone tone_of_state(admin::ServerState state);
 /// In that colour where the terminal shows colours. `text` is plain.
 [[nodiscard]] std::string toned(std::string text, Tone tone, bool has_colours);
 

@@ -29,9 +29,9 @@ constexpr const char* kClearScreen = "\x1b[H\x1b[2J";
 std::string server_lines(const admin::Server& server, bool has_colours) {
   std::string out = plain_text(server.node.empty() ? server.server : server.node) + " in backend " +
                     (server.pool.empty() ? "(default)" : plain_text(server.pool)) + ": " +
-                    toned(plain_text(server.state), tone_of_state(server.state), has_colours) + ", in rotation in " +
-                    std::to_string(server.proxies_in_rotation) + " of " + std::to_string(server.proxies) +
-                    " connected HAProxies\n";
+                    toned(plain_text(server.state.text()), tone_of_state(server.state.value()), has_colours) +
+                    ", in rotation in " + std::to_string(server.proxies_in_rotation) + " of " +
+                    std::to_string(server.proxies) + " connected HAProxies\n";
   if (!server.reason.empty()) out += "  why      " + plain_text(server.reason) + "\n";
   out += "  address  " + plain_text(server.address) + ", weight " + std::to_string(server.weight) + "\n";
   if (!server.server.empty()) out += "  server   " + plain_text(server.server) + "\n";
@@ -44,7 +44,7 @@ std::string server_lines(const admin::Server& server, bool has_colours) {
     out += "  traffic  " + traffic.rate + " requests a second, errors " + traffic.errors + ", retries " +
            traffic.retries + ", response time " + traffic.response + "\n";
   }
-  out += "  source   " + plain_text(server.told_by) + "\n";
+  out += "  source   " + plain_text(server.told_by.text()) + "\n";
   return out;
 }
 
@@ -63,12 +63,12 @@ std::string why_no_server(const std::string& socket, const std::string& name) {
   if (!body.ok() || !admin::from_json(body.value(), members)) return {};
   const auto member = std::find_if(members.begin(), members.end(), [&](const auto& m) { return m.name == name; });
   if (member == members.end()) return {};
-  if (member->status != "alive")
-    return member->status == "failed" ? "gossip reports it as failed" : "it has left the cluster";
-  if (tag_of(*member, "role") != "task") return "it is a member of the cluster, but not a task";
-  if (tag_of(*member, "state") == "starting")
+  if (member->status != admin::MemberState::kAlive)
+    return member->status == admin::MemberState::kFailed ? "gossip reports it as failed" : "it has left the cluster";
+  if (member->role() != MemberRole::kTask) return "it is a member of the cluster, but not a task";
+  if (member->task_state() == admin::TaskState::kStarting)
     return "its worker is not ready yet; run `shoal doctor` on the task's host";
-  if (tag_of(*member, "state") == "unhealthy") return "its worker is unhealthy; the task's log says why";
+  if (member->task_state() == admin::TaskState::kUnhealthy) return "its worker is unhealthy; the task's log says why";
   if (is_without_gossip(members)) return kRegisteredInEtcd;
   return "it is stopping, or its announcement has not been confirmed; run `shoal status` on the task's host";
 }

@@ -71,7 +71,7 @@ share::Fleet fleet_of(const config::Command& command, const admin::ShareAnswer& 
   for (const admin::Server& server : servers) {
     if (server.backup > 0 || server.proxies_excused > 0) continue;
     const bool is_new = server.tags && std::any_of(server.tags->begin(), server.tags->end(), is_the_tag);
-    const bool is_fit = server.proxies_in_rotation > 0 || (is_new && server.state == "standby");
+    const bool is_fit = server.proxies_in_rotation > 0 || (is_new && server.state == admin::ServerState::kStandby);
     if (server.pool == command.backend && is_fit && counted.insert(server.address).second)
       ++(is_new ? fleet.new_tasks : fleet.old_tasks);
   }

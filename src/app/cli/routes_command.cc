@@ -46,7 +46,7 @@ std::string routes_text(const admin::RouteList& list) {
   for (const admin::RouteRow& row : list.routes) {
     const FixedString<19> until = utc_text(row.certificate_expires_ms.value_or(0) / 1000, '-', ' ');
     rows.push_back({plain_text(row.route) + (row.strip_prefix ? " (stripped)" : ""), plain_text(row.backend),
-                    std::to_string(row.tasks), plain_text(row.state), plain_text(row.source),
+                    std::to_string(row.tasks), plain_text(row.state.text()), plain_text(row.source),
                     row.certificate_expires_ms ? "until " + std::string(until.view().substr(0, kDateSize)) : "-"});
   }
   return columns(rows);
@@ -66,7 +66,7 @@ ControlOutcome remove_route(const config::Command& command, const std::string& s
     if (!list.ok()) return failed(list.error().code, list.error().message);
     const admin::RouteRow* const row = find_row(list.value(), command.subject);
     if (row == nullptr) return route_removed(command);
-    if (row->state != admin::kRouteIsBeingRemoved) return failed(kExitFailed, kClaimedAgain);
+    if (row->state != admin::RouteState::kRemoving) return failed(kExitFailed, kClaimedAgain);
   }
   return failed(kExitTemporary, "the route is removed, but HAProxy still has it; run `shoal doctor`");
 }

@@ -66,8 +66,9 @@ std::string ShareClient::suggest_backend() const {
   for (const admin::Server& server : all.value()) {
     if (server.pool != backend_) {
       known.push_back(server.pool);
-    } else if (server.state != "gone" && !server.reason.empty()) {
-      return plain_text("; its task " + task_name_of(server) + " is " + server.state + ": " + server.reason);
+    } else if (server.state != admin::ServerState::kGone && !server.reason.empty()) {
+      return plain_text("; its task " + task_name_of(server) + " is " + std::string(server.state.text()) + ": " +
+                        server.reason);
     }
   }
   return plain_text(suggest_name(backend_, known));

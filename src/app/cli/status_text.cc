@@ -70,7 +70,7 @@ std::string services_text(const admin::TaskStatus& t) {
   std::string keys;
   for (const admin::ServiceRow& s : t.services) {
     rows.push_back({plain_text(s.name), or_default(s.pool), plain_text(s.listen), number(s.port), number(s.weight),
-                    plain_text(s.state), "in " + number(s.proxies_in_rotation),
+                    plain_text(s.state.text()), "in " + number(s.proxies_in_rotation),
                     s.accept_queue ? number(s.accept_queue->depth) : "-"});
     if (s.etcd) keys += "etcd: " + etcd_key_text(*s.etcd) + "\n";
   }
@@ -78,7 +78,7 @@ std::string services_text(const admin::TaskStatus& t) {
 }
 
 void add_task(const admin::TaskStatus& t, Rows& rows) {
-  std::string state = plain_text(t.state);
+  std::string state = plain_text(t.state.text());
   if (!t.drain.empty()) state += ", drain " + plain_text(t.drain);
   if (!t.wish.empty()) state += ", taken out of rotation by an operator: " + plain_text(t.wish);
   rows.push_back({"task", state});
@@ -113,7 +113,7 @@ std::string sidecars_text(const admin::TaskStatus& t) {
   for (std::size_t i = 0; i < shown; ++i) {
     const admin::SidecarRow& s = t.sidecars[i];
     std::string last = plain_text(s.reason.empty() ? s.server : s.reason);
-    if (last.empty() && t.state == "starting") last = "not announced until the worker is ready";
+    if (last.empty() && t.state == admin::TaskState::kStarting) last = "not announced until the worker is ready";
     if (s.needs_a_fix) last = "needs a fix: " + last;
     if (s.in_flight > 0) last = number(s.in_flight) + " requests in flight; " + last;
     rows.push_back({plain_text(s.name), plain_text(s.member), plain_text(s.state),

@@ -58,7 +58,8 @@ bool put_asked_task_last(const std::string& socket, std::vector<std::string>& ta
 bool is_leaving_or_left(const std::string& socket, const std::string& task) {
   const std::vector<admin::Member> members = members_at(socket);
   return std::any_of(members.begin(), members.end(), [&task](const admin::Member& member) {
-    return member.name == task && (member.status == "leaving" || member.status == "left");
+    return member.name == task &&
+           (member.status == admin::MemberState::kLeaving || member.status == admin::MemberState::kLeft);
   });
 }
 

@@ -17,10 +17,10 @@ namespace {
 
 /// Taking out a task that is already on its way is no mistake, and neither is stopping a named one twice.
 bool can_be_chosen(const config::Command& command, const admin::Member& member) {
-  if (tag_of(member, "role") != "task") return false;
-  if (member.status == "leaving") return command.wish != "ready";
-  if (member.status == "left") return command.stop && !command.names.empty();
-  return member.status == "alive";
+  if (member.role() != MemberRole::kTask) return false;
+  if (member.status == admin::MemberState::kLeaving) return command.wish != "ready";
+  if (member.status == admin::MemberState::kLeft) return command.stop && !command.names.empty();
+  return member.status == admin::MemberState::kAlive;
 }
 
 /// Adds the task of that name, or why there is none.
@@ -61,7 +61,8 @@ void choose_by_tags(const config::Command& command, const std::vector<admin::Mem
   }
   // The shoal that is asked then says where to run the command for these.
   for (const admin::Server& server : servers) {
-    const bool is_of_etcd = !server.key.empty() && server.state != "gone" && !addresses.contains(server.address);
+    const bool is_of_etcd =
+        !server.key.empty() && server.state != admin::ServerState::kGone && !addresses.contains(server.address);
     if (is_of_etcd && server.tags && has_all_tags(*server.tags, command.tags)) out.tasks.push_back(server.key);
   }
 }
@@ -185,7 +186,7 @@ const std::string& task_name_of(const admin::Server& server) {
 }
 
 bool is_living_task(const admin::Member& member) {
-  return member.status == "alive" && tag_of(member, "role") == "task";
+  return member.status == admin::MemberState::kAlive && member.role() == MemberRole::kTask;
 }
 
 std::string choice_text(const std::vector<std::string>& tags, const std::string& backend) {
@@ -223,8 +224,8 @@ std::map<std::string, std::set<std::string>> emptied_backends(const std::vector<
     // One on standby gets the requests when no other is left.
     if (server.proxies_in_rotation + server.proxies_standby == 0) continue;
     // A task knows of itself alone: each of its rows is a sidecar's word.
-    const bool is_known = server.told_by == "gossip" || server.told_by == "gossip and etcd" ||
-                          server.told_by == "last pool" || (server.told_by == "etcd" && !server.node.empty());
+    const bool is_known = server.told_by != admin::ServerSource::kUnknown &&
+                          (server.told_by != admin::ServerSource::kEtcd || !server.node.empty());
     if (!is_named(server.node) && !is_named(server.server) && !is_named(server.pool + "/" + server.server)) {
       served.insert(server.pool);
     } else if (is_known) {

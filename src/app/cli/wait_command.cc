@@ -102,8 +102,8 @@ class GoalWait {
       if (is_stale && sidecar.doubt.empty()) sidecar.doubt = "its list is older than this command";
     }
     for (const admin::Member& member : look.members) {
-      if (member.status == "alive" || tag_of(member, "role") != "sidecar") continue;
-      if (member.status == "failed") failed_sidecars_.push_back(member.name);
+      if (member.status == admin::MemberState::kAlive || member.role() != MemberRole::kSidecar) continue;
+      if (member.status == admin::MemberState::kFailed) failed_sidecars_.push_back(member.name);
       seen_at_.erase(member.name);
     }
     for (const auto& [name, at] : seen_at_) {

@@ -10,18 +10,20 @@ namespace shoal::app {
 namespace {
 
 bool serves_everywhere(const admin::Server& server) {
-  return (server.state == "serving" || server.state == "standby") && server.proxies > 0 &&
+  return (server.state == admin::ServerState::kServing || server.state == admin::ServerState::kStandby) &&
+         server.proxies > 0 &&
          server.proxies_in_rotation + server.proxies_standby + server.proxies_excused >= server.proxies;
 }
 
 /// One that is ejected or waiting gets requests again without anybody's doing.
 bool is_out_and_idle(const admin::Server& server) {
-  return (server.state == "out" || server.state == "gone" || server.state == "refused") &&
+  return (server.state == admin::ServerState::kOut || server.state == admin::ServerState::kGone ||
+          server.state == admin::ServerState::kRefused) &&
          server.proxies_in_rotation + server.proxies_standby == 0 && server.requests_now.value_or(0) == 0;
 }
 
 std::string condition_text(const admin::Server& server) {
-  std::string out = server.state + " in the backend " + server.pool;
+  std::string out = std::string(server.state.text()) + " in the backend " + server.pool;
   const std::uint32_t there = server.proxies_in_rotation + server.proxies_standby;
   if (there > 0 && there < server.proxies) {
     out += ", in " + std::to_string(there) + " of " + std::to_string(server.proxies) + " HAProxies";
@@ -73,13 +75,15 @@ class WaitJudge {
     std::map<std::string, std::string> node_at;
     for (const admin::SidecarServers& sidecar : look_.sidecars) {
       for (const admin::Server& server : sidecar.servers) {
-        if (!server.node.empty() && server.state != "gone") node_at[server.address] = server.node;
+        if (!server.node.empty() && server.state != admin::ServerState::kGone) node_at[server.address] = server.node;
       }
     }
     for (const admin::SidecarServers& sidecar : look_.sidecars) {
       for (const admin::Server& server : sidecar.servers) {
         if (!goal_.backend.empty() && server.pool != goal_.backend) continue;
-        const auto known = server.node.empty() && server.state != "gone" ? node_at.find(server.address) : node_at.end();
+        const auto known = server.node.empty() && server.state != admin::ServerState::kGone
+                               ? node_at.find(server.address)
+                               : node_at.end();
         const std::string& name = known == node_at.end() ? task_name_of(server) : known->second;
         // A server whose tags nobody knows may be one of those that are to be gone.
         const bool has_tags = server.tags ? has_all_tags(*server.tags, goal_.tags)
@@ -103,7 +107,7 @@ class WaitJudge {
   bool is_serving(const std::string& name, const std::vector<Row>& rows) {
     std::set<std::string> backends;
     for (const Row& row : rows) {
-      if (row.server->state != "gone") backends.insert(row.server->pool);
+      if (row.server->state != admin::ServerState::kGone) backends.insert(row.server->pool);
     }
     const std::size_t missed_before = out_.missing.size();
     bool serves_somewhere = false;
@@ -156,10 +160,10 @@ class WaitJudge {
       if (!is_living_task(member) || !is_named(member.name) || !has_all_tags(member.tags, goal_.tags)) continue;
       if (goal_.kind == WaitGoal::Kind::kEnded) miss(member.name, "it is still running");
       if (goal_.kind != WaitGoal::Kind::kServing || tasks_.contains(member.name)) continue;
-      const std::string_view state = tag_of(member, "state");
-      if (state == "starting") {
+      const admin::TaskState state = member.task_state();
+      if (state == admin::TaskState::kStarting) {
         miss(member.name, "its worker is not ready yet");
-      } else if (state == "unhealthy") {
+      } else if (state == admin::TaskState::kUnhealthy) {
         miss(member.name, "its worker is unhealthy");
       } else if (goal_.backend.empty() || !goal_.tags.empty()) {
         miss(member.name, "no sidecar has a server for it" + choice_text({}, goal_.backend));
@@ -186,7 +190,7 @@ bool are_tags_known(const std::vector<std::string>& tags, const ClusterLook& loo
     }
   }
   return std::any_of(look.members.begin(), look.members.end(), [&tags](const admin::Member& member) {
-    return tag_of(member, "role") == "task" && has_all_tags(member.tags, tags);
+    return member.role() == MemberRole::kTask && has_all_tags(member.tags, tags);
   });
 }
 

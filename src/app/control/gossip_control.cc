@@ -39,7 +39,7 @@ admin::Member told(const serf::Node& node, const serf::Member& member) {
   out.name = std::string(member.name.view());
   out.addr = std::string(to_text(member.endpoint().addr).view());
   out.port = member.endpoint().port;
-  out.status = std::string(serf::to_text(member.status));
+  out.status.decode(serf::to_text(member.status));
   static_cast<void>(wire::for_each_tag(
       member.meta(), [&out](std::string_view key, std::string_view value) { out.tags.emplace_back(key, value); }));
   const swim::Versions v = member.versions();
@@ -71,7 +71,7 @@ std::vector<admin::FailedSidecar> failed_sidecars(const serf::Members& members, 
   std::vector<admin::FailedSidecar> out;
   for (const Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
-    if (member.status != serf::Status::kFailed || wire::tag_value(member.meta(), "role") != "sidecar") continue;
+    if (member.status != serf::Status::kFailed || member.role() != MemberRole::kSidecar) continue;
     out.push_back({std::string(member.name.view()), to_ms(now - member.gone_since)});
   }
   return out;
@@ -253,7 +253,7 @@ void GossipControl::steer_node(std::uint64_t ref, std::string_view node, const a
   if (member == nullptr || member->status != serf::Status::kAlive) {
     return server_.fail(ref, 409, "this member is not alive; `shoal members` shows its status");
   }
-  if (wire::tag_value(member->meta(), "role") != "task") {
+  if (member->role() != MemberRole::kTask) {
     return server_.fail(ref, 409, "this member is not a task; `shoal members` shows the role of each");
   }
   if (wire::tag_value(member->meta(), kShoalTag).empty()) {
@@ -328,7 +328,7 @@ std::vector<const serf::Member*> GossipControl::sidecars_to_ask() const {
   std::vector<const serf::Member*> out;
   for (std::size_t i = 0; gossip_.started() && i < gossip_.node().members().slots().size(); ++i) {
     const serf::Member& member = gossip_.node().members()[gossip_.node().members().slots()[i]];
-    const bool is_here = member.status == serf::Status::kAlive && wire::tag_value(member.meta(), "role") == "sidecar";
+    const bool is_here = member.status == serf::Status::kAlive && member.role() == MemberRole::kSidecar;
     if (!is_here || member.name.view() == gossip_.node().name()) continue;
     if (shoal_version(wire::tag_value(member.meta(), kShoalTag)) >= kTellsServers) out.push_back(&member);
   }
@@ -403,7 +403,7 @@ void GossipControl::answer_survey(std::uint64_t ref, ServersSurvey::Lists lists)
   const serf::Members& members = gossip_.node().members();
   for (const Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
-    if (member.status != serf::Status::kAlive || wire::tag_value(member.meta(), "role") != "sidecar") continue;
+    if (member.status != serf::Status::kAlive || member.role() != MemberRole::kSidecar) continue;
     const auto is_its = [&member](const admin::SidecarServers& list) { return list.name == member.name.view(); };
     if (std::any_of(lists.begin(), lists.end(), is_its)) continue;
     const bool is_old = shoal_version(wire::tag_value(member.meta(), kShoalTag)) < kTellsServers;

@@ -25,7 +25,7 @@ announce::ServerNote note_of(const admin::Server& server) {
   out.server.assign_cut(server.server);
   out.address.assign_cut(server.address);
   out.weight = server.weight;
-  out.state.assign_cut(server.state);
+  out.state.assign_cut(server.state.text());
   out.reason.assign_cut(std::string_view(server.reason).substr(0, kReasonCut));
   out.proxies = server.proxies;
   out.proxies_in_rotation = server.proxies_in_rotation;
@@ -41,7 +41,7 @@ announce::ServerNote note_of(const admin::Server& server) {
     if (traffic->response_ms) out.response_ms_plus_one = *traffic->response_ms + 1;
   }
   out.key.assign_cut(std::string_view(server.key).substr(0, kReasonCut));
-  out.told_by.assign_cut(server.told_by);
+  out.told_by.assign_cut(server.told_by.text());
   out.by_hand = server.by_hand;
   out.proxies_standby = server.proxies_standby;
   out.proxies_excused = server.proxies_excused;
@@ -58,7 +58,7 @@ admin::Server server_of(const announce::ServerNote& note) {
   out.server = note.server.view();
   out.address = note.address.view();
   out.weight = note.weight;
-  out.state = note.state.view();
+  out.state.decode(note.state.view());
   out.reason = note.reason.view();
   out.proxies = note.proxies;
   out.proxies_in_rotation = note.proxies_in_rotation;
@@ -69,7 +69,7 @@ admin::Server server_of(const announce::ServerNote& note) {
     if (note.response_ms_plus_one > 0) out.traffic->response_ms = note.response_ms_plus_one - 1;
   }
   out.key = note.key.view();
-  out.told_by = note.told_by.view();
+  out.told_by.decode(note.told_by.view());
   out.by_hand = note.by_hand;
   out.proxies_standby = note.proxies_standby;
   out.proxies_excused = note.proxies_excused;

@@ -44,8 +44,7 @@ void add_lost_sidecars(admin::ShareAnswer& answer, const serf::Members& members,
     const serf::Member& member = members[slot];
     if (member.status != serf::Status::kFailed || now - member.gone_since > kLostIsNewsFor) continue;
     const auto is_it = [&member](const admin::SidecarShares& each) { return each.name == member.name.view(); };
-    if (wire::tag_value(member.meta(), "role") == "sidecar" &&
-        std::none_of(answer.sidecars.begin(), answer.sidecars.end(), is_it)) {
+    if (member.role() == MemberRole::kSidecar && std::none_of(answer.sidecars.begin(), answer.sidecars.end(), is_it)) {
       answer.lost.emplace_back(member.name.view());
     }
   }

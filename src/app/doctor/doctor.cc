@@ -34,7 +34,7 @@ std::string without_place(const std::string& text, const std::string& place) {
   return text.rfind(start, 0) == 0 ? text.substr(start.size()) : text;
 }
 
-Finding told(const config::Problem& problem, std::string matters, const char* severity) {
+Finding told(const config::Problem& problem, std::string matters, admin::Severity severity) {
   const std::string text = problem.place.empty() ? problem.text : without_place(problem.text, problem.place);
   return {text == problem.text ? "settings" : problem.place, text, std::move(matters), "", severity};
 }
@@ -222,7 +222,7 @@ std::string text_of(const Findings& findings, const std::string& asked, bool nam
   std::string out;
   for (const Finding& finding : findings) {
     out += toned(plain_text(finding.about), tone_of(finding), has_colours) + ": " + plain_text(finding.seen) + " [" +
-           plain_text(finding.severity) + "]\n";
+           plain_text(finding.severity.text()) + "]\n";
     if (!finding.matters.empty()) out += "  impact  " + plain_text(finding.matters) + "\n";
     if (!finding.fix.empty()) out += "  fix     " + plain_text(finding.fix) + "\n";
     const bool is_clear = !names_nodes || finding.node.empty() || finding.node == finding.about;

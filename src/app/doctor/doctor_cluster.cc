@@ -19,7 +19,7 @@ void add_failed_sidecars(const admin::ClusterReport& report, std::vector<admin::
   for (const admin::SidecarReport& sidecar : report.sidecars) {
     for (const admin::FailedSidecar& lost : sidecar.failed_sidecars) {
       if (!named.insert(lost.name).second) continue;
-      const char* const severity = lost.failed_for_ms < to_ms(kFailureIsFaultFor) ? admin::kWarning : admin::kInfo;
+      const admin::Severity severity = lost.failed_for_ms < to_ms(kFailureIsFaultFor) ? admin::kWarning : admin::kInfo;
       out.push_back({lost.name, admin::kSidecarHasFailed, kChecksSkipped, "", severity, "", sidecar.name});
     }
   }

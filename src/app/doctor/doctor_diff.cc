@@ -148,7 +148,7 @@ bool add_choices(const doctor::Patch& patch, std::vector<std::string>& notes) {
   }
   for (const haproxy::ConfigAdvice& advice : patch.left) {
     const admin::Finding finding = doctor::finding_of(advice);
-    grouped.add("by hand: " + finding.about + ": " + finding.seen + " [" + finding.severity + "]",
+    grouped.add("by hand: " + finding.about + ": " + finding.seen + " [" + std::string(finding.severity.text()) + "]",
                 "\n  impact  " + finding.matters + (finding.fix.empty() ? "" : "\n  fix     " + finding.fix));
   }
   for (const haproxy::ConfigAdvice& hint : patch.hints)

@@ -54,7 +54,7 @@ std::optional<admin::Finding> ExposureWatch::verdict() const {
 void ExposureWatch::check() {
   timer_.at(config_.gossip.bind.addr.is_unspecified() ? loop_.now() + kHostCheckInterval : kNever, 10s);
   const std::optional<admin::Finding> found = verdict();
-  const std::string severity = found ? found->severity : "";
+  const auto severity = found ? std::optional(found->severity.value()) : std::nullopt;
   if (severity == logged_severity_) return;
   if (found && severity == admin::kError) {
     if (loop_.now() < warn_again_at_) return timer_.at(warn_again_at_);

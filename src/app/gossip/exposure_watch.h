@@ -32,7 +32,7 @@ class ExposureWatch {
   const Endpoint& advertised_;
   bool is_watching_ = false;
   IpAddress public_member_;
-  std::string logged_severity_;  // Empty if the last verdict was that all is well.
+  std::optional<admin::Severity> logged_severity_;  // Empty if the last verdict was that all is well.
   Instant warn_again_at_{};
   reactor::Timer timer_;
 };

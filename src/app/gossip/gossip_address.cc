@@ -194,7 +194,7 @@ std::vector<IpAddress> GossipAddress::candidates(Tracker::Lookup lookup, const s
   std::vector<IpAddress> found;
   for (const serf::Slot slot : node.members().slots()) {
     const serf::Member& member = node.members()[slot];
-    if (member.status != serf::Status::kAlive || wire::tag_value(member.meta(), "role") != "sidecar") continue;
+    if (member.status != serf::Status::kAlive || member.role() != MemberRole::kSidecar) continue;
     const IpAddress addr = member.endpoint().addr;
     if (same_host(addr, advertised().addr)) return {addr};  // The usual case, without a system call.
     if (gossip::reach_of(config_).takes(addr)) found.push_back(addr);

@@ -155,9 +155,7 @@ class ObserverApp final : private GossipHandler, private GossipListener {
     }
   }
 
-  [[nodiscard]] static bool is_sidecar(const serf::Member& member) {
-    return wire::tag_value(member.meta(), "role") == "sidecar";
-  }
+  [[nodiscard]] static bool is_sidecar(const serf::Member& member) { return member.role() == MemberRole::kSidecar; }
 
   [[nodiscard]] std::string no_seed_text(const std::vector<admin::Finding>& troubles) const {
     std::string text;

@@ -48,7 +48,7 @@ void ReportSurvey::list_members() {
   for (const serf::Slot slot : members.slots()) {
     const serf::Member& member = members[slot];
     const bool has_failed = member.status == serf::Status::kFailed;
-    if (wire::tag_value(member.meta(), "role") != "sidecar") continue;
+    if (member.role() != MemberRole::kSidecar) continue;
     if (member.status != serf::Status::kAlive && !has_failed) continue;
     Fetch& fetch = fetches_[std::string(member.name.view())];
     fetch.address = member.endpoint();

@@ -80,7 +80,7 @@ bool is_chosen_by_lines(const proxy::Lines& lines, std::string_view backend) {
   return false;
 }
 
-admin::Finding table_finding(const std::string& backend, std::string seen, std::string fix, const char* severity) {
+admin::Finding table_finding(const std::string& backend, std::string seen, std::string fix, admin::Severity severity) {
   return {"[haproxy.backend." + config::in_quotes(backend) + "]",
           std::move(seen),
           "what it sets, such as a password, applies to no request",

@@ -113,7 +113,7 @@ void Routing::add_blockers(admin::Blockers& out) const {
 
 void Routing::find_trouble(std::vector<admin::Finding>& out) const {
   const admin::RouteList all = desk_->list();
-  const auto is_empty = [](const admin::RouteRow& row) { return row.state == "empty"; };
+  const auto is_empty = [](const admin::RouteRow& row) { return row.state == admin::RouteState::kEmpty; };
   if (const auto first = std::find_if(all.routes.begin(), all.routes.end(), is_empty); first != all.routes.end()) {
     const auto more = std::count_if(first + 1, all.routes.end(), is_empty);
     out.push_back({first->route,
@@ -129,9 +129,9 @@ void Routing::find_trouble(std::vector<admin::Finding>& out) const {
 void Routing::measure(admin::Exposition& out) const {
   const admin::RouteList all = desk_->list();
   out.gauge("shoal_routes", "Routes by state; an empty one has no task, and answers 503.");
-  for (const std::string_view state : {"active", "empty", "adding", "removing"}) {
+  for (const admin::RouteState state : admin::known_values<admin::RouteState>()) {
     const auto has_it = [state](const admin::RouteRow& row) { return row.state == state; };
-    out.value({{"state", state}},
+    out.value({{"state", word_of(state)}},
               static_cast<std::uint64_t>(std::count_if(all.routes.begin(), all.routes.end(), has_it)));
   }
   out.gauge("shoal_route_tasks_refused", "Tasks with a route that is refused.");

@@ -9,7 +9,8 @@ using namespace shoal::admin;
 
 TEST_CASE("members come back as they went, with tags in their order") {
   std::vector<Member> sent(2);
-  sent[0] = {"web-1", "10.0.0.1", 7946, "alive", {{"role", "task"}, {"a", "\x1b[31m"}}, 310, {1, 5, 2}, {2, 5, 4}};
+  sent[0] = {"web-1", "10.0.0.1", 7946,     admin::MemberState::kAlive, {{"role", "task"}, {"a", "\x1b[31m"}},
+             310,     {1, 5, 2},  {2, 5, 4}};
   sent[1].name = "web-2";
   CHECK(to_json(sent).find(
             R"({"members":[{"name":"web-1","addr":"10.0.0.1","port":7946,"status":"alive","tags":{"role":"task",)"
@@ -21,7 +22,7 @@ TEST_CASE("members come back as they went, with tags in their order") {
   CHECK(back[0].name == "web-1");
   CHECK(back[0].addr == "10.0.0.1");
   CHECK(back[0].port == 7946);
-  CHECK(back[0].status == "alive");
+  CHECK(back[0].status == admin::MemberState::kAlive);
   CHECK(back[0].tags == sent[0].tags);
   CHECK(back[0].rtt_us == 310U);
   CHECK_FALSE(back[1].rtt_us.has_value());

@@ -14,7 +14,12 @@ SidecarReport proxy_with(std::vector<RouteRow> routes, std::string refusal = {},
 }
 
 RouteRow row_of(std::string route, std::string backend, std::uint32_t tasks = 0) {
-  return {std::move(route), std::move(backend), false, "tasks", tasks > 0 ? "active" : "empty", tasks};
+  return {std::move(route),
+          std::move(backend),
+          false,
+          "tasks",
+          tasks > 0 ? RouteState::kActive : RouteState::kEmpty,
+          tasks};
 }
 
 }  // namespace
@@ -28,7 +33,7 @@ TEST_CASE("The routes of several proxies become one list, and their differences 
   merge_routes(report);
   REQUIRE(report.routes.size() == 4);
   CHECK(report.routes[1].route == "b.test");
-  CHECK(report.routes[1].state == "active");
+  CHECK(report.routes[1].state == admin::RouteState::kActive);
   CHECK(report.routes[1].certificate_expires_ms == 100);
   CHECK(report.disputed == std::vector<std::string>{"a.test", "c.test", "d.test"});
 }

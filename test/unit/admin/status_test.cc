@@ -24,7 +24,7 @@ Status of_task() {
   s.ready = {false, "not yet"};
   add_blocker(s.blockers, kCauseEtcd, "a", "r", "m", "f", true);
   TaskStatus& task = s.task.emplace();
-  task.state = "ready";
+  task.state = admin::TaskState::kReady;
   task.workers = {{8, 2, "running", 1000}};
   task.restarts = 1;
   task.listen = "0.0.0.0:8080";

@@ -181,7 +181,9 @@ TEST_CASE("a command finds the named socket, asks, and prints the answer") {
     ::_exit(written < 0 ? 99 : outcome.exit_code);
   }
   f.on_request = [&] {
-    f.server.answer(f.ref, {admin::Member{"web-1", "10.0.0.1", 7946, "alive", {{"role", "task"}}, 1250, {}, {}}});
+    f.server.answer(
+        f.ref,
+        {admin::Member{"web-1", "10.0.0.1", 7946, admin::MemberState::kAlive, {{"role", "task"}}, 1250, {}, {}}});
     f.loop.post([&] { f.loop.post([&] { f.loop.post([&] { f.loop.stop(); }); }); });
   };
   reactor::Timer limit(f.loop, [&] { f.loop.stop(); });
@@ -265,7 +267,7 @@ TEST_CASE("a status is one screen, the troubled first, and says what it leaves o
   status.uptime_ms = 3'725'000;
   status.ready = {false, "why\x1b not"};
   admin::TaskStatus& task = status.task.emplace();
-  task.state = "ready";
+  task.state = admin::TaskState::kReady;
   task.workers = {{7, 1, "running", 5000}};
   task.accept_queue = admin::AcceptQueue{2, 128, 5};
   task.sidecars.resize(20);
@@ -370,7 +372,7 @@ TEST_CASE("shoals that share a living member are of one cluster") {
     m.name = name;
     m.addr = "10.0.0.1";
     m.port = port;
-    m.status = status;
+    m.status.decode(status);
     return m;
   };
   const std::vector<admin::Member> proxy = {member("proxy", 7946), member("a", 7947), member("old", 7950, "failed")};

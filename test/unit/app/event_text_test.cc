@@ -51,7 +51,7 @@ TEST_CASE("nothing that others have named reaches the terminal as more than lett
   CHECK(event_text(told.events[0], false) == " x?[31my\n");
   admin::Server server;
   server.node = "a\x1b[2J";
-  server.state = "refused";
+  server.state = admin::ServerState::kRefused;
   server.reason = "one\ntwo";
   const std::string text = servers_text({server}, false);
   CHECK(text.find('\x1b') == std::string::npos);
@@ -61,8 +61,8 @@ TEST_CASE("nothing that others have named reaches the terminal as more than lett
 TEST_CASE("colours move no column") {
   admin::Server serves, waits;
   serves.node = waits.node = "a";
-  serves.state = "serving";
-  waits.state = "waiting";
+  serves.state = admin::ServerState::kServing;
+  waits.state = admin::ServerState::kWaiting;
   waits.reason = serves.reason = "why";
   std::string coloured = servers_text({serves, waits}, true);
   for (std::size_t at = coloured.find('\x1b'); at != std::string::npos; at = coloured.find('\x1b')) {

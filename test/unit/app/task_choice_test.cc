@@ -16,7 +16,7 @@ using Names = std::vector<std::string>;
 admin::Member member(const char* name, const char* version, const char* status = "alive", const char* role = "task") {
   admin::Member out;
   out.name = name;
-  out.status = status;
+  out.status.decode(status);
   out.tags = {{"role", role}, {"version", version}};
   return out;
 }
@@ -27,8 +27,8 @@ admin::Server server(const std::string& node, const char* backend) {
   out.pool = backend;
   out.server = "shoal-" + node;
   out.address = node + ":80";
-  out.state = "serving";
-  out.told_by = "gossip";
+  out.state = admin::ServerState::kServing;
+  out.told_by = admin::ServerSource::kGossip;
   out.proxies = out.proxies_in_rotation = 1;
   return out;
 }

@@ -14,14 +14,14 @@ admin::Server server(const std::string& node, const char* version) {
   out.pool = "web";
   out.server = "shoal-" + node;
   out.address = node + ":80";
-  out.state = "serving";
+  out.state = admin::ServerState::kServing;
   out.proxies = out.proxies_in_rotation = 2;
   out.tags = admin::TagPairs{{"version", version}};
   return out;
 }
 
 void take_out(admin::Server& row, const char* state) {
-  row.state = state;
+  row.state.decode(state);
   row.proxies_in_rotation = 0;
 }
 
@@ -38,7 +38,7 @@ struct Cluster {
   void add_member(const char* name, const char* state) {
     admin::Member& member = look.members.emplace_back();
     member.name = name;
-    member.status = "alive";
+    member.status = admin::MemberState::kAlive;
     member.tags = {{"role", "task"}, {"state", state}, {"version", "v2"}};
   }
   ClusterLook look;
@@ -56,7 +56,7 @@ TEST_CASE_FIXTURE(Cluster, "a task counts when it serves or stands by in every H
   take_out(new_at(1), "standby");
   new_at(1).proxies_standby = 2;
   CHECK(judge(Kind::kServing).holds);
-  new_at(0).state = "held";
+  new_at(0).state = admin::ServerState::kHeld;
   CHECK_FALSE(judge(Kind::kServing).holds);
 }
 
@@ -107,7 +107,7 @@ TEST_CASE_FIXTURE(Cluster, "gone is out everywhere, without requests, and not ab
   add_member("new", "ready");
   CHECK(judge(Kind::kGone).holds);
   CHECK(judge(Kind::kEnded).missing == Lines{"new: it is still running"});
-  look.members[0].status = "left";
+  look.members[0].status = admin::MemberState::kLeft;
   CHECK(judge(Kind::kEnded).holds);
 }
 

@@ -38,7 +38,7 @@ TEST_CASE("gossip without a key is judged by the widest address that leads to it
     config::Gossip gossip = bound_to(row.bind);
     const auto found = judge_exposure(gossip, around);
     const std::size_t start = std::string_view("gossip has no key, and ").size();
-    CHECK((found ? found->severity + ": " + found->seen.substr(start) : "") == row.verdict);
+    CHECK((found ? std::string(found->severity.text()) + ": " + found->seen.substr(start) : "") == row.verdict);
     gossip.keyring_file = "keyring.json";
     CHECK_FALSE(judge_exposure(gossip, around));
     gossip = bound_to(row.bind);
