@@ -82,6 +82,7 @@ folders = [
   'gossip',
   'doctor',
   'diagnosis',
+  'status',
   'reactor',
   'app',
 ]

@@ -1,8 +1,8 @@
-#include "app/proxy/declared_routes.h"
+#include "status/declared_routes.h"
 
 #include <utility>
 
-namespace shoal::app {
+namespace shoal::status {
 
 bool DeclaredRoutes::put(Instant now, Key key, const route::Declaration& declaration) {
   const auto known = entries_.find(key);
@@ -29,4 +29,4 @@ void DeclaredRoutes::sweep(Instant now, const sidecar::Registry& registry) {
   });
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::status

@@ -9,7 +9,7 @@
 #include "route/route.h"
 #include "sidecar/tasks/registry.h"
 
-namespace shoal::app {
+namespace shoal::status {
 
 class DeclaredRoutes {
  public:
@@ -40,4 +40,4 @@ class DeclaredRoutes {
   std::map<Key, Entry> entries_;
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::status

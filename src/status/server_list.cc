@@ -1,29 +1,24 @@
-#include "app/sidecar/server_list.h"
+#include "status/server_list.h"
 
 #include <algorithm>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 
-#include "app/sidecar/traffic_report.h"
+#include "status/traffic_report.h"
 
-namespace shoal::app {
+namespace shoal::status {
 namespace {
 
 constexpr Duration kCountsFor = 3s;  // Older ones are not told.
 
 /// What the HAProxies show of one server, together.
-struct Shown {
+struct Shown : ProxyTally {
   bool is_there = false;
-  bool is_held = false;
   bool by_hand = false;
-  bool is_in_old_process = false;  // One from before a reload, which has not said that it has no request for it.
-  bool is_uncountable = false;     // Nor can it be asked.
+  bool is_uncountable = false;  // An old process may have requests for it, and cannot be asked.
   bool has_old_requests = false;
-  std::uint32_t in_rotation = 0;
-  std::uint32_t standby = 0;
-  std::uint32_t excused = 0;
   std::uint32_t backup_number = 0;
-  std::uint64_t requests_now = 0;
   std::uint64_t requests = 0;
   TrafficReport report;
 
@@ -39,6 +34,8 @@ struct Shown {
     }
     const ServerCondition condition = condition_of(core, server, has_counts);
     report.add(now, *server.row);
+    is_ejected = report.is_ejected;
+    traffic_severity = report.severity;
     is_there = is_there || server.is_ejected || server.observed.present;
     is_held = is_held || server.held;
     (server.is_excused ? excused : standby) += server.is_standby && !server.row->gets_requests() ? 1 : 0;
@@ -47,68 +44,31 @@ struct Shown {
     requests_now += condition.requests;
     requests += server.row->traffic().total();
   }
-
-  /// `otherwise`: the word for one that is out of rotation and has no request.
-  [[nodiscard]] std::string_view state(std::string_view otherwise) const {
-    if (report.is_ejected && in_rotation == 0) return "ejected";
-    if (is_held) return "held";
-    if (in_rotation > 0) return "serving";
-    if (standby + excused > 0 && otherwise == "waiting") return "standby";
-    const bool wants_requests = otherwise == "waiting" || otherwise == "refused";
-    return (requests_now > 0 || is_in_old_process) && !wants_requests ? "draining" : otherwise;
-  }
 };
 
-/// Sets state, reason and severity of a task's row. Every row that does not serve everywhere gets a reason.
-void describe(const sidecar::Core& core, const sidecar::TaskRecord& record, const announce::Standing& standing,
-              const Shown& shown, ListedServer& row) {
-  const bool has_ended = !record.is_present() || record.announcement.has_departed() || record.cut_since != kNever;
-  const bool is_ready = record.announcement->state == announce::TaskState::kReady;
-  row.is_unready = !has_ended && !is_ready;
-  row.reason = standing.reason_text.view();
-  const bool is_key_draining = row.by_hand && record.departs() && row.reason.empty();
-  if (is_key_draining) row.reason = "an operator or its task has set its key in etcd to draining";
-  const bool is_intended = standing.by_operator || is_key_draining;
-  const bool needs_a_fix = standing.reason == announce::Reason::kFix && !is_intended;
-  const bool is_leaving = has_ended || record.departs();
-  if (has_ended && !(record.by_key && row.by_hand)) {
-    row.state = shown.state("gone");
-  } else if (needs_a_fix && !is_leaving) {
-    row.state = shown.state("refused");
-  } else {
-    row.state = shown.state(row.by_hand || is_leaving || !is_ready || record.silence.is_silent() ? "out" : "waiting");
-  }
-  if (standing.lacks_route && !has_ended) row.state = needs_a_fix ? "refused" : "waiting";
-  // A HAProxy that is away is a finding of its own.
-  const bool is_stuck = standing.proxies_up > 0 && (standing.reason == announce::Reason::kRetry || !is_ready);
-  // A stopped worker, a restart or a renewal. The last is expected for as long as it waits for requests.
-  const bool is_withdrawn = !has_ended && record.departs() && !record.by_key;
-  if (is_intended) {
-    row.severity = admin::kInfo;
-  } else if (row.state == "refused") {
-    row.severity = admin::kError;
-  } else if (shown.is_held || needs_a_fix || (is_stuck && !is_leaving) || (is_withdrawn && row.state == "out")) {
-    row.severity = admin::kWarning;
-  }
-  if (row.reason.empty() && (row.state == "standby" || standing.in_rotation)) row.reason = role_text(core, record);
-  if (row.state == "standby" && row.reason.empty()) {
-    row.reason = record.group.side == share::kUndecided ? "its tags from ECS are missing, so its share is not known"
-                                                        : "its share of the requests is 0% (`shoal share`)";
-    const sidecar::BackendRule* const rule = core.shares().find(record.announcement->pool.view());
-    if (rule != nullptr) row.reason += "; the rule is " + share::to_text(rule->rule);
-  }
-  if (shown.is_held) {
-    row.reason = std::string(core.why_out(record)) + "; haproxy.removal_floor keeps it";
-    if (shown.in_rotation + shown.standby == 0) row.reason += ", but HAProxy's health check has marked it down";
-  } else if (row.reason.empty() && is_withdrawn) {
-    row.reason = "withdrawn by its task: the worker is stopped, restarting or not listening";
-  } else if ((row.reason.empty() && is_leaving) ||
-             (record.cut_since != kNever && row.state == "gone" && !is_intended && !needs_a_fix)) {
-    row.reason = core.why_out(record);
-  } else if (row.reason.empty() && !standing.in_rotation) {
-    const bool is_probed = record.reachability.state() == sidecar::Reachability::State::kProbing;
-    row.reason = is_probed ? "the sidecar is trying to connect to it" : "it is being put into rotation";
-  }
+OwnerFacts owner_facts(const sidecar::TaskRecord& record, const announce::Standing& standing, bool has_role) {
+  const bool has_lost_lifeline = record.cut_since != kNever;
+  return {.standing = standing,
+          .is_ready = record.announcement->state == announce::TaskState::kReady,
+          .departs = record.departs(),
+          .has_ended = !record.is_present() || record.announcement.has_departed() || has_lost_lifeline,
+          .has_lost_lifeline = has_lost_lifeline,
+          .is_etcd_key = record.by_key,
+          .is_host_silent = record.silence.is_silent(),
+          .is_being_probed = record.reachability.state() == sidecar::Reachability::State::kProbing,
+          .has_role = has_role,
+          .awaits_tags = record.group.side == share::kUndecided};
+}
+
+ReasonDetails reason_details(const sidecar::Core& core, const sidecar::TaskRecord& record,
+                             const announce::Standing& standing) {
+  ReasonDetails details;
+  details.told_to_task = standing.reason_text.view();
+  details.why_out = core.why_out(record);
+  details.role = role_text(core, record);
+  const sidecar::BackendRule* const rule = core.shares().find(record.announcement->pool.view());
+  if (rule != nullptr) details.share_rule = share::to_text(rule->rule);
+  return details;
 }
 
 /// What holds for every task: an old process whose table was never read may have requests for any.
@@ -121,7 +81,7 @@ Shown shown_of_any_task(const sidecar::Core& core) {
 }
 
 void explain_old_process(const Shown& shown, ListedServer& row) {
-  if (row.state != "draining" || shown.requests_now > 0) return;
+  if (row.state != admin::ServerState::kDraining || shown.requests_now > 0) return;
   if (!row.reason.empty()) row.reason += "; ";
   row.reason += shown.is_uncountable ? "an old HAProxy process cannot be asked for its requests"
                                      : "an old HAProxy process has not counted its requests yet";
@@ -129,10 +89,11 @@ void explain_old_process(const Shown& shown, ListedServer& row) {
 
 }  // namespace
 
-std::string_view source_of(const sidecar::Core& core, const sidecar::TaskRecord& record) {
-  if (record.membership.status() == MemberStatus::kRemembered) return "last pool";
-  if (record.by_key) return "etcd";
-  return core.registry().claim_of(record).has_key() ? "gossip and etcd" : "gossip";
+admin::ServerSource source_of(const sidecar::Core& core, const sidecar::TaskRecord& record) {
+  if (record.membership.status() == MemberStatus::kRemembered) return admin::ServerSource::kLastPool;
+  if (record.by_key) return admin::ServerSource::kEtcd;
+  return core.registry().claim_of(record).has_key() ? admin::ServerSource::kGossipAndEtcd
+                                                    : admin::ServerSource::kGossip;
 }
 
 std::string role_text(const sidecar::Core& core, const sidecar::TaskRecord& record) {
@@ -175,6 +136,12 @@ ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerVie
   const std::uint64_t polled = server.observed.is_draining() ? server.row->drain.in_flight() : 0;
   const std::uint64_t counted = has_counts && server.observed.present ? server.row->traffic().in_flight() : 0;
   out.requests = std::max(polled, counted) + server.row->old.in_flight();
+  out.state = state_of({.is_ejected = server.is_ejected,
+                        .is_held = server.held,
+                        .is_serving = server.row->gets_requests(),
+                        .is_standby = server.is_standby,
+                        .is_draining = out.requests > 0 && !out.missing},
+                       admin::ServerState::kOut);
   return out;
 }
 
@@ -198,8 +165,7 @@ std::string_view doubt_about_list(const sidecar::Core& core, Instant now) {
   return core.has_counted(now - kCountsFor) ? "" : "HAProxy has not counted its requests";
 }
 
-std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
-                                       const std::function<std::string(std::string_view)>& key_of) {
+std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, const KeyLookup& key_of) {
   std::uint32_t proxies = 0;
   for (std::size_t i = 0; i < core.proxies(); ++i) proxies += core.proxy_up(i) ? 1 : 0;
   const bool has_counts = has_request_counts(core, now);
@@ -216,13 +182,13 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
     shown.add(core, now, server, has_counts);
   });
   std::vector<ListedServer> out;
-  const auto finish = [&](ListedServer& row, const Shown& shown) {
-    if (shown.report.severity != nullptr) {
-      row.reason = row.severity == nullptr ? shown.report.reason : row.reason + "; " + shown.report.reason;
-      row.fails_requests = row.severity == nullptr;
-      row.is_slow = shown.report.is_slow;
-      if (row.state != "refused") row.severity = shown.report.severity;
-    }
+  const auto finish = [&](ListedServer& row, const Shown& shown, const std::optional<OwnerFacts>& owner,
+                          ReasonDetails details) {
+    details.traffic = shown.report.reason;
+    row.status = status_of({owner, shown, row.by_hand});
+    row.state = row.status.state;
+    row.reason = reason_text(row.status.reason, details);
+    row.is_slow = shown.report.is_slow;
     explain_old_process(shown, row);
     row.proxies = proxies;
     row.proxies_in_rotation = shown.in_rotation;
@@ -250,20 +216,18 @@ std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
     row.address = to_text(record.endpoint()).view();
     row.weight = record.announcement->weight;
     row.by_hand = of_fact[i].by_hand || is_task_out_by_hand(core, i);
-    describe(core, record, standing, of_fact[i], row);
     row.told_by = source_of(core, record);
-    finish(row, of_fact[i]);
+    ReasonDetails details = reason_details(core, record, standing);
+    const OwnerFacts owner = owner_facts(record, standing, !details.role.empty());
+    finish(row, of_fact[i], owner, std::move(details));
   }
   for (auto& [name, found] : of_nobody) {
     auto& [row, shown] = found;
     row.by_hand = shown.by_hand;
-    row.state = shown.state(shown.standby > 0 ? "waiting" : "gone");
-    if (shown.is_held) row.severity = admin::kWarning;
-    row.reason = "no known task owns it";
-    finish(row, shown);
+    finish(row, shown, std::nullopt, {});
     out.push_back(std::move(row));
   }
   return out;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::status

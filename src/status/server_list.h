@@ -6,14 +6,14 @@
 #include <string_view>
 #include <vector>
 
-#include "admin/findings.h"
 #include "admin/servers.h"
 #include "sidecar/core.h"
+#include "status/server_status.h"
 
-namespace shoal::app {
+namespace shoal::status {
 
-/// Who has told of it.
-[[nodiscard]] std::string_view source_of(const sidecar::Core& core, const sidecar::TaskRecord& record);
+/// Returns how the sidecar has learned of this task.
+[[nodiscard]] admin::ServerSource source_of(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
 /// It has announced itself and has not ended, though it may be out of rotation. A key of etcd that repeats a member's
 /// announcement is no second task.
@@ -27,6 +27,7 @@ struct ServerCondition {
   bool by_hand = false;        // Out of rotation on purpose, by its task or on this HAProxy's socket.
   bool missing = false;        // Should be in rotation, and is not.
   std::uint64_t requests = 0;  // In flight or queued, as far as is known.
+  admin::ServerState state = admin::ServerState::kOut;
 };
 /// `has_counts`: see below.
 [[nodiscard]] ServerCondition condition_of(const sidecar::Core& core, const sidecar::ServerView& server,
@@ -39,19 +40,18 @@ struct ServerCondition {
 [[nodiscard]] std::string_view doubt_about_list(const sidecar::Core& core, Instant now);
 
 struct ListedServer : admin::Server {
-  const char* severity = nullptr;             // Of `reason`, for `shoal doctor`; null if it is nothing to report.
-  const sidecar::TaskRecord* task = nullptr;  // Null: none claims it.
-  bool fails_requests = false;                // That is the reason,
-  bool is_slow = false;                       // or more exactly this.
-  bool is_unready = false;                    // Its task is alive, and says that its worker is not ready.
+  ServerStatus status;                        // The row's `state` and `reason` are made from this.
+  const sidecar::TaskRecord* task = nullptr;  // This is null if no task claims the server.
+  bool is_slow = false;                       // Its traffic is bad because it answers more slowly than its peers.
 };
 
-/// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims. `key_of`: etcd's
-/// key by the name that a record has for it.
-[[nodiscard]] std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now,
-                                                     const std::function<std::string(std::string_view)>& key_of);
+/// Returns the key in etcd for the name that a record has. The function may be null.
+using KeyLookup = std::function<std::string(std::string_view)>;
+
+/// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims.
+[[nodiscard]] std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, const KeyLookup& key_of);
 
 /// What task.backup or health.any_of means for a healthy server now; empty if neither does.
 [[nodiscard]] std::string role_text(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
-}  // namespace shoal::app
+}  // namespace shoal::status

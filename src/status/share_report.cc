@@ -1,4 +1,4 @@
-#include "app/sidecar/share_report.h"
+#include "status/share_report.h"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,7 @@
 #include "haproxy/words.h"
 #include "sidecar/unnamed_versions.h"
 
-namespace shoal::app {
+namespace shoal::status {
 namespace {
 
 /// Of each side.
@@ -30,8 +30,8 @@ std::string_view protocol_of(const sidecar::HaproxyInstance& proxy, const sideca
 
 class ShareReport {
  public:
-  ShareReport(Instant now, const sidecar::Core& core, const ConfigWriter& writer, std::string_view backend)
-      : now_(now), core_(core), writer_(writer), backend_(backend), found_(core.shares().find(backend)) {
+  ShareReport(Instant now, const sidecar::Core& core, const WrittenBackend& file, std::string_view backend)
+      : now_(now), core_(core), file_(file), backend_(backend), found_(core.shares().find(backend)) {
     if (found_ != nullptr) rule_ = found_->rule;
   }
 
@@ -76,9 +76,9 @@ class ShareReport {
     }
     const auto& allowed = options.policy.pools;
     out_.exists = (allowed.empty() || std::find(allowed.begin(), allowed.end(), backend_) != allowed.end()) &&
-                  (!proxies_.empty() || (!core_.has_read_a_table() && writer_.may_have_backend(backend_)));
+                  (!proxies_.empty() || (!core_.has_read_a_table() && file_.may_exist));
     out_.is_counted = !proxies_.empty() && proxies_[0]->requests().has_counts();
-    if (options.reads_only && out_.waits_for.empty()) out_.waits_for = writer_.why_without_shares(backend_);
+    if (options.reads_only && out_.waits_for.empty()) out_.waits_for = file_.why_without_shares;
     if (options.dry_run) out_.waits_for = "this sidecar is in dry-run mode (haproxy.dry_run)";
   }
 
@@ -92,7 +92,7 @@ class ShareReport {
       if (!proxies_.empty()) count_in_proxies(task, side);
     }
     if (!proxies_.empty()) return;
-    for (const haproxy::FileServer& line : writer_.servers()) {
+    for (const haproxy::FileServer& line : file_.servers) {
       const std::uint32_t index = registry.find_server(line.pool.view(), line.name.view());
       if (line.pool != backend_ || index == sidecar::Registry::kNone) continue;
       if (registry[index].announcement->role.is_backup) continue;
@@ -227,7 +227,7 @@ class ShareReport {
 
   const Instant now_;
   const sidecar::Core& core_;
-  const ConfigWriter& writer_;
+  const WrittenBackend& file_;
   const std::string_view backend_;
   const sidecar::BackendRule* const found_;
   share::Rule rule_;
@@ -240,9 +240,9 @@ class ShareReport {
 
 }  // namespace
 
-admin::BackendShares report_shares(Instant now, const sidecar::Core& core, const ConfigWriter& writer,
+admin::BackendShares report_shares(Instant now, const sidecar::Core& core, const WrittenBackend& file,
                                    std::string_view backend, std::uint64_t start_id) {
-  return ShareReport(now, core, writer, backend).make(start_id);
+  return ShareReport(now, core, file, backend).make(start_id);
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::status

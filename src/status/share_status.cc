@@ -1,11 +1,11 @@
-#include "app/sidecar/share_status.h"
+#include "status/share_status.h"
 
 #include <algorithm>
 #include <string>
 
 #include "share/rule.h"
 
-namespace shoal::app {
+namespace shoal::status {
 namespace {
 
 /// HAProxy's weights, and its algorithm, give each side about its share.
@@ -72,4 +72,4 @@ void add_share_findings(const admin::BackendShares& shares, std::vector<admin::F
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::status

@@ -8,9 +8,9 @@
 #include "admin/findings.h"
 #include "admin/shares.h"
 
-namespace shoal::app {
+namespace shoal::status {
 
 void measure_shares(admin::Exposition& out, std::span<const admin::BackendShares> backends);
 void add_share_findings(const admin::BackendShares& shares, std::vector<admin::Finding>& out);
 
-}  // namespace shoal::app
+}  // namespace shoal::status

@@ -1,12 +1,12 @@
-#include "app/sidecar/sidecar_findings.h"
+#include "status/sidecar_findings.h"
 
 #include <algorithm>
 #include <string>
 
-#include "app/sidecar/server_list.h"
-#include "app/sidecar/sidecar_log.h"
+#include "status/server_list.h"
+#include "status/sidecar_log.h"
 
-namespace shoal::app {
+namespace shoal::status {
 namespace {
 
 constexpr std::size_t kServersMost = 32;
@@ -21,23 +21,24 @@ std::string no_answer(const haproxy::RuntimeSession& session) {
   return "HAProxy does not answer: " + std::string(session.down_text());
 }
 
-admin::Finding finding_of(const ListedServer& server) {
+admin::Finding finding_of(const ListedServer& server, admin::Severity severity) {
   admin::Finding out{server.node.empty() ? server.server : server.node,
                      server.reason,
                      "it gets no requests from the backend " + server.pool,
                      "",
-                     server.severity,
+                     severity,
                      server.pool};
-  out.intended = out.severity == admin::kInfo;
-  if (server.fails_requests) {
+  out.intended = severity == admin::kInfo;
+  if (server.status.reason == ReasonCode::kBadTraffic) {
     if (server.proxies_in_rotation > 0) out.matters = "requests to the backend " + server.pool + " fail or wait";
     out.fix = "check the worker's log, and whether the worker is hung or stopped";
-    if (server.state != "ejected") out.fix += "; haproxy.eject takes such a server out if its peers do better";
+    if (server.state != admin::ServerState::kEjected)
+      out.fix += "; haproxy.eject takes such a server out if its peers do better";
     if (server.is_slow) out.fix = "check the load of its worker and host; haproxy.eject_slow takes such a server out";
-  } else if (server.state == "held" && server.is_unready) {
+  } else if (server.state == admin::ServerState::kHeld && server.status.is_unready) {
     out.matters = "its requests go to a worker that fails its health check";
     out.fix = "check the worker's log; if all tasks fail at once, look at what they share, such as a database";
-  } else if (server.state == "held") {
+  } else if (server.state == admin::ServerState::kHeld) {
     out.matters = "its requests go to a task that may be gone";
     out.fix = "check that UDP is open between this sidecar and the task";
   } else if (server.proxies_in_rotation > 0) {
@@ -147,9 +148,9 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
   find_wrongly_failed(core.registry(), now, out);
   std::size_t tasks = find_unreachable(core.registry(), now, out), faults = 0, intended = 0;
   for (const ListedServer& server : list_servers(core, now, nullptr)) {
-    if (server.state != "gone") ++tasks;
-    if (server.severity == nullptr) continue;
-    const admin::Finding finding = finding_of(server);
+    if (server.state != admin::ServerState::kGone) ++tasks;
+    if (!server.status.severity) continue;
+    const admin::Finding finding = finding_of(server, *server.status.severity);
     if (++(finding.intended ? intended : faults) <= kServersMost) out.push_back(finding);
   }
   if (tasks == 0) {
@@ -187,4 +188,4 @@ void find_pending_tags(const sidecar::Core& core, const sidecar::TagSource& tags
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::status

@@ -8,7 +8,7 @@
 #include "config/config.h"
 #include "sidecar/core.h"
 
-namespace shoal::app {
+namespace shoal::status {
 
 /// A HAProxy that does not answer, or takes no servers.
 void add_haproxy_blockers(const sidecar::Core& core, const config::Haproxy& haproxy, admin::Blockers& out);
@@ -19,4 +19,4 @@ void find_in_sidecar(const sidecar::Core& core, const config::Haproxy& haproxy, 
 /// The tasks that still wait for their tags from ECS.
 void find_pending_tags(const sidecar::Core& core, const sidecar::TagSource& tags, std::vector<admin::Finding>& out);
 
-}  // namespace shoal::app
+}  // namespace shoal::status

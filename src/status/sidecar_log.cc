@@ -1,8 +1,8 @@
-#include "app/sidecar/sidecar_log.h"
+#include "status/sidecar_log.h"
 
 #include "base/endpoint.h"
 
-namespace shoal::app {
+namespace shoal::status {
 namespace {
 
 constexpr std::string_view kPoolLeftOut =
@@ -99,16 +99,4 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
   }
 }
 
-std::string_view member_words(serf::MemberEventKind kind) {
-  switch (kind) {
-    case serf::MemberEventKind::kJoin: return "member joined";
-    case serf::MemberEventKind::kLeaving: return "member leaving";
-    case serf::MemberEventKind::kLeave: return "member left";
-    case serf::MemberEventKind::kFailed: return "member failed";
-    case serf::MemberEventKind::kUpdate: return "member updated";
-    case serf::MemberEventKind::kReap: return "member forgotten";
-  }
-  SHOAL_UNREACHABLE();
-}
-
-}  // namespace shoal::app
+}  // namespace shoal::status

@@ -7,7 +7,7 @@
 #include "gossip/member_status.h"
 #include "sidecar/table/outbox.h"
 
-namespace shoal::app {
+namespace shoal::status {
 
 inline constexpr std::string_view kOpenGossipPorts =
     "open the gossip ports, TCP and UDP, between all members in the firewall or security group";
@@ -15,7 +15,4 @@ inline constexpr std::string_view kOpenGossipPorts =
 /// `socket` and `version`: of the HAProxy that the event is about. Events that say nothing to people give no line.
 void log_event(Log& log, const sidecar::Event& event, std::string_view socket, std::string_view version);
 
-/// Returns the log event for this change of a member.
-[[nodiscard]] std::string_view member_words(serf::MemberEventKind kind);
-
-}  // namespace shoal::app
+}  // namespace shoal::status

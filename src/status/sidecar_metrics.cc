@@ -1,4 +1,4 @@
-#include "app/sidecar/sidecar_metrics.h"
+#include "status/sidecar_metrics.h"
 
 #include <algorithm>
 #include <array>
@@ -8,18 +8,32 @@
 #include <string_view>
 #include <utility>
 
-#include "app/sidecar/server_list.h"
-#include "app/sidecar/traffic_report.h"
+#include "status/server_list.h"
+#include "status/traffic_report.h"
 
-namespace shoal::app {
+namespace shoal::status {
 namespace {
 
 constexpr std::size_t kBackendsMax = 64;  // With a label of their own, for each HAProxy; the rest are `other`.
 constexpr std::string_view kOther = "other";
 
-enum ServerState : std::size_t { kServing, kHeld, kDraining, kOut, kByHand, kEjected, kStandby, kStates };
-constexpr std::array<std::string_view, kStates> kStateNames = {"serving", "held",    "draining", "out",
-                                                               "by_hand", "ejected", "standby"};
+/// One value of the label `state` of shoal_servers. The metric splits the state "out" by whether an operator asked for
+/// it.
+struct StateSeries {
+  admin::ServerState state;
+  bool by_hand = false;
+
+  [[nodiscard]] std::string_view label() const { return by_hand ? "by_hand" : word_of(state); }
+};
+constexpr std::array<StateSeries, 7> kStateSeries = {{
+    {admin::ServerState::kServing},
+    {admin::ServerState::kHeld},
+    {admin::ServerState::kDraining},
+    {admin::ServerState::kOut},
+    {admin::ServerState::kOut, true},
+    {admin::ServerState::kEjected},
+    {admin::ServerState::kStandby},
+}};
 
 enum TrafficCount : std::size_t { kRequests, kErrors, kRetries, kEjections, kTrafficCounts };
 constexpr std::array<std::array<std::string_view, 2>, kTrafficCounts> kTrafficCounters = {{
@@ -30,7 +44,7 @@ constexpr std::array<std::array<std::string_view, 2>, kTrafficCounts> kTrafficCo
 }};
 
 struct Backend {
-  std::array<std::uint64_t, kStates> servers{};
+  std::array<std::uint64_t, kStateSeries.size()> servers{};
   std::uint64_t missing = 0;
   std::uint64_t failing = 0;
   std::array<std::uint64_t, kTrafficCounts> counts{};
@@ -48,14 +62,10 @@ Backend& backend_of(Backends& backends, std::string_view pool) {
 void count(const sidecar::ServerView& server, const ServerCondition& condition, Backend& out) {
   if (condition.missing) ++out.missing;
   if (!server.observed.present && !server.is_ejected && !server.is_standby) return;
-  const auto state = server.is_ejected                              ? kEjected
-                     : server.held                                  ? kHeld
-                     : server.row->gets_requests()                  ? kServing
-                     : server.is_standby                            ? kStandby
-                     : condition.requests > 0 && !condition.missing ? kDraining
-                     : condition.by_hand                            ? kByHand
-                                                                    : kOut;
-  ++out.servers[state];
+  const bool by_hand = condition.state == admin::ServerState::kOut && condition.by_hand;
+  for (std::size_t i = 0; i < kStateSeries.size(); ++i) {
+    if (kStateSeries[i].state == condition.state && kStateSeries[i].by_hand == by_hand) ++out.servers[i];
+  }
 }
 
 void count_traffic(Instant now, const sidecar::Server& server, Backend& out) {
@@ -107,8 +117,9 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
   };
   out.gauge("shoal_servers", "Servers managed by shoal, by state.");
   each_backend([&](std::string_view socket, std::string_view name, const Backend& backend) {
-    for (std::size_t state = 0; state < kStates; ++state) {
-      out.value({{"socket", socket}, {"backend", name}, {"state", kStateNames[state]}}, backend.servers[state]);
+    for (std::size_t state = 0; state < kStateSeries.size(); ++state) {
+      out.value({{"socket", socket}, {"backend", name}, {"state", kStateSeries[state].label()}},
+                backend.servers[state]);
     }
   });
   out.gauge("shoal_server_drift",
@@ -170,4 +181,4 @@ void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const co
   out.value({}, core.times().drains);
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::status

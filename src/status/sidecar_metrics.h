@@ -5,10 +5,10 @@
 #include "config/config.h"
 #include "sidecar/core.h"
 
-namespace shoal::app {
+namespace shoal::status {
 
 /// `unix_time`: of `now`.
 void measure_sidecar(admin::Exposition& out, const sidecar::Core& core, const config::Haproxy& haproxy, Instant now,
                      Duration unix_time);
 
-}  // namespace shoal::app
+}  // namespace shoal::status

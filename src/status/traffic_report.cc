@@ -1,4 +1,4 @@
-#include "app/sidecar/traffic_report.h"
+#include "status/traffic_report.h"
 
 #include <algorithm>
 #include <cstdio>
@@ -6,7 +6,7 @@
 #include "admin/findings.h"
 #include "sidecar/rotation/ejector.h"
 
-namespace shoal::app {
+namespace shoal::status {
 namespace {
 
 unsigned whole_seconds(Duration time) {
@@ -46,7 +46,7 @@ bool is_failing(Instant now, const sidecar::Server& server) {
 void TrafficReport::add(Instant now, const sidecar::Server& server) {
   add_counts(now, server.traffic(), traffic);
   const sidecar::Tally recent = server.traffic().recent(now);
-  const char* gravity = admin::kWarning;
+  admin::Severity gravity = admin::kWarning;
   char text[224];
   if (server.ejection.is_active()) {
     is_ejected = true;
@@ -68,9 +68,9 @@ void TrafficReport::add(Instant now, const sidecar::Server& server) {
     std::snprintf(text, sizeof text, "it fails requests: %u errors and %u retries among its last %u", recent.errors,
                   recent.retries, recent.requests);
   }
-  if (severity != nullptr && std::string_view(severity) == admin::kError) return;
+  if (severity == admin::kError) return;
   severity = gravity;
   reason = text;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::status

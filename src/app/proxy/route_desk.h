@@ -3,20 +3,20 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "admin/route_list.h"
-#include "app/proxy/declared_routes.h"
 #include "app/proxy/mixed_backend_watch.h"
 #include "app/proxy/proxy_reloads.h"
 #include "app/proxy/publisher.h"
 #include "route/router.h"
 #include "sidecar/runtime/route_judge.h"
+#include "status/declared_routes.h"
+#include "status/route_admission.h"
+#include "status/route_status.h"
 
 namespace shoal::app {
 
@@ -30,7 +30,7 @@ class RouteDesk final : public sidecar::RouteJudge {
             route::Router& router, ProxyReloads* reloads, TellCore tell_core);
 
   /// Before the core hears of that announcement or key.
-  void on_declared(DeclaredRoutes::Key key, const route::Declaration& declaration);
+  void on_declared(status::DeclaredRoutes::Key key, const route::Declaration& declaration);
   /// At the end of each turn. `is_catching_up`: the table is only a part of what other proxies have.
   void poll(bool is_catching_up);
   void close() { publisher_.close(); }
@@ -51,15 +51,10 @@ class RouteDesk final : public sidecar::RouteJudge {
   class Snapshot;
 
   [[nodiscard]] std::shared_ptr<const Publication> make_snapshot();
-  /// By backend.
-  [[nodiscard]] std::map<std::string_view, std::uint32_t> count_tasks(
-      bool (*counts)(const route::Router::Verdict&)) const;
   void on_published();
-  void forget(std::uint32_t record);
   void tick();
   [[nodiscard]] const route::Routes& published_routes() const;
-  [[nodiscard]] bool are_published(const route::Router::Verdict& verdict, std::string_view backend) const;
-  [[nodiscard]] bool has_backend(std::string_view backend) const;
+  [[nodiscard]] status::RouteReport report() const;
 
   reactor::Loop& loop_;
   const config::Config& config_;
@@ -68,17 +63,16 @@ class RouteDesk final : public sidecar::RouteJudge {
   route::Router& router_;
   ProxyReloads* const reloads_;
   TellCore tell_core_;
-  DeclaredRoutes declared_;
+  status::DeclaredRoutes declared_;
+  status::RouteAdmission admission_;
   MixedBackendWatch mixed_;
   std::shared_ptr<const route::Routes> routes_;
   std::shared_ptr<const route::Routes> logged_routes_;
   Publisher publisher_;
   reactor::Timer timer_;
   std::uint64_t seen_changes_ = 0;
-  std::set<std::uint32_t> unpublished_;  // Records that wait for the publisher.
-  std::set<std::uint32_t> failed_;       // Of tasks that are called failed: they count while HAProxy serves them.
-  std::vector<std::uint32_t> news_;      // For the core.
-  const std::int64_t started_ms_;        // Unix time.
+  std::vector<std::uint32_t> news_;  // For the core.
+  const std::int64_t started_ms_;    // Unix time.
   Instant sweep_at_{};
   bool has_caught_up_ = false;
 };

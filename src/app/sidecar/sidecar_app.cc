@@ -23,9 +23,9 @@
 #include "app/sidecar/cloudwatch_publisher.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
+#include "app/sidecar/member_words.h"
 #include "app/sidecar/own_tags.h"
 #include "app/sidecar/saved_shares.h"
-#include "app/sidecar/sidecar_log.h"
 #include "app/sidecar/sidecar_options.h"
 #include "app/sidecar/sidecar_view.h"
 #include "app/sidecar/silence_monitor.h"
@@ -38,6 +38,7 @@
 #include "reactor/signals.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/stop.h"
+#include "status/sidecar_log.h"
 
 namespace shoal::app {
 namespace {
@@ -380,7 +381,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (member != nullptr) {
       said.gossip = member->endpoint();
       said.is_shoal = !wire::tag_value(member->meta(), kShoalTag).empty();
-      said.is_task = role == "task";
+      said.is_task = decode_role(role) == MemberRole::kTask;
       const auto value_of = [member](std::string_view tag) { return wire::tag_value(member->meta(), tag); };
       said.tags = core_->options().policy.members.marks_of(value_of);
     }
@@ -538,7 +539,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (e.kind == Kind::kHaproxyReplaced && is_own_reload) return;
     if (e.kind == Kind::kHaproxyDown && !is_own_reload) tell_haproxy_away(e.proxy, e.text.view(), false);
     if (e.kind == Kind::kShareLapsed) shares_.on_share_lapsed();
-    log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
+    status::log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
     if (e.kind == Kind::kHaproxyDown || e.kind == Kind::kOldProcessEnded || e.kind == Kind::kOldProcessGivenUp) {
       if (!any_haproxy()) stop(Stop::Event::kAlone);
     }

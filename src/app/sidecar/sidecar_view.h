@@ -18,6 +18,7 @@
 #include "reactor/system.h"
 #include "sidecar/core.h"
 #include "sidecar/stop.h"
+#include "status/sidecar_summary.h"
 
 namespace shoal::app {
 
@@ -78,12 +79,11 @@ class SidecarView final : public RoleView {
   void measure(Instant now, admin::Exposition& out) const override;
 
  private:
-  using ProxyFacts = InlineVector<admin::ProxyFacts, config::kSocketsMax>;
+  using ProxyFacts = status::ProxyFactsList;
   [[nodiscard]] ProxyFacts proxy_facts(Instant now) const;
   [[nodiscard]] admin::SidecarFacts facts(const ProxyFacts& proxies, const admin::EtcdStatus& etcd) const;
   [[nodiscard]] admin::EtcdStatus etcd_status(Instant now) const;
-  void fill_backends(admin::SidecarStatus& out) const;
-  void fill_rules(admin::SidecarStatus& out) const;
+  [[nodiscard]] status::KeyLookup key_lookup() const;
 
   const config::Config& config_;
   const sidecar::Core* const& core_;

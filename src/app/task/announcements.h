@@ -19,7 +19,6 @@ namespace shoal::app {
 class Announcements {
  public:
   using Announcer = announce::Announcer;
-  using Backend = announce::AnnouncerSet::Backend;
 
   /// `gossip` may not be started yet.
   Announcements(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, Rng rng);
@@ -51,10 +50,8 @@ class Announcements {
   [[nodiscard]] std::size_t sidecars_here() const { return set_.sidecars_here(); }
   [[nodiscard]] Endpoint own_address() const { return gossip_.advertise(); }
   [[nodiscard]] bool is_confirmed(Instant since) const { return set_.is_confirmed(since); }
-  [[nodiscard]] std::uint32_t proxies_in_rotation(Instant since = {}) const { return set_.proxies_in_rotation(since); }
   [[nodiscard]] const announce::SidecarHistory& history() const { return set_.history(); }
-  /// In the order of backends_of.
-  [[nodiscard]] const std::vector<Backend>& backends() const { return set_.backends(); }
+  [[nodiscard]] const announce::AnnouncerSet& announcers() const { return set_; }
 
  private:
   void apply(announce::AnnouncerSet::Effects effects);

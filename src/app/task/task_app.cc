@@ -33,10 +33,10 @@ constexpr std::size_t kSidecarsToldAtOnce = 4;  // By a stream each; others by g
 constexpr std::initializer_list<int> kTaskSignals = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH};
 
 /// For the tag `state`, before a stop.
-std::string_view word_of(task::Supervisor::State state) {
+admin::TaskState tag_state_of(task::Supervisor::State state) {
   using State = task::Supervisor::State;
-  if (state == State::kReady || state == State::kChanging) return "ready";
-  return state == State::kUnhealthy ? "unhealthy" : "starting";
+  if (state == State::kReady || state == State::kChanging) return admin::TaskState::kReady;
+  return state == State::kUnhealthy ? admin::TaskState::kUnhealthy : admin::TaskState::kStarting;
 }
 
 /// Where the operator has not taken the name and there is room.
@@ -137,19 +137,19 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
                                  {"pool", backend.pool},
                                  {"service", config_.task.services[backend.service].name}});
     }
-    gossip_.start(tags("starting"));
+    gossip_.start(tags(admin::TaskState::kStarting));
     etcd_.start(gossip_.operator_tags());
     drive_supervisor([this](Instant now) { supervisor_.start(now, supervisor_out_); });
   }
 
   /// The own tags in this state, with the operator's wish.
-  Tags tags(std::string_view state) {
+  Tags tags(admin::TaskState state) {
     state_tag_ = state;
-    Tags all = tags_of(gossip_.operator_tags(), "task", state);
+    Tags all = tags_of(gossip_.operator_tags(), "task", word_of(state));
     if (wish_ != announce::Wish::kNone) all.emplace_back(announce::kWishTag, announce::to_text(wish_));
     add_optional_tag(all, kServicesTag, services_.tag());
     // The sidecars know a ready task's only service; others may become ready later.
-    if (state != "ready" || services_.size() > 1)
+    if (state != admin::TaskState::kReady || services_.size() > 1)
       add_optional_tag(all, admin::kBackendsTag, backends_tag(config_.task));
     if (crashes_ > 0) add_optional_tag(all, share::kCrashesTag, std::to_string(crashes_));
     return all;
@@ -196,7 +196,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const serf::Members& members = gossip_.node().members();
     for (const serf::Slot slot : members.slots()) {
       const serf::Member& member = members[slot];
-      const bool is_sidecar = wire::tag_value(member.meta(), "role") == "sidecar";
+      const bool is_sidecar = member.role() == MemberRole::kSidecar;
       if (is_sidecar && member.status == serf::Status::kAlive && !sidecars.full()) sidecars.push_back(slot);
     }
     for (const serf::Slot slot : sidecars) gossip_.push_pull(members[slot].name.view(), members[slot].endpoint());
@@ -410,23 +410,24 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
 
   TaskView::Source view_source() {
     return {[this] { return view_facts(); }, [this](Instant now, admin::TaskStatus& out) { fill_status(now, out); },
-            [this]() -> const diagnosis::WorkerTrouble& { return workers_->trouble(); },
-            [this] { return std::string(gossip_.name()); }};
+            [this]() -> const diagnosis::WorkerTrouble& { return workers_->trouble(); }};
   }
 
-  [[nodiscard]] TaskView::Facts view_facts() const {
-    return {worker_phase_of(supervisor_.state(), workers_->any_runs()),
+  [[nodiscard]] status::TaskCondition view_facts() const {
+    return {status::worker_phase_of(supervisor_.state(), workers_->any_runs()),
             stop_requested_,
             etcd_.registered(),
             etcd_.trouble(),
             worker_fault(),
+            is_stopped(0) ? workers_->fix_for_stopped() : std::string_view(),
             wish_ != announce::Wish::kNone,
             drain_.drains_cut(),
-            drain_.requests_cut()};
+            drain_.requests_cut(),
+            gossip_.name()};
   }
 
   void fill_status(Instant now, admin::TaskStatus& out) {
-    out.state = to_text(supervisor_.state());
+    out.state = status::task_state_of(supervisor_.state());
     workers_->fill_status(now, supervisor_.generation(), supervisor_.has_ready_worker(), out);
     out.restarts = supervisor_.restarts();
     out.wish = announce::to_text(wish_);
@@ -453,7 +454,8 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     const IpAddress address = binding_of(config_, backend.service).address(gossip_.advertise().addr);
     row.address = to_text(Endpoint{address, row.port}).view();
     row.weight = services_.weight(backend.service);
-    row.state = !accepts_at(backend.service) ? "closed" : is_well(backend.service) ? "ready" : "unhealthy";
+    row.state = is_well(backend.service) ? admin::ServiceState::kReady : admin::ServiceState::kUnhealthy;
+    if (!accepts_at(backend.service)) row.state = admin::ServiceState::kClosed;
     row.accept_queue = services_.accept_queue(backend.service);
     return row;
   }
@@ -484,7 +486,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   /// The tag that everybody sees. What it said last stays when a stop begins: the leave says the rest.
   void tell_state() {
     if (supervisor_.is_stopping() || !gossip_.started()) return;
-    const std::string_view state = word_of(supervisor_.state());
+    const admin::TaskState state = tag_state_of(supervisor_.state());
     if (state != state_tag_) gossip_.set_tags(tags(state));
   }
 
@@ -518,7 +520,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     log_.debug("member", {{"change", serf::to_text(kind)}, {"node", name}, {"role", role}});
     control_.shares().on_member(name, member);
     const bool reaped = member == nullptr;
-    if (name == gossip_.node().name() || (!reaped && role != "sidecar")) return;
+    if (name == gossip_.node().name() || (!reaped && decode_role(role) != MemberRole::kSidecar)) return;
     const MemberStatus status = gossip::member_status(kind, member);
     const Endpoint where = reaped ? Endpoint{} : member->endpoint();
     announcements_.on_sidecar(name, where, status,
@@ -578,7 +580,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskDrain drain_;
   announce::Wish wish_ = announce::Wish::kNone;
   std::uint32_t crashes_ = 0;  // As in its tags. With retries, `shoal rollout` may see no other sign of them.
-  std::string_view state_tag_ = "starting";
+  admin::TaskState state_tag_ = admin::TaskState::kStarting;
   struct HealthNews {
     std::uint32_t generation = 0;  // 0 = none.
     bool healthy = true;

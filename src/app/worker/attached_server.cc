@@ -160,6 +160,11 @@ std::string_view AttachedServer::why_stopped() const {
   return why.empty() ? "it listens again, and is not ready yet" : why;
 }
 
+std::string_view AttachedServer::fix_for_stopped() const {
+  const Port& first = ports_.front();
+  return first.attachment.listens() ? std::string_view() : first.absence.fix;
+}
+
 void AttachedServer::fill_status(Instant /*now*/, std::uint32_t /*serving*/, bool /*is_ready*/,
                                  admin::TaskStatus& out) const {
   const task::Attachment& first = ports_.front().attachment;

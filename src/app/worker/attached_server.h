@@ -34,6 +34,7 @@ class AttachedServer final : public Worker {
   void fill_status(Instant now, std::uint32_t serving, bool is_ready, admin::TaskStatus& out) const override;
   [[nodiscard]] std::uint32_t stopped_services() const override { return is_away() ? 1 : 0; }
   [[nodiscard]] std::string_view why_stopped() const override;
+  [[nodiscard]] std::string_view fix_for_stopped() const override;
   void end_all() override;
   [[nodiscard]] bool has_left_early() const override;
 

@@ -64,6 +64,8 @@ class Worker {
   [[nodiscard]] virtual std::uint32_t stopped_services() const = 0;
   /// Why, for the first service.
   [[nodiscard]] virtual std::string_view why_stopped() const = 0;
+  /// Returns what an operator can do about that, or an empty text.
+  [[nodiscard]] virtual std::string_view fix_for_stopped() const = 0;
   /// For the way out: SIGKILL to everybody below us, a wait for their ends, and their last words.
   virtual void end_all() = 0;
 

@@ -63,6 +63,9 @@ class WorkerProcesses final : public Worker {
   /// See StopWatch.
   [[nodiscard]] std::uint32_t stopped_services() const override { return stop_watch_.stopped_services(); }
   [[nodiscard]] std::string_view why_stopped() const override { return kWorkerStopped; }
+  [[nodiscard]] std::string_view fix_for_stopped() const override {
+    return "resume it; the task's log names the process";
+  }
   void suspect_stop() override { stop_watch_.suspect(); }
   void resume() override;
   void end_all() override;

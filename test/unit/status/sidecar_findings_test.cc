@@ -1,12 +1,12 @@
 // What only a clock that is wrong would show.
-#include "app/sidecar/sidecar_findings.h"
+#include "status/sidecar_findings.h"
 
 #include <doctest/doctest.h>
 
 namespace sidecar_findings_test {
 
 using namespace shoal;
-using namespace shoal::app;
+using namespace shoal::status;
 
 TEST_CASE("a task whose clock is ahead is named with by how much") {
   constexpr std::int64_t kNow = 1'700'000'000'000;

@@ -1,0 +1,63 @@
+#include "status/route_admission.h"
+
+#include <string>
+#include <string_view>
+
+#include "status/route_status.h"
+
+namespace shoal::status {
+namespace {
+
+/// Returns true if a HAProxy uses a failed task's server, or is about to use it again. While the sidecar cannot read
+/// HAProxy's table, as during a reload, the server counts as it was last seen.
+bool may_get_requests(const sidecar::Core& core, const sidecar::TaskRecord& record) {
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    const sidecar::HaproxyInstance& haproxy = core.instance(proxy);
+    const sidecar::Server* const server = haproxy.find(record);
+    if (server == nullptr) continue;
+    if (haproxy.has_read() ? server->gets_requests() : server->was_in_rotation()) return true;
+    if (server->decision().is_kept() && !server->has_failed_check()) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+bool RouteAdmission::admits(std::int64_t unix_ms, const route::Routes& published, const sidecar::TaskRecord& record,
+                            bool is_allowed, bool is_ready) {
+  const std::uint32_t id = record.index;
+  const bool counts =
+      is_allowed && record.announcement.exists() && !record.announcement.has_departed() && !record.is_remembered();
+  if (const auto* verdict = router_.verdict(id); counts && record.membership.has_failed() && verdict != nullptr) {
+    failed_.insert(id);
+    return verdict->is_admitted;
+  }
+  failed_.erase(id);
+  const route::Declaration none;
+  const route::Declaration* const declaration = record.announcement->role.has_routes ? declared_.find(record) : &none;
+  if (!counts || !record.is_present() || declaration == nullptr) {
+    forget(id);
+    return declaration != nullptr || !record.is_present();
+  }
+  const std::string_view backend = record.announcement->pool.view();
+  const auto& verdict = router_.set_task(unix_ms, id, {std::string(backend), *declaration, is_ready});
+  if (!are_published(published, verdict, backend)) unpublished_.insert(id);
+  return verdict.is_admitted;
+}
+
+void RouteAdmission::forget(std::uint32_t record) {
+  router_.remove_task(record);
+  unpublished_.erase(record);
+}
+
+bool RouteAdmission::release_failed_tasks() {
+  const std::size_t released = std::erase_if(failed_, [this](std::uint32_t id) {
+    const sidecar::TaskRecord& record = core_.registry()[id];
+    const bool is_served = record.used && may_get_requests(core_, record);
+    if (!is_served) forget(id);
+    return !is_served;
+  });
+  return released > 0;
+}
+
+}  // namespace shoal::status

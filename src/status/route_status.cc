@@ -1,0 +1,108 @@
+#include "status/route_status.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "sidecar/table/explain.h"
+
+namespace shoal::status {
+namespace {
+
+using announce::Reason;
+
+bool has_backend(const sidecar::Core& core, std::string_view backend) {
+  return core.instance(0).backends().may_exist(backend);
+}
+
+/// Returns for each backend the number of tasks whose verdict `counts`.
+std::map<std::string_view, std::uint32_t> count_routed_tasks(const sidecar::Core& core, const route::Router& router,
+                                                             bool (*counts)(const route::Router::Verdict&)) {
+  std::map<std::string_view, std::uint32_t> out;
+  std::set<std::pair<std::string_view, std::string>> seen;  // A task may be known from gossip and from etcd.
+  for (std::uint32_t id = 0; id < core.registry().size(); ++id) {
+    const route::Router::Verdict* const verdict = router.verdict(id);
+    if (verdict == nullptr || !counts(*verdict)) continue;
+    const sidecar::TaskRecord& record = core.registry()[id];
+    const std::string_view backend = record.announcement->pool.view();
+    if (seen.emplace(backend, to_text(record.endpoint()).view()).second) ++out[backend];
+  }
+  return out;
+}
+
+}  // namespace
+
+bool are_published(const route::Routes& published, const route::Router::Verdict& verdict, std::string_view backend) {
+  return std::all_of(verdict.granted.begin(), verdict.granted.end(), [&](const std::string& route) {
+    const auto found = published.find(route);
+    return found != published.end() && found->second.backend == backend;
+  });
+}
+
+void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<BackendReload>& reload,
+                        announce::Standing& standing) const {
+  if (standing.by_operator || !record.is_present()) return;
+  const auto lacks_route = [&standing](Reason reason, const auto&... parts) {
+    standing.lacks_route = true;
+    standing.in_rotation = false;
+    sidecar::because(standing, reason, parts...);
+  };
+  const route::Router::Verdict* const verdict = router.verdict(record.index);
+  if (verdict == nullptr) {
+    if (record.is_unrouted) lacks_route(Reason::kRetry, "the sidecar has no room for this task's routes yet");
+    return;
+  }
+  if (!verdict->refusal.empty()) {
+    return lacks_route(Reason::kFix, verdict->refusal, verdict->granted.empty() ? "" : ". It serves its other routes");
+  }
+  if (reload && (standing.proxies_up == 0 ? reload->is_loading : !core.instance(0).has_read())) {
+    return sidecar::because(standing, Reason::kNone, "HAProxy is being reloaded");
+  }
+  if (standing.proxies_up == 0 || record.reachability.was_unreachable()) return;
+  const std::string_view backend = record.announcement->pool.view();
+  if (verdict->waits) return lacks_route(Reason::kNone, "its routes wait until the proxy knows that they are free");
+  if (!are_published(published, *verdict, backend)) {
+    if (publish_fault.empty()) return lacks_route(Reason::kNone, "its routes are being added");
+    return lacks_route(Reason::kRetry, "its routes cannot be added: ", publish_fault);
+  }
+  if (!reload || has_backend(core, backend)) return;
+  if (!reload->is_wanted) {
+    return lacks_route(Reason::kFix, "no route leads to the backend `", backend,
+                       "`; give the task a --route, or leave out --backend to join the default one");
+  }
+  if (reload->fault.empty()) return lacks_route(Reason::kNone, "HAProxy is being reloaded for its backend");
+  lacks_route(Reason::kRetry, "HAProxy cannot be reloaded for its backend: ", reload->fault);
+}
+
+admin::RouteList RouteReport::list(const route::Routes& fixed,
+                                   const std::set<std::string, std::less<>>& own_backends) const {
+  auto admitted = count_routed_tasks(core, router, [](const auto& verdict) { return verdict.is_admitted; });
+  const route::Routes wanted = router.in_force();
+  route::Routes all = wanted;
+  all.insert(published.begin(), published.end());
+  admin::RouteList out;
+  for (const auto& [route, target] : all) {
+    const auto there = published.find(route);
+    const std::uint32_t tasks = admitted[target.backend];
+    auto state =
+        tasks > 0 || own_backends.contains(target.backend) ? admin::RouteState::kActive : admin::RouteState::kEmpty;
+    if (there == published.end() || there->second != target || !has_backend(core, target.backend)) {
+      state = admin::RouteState::kAdding;
+    }
+    if (!wanted.contains(route)) state = admin::RouteState::kRemoving;
+    out.routes.push_back(
+        {route, target.backend, target.strips, fixed.contains(route) ? "settings" : "tasks", state, tasks});
+  }
+  return out;
+}
+
+std::size_t RouteReport::refused_tasks() const {
+  std::size_t sum = 0;
+  for (const auto& [backend, count] :
+       count_routed_tasks(core, router, [](const auto& verdict) { return !verdict.refusal.empty(); })) {
+    sum += count;
+  }
+  return sum;
+}
+
+}  // namespace shoal::status

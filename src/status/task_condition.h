@@ -1,0 +1,32 @@
+// What a task knows of itself, without asking a sidecar.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "admin/health.h"
+#include "admin/states.h"
+#include "task/supervisor.h"
+
+namespace shoal::status {
+
+/// The task gathers this at every turn of the loop, so it allocates nothing. Its texts are valid until the next turn.
+struct TaskCondition {
+  admin::WorkerPhase worker = admin::WorkerPhase::kNone;
+  bool stopping = false;  // Somebody has asked the task to stop.
+  admin::Registered registered = admin::Registered::kUnasked;
+  std::string_view etcd_trouble{};
+  std::string_view worker_fault{};  // This says why the worker is unhealthy or not ready, if that is known.
+  std::string_view worker_fix{};    // This says how to bring back a worker that is stopped or absent.
+  bool has_wish = false;            // An operator has run `shoal drain` or `shoal maint`.
+  std::uint64_t drains_cut = 0;
+  std::uint64_t requests_cut = 0;
+  std::string_view name{};  // The cluster knows the task by this name.
+};
+
+[[nodiscard]] admin::TaskState task_state_of(task::Supervisor::State state);
+
+/// `runs` is true if any process of the worker is running.
+[[nodiscard]] admin::WorkerPhase worker_phase_of(task::Supervisor::State state, bool runs);
+
+}  // namespace shoal::status

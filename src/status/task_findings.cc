@@ -1,0 +1,131 @@
+#include "status/task_findings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "status/sidecar_answers.h"
+
+namespace shoal::status {
+namespace {
+
+/// `seen` is the reason that `shoal health` gives.
+admin::Finding worker_finding(const TaskReport& report, const HostFacts& host, const std::string& seen) {
+  if (report.own.stopping) return admin::intended_finding(std::string(report.own.name), seen, "it gets no requests");
+  admin::Finding out{std::string(report.own.name), seen, "it gets no requests", "check the worker's output",
+                     admin::kError};
+  if (report.own.worker == admin::WorkerPhase::kUnhealthy) {
+    out.fix = report.own.worker_fix;
+    if (out.fix.empty()) out.fix = "worker.health fails; see the worker's output for the cause";
+  } else if (report.own.worker == admin::WorkerPhase::kStarting && !host.start_trouble.empty()) {
+    out.seen = host.start_trouble;
+    if (!host.start_fix.empty()) out.fix = host.start_fix;
+  } else if (report.own.worker == admin::WorkerPhase::kStarting) {  // It has run for a moment only.
+    out.fix += "; run this again in a few seconds for a diagnosis";
+  }
+  return out;
+}
+
+/// Explains why a task whose worker is ready is not in rotation in enough HAProxies.
+admin::Finding rotation_finding(const TaskReport& report, Instant since, const std::string& seen) {
+  if (const admin::Blockers found = report.blockers(); !found.empty()) return admin::finding_of(found.front());
+  if (report.is_out_by_hand())
+    return admin::intended_finding(std::string(report.own.name), seen, "it gets no new requests");
+  admin::Finding out{std::string(report.own.name), seen, "it gets no requests, or fewer than it could", ""};
+  if (report.own.registered != admin::Registered::kUnasked) return out;
+  if (report.sidecars.sidecars_here() > 0) {
+    if (!report.ready(Instant{}).healthy) return out;
+    // A sidecar that is silent changes nothing at HAProxy.
+    out.seen = why_not_served(report.sidecars, since);
+    out.matters = "HAProxy keeps its current servers; none is added or removed until the sidecar answers";
+    out.fix = "check that the sidecar is running, and its log";
+    return out;
+  }
+  const std::vector<announce::AnnouncerSet::Backend>& backends = report.sidecars.backends();
+  const bool was_served =
+      std::any_of(backends.begin(), backends.end(),
+                  [](const announce::AnnouncerSet::Backend& backend) { return backend.announcer->was_accepted(); });
+  out.seen = "it sees no sidecar";
+  out.matters = was_served ? "HAProxy keeps its current servers; none is added or removed until a sidecar joins"
+                           : "HAProxy does not know this task, and sends it no requests";
+  if (!was_served) out.severity = admin::kError;
+  out.fix = "start `shoal sidecar` beside HAProxy; if one is running, check gossip.join and gossip.key";
+  return out;
+}
+
+/// The task has learned of such a sidecar from a seed, so the network path to it, or back from it, must be closed.
+void find_silent_sidecars(const TaskReport& report, const HostFacts& host, std::vector<admin::Finding>& out) {
+  constexpr std::uint32_t kTriesUntilUnreachable = 4;  // Three over UDP, and TCP is being tried.
+  const bool is_out = report.sidecars.proxies_in_rotation(Instant{}) == 0;
+  report.sidecars.backends().front().announcer->each_sidecar([&](const SidecarAnswer& sidecar) {
+    const bool is_silent = is_here(sidecar.status) ? sidecar.unanswered >= kTriesUntilUnreachable
+                                                   : sidecar.status == MemberStatus::kFailed && is_out;
+    if (!is_silent || sidecar.answered_at != kNever) return;
+    out.push_back({"the sidecar " + std::string(sidecar.name),
+                   "it has never answered at " + std::string(to_text(sidecar.gossip).view()) +
+                       "; this task advertises " + std::string(to_text(host.gossip_address).view()),
+                   "its HAProxy sends this task no requests",
+                   "open both addresses for UDP and TCP; behind NAT, set gossip.advertise on that side",
+                   admin::kError});
+  });
+}
+
+/// Reports a local task's server that listens on 0.0.0.0 or [::]. If the server opens its port itself, --local cannot
+/// prevent that.
+void find_open_ports(const TaskReport& report, const HostFacts& host, std::vector<admin::Finding>& out) {
+  for (const std::string& places : host.open_listeners) {
+    admin::Finding finding{std::string(report.own.name), "the task is local, but its server listens on " + places,
+                           "unless a firewall closes that port, other machines can bypass the proxy and its passwords",
+                           std::string(host.open_listener_fix)};
+    if (!admin::has_finding(out, finding)) out.push_back(std::move(finding));  // A service has a row for each backend.
+  }
+}
+
+/// Reports each sidecar that keeps the task out, unless `said`, the text of the first finding, already quotes its
+/// reason.
+void find_refusals(const TaskReport& report, const admin::TaskStatus& task, Instant since, std::string_view said,
+                   std::vector<admin::Finding>& out) {
+  for (std::size_t i = 0; i < report.sidecars.backends().size() && i < task.services.size(); ++i) {
+    report.sidecars.backends()[i].announcer->each_sidecar([&](const SidecarAnswer& sidecar) {
+      const bool may_be_over = urgency_of(sidecar) == Urgency::kRefused && sidecar.answered_at < since;
+      if (!is_here(sidecar.status) || may_be_over || sidecar.proxies_in_rotation > 0) return;
+      const admin::Server row = server_row(sidecar, task.services[i], report.own);
+      const bool is_said = said.find(row.reason) != std::string_view::npos;
+      // The first finding of a drained task is only a note, so a fault needs a finding of its own.
+      if (row.reason.empty() || (is_said && (sidecar.by_operator || !report.is_out_by_hand()))) return;
+      admin::Finding finding{"the sidecar " + std::string(sidecar.name), row.reason,
+                             "its HAProxy sends this task no requests", ""};
+      if (row.state == admin::ServerState::kRefused) finding.severity = admin::kError;
+      if (sidecar.by_operator) finding.severity = admin::kInfo;
+      finding.intended = sidecar.by_operator;
+      out.push_back(std::move(finding));
+    });
+  }
+}
+
+void find_full_queues(const admin::TaskStatus& task, std::vector<admin::Finding>& out) {
+  for (const admin::ServiceRow& service : task.services) {
+    if (!service.accept_queue || service.accept_queue->depth * 2 < std::max(service.accept_queue->limit, 2U)) continue;
+    out.push_back({"the worker", std::to_string(service.accept_queue->depth) + " connections wait to be accepted",
+                   "requests are queued, and new ones are refused", "run more tasks, or give the worker more threads",
+                   admin::kError});
+  }
+}
+
+}  // namespace
+
+void find_in_task(const TaskReport& report, const admin::TaskStatus& task, const HostFacts& host, Instant since,
+                  std::vector<admin::Finding>& out) {
+  const admin::Health ready = report.ready(since);
+  // No sidecar can do anything for a worker that does not serve.
+  const bool worker_serves = report.own.worker == admin::WorkerPhase::kReady && !report.own.stopping;
+  if (!ready.healthy) {
+    out.push_back(worker_serves ? rotation_finding(report, since, ready.reason)
+                                : worker_finding(report, host, ready.reason));
+  }
+  if (worker_serves) find_silent_sidecars(report, host, out);
+  find_open_ports(report, host, out);
+  if (worker_serves) find_refusals(report, task, since, ready.reason, out);
+  find_full_queues(task, out);
+}
+
+}  // namespace shoal::status

@@ -1,0 +1,12 @@
+// A task's metrics: its worker, its place in HAProxy and etcd, and its accept queues.
+#pragma once
+
+#include "admin/exposition.h"
+#include "admin/status.h"
+#include "status/task_report.h"
+
+namespace shoal::status {
+
+void measure_task(admin::Exposition& out, const TaskReport& report, const admin::TaskStatus& task);
+
+}  // namespace shoal::status

@@ -1,0 +1,13 @@
+# status: one doctest binary. It borrows the harness of the sidecar's tests.
+unit_status_sources = files(
+  'routes_test.cc',
+  'server_list_test.cc',
+  'server_status_test.cc',
+  'shares_test.cc',
+  'sidecar_findings_test.cc',
+  'sidecar_log_test.cc',
+  'task_report_test.cc',
+)
+test('unit-status', executable('unit-status', unit_status_sources, link_with: doctest_main,
+  implicit_include_directories: false, cpp_args: doctest_args + ['-I' + meson.current_source_dir() / '../sidecar'],
+  dependencies: status_dep), timeout: 120, suite: 'unit')

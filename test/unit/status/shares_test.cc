@@ -1,0 +1,76 @@
+// The report of a backend's shares, and the metrics and findings that are made from it.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "harness.h"
+#include "status/server_list.h"
+#include "status/share_report.h"
+#include "status/share_status.h"
+#include "status/sidecar_summary.h"
+
+namespace shoal::status::shares_test {
+namespace {
+
+struct VersionIsName final : sidecar::TagSource {
+  [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
+                                                     std::string_view name) const override {
+    return name == "version" ? task.node.view() : "";
+  }
+};
+
+struct TwoVersions : sidecar::Harness {
+  admin::BackendShares report_under(std::string_view text) {
+    change_shares({}, [this](sidecar::ShareRules& rules) {
+      rules.set_tag_source(&tags);
+      return false;
+    });
+    serve("v1", 1);
+    serve("v2", 2);
+    run(sidecar::ShareRules::kAllHeardWithin);
+    share::Rule rule;
+    REQUIRE(share::parse_rule(text, rule).empty());
+    change_shares("shoal", [&](sidecar::ShareRules& rules) { return rules.set_rule("shoal", rule, {0, true}); });
+    run(1s);
+    admin::BackendShares out = report_shares(now, *core, {}, "shoal", 1);
+    add_share_findings(out, findings);
+    return out;
+  }
+
+  VersionIsName tags;
+  std::vector<admin::Finding> findings;
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(TwoVersions, "a version at 0% is healthy and on standby, which is no finding") {
+  const admin::BackendShares shares = report_under("version=v2 0%");
+  CHECK(shares.sides.at(0).possible == 0);
+  CHECK(shares.sides.at(1).possible == share::kWhole);
+  CHECK(findings.empty());
+  CHECK(list_servers(*core, now, nullptr).at(1).status.reason == ReasonCode::kZeroShare);
+  admin::Exposition metrics;
+  measure_shares(metrics, {&shares, 1});
+  CHECK(metrics.text().find(R"(shoal_share_healthy_tasks{backend="shoal",tag="version=v2"} 1)") != std::string::npos);
+  admin::SidecarStatus summary;
+  fill_rules(*core, summary);
+  CHECK(summary.rules.at(0).rule == "version=v2 0%");
+}
+
+TEST_CASE_FIXTURE(TwoVersions, "a share without a task is a warning") {
+  CHECK(report_under("version=v3 10%").sides.at(0).tasks == 0);
+  CHECK(findings.at(0).seen == "no task with version=v3 is healthy, so that share goes to the healthy tasks");
+  CHECK(findings.at(0).severity == admin::kWarning);
+}
+
+TEST_CASE("until HAProxy answers, the written file says whether a backend exists") {
+  sidecar::Options options = sidecar::Harness::default_options();
+  options.reads_only = true;
+  const sidecar::Core core(options, Rng(1), Instant{});
+  CHECK(report_shares({}, core, {}, "web", 1).exists);
+  CHECK_FALSE(report_shares({}, core, {.may_exist = false}, "web", 1).exists);
+  CHECK(report_shares({}, core, {.why_without_shares = "not written"}, "web", 1).waits_for == "not written");
+}
+
+}  // namespace shoal::status::shares_test
