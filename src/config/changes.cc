@@ -1,75 +1,27 @@
 #include "config/changes.h"
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <map>
+#include <set>
 #include <string_view>
 
 #include "config/member_rules.h"
-#include "config/proxy.h"
 #include "config/shares.h"
 
 namespace shoal::config {
 namespace {
-
-/// In the order of `take`, which has a line for each field.
-constexpr std::array<std::string_view, 27> kCanChange = {"gossip.join",
-                                                         "gossip.allow",
-                                                         "haproxy.backends",
-                                                         "haproxy.adopt",
-                                                         "haproxy.server_options",
-                                                         "haproxy.backend.NAME.server_options",
-                                                         kMembersKey,
-                                                         "haproxy.reconcile_interval",
-                                                         "haproxy.grace",
-                                                         "haproxy.removal_floor",
-                                                         "haproxy.eject",
-                                                         "haproxy.eject_slow",
-                                                         kBackendEjectKey,
-                                                         kSharesKey,
-                                                         kBackendShareKey,
-                                                         "haproxy.accept_shares",
-                                                         kPreferKey,
-                                                         kBackendLinesKey,
-                                                         "proxy.domains",
-                                                         "proxy.routes",
-                                                         "proxy.lines.global",
-                                                         "proxy.lines.defaults",
-                                                         "proxy.lines.frontend",
-                                                         "proxy.lines.backend",
-                                                         "proxy.lines.sections",
-                                                         "sidecar.solicit_interval",
-                                                         "log.level"};
 
 /// node.tags need a restart, and so does a preference for a tag that is new there.
 bool can_prefer(const Config& anew, const Config& in_force) {
   return check_preferred_tag(anew.haproxy.prefer, in_force.node).empty();
 }
 
-void take(const Config& from, Config& to) {
-  to.gossip.join = from.gossip.join;
-  to.gossip.allow = from.gossip.allow;
-  to.gossip.is_allow_implied = from.gossip.is_allow_implied;
-  to.haproxy.backends = from.haproxy.backends;
-  to.haproxy.adopt = from.haproxy.adopt;
-  to.haproxy.server_options = from.haproxy.server_options;
-  to.haproxy.pools = from.haproxy.pools;
-  to.haproxy.members = from.haproxy.members;
-  to.haproxy.reconcile_interval = from.haproxy.reconcile_interval;
-  to.haproxy.grace = from.haproxy.grace;
-  to.haproxy.removal_floor = from.haproxy.removal_floor;
-  to.haproxy.eject = from.haproxy.eject;
-  to.haproxy.eject_slow = from.haproxy.eject_slow;
-  to.haproxy.backend_ejects = from.haproxy.backend_ejects;
-  to.haproxy.backend_shares = from.haproxy.backend_shares;
-  to.haproxy.accept_shares = from.haproxy.accept_shares;
-  if (can_prefer(from, to)) to.haproxy.prefer = from.haproxy.prefer;
-  to.proxy.domains = from.proxy.domains;
-  to.proxy.routes = from.proxy.routes;
-  to.proxy.lines = from.proxy.lines;
-  to.sidecar.solicit_interval = from.sidecar.solicit_interval;
-  to.log.level = from.log.level;
+/// Forgets the backends for which no value is in force, so that reloads do not collect their names.
+void drop_unset_backends(Loaded& loaded) {
+  std::set<std::string_view> named;
+  for (const Given& value : loaded.values) named.insert(value.pool);
+  std::erase_if(loaded.config.haproxy.by_backend, [&named](const auto& own) { return !named.contains(own.first); });
 }
 
 using ValuesByKey = std::map<std::string, const Given*>;
@@ -111,15 +63,14 @@ void note_removed_rule(const Given& before, const Given* now, std::vector<Remove
 
 }  // namespace
 
-bool can_change(const Setting& setting) {
-  return std::find(kCanChange.begin(), kCanChange.end(), main_row(setting).key) != kCanChange.end();
-}
+bool can_change(const Setting& setting) { return main_row(setting).reload != nullptr; }
 
 Changes take_changes(const Loaded& anew, Loaded& in_force) {
   Changes out;
-  const auto is_taken = [&](const Given& value) {
-    return value.setting->key == kPreferKey ? can_prefer(anew.config, in_force.config) : can_change(*value.setting);
+  const auto is_reloaded = [&](const Setting& setting) {
+    return setting.key == kPreferKey ? can_prefer(anew.config, in_force.config) : can_change(setting);
   };
+  const auto is_taken = [&](const Given& value) { return is_reloaded(*value.setting); };
   const auto note = [&](const Given& value) {
     (is_taken(value) ? out.taken : out.waiting).push_back(main_key_of(value));
   };
@@ -134,12 +85,15 @@ Changes take_changes(const Loaded& anew, Loaded& in_force) {
     if (now == nullptr) note(value);
     note_removed_rule(value, now, out.removed_rules);
   }
-  take(anew.config, in_force.config);
+  for (const Setting& setting : settings()) {
+    if (setting.same_as.empty() && is_reloaded(setting)) setting.reload(anew.config, in_force.config);
+  }
   std::vector<Given> values;
   std::copy_if(in_force.values.begin(), in_force.values.end(), std::back_inserter(values),
                [&](const Given& value) { return !is_taken(value); });
   std::copy_if(anew.values.begin(), anew.values.end(), std::back_inserter(values), is_taken);
   in_force.values = std::move(values);
+  drop_unset_backends(in_force);
   return out;
 }
 

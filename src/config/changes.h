@@ -1,4 +1,4 @@
-// What may change while the program runs. On SIGHUP the settings file is read anew: what stands in the one list here is
+// What may change while the program runs. On SIGHUP the settings file is read anew: a setting whose row has `reload` is
 // taken over, all else is named and waits for a restart.
 #pragma once
 

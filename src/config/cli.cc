@@ -289,10 +289,8 @@ class ArgumentWalk {
   }
 
   void refuse_flag(const std::string& flag) {
-    for (const FutureKey& future : future_keys()) {
-      if (flag != future.flag && flag != long_flag_of(future.key)) continue;
-      return fail(flag + ": " + std::string(future.key) + " is not in this version (" + std::string(future.instead) +
-                      "); leave the flag out",
+    if (flag == long_flag_of(kUnsupportedKey)) {
+      return fail(flag + ": " + std::string(kUnsupportedKey) + " " + kUnsupportedReason + "; leave the flag out",
                   kExitBadSettings);
     }
     for (const Setting& setting : settings()) {

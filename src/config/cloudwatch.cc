@@ -14,10 +14,10 @@ std::string check_cloudwatch_namespace(std::string_view text) {
   return {};
 }
 
-std::string set_cloudwatch_interval(const Setting& setting, const Words& words, Config& config) {
-  std::string wrong = set_duration<&Config::metrics, &Metrics::cloudwatch_interval>(setting, words, config);
+std::string set_cloudwatch_interval(const Setting& setting, const Words& words, const Destination& to) {
+  std::string wrong = set_duration<&Config::metrics, &Metrics::cloudwatch_interval>(setting, words, to);
   if (!wrong.empty()) return wrong;
-  const Duration interval = config.metrics.cloudwatch_interval;
+  const Duration interval = to.config.metrics.cloudwatch_interval;
   if (interval % 1s == Duration{} && 1min % interval == Duration{}) return {};
   return "does not divide a minute into whole seconds, so CloudWatch's sums would vary; write 60s, 30s, 10s or 1s";
 }

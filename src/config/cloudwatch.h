@@ -9,6 +9,6 @@
 namespace shoal::config {
 
 [[nodiscard]] std::string check_cloudwatch_namespace(std::string_view text);
-[[nodiscard]] std::string set_cloudwatch_interval(const Setting& setting, const Words& words, Config& config);
+[[nodiscard]] std::string set_cloudwatch_interval(const Setting& setting, const Words& words, const Destination& to);
 
 }  // namespace shoal::config

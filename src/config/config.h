@@ -170,25 +170,11 @@ struct Etcd {
   std::string key_file;
 };
 
-/// Server options for one pool in place of the general ones.
-struct PoolOptions {
-  std::string pool;
-  std::string server_options;
-};
-
 /// Who may join one backend: whoever has one of these addresses, or one of these tags.
 struct PoolMembers {
-  std::string pool;
   std::vector<Cidr> ranges;
   std::vector<Tag> tags;
   std::string text;  // All of them as they were written, with a comma between two.
-};
-
-inline constexpr std::string_view kBackendEjectKey = "haproxy.backend.NAME.eject";
-/// For one backend, in place of haproxy.eject.
-struct BackendEject {
-  std::string backend;
-  bool eject = false;
 };
 
 inline constexpr std::string_view kBackendShareKey = "haproxy.backend.NAME.share";
@@ -212,10 +198,14 @@ enum class Method : std::uint8_t {
 };
 
 inline constexpr std::string_view kBackendMethodKey = "haproxy.backend.NAME.method";
-/// For one backend, in place of haproxy.method.
-struct BackendMethod {
-  std::string backend;
-  Method method = Method::kAuto;
+
+/// BackendSettings holds one [haproxy.backend.NAME] table. Where a field is not set, the general setting applies.
+/// The keys `share` and `lines` have no field here, because they add to Haproxy::backend_shares and Proxy::lines.
+struct BackendSettings {
+  std::optional<std::string> server_options;
+  std::optional<PoolMembers> members;  // Without this list, any member may join.
+  std::optional<Method> method;
+  std::optional<bool> eject;
 };
 
 /// What brings the servers into HAProxy.
@@ -246,8 +236,7 @@ struct Haproxy {
   std::vector<std::string> backends;   // Pools that may be used; empty: all that HAProxy has.
   std::vector<std::string> adopt;      // Names, with `*`, of servers that may be taken over.
   std::string server_options;          // Checked words, one space between them; may be empty.
-  std::vector<PoolOptions> pools;      // Each pool once.
-  std::vector<PoolMembers> members;    // Likewise; any member may join a pool that is not in it.
+  std::map<std::string, BackendSettings, std::less<>> by_backend;
   Mode mode = Mode::kRuntime;
   std::string template_file;  // Both, or neither; both where the mode is not kRuntime.
   std::string config_file;
@@ -255,7 +244,6 @@ struct Haproxy {
   bool inherit_default_server = false;
   std::vector<std::string> reload_command;  // argv; empty: shoal tells HAProxy's master.
   Method method = Method::kAuto;
-  std::vector<BackendMethod> backend_methods;  // Each backend once.
   Verify verify = Verify::kConnect;
   std::string server_prefix;
   Duration reconcile_interval{};
@@ -266,19 +254,26 @@ struct Haproxy {
   std::uint32_t removal_floor = 50;  // Percent, 0 to 100.
   bool eject = false;
   Duration eject_slow{};                     // 0 = off.
-  std::vector<BackendEject> backend_ejects;  // Each backend once.
-  std::vector<BackendShare> backend_shares;  // Likewise.
+  std::vector<BackendShare> backend_shares;  // Each backend has one rule; those of haproxy.shares come first.
   bool accept_shares = true;                 // From commands.
   std::string prefer;                        // A tag's name, which node.tags has; empty: no zones.
   bool dry_run = false;
   std::string route_map;  // Empty: routes are ignored.
 };
 
+/// Returns what the backend's own table sets that field to, or null.
+template <typename Value>
+[[nodiscard]] const Value* own_setting(const Haproxy& haproxy, std::string_view backend,
+                                       std::optional<Value> BackendSettings::*field) {
+  const auto found = haproxy.by_backend.find(backend);
+  if (found == haproxy.by_backend.end()) return nullptr;
+  const std::optional<Value>& value = found->second.*field;
+  return value ? &*value : nullptr;
+}
+
 [[nodiscard]] inline Method method_of(const Haproxy& haproxy, std::string_view backend) {
-  for (const BackendMethod& own : haproxy.backend_methods) {
-    if (own.backend == backend) return own.method;
-  }
-  return haproxy.method;
+  const Method* const own = own_setting(haproxy, backend, &BackendSettings::method);
+  return own != nullptr ? *own : haproxy.method;
 }
 
 struct Proxy {
@@ -350,21 +345,18 @@ struct Service {
 };
 
 struct Task {
-  std::vector<Service> services;    // In the order of their descriptors; at least one.
-  std::string backend;              // As [task] has it, for its only service; empty: the sidecar's haproxy.backend.
-  std::vector<std::string> routes;  // Likewise, as are the next two.
-  bool strips = false;
-  Protocol protocol = Protocol::kHttp1;
-  Endpoint listen;           // The first service's.
-  std::uint32_t weight = 0;  // 1 to 256; of a service that has none of its own.
+  std::vector<Service> services;  // In the order of their descriptors; at least one.
+  std::string backend;            // As [task] has it, for its only service; empty: the sidecar's haproxy.backend.
+  Service unnamed;                // The loader collects here what else [task] says of that service. Read `services`.
+  Endpoint listen;                // The first service's.
+  std::uint32_t weight = 0;       // 1 to 256; of a service that has none of its own.
   bool adaptive_weight = false;
   bool backup = false;
   Duration drain_timeout{};
   Duration stop_timeout{};
-  std::vector<int> drain_on;                    // Signals that stop the task with a drain, as SIGTERM does.
-  std::optional<std::uint16_t> advertise_port;  // Not set: the bound port.
-  std::optional<Endpoint> attach;               // Set: the server is not shoal's to start.
-  Duration attach_timeout{};                    // Takes the place of worker.ready_timeout for that server; 0 = none.
+  std::vector<int> drain_on;       // Signals that stop the task with a drain, as SIGTERM does.
+  std::optional<Endpoint> attach;  // Set: the server is not shoal's to start.
+  Duration attach_timeout{};       // Takes the place of worker.ready_timeout for that server; 0 = none.
 };
 
 struct Health {

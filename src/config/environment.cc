@@ -13,16 +13,6 @@ namespace {
 constexpr std::string_view kPrefix = "SHOAL_";
 constexpr std::string_view kJoinSrv = "SHOAL_JOIN_SRV";
 
-/// "etcd." stands for every variable that begins with SHOAL_ETCD_.
-const FutureKey* find_future_variable(std::string_view name) {
-  for (const FutureKey& future : future_keys()) {
-    const std::string variable = variable_of_key(future.key);
-    const bool section = future.key.back() == '.';
-    if (section ? name.substr(0, variable.size()) == variable : name == variable) return &future;
-  }
-  return nullptr;
-}
-
 /// The setting's variable that is meant by a name with a byte-order mark, `export` or small letters in it; empty for
 /// all others. It is not taken for the setting: under such a name the value, perhaps a key, goes on to the worker.
 std::string meant_variable(std::string_view name, const std::vector<std::string>& known) {
@@ -52,7 +42,7 @@ bool is_value(const Setting& setting, std::string_view text) {
   Words words;
   Config config;
   return words_from_text(setting, text, words).empty() && !words.empty() && tidy_words(setting, words).empty() &&
-         setting.apply(setting, words, config).empty();
+         setting.apply(setting, words, {config}).empty();
 }
 
 /// `docker --env-file` takes a comment behind a value for a part of it. It is left out where that alone makes a value.
@@ -154,11 +144,10 @@ void load_environment(std::span<const std::string> variables, std::vector<Given>
       continue;
     }
     // The value is not shown: it may be a key.
-    if (const FutureKey* future = find_future_variable(name)) {
+    if (name == variable_of_key(kUnsupportedKey)) {
       if (value.empty()) continue;
-      problems.push_back({place, std::string(future->key),
-                          place + ": this setting is not in this version (" + std::string(future->instead) +
-                              "); remove the variable"});
+      problems.push_back({place, std::string(kUnsupportedKey),
+                          place + ": this setting " + kUnsupportedReason + "; remove the variable"});
       continue;
     }
     if (warnings.size() >= kProblemsMax || is_set_by_shoal(name, variables)) continue;

@@ -14,6 +14,7 @@
 #include "config/placeholders.h"
 #include "config/proxy.h"
 #include "config/server_options.h"
+#include "config/service_keys.h"
 #include "config/services.h"
 #include "config/shares.h"
 #include "config/text.h"
@@ -187,7 +188,7 @@ class Loader {
     } else {
       return;
     }
-    const std::string wrong = setting.apply(setting, value.words, out_.config);
+    const std::string wrong = setting.apply(setting, value.words, {out_.config});
     if (!wrong.empty()) error(value, wrong);
     out_.values.push_back(std::move(value));
   }
@@ -197,52 +198,13 @@ class Loader {
       if (!is_of_one_backend(*given.setting)) continue;
       if (const std::string wrong = check_pool_name(given.pool); !wrong.empty())
         error(given, in_quotes(given.pool) + " " + wrong);
-      if (const std::string wrong = take_of_backend(given); !wrong.empty()) error(given, wrong);
+      const Setting& setting = main_row(*given.setting);
+      if (setting.key == kBackendShareKey && has_backend_share(out_.config.haproxy.backend_shares, given.pool))
+        warn(given, "has no effect: haproxy.shares has a rule for this backend");
+      const std::string wrong = setting.apply(setting, given.words, {out_.config, given.pool});
+      if (!wrong.empty()) error(given, wrong);
       out_.values.push_back(given);
     }
-  }
-
-  [[nodiscard]] static bool is_members(const Given& given) { return main_row(*given.setting).key == kMembersKey; }
-
-  std::string take_of_backend(const Given& given) {
-    const std::string_view key = main_row(*given.setting).key;
-    if (key == kMembersKey) return take_members(given);
-    if (key == kBackendEjectKey) return take_eject(given);
-    if (key == kBackendLinesKey) return take_backend_lines(given, out_.config);
-    if (key == kBackendShareKey) return take_share(given);
-    return key == kBackendMethodKey ? take_method(given) : take_server_options(given);
-  }
-
-  std::string take_method(const Given& given) {
-    Config read;
-    std::string wrong = find_setting("haproxy.method")->apply(*given.setting, given.words, read);
-    out_.config.haproxy.backend_methods.push_back({given.pool, read.haproxy.method});
-    return wrong;
-  }
-
-  /// haproxy.shares wins, for that is what the environment and a flag can say.
-  std::string take_share(const Given& given) {
-    std::vector<BackendShare>& shares = out_.config.haproxy.backend_shares;
-    if (!has_backend_share(shares, given.pool)) return add_backend_share(given.pool, given.words[0], shares);
-    warn(given, "has no effect: haproxy.shares has a rule for this backend");
-    return given.setting->apply(*given.setting, given.words, out_.config);
-  }
-
-  std::string take_server_options(const Given& given) {
-    PoolOptions& options = out_.config.haproxy.pools.emplace_back(PoolOptions{given.pool, {}});
-    return check_server_options(given.words[0], options.server_options);
-  }
-
-  std::string take_eject(const Given& given) {
-    out_.config.haproxy.backend_ejects.push_back({given.pool, given.words[0] == "true"});
-    return given.setting->apply(*given.setting, given.words, out_.config);
-  }
-
-  std::string take_members(const Given& given) {
-    PoolMembers& members = out_.config.haproxy.members.emplace_back();
-    members.pool = given.pool;
-    const std::string wrong = given.setting->apply(*given.setting, given.words, out_.config);
-    return wrong.empty() ? read_member_rules(given.words, members) : wrong;
   }
 
   void warn_about_other_role() {
@@ -444,15 +406,15 @@ class Loader {
 
   void check_members() {
     std::set<std::pair<std::string, std::string>> tags;
-    auto next = out_.config.haproxy.members.begin();  // In the order of the values.
     for (const Given& value : out_.values) {
-      if (!is_members(value)) continue;
+      if (main_row(*value.setting).key != kMembersKey) continue;
       if (value.words.empty()) warn(value, "is empty, so no task can join; remove the setting to allow any member");
-      const PoolMembers& members = *next++;
-      if (!members.tags.empty() && !out_.config.gossip.enabled)
+      const PoolMembers* const members = own_setting(out_.config.haproxy, value.pool, &BackendSettings::members);
+      if (members == nullptr) continue;  // The list is wrong, which has been reported.
+      if (!members->tags.empty() && !out_.config.gossip.enabled)
         error(value, "has a tag, which only members of gossip have, and gossip.enabled is false; write addresses");
       const std::size_t known = tags.size();
-      for (const Tag& tag : members.tags) tags.emplace(tag.name, tag.value);
+      for (const Tag& tag : members->tags) tags.emplace(tag.name, tag.value);
       if (known <= kRuleTagsMax && tags.size() > kRuleTagsMax)
         error(value, "exceeds the limit: all members lists together may name " + std::to_string(kRuleTagsMax) +
                          " different tags; use addresses");
@@ -463,10 +425,11 @@ class Loader {
     const Haproxy& haproxy = out_.config.haproxy;
     if (const std::string wrong = check_general_server_options(haproxy); !wrong.empty())
       error(*value_of("haproxy.server_options"), wrong);
-    auto next = haproxy.pools.begin();  // In the order of the values.
     for (const Given& value : out_.values) {
       if (main_row(*value.setting).key != "haproxy.backend.NAME.server_options") continue;
-      const std::string wrong = check_server_options_for(haproxy, (next++)->server_options, value.pool);
+      const std::string* const options = own_setting(haproxy, value.pool, &BackendSettings::server_options);
+      SHOAL_ASSERT(options != nullptr);
+      const std::string wrong = check_server_options_for(haproxy, *options, value.pool);
       if (!wrong.empty()) error(value, wrong);
     }
   }
@@ -492,10 +455,9 @@ class Loader {
     report(check_backend_roles(out_.config));
     check_routed_services(out_);
     if (!has_any) return;
-    for (const char* key :
-         {"task.backend", "task.listen", "task.advertise_port", "task.route", "task.strip_prefix", "task.protocol"}) {
-      const Given* const beside = value_of(key);
-      if (is_changed(beside))
+    for (const ServiceKey& key : service_keys()) {
+      const Given* const beside = value_of("task." + std::string(key.name));
+      if (is_changed(beside) && beside->setting->scope == SettingScope::kService)
         error(*beside, "conflicts with task.service, where each service has its own; move it there");
     }
     task.listen = task.services[0].listen;

@@ -165,13 +165,13 @@ std::string check_acme_server(std::string_view text) {
   return is_url ? "" : "is not the URL of an ACME directory; write it as https://ca.internal/acme/directory";
 }
 
-std::string set_routes(const Setting& /*setting*/, const Words& words, Config& config) {
-  return read_routes(words, config.task.routes);
+std::string set_routes(const Setting& /*setting*/, const Words& words, const Destination& to) {
+  return read_routes(words, to.config.task.unnamed.routes);
 }
 
-std::string set_fixed_routes(const Setting& /*setting*/, const Words& words, Config& config) {
+std::string set_fixed_routes(const Setting& /*setting*/, const Words& words, const Destination& to) {
   if (std::string wrong = check_entry_count(words.size(), route::kRoutesMax); !wrong.empty()) return wrong;
-  config.proxy.routes.clear();
+  to.config.proxy.routes.clear();
   std::set<std::string_view> backends;
   for (const std::string& word : words) {
     std::string_view rest = word;
@@ -188,7 +188,7 @@ std::string set_fixed_routes(const Setting& /*setting*/, const Words& words, Con
     if (const std::string wrong = check_pool_name(backend); !wrong.empty()) return in_quotes(backend) + " " + wrong;
     if (backend.starts_with(route::kReservedPrefix)) return in_quotes(backend) + " is reserved; choose another name";
     const route::Target target{std::string(backend), !option.empty() && !route::path_of(parsed).empty()};
-    if (!config.proxy.routes.emplace(parsed, target).second) return "has the route " + in_quotes(parsed) + " twice";
+    if (!to.config.proxy.routes.emplace(parsed, target).second) return "has the route " + in_quotes(parsed) + " twice";
     backends.insert(backend);
   }
   if (backends.size() <= route::kBackendsMax) return {};
@@ -196,18 +196,13 @@ std::string set_fixed_routes(const Setting& /*setting*/, const Words& words, Con
          " are allowed";
 }
 
-std::string set_lines(const Setting& setting, const Words& words, Config& config) {
+std::string set_lines(const Setting& setting, const Words& words, const Destination& to) {
   const std::string place(setting.key.substr(kLinesKeyPrefix.size()));
-  return read_lines(words[0], place == "sections", config.proxy.lines[place]);
+  return read_lines(words[0], place == "sections", to.config.proxy.lines[place]);
 }
 
-std::string check_backend_lines(const Setting& /*setting*/, const Words& words, Config& /*config*/) {
-  std::string lines;
-  return read_lines(words[0], false, lines);
-}
-
-std::string take_backend_lines(const Given& given, Config& config) {
-  return read_lines(given.words[0], false, config.proxy.lines["backend." + given.pool]);
+std::string set_backend_lines(const Setting& /*setting*/, const Words& words, const Destination& to) {
+  return read_lines(words[0], false, to.config.proxy.lines["backend." + std::string(to.backend)]);
 }
 
 void settle_proxy(const Sources& sources, Loaded& loaded) {

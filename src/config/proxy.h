@@ -27,11 +27,10 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 [[nodiscard]] std::string check_acme_server(std::string_view text);
 
 // As Setting::apply.
-[[nodiscard]] std::string set_routes(const Setting& setting, const Words& words, Config& config);
-[[nodiscard]] std::string set_fixed_routes(const Setting& setting, const Words& words, Config& config);
-[[nodiscard]] std::string set_lines(const Setting& setting, const Words& words, Config& config);
-[[nodiscard]] std::string check_backend_lines(const Setting& setting, const Words& words, Config& config);
-[[nodiscard]] std::string take_backend_lines(const Given& given, Config& config);
+[[nodiscard]] std::string set_routes(const Setting& setting, const Words& words, const Destination& to);
+[[nodiscard]] std::string set_fixed_routes(const Setting& setting, const Words& words, const Destination& to);
+[[nodiscard]] std::string set_lines(const Setting& setting, const Words& words, const Destination& to);
+[[nodiscard]] std::string set_backend_lines(const Setting& setting, const Words& words, const Destination& to);
 
 /// Makes a sidecar of the role proxy, with the defaults that follow, and checks the settings together.
 void settle_proxy(const Sources& sources, Loaded& loaded);

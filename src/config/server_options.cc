@@ -224,10 +224,9 @@ std::string check_server_options_for(const Haproxy& settings, std::string_view c
 
 std::string check_general_server_options(const Haproxy& settings) {
   std::string wrong = check_server_options_for(settings, settings.server_options);
-  for (const BackendMethod& own : settings.backend_methods) {
-    const auto is_its = [&own](const PoolOptions& options) { return options.pool == own.backend; };
-    if (wrong.empty() && std::none_of(settings.pools.begin(), settings.pools.end(), is_its))
-      wrong = check_server_options_for(settings, settings.server_options, own.backend);
+  for (const auto& [backend, own] : settings.by_backend) {
+    if (wrong.empty() && own.method && !own.server_options)
+      wrong = check_server_options_for(settings, settings.server_options, backend);
   }
   return wrong;
 }

@@ -1,25 +1,16 @@
 #include "config/services.h"
 
 #include <algorithm>
-#include <array>
+#include <optional>
 #include <set>
 
-#include "config/checks.h"
-#include "config/proxy.h"
+#include "config/service_keys.h"
 #include "config/text.h"
-#include "config/values.h"
 
 namespace shoal::config {
 namespace {
 
-constexpr std::array<std::string_view, 19> kKeys = {
-    "name",           "backend",       "listen", "weight",       "ready",       "ready_port",    "ready_host",
-    "ready_status",   "ready_command", "health", "health_port",  "health_host", "health_status", "health_command",
-    "advertise_port", "backup",        "route",  "strip_prefix", "protocol"};
-constexpr std::size_t kServiceNameMax = 32;
 constexpr std::string_view kForm = "write name=http,backend=web";
-
-bool is_key(std::string_view word) { return std::find(kKeys.begin(), kKeys.end(), word) != kKeys.end(); }
 
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
@@ -53,121 +44,30 @@ std::vector<std::string_view> split_at_commas(std::string_view word) {
   return parts;
 }
 
-/// It becomes a part of a variable's name and of LISTEN_FDNAMES.
-std::string check_name(std::string_view name) {
-  const bool good =
-      !name.empty() && name.size() <= kServiceNameMax && std::all_of(name.begin(), name.end(), [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
-      });
-  return good ? std::string() : "has a name that is not 1 to 32 of A-Z a-z 0-9 _ -";
-}
+using ServiceParts = std::vector<std::pair<std::string, std::string>>;
 
-std::string read_backends(std::string_view text, Service& out) {
-  for (const std::string_view part : split(text, ',')) {
-    const std::string_view backend = unquoted(part);
-    if (std::string wrong = check_pool_name(backend); !wrong.empty()) return in_quotes(backend) + " " + wrong;
-    out.backends.emplace_back(backend);
+/// Reads either the keys that need the service's backends, or all the others.
+std::string read_parts(const ServiceParts& parts, bool has_backends, Service& out) {
+  for (const auto& [name, value] : parts) {
+    const ServiceKey key = *find_service_key(name);
+    if (key.needs_backends != has_backends) continue;
+    const std::string wrong = key.read(name, value, out);
+    if (wrong.empty()) continue;
+    return (key.has_whole_message ? std::string() : name + " = " + in_quotes(value) + " ") + wrong;
   }
   return {};
-}
-
-/// true, false, or some of the service's backends.
-std::string read_backup(std::string_view text, Service& out) {
-  std::vector<std::string>& chosen = out.backup_in.emplace();
-  const std::string word = lowered(text);
-  if (word == "true") chosen = out.backends;
-  if (word == "true" || word == "false" || word.empty()) return {};
-  for (const std::string_view part : split(text, ',')) {
-    const std::string& backend = chosen.emplace_back(unquoted(part));
-    if (std::find(out.backends.begin(), out.backends.end(), backend) == out.backends.end())
-      return "backup = " + in_quotes(backend) + " is neither true, false nor a backend of this service";
-  }
-  return {};
-}
-
-std::string read_health_of(std::string_view text, Service& out) {
-  Worker read;
-  std::string wrong = read_health(text, read);
-  out.health = read.health;
-  out.health_path = read.health_path;
-  return wrong;
-}
-
-std::string read_ready_of(std::string_view text, Service& out) {
-  Worker read;
-  if (std::string wrong = read_ready(text, read); !wrong.empty()) return wrong;
-  out.ready = read.ready;
-  out.ready_path = read.ready_path;
-  const bool is_of_worker = read.ready == Ready::kNotify || read.ready == Ready::kDelay;
-  return is_of_worker ? "applies to the whole worker; write it as worker.ready" : "";
-}
-
-/// `key`: ready_port, health_command and the like.
-std::string read_check_of(std::string_view key, std::string_view text, Service& out) {
-  const std::string_view field = key.substr(key.find('_') + 1);
-  Words words;
-  if (field == "command") {
-    if (!parse_json_strings(text, words)) return R"(is not a JSON array of strings; write it as ["./check","{port}"])";
-  } else if (field == "status") {
-    for (const std::string_view status : split(text, ',')) words.emplace_back(status);
-  } else {
-    words.emplace_back(text);
-  }
-  return read_check(field, words, key.starts_with("ready") ? out.ready_check : out.health_check);
-}
-
-std::string read_value(std::string_view key, std::string_view value, Service& out) {
-  std::int64_t number = 0;
-  std::string wrong;
-  if (key == "name") {
-    out.name = value;
-    return check_name(value);
-  }
-  if (key == "backend") return read_backends(value, out);
-  if (key == "backup") return {};  // It is read when the backends are known.
-  if (key == "route") {
-    Words routes;
-    for (const std::string_view route : split(value, ',')) routes.emplace_back(unquoted(route));
-    wrong = read_routes(routes, out.routes);
-    return wrong.empty() ? wrong : "route " + wrong;
-  }
-  if (key == "strip_prefix") {
-    out.strips = lowered(value) == "true";
-    if (!out.strips && lowered(value) != "false") wrong = "is neither true nor false";
-  } else if (key == "protocol") {
-    out.protocol = value == "h2" ? Protocol::kHttp2 : Protocol::kHttp1;
-    if (value != "h2" && value != "http1") wrong = "is not one of http1, h2";
-  } else if (key == "listen") {
-    wrong = read_listen(value, out.listen);
-  } else if (key == "weight") {
-    wrong = read_integer(value, 1, 256, number);
-    out.weight = static_cast<std::uint32_t>(number);
-  } else if (key == "advertise_port") {
-    wrong = read_integer(value, 1, 65535, number);
-    out.advertise_port = static_cast<std::uint16_t>(number);
-  } else if (key == "health") {
-    wrong = read_health_of(value, out);
-  } else if (key == "ready") {
-    wrong = read_ready_of(value, out);
-  } else {
-    wrong = read_check_of(key, value, out);
-  }
-  return wrong.empty() ? wrong : std::string(key) + " = " + in_quotes(value) + " " + wrong;
 }
 
 std::string read_service(std::string_view word, Service& out) {
-  std::vector<std::pair<std::string, std::string>> parts;
+  ServiceParts parts;
   if (std::string wrong = split_service(word, parts); !wrong.empty()) return wrong;
   out.listen = Endpoint{IpAddress::v4(0, 0, 0, 0), 0};
-  for (const auto& [key, value] : parts) {
-    if (std::string wrong = read_value(key, value, out); !wrong.empty()) return wrong;
-  }
+  if (std::string wrong = read_parts(parts, false, out); !wrong.empty()) return wrong;
   if (out.name.empty()) return "has no name; " + std::string(kForm);
   if (out.backends.empty()) out.backends.push_back(out.routes.empty() ? "" : route::backend_name_of(out.routes[0]));
   if (out.ready.value_or(Ready::kAuto) == Ready::kAuto && !out.ready_check.command.empty()) out.ready = Ready::kCommand;
   if (!out.health && !out.health_check.command.empty()) out.health = WorkerHealth::kCommand;
-  const auto backup = std::find_if(parts.begin(), parts.end(), [](const auto& part) { return part.first == "backup"; });
-  return backup == parts.end() ? std::string() : read_backup(backup->second, out);
+  return read_parts(parts, true, out);
 }
 
 /// That HAProxy is told, as far as it is known before the socket is bound.
@@ -208,8 +108,6 @@ std::string check_backends(const std::vector<Service>& services) {
 
 }  // namespace
 
-std::span<const std::string_view> service_keys() { return kKeys; }
-
 std::string name_in_variables(std::string_view service) {
   std::string out(service);
   for (char& c : out) {
@@ -224,12 +122,12 @@ std::string split_service(std::string_view word, std::vector<std::pair<std::stri
     const std::size_t equals = part.find('=');
     const std::string_view key = trimmed(part.substr(0, equals));
     const bool has_key = equals != std::string_view::npos;
-    if (has_key && is_key(key)) {
+    if (const std::optional<ServiceKey> row = find_service_key(key); has_key && row) {
       const std::string_view value = unquoted(part.substr(equals + 1));
       const auto known = std::find_if(out.begin(), out.end(), [key](const auto& pair) { return pair.first == key; });
       if (known == out.end()) {
         out.emplace_back(key, value);
-      } else if (key == "backend" || key == "route") {
+      } else if (row->form == ServiceKey::Form::kList) {
         known->second += "," + std::string(value);
       } else {
         return "has " + std::string(key) + " twice";
@@ -239,7 +137,7 @@ std::string split_service(std::string_view word, std::vector<std::pair<std::stri
     } else if (has_key && key.find('/') == std::string_view::npos &&
                (out.empty() || (out.back().first != "health" && out.back().first != "ready"))) {
       // A path may have one in it.
-      return "has no key " + in_quotes(key) + did_you_mean(nearest(key, {kKeys.begin(), kKeys.end()}));
+      return "has no key " + in_quotes(key) + did_you_mean(nearest_service_key(key));
     } else {
       out.back().second += "," + std::string(trimmed(part));
     }
@@ -275,20 +173,21 @@ Words services_from_text(std::string_view text) {
 }
 
 std::string service_in_toml(std::string_view word) {
-  std::vector<std::pair<std::string, std::string>> parts;
+  ServiceParts parts;
   if (!split_service(word, parts).empty()) return in_quotes(word);
   std::string out;
   for (const auto& [key, value] : parts) {
     out += (out.empty() ? "{ " : ", ") + key + " = ";
-    const bool is_flag = (key == "backup" || key == "strip_prefix") && (value == "true" || value == "false");
+    const ServiceKey row = *find_service_key(key);
+    const bool is_flag = row.takes_boolean() && (value == "true" || value == "false");
     const bool is_number = !value.empty() && value.find_first_not_of("0123456789") == std::string::npos;
-    if ((key == "backend" || key == "backup" || key == "route") && value.find(',') != std::string::npos) {
+    if (row.takes_list() && value.find(',') != std::string::npos) {
       std::string list;
       for (const std::string_view backend : split(value, ',')) list += (list.empty() ? "" : ", ") + in_quotes(backend);
       out += "[" + list + "]";
-    } else if (Words command; key.ends_with("_command") && parse_json_strings(value, command)) {
+    } else if (Words command; row.form == ServiceKey::Form::kCommand && parse_json_strings(value, command)) {
       out += toml_value(*find_setting("worker.command"), command);
-    } else if (is_flag || (is_number && (key == "weight" || key.ends_with("_port")))) {
+    } else if (is_flag || (is_number && row.form == ServiceKey::Form::kNumber)) {
       out += value;
     } else {
       out += in_quotes(value);
@@ -298,11 +197,11 @@ std::string service_in_toml(std::string_view word) {
 }
 
 Service only_service(Task& task) {
-  if (task.backend.empty() && !task.routes.empty()) task.backend = route::backend_name_of(task.routes[0]);
-  Service service{{}, {task.backend}, task.listen, task.weight, task.advertise_port, {}, {}};
-  service.routes = task.routes;
-  service.strips = task.strips;
-  service.protocol = task.protocol;
+  Service service = task.unnamed;
+  if (task.backend.empty() && !service.routes.empty()) task.backend = route::backend_name_of(service.routes[0]);
+  service.backends = {task.backend};
+  service.listen = task.listen;
+  service.weight = task.weight;
   return service;
 }
 

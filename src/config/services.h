@@ -2,7 +2,6 @@
 // from: "name=http,backend=web,mobile,listen=0.0.0.0:8080".
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,9 +11,6 @@
 #include "config/settings.h"
 
 namespace shoal::config {
-
-/// In the order in which they are printed.
-[[nodiscard]] std::span<const std::string_view> service_keys();
 
 /// Key and value of each part: "backend" and "web,mobile". Gives what is wrong, empty when all is well.
 [[nodiscard]] std::string split_service(std::string_view word, std::vector<std::pair<std::string, std::string>>& out);

@@ -1,7 +1,9 @@
-// The `apply` of the rows in settings_table.cc whose values are of a common kind. Each gives what is wrong, or nothing.
+// The `apply` and `reload` functions of the rows in settings_table.cc whose values are of a common kind. Each `apply`
+// returns what is wrong, or nothing.
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <type_traits>
 
@@ -12,14 +14,43 @@
 
 namespace shoal::config {
 
-/// The field at the end of a path of members: at<&Config::gossip, &Gossip::timing>(config).
-template <auto... kPath>
-auto& at(Config& config) {
-  return (config.*....*kPath);
+// The class of a path's first member says where the path begins.
+template <typename Value>
+Value& member_at(const Destination& to, Value Config::*member) {
+  return to.config.*member;
+}
+
+template <typename Value>
+Value& member_at(const Destination& to, Value Service::*member) {
+  return to.config.task.unnamed.*member;
+}
+
+template <typename Value>
+Value& member_at(const Destination& to, std::optional<Value> BackendSettings::*member) {
+  return (to.config.haproxy.by_backend[std::string(to.backend)].*member).emplace();
+}
+
+/// Returns the field at the end of a path of members, so that it can be set. Examples of paths are
+/// <&Config::gossip, &Gossip::timing>, <&Service::protocol> and <&BackendSettings::eject>.
+template <auto kFirst, auto... kRest>
+auto& at(const Destination& to) {
+  return (member_at(to, kFirst).*....*kRest);
 }
 
 template <auto... kPath>
-std::string set_duration(const Setting& setting, const Words& words, Config& config) {
+void reload_field(const Config& from, Config& to) {
+  (to.*....*kPath) = (from.*....*kPath);
+}
+
+/// Copies one field of BackendSettings for every backend.
+template <auto kField>
+void reload_backends(const Config& from, Config& to) {
+  for (auto& [backend, own] : to.haproxy.by_backend) (own.*kField).reset();
+  for (const auto& [backend, own] : from.haproxy.by_backend) to.haproxy.by_backend[backend].*kField = own.*kField;
+}
+
+template <auto... kPath>
+std::string set_duration(const Setting& setting, const Words& words, const Destination& to) {
   const auto duration = parse_duration(words[0]);
   if (!duration) {
     const bool is_number = !words[0].empty() && words[0].find_first_not_of("0123456789") == std::string::npos;
@@ -29,18 +60,18 @@ std::string set_duration(const Setting& setting, const Words& words, Config& con
   if (duration->count() < setting.least || duration->count() > setting.most) {
     return "must be from " + duration_text(Duration(setting.least)) + " to " + duration_text(Duration(setting.most));
   }
-  at<kPath...>(config) = *duration;
+  at<kPath...>(to) = *duration;
   return {};
 }
 
 template <auto... kPath>
-std::string set_integer(const Setting& setting, const Words& words, Config& config) {
+std::string set_integer(const Setting& setting, const Words& words, const Destination& to) {
   std::int64_t number = 0;
   if (const std::string wrong = read_integer(words[0], setting.least, setting.most, number); !wrong.empty()) {
     const bool has_separator = words[0].find_first_of(".,' ") != std::string::npos;
     return wrong + (has_separator ? ", in digits only" : "");
   }
-  auto& field = at<kPath...>(config);
+  auto& field = at<kPath...>(to);
   if constexpr (std::is_integral_v<std::remove_reference_t<decltype(field)>>) {
     field = static_cast<std::remove_reference_t<decltype(field)>>(number);
   } else {
@@ -51,7 +82,7 @@ std::string set_integer(const Setting& setting, const Words& words, Config& conf
 
 /// The enumerators stand in the order of the choices in `unit`.
 template <auto... kPath>
-std::string set_choice(const Setting& setting, const Words& words, Config& config) {
+std::string set_choice(const Setting& setting, const Words& words, const Destination& to) {
   const auto choices = split(setting.unit, '|');
   const auto found = std::find(choices.begin(), choices.end(), words[0]);
   if (found == choices.end()) {
@@ -59,7 +90,7 @@ std::string set_choice(const Setting& setting, const Words& words, Config& confi
     for (const std::string_view choice : choices) all += (all.empty() ? "" : ", ") + std::string(choice);
     return "is not one of " + all + did_you_mean(nearest(words[0], choices));
   }
-  auto& field = at<kPath...>(config);
+  auto& field = at<kPath...>(to);
   using Field = std::remove_reference_t<decltype(field)>;
   if constexpr (std::is_enum_v<Field>) {
     field = static_cast<Field>(found - choices.begin());
@@ -70,16 +101,16 @@ std::string set_choice(const Setting& setting, const Words& words, Config& confi
 }
 
 template <std::string (*kCheck)(std::string_view), auto... kPath>
-std::string set_text(const Setting& /*setting*/, const Words& words, Config& config) {
+std::string set_text(const Setting& /*setting*/, const Words& words, const Destination& to) {
   if (std::string wrong = kCheck(words[0]); !wrong.empty()) return wrong;
-  at<kPath...>(config) = words[0];
+  at<kPath...>(to) = words[0];
   return {};
 }
 
 /// For values with a reader of their own: read(text, field).
 template <auto kRead, auto... kPath>
-std::string set_read(const Setting& /*setting*/, const Words& words, Config& config) {
-  return kRead(words[0], at<kPath...>(config));
+std::string set_read(const Setting& /*setting*/, const Words& words, const Destination& to) {
+  return kRead(words[0], at<kPath...>(to));
 }
 
 inline std::string check_length(const Setting& setting, const Words& words) {
@@ -87,9 +118,9 @@ inline std::string check_length(const Setting& setting, const Words& words) {
 }
 
 template <auto kRead, auto... kPath>
-std::string set_list(const Setting& setting, const Words& words, Config& config) {
+std::string set_list(const Setting& setting, const Words& words, const Destination& to) {
   if (std::string wrong = check_length(setting, words); !wrong.empty()) return wrong;
-  auto& list = at<kPath...>(config);
+  auto& list = at<kPath...>(to);
   list.clear();
   for (const std::string& word : words) {
     typename std::remove_reference_t<decltype(list)>::value_type item;

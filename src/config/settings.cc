@@ -12,8 +12,6 @@ namespace {
 
 constexpr std::string_view kAnyBackend = "NAME";
 
-std::string_view last_part(std::string_view key) { return key.substr(key.rfind('.') + 1); }
-
 /// Returns the value for a message. Of a long list only the first entries are shown, with the number of the others.
 std::string shown_value(const Setting& setting, const Words& words) {
   constexpr std::size_t kShownBytesMax = 200;
@@ -43,7 +41,9 @@ const Setting& main_row(const Setting& setting) {
   return setting.same_as.empty() ? setting : *find_setting(setting.same_as);
 }
 
-bool is_of_one_backend(const Setting& setting) { return setting.key.find(kAnyBackend) != std::string_view::npos; }
+bool is_of_one_backend(const Setting& setting) { return setting.scope == SettingScope::kBackend; }
+
+std::string_view last_part(std::string_view key) { return key.substr(key.rfind('.') + 1); }
 
 std::string key_of(const Setting& setting, std::string_view backend) {
   std::string key(setting.key);
@@ -106,17 +106,6 @@ std::optional<Role> role_named(std::string_view word) {
     if (word == to_text(role)) return role;
   }
   return std::nullopt;
-}
-
-const FutureKey* find_future_key(std::string_view key) {
-  for (const FutureKey& future : future_keys()) {
-    const bool section = future.key.back() == '.';
-    if (section ? key.substr(0, future.key.size()) == future.key || key == future.key.substr(0, future.key.size() - 1)
-                : key == future.key) {
-      return &future;
-    }
-  }
-  return nullptr;
 }
 
 std::string_view nearest_key(std::string_view key) {

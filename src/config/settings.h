@@ -37,22 +37,38 @@ inline constexpr std::string_view kFalseOrTrue = "false|true";
 
 enum class Concerns : std::uint8_t { kBoth, kSidecar, kTask, kProxy };  // A proxy has most of a sidecar's.
 
+/// A setting's scope says what one value of it applies to.
+enum class SettingScope : std::uint8_t {
+  kProcess,
+  kService,  // The value describes a task's only service. With task.service, each service has a key of that name.
+  kBackend,  // The value stands in a [haproxy.backend.NAME] table.
+};
+
+/// A Destination says where a setting's value is stored.
+struct Destination {
+  Config& config;
+  std::string_view backend{};  // This is the NAME in the key of a backend's setting.
+};
+
 struct Setting {
-  std::string_view key;   // "gossip.join". A part written NAME stands for any backend of HAProxy's.
-  std::string_view flag;  // "--join"; empty: made from the key; "-": none.
-  Type type;
-  Concerns concerns;
-  bool secret;                 // Never a flag, never printed.
-  std::string_view unit;       // What to write, for people: "HOST[:PORT]".
-  std::string_view fallback;   // The default, written as in the environment; empty: none.
-  std::string_view otherwise;  // What holds while it is not set and there is no fallback.
-  std::string_view example;    // A valid value in TOML, for messages and the example file.
-  std::string_view help;       // One line.
-  std::int64_t least = 0;      // For kDuration and kInteger, both ends included.
-  std::int64_t most = 0;       // For kList: how many at the most, 0 = any number.
+  std::string_view key;     // "gossip.join". A part written NAME stands for any backend of HAProxy's.
+  std::string_view flag{};  // "--join"; empty: made from the key; "-": none.
+  Type type = Type::kText;
+  Concerns concerns = Concerns::kBoth;
+  SettingScope scope = SettingScope::kProcess;
+  bool secret = false;           // Never a flag, never printed.
+  std::string_view unit{};       // What to write, for people: "HOST[:PORT]".
+  std::string_view fallback{};   // The default, written as in the environment; empty: none.
+  std::string_view otherwise{};  // What holds while it is not set and there is no fallback.
+  std::string_view example{};    // A valid value in TOML, for messages and the example file.
+  std::string_view help{};       // One line.
+  std::int64_t least = 0;        // For kDuration and kInteger, both ends included.
+  std::int64_t most = 0;         // For kList: how many at the most, 0 = any number.
   /// Puts the words into the Config. Gives what is wrong, in words for the operator; empty when all is well. After a
   /// failure the field may hold anything.
-  std::string (*apply)(const Setting& setting, const Words& words, Config& config) = nullptr;
+  std::string (*apply)(const Setting& setting, const Words& words, const Destination& to) = nullptr;
+  /// Copies the value into the running program's Config on SIGHUP. A setting without this function needs a restart.
+  void (*reload)(const Config& from, Config& to) = nullptr;
   /// The key of the setting that this row is another name of, in the file alone; empty: a setting of its own.
   std::string_view same_as = {};
 };
@@ -65,6 +81,8 @@ struct Setting {
 [[nodiscard]] const Setting& main_row(const Setting& setting);
 /// Whether its key has a NAME in it.
 [[nodiscard]] bool is_of_one_backend(const Setting& setting);
+/// Returns the key without its section: "join" for "gossip.join".
+[[nodiscard]] std::string_view last_part(std::string_view key);
 /// The key as it stands in a file, with the backend's name in the place of NAME.
 [[nodiscard]] std::string key_of(const Setting& setting, std::string_view backend);
 
@@ -82,14 +100,9 @@ struct Setting {
 [[nodiscard]] std::string_view to_text(Role role);
 [[nodiscard]] std::optional<Role> role_named(std::string_view word);
 
-/// A key that later versions are to have. It is refused, kindly: accepted and ignored it would be a lie.
-struct FutureKey {
-  std::string_view key;      // A key, or a section "etcd." with all that is in it.
-  std::string_view flag;     // The flag it is known by; empty: none.
-  std::string_view instead;  // What this version does.
-};
-[[nodiscard]] std::span<const FutureKey> future_keys();
-[[nodiscard]] const FutureKey* find_future_key(std::string_view key);
+/// This key is no setting, but it gets a message of its own, whether it comes as a key, a variable or a flag.
+inline constexpr std::string_view kUnsupportedKey = "haproxy.allow_addr";
+inline constexpr const char* kUnsupportedReason = "is not in this version (a task's server has the task's own address)";
 
 /// The known key nearest to a mistyped one; empty when none is near.
 [[nodiscard]] std::string_view nearest_key(std::string_view key);

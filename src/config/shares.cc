@@ -19,8 +19,8 @@ std::string add_backend_share(std::string_view backend, std::string_view rule, s
   return {};
 }
 
-std::string set_shares(const Setting& /*setting*/, const Words& words, Config& config) {
-  std::vector<BackendShare>& out = config.haproxy.backend_shares;
+std::string set_shares(const Setting& /*setting*/, const Words& words, const Destination& to) {
+  std::vector<BackendShare>& out = to.config.haproxy.backend_shares;
   out.clear();
   for (const std::string_view word : words) {
     const std::string_view backend = word.substr(0, word.find_first_of(" \t"));
@@ -38,13 +38,16 @@ std::string set_shares(const Setting& /*setting*/, const Words& words, Config& c
   return {};
 }
 
-std::string check_backend_share(const Setting& /*setting*/, const Words& words, Config& /*config*/) {
+std::string set_backend_share(const Setting& /*setting*/, const Words& words, const Destination& to) {
+  std::vector<BackendShare>& shares = to.config.haproxy.backend_shares;
+  if (!has_backend_share(shares, to.backend)) return add_backend_share(to.backend, words[0], shares);
+  // haproxy.shares wins, because a variable or a flag can give it. The rule that loses is still checked.
   share::Rule rule;
   return share::parse_rule(words[0], rule);
 }
 
-std::string set_preferred_tag(const Setting& /*setting*/, const Words& words, Config& config) {
-  config.haproxy.prefer = words[0];
+std::string set_preferred_tag(const Setting& /*setting*/, const Words& words, const Destination& to) {
+  to.config.haproxy.prefer = words[0];
   return {};
 }
 

@@ -23,10 +23,10 @@ inline constexpr std::string_view kBackendAndRule = "BACKEND TAG=VALUE PERCENT";
 /// Of haproxy.prefer. An empty name is none.
 [[nodiscard]] std::string check_preferred_tag(std::string_view name, const Node& node);
 
-// For the table of settings. load() puts the rule of one backend in place, and checks the preferred tag.
-[[nodiscard]] std::string set_shares(const Setting& setting, const Words& words, Config& config);
-[[nodiscard]] std::string check_backend_share(const Setting& setting, const Words& words, Config& config);
-[[nodiscard]] std::string set_preferred_tag(const Setting& setting, const Words& words, Config& config);
+// For the table of settings. load() checks the preferred tag.
+[[nodiscard]] std::string set_shares(const Setting& setting, const Words& words, const Destination& to);
+[[nodiscard]] std::string set_backend_share(const Setting& setting, const Words& words, const Destination& to);
+[[nodiscard]] std::string set_preferred_tag(const Setting& setting, const Words& words, const Destination& to);
 
 [[nodiscard]] bool has_backend_share(const std::vector<BackendShare>& shares, std::string_view backend);
 

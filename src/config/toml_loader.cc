@@ -44,7 +44,7 @@
 
 #include "base/saved_text.h"
 #include "base/utf8.h"
-#include "config/services.h"
+#include "config/service_keys.h"
 #include "config/text.h"
 #include "config/words.h"
 
@@ -53,7 +53,7 @@ namespace {
 
 std::string example_of(const Setting& setting) {
   // The last part of the key, as it is written inside its section.
-  return std::string(setting.key.substr(setting.key.rfind('.') + 1)) + " = " + std::string(setting.example);
+  return std::string(last_part(setting.key)) + " = " + std::string(setting.example);
 }
 
 bool has_choice(const Setting& setting, std::string_view word) {
@@ -135,8 +135,8 @@ class Walk {
         problem(line, "[" + full + "]", "there is no such section" + did_you_mean("haproxy.backend"));
       } else if (const Setting* setting = find_setting(full); setting != nullptr && !is_of_one_backend(*setting)) {
         value(*setting, {}, node, line);
-      } else if (find_future_key(full) != nullptr) {
-        refuse_future(full, line);
+      } else if (full == kUnsupportedKey) {
+        problem(line, full, std::string("this setting ") + kUnsupportedReason + "; remove it");
       } else if (node.is_table() && is_section(full + ".")) {
         this->table(*node.as_table(), full + ".");
       } else {
@@ -152,18 +152,11 @@ class Walk {
   static bool is_section(std::string_view start) {
     const auto begins = [&](std::string_view key) { return key.substr(0, start.size()) == start; };
     const auto all = settings();
-    const auto future = future_keys();
-    return std::any_of(all.begin(), all.end(), [&](const Setting& s) { return begins(s.key); }) ||
-           std::any_of(future.begin(), future.end(), [&](const FutureKey& f) { return begins(f.key); });
+    return std::any_of(all.begin(), all.end(), [&](const Setting& s) { return begins(s.key); });
   }
 
   void problem(int line, const std::string& key, const std::string& what) {
     problems_.push_back({place(line), abridged(key), place(line) + ": " + abridged(key) + ": " + abridged(what)});
-  }
-
-  void refuse_future(const std::string& key, int line) {
-    const FutureKey& future = *find_future_key(key);
-    problem(line, key, "this setting is not in this version (" + std::string(future.instead) + "); remove it");
   }
 
   void refuse_unknown(const std::string& key, bool is_table, int line) {
@@ -232,7 +225,12 @@ class Walk {
 
   /// Of one backend's; server_options where none is near.
   static std::string_view nearest_option(std::string_view option) {
-    const std::string_view found = nearest(option, {"server_options", "members", "method", "eject", "share"});
+    std::vector<std::string_view> names;
+    for (const Setting& setting : settings()) {
+      if (is_of_one_backend(setting) && setting.same_as.empty() && concerns_role(setting, Role::kSidecar))
+        names.push_back(last_part(setting.key));
+    }
+    const std::string_view found = nearest(option, names);
     return found.empty() ? "server_options" : found;
   }
 
@@ -327,10 +325,9 @@ class Walk {
   /// The table as the one word that flags and variables have (services.h).
   static std::string read_service(const toml::table& table, Words& words) {
     for (const auto& [key, node] : table) {
-      const auto known = service_keys();
-      if (std::find(known.begin(), known.end(), key.str()) == known.end())
+      if (!find_service_key(key.str()))
         return "there is no key " + in_quotes(key.str()) + " in a service" +
-               did_you_mean(nearest(key.str(), {known.begin(), known.end()}));
+               did_you_mean(nearest_service_key(key.str()));
     }
     std::string word;
     const auto add = [&word](std::string_view value) {
@@ -339,21 +336,21 @@ class Walk {
       return value.find_first_of(" \t\r\n;") == std::string_view::npos;
     };
     constexpr const char* kHasSpace = " contains a space or a semicolon, which a service's values must not";
-    for (const std::string_view key : service_keys()) {
+    for (const ServiceKey& row : service_keys()) {
+      const std::string_view key = row.name;
       const toml::node* const node = table.get(key);
       if (node == nullptr) continue;
       word += (word.empty() ? "" : ",") + std::string(key) + "=";
-      if (key.ends_with("_command")) {
+      if (row.form == ServiceKey::Form::kCommand) {
         if (!append_command(*node, word))
           return "expected a list of strings, the program first, for " + std::string(key);
         continue;
       }
-      const bool is_statuses = key.ends_with("_status");
-      const bool may_be_list = key == "backend" || key == "backup" || key == "route" || is_statuses;
+      const bool is_statuses = row.form == ServiceKey::Form::kStatuses;
+      const bool may_be_list = row.takes_list() || is_statuses;
       const toml::array* const list = may_be_list ? node->as_array() : nullptr;
       if (list == nullptr) {
-        if (!node->is_string() && !node->is_integer() &&
-            !((key == "backup" || key == "strip_prefix") && node->is_boolean()))
+        if (!node->is_string() && !node->is_integer() && !(row.takes_boolean() && node->is_boolean()))
           return "expected a string or a number for " + std::string(key) + ", found " +
                  std::string(found_text(node->type()));
         if (!add(scalar_word(*node))) return in_quotes(scalar_word(*node)) + kHasSpace;

@@ -120,9 +120,9 @@ admin::SidecarSetup setup_of(const config::Haproxy& settings, const std::string&
   const std::vector<std::string>& allowed = settings.backends;
   if (allowed.empty()) backend_in(out, settings, settings.backend);
   for (const std::string& name : allowed) backend_in(out, settings, name);
-  for (const config::PoolOptions& of_backend : settings.pools) backend_in(out, settings, of_backend.pool);
-  for (const config::BackendMethod& own : settings.backend_methods) backend_in(out, settings, own.backend);
-  for (const config::PoolMembers& of_backend : settings.members) backend_in(out, settings, of_backend.pool);
+  for (const auto& [name, own] : settings.by_backend) {
+    if (own.server_options || own.method || own.members) backend_in(out, settings, name);
+  }
   return out;
 }
 
@@ -133,9 +133,8 @@ admin::BackendSetup& backend_in(admin::SidecarSetup& setup, const config::Haprox
   admin::BackendSetup row{std::string(name), settings.server_options,
                           config::method_of(settings, name) == config::Method::kSlots};
   row.options_are_built_in = config::are_built_in(settings.server_options);
-  for (const config::PoolOptions& of_backend : settings.pools) {
-    if (of_backend.pool != name) continue;
-    row.server_options = of_backend.server_options;
+  if (const auto* own = config::own_setting(settings, name, &config::BackendSettings::server_options)) {
+    row.server_options = *own;
     row.options_are_built_in = false;
   }
   return *setup.backends.insert(at, std::move(row));

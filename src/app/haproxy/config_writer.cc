@@ -331,9 +331,7 @@ std::vector<haproxy::FileServer> ConfigWriter::last_pool() const {
 }
 
 std::string_view ConfigWriter::options_of(std::string_view pool) const {
-  for (const config::PoolOptions& of_pool : haproxy_.pools) {
-    if (of_pool.pool == pool) return of_pool.server_options;
-  }
+  if (const auto* own = config::own_setting(haproxy_, pool, &config::BackendSettings::server_options)) return *own;
   const auto reduced = reduced_options_.find(pool);
   return reduced == reduced_options_.end() ? haproxy_.server_options : reduced->second;
 }

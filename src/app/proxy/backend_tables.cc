@@ -59,9 +59,11 @@ std::map<std::string, std::string> keys_by_backend(const config::Config& config)
   for (const auto& [place, text] : config.proxy.lines) {
     if (place.starts_with(proxy::kOneBackend) && !text.empty()) add(place.substr(proxy::kOneBackend.size()), "lines");
   }
-  for (const auto& one : config.haproxy.members) add(one.pool, "members");
-  for (const auto& one : config.haproxy.pools) add(one.pool, "server_options");
-  for (const auto& one : config.haproxy.backend_ejects) add(one.backend, "eject");
+  for (const auto& [backend, own] : config.haproxy.by_backend) {
+    if (own.members) add(backend, "members");
+    if (own.server_options) add(backend, "server_options");
+    if (own.eject.has_value()) add(backend, "eject");
+  }
   for (const auto& one : config.haproxy.backend_shares) add(one.backend, "share");
   return out;
 }

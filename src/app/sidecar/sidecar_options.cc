@@ -16,6 +16,24 @@ sidecar::Method method_of(config::Method method) {
   SHOAL_UNREACHABLE();
 }
 
+/// REQUIRES: `options` has the general settings already.
+void add_backend_settings(const haproxy::BackendName& backend, const config::BackendSettings& own,
+                          sidecar::Options& options) {
+  if (own.method) options.backend_methods.push_back({backend, method_of(*own.method)});
+  if (own.server_options)
+    options.pool_options.push_back({backend, *haproxy::ServerOptions::parse(*own.server_options)});
+  if (own.members) {
+    static_assert(config::kRuleTagsMax <= sidecar::kRuleTagsMax);
+    sidecar::MemberRules rules{backend, own.members->ranges, {}, own.members->text};
+    for (const config::Tag& tag : own.members->tags) rules.tags.push_back({tag.name, tag.value});
+    options.policy.members.add(rules);
+  }
+  if (own.eject.has_value()) {
+    if (!*own.eject) options.eject.exempt.push_back(backend);
+    if (*own.eject != options.eject.by_default) options.eject.exceptions.push_back(backend);
+  }
+}
+
 }  // namespace
 
 sidecar::Options sidecar_options(const config::Config& config, const Endpoint& advertise) {
@@ -40,8 +58,6 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   options.meters_backends = !config.metrics.cloudwatch_namespace.empty();
   options.dry_run = config.haproxy.dry_run;
   options.method = method_of(config.haproxy.method);
-  for (const config::BackendMethod& own : config.haproxy.backend_methods)
-    options.backend_methods.push_back({*haproxy::BackendName::parse(own.backend), method_of(own.method)});
   options.needs_default_pool = config.haproxy.is_backend_given;
   options.check_first = is_checked && !options.reads_only;
   for (const std::string& pool : config.haproxy.backends) {
@@ -51,23 +67,10 @@ sidecar::Options sidecar_options(const config::Config& config, const Endpoint& a
   // config has checked the words.
   const bool are_built_in = config::are_built_in(config.haproxy.server_options);
   options.server_options = *haproxy::ServerOptions::parse(config.haproxy.server_options, are_built_in);
-  for (const config::PoolOptions& of_pool : config.haproxy.pools) {
-    options.pool_options.push_back(
-        {*haproxy::BackendName::parse(of_pool.pool), *haproxy::ServerOptions::parse(of_pool.server_options)});
-  }
-  static_assert(config::kRuleTagsMax <= sidecar::kRuleTagsMax);
-  for (const config::PoolMembers& of_pool : config.haproxy.members) {
-    sidecar::MemberRules rules{*haproxy::BackendName::parse(of_pool.pool), of_pool.ranges, {}, of_pool.text};
-    for (const config::Tag& tag : of_pool.tags) rules.tags.push_back({tag.name, tag.value});
-    options.policy.members.add(rules);
-  }
   options.eject.by_default = config.haproxy.eject;
   options.eject.slow_above = config.haproxy.eject_slow;
-  for (const config::BackendEject& own : config.haproxy.backend_ejects) {
-    if (!own.eject) options.eject.exempt.push_back(*haproxy::BackendName::parse(own.backend));
-    if (own.eject != config.haproxy.eject)
-      options.eject.exceptions.push_back(*haproxy::BackendName::parse(own.backend));
-  }
+  for (const auto& [backend, own] : config.haproxy.by_backend)
+    add_backend_settings(*haproxy::BackendName::parse(backend), own, options);
   for (const std::string& pattern : config.haproxy.adopt) options.adopt.emplace_back(pattern);
   options.reconcile_interval = config.haproxy.reconcile_interval;
   options.session.asks_for_files = true;

@@ -41,7 +41,7 @@ TEST_CASE("what can change is taken over, what cannot is named each time") {
                       "log.level"});
   CHECK(changes.waiting == Keys{"haproxy.server_prefix"});
   CHECK(in_force.config.haproxy.removal_floor == 20);
-  CHECK(in_force.config.haproxy.members.size() == 1);
+  CHECK(in_force.config.haproxy.by_backend.at("web").members.value().text == "10.0.0.0/8");
   CHECK(in_force.config.log.level == LogLevel::kWarn);
   CHECK(in_force.config.haproxy.server_prefix == "shoal-");
   const Changes again = take_changes(anew, in_force);
@@ -50,7 +50,18 @@ TEST_CASE("what can change is taken over, what cannot is named each time") {
   // What is gone from the file has its default again.
   CHECK(take_changes(read(""), in_force).taken.size() == 4);
   CHECK(in_force.config.haproxy.removal_floor == 50);
-  CHECK(in_force.config.haproxy.members.empty());
+  CHECK(in_force.config.haproxy.by_backend.empty());
+}
+
+TEST_CASE("a backend's method waits for a restart, while the rest of its table changes") {
+  Loaded in_force = read("[haproxy.backend.web]\nmethod = 'slots'\neject = true\n");
+  const Changes changes = take_changes(read("[haproxy.pool.api]\nmethod = 'slots'\neject = true\n"), in_force);
+  CHECK(changes.waiting == Keys{"haproxy.backend.api.method", "haproxy.backend.web.method"});
+  const Haproxy& now = in_force.config.haproxy;
+  CHECK(method_of(now, "web") == Method::kSlots);
+  CHECK(method_of(now, "api") == Method::kAuto);
+  CHECK_FALSE(now.by_backend.at("web").eject.has_value());
+  CHECK(now.by_backend.at("api").eject == true);
 }
 
 TEST_CASE("every setting of the list reaches its field") {
@@ -82,10 +93,10 @@ TEST_CASE("every setting of the list reaches its field") {
   CHECK(now.haproxy.reconcile_interval == 9s);
   CHECK(now.haproxy.grace == 11s);
   CHECK(now.haproxy.removal_floor == 1);
-  CHECK(now.haproxy.members.size() == 1);
-  CHECK(now.haproxy.pools.size() == 1);
+  CHECK(now.haproxy.by_backend.at("web").members.value().text == "10.0.0.0/8");
+  CHECK(now.haproxy.by_backend.at("web").server_options == "check");
   CHECK(now.haproxy.eject);
-  CHECK(!now.haproxy.backend_ejects.at(0).eject);
+  CHECK(now.haproxy.by_backend.at("web").eject == false);
   CHECK(now.haproxy.backend_shares.size() == 2);
   CHECK(!now.haproxy.accept_shares);
   CHECK(now.haproxy.prefer == "zone");

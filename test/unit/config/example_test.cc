@@ -134,7 +134,7 @@ TEST_CASE("the example in a row of the table is a good value") {
     for (const Problem& problem : problems) FAIL_CHECK(problem.text);
     REQUIRE(given.size() == 1);
     Config config;
-    CHECK(setting.apply(setting, given[0].words, config) == "");
+    CHECK(setting.apply(setting, given[0].words, {config, "web"}) == "");
   }
 }
 

@@ -80,7 +80,7 @@ TEST_CASE("defaults are those of the design") {
   CHECK(task.task.weight == 100);
   CHECK(task.task.drain_timeout == Duration(28s));
   CHECK(task.task.stop_timeout == Duration(30s));
-  CHECK_FALSE(task.task.advertise_port.has_value());
+  CHECK_FALSE(task.task.services.at(0).advertise_port.has_value());
   CHECK(task.worker.command == std::vector<std::string>{"./w"});
   CHECK(task.worker.ready == Ready::kAuto);
   CHECK(task.worker.ready_timeout == Duration(60s));
@@ -438,11 +438,9 @@ TEST_CASE("the default backend must be among the allowed ones") {
 TEST_CASE("each backend may have options of its own, checked like the general ones") {
   const Config config = good(sidecar(
       "[haproxy.backend.web]\nserver_options = 'check  maxconn 9'\n[haproxy.pool.'a.b']\nserver_options = ''\n"));
-  REQUIRE(config.haproxy.pools.size() == 2);
-  for (const PoolOptions& pool : config.haproxy.pools) {
-    if (pool.pool == "web") CHECK(pool.server_options == "check maxconn 9");
-    if (pool.pool == "a.b") CHECK(pool.server_options.empty());
-  }
+  REQUIRE(config.haproxy.by_backend.size() == 2);
+  CHECK(config.haproxy.by_backend.at("web").server_options == "check maxconn 9");
+  CHECK(config.haproxy.by_backend.at("a.b").server_options == "");
   CHECK(error(sidecar("[haproxy.pool.web]\nserver_options = 'maxconn x'\n"))
             .find("shoal.toml:2: haproxy.pool.web.server_options = \"maxconn x\": option \"maxconn\"") == 0);
   CHECK(

@@ -28,8 +28,8 @@ Loaded load_file(const std::string& text) {
 PoolMembers rules_of(const std::string& text) {
   const Loaded loaded = load_file(text);
   for (const Problem& error : loaded.errors) FAIL_CHECK(error.text);
-  REQUIRE(loaded.config.haproxy.members.size() == 1);
-  return loaded.config.haproxy.members[0];
+  REQUIRE(loaded.config.haproxy.by_backend.size() == 1);
+  return loaded.config.haproxy.by_backend.begin()->second.members.value();
 }
 
 /// The one error, or else the one warning, of a backend's list.
@@ -47,7 +47,7 @@ TEST_CASE("a backend's members are named by address range, by address, and by ta
     CAPTURE(section);
     const PoolMembers rules =
         rules_of("[" + section + ".'a.b']\nmembers = ['10.1.0.0/16', 'fd00::/8', '10.2.0.7', 'tag team=web']\n");
-    CHECK(rules.pool == "a.b");
+    CHECK(load_file("[" + section + ".'a.b']\nmembers = '10.2.0.7'\n").config.haproxy.by_backend.contains("a.b"));
     REQUIRE(rules.ranges.size() == 3);
     CHECK(rules.ranges[0].contains(IpAddress::v4(10, 1, 255, 1)));
     CHECK_FALSE(rules.ranges[0].contains(IpAddress::v4(10, 2, 0, 1)));
@@ -67,8 +67,9 @@ TEST_CASE("members stand beside server options, each in its own place") {
       "[haproxy.backend.api]\nserver_options = 'check maxconn 9'\n"
       "[haproxy]\nverify = 'check'\n");
   CHECK(loaded.errors.empty());
-  CHECK(loaded.config.haproxy.pools.size() == 2);
-  CHECK(loaded.config.haproxy.members.size() == 1);
+  const auto& tables = loaded.config.haproxy.by_backend;
+  CHECK((tables.at("web").server_options && tables.at("web").members));
+  CHECK((tables.at("api").server_options && !tables.at("api").members));
 }
 
 TEST_CASE("rules are understood as people write and paste them") {

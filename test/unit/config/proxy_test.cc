@@ -180,7 +180,7 @@ TEST_CASE("a proxy and a sidecar refuse each other's flags, and may share a file
 }
 
 TEST_CASE("a flag that is true or false stands alone, or takes its value as before") {
-  const auto strips = [](Texts flags) { return task(std::move(flags)).config().task.strips; };
+  const auto strips = [](Texts flags) { return task(std::move(flags)).config().task.services.at(0).strips; };
   CHECK(strips({"--strip-prefix"}));
   CHECK(strips({"--strip-prefix", "--route", "a.com/api"}));
   CHECK(strips({"--strip-prefix", "true"}));

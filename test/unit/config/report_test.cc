@@ -104,8 +104,8 @@ TEST_CASE("print keeps to the names that the file has, and to those that can sta
   CHECK(has(text, "\nhaproxy.backend.web.server_options = \"check\""));
   const Loaded again = loaded_from(text, Role::kSidecar);
   for (const Problem& error : again.errors) FAIL_CHECK(error.text);
-  REQUIRE(again.config.haproxy.pools.size() == 1);
-  CHECK(again.config.haproxy.pools[0].server_options == "check");
+  REQUIRE(again.config.haproxy.by_backend.size() == 1);
+  CHECK(again.config.haproxy.by_backend.at("web").server_options == "check");
 }
 
 TEST_CASE("print as JSON has a value under each name of its setting, whichever the file has") {

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "config/service_keys.h"
 #include "config/values.h"
 #include "config/words.h"
 
@@ -37,7 +38,7 @@ TEST_CASE("each row is whole: help, a unit, a good default or words for its abse
     Words words;
     Config config;
     CHECK(words_from_text(setting, setting.fallback, words).empty());
-    CHECK(setting.apply(setting, words, config).empty());
+    CHECK(setting.apply(setting, words, {config}).empty());
   }
 }
 
@@ -49,7 +50,7 @@ TEST_CASE("both ends of every range are inside and their neighbours outside") {
     const auto judge = [&](std::int64_t value) {
       Config config;
       const Words words = {number ? std::to_string(value) : std::to_string(value / 1'000'000) + "ms"};
-      return setting.apply(setting, words, config).empty();
+      return setting.apply(setting, words, {config}).empty();
     };
     const std::int64_t step = number ? 1 : 1'000'000;
     CHECK(judge(setting.least));
@@ -63,7 +64,7 @@ TEST_CASE("every choice of a choice is accepted and gives its own value") {
   Config config;
   const auto apply = [&](std::string_view key, const char* word) {
     const Setting& setting = *find_setting(key);
-    return setting.apply(setting, {word}, config);
+    return setting.apply(setting, {word}, {config});
   };
   CHECK(apply("gossip.profile", "local").empty());
   CHECK(config.gossip.profile == Profile::kLocal);
@@ -105,15 +106,14 @@ TEST_CASE("the nearest key forgives a slip and a wrong section") {
   CHECK(nearest_key("tls.certificate").empty());
 }
 
-TEST_CASE("future keys are no settings, sections among them included") {
-  for (const FutureKey& future : future_keys()) {
-    CAPTURE(future.key);
-    CHECK(find_setting(future.key) == nullptr);
-    CHECK_FALSE(future.instead.empty());
+TEST_CASE("the unsupported key is no setting") { CHECK(find_setting(kUnsupportedKey) == nullptr); }
+
+TEST_CASE("a backend's setting has NAME in its key, and a service's setting is a key of task.service too") {
+  for (const Setting& setting : settings()) {
+    CAPTURE(setting.key);
+    CHECK(is_of_one_backend(setting) == (setting.key.find(".NAME.") != std::string_view::npos));
+    if (setting.scope == SettingScope::kService) CHECK(find_service_key(last_part(setting.key)).has_value());
   }
-  CHECK(find_future_key("haproxy.allow_addr") != nullptr);
-  CHECK(find_future_key("httpx") == nullptr);
-  CHECK(find_future_key("gossip.join") == nullptr);
 }
 
 TEST_CASE("a secret has no flag and is never shown") {

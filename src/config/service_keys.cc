@@ -1,0 +1,152 @@
+#include "config/service_keys.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "base/ascii.h"
+#include "config/checks.h"
+#include "config/proxy.h"
+#include "config/text.h"
+#include "config/values.h"
+
+namespace shoal::config {
+namespace {
+
+/// The name becomes a part of a variable's name and of LISTEN_FDNAMES.
+std::string read_name_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  constexpr std::size_t kServiceNameMax = 32;
+  const auto is_allowed = [](char c) { return is_ascii_letter(c) || is_ascii_digit(c) || c == '_' || c == '-'; };
+  out.name = text;
+  if (!text.empty() && text.size() <= kServiceNameMax && std::all_of(text.begin(), text.end(), is_allowed)) return {};
+  return "has a name that is not 1 to 32 of A-Z a-z 0-9 _ -";
+}
+
+std::string read_backends_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  for (const std::string_view part : split(text, ',')) {
+    const std::string_view backend = unquoted(part);
+    if (std::string wrong = check_pool_name(backend); !wrong.empty()) return in_quotes(backend) + " " + wrong;
+    out.backends.emplace_back(backend);
+  }
+  return {};
+}
+
+std::string read_listen_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  return read_listen(text, out.listen);
+}
+
+template <auto kField, std::uint16_t kMax>
+std::string read_number_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  std::int64_t number = 0;
+  std::string wrong = read_integer(text, 1, kMax, number);
+  out.*kField = static_cast<std::uint16_t>(number);
+  return wrong;
+}
+
+std::string read_ready_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  Worker read;
+  if (std::string wrong = read_ready(text, read); !wrong.empty()) return wrong;
+  out.ready = read.ready;
+  out.ready_path = read.ready_path;
+  const bool is_of_worker = read.ready == Ready::kNotify || read.ready == Ready::kDelay;
+  return is_of_worker ? "applies to the whole worker; write it as worker.ready" : "";
+}
+
+std::string read_health_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  Worker read;
+  std::string wrong = read_health(text, read);
+  out.health = read.health;
+  out.health_path = read.health_path;
+  return wrong;
+}
+
+/// The key names the check and its field, as in ready_port or health_command.
+std::string read_check_of(std::string_view key, std::string_view text, Service& out) {
+  const std::string_view field = key.substr(key.find('_') + 1);
+  Words words;
+  if (field == "command") {
+    if (!parse_json_strings(text, words)) return R"(is not a JSON array of strings; write it as ["./check","{port}"])";
+  } else if (field == "status") {
+    for (const std::string_view status : split(text, ',')) words.emplace_back(status);
+  } else {
+    words.emplace_back(text);
+  }
+  return read_check(field, words, key.starts_with("ready") ? out.ready_check : out.health_check);
+}
+
+/// The value is true, false, or some of the service's backends.
+std::string read_backup_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  std::vector<std::string>& chosen = out.backup_in.emplace();
+  const std::string word = lowered(text);
+  if (word == "true") chosen = out.backends;
+  if (word == "true" || word == "false" || word.empty()) return {};
+  for (const std::string_view part : split(text, ',')) {
+    const std::string& backend = chosen.emplace_back(unquoted(part));
+    if (std::find(out.backends.begin(), out.backends.end(), backend) == out.backends.end())
+      return "backup = " + in_quotes(backend) + " is neither true, false nor a backend of this service";
+  }
+  return {};
+}
+
+std::string read_routes_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  Words routes;
+  for (const std::string_view route : split(text, ',')) routes.emplace_back(unquoted(route));
+  const std::string wrong = read_routes(routes, out.routes);
+  return wrong.empty() ? wrong : "route " + wrong;
+}
+
+std::string read_strip_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  out.strips = lowered(text) == "true";
+  return out.strips || lowered(text) == "false" ? "" : "is neither true nor false";
+}
+
+std::string read_protocol_of(std::string_view /*key*/, std::string_view text, Service& out) {
+  out.protocol = text == "h2" ? Protocol::kHttp2 : Protocol::kHttp1;
+  return text == "h2" || text == "http1" ? "" : "is not one of http1, h2";
+}
+
+using KeyForm = ServiceKey::Form;
+
+constexpr ServiceKey kServiceKeys[] = {
+    {.name = "name", .read = &read_name_of, .has_whole_message = true},
+    {.name = "backend", .form = KeyForm::kList, .read = &read_backends_of, .has_whole_message = true},
+    {.name = "listen", .read = &read_listen_of},
+    {.name = "weight", .form = KeyForm::kNumber, .read = &read_number_of<&Service::weight, 256>},
+    {.name = "ready", .read = &read_ready_of},
+    {.name = "ready_port", .form = KeyForm::kNumber, .read = &read_check_of},
+    {.name = "ready_host", .read = &read_check_of},
+    {.name = "ready_status", .form = KeyForm::kStatuses, .read = &read_check_of},
+    {.name = "ready_command", .form = KeyForm::kCommand, .read = &read_check_of},
+    {.name = "health", .read = &read_health_of},
+    {.name = "health_port", .form = KeyForm::kNumber, .read = &read_check_of},
+    {.name = "health_host", .read = &read_check_of},
+    {.name = "health_status", .form = KeyForm::kStatuses, .read = &read_check_of},
+    {.name = "health_command", .form = KeyForm::kCommand, .read = &read_check_of},
+    {.name = "advertise_port", .form = KeyForm::kNumber, .read = &read_number_of<&Service::advertise_port, 65535>},
+    {.name = "backup",
+     .form = KeyForm::kBooleanOrList,
+     .read = &read_backup_of,
+     .has_whole_message = true,
+     .needs_backends = true},
+    {.name = "route", .form = KeyForm::kList, .read = &read_routes_of, .has_whole_message = true},
+    {.name = "strip_prefix", .form = KeyForm::kBoolean, .read = &read_strip_of},
+    {.name = "protocol", .read = &read_protocol_of},
+};
+
+}  // namespace
+
+std::vector<ServiceKey> service_keys() { return {std::begin(kServiceKeys), std::end(kServiceKeys)}; }
+
+std::optional<ServiceKey> find_service_key(std::string_view name) {
+  for (const ServiceKey& key : kServiceKeys) {
+    if (key.name == name) return key;
+  }
+  return std::nullopt;
+}
+
+std::string_view nearest_service_key(std::string_view name) {
+  std::vector<std::string_view> names;
+  for (const ServiceKey& key : service_keys()) names.push_back(key.name);
+  return nearest(name, names);
+}
+
+}  // namespace shoal::config
