@@ -8,6 +8,7 @@ namespace shoal::announce {
 static_assert(shoal_v1_RoutesResponse_size <= kPayloadBytesMax);
 static_assert(sizeof(shoal_v1_RoutesResponse{}.entries) == route::Page::kSizeMax + 1);
 static_assert(sizeof(shoal_v1_AnnouncedRoutes{}.routes) == route::kAnnouncedSizeMax + 1);
+static_assert(sizeof(shoal_v1_AnnouncedRoutes{}.options) == route::Options::kPairsSizeMax + 1);
 
 Bytes encode(const route::PageRequest& message, MutableBytes memory) {
   const shoal_v1_RoutesRequest raw{message.table, message.after, message.has_news};
@@ -21,9 +22,10 @@ Bytes encode(const route::Page& message, MutableBytes memory) {
 }
 
 Bytes with_routes(Bytes announcement, const route::Declaration& routes, MutableBytes memory) {
-  SHOAL_ASSERT(routes.routes.size() <= route::kAnnouncedSizeMax);
-  shoal_v1_AnnouncedRoutes raw{{}, routes.strips};
+  SHOAL_ASSERT(routes.announced_size() <= route::kAnnouncedSizeMax);
+  shoal_v1_AnnouncedRoutes raw{{}, routes.options.strips_prefix(), {}};
   routes.routes.copy(raw.routes, sizeof raw.routes - 1);
+  routes.options.pairs().copy(raw.options, sizeof raw.options - 1);
   return append_message(announcement, memory, shoal_v1_AnnouncedRoutes_fields, &raw);
 }
 
@@ -42,7 +44,7 @@ std::optional<route::Page> decode_routes_page(Bytes payload) {
 std::optional<route::Declaration> decode_announced_routes(Bytes announcement) {
   shoal_v1_AnnouncedRoutes raw{};
   if (!read_message(announcement, shoal_v1_AnnouncedRoutes_fields, &raw) || raw.routes[0] == '\0') return std::nullopt;
-  return route::Declaration{raw.routes, raw.strip_prefix};
+  return route::Declaration{raw.routes, route::Options(raw.strip_prefix, raw.options)};
 }
 
 }  // namespace shoal::announce

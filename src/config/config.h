@@ -338,10 +338,11 @@ struct Service {
   Check ready_check{};
   std::optional<std::vector<std::string>> backup_in{};  // Some of `backends`. Not set: all or none, by task.backup.
   std::vector<std::string> routes{};                    // They lead to the first of `backends`.
-  bool strips = false;
+  route::Options route_options{};
   Protocol protocol = Protocol::kHttp1;
 
   [[nodiscard]] bool speaks_http2() const { return protocol == Protocol::kHttp2; }
+  [[nodiscard]] route::Declaration declaration() const { return {route::joined_routes(routes), route_options}; }
 };
 
 struct Task {

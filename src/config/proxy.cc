@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/ascii.h"
+#include "base/check.h"
 #include "base/words.h"
 #include "config/limits.h"
 #include "config/text.h"
@@ -16,6 +17,7 @@ namespace {
 
 constexpr std::string_view kLinesKeyPrefix = "proxy.lines.";
 constexpr std::uint16_t kHttpsPort = 443;
+constexpr const char* kIsNoFixedRoute = "is not a route and a backend; write it as \"app.example.com/api api\"";
 
 bool is_plain_text(std::string_view text, std::string_view punctuation) {
   return std::all_of(text.begin(), text.end(), [punctuation](char c) {
@@ -38,6 +40,22 @@ std::string read_lines(std::string_view text, bool has_sections, std::string& ou
       return "does not begin with a section; write one, as in `backend legacy`";
     }
     out.append(out.empty() ? "" : "\n").append(has_sections && !begins_section ? "    " : "").append(line);
+  }
+  return {};
+}
+
+/// Reads the words behind the backend in an entry of proxy.routes: "strip", and NAME=VALUE for any other option.
+std::string read_fixed_options(std::string_view words, route::Options& out) {
+  for (std::string_view word; !(word = take_word(words)).empty();) {
+    if (word == route::kStripWord && !out.strips_prefix()) {
+      out = route::Options(true, out.pairs());
+      continue;
+    }
+    const std::string name(take_until(word, '='));
+    const route::OptionSpec* const option = route::find_option(name);
+    if (option == nullptr || name == route::kStripPrefix || word.empty()) return kIsNoFixedRoute;
+    if (!out.value_of(name).empty()) return "has " + name + " twice";
+    if (std::string wrong = out.set(*option, word); !wrong.empty()) return ("has " + name + ", which ").append(wrong);
   }
   return {};
 }
@@ -143,6 +161,12 @@ std::string read_routes(const Words& words, std::vector<std::string>& out) {
   return {};
 }
 
+std::string read_route_option(std::string_view name, std::string_view text, Service& out) {
+  const route::OptionSpec* const option = route::find_option(name);
+  SHOAL_ASSERT(option != nullptr);
+  return out.route_options.set(*option, text);
+}
+
 std::string check_map_path(std::string_view text) {
   if (!text.empty() && is_plain_text(text, "/._-+@~=")) return check_file_path(text);
   return "has a character that HAProxy would misread; use only A-Z a-z 0-9 / . _ - + @ ~ =";
@@ -169,6 +193,10 @@ std::string set_routes(const Setting& /*setting*/, const Words& words, const Des
   return read_routes(words, to.config.task.unnamed.routes);
 }
 
+std::string set_route_option(const Setting& setting, const Words& words, const Destination& to) {
+  return read_route_option(last_part(setting.key), words[0], to.config.task.unnamed);
+}
+
 std::string set_fixed_routes(const Setting& /*setting*/, const Words& words, const Destination& to) {
   if (std::string wrong = check_entry_count(words.size(), route::kRoutesMax); !wrong.empty()) return wrong;
   to.config.proxy.routes.clear();
@@ -177,17 +205,16 @@ std::string set_fixed_routes(const Setting& /*setting*/, const Words& words, con
     std::string_view rest = word;
     const std::string_view text = take_word(rest);
     const std::string_view backend = take_word(rest);
-    const std::string_view option = take_word(rest);
     std::string parsed(route::kAnyHost);
     if (const std::string wrong = text == parsed ? "" : route::parse_route(text, parsed); !wrong.empty()) {
       return in_quotes(text) + " " + wrong;
     }
-    if (backend.empty() || !(option.empty() || option == "strip") || !take_word(rest).empty()) {
-      return in_quotes(word) + " is not a route and a backend; write it as \"app.example.com/api api\"";
-    }
+    if (backend.empty()) return in_quotes(word) + " " + kIsNoFixedRoute;
+    route::Options options;
+    if (std::string wrong = read_fixed_options(rest, options); !wrong.empty()) return in_quotes(word) + " " + wrong;
     if (const std::string wrong = check_pool_name(backend); !wrong.empty()) return in_quotes(backend) + " " + wrong;
     if (backend.starts_with(route::kReservedPrefix)) return in_quotes(backend) + " is reserved; choose another name";
-    const route::Target target{std::string(backend), !option.empty() && !route::path_of(parsed).empty()};
+    const route::Target target = route::target_for(parsed, backend, options);
     if (!to.config.proxy.routes.emplace(parsed, target).second) return "has the route " + in_quotes(parsed) + " twice";
     backends.insert(backend);
   }
@@ -226,8 +253,14 @@ void check_routed_services(Loaded& loaded) {
     const bool is_only = service.name.empty();
     const bool has_path = std::any_of(service.routes.begin(), service.routes.end(),
                                       [](const std::string& route) { return !route::path_of(route).empty(); });
-    if (service.strips && !has_path) {
+    if (service.route_options.strips_prefix() && !has_path) {
       loaded.warn(is_only ? "task.strip_prefix" : "task.service", "has no prefix to strip: no route has a path");
+    }
+    // read_routes has checked the size of the routes alone.
+    if (!service.route_options.pairs().empty() && service.declaration().announced_size() > route::kAnnouncedSizeMax) {
+      loaded.refuse(is_only ? "task.route" : "task.service",
+                    "has more than " + std::to_string(route::kAnnouncedSizeMax) +
+                        " characters of routes and their options; shorten them, or write them in proxy.routes");
     }
     if (has_bare_keys && (!service.routes.empty() || service.speaks_http2())) {
       return loaded.refuse(!is_only                 ? "task.service"

@@ -21,6 +21,8 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 [[nodiscard]] std::string read_domain(std::string_view text, std::string& out);
 /// Those of one service. One that is named twice counts once.
 [[nodiscard]] std::string read_routes(const Words& words, std::vector<std::string>& out);
+/// REQUIRES: route::option_table has that name.
+[[nodiscard]] std::string read_route_option(std::string_view name, std::string_view text, Service& out);
 /// HAProxy's files and commands name it without quotes.
 [[nodiscard]] std::string check_map_path(std::string_view text);
 [[nodiscard]] std::string check_email(std::string_view text);
@@ -28,6 +30,8 @@ inline constexpr std::string_view kFixedRouteUnit = "ROUTE BACKEND [strip]";
 
 // As Setting::apply.
 [[nodiscard]] std::string set_routes(const Setting& setting, const Words& words, const Destination& to);
+/// Sets the route option that the last part of the setting's key names.
+[[nodiscard]] std::string set_route_option(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_fixed_routes(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_lines(const Setting& setting, const Words& words, const Destination& to);
 [[nodiscard]] std::string set_backend_lines(const Setting& setting, const Words& words, const Destination& to);

@@ -8,6 +8,7 @@
 #include "config/proxy.h"
 #include "config/text.h"
 #include "config/values.h"
+#include "route/option_table.h"
 
 namespace shoal::config {
 namespace {
@@ -94,11 +95,6 @@ std::string read_routes_of(std::string_view /*key*/, std::string_view text, Serv
   return wrong.empty() ? wrong : "route " + wrong;
 }
 
-std::string read_strip_of(std::string_view /*key*/, std::string_view text, Service& out) {
-  out.strips = lowered(text) == "true";
-  return out.strips || lowered(text) == "false" ? "" : "is neither true nor false";
-}
-
 std::string read_protocol_of(std::string_view /*key*/, std::string_view text, Service& out) {
   out.protocol = text == "h2" ? Protocol::kHttp2 : Protocol::kHttp1;
   return text == "h2" || text == "http1" ? "" : "is not one of http1, h2";
@@ -128,18 +124,32 @@ constexpr ServiceKey kServiceKeys[] = {
      .has_whole_message = true,
      .needs_backends = true},
     {.name = "route", .form = KeyForm::kList, .read = &read_routes_of, .has_whole_message = true},
-    {.name = "strip_prefix", .form = KeyForm::kBoolean, .read = &read_strip_of},
     {.name = "protocol", .read = &read_protocol_of},
 };
 
+/// Each option of a route is a key too.
+ServiceKey key_for_option(const route::OptionSpec& option) {
+  return {
+      .name = option.name, .form = option.is_boolean ? KeyForm::kBoolean : KeyForm::kText, .read = &read_route_option};
+}
+
 }  // namespace
 
-std::vector<ServiceKey> service_keys() { return {std::begin(kServiceKeys), std::end(kServiceKeys)}; }
+std::vector<ServiceKey> service_keys() {
+  std::vector<ServiceKey> out;
+  for (const ServiceKey& key : kServiceKeys) {
+    out.push_back(key);
+    if (key.name != "route") continue;
+    for (const route::OptionSpec& option : route::option_table()) out.push_back(key_for_option(option));
+  }
+  return out;
+}
 
 std::optional<ServiceKey> find_service_key(std::string_view name) {
   for (const ServiceKey& key : kServiceKeys) {
     if (key.name == name) return key;
   }
+  if (const route::OptionSpec* const option = route::find_option(name)) return key_for_option(*option);
   return std::nullopt;
 }
 

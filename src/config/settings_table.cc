@@ -488,7 +488,7 @@ constexpr Setting kWrittenRows[] = {
      .apply = &set_routes},
     {.key = "task.strip_prefix", .flag = "--strip-prefix", .type = Type::kChoice, .concerns = Concerns::kTask,
      .scope = SettingScope::kService, .unit = kFalseOrTrue, .fallback = "false", .example = "true",
-     .help = "Remove the route's path from the request's.", .apply = &set_read<&read_bool, &Service::strips>},
+     .help = "Remove the route's path from the request's.", .apply = &set_route_option},
     {.key = "task.protocol", .flag = "--protocol", .type = Type::kChoice, .concerns = Concerns::kTask,
      .scope = SettingScope::kService, .unit = "http1|h2", .fallback = "http1", .example = "\"h2\"",
      .help = "h2: HAProxy speaks HTTP/2 to the worker, as gRPC needs.", .apply = &set_choice<&Service::protocol>},

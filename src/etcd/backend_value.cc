@@ -117,6 +117,7 @@ std::string read_json(std::string_view text, BackendValue& out) {
   JsonReader json(text);
   std::string wrong;  // The first thing.
   bool has_address = false;
+  route::Options& options = out.routes.options;
   json.object([&](std::string_view key) {
     std::string problem;
     if (key == "address") {
@@ -135,7 +136,8 @@ std::string read_json(std::string_view text, BackendValue& out) {
       if (key == "backup" && is_json_true(json)) out.is_backup = true;
       if (key == "alternative") out.is_alternative = is_json_true(json);
       if (key == "routes") out.routes.routes = read_texts(json);
-      if (key == "strip_prefix") out.routes.strips = is_json_true(json);
+      if (key == "strip_prefix") options = route::Options(is_json_true(json), options.pairs());
+      if (key == "route_options") options = route::Options(options.strips_prefix(), read_texts(json));
       if (key == "protocol") out.speaks_http2 = read_texts(json) == "h2";
       json.skip();
     }
@@ -182,7 +184,8 @@ std::string json_text(const BackendValue& value) {
     for (std::string_view rest = value.routes.routes; !rest.empty();) json.text(take_word(rest));
     json.end_array();
   }
-  if (value.routes.strips) json.boolean("strip_prefix", true);
+  if (value.routes.options.strips_prefix()) json.boolean("strip_prefix", true);
+  if (const std::string_view pairs = value.routes.options.pairs(); !pairs.empty()) json.text("route_options", pairs);
   if (value.speaks_http2) json.text("protocol", "h2");
   if (!value.tags.empty()) {
     json.key("tags");

@@ -34,7 +34,7 @@ struct BackendValue {
   Tags tags;
   bool is_backup = false;
   bool is_alternative = false;  // Its backend is among the task's health.any_of.
-  route::Declaration routes{};  // "routes": ["app.example.com/api"], "strip_prefix": true
+  route::Declaration routes{};  // "routes": ["app.example.com/api"], "strip_prefix": true, "route_options": "a=1 b=2"
   bool speaks_http2 = false;    // "protocol": "h2"
 };
 

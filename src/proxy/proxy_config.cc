@@ -156,11 +156,9 @@ class ConfigText {
     for (const std::string_view stage : {"http-request", "http-response", "http-after-response"}) {
       line({stage, " allow if ", kCameFromOld});
     }
-    line({"# A map's value is the backend, followed by the prefix to strip."});
-    constexpr std::string_view kStrips = " if { var(txn.shoal_route) -m sub / }";
-    line({"http-request set-header X-Forwarded-Prefix %[var(txn.shoal_route),regsub(^[^/]*,)]", kStrips});
-    line({R"(http-request set-path "%[var(txn.shoal_route),concat(|,txn.shoal_path),)",
-          R"(regsub('^[^/]*([^|]*)[|]\\1/?',/)]")", kStrips});
+    for (const route::OptionSpec& option : options_.route_options) {
+      for (std::string_view rest = option.haproxy_lines; !rest.empty();) line({take_until(rest, '\n')});
+    }
     section({"defaults from shoal_common"});
   }
 
@@ -263,6 +261,19 @@ class ConfigText {
       line({"http-request set-var(txn.shoal_route) ", host, ",concat(,txn.shoal_path,/),map_beg(", files_.route_map,
             ") unless ", kIsRouted});
     }
+    write_option_variables();
+  }
+
+  /// Moves each "&NAME=VALUE" from the end of the map's value (route/route_map.h) into a variable of its own.
+  void write_option_variables() {
+    bool has_any = false;
+    for (const route::OptionSpec& option : options_.route_options) {
+      if (option.name == route::kStripPrefix) continue;
+      has_any = true;
+      line({"http-request set-var(txn.shoal_option_", option.name, ") var(txn.shoal_route),regsub(^.*&", option.name,
+            "=,),field(1,&),url_dec if { var(txn.shoal_route) -m sub &", option.name, "= }"});
+    }
+    if (has_any) line({"http-request set-var(txn.shoal_route) var(txn.shoal_route),field(1,&)"});
   }
 
   void write_switch() {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "route/option_table.h"
 
 namespace shoal::proxy {
 
@@ -59,6 +60,7 @@ struct ConfigOptions {
   bool has_access_log = true;
   bool answers_challenges = false;
   bool is_for_editing = false;
+  route::OptionTable route_options = route::option_table();
 };
 
 using Backends = std::set<std::string, std::less<>>;

@@ -57,6 +57,11 @@ std::string check_path(std::string_view path) {
 
 }  // namespace
 
+std::size_t Declaration::announced_size() const {
+  constexpr std::size_t kFieldHeaderSize = 4;  // The pairs have a protobuf field, with its number and length.
+  return routes.size() + (options.pairs().empty() ? 0 : kFieldHeaderSize + options.pairs().size());
+}
+
 std::string parse_host(std::string_view text, std::string& out) {
   if (text.ends_with('.')) text.remove_suffix(1);
   std::string_view name = text.substr(text.starts_with("*.") ? 2 : 0);
@@ -119,6 +124,10 @@ std::string backend_name_of(std::string_view route) {
   std::to_chars(digits.data(), digits.data() + digits.size(), hash64(as_bytes(route)) | std::uint64_t{1} << 63, 16);
   name.resize(std::min(name.size(), kBackendSizeMax - kHashDigits - 2));
   return name.append("::").append(digits.data() + digits.size() - kHashDigits, kHashDigits);
+}
+
+Target target_for(std::string_view route, std::string_view backend, const Options& options) {
+  return {std::string(backend), path_of(route).empty() ? Options(false, options.pairs()) : options};
 }
 
 std::string joined_routes(std::span<const std::string> routes) {

@@ -11,10 +11,12 @@
 #include <string_view>
 #include <vector>
 
+#include "route/options.h"
+
 namespace shoal::route {
 
 inline constexpr std::size_t kRouteSizeMax = 255;
-/// Of one service's routes, with a space between two: they have to fit into its announcement.
+/// Of one service's routes, with a space between two, and their options: they have to fit into its announcement.
 inline constexpr std::size_t kAnnouncedSizeMax = 480;
 inline constexpr std::size_t kRoutesMax = 10'000;
 inline constexpr std::size_t kBackendsMax = 1'000;
@@ -26,7 +28,7 @@ inline constexpr std::string_view kReservedPrefix = "shoal_";
 /// Where a route leads.
 struct Target {
   std::string backend;
-  bool strips = false;  // The route's path is removed from the request's.
+  Options options{};
   friend bool operator==(const Target&, const Target&) = default;
 };
 using Routes = std::map<std::string, Target, std::less<>>;
@@ -34,7 +36,10 @@ using Routes = std::map<std::string, Target, std::less<>>;
 /// What a task says for one of its backends.
 struct Declaration {
   std::string routes;  // With a space between two. Not checked.
-  bool strips = false;
+  Options options{};
+
+  /// Returns how much of kAnnouncedSizeMax the routes and their options take.
+  [[nodiscard]] std::size_t announced_size() const;
   friend bool operator==(const Declaration&, const Declaration&) = default;
 };
 
@@ -55,6 +60,8 @@ struct Declaration {
 [[nodiscard]] bool is_under(std::string_view host, std::span<const std::string> domains);
 /// The backend of a task that names none: "app.example.com:api". Different routes give different names.
 [[nodiscard]] std::string backend_name_of(std::string_view route);
+/// Returns the target with those options that apply to this route: one without a path has no prefix to strip.
+[[nodiscard]] Target target_for(std::string_view route, std::string_view backend, const Options& options);
 [[nodiscard]] std::string joined_routes(std::span<const std::string> routes);
 
 /// The routes that match a request for this URL, best first, as HAProxy chooses. The scheme may be left out.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "base/saved_text.h"
 #include "base/words.h"
@@ -26,10 +27,13 @@ std::string map_command(std::string_view verb, std::string_view file, std::strin
 
 }  // namespace
 
-MapEntries map_entries(const Routes& routes) {
+MapEntries map_entries(const Routes& routes, OptionTable applied) {
   MapEntries out;
   for (const auto& [route, target] : routes) {
-    out.emplace(route + "/", target.backend + std::string(target.strips ? path_of(route) : ""));
+    std::string value = target.backend + std::string(target.options.strips_prefix() ? path_of(route) : "");
+    const Options options = target.options.checked(applied);
+    for (std::string_view rest = options.pairs(); !rest.empty();) value.append("&").append(take_word(rest));
+    out.emplace(route + "/", std::move(value));
   }
   return out;
 }
@@ -40,9 +44,9 @@ std::string map_lines(const MapEntries& entries) {
   return out;
 }
 
-std::string map_file_text(const Routes& routes, const RouteTable& table) {
+std::string map_file_text(const Routes& routes, const RouteTable& table, OptionTable applied) {
   std::string out = std::string(kHeader).append(kFormat).append("\n# shoal writes this file; see `shoal routes`.\n");
-  out += map_lines(map_entries(routes));
+  out += map_lines(map_entries(routes, applied));
   for (const auto& [route, row] : table.rows()) out.append(kEntryMark).append(entry_line(route, row.entry));
   return out;
 }

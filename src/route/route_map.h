@@ -8,6 +8,9 @@
 //
 // A key is a route and a slash, so that it matches whole segments. A value is the backend, and behind it the prefix to
 // strip, if any. HAProxy takes the entries of the table for comments; shoal reads nothing else.
+//
+// In the map of `shoal proxy`, a value ends with "&NAME=VALUE" for each further option. One command therefore changes a
+// route together with its options.
 #pragma once
 
 #include <cstddef>
@@ -24,10 +27,12 @@ namespace shoal::route {
 
 using MapEntries = std::map<std::string, std::string>;
 
-[[nodiscard]] MapEntries map_entries(const Routes& routes);
+/// `applied` has the options for which haproxy.cfg has rules. A user's own haproxy.cfg has none, and would take them
+/// for a part of the backend's name. The prefix to strip is always written.
+[[nodiscard]] MapEntries map_entries(const Routes& routes, OptionTable applied = {});
 /// One line for each.
 [[nodiscard]] std::string map_lines(const MapEntries& entries);
-[[nodiscard]] std::string map_file_text(const Routes& routes, const RouteTable& table);
+[[nodiscard]] std::string map_file_text(const Routes& routes, const RouteTable& table, OptionTable applied = {});
 
 struct MapFile {
   std::vector<std::pair<std::string, Entry>> entries;

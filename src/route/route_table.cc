@@ -10,7 +10,6 @@ namespace shoal::route {
 namespace {
 
 constexpr std::string_view kRemovedWord = "(removed)";
-constexpr std::string_view kStripWord = "strip";
 constexpr std::int64_t kTimeMax = std::int64_t{1} << 62;
 
 bool take_time(std::string_view& text, std::int64_t& out) {
@@ -25,14 +24,15 @@ std::int64_t Entry::next_version() const { return std::min(version + 1, kTimeMax
 
 bool Entry::is_newer_than(const Entry& other) const {
   // Of two with one version, the earlier claim.
-  return std::tie(version, other.since_ms, target.backend, target.strips) >
-         std::tie(other.version, since_ms, other.target.backend, other.target.strips);
+  const auto ours = std::tie(version, other.since_ms, target.backend);
+  const auto theirs = std::tie(other.version, since_ms, other.target.backend);
+  return ours == theirs ? target.options.outranks(other.target.options) : ours > theirs;
 }
 
 std::string to_text(const Entry& entry) {
   std::string out(entry.is_removed() ? kRemovedWord : entry.target.backend);
   out.append(" ").append(std::to_string(entry.since_ms)).append(" ").append(std::to_string(entry.version));
-  if (entry.target.strips) out.append(" ").append(kStripWord);
+  if (const std::string& options = entry.target.options.text(); !options.empty()) out.append(" ").append(options);
   return out;
 }
 
@@ -42,7 +42,7 @@ std::optional<Entry> parse_entry(std::string_view text) {
   if (!take_time(text, entry.since_ms) || !take_time(text, entry.version)) return std::nullopt;
   if (backend == kRemovedWord) return entry;
   if (!is_backend_name(backend) || backend.starts_with(kReservedPrefix)) return std::nullopt;
-  entry.target = {std::string(backend), take_word(text) == kStripWord};
+  entry.target = {std::string(backend), Options::from_text(text)};
   return entry;
 }
 

@@ -27,9 +27,9 @@ struct Entry {
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
-/// As it is stored and sent: "BACKEND SINCE VERSION", then "strip" if it does. "(removed)" stands for no backend.
+/// As it is stored and sent: "BACKEND SINCE VERSION", then the options. "(removed)" stands for no backend.
 [[nodiscard]] std::string to_text(const Entry& entry);
-/// Words that follow those are ignored.
+/// Further words that are no options are ignored.
 [[nodiscard]] std::optional<Entry> parse_entry(std::string_view text);
 /// "ROUTE ENTRY" and a line end.
 [[nodiscard]] std::string entry_line(std::string_view route, const Entry& entry);

@@ -86,7 +86,7 @@ void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Verdict v
   } else {
     leave_backend(id, claimant.task.backend);
   }
-  if (verdict.waits || !verdict.refusal.empty()) {
+  if (verdict.waits || verdict.has_pending_options || !verdict.refusal.empty()) {
     unsettled_.insert(id);
   } else {
     unsettled_.erase(id);
@@ -113,7 +113,9 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
   if (!is_allowed(route)) return refused("is not under proxy.domains; add its domain there, or change the route");
   const Entry* const entry = table_.find(route);
   const bool is_owned = entry != nullptr && !entry->is_removed();
-  if (is_owned && entry->target == wanted) return {Outcome::kHeld};
+  const bool is_own = is_owned && entry->target.backend == wanted.backend;
+  const OptionSpec* const conflict = is_own ? wanted.options.conflict_with(entry->target.options) : nullptr;
+  if (is_own && conflict == nullptr) return {Outcome::kHeld};
   if (const std::string guard = guard_of(route, wanted.backend); !guard.empty()) {
     return {Outcome::kGuarded, about(route, "would lose the lines of the backend `" + guard +
                                                 "`; keep that name with --backend, or give `" + wanted.backend +
@@ -121,7 +123,6 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
   }
   if (is_owned) {
     const std::string& owner = entry->target.backend;
-    const bool is_own = owner == wanted.backend;
     const auto tasks = backends_.find(owner);
     if (tasks != backends_.end() && tasks->second.tasks.size() > tasks->second.tasks.count(id)) {
       if (!is_own) {
@@ -130,13 +131,12 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
                             ? "which has tasks; stop those, or join it with --backend " + owner
                             : "whose tasks no longer claim it; free it with `shoal routes --remove`"));
       }
-      Claim claim = refused("has another task.strip_prefix in its backend's other tasks; stop those first");
+      Claim claim = refused("has another task." + std::string(conflict->name) +
+                            " in its backend's other tasks; stop those first");
       claim.bars_task = true;
       return claim;
     }
-    const auto named = new_owners_ms_.find(owner);
-    const bool is_new = named != new_owners_ms_.end() && now_ms - named->second < kNewOwnerWaitMs;
-    if (!knows_tasks_of(*entry) || is_new) return {Outcome::kWaits, {}, is_own};
+    if (may_have_unknown_tasks(now_ms, *entry)) return {Outcome::kWaits, {}, is_own};
   }
   if (!knowledge_.has_peers_routes) return {Outcome::kWaits};
   const bool lacks_room = (!is_owned && table_.live() >= kRoutesMax) ||
@@ -146,11 +146,43 @@ Router::Claim Router::weigh(std::int64_t now_ms, TaskId id, const std::string& r
                  " backends; remove unused ones with `shoal routes --remove`");
 }
 
+bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const {
+  const auto named = new_owners_ms_.find(entry.target.backend);
+  return !knows_tasks_of(entry) || (named != new_owners_ms_.end() && now_ms - named->second < kNewOwnerWaitMs);
+}
+
+bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) const {
+  const std::string_view pairs = entry.target.options.pairs();
+  // An entry without pairs may come from a released proxy, which drops them. It is mended without a wait.
+  if (!pairs.empty() && may_have_unknown_tasks(now_ms, entry)) return true;
+  const auto backend = backends_.find(entry.target.backend);
+  if (backend == backends_.end()) return false;
+  return std::any_of(backend->second.tasks.begin(), backend->second.tasks.end(), [&](TaskId id) {
+    const Claimant& claimant = tasks_.find(id)->second;
+    return claimant.task.declaration.options.pairs() == pairs && grants(claimant.verdict, route);
+  });
+}
+
+bool Router::settle_options(std::int64_t now_ms, const std::string& route, const Task& task) {
+  const Entry* const entry = table_.find(route);
+  const Options& wanted = task.declaration.options;
+  if (entry == nullptr || entry->target.options.pairs() == wanted.pairs() || rules_.fixed.contains(route)) return true;
+  if (!task.is_ready || !knowledge_.has_peers_routes || are_options_wanted(now_ms, route, *entry)) return false;
+  // The time of the claim stays. With a later one, the other proxies would defend their entry as the earlier claim.
+  const std::int64_t version = std::max(now_ms, entry->next_version());
+  table_.put(route, {target_for(route, task.backend, wanted), entry->since_ms, version});
+  has_news_ = true;
+  return true;
+}
+
 Router::Verdict Router::judge(std::int64_t now_ms, TaskId id, const Task& task) {
   Verdict out;
   if (task.backend.starts_with(kReservedPrefix) || rules_.reserved.contains(task.backend)) {
     return {{}, "the proxy uses the name `" + task.backend + "` itself; choose another with --backend", false, false};
   }
+  std::string wrong_option;
+  static_cast<void>(task.declaration.options.checked(option_table(), &wrong_option));
+  if (!wrong_option.empty()) return {{}, "the route option " + plain_text(wrong_option), false, false};
   std::vector<std::string> routes;
   for (std::string_view rest = task.declaration.routes, word; !(word = take_word(rest)).empty();) {
     const std::string wrong = parse_route(word, routes.emplace_back());
@@ -160,7 +192,7 @@ Router::Verdict Router::judge(std::int64_t now_ms, TaskId id, const Task& task) 
   }
   if (task.declaration.routes.empty() && task.backend == rules_.default_backend) routes.emplace_back(kAnyHost);
   const auto target_of = [&task](const std::string& route) {
-    return Target{task.backend, task.declaration.strips && !path_of(route).empty()};
+    return target_for(route, task.backend, task.declaration.options);
   };
   bool is_barred = false;
   for (const std::string& route : routes) {
@@ -178,6 +210,7 @@ Router::Verdict Router::judge(std::int64_t now_ms, TaskId id, const Task& task) 
     if (takes_it) write(now_ms, route, target_of(route));
     if (takes_it || claim.outcome == Outcome::kHeld) {
       out.granted.push_back(route);
+      if (!is_barred && !settle_options(now_ms, route, task)) out.has_pending_options = true;
     } else if (claim.outcome != Outcome::kRefused) {
       out.waits = true;
     } else if (out.refusal.empty() || claim.bars_task) {

@@ -9,6 +9,9 @@
 // A backend's own lines may hold a password. So a route is refused to a backend that lacks a line of its present owner,
 // or of the backend that is named after the route. The latter also guards it at a proxy that has lost its table.
 //
+// A backend's tasks may declare different options during a deployment. Unless they must agree on them, all get
+// requests, and the route keeps its options for as long as a task declares them.
+//
 // Proxies that cannot hear each other may grant one route to two backends. The newer entry then wins, except where a
 // proxy has seen the earlier owner keep its tasks all along: that proxy renews the earlier claim, and all follow it.
 // It does the same if the route was removed by a proxy that could not see those tasks.
@@ -50,6 +53,7 @@ class Router {
     bool waits = false;                  // Some claim cannot be decided yet.
     bool is_admitted = true;             // It may get its backend's requests.
     std::vector<std::string> guarded{};  // The routes that are refused because its backend lacks their lines.
+    bool has_pending_options = false;    // A granted route does not yet have the options that the task declares.
     friend bool operator==(const Verdict&, const Verdict&) = default;
   };
   /// An objection says why a route cannot be removed.
@@ -130,6 +134,11 @@ class Router {
   /// Returns the backend whose lines the route would lose at `backend`, or nothing.
   [[nodiscard]] std::string guard_of(const std::string& route, const std::string& backend) const;
   [[nodiscard]] Claim weigh(std::int64_t now_ms, TaskId id, const std::string& route, const Target& wanted) const;
+  /// Gives a route that the task holds the task's options, if it may. Returns false if that has to be tried again.
+  [[nodiscard]] bool settle_options(std::int64_t now_ms, const std::string& route, const Task& task);
+  /// Returns true if the route's backend has, or may have, a task that declares the entry's options.
+  [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) const;
+  [[nodiscard]] bool may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const;
   [[nodiscard]] Verdict judge(std::int64_t now_ms, TaskId id, const Task& task);
   void store(std::int64_t now_ms, TaskId id, Claimant& claimant, Verdict verdict);
   void leave_backend(TaskId id, const std::string& backend);

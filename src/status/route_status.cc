@@ -91,7 +91,7 @@ admin::RouteList RouteReport::list(const route::Routes& fixed,
     }
     if (!wanted.contains(route)) state = admin::RouteState::kRemoving;
     out.routes.push_back(
-        {route, target.backend, target.strips, fixed.contains(route) ? "settings" : "tasks", state, tasks});
+        {route, target.backend, target.options.strips_prefix(), fixed.contains(route) ? "settings" : "tasks", state, tasks});
   }
   return out;
 }

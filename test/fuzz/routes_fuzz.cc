@@ -17,10 +17,31 @@ namespace {
 
 using namespace shoal;
 
+std::string accept_any_value(std::string_view text, std::string& value) {
+  value = text;
+  return {};
+}
+
+// No value may break a command for HAProxy, even if its option's parser checks nothing.
+constexpr route::OptionSpec kUnchecked[] = {{"a", &accept_any_value}};
+
+void take_options(std::string_view line) {
+  route::Options options = route::Options::from_text(line);
+  if (options.set(kUnchecked[0], line).empty()) SHOAL_ASSERT(options.value_of("a") == line);
+  SHOAL_ASSERT(options.pairs().size() <= route::Options::kPairsSizeMax);
+  SHOAL_ASSERT(route::Options::from_text(options.text()) == options);
+  for (const route::OptionSpec& option : route::option_table()) {
+    route::Options one;
+    if (one.set(option, line).empty()) SHOAL_ASSERT(one.checked(route::option_table()) == one);
+  }
+}
+
 void take_line(std::string_view line, route::Router::TaskId id, route::Router& router) {
+  take_options(line);
+  const route::Options options(line.size() % 2 == 0, line);
   SHOAL_ASSERT(route::routes_matching(line).back() == route::kAnyHost);
   const route::Router::Verdict& verdict =
-      router.set_task(id, id, {"b" + std::to_string(id % 3), {std::string(line), line.size() % 2 == 0}, true});
+      router.set_task(id, id, {"b" + std::to_string(id % 3), {std::string(line), options}, true});
   SHOAL_ASSERT(plain_text(verdict.refusal) == verdict.refusal);
   for (const std::string& granted : verdict.granted) {
     SHOAL_ASSERT(route::is_route(granted) && route::is_backend_name(route::backend_name_of(granted)));
@@ -56,7 +77,8 @@ void check_stored(const route::Router& router) {
   const route::MapFile file = route::parse_map_file(route::map_file_text(routes, router.table())).value();
   SHOAL_ASSERT(file.damaged_lines == 0 && file.entries.size() == router.table().rows().size());
   for (const auto& [route, entry] : file.entries) SHOAL_ASSERT(*router.table().find(route) == entry);
-  const std::vector<std::string> commands = route::map_commands("/m", "", route::map_entries(routes)).value();
+  const std::vector<std::string> commands =
+      route::map_commands("/m", "", route::map_entries(routes, kUnchecked)).value();
   for (const std::string& command : commands) {
     SHOAL_ASSERT(plain_text(command) == command && command.find_first_of(";\\\"'#$<,") == std::string::npos);
     SHOAL_ASSERT(std::count(command.begin(), command.end(), ' ') == 4);

@@ -196,7 +196,8 @@ Result<void> prepare_proxy(const config::Config& config,
   if (!lines) return Error{config::kExitBadSettings, fault};
   const std::string text =
       proxy::config_template(config_options(config), *lines, wanted_backends(config, *lines, routes));
-  Result<void> saved = update_file(files.route_map, route::map_file_text(routes, router.table()), kPublicFile);
+  Result<void> saved =
+      update_file(files.route_map, route::map_file_text(routes, router.table(), route::option_table()), kPublicFile);
   if (saved.ok()) saved = update_file(files.good_lines, proxy::to_json(*lines), kPrivateFile);
   if (saved.ok()) saved = update_file(files.config_template, text, kPrivateFile);
   if (saved.ok()) saved = update_closed_mark(files, config.gossip);

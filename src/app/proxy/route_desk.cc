@@ -19,15 +19,19 @@ constexpr std::size_t kRoutesLoggedMax = 100;  // Of one change.
 
 class RouteDesk::Snapshot final : public Publication {
  public:
-  Snapshot(const std::string& file, const route::Router& router, std::shared_ptr<const route::Routes> in_force)
-      : routes(std::move(in_force)), changes(router.changes()), file_(file), table_(router.table()) {}
+  Snapshot(const config::Config& config, const route::Router& router, std::shared_ptr<const route::Routes> in_force)
+      : routes(std::move(in_force)),
+        changes(router.changes()),
+        file_(config.haproxy.route_map),
+        table_(router.table()),
+        applied_(config.proxy.is_on ? route::option_table() : route::OptionTable()) {}
 
   [[nodiscard]] Result<void> save() const override {
-    return update_file(file_, route::map_file_text(*routes, table_), kPublicFile);
+    return update_file(file_, route::map_file_text(*routes, table_, applied_), kPublicFile);
   }
   [[nodiscard]] std::vector<std::string> queries() const override { return {"show map " + file_}; }
   [[nodiscard]] Result<std::vector<std::string>> commands(std::span<const std::string> replies) const override {
-    return route::map_commands(file_, replies[0], route::map_entries(*routes));
+    return route::map_commands(file_, replies[0], route::map_entries(*routes, applied_));
   }
 
   const std::shared_ptr<const route::Routes> routes;
@@ -36,6 +40,7 @@ class RouteDesk::Snapshot final : public Publication {
  private:
   const std::string& file_;
   const route::RouteTable& table_;
+  const route::OptionTable applied_;
 };
 
 RouteDesk::RouteDesk(reactor::Loop& loop, const config::Config& config, Log& log, const sidecar::Core& core,
@@ -117,7 +122,7 @@ void RouteDesk::tick() {
 std::shared_ptr<const Publication> RouteDesk::make_snapshot() {
   routes_ = std::make_shared<const route::Routes>(router_.in_force());
   if (reloads_ != nullptr) reloads_->set_routes(*routes_);
-  return std::make_shared<const Snapshot>(config_.haproxy.route_map, router_, routes_);
+  return std::make_shared<const Snapshot>(config_, router_, routes_);
 }
 
 void RouteDesk::on_published() {

@@ -24,7 +24,7 @@ struct TaskBackend {
     const config::Service& service = task.services[i];
     for (const std::string& pool : service.backends) {
       out.push_back({i, pool, config::is_backup_in(task, service, pool)});
-      if (pool == service.backends.front()) out.back().routes = {route::joined_routes(service.routes), service.strips};
+      if (pool == service.backends.front()) out.back().routes = service.declaration();
     }
   }
   return out;

@@ -35,7 +35,7 @@ Announcement longest_answer_to_solicit() {
 TEST_CASE("Routes and the protocol come back from an announcement, which a sidecar without routes reads as before") {
   Memory memory;
   const Announcement said{.port = 8080, .pool = PoolName("api"), .role = {.has_routes = true, .speaks_http2 = true}};
-  const route::Declaration routes{"a.example.com/api *.example.com", true};
+  const route::Declaration routes{"a.example.com/api *.example.com", route::Options(true, "a=1 b=x%20y")};
   const Bytes both = with_routes(encode(said, memory), routes, memory);
   CHECK(decode_announced_routes(both) == routes);
   CHECK(decode_announcement(both).value().role == said.role);
@@ -58,7 +58,7 @@ TEST_CASE("The longest announcement has room for routes of any length, and for t
     CAPTURE(size);
     Memory first;
     Memory memory;
-    const route::Declaration routes{std::string(size, 'r'), true};
+    const route::Declaration routes{std::string(size, 'r'), route::Options(true, "")};
     const Bytes all = with_rules(with_routes(encode(longest_answer_to_solicit(), first), routes, memory), page, memory);
     REQUIRE(decode_announced_routes(all) == routes);
     REQUIRE(decode_announcement(all).value().nonce == kLargest);
@@ -66,6 +66,17 @@ TEST_CASE("The longest announcement has room for routes of any length, and for t
     REQUIRE(read.digest == page.digest);
     if (size <= 100) REQUIRE(read.rules.size() == 1);
   }
+}
+
+TEST_CASE("Options take no more of an announcement than they are counted for, and none if there are none") {
+  Memory memory;
+  const route::Declaration plain{std::string(200, 'r'), route::Options(true, "")};
+  const std::string released(as_text(with_routes({}, plain, memory)));
+  CHECK(released == "\xfa\x01\xc8\x01" + plain.routes + "\x80\x02\x01");
+  const route::Declaration full{plain.routes, {true, "a=" + std::string(route::Options::kPairsSizeMax - 2, 'x')}};
+  const Bytes bytes = with_routes({}, full, memory);
+  CHECK(decode_announced_routes(bytes) == full);
+  CHECK(bytes.size() - released.size() == full.announced_size() - plain.announced_size());
 }
 
 TEST_CASE("A request for routes and the largest page come back as they were") {

@@ -121,7 +121,9 @@ lines = "timeout server 5m\r\n  balance random\r\n"
                          .config()
                          .proxy;
   CHECK(read.domains == Texts{"example.com", "example.org", "example.net"});
-  CHECK(read.routes == route::Routes{{"a.example.com/api", {"api", true}}, {"b.example.com", {"web"}}, {"*", {"web"}}});
+  CHECK(read.routes == route::Routes{{"a.example.com/api", {"api", route::Options(true, "")}},
+                                     {"b.example.com", {"web"}},
+                                     {"*", {"web"}}});
   CHECK(read.lines.at("sections") == "backend legacy\n    server a 10.0.0.1:80");
   CHECK(read.lines.at("backend.a.example.com:api") == "timeout server 5m\nbalance random");
   const Start by_variable{{"proxy"}, "", {"SHOAL_PROXY_ROUTES=a.example.com/api api strip, b.example.com web,* web"}};
@@ -180,7 +182,9 @@ TEST_CASE("a proxy and a sidecar refuse each other's flags, and may share a file
 }
 
 TEST_CASE("a flag that is true or false stands alone, or takes its value as before") {
-  const auto strips = [](Texts flags) { return task(std::move(flags)).config().task.services.at(0).strips; };
+  const auto strips = [](Texts flags) {
+    return task(std::move(flags)).config().task.services.at(0).route_options.strips_prefix();
+  };
   CHECK(strips({"--strip-prefix"}));
   CHECK(strips({"--strip-prefix", "--route", "a.com/api"}));
   CHECK(strips({"--strip-prefix", "true"}));
@@ -204,7 +208,7 @@ TEST_CASE("a task's routes come from flags, the file, a variable or a service, a
     const Service service = start.config().task.services.at(0);
     CHECK(service.routes == Texts{"a.com/x=1", "b.com"});
     CHECK(service.backends == Texts{route::backend_name_of("a.com/x=1")});
-    CHECK((service.strips && service.speaks_http2()));
+    CHECK((service.route_options.strips_prefix() && service.speaks_http2()));
   }
   CHECK(task({"--route", "a.com", "--backend", "web"}).config().task.services.at(0).backends == Texts{"web"});
   CHECK(task({"--route", "a.com", "--strip-prefix"}).warns("no route has a path"));

@@ -157,4 +157,12 @@ TEST_CASE("an empty route is not taken for no route, which would be the default 
   CHECK_FALSE(value.routes.routes.empty());
 }
 
+TEST_CASE("A route's further options are one text beside strip_prefix") {
+  BackendValue value;
+  REQUIRE(read_backend_value(R"({"route_options": "b=2 a=1 ;", "strip_prefix": true, "address": "10.0.3.7:80"})", value)
+              .empty());
+  CHECK(value.routes.options.text() == "strip a=1 b=2");
+  CHECK(says(json_text(value), R"("strip_prefix":true,"route_options":"a=1 b=2")"));
+}
+
 }  // namespace shoal::etcd::backend_value_test

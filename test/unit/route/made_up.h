@@ -23,15 +23,21 @@ inline std::string any_route(Rng& rng) {
 inline Routes any_routes(Rng& rng) {
   Routes routes;
   for (std::uint64_t count = rng.below(20); count > 0; --count) {
-    const Target target{"b" + std::to_string(rng.below(30)), rng.one_in(4)};
+    const Target target{"b" + std::to_string(rng.below(30)), Options(rng.one_in(4), "")};
     routes[any_route(rng)] = target;
   }
   return routes;
 }
 
+inline Options any_options(Rng& rng) {
+  constexpr std::array<const char*, 4> kPairs = {"", "a=1", "z=x%20y", "a=1 z=x%20y"};
+  const bool strips = rng.one_in(2);
+  return {strips, kPairs[rng.below(kPairs.size())]};
+}
+
 inline Entry any_entry(Rng& rng) {
   Entry entry{{}, static_cast<std::int64_t>(rng.below(3)), static_cast<std::int64_t>(rng.below(3))};
-  if (!rng.one_in(4)) entry.target = {"b" + std::to_string(rng.below(3)), rng.one_in(2)};
+  if (!rng.one_in(4)) entry.target = {"b" + std::to_string(rng.below(3)), any_options(rng)};
   return entry;
 }
 

@@ -81,7 +81,7 @@ Cost cost_of_joining(Router::TaskId services) {
 
 TEST_CASE_FIXTURE(Pair, "A new proxy copies all routes in pages, and from then on only changes") {
   const std::string longest = "a.com/" + std::string(kRouteSizeMax - 6, 'p');
-  other.router.load(longest, {{std::string(64, 'b'), true}, std::int64_t{1} << 61, std::int64_t{1} << 61});
+  other.router.load(longest, {{std::string(64, 'b'), Options(true, "")}, std::int64_t{1} << 61, std::int64_t{1} << 61});
   for (int i = 0; i < 100; ++i) other.router.load("h" + std::to_string(i) + ".example.com", {{"web"}, 1, 1});
   CHECK(asker.sync.is_catching_up());
   CHECK(ask(other) > 4);

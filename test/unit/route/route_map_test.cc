@@ -23,7 +23,7 @@ const std::string stored_file =
     "#@ app.example.com/api api 1767000000002 1767000000002 strip\n"
     "#@ old.example.com (removed) 1767000000003 1767000000003\n";
 const Rows stored_rows = {{"app.example.com", {{"web"}, 1767000000000, 1767000000001}},
-                          {"app.example.com/api", {{"api", true}, 1767000000002, 1767000000002}},
+                          {"app.example.com/api", {{"api", Options(true, "")}, 1767000000002, 1767000000002}},
                           {"old.example.com", {{}, 1767000000003, 1767000000003}}};
 
 MapFile read(std::string_view text) {
@@ -62,7 +62,8 @@ void execute(std::string_view command, MapEntries& map) {
 }  // namespace
 
 TEST_CASE("The map's file has the routes in force for HAProxy, and the table for the next start") {
-  const Routes routes = {{"*", {"shoal"}}, {"app.example.com", {"web"}}, {"app.example.com/api", {"api", true}}};
+  const Routes routes = {
+      {"*", {"shoal"}}, {"app.example.com", {"web"}}, {"app.example.com/api", {"api", Options(true, "")}}};
   CHECK(text_of(routes, stored_rows) == stored_file);
   CHECK(read(stored_file).entries == stored_rows);
   CHECK(read(stored_file).damaged_lines == 0);

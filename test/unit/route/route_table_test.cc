@@ -13,10 +13,10 @@ std::string host(std::size_t number) { return "h" + std::to_string(number) + ".e
 }  // namespace
 
 TEST_CASE("An entry's text is what other releases store and send") {
-  CHECK(entry_line("a.example.com/api", {{"api", true}, 5, 7}) == "a.example.com/api api 5 7 strip\n");
+  CHECK(entry_line("a.example.com/api", {{"api", Options(true, "")}, 5, 7}) == "a.example.com/api api 5 7 strip\n");
   CHECK(entry_line("*", {{"web"}, 5, 7}) == "* web 5 7\n");
   CHECK(to_text(Entry{{}, 5, 7}) == "(removed) 5 7");
-  CHECK(parse_entry(" api\t5 7 strip later words\r\n") == Entry{{"api", true}, 5, 7});
+  CHECK(parse_entry(" api\t5 7 strip later words\r\n") == Entry{{"api", Options(true, "")}, 5, 7});
   CHECK(parse_entry("api 5 7 later") == Entry{{"api"}, 5, 7});
 }
 

@@ -15,8 +15,9 @@ using Names = std::vector<std::string>;
 struct Proxy {
   Proxy() { router.set_knowledge({true, true}); }
 
-  Router::Verdict claim(Router::TaskId id, const std::string& backend, const std::string& routes, bool strips = false) {
-    return router.set_task(now_ms, id, {backend, {routes, strips}, true});
+  Router::Verdict claim(Router::TaskId id, const std::string& backend, const std::string& routes, bool strips = false,
+                        std::string_view pairs = "") {
+    return router.set_task(now_ms, id, {backend, {routes, Options(strips, pairs)}, true});
   }
   /// What the program does after each input.
   Ids settle() { return router.needs_review() ? router.review(now_ms) : Ids{}; }
@@ -198,16 +199,49 @@ TEST_CASE_FIXTURE(Proxy, "No task joins one of the proxy's own sections") {
   CHECK(router.in_force().empty());
 }
 
+TEST_CASE_FIXTURE(Proxy, "Tasks with different options all serve, and the route's change when no task declares them") {
+  claim(1, "api", "a.com", false, "a=1");
+  const Entry first = entry("a.com");
+  now_ms += 1000;
+  CHECK(claim(2, "api", "a.com", false, "a=2").is_admitted);
+  CHECK(router.review(now_ms).empty());
+  CHECK(entry("a.com") == first);
+  router.remove_task(1);
+  REQUIRE(router.has_unsettled());  // That makes the proxy review its tasks at intervals.
+  CHECK(router.review(now_ms) == Ids{2});
+  CHECK(entry("a.com").target.options.text() == "a=2");
+  CHECK((entry("a.com").since_ms == first.since_ms && entry("a.com").version > first.version));
+  CHECK_FALSE(router.has_unsettled());
+}
+
+TEST_CASE_FIXTURE(Proxy, "Options that a released proxy has dropped come back at once, and no task is refused") {
+  claim(1, "api", "a.com/api", true, "a=1");
+  claim(2, "api", "a.com/api", true, "a=1");
+  const Entry renewed{{"api", Options(true, "")}, entry("a.com/api").since_ms, entry("a.com/api").version + 1};
+  router.merge(now_ms, "a.com/api", renewed);
+  CHECK(router.review(now_ms).empty());
+  CHECK(entry("a.com/api").target.options.text() == "strip a=1");
+  CHECK(entry("a.com/api").is_newer_than(renewed));
+}
+
+TEST_CASE_FIXTURE(Proxy, "Options from another proxy stay until this one has had time to hear of their tasks") {
+  router.merge(now_ms, "a.com", {{"api", Options(false, "a=1")}, 1, 1});
+  CHECK(claim(1, "api", "a.com").is_admitted);
+  CHECK(entry("a.com").target.options.text() == "a=1");
+  CHECK(router.review(now_ms + Router::kNewOwnerWaitMs) == Ids{1});
+  CHECK(entry("a.com").target == Target{"api"});
+}
+
 TEST_CASE_FIXTURE(Proxy, "A task gets no requests whose prefix is not as it expects") {
   claim(1, "api", "a.com a.com/api", true);
-  CHECK(router.in_force() == Routes{{"a.com", {"api", false}}, {"a.com/api", {"api", true}}});
+  CHECK(router.in_force() == Routes{{"a.com", {"api"}}, {"a.com/api", {"api", Options(true, "")}}});
   const Router::Verdict refused = claim(2, "api", "b.com a.com/api");
   CHECK((!refused.is_admitted && contains(refused.refusal, "task.strip_prefix")));
   CHECK(backend_of("b.com") == "none");
   router.remove_task(1);
   CHECK(settle() == Ids{2});
   CHECK(verdict(2).is_admitted);
-  CHECK(entry("a.com/api").target == Target{"api", false});
+  CHECK(entry("a.com/api").target == Target{"api"});
 }
 
 TEST_CASE_FIXTURE(Proxy, "A proxy that has just started serves its stored routes, and gives none away") {
