@@ -77,12 +77,12 @@ folders = [
   'keeper',
   'etcd',
   'tls',
-  'proxy',
   'admin',
   'gossip',
   'doctor',
   'diagnosis',
   'status',
+  'proxy',
   'reactor',
   'app',
 ]

@@ -1,4 +1,4 @@
-#include "app/proxy/backend_tables.h"
+#include "proxy/backend_tables.h"
 
 #include <algorithm>
 #include <optional>
@@ -10,7 +10,7 @@
 #include "haproxy/config/config_template.h"
 #include "haproxy/words.h"
 
-namespace shoal::app {
+namespace shoal::proxy {
 namespace {
 
 constexpr Duration kTableCheckGap = 2s;
@@ -29,11 +29,11 @@ std::string normal_form(std::string_view line) {
 }
 
 /// A backend among the user's own sections has that section's lines, and not those of its table.
-route::Router::BackendLines lines_by_backend(const proxy::Lines& lines) {
+route::Router::BackendLines lines_by_backend(const Lines& lines) {
   route::Router::BackendLines out;
   for (const auto& [place, text] : lines) {
     std::set<std::string>* its_lines = nullptr;
-    if (place.starts_with(proxy::kOneBackend)) its_lines = &out[place.substr(proxy::kOneBackend.size())];
+    if (place.starts_with(kOneBackend)) its_lines = &out[place.substr(kOneBackend.size())];
     for (std::string_view rest = text; !rest.empty();) {
       const std::string line = normal_form(take_until(rest, '\n'));
       std::string_view words = line;
@@ -57,7 +57,7 @@ std::map<std::string, std::string> keys_by_backend(const config::Config& config)
     keys.append(keys.empty() ? "" : ", ").append(key);
   };
   for (const auto& [place, text] : config.proxy.lines) {
-    if (place.starts_with(proxy::kOneBackend) && !text.empty()) add(place.substr(proxy::kOneBackend.size()), "lines");
+    if (place.starts_with(kOneBackend) && !text.empty()) add(place.substr(kOneBackend.size()), "lines");
   }
   for (const auto& [backend, own] : config.haproxy.by_backend) {
     if (own.members) add(backend, "members");
@@ -69,7 +69,7 @@ std::map<std::string, std::string> keys_by_backend(const config::Config& config)
 }
 
 /// The user's own rules may send requests to a backend that has no route. One that computes the name may mean any.
-bool is_chosen_by_lines(const proxy::Lines& lines, std::string_view backend) {
+bool is_chosen_by_lines(const Lines& lines, std::string_view backend) {
   for (const auto& [place, text] : lines) {
     for (std::string_view rest = text; !rest.empty();) {
       std::string_view line = take_until(rest, '\n');
@@ -149,7 +149,7 @@ route::Routes::const_iterator enclosing_route(const route::Routes& routes, const
 
 }  // namespace
 
-void BackendTables::set_loaded_lines(const proxy::Lines& lines) {
+void BackendTables::set_loaded_lines(const Lines& lines) {
   if (lines == loaded_) return;
   loaded_ = lines;
   route::Router::BackendLines all = lines_by_backend(lines);
@@ -184,9 +184,9 @@ void BackendTables::find_bypasses(std::vector<admin::Finding>& out) const {
 }
 
 void BackendTables::find_unused(std::vector<admin::Finding>& out) const {
-  const proxy::Lines& lines = config_.proxy.lines;
-  Names own = proxy::own_sections(lines, "backend");
-  own.merge(proxy::own_sections(lines, "listen"));
+  const Lines& lines = config_.proxy.lines;
+  Names own = own_sections(lines, "backend");
+  own.merge(own_sections(lines, "listen"));
   const route::Router::Rules& rules = router_.rules();
   std::optional<UnroutedTables> unrouted;
   for (const auto& [backend, keys] : keys_by_backend(config_)) {
@@ -227,4 +227,4 @@ void BackendTables::poll(Instant now) {
   }
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::proxy

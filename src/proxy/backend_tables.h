@@ -14,7 +14,7 @@
 #include "proxy/proxy_config.h"
 #include "route/router.h"
 
-namespace shoal::app {
+namespace shoal::proxy {
 
 class BackendTables {
  public:
@@ -23,7 +23,7 @@ class BackendTables {
       : config_(config), log_(log), router_(router) {}
 
   /// Takes the lines that HAProxy has loaded. Newer ones in the settings protect nothing yet.
-  void set_loaded_lines(const proxy::Lines& lines);
+  void set_loaded_lines(const Lines& lines);
   /// Logs each finding once, after it has lasted for a few seconds. Call this at the end of each turn of the loop.
   void poll(Instant now);
   void find_trouble(std::vector<admin::Finding>& out) const;
@@ -36,10 +36,10 @@ class BackendTables {
   const config::Config& config_;
   Log& log_;
   route::Router& router_;
-  proxy::Lines loaded_;
+  Lines loaded_;
   std::set<std::string> restricted_;        // These backends have a rule such as `http-request auth` or `deny`.
   std::map<std::string, Instant> warn_at_;  // The key is a finding's `about`. The time is kNever once it is logged.
   Instant check_at_{};
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::proxy

@@ -17,7 +17,7 @@ sidecar_sources = files(
   'runtime/table_reader.cc',
   'table/backend_catalog.cc', 'table/backend_options.cc', 'table/crashes.cc', 'table/explain.cc', 'table/outbox.cc',
   'table/reporter.cc', 'table/server.cc', 'table/server_retry.cc', 'table/server_status.cc',
-  'table/server_table.cc', 'table/server_task.cc', 'table/slots.cc', 'table/slow_start.cc',
+  'table/server_table.cc', 'table/server_task.cc', 'table/slots.cc', 'table/slow_start.cc', 'table/backend_configs.cc',
   'tasks/admission.cc', 'tasks/connects.cc', 'tasks/endpoints.cc', 'tasks/freshness.cc', 'tasks/key_facts.cc',
   'tasks/last_pool.cc', 'tasks/registry.cc', 'tasks/task_record.cc',
 )

@@ -17,7 +17,7 @@ LAYERS = {
     "base": set(),
     "share": {"base"},
     "route": {"base"},
-    "proxy": {"base", "haproxy", "route", "tls"},
+    "proxy": {"base", "admin", "config", "haproxy", "route", "tls"},
     "config": {"base", "haproxy", "route", "share"},
     "wire": {"base"},
     "swim": {"base", "wire"},

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "app/proxy/backend_tables.h"
 #include "app/proxy/https_service.h"
 #include "app/proxy/proxy_reloads.h"
 #include "app/proxy/route_desk.h"
 #include "app/proxy/route_peers.h"
+#include "proxy/backend_tables.h"
 
 namespace shoal::app {
 
@@ -58,7 +58,7 @@ class Routing {
   GossipDriver& gossip_;
   route::Router router_;
   RoutePeers peers_;
-  BackendTables tables_{config_, log_, router_};
+  proxy::BackendTables tables_{config_, log_, router_};
   std::unique_ptr<ProxyReloads> reloads_;  // Only in a proxy.
   std::unique_ptr<RouteDesk> desk_;
   std::unique_ptr<HttpsService> https_;  // Only with proxy.https.

@@ -1,5 +1,5 @@
 # `shoal sidecar`.
-app_sidecar_sources = files('backend_configs.cc', 'cloudwatch_publisher.cc', 'config_monitor.cc',
+app_sidecar_sources = files('cloudwatch_publisher.cc', 'config_monitor.cc',
   'etcd_routes.cc', 'etcd_rules.cc', 'etcd_source.cc',
   'own_tags.cc', 'saved_shares.cc', 'sidecar_app.cc',
   'sidecar_options.cc', 'sidecar_view.cc',

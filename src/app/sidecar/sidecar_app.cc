@@ -19,7 +19,6 @@
 #include "app/haproxy/reload_hints.h"
 #include "app/haproxy/runtime_streams.h"
 #include "app/proxy/routing.h"
-#include "app/sidecar/backend_configs.h"
 #include "app/sidecar/cloudwatch_publisher.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
@@ -38,6 +37,7 @@
 #include "reactor/signals.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/stop.h"
+#include "sidecar/table/backend_configs.h"
 #include "status/sidecar_log.h"
 
 namespace shoal::app {
@@ -318,7 +318,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     config_writer_.on_config_read(located);
     // If the new process's files cannot be read, what the last one's said is the best that is known.
     if (!located.is_found()) return;
-    auto configs = backend_configs_in(located, config_.haproxy.inherit_default_server);
+    const bool is_certain = !located.is_guess && located.edited_file.empty();
+    auto configs = sidecar::backend_configs_in(located.parse(), is_certain, config_.haproxy.inherit_default_server);
     tell_core([&](auto& core, Instant, auto&) { core.set_backend_configs(proxy, std::move(configs)); });
   }
   void on_config_awaited(std::size_t proxy, bool is_awaited) override {

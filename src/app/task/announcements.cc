@@ -12,7 +12,7 @@ static_assert(config::kTaskBackendsMax <= announce::AnnouncerSet::kBackendsMax);
 
 std::vector<announce::AnnouncerSet::Target> announce_targets(const config::Config& config) {
   std::vector<announce::AnnouncerSet::Target> targets;
-  for (const TaskBackend& backend : backends_of(config.task)) {
+  for (const config::TaskBackend& backend : backends_of(config.task)) {
     const announce::BackendRole role{backend.is_backup, config::is_alternative(config.health, backend.pool),
                                      !backend.routes.routes.empty(),
                                      config.task.services[backend.service].speaks_http2()};
@@ -40,7 +40,7 @@ void Announcements::on_sidecar(std::string_view name, const Endpoint& where, Mem
 }
 
 Bytes Announcements::completed(Bytes announcement, std::string_view backend, MutableBytes memory) const {
-  for (const TaskBackend& one : declared_) {
+  for (const config::TaskBackend& one : declared_) {
     if (one.pool != backend || one.routes.routes.empty()) continue;
     announcement = announce::with_routes(announcement, one.routes, memory);
   }

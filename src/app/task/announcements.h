@@ -9,8 +9,8 @@
 #include "announce/announcer_set.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/task/held_lifelines.h"
-#include "app/task/task_backends.h"
 #include "base/log.h"
+#include "config/task_backends.h"
 #include "reactor/loop.h"
 #include "share/rule_book.h"
 
@@ -63,7 +63,7 @@ class Announcements {
   const config::Config& config_;
   Log& log_;
   GossipDriver& gossip_;
-  const std::vector<TaskBackend> declared_;
+  const std::vector<config::TaskBackend> declared_;
   announce::AnnouncerSet set_;
   const share::RuleBook* rules_ = nullptr;
   HeldLifelines lifelines_;

@@ -19,7 +19,7 @@ Result<void> EtcdKeys::open(ShareDesk& desk) {
   auto opened = link_->open(backends_.size() * etcd::ServiceKey::kCallsMax + EtcdRuleStore::kCallsMax);
   if (!opened.ok()) return opened;
   rules_ = std::make_unique<EtcdRuleStore>(loop_, config_, *link_, desk);
-  for (const TaskBackend& backend : backends_) {
+  for (const config::TaskBackend& backend : backends_) {
     etcd::ServiceKey::Options options{.key = config_.etcd.prefix + config_.node.name,
                                       .ttl = config_.etcd.ttl,
                                       .is_json = is_json(),

@@ -11,7 +11,7 @@
 #include "app/etcd/etcd_link.h"
 #include "app/etcd/etcd_rule_store.h"
 #include "app/task/etcd_registrar.h"
-#include "app/task/task_backends.h"
+#include "config/task_backends.h"
 
 namespace shoal::app {
 
@@ -60,7 +60,7 @@ class EtcdKeys {
   const config::Config& config_;
   Log& log_;
   Rng rng_;
-  const std::vector<TaskBackend> backends_;
+  const std::vector<config::TaskBackend> backends_;
   std::unique_ptr<EtcdLink> link_;                    // None: etcd is not set.
   std::vector<std::unique_ptr<EtcdRegistrar>> keys_;  // From `open` on; one for each backend.
   std::unique_ptr<EtcdRuleStore> rules_;              // From `open` on.

@@ -50,7 +50,7 @@ void add_optional_tag(Tags& tags, std::string_view name, const std::string& valu
 
 std::string backends_tag(const config::Task& task) {
   std::string out;
-  for (const TaskBackend& backend : backends_of(task)) {
+  for (const config::TaskBackend& backend : backends_of(task)) {
     out.append(out.empty() ? "" : " ").append(backend.pool.empty() ? admin::kDefaultBackend : backend.pool);
   }
   return out;
@@ -130,7 +130,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (supervisor_.state() != task::Supervisor::State::kIdle) return;  // Stopped before it began.
     services_.advertised_at(gossip_.advertise().addr);
     warn_of_other_addresses(config_, gossip_.advertise().addr, log_);
-    for (const TaskBackend& backend : backends_of(config_.task)) {
+    for (const config::TaskBackend& backend : backends_of(config_.task)) {
       log_.info("task started", {{"node", config_.node.name},
                                  {"listen", to_text(services_.sockets()[backend.service].bound())},
                                  {"port", services_.port(backend.service)},
@@ -432,7 +432,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     out.restarts = supervisor_.restarts();
     out.wish = announce::to_text(wish_);
     const std::vector<admin::EtcdKey> keys = etcd_.status();
-    for (const TaskBackend& backend : backends_of(config_.task)) {
+    for (const config::TaskBackend& backend : backends_of(config_.task)) {
       admin::ServiceRow& row = out.services.emplace_back(service_row(backend));
       if (!keys.empty()) row.etcd = keys[out.services.size() - 1];
     }
@@ -445,7 +445,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     out.accept_queue = first.accept_queue;
   }
 
-  [[nodiscard]] admin::ServiceRow service_row(const TaskBackend& backend) {
+  [[nodiscard]] admin::ServiceRow service_row(const config::TaskBackend& backend) {
     admin::ServiceRow row;
     row.name = config_.task.services[backend.service].name;
     row.pool = backend.pool;

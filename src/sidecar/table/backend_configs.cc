@@ -1,17 +1,16 @@
-#include "app/sidecar/backend_configs.h"
+#include "sidecar/table/backend_configs.h"
 
 #include <utility>
 
 #include "haproxy/config/backend_settings.h"
 
-namespace shoal::app {
+namespace shoal::sidecar {
 
-sidecar::BackendConfigs backend_configs_in(const LocatedConfig& located, bool inherits_default_server) {
-  const haproxy::Configuration config = located.parse();
-  sidecar::BackendConfigs out;
+BackendConfigs backend_configs_in(const haproxy::Configuration& config, bool is_certain, bool inherits_default_server) {
+  BackendConfigs out;
   for (const haproxy::ConfigSection& section : config.sections()) {
     if (!section.is_backend()) continue;
-    sidecar::BackendConfig backend;
+    BackendConfig backend;
     if (inherits_default_server) backend.default_server = haproxy::default_server_of(config, section);
     const haproxy::ConfigLine* const check = haproxy::find_application_check(config, section);
     backend.has_application_check = check != nullptr || haproxy::slots_have_application_check(config, section);
@@ -19,8 +18,7 @@ sidecar::BackendConfigs backend_configs_in(const LocatedConfig& located, bool in
     backend.has_stick_rule = config.find(section, "stick") != nullptr;
     backend.uses_all_backups = config.find(section, "option allbackups") != nullptr;
     // A guess must not replace the operator's key.
-    backend.lacks_cookie_key = !located.is_guess && located.edited_file.empty() && config.unresolved().empty() &&
-                               config.find(section, "cookie") != nullptr &&
+    backend.lacks_cookie_key = is_certain && config.unresolved().empty() && config.find(section, "cookie") != nullptr &&
                                !haproxy::has_dynamic_cookie(config, section);
     if (backend.has_application_check || backend.lacks_cookie_key || backend.has_stick_rule ||
         backend.uses_all_backups || !backend.default_server.all().empty()) {
@@ -30,4 +28,4 @@ sidecar::BackendConfigs backend_configs_in(const LocatedConfig& located, bool in
   return out;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::sidecar

@@ -11,7 +11,8 @@ unit_sidecar_sources = files('admission_test.cc', 'adoption_test.cc', 'backend_c
   'ring_positions_test.cc', 'core_ownership_test.cc', 'ejector_test.cc', 'outliers_test.cc', 'traffic_test.cc',
   'ledger_test.cc', 'load_test.cc', 'process_variables_test.cc', 'queue_drains_test.cc',
   'server_status_test.cc', 'sidecar_test.cc', 'slot_allocator_test.cc', 'silent_hosts_test.cc', 'slots_test.cc', 'step_commands_test.cc',
-  'core_shares_test.cc', 'stop_test.cc', 'table_reader_test.cc', 'task_record_test.cc', 'waiting_queries_test.cc')
+  'core_shares_test.cc', 'stop_test.cc', 'table_reader_test.cc', 'task_record_test.cc', 'waiting_queries_test.cc',
+  'backend_configs_test.cc')
 # Optimised a little: its harness goes through hours of virtual time.
 test('unit-sidecar', executable('unit-sidecar', unit_sidecar_sources, link_with: doctest_main,
   implicit_include_directories: false, dependencies: sidecar_dep,
