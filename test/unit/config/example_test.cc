@@ -30,13 +30,19 @@ std::string example_text() {
 
 /// Some settings exclude others: gossip's two for keys, task.service what [task] says of its only one, task.attach a
 /// command, and task.route etcd with plain addresses.
-using Starts = std::vector<std::string_view>;
+using Starts = std::vector<std::string>;
 const Starts kAlmostAll = {"#keyring_file = ", "#service = ", "#attach = ", "#route = "};
 const Starts kAttached = {"#keyring_file = ", "#service = ", "#command = ", "#route = "};
 const Starts kWithKeyring = {"#key = ", "#service = ", "#attach = ", "#route = "};
 const Starts kWithRoute = {"#keyring_file = ", "#service = ", "#attach = ", "#endpoints = "};
-const Starts kWithServices = {"#keyring_file = ", "#backend = ", "#listen = ", "#advertise_port = ",
-                              "#endpoints = ",    "#attach = ",  "#route = "};
+const Starts kWithServices = [] {
+  Starts starts = {"#keyring_file = ", "#endpoints = ", "#attach = "};
+  for (const Setting& setting : settings()) {
+    const bool conflicts = setting.scope == SettingScope::kService && setting.fallback.empty();
+    if (conflicts) starts.push_back("#" + std::string(last_part(setting.key)) + " = ");
+  }
+  return starts;
+}();
 
 /// The example with its settings in force, but for these. A setting is commented out as `#key = value`, prose as
 /// `# prose`.
