@@ -104,33 +104,33 @@ using KeyForm = ServiceKey::Form;
 
 constexpr ServiceKey kServiceKeys[] = {
     {.name = "name", .read = &read_name_of, .has_whole_message = true},
-    {.name = "backend", .form = KeyForm::kList, .read = &read_backends_of, .has_whole_message = true},
+    {.name = "backend", .read = &read_backends_of, .form = KeyForm::kList, .has_whole_message = true},
     {.name = "listen", .read = &read_listen_of},
-    {.name = "weight", .form = KeyForm::kNumber, .read = &read_number_of<&Service::weight, 256>},
+    {.name = "weight", .read = &read_number_of<&Service::weight, 256>, .form = KeyForm::kNumber},
     {.name = "ready", .read = &read_ready_of},
-    {.name = "ready_port", .form = KeyForm::kNumber, .read = &read_check_of},
+    {.name = "ready_port", .read = &read_check_of, .form = KeyForm::kNumber},
     {.name = "ready_host", .read = &read_check_of},
-    {.name = "ready_status", .form = KeyForm::kStatuses, .read = &read_check_of},
-    {.name = "ready_command", .form = KeyForm::kCommand, .read = &read_check_of},
+    {.name = "ready_status", .read = &read_check_of, .form = KeyForm::kStatuses},
+    {.name = "ready_command", .read = &read_check_of, .form = KeyForm::kCommand},
     {.name = "health", .read = &read_health_of},
-    {.name = "health_port", .form = KeyForm::kNumber, .read = &read_check_of},
+    {.name = "health_port", .read = &read_check_of, .form = KeyForm::kNumber},
     {.name = "health_host", .read = &read_check_of},
-    {.name = "health_status", .form = KeyForm::kStatuses, .read = &read_check_of},
-    {.name = "health_command", .form = KeyForm::kCommand, .read = &read_check_of},
-    {.name = "advertise_port", .form = KeyForm::kNumber, .read = &read_number_of<&Service::advertise_port, 65535>},
+    {.name = "health_status", .read = &read_check_of, .form = KeyForm::kStatuses},
+    {.name = "health_command", .read = &read_check_of, .form = KeyForm::kCommand},
+    {.name = "advertise_port", .read = &read_number_of<&Service::advertise_port, 65535>, .form = KeyForm::kNumber},
     {.name = "backup",
-     .form = KeyForm::kBooleanOrList,
      .read = &read_backup_of,
+     .form = KeyForm::kBooleanOrList,
      .has_whole_message = true,
      .needs_backends = true},
-    {.name = "route", .form = KeyForm::kList, .read = &read_routes_of, .has_whole_message = true},
+    {.name = "route", .read = &read_routes_of, .form = KeyForm::kList, .has_whole_message = true},
     {.name = "protocol", .read = &read_protocol_of},
 };
 
 /// Each option of a route is a key too.
 ServiceKey key_for_option(const route::OptionSpec& option) {
   return {
-      .name = option.name, .form = option.is_boolean ? KeyForm::kBoolean : KeyForm::kText, .read = &read_route_option};
+      .name = option.name, .read = &read_route_option, .form = option.is_boolean ? KeyForm::kBoolean : KeyForm::kText};
 }
 
 }  // namespace

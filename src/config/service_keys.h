@@ -25,9 +25,9 @@ struct ServiceKey {
   };
 
   std::string_view name;
-  Form form = Form::kText;
   /// Stores the value in the service. Returns what is wrong, or nothing.
   std::string (*read)(std::string_view key, std::string_view text, Service& out) = nullptr;
+  Form form = Form::kText;
   bool has_whole_message = false;  // Otherwise the caller puts `KEY = "VALUE"` before what `read` returns.
   bool needs_backends = false;     // The key is read last, when the service's backends are known.
 
