@@ -83,6 +83,7 @@ folders = [
   'diagnosis',
   'status',
   'proxy',
+  'cli',
   'reactor',
   'app',
 ]

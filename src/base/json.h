@@ -41,6 +41,15 @@ class JsonWriter {
     comma();
     out_ += value ? "true" : "false";
   }
+  /// Writes a value that is JSON already.
+  void raw(std::string_view json) {
+    comma();
+    out_ += json;
+  }
+  /// Copies all members of `object`, which another JsonWriter has written, into the open object.
+  void members_of(std::string_view object) {
+    if (object.size() > 2) raw(object.substr(1, object.size() - 2));
+  }
 
   // A key and its value.
   void text(std::string_view key_text, std::string_view value) {

@@ -1,11 +1,11 @@
-#include "app/doctor/doctor_cluster.h"
+#include "cli/cluster_findings.h"
 
 #include <set>
 #include <string_view>
 
 #include "base/time.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 constexpr const char* kChecksSkipped = "its checks were skipped";
@@ -53,4 +53,4 @@ std::size_t add_cluster_findings(const admin::ClusterReport& report, std::vector
   return answered;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -1,9 +1,9 @@
-#include "app/cli/control_text.h"
+#include "cli/control_text.h"
 
 #include <algorithm>
 #include <cstdio>
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 constexpr char kEscape = '\x1b';
@@ -156,4 +156,4 @@ std::string keys_text(const admin::KeysAnswer& answer, bool list) {
   return columns(rows);
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

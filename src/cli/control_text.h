@@ -11,7 +11,7 @@
 #include "admin/servers.h"
 #include "base/safe_text.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 enum class Tone : std::uint8_t { kGood, kWarn, kBad, kQuiet };
 /// Of an admin::Server's state.
@@ -37,4 +37,4 @@ struct TrafficText {
 /// `list`: the keys; else how many have done what was asked.
 [[nodiscard]] std::string keys_text(const admin::KeysAnswer& answer, bool list);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -1,12 +1,12 @@
-#include "app/cli/event_text.h"
+#include "cli/event_text.h"
 
 #include <algorithm>
 #include <array>
 
-#include "app/cli/control_text.h"
 #include "base/json.h"
+#include "cli/control_text.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 /// Those whose value names what an event is about.
@@ -72,15 +72,15 @@ std::string event_text(const ShownEvent& event, bool has_colours) {
 }
 
 std::string event_json(const ShownEvent& event) {
-  std::string out = "{";
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object();
   for (const ShownEvent::Field& field : event.fields) {
-    if (out.size() > 1) out += ',';
-    append_json_text(out, field.key);
-    out += ':';
-    if (field.is_text) append_json_text(out, field.value);
-    if (!field.is_text) out += field.value;
+    json.key(field.key);
+    field.is_text ? json.text(field.value) : json.raw(field.value);
   }
-  return out + "}";
+  json.end_object();
+  return out;
 }
 
 std::vector<ShownEvent> events_about(const std::vector<ShownEvent>& events, std::vector<std::string> names) {
@@ -95,4 +95,4 @@ std::vector<ShownEvent> events_about(const std::vector<ShownEvent>& events, std:
   return out;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

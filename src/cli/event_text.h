@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace shoal::app {
+namespace shoal::cli {
 
 struct ShownEvent {
   struct Field {
@@ -37,4 +37,4 @@ struct ShownEvents {
 [[nodiscard]] std::vector<ShownEvent> events_about(const std::vector<ShownEvent>& events,
                                                    std::vector<std::string> names);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

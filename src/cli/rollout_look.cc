@@ -1,11 +1,11 @@
-#include "app/cli/rollout_look.h"
+#include "cli/rollout_look.h"
 
 #include <algorithm>
 #include <set>
 
 #include "base/safe_text.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 share::Counts counts_of(const admin::ShareSide& side) {
@@ -14,8 +14,8 @@ share::Counts counts_of(const admin::ShareSide& side) {
 }
 
 /// The requests of the other sides; none unless the tag has a side of its own, which keeps it out of them.
-share::Counts earlier_counts(const config::Command& command, const admin::ShareAnswer& answer) {
-  const std::string tag = share::tag_text(command.rule.shares[0]);
+share::Counts earlier_counts(const RolloutOptions& command, const admin::ShareAnswer& answer) {
+  const std::string tag = share::tag_text(command.tag);
   const auto is_new = [&tag](const admin::ShareSide& side) { return side.tag == tag; };
   share::Counts counts;
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
@@ -62,9 +62,9 @@ std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, con
   return unfit;
 }
 
-share::Fleet fleet_of(const config::Command& command, const admin::ShareAnswer& answer,
+share::Fleet fleet_of(const RolloutOptions& command, const admin::ShareAnswer& answer,
                       const std::vector<admin::Server>& servers) {
-  const share::Share& share = command.rule.shares[0];
+  const share::Share& share = command.tag;
   const auto is_the_tag = [&share](const auto& tag) { return share.tag == tag.first && share.value == tag.second; };
   share::Fleet fleet;
   std::set<std::string_view> counted;  // Each sidecar lists a server.
@@ -83,7 +83,7 @@ share::Fleet fleet_of(const config::Command& command, const admin::ShareAnswer& 
   return fleet;
 }
 
-share::RolloutPlan wanted_plan(const config::Command& command, const admin::ShareAnswer& answer) {
+share::RolloutPlan wanted_plan(const RolloutOptions& command, const admin::ShareAnswer& answer) {
   share::RolloutPlan plan{.steps = command.steps,
                           .hold = command.hold,
                           .limits = command.limits,
@@ -94,9 +94,9 @@ share::RolloutPlan wanted_plan(const config::Command& command, const admin::Shar
   return plan;
 }
 
-share::RolloutLook rollout_look(const config::Command& command, const admin::ShareAnswer& answer,
+share::RolloutLook rollout_look(const RolloutOptions& command, const admin::ShareAnswer& answer,
                                 const std::string& rule, std::uint64_t version) {
-  const std::string tag = share::tag_text(command.rule.shares[0]);
+  const std::string tag = share::tag_text(command.tag);
   share::RolloutLook look;
   look.is_replaced = answer.version >= version && answer.rule != rule;
   for (const admin::SidecarShares& sidecar : answer.sidecars) {
@@ -109,4 +109,4 @@ share::RolloutLook rollout_look(const config::Command& command, const admin::Sha
   return look;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -7,23 +7,23 @@
 
 #include "admin/servers.h"
 #include "admin/shares.h"
-#include "app/cli/share_answer.h"
-#include "config/cli.h"
+#include "cli/rollout_options.h"
+#include "cli/share_answer.h"
 #include "share/rollout.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 /// The sidecars that cannot apply a rule or count its requests.
 [[nodiscard]] std::vector<PendingSidecar> unfit_sidecars(const admin::ShareAnswer& answer, const std::string& backend);
 
 /// `servers` tell which tasks have the tag before a rule names it.
-[[nodiscard]] share::Fleet fleet_of(const config::Command& command, const admin::ShareAnswer& answer,
+[[nodiscard]] share::Fleet fleet_of(const RolloutOptions& command, const admin::ShareAnswer& answer,
                                     const std::vector<admin::Server>& servers);
 
-[[nodiscard]] share::RolloutPlan wanted_plan(const config::Command& command, const admin::ShareAnswer& answer);
+[[nodiscard]] share::RolloutPlan wanted_plan(const RolloutOptions& command, const admin::ShareAnswer& answer);
 
 /// `rule` and `version`: what the rollout has set last.
-[[nodiscard]] share::RolloutLook rollout_look(const config::Command& command, const admin::ShareAnswer& answer,
+[[nodiscard]] share::RolloutLook rollout_look(const RolloutOptions& command, const admin::ShareAnswer& answer,
                                               const std::string& rule, std::uint64_t version);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

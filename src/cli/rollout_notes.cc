@@ -1,12 +1,12 @@
-#include "app/cli/rollout_notes.h"
+#include "cli/rollout_notes.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "app/cli/share_answer.h"
 #include "base/safe_text.h"
+#include "cli/share_answer.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 void keep_once(std::vector<std::string>& texts, std::string text) {
@@ -73,4 +73,4 @@ std::vector<std::string> RolloutNotes::gone_sidecars(const admin::ShareAnswer& a
   return lines;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -6,15 +6,15 @@
 #include <vector>
 
 #include "admin/shares.h"
-#include "config/cli.h"
+#include "cli/rollout_options.h"
 #include "share/rollout.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 class RolloutNotes {
  public:
   /// Both outlive this.
-  RolloutNotes(const config::Command& command, const share::RolloutPlan& plan, const share::Fleet& fleet)
+  RolloutNotes(const RolloutOptions& command, const share::RolloutPlan& plan, const share::Fleet& fleet)
       : command_(command), plan_(plan), fleet_(fleet) {}
 
   void on_look(const admin::ShareAnswer& answer, const share::RolloutLook& look);
@@ -28,7 +28,7 @@ class RolloutNotes {
   [[nodiscard]] std::vector<std::string> gone_sidecars(const admin::ShareAnswer& answer) const;
 
  private:
-  const config::Command& command_;
+  const RolloutOptions& command_;
   const share::RolloutPlan& plan_;
   share::Fleet fleet_;
   std::vector<std::string> notes_;
@@ -36,4 +36,4 @@ class RolloutNotes {
   std::vector<std::string> sidecars_;  // All that have had the backend.
 };
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -1,14 +1,14 @@
-#include "app/cli/rollout_text.h"
+#include "cli/rollout_text.h"
 
 #include <array>
 #include <cstdio>
 
-#include "app/cli/share_report.h"
 #include "base/check.h"
 #include "base/json.h"
+#include "cli/share_report.h"
 #include "share/rule.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 struct SymptomWords {
@@ -147,4 +147,4 @@ std::string rollout_line(const share::Rollout& rollout, const RolloutNews& news,
          news.message + "\n";
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -8,7 +8,7 @@
 #include "base/time.h"
 #include "share/rollout.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 struct RolloutNews {
   std::string_view event;  // step, progress, note, passed, rollback, end
@@ -28,4 +28,4 @@ struct RolloutNews {
 [[nodiscard]] std::string rollout_line(const share::Rollout& rollout, const RolloutNews& news, Duration elapsed,
                                        bool json);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

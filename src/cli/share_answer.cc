@@ -1,10 +1,10 @@
-#include "app/cli/share_answer.h"
+#include "cli/share_answer.h"
 
 #include <algorithm>
 
 #include "base/safe_text.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 /// Only if a sidecar says so: one that does not know the share yet cannot tell.
@@ -137,4 +137,4 @@ std::string serving_text(const std::vector<std::string>& tags) {
   return "serving now: " + (text.empty() ? "no task is known to" : text);
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -9,7 +9,7 @@
 #include "admin/shares.h"
 #include "share/rule_change.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 /// Null: the sidecar has not answered, or lacks the backend.
 [[nodiscard]] const admin::BackendShares* backend_at(const admin::SidecarShares& sidecar, std::string_view backend);
@@ -48,4 +48,4 @@ inline constexpr std::string_view kOthersText = "(others)";
 /// "serving now: version=v1 and version=v2"
 [[nodiscard]] std::string serving_text(const std::vector<std::string>& tags);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

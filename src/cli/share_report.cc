@@ -1,12 +1,12 @@
-#include "app/cli/share_report.h"
+#include "cli/share_report.h"
 
 #include <algorithm>
 #include <cstdio>
 
-#include "app/cli/control_text.h"
 #include "base/json.h"
+#include "cli/control_text.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 /// One side at all sidecars that have the same rule.
@@ -153,9 +153,10 @@ void write_sum(JsonWriter& json, const BackendSum& sum, const admin::ShareAnswer
 /// The member's answer, and the sums in the same object.
 std::string shares_json(const admin::ShareAnswer& answer, const std::vector<BackendSum>& sums,
                         const std::vector<PendingSidecar>& pending) {
-  std::string out = admin::to_json(answer);
-  out.back() = ',';
+  std::string out;
   JsonWriter json(out);
+  json.begin_object();
+  json.members_of(admin::to_json(answer));
   json.key("backends");
   json.begin_array();
   for (const BackendSum& sum : sums) write_sum(json, sum, answer);
@@ -169,7 +170,8 @@ std::string shares_json(const admin::ShareAnswer& answer, const std::vector<Back
     json.end_object();
   }
   json.end_array();
-  return out + "}\n";
+  json.end_object();
+  return out + "\n";
 }
 
 }  // namespace
@@ -188,7 +190,7 @@ std::string percent_text(std::uint64_t part, std::uint64_t all) {
   return text;
 }
 
-ControlOutcome share_report(const admin::ShareAnswer& answer, const std::vector<PendingSidecar>& pending, bool json) {
+Outcome share_report(const admin::ShareAnswer& answer, const std::vector<PendingSidecar>& pending, bool json) {
   admin::ShareAnswer told = answer;
   told.notes.clear();
   for (const std::string& note : answer.notes) add_note(told.notes, note);
@@ -204,9 +206,9 @@ ControlOutcome share_report(const admin::ShareAnswer& answer, const std::vector<
   std::vector<BackendSum> sums = newest_rules(answer);
   for (BackendSum& sum : sums) fill_sum(sum, answer, told.notes);
   if (json) return {0, shares_json(told, sums, pending), {}};
-  ControlOutcome out{0, shares_table(sums), {}};
+  Outcome out{0, shares_table(sums), {}};
   for (const std::string& note : told.notes) out.errors.push_back("note: " + note);
   return out;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

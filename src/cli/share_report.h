@@ -6,20 +6,20 @@
 #include <vector>
 
 #include "admin/shares.h"
-#include "app/cli/control_exchange.h"
-#include "app/cli/share_answer.h"
 #include "base/json.h"
+#include "cli/outcome.h"
+#include "cli/share_answer.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 /// "4.9%"; "-" of nothing.
 [[nodiscard]] std::string percent_text(std::uint64_t part, std::uint64_t all);
 
 /// Exits with 0. Notes go to stderr, or into the JSON. `pending`: who has not applied the rule that was just set.
-[[nodiscard]] ControlOutcome share_report(const admin::ShareAnswer& answer, const std::vector<PendingSidecar>& pending,
-                                          bool json);
+[[nodiscard]] Outcome share_report(const admin::ShareAnswer& answer, const std::vector<PendingSidecar>& pending,
+                                   bool json);
 
 /// The field `serving`.
 void write_serving(JsonWriter& json, const std::vector<std::string>& tags);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -1,11 +1,11 @@
-#include "app/cli/status_text.h"
+#include "cli/status_text.h"
 
 #include <algorithm>
 #include <vector>
 
-#include "app/cli/control_text.h"
+#include "cli/control_text.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 constexpr std::size_t kRowsShown = 12;  // Of each list; the JSON has more.
@@ -261,4 +261,4 @@ std::string status_text(const admin::Status& status, bool has_colours) {
   return out;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -1,22 +1,22 @@
-#include "app/cli/task_choice.h"
+#include "cli/task_choice.h"
 
 #include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
 
-#include "app/cli/control_exchange.h"
-#include "app/cli/control_text.h"
-#include "app/control/task_names.h"
 #include "base/pattern.h"
+#include "cli/control_text.h"
+#include "cli/member_views.h"
+#include "cli/task_names.h"
 #include "config/text.h"
 #include "share/rule.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 /// Taking out a task that is already on its way is no mistake, and neither is stopping a named one twice.
-bool can_be_chosen(const config::Command& command, const admin::Member& member) {
+bool can_be_chosen(const SteerOptions& command, const admin::Member& member) {
   if (member.role() != MemberRole::kTask) return false;
   if (member.status == admin::MemberState::kLeaving) return command.wish != "ready";
   if (member.status == admin::MemberState::kLeft) return command.stop && !command.names.empty();
@@ -24,7 +24,7 @@ bool can_be_chosen(const config::Command& command, const admin::Member& member) 
 }
 
 /// Adds the task of that name, or why there is none.
-void choose_by_name(const config::Command& command, const std::string& name, const std::vector<admin::Member>& members,
+void choose_by_name(const SteerOptions& command, const std::string& name, const std::vector<admin::Member>& members,
                     const std::vector<admin::Server>& servers, TaskChoice& out) {
   std::vector<std::string_view> nodes;
   nodes.reserve(members.size());
@@ -50,7 +50,7 @@ void choose_by_name(const config::Command& command, const std::string& name, con
 }
 
 /// Members count before they have a server: one that is starting would otherwise serve after a rollback.
-void choose_by_tags(const config::Command& command, const std::vector<admin::Member>& members,
+void choose_by_tags(const SteerOptions& command, const std::vector<admin::Member>& members,
                     const std::vector<admin::Server>& servers, TaskChoice& out) {
   std::set<std::string> addresses;  // Of members.
   for (const admin::Member& member : members) {
@@ -85,7 +85,7 @@ std::optional<bool> joins_backend(const admin::Member& member, const std::string
   return have_all_told ? std::optional(false) : std::nullopt;
 }
 
-void keep_those_of_backend(const config::Command& command, const std::vector<admin::Member>& members,
+void keep_those_of_backend(const SteerOptions& command, const std::vector<admin::Member>& members,
                            const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares,
                            TaskChoice& out) {
   std::set<std::string> of_backend;
@@ -134,7 +134,7 @@ bool is_served_only_by_standby(const admin::BackendShares& backend, const std::v
 }
 
 /// Whoever cleans up after a rollback takes the tasks at 0% for idle. With the old version gone, they are not.
-void refuse_last_standby(const config::Command& command, const std::vector<admin::Server>& servers,
+void refuse_last_standby(const SteerOptions& command, const std::vector<admin::Server>& servers,
                          const std::vector<admin::SidecarShares>& shares, TaskChoice& out) {
   std::set<std::string> refused;
   for (const admin::SidecarShares& sidecar : shares) {
@@ -195,7 +195,7 @@ std::string choice_text(const std::vector<std::string>& tags, const std::string&
   return backend.empty() ? out : out + " in the backend " + plain_text(backend);
 }
 
-TaskChoice choose_tasks(const config::Command& command, const std::vector<admin::Member>& members,
+TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Member>& members,
                         const std::vector<admin::Server>& servers, const std::vector<admin::SidecarShares>& shares) {
   TaskChoice out;
   for (const std::string& name : command.names) choose_by_name(command, name, members, servers, out);
@@ -255,4 +255,4 @@ std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& 
   return out;
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

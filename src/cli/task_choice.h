@@ -10,9 +10,9 @@
 #include "admin/api.h"
 #include "admin/servers.h"
 #include "admin/shares.h"
-#include "config/cli.h"
+#include "cli/steer_options.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 /// `wanted`: NAME=PATTERN each. A tag that is not there fits only the empty pattern, and not `*`.
 [[nodiscard]] bool has_all_tags(const admin::TagPairs& tags, const std::vector<std::string>& wanted);
@@ -34,7 +34,7 @@ struct TaskChoice {
 };
 /// For drain, maint and ready. `servers` may hold the lists of several sidecars. `shares`: what they say of
 /// their rules and their default backends, if anything.
-[[nodiscard]] TaskChoice choose_tasks(const config::Command& command, const std::vector<admin::Member>& members,
+[[nodiscard]] TaskChoice choose_tasks(const SteerOptions& command, const std::vector<admin::Member>& members,
                                       const std::vector<admin::Server>& servers,
                                       const std::vector<admin::SidecarShares>& shares);
 
@@ -46,4 +46,4 @@ struct TaskChoice {
 [[nodiscard]] std::vector<std::string> last_server_warnings(const std::vector<admin::Server>& servers,
                                                             const std::vector<std::string>& names);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

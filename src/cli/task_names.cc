@@ -1,4 +1,4 @@
-#include "app/control/task_names.h"
+#include "cli/task_names.h"
 
 #include <algorithm>
 #include <set>
@@ -6,7 +6,7 @@
 #include "base/ascii.h"
 #include "config/text.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 /// A server that shoal adds is called PREFIX NODE-START, with a hash for a node name that HAProxy would refuse. Any
@@ -143,4 +143,4 @@ std::string unknown_without_gossip_error(const SteerCommand& command, std::strin
       .append(" on the host or in the container of the task with that node name");
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -8,7 +8,7 @@
 
 #include "admin/servers.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 /// Whether `name` is this server's name in HAProxy, as SERVER or BACKEND/SERVER.
 [[nodiscard]] bool is_server_named(const admin::Server& server, std::string_view name);
@@ -46,4 +46,4 @@ struct SteerCommand {
 [[nodiscard]] std::string unknown_without_gossip_error(const SteerCommand& command, std::string_view own_task,
                                                        std::span<const admin::Server> servers);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

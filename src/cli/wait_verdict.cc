@@ -1,12 +1,12 @@
-#include "app/cli/wait_verdict.h"
+#include "cli/wait_verdict.h"
 
 #include <algorithm>
 #include <map>
 
-#include "app/cli/control_text.h"
-#include "app/cli/task_choice.h"
+#include "cli/control_text.h"
+#include "cli/task_choice.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 namespace {
 
 bool serves_everywhere(const admin::Server& server) {
@@ -194,4 +194,4 @@ bool are_tags_known(const std::vector<std::string>& tags, const ClusterLook& loo
   });
 }
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -9,7 +9,7 @@
 #include "admin/api.h"
 #include "admin/servers.h"
 
-namespace shoal::app {
+namespace shoal::cli {
 
 struct WaitGoal {
   enum class Kind : std::uint8_t {
@@ -46,4 +46,4 @@ struct WaitVerdict {
 /// Whether any task has all of them, in any backend, or had them and is still remembered.
 [[nodiscard]] bool are_tags_known(const std::vector<std::string>& tags, const ClusterLook& look);
 
-}  // namespace shoal::app
+}  // namespace shoal::cli

@@ -1,4 +1,4 @@
-// What is printed from the table of settings: help, the reference, and the values in force.
+// What is printed from the table of settings: the reference, and the values in force.
 #pragma once
 
 #include <span>
@@ -9,8 +9,10 @@
 
 namespace shoal::config {
 
-/// --help for a topic of Command::help_topic.
-[[nodiscard]] std::string help_text(std::string_view topic);
+/// The help and the reference both explain with these lines where settings come from.
+inline constexpr std::string_view kSourcesHelp =
+    "Flags override the environment (SHOAL_GOSSIP_JOIN for gossip.join), which overrides the file.\n"
+    "A short flag has a short variable too: SHOAL_JOIN for --join. `shoal config reference` lists all settings.\n";
 
 /// Every setting with key, flag, variable, unit, default and meaning: Markdown, or a JSON array.
 [[nodiscard]] std::string reference_markdown();

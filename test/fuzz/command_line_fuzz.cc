@@ -3,8 +3,10 @@
 #include <string>
 #include <variant>
 
+#include "app/command_table.h"
 #include "base/check.h"
-#include "config/cli.h"
+#include "cli/command_line.h"
+#include "cli/help.h"
 #include "config/load.h"
 #include "config/report.h"
 #include "config/text.h"
@@ -18,17 +20,19 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::vector<std::string> arguments;
   for (const std::string_view line : split(all, '\n')) arguments.emplace_back(line);
   if (arguments.size() > 64) return 0;
-  const auto parsed = parse_command_line(arguments);
-  if (const auto* error = std::get_if<UsageError>(&parsed)) {
+  const auto parsed = cli::parse_command_line(app::command_table(), arguments);
+  if (const auto* error = std::get_if<cli::UsageError>(&parsed)) {
     SHOAL_ASSERT(!error->message.empty() && error->exit_code != 0);
     return 0;
   }
-  const Command& command = *std::get_if<Command>(&parsed);
-  if (command.kind == Command::Kind::kHelp) SHOAL_ASSERT(!help_text(command.help_topic).empty());
+  const cli::Invocation& command = *std::get_if<cli::Invocation>(&parsed);
+  if (command.command->name == "help") {
+    SHOAL_ASSERT(!cli::help_text(app::command_table(), command.operands.empty() ? "" : command.operands[0]).empty());
+  }
   Sources sources;
   sources.flags = command.flags;
   sources.role = command.role;
-  sources.role_needed = command.kind == Command::Kind::kRun;
+  sources.role_needed = command.command->scope == cli::Scope::kRole;
   sources.hostname = "host-7";
   sources.random_hex = "0abcd";
   const Loaded loaded = load(sources);

@@ -11,7 +11,7 @@ has_libfuzzer = get_option('cpp_args').contains('-fsanitize=fuzzer-no-link')
 # Target: what it is linked with, and its dictionary.
 fuzz_targets = {
   'announce': [announce_dep, ''],
-  'command_line': [config_dep, 'settings'],
+  'command_line': [app_dep, 'settings'],
   'compound': [wire_dep, 'gossip'],
   'config_file': [haproxy_dep, 'haproxy'],
   'config_reader': [haproxy_dep, 'haproxy'],

@@ -35,12 +35,13 @@ LAYERS = {
     "doctor": {"base", "config", "haproxy", "admin"},
     "diagnosis": {"base", "admin", "config", "haproxy", "proxy", "route", "sidecar", "task"},
     "status": {"base", "admin", "announce", "config", "haproxy", "route", "share", "sidecar", "task"},
+    "cli": {"base", "admin", "config", "route", "share"},
     "reactor": {"base"},
 }
 APP_LAYERS = {  # Each may also include base, config, reactor, route, share, diagnosis and app/common.
     "app/common": {"admin"},
     "app/gossip": {"gossip", "wire", "swim", "serf", "announce", "admin"},
-    "app/control": {"app/gossip", "wire", "serf", "rpc", "announce", "admin"},
+    "app/control": {"app/gossip", "wire", "serf", "rpc", "announce", "admin", "cli"},
     "app/etcd": {"app/control", "etcd", "tls", "admin"},
     "app/worker": {"task", "admin"},
     "app/task": {"app/gossip", "app/control", "app/etcd", "app/worker", "gossip", "task", "announce", "etcd", "admin", "status"},
@@ -51,13 +52,13 @@ APP_LAYERS = {  # Each may also include base, config, reactor, route, share, dia
     "app/sidecar": {"app/gossip", "app/control", "app/etcd", "app/haproxy", "app/inspect", "app/proxy", "sidecar",
                     "haproxy", "etcd", "admin", "gossip", "doctor", "status"},
     "app/keeper": {"app/haproxy", "keeper", "task"},
-    "app/cli": {"app/control", "admin"},
-    "app/doctor": {"app/cli", "app/haproxy", "app/inspect", "admin", "haproxy", "gossip", "doctor"},
-    "app/observer": {"app/gossip", "app/control", "app/etcd", "wire", "serf", "announce", "admin"},
+    "app/cli": {"app/control", "admin", "cli"},
+    "app/doctor": {"app/cli", "app/haproxy", "app/inspect", "admin", "haproxy", "cli", "gossip", "doctor"},
+    "app/observer": {"app/gossip", "app/control", "app/etcd", "wire", "serf", "announce", "admin", "cli"},
 }
 LAYERS |= {folder: more | {"base", "config", "reactor", "route", "share", "diagnosis", "app/common"}
            for folder, more in APP_LAYERS.items()}
-LAYERS["app"] = set(LAYERS)
+LAYERS["app"] = LAYERS["app/commands"] = {*LAYERS, "app", "app/commands"}
 SUBFOLDERS = {  # Of one layer; "" is its top. Each may include only those before it.
     "haproxy": ["", "runtime", "config", "advice"],
     "reactor": ["", "fs", "net", "dns", "process"],

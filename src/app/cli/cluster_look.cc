@@ -3,10 +3,11 @@
 #include <algorithm>
 
 #include "app/cli/control_exchange.h"
-#include "app/cli/control_text.h"
-#include "app/cli/task_choice.h"
 #include "app/common/process.h"
 #include "base/safe_text.h"
+#include "cli/control_text.h"
+#include "cli/member_views.h"
+#include "cli/task_choice.h"
 
 namespace shoal::app {
 namespace {
@@ -19,34 +20,35 @@ Result<std::string> body_for_look(const std::string& socket, admin::Operation op
   if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
   if (reply.value().status == 200) return reply.value().body;
   if (reply.value().status == 404) {
-    return Error{kExitFailed, "the running shoal is too old for this command; ask a newer one, or use --join"};
+    return Error{cli::kExitFailed, "the running shoal is too old for this command; ask a newer one, or use --join"};
   }
-  return Error{kExitTemporary, plain_text(admin::error_from_json(reply.value().body).value_or(kNoShoalAnswers))};
+  return Error{cli::kExitTemporary,
+               plain_text(admin::error_from_json(reply.value().body).value_or(cli::kNoShoalAnswers))};
 }
 
 }  // namespace
 
-Result<ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
+Result<cli::ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
   const Result<std::string> sidecars = body_for_look(socket, admin::Operation::kSurvey, wait);
   if (!sidecars.ok()) return sidecars.error();
   const Result<std::string> members = body_for_look(socket, admin::Operation::kMembers, wait);
   if (!members.ok()) return members.error();
-  ClusterLook look;
+  cli::ClusterLook look;
   if (!admin::from_json(sidecars.value(), look.sidecars) || !admin::from_json(members.value(), look.members)) {
-    return Error{kExitFailed, kNoShoalAnswers};
+    return Error{cli::kExitFailed, cli::kNoShoalAnswers};
   }
-  const bool is_lone_task = is_without_gossip(look.members) && is_living_task(look.members[0]);
+  const bool is_lone_task = cli::is_without_gossip(look.members) && cli::is_living_task(look.members[0]);
   for (admin::SidecarServers& sidecar : look.sidecars) {
-    add_tags_of_members(sidecar.servers, look.members);
-    if (is_lone_task) set_node_of_keys(sidecar.servers, look.members[0].name);
+    cli::add_tags_of_members(sidecar.servers, look.members);
+    if (is_lone_task) cli::set_node_of_keys(sidecar.servers, look.members[0].name);
   }
   return look;
 }
 
-Result<ClusterLook> look_at_cluster_afresh(const std::string& socket, Duration wait) {
+Result<cli::ClusterLook> look_at_cluster_afresh(const std::string& socket, Duration wait) {
   const Instant began = time_now();
   while (true) {
-    Result<ClusterLook> look = look_at_cluster(socket, wait);
+    Result<cli::ClusterLook> look = look_at_cluster(socket, wait);
     const Duration passed = time_now() - began;
     if (!look.ok() || passed >= kFreshListWait) return look;
     const auto is_stale = [passed](const admin::SidecarServers& list) {
@@ -57,7 +59,7 @@ Result<ClusterLook> look_at_cluster_afresh(const std::string& socket, Duration w
   }
 }
 
-std::vector<admin::Server> all_servers(const ClusterLook& look) {
+std::vector<admin::Server> all_servers(const cli::ClusterLook& look) {
   std::vector<admin::Server> servers;
   for (const admin::SidecarServers& sidecar : look.sidecars) {
     servers.insert(servers.end(), sidecar.servers.begin(), sidecar.servers.end());

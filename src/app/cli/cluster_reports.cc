@@ -8,13 +8,14 @@
 namespace shoal::app {
 
 Result<admin::ClusterReport> ask_sidecars(const std::string& observer_socket, std::string_view question) {
-  const Result<ControlReply> reply =
+  const Result<cli::ControlReply> reply =
       ask_control(observer_socket, admin::route_of(admin::Operation::kReports),
                   to_json(admin::ReportsRequest{std::string(question)}), 0, ControlServer::kAnswerMost + 3s);
   if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
   admin::ClusterReport report;
   if (reply.value().status != 200 || !from_json(reply.value().body, report)) {
-    return Error{kExitTemporary, plain_text(admin::error_from_json(reply.value().body).value_or(kNoShoalAnswers))};
+    return Error{cli::kExitTemporary,
+                 plain_text(admin::error_from_json(reply.value().body).value_or(cli::kNoShoalAnswers))};
   }
   if (report.sidecars.empty() && !report.etcd_error.empty()) return Error{kExitUnavailable, report.etcd_error};
   return report;

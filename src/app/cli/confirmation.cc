@@ -1,11 +1,6 @@
 #include "app/cli/confirmation.h"
 
-#include <algorithm>
-#include <map>
-#include <set>
-
-#include "app/cli/control_text.h"
-#include "app/cli/task_choice.h"
+#include "cli/consent_text.h"
 #include "config/text.h"
 #include "reactor/process/terminal.h"
 
@@ -14,59 +9,21 @@ namespace {
 
 // A pipeline may have a terminal at which nobody sits. The list of servers grows stale meanwhile, too.
 constexpr Duration kConsentWait = 1min;
-constexpr std::size_t kBackendsListedMax = 10;
-
-std::string count_of_tasks(std::size_t count) { return std::to_string(count) + (count == 1 ? " task" : " tasks"); }
 
 }  // namespace
 
-bool may_need_consent(const config::Command& command) {
-  return command.kind == config::Command::Kind::kSteer && command.wish != "ready" && !command.says_yes &&
-         reactor::can_ask_at_terminal();
+bool may_need_consent(const cli::SteerOptions& command) {
+  return command.wish != "ready" && !command.says_yes && reactor::can_ask_at_terminal();
 }
 
-std::string several_backends_warning(const config::Command& command, const std::vector<admin::Server>& servers,
-                                     const std::vector<std::string>& tasks) {
-  if (command.tags.empty() || !command.backend.empty() || command.wish == "ready") return {};
-  std::map<std::string, std::set<std::string>> tasks_of;
-  std::set<std::string> all;
-  for (const admin::Server& server : servers) {
-    const std::string& task = task_name_of(server);
-    if (!std::binary_search(tasks.begin(), tasks.end(), task)) continue;
-    tasks_of[server.pool].insert(task);
-    all.insert(task);
-  }
-  // Tasks with several ports are one service as long as some backend has them all.
-  const auto has_all = [&all](const auto& backend) { return backend.second.size() == all.size(); };
-  if (all.empty() || std::any_of(tasks_of.begin(), tasks_of.end(), has_all)) return {};
-  std::string out = "the tasks" + choice_text(command.tags, {}) + " belong to several backends: ";
-  std::size_t listed = 0;
-  for (const auto& [backend, its_tasks] : tasks_of) {
-    if (listed > 0) out += ", ";
-    if (++listed > kBackendsListedMax) {
-      out += "and " + std::to_string(tasks_of.size() - kBackendsListedMax) + " more";
-      break;
-    }
-    out += plain_text(backend) + " (" + count_of_tasks(its_tasks.size()) + ")";
-  }
-  return out + "; --backend selects one";
-}
-
-std::optional<ControlOutcome> ask_for_consent(const config::Command& command, const std::vector<admin::Server>& servers,
-                                              const std::vector<std::string>& tasks) {
+std::optional<cli::Outcome> ask_for_consent(const cli::SteerOptions& command, const std::vector<admin::Server>& servers,
+                                            const std::vector<std::string>& tasks) {
   if (!may_need_consent(command)) return std::nullopt;
-  std::string question = several_backends_warning(command, servers, tasks);
-  if (!question.empty()) question = "shoal: " + question + "\n";
-  for (const auto& [backend, its_tasks] : emptied_backends(servers, tasks)) {
-    question += "shoal: this leaves the backend " + plain_text(backend) + " without a server; its requests will fail\n";
-  }
+  const std::string question = cli::consent_question(command, servers, tasks);
   if (question.empty()) return std::nullopt;
-  const std::string whom = tasks.size() == 1 ? plain_text(tasks[0]) : count_of_tasks(tasks.size());
-  question += command.stop ? "Stop " + whom : "Take " + whom + " out of rotation";
-  const std::string answer =
-      config::lowered(config::trimmed(reactor::ask_at_terminal(question + "? [y/N] ", kConsentWait)));
+  const std::string answer = config::lowered(config::trimmed(reactor::ask_at_terminal(question, kConsentWait)));
   if (answer == "y" || answer == "yes") return std::nullopt;
-  return failed(kExitFailed, "nothing was changed; --yes skips this question");
+  return cli::failed(cli::kExitFailed, "nothing was changed; --yes skips this question");
 }
 
 }  // namespace shoal::app

@@ -10,7 +10,8 @@
 
 #include "admin/http_client.h"
 #include "app/common/process.h"
-#include "config/cli.h"
+#include "cli/member_views.h"
+#include "config/exit_codes.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "reactor/loop.h"
@@ -52,9 +53,9 @@ class Exchange final : private reactor::ClientStreamHandler {
   }
 
   /// Once it is done. The error's code is ETIME: the connection was made and no answer came.
-  [[nodiscard]] Result<ControlReply> reply() const {
+  [[nodiscard]] Result<cli::ControlReply> reply() const {
     if (response_.state() != admin::HttpResponseParser::State::kComplete) return Error{ETIME, socket_ + ": " + error_};
-    return ControlReply{response_.status(), response_.body()};
+    return cli::ControlReply{response_.status(), response_.body()};
   }
 
   /// After a connect: it is a process of our own container, as far as pid namespaces tell.
@@ -101,7 +102,7 @@ class Exchange final : private reactor::ClientStreamHandler {
   std::string error_;
 };
 
-Result<std::string> body_of(const Result<ControlReply>& reply) {
+Result<std::string> body_of(const Result<cli::ControlReply>& reply) {
   if (!reply.ok()) return reply.error();
   if (reply.value().status == 200) return reply.value().body;
   const auto why = admin::error_from_json(reply.value().body);
@@ -131,12 +132,14 @@ std::size_t choose_without_gossip(const std::vector<std::vector<admin::Member>>&
     ++knowing;
     chosen = i;
   }
-  if (knowing > 0) return knowing == 1 && is_without_gossip(views[chosen]) ? chosen : views.size();
+  if (knowing > 0) return knowing == 1 && cli::is_without_gossip(views[chosen]) ? chosen : views.size();
   const bool has_one_sidecar = places[0].role == "sidecar" && (places.size() == 1 || places[1].role != "sidecar");
-  return has_one_sidecar && std::all_of(views.begin(), views.end(), is_without_gossip) ? 0 : views.size();
+  return has_one_sidecar && std::all_of(views.begin(), views.end(), cli::is_without_gossip) ? 0 : views.size();
 }
 
-bool has_not_joined(const std::vector<admin::Member>& view) { return view.size() == 1 && !is_without_gossip(view); }
+bool has_not_joined(const std::vector<admin::Member>& view) {
+  return view.size() == 1 && !cli::is_without_gossip(view);
+}
 
 /// Of several shoals the one to ask what every member of a cluster can answer; nothing when they are of several.
 /// A script may run this right behind `shoal task &`, so one that is alone gets a moment to join.
@@ -154,7 +157,7 @@ std::optional<ControlPlace> any_member(std::vector<ControlPlace> places, std::st
       answering.push_back(place);
     }
     if (views.empty()) return std::nullopt;
-    const std::size_t chosen = is_one_cluster(views) ? 0 : choose_without_gossip(views, answering, task);
+    const std::size_t chosen = cli::is_one_cluster(views) ? 0 : choose_without_gossip(views, answering, task);
     if (chosen < answering.size()) return answering[chosen];
     if (std::none_of(views.begin(), views.end(), has_not_joined) || time_now() >= deadline) return {};
     pause_command(kJoinPoll);
@@ -195,8 +198,6 @@ void pause_command(Duration time) {
   loop.run();
 }
 
-ControlOutcome failed(int exit_code, std::string error) { return {exit_code, {}, {std::move(error)}}; }
-
 std::vector<admin::Member> members_at(const std::string& socket) {
   const auto body = ask_for(socket, admin::Operation::kMembers, 0, kLookWait);
   std::vector<admin::Member> members;
@@ -204,16 +205,13 @@ std::vector<admin::Member> members_at(const std::string& socket) {
   return is_told ? members : std::vector<admin::Member>();
 }
 
-bool is_without_gossip(const std::vector<admin::Member>& members) {
-  return members.size() == 1 && members[0].port == 0;
-}
-
 ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_member_will_do, std::string_view task) {
   const config::Control& control = loaded.config.control;
   switch (control.kind) {
     case config::Control::Kind::kOff:
       return {{},
-              failed(kExitUnavailable, "control.socket is off in these settings, so commands cannot reach that shoal")};
+              cli::failed(kExitUnavailable,
+                          "control.socket is off in these settings, so commands cannot reach that shoal")};
     case config::Control::Kind::kSocket: return {control.socket, {}};
     case config::Control::Kind::kAuto: break;
   }
@@ -224,16 +222,17 @@ ControlChoice choose_control_socket(const config::Loaded& loaded, bool any_membe
     if (const auto place = any_member(alive, task)) return {place->socket, {}};
   }
   if (alive.empty()) {
-    ControlOutcome none = failed(kExitUnavailable,
-                                 "no shoal runs here (looked in /run/shoal and for @shoal/...); name its socket with "
-                                 "--control-socket, or its settings with -c");
+    cli::Outcome none =
+        cli::failed(kExitUnavailable,
+                    "no shoal runs here (looked in /run/shoal and for @shoal/...); name its socket with "
+                    "--control-socket, or its settings with -c");
     none.errors.insert(none.errors.begin(), refused.begin(), refused.end());
     return {{}, none};
   }
-  ControlOutcome several =
-      failed(config::kExitUsage,
-             any_member_will_do ? "several shoals run here, and not all in one cluster; name one with --control-socket:"
-                                : "several shoals run here; name one with --control-socket:");
+  cli::Outcome several = cli::failed(
+      config::kExitUsage, any_member_will_do
+                              ? "several shoals run here, and not all in one cluster; name one with --control-socket:"
+                              : "several shoals run here; name one with --control-socket:");
   for (const ControlPlace& place : alive)
     several.errors.push_back("  " + place.socket + "  (" + place.role + ", port " + std::to_string(place.gossip_port) +
                              ")");
@@ -249,8 +248,8 @@ std::vector<std::string> control_sockets_here(const config::Loaded& loaded) {
   return out;
 }
 
-Result<ControlReply> ask_control(const std::string& socket, const admin::Route& route, std::string_view body,
-                                 std::uint64_t from, Duration wait) {
+Result<cli::ControlReply> ask_control(const std::string& socket, const admin::Route& route, std::string_view body,
+                                      std::uint64_t from, Duration wait) {
   reactor::Loop loop;
   Exchange exchange(loop, wait, [&loop] { loop.stop(); });
   const Result<void> begun = exchange.begin(socket, admin::http_request(route, body, from));
@@ -266,16 +265,16 @@ Result<std::string> ask_for(const std::string& socket, admin::Operation operatio
 std::vector<Result<std::string>> ask_each_for(const std::vector<std::string>& sockets, admin::Operation operation,
                                               Duration wait) {
   std::vector<Result<std::string>> bodies;
-  for (const Result<ControlReply>& reply : ask_each(sockets, operation, wait)) bodies.push_back(body_of(reply));
+  for (const Result<cli::ControlReply>& reply : ask_each(sockets, operation, wait)) bodies.push_back(body_of(reply));
   return bodies;
 }
 
-int exit_code_without_reply(const Error& error) { return error.code == ETIME ? kExitTemporary : kExitUnavailable; }
+int exit_code_without_reply(const Error& error) { return error.code == ETIME ? cli::kExitTemporary : kExitUnavailable; }
 
-ControlOutcome no_answer(const Error& error) { return failed(exit_code_without_reply(error), error.message); }
+cli::Outcome no_answer(const Error& error) { return cli::failed(exit_code_without_reply(error), error.message); }
 
-std::vector<Result<ControlReply>> ask_each(const std::vector<std::string>& sockets, admin::Operation operation,
-                                           Duration wait) {
+std::vector<Result<cli::ControlReply>> ask_each(const std::vector<std::string>& sockets, admin::Operation operation,
+                                                Duration wait) {
   reactor::Loop loop;
   std::size_t waits = 0;
   std::vector<std::unique_ptr<Exchange>> exchanges;
@@ -288,9 +287,9 @@ std::vector<Result<ControlReply>> ask_each(const std::vector<std::string>& socke
     waits += begun.back().ok() ? 1 : 0;
   }
   if (waits > 0) loop.run();
-  std::vector<Result<ControlReply>> out;
+  std::vector<Result<cli::ControlReply>> out;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
-    out.push_back(begun[i].ok() ? exchanges[i]->reply() : Result<ControlReply>(begun[i].error()));
+    out.push_back(begun[i].ok() ? exchanges[i]->reply() : Result<cli::ControlReply>(begun[i].error()));
   }
   return out;
 }
@@ -315,19 +314,6 @@ std::vector<ControlPlace> fitting_places(const std::vector<std::string>& sockets
     out.push_back(std::move(*place));
   }
   return out;
-}
-
-bool is_one_cluster(const std::vector<std::vector<admin::Member>>& views) {
-  const auto has = [&](const admin::Member& member) {
-    return std::any_of(views[0].begin(), views[0].end(), [&](const admin::Member& other) {
-      return other.status == admin::MemberState::kAlive && other.name == member.name && other.addr == member.addr &&
-             other.port == member.port;
-    });
-  };
-  return std::all_of(views.begin(), views.end(), [&](const std::vector<admin::Member>& view) {
-    return std::any_of(view.begin(), view.end(),
-                       [&](const admin::Member& m) { return m.status == admin::MemberState::kAlive && has(m); });
-  });
 }
 
 pid_t process_at(const std::string& socket) {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
-#include "app/cli/control_answer.h"
-#include "app/cli/control_text.h"
+#include "cli/control_answer.h"
+#include "cli/control_text.h"
 
 namespace shoal::app {
 namespace {
@@ -22,25 +22,25 @@ std::vector<std::string> sidecars_first(const std::vector<ControlPlace>& shoals)
 }
 
 /// What the command gives where this shoal is the only one.
-ControlOutcome status_of_one(const config::Command& command, const Result<ControlReply>& reply) {
+cli::Outcome status_of_one(cli::Format format, const Result<cli::ControlReply>& reply) {
   if (!reply.ok()) return no_answer(reply.error());
-  return tell_answer(command, reply.value().status, reply.value().body);
+  return cli::tell_status(reply.value(), format);
 }
 
 }  // namespace
 
-ControlOutcome host_status(const config::Command& command, const std::vector<ControlPlace>& shoals, Duration timeout) {
+cli::Outcome host_status(cli::Format format, const std::vector<ControlPlace>& shoals, Duration timeout) {
   const std::vector<std::string> sockets = sidecars_first(shoals);
-  const std::vector<Result<ControlReply>> replies = ask_each(sockets, admin::Operation::kStatus, timeout);
-  ControlOutcome out;
+  const std::vector<Result<cli::ControlReply>> replies = ask_each(sockets, admin::Operation::kStatus, timeout);
+  cli::Outcome out;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
-    const ControlOutcome one = status_of_one(command, replies[i]);
+    const cli::Outcome one = status_of_one(format, replies[i]);
     if (out.exit_code == 0) out.exit_code = one.exit_code;
     for (const std::string& error : one.errors) {
       const bool names_socket = error.find(sockets[i]) != std::string::npos;
       out.errors.push_back(plain_text(names_socket ? error : sockets[i] + ": " + error));
     }
-    if (!command.json && !one.out.empty()) {
+    if (!format.json && !one.out.empty()) {
       out.out.append(out.out.empty() ? "==> " : "\n==> ").append(plain_text(sockets[i])).append(" <==\n");
     }
     out.out.append(one.out);

@@ -1,19 +1,19 @@
-#include "app/cli/rollout_command.h"
+#include "app/cli/rollout_driver.h"
 
 #include <algorithm>
 #include <csignal>
 #include <utility>
 
 #include "app/cli/rollout_check.h"
-#include "app/cli/rollout_look.h"
-#include "app/cli/rollout_notes.h"
-#include "app/cli/rollout_text.h"
-#include "app/cli/share_answer.h"
-#include "app/cli/share_command.h"
+#include "app/cli/share_driver.h"
 #include "app/common/process.h"
 #include "base/backoff.h"
 #include "base/rng.h"
 #include "base/safe_text.h"
+#include "cli/rollout_look.h"
+#include "cli/rollout_notes.h"
+#include "cli/rollout_text.h"
+#include "cli/share_answer.h"
 #include "config/text.h"
 #include "config/values.h"
 #include "reactor/loop.h"
@@ -31,11 +31,11 @@ constexpr int kExitSignalled = 128;
 
 /// The sidecars that keep a rollout from beginning. Each is busy for a moment whenever a task comes or goes, which is
 /// what happens just before a rollout, so this looks again for a while. `answer` becomes the last look.
-Result<std::vector<PendingSidecar>> await_fit_sidecars(const ShareClient& client, const std::string& backend,
-                                                       admin::ShareAnswer& answer) {
+Result<std::vector<cli::PendingSidecar>> await_fit_sidecars(const ShareClient& client, const std::string& backend,
+                                                            admin::ShareAnswer& answer) {
   const Instant deadline = time_now() + kFitWait;
-  const auto is_final = [](const PendingSidecar& sidecar) { return sidecar.is_final; };
-  std::vector<PendingSidecar> unfit = unfit_sidecars(answer, backend);
+  const auto is_final = [](const cli::PendingSidecar& sidecar) { return sidecar.is_final; };
+  std::vector<cli::PendingSidecar> unfit = cli::unfit_sidecars(answer, backend);
   for (DoublingWait pause(kQuickLookFirst, kLookEvery); !unfit.empty();) {
     if (std::any_of(unfit.begin(), unfit.end(), is_final)) break;
     pause_command(pause.take());
@@ -43,18 +43,19 @@ Result<std::vector<PendingSidecar>> await_fit_sidecars(const ShareClient& client
     Result<admin::ShareAnswer> next = client.look();
     if (!next.ok()) return next.error();
     answer = std::move(next.value());
-    const auto earlier_unfit = std::exchange(unfit, unfit_sidecars(answer, backend));
-    add_lost(unfit, earlier_unfit, answer);
+    const auto earlier_unfit = std::exchange(unfit, cli::unfit_sidecars(answer, backend));
+    cli::add_lost(unfit, earlier_unfit, answer);
   }
   return unfit;
 }
 
 class RolloutDriver {
  public:
-  RolloutDriver(const config::Command& command, const ShareClient& client, share::RolloutPlan plan,
+  RolloutDriver(const cli::RolloutOptions& command, bool json, const ShareClient& client, share::RolloutPlan plan,
                 share::RolloutRules rules, const share::Fleet& fleet, admin::ShareAnswer answer,
                 std::vector<std::string> check, const std::function<int(const std::string&)>& print)
       : command_(command),
+        json_(json),
         client_(client),
         print_(print),
         rollout_(std::move(plan), loop_.now()),
@@ -64,7 +65,7 @@ class RolloutDriver {
                [this](std::string failure) { on_check_ended(std::move(failure)); }),
         answer_(std::move(answer)) {}
 
-  ControlOutcome run() {
+  cli::Outcome run() {
     while (rollout_.phase() != Phase::kEnded) {
       const bool is_due = (rollout_.must_set_rule() || stop_.code != 0) && failing_since_ == kNever;
       pause(is_due ? Duration{} : next_pause());
@@ -156,7 +157,7 @@ class RolloutDriver {
     follow_rule();
     const std::size_t step = rollout_.step();
     const bool had_failed = rollout_.has_failed();
-    const share::RolloutLook seen = rollout_look(command_, answer_, set_rule_, version_);
+    const share::RolloutLook seen = cli::rollout_look(command_, answer_, set_rule_, version_);
     notes_.on_look(answer_, seen);
     if (seen.is_applied && !had_failed) notes_.note_sidecars(answer_);
     tell_notes();
@@ -189,10 +190,10 @@ class RolloutDriver {
     for (std::string& note : notes_.take()) tell({"note", rollout_.step(), rollout_.counts(), std::move(note)});
   }
 
-  void tell(const RolloutNews& news) {
+  void tell(const cli::RolloutNews& news) {
     told_at_ = loop_.now();
     if (is_stdout_closed_) return;
-    const int code = print_(rollout_line(rollout_, news, loop_.now() - begun_at_, command_.json));
+    const int code = print_(cli::rollout_line(rollout_, news, loop_.now() - begun_at_, json_));
     is_stdout_closed_ = code != 0;
     if (is_stdout_closed_) stop_ = {code, "stopped, because stdout was closed"};
   }
@@ -200,16 +201,16 @@ class RolloutDriver {
   /// Empty if all have applied the rule.
   [[nodiscard]] std::string pending_text() const {
     std::string text = answer_.sidecars.empty() ? "no sidecar is known" : "";
-    for (const PendingSidecar& sidecar : pending_sidecars(answer_, command_.backend, version_)) {
+    for (const cli::PendingSidecar& sidecar : cli::pending_sidecars(answer_, command_.backend, version_)) {
       text.append(text.empty() ? "" : "; ").append(to_text(sidecar));
     }
     return text;
   }
 
   [[nodiscard]] std::string reason() const {
-    if (rollout_.reason() == share::Rollout::Reason::kCheckFailed) return rollout_reason(rollout_, check_failure_);
+    if (rollout_.reason() == share::Rollout::Reason::kCheckFailed) return cli::rollout_reason(rollout_, check_failure_);
     const std::string pending = pending_text();
-    return rollout_reason(rollout_, pending.empty() ? "no sidecar counts requests" : pending);
+    return cli::rollout_reason(rollout_, pending.empty() ? "no sidecar counts requests" : pending);
   }
 
   [[nodiscard]] std::string tag() const { return share::tag_text(rules_.share()); }
@@ -226,25 +227,25 @@ class RolloutDriver {
                         : "the last share stays (" + rule + "); " + share_command() + " rolls back";
   }
 
-  ControlOutcome finish(int exit_code, std::string_view result, std::string message) {
-    const std::vector<std::string> serving = serving_tags(answer_, command_.backend);
-    message += (failing_since_ == kNever ? "; " : "; at the last look, ") + serving_text(serving);
-    ControlOutcome out{exit_code, {}, notes_.gone_sidecars(answer_)};
-    if (command_.json || exit_code == 0) tell({"end", rollout_.step(), rollout_.counts(), message, result, serving});
+  cli::Outcome finish(int exit_code, std::string_view result, std::string message) {
+    const std::vector<std::string> serving = cli::serving_tags(answer_, command_.backend);
+    message += (failing_since_ == kNever ? "; " : "; at the last look, ") + cli::serving_text(serving);
+    cli::Outcome out{exit_code, {}, notes_.gone_sidecars(answer_)};
+    if (json_ || exit_code == 0) tell({"end", rollout_.step(), rollout_.counts(), message, result, serving});
     if (exit_code != 0) out.errors.push_back(std::move(message));
     return out;
   }
 
-  ControlOutcome interrupted(const Error& why) {
+  cli::Outcome interrupted(const Error& why) {
     const std::string fault = rollout_.has_failed() ? "the rollback has FAILED, although " + fault_ + ": " : "";
     // Exit code 1 would say that the new tasks get no requests.
     const int code = why.code == 1 && !set_rule_.empty() ? kExitUnavailable : why.code;
     return finish(code, "interrupted", fault + why.message + "; " + what_stays());
   }
 
-  ControlOutcome rolled_back() {
+  cli::Outcome rolled_back() {
     const std::string pending = pending_text();
-    const std::vector<std::string> serving = serving_tags(answer_, command_.backend);
+    const std::vector<std::string> serving = cli::serving_tags(answer_, command_.backend);
     if (pending.empty() && std::find(serving.begin(), serving.end(), tag()) != serving.end()) {
       return finish(1, "rollback_failed",
                     "cannot roll back, although " + fault_ +
@@ -256,19 +257,20 @@ class RolloutDriver {
                       (pending.empty() ? "" : "; the rollback is not applied everywhere (" + pending + ")"));
   }
 
-  ControlOutcome ended() {
+  cli::Outcome ended() {
     if (rollout_.reason() == share::Rollout::Reason::kReplaced) {
       const std::string now = answer_.rule.empty() ? "cleared" : config::in_quotes(plain_text(answer_.rule));
       return finish(1, "replaced", "stopped: " + reason() + "; now it is " + now);
     }
     if (rollout_.has_failed()) return rolled_back();
     if (rollout_.reason() == share::Rollout::Reason::kDone) return finish(0, "done", "done: " + plain_text(set_rule_));
-    return finish(kExitTemporary, "undecided",
+    return finish(cli::kExitTemporary, "undecided",
                   "undecided after " + config::duration_text(rollout_.plan().hold + rollout_.plan().timeout) + ": " +
                       reason() + "; " + what_stays());
   }
 
-  const config::Command& command_;
+  const cli::RolloutOptions& command_;
+  const bool json_;
   const ShareClient& client_;
   const std::function<int(const std::string&)>& print_;
   reactor::Loop loop_;
@@ -279,7 +281,7 @@ class RolloutDriver {
   Rng rng_{static_cast<std::uint64_t>(begun_at_.time_since_epoch().count())};
   share::Rollout rollout_;
   share::RolloutRules rules_;
-  RolloutNotes notes_;
+  cli::RolloutNotes notes_;
   RolloutCheck check_;
   std::string check_failure_;
   admin::ShareAnswer answer_;  // The last one.
@@ -296,35 +298,36 @@ class RolloutDriver {
 
 }  // namespace
 
-ControlOutcome run_rollout(const config::Command& command, const config::Loaded& loaded,
-                           const std::function<int(const std::string&)>& print) {
+cli::Outcome run_rollout(const cli::RolloutOptions& command, bool json, const config::Loaded& loaded,
+                         const std::function<int(const std::string&)>& print) {
   Result<std::vector<std::string>> check = check_argv(command.check);
-  if (!check.ok()) return failed(1, check.error().message + "; nothing was changed");
+  if (!check.ok()) return cli::failed(1, check.error().message + "; nothing was changed");
   const ControlChoice choice = choose_control_socket(loaded, true);
   if (choice.failure) return *choice.failure;
   const ShareClient client(choice.socket, command.backend);
   Result<admin::ShareAnswer> looked = client.look_until_answered();
-  if (!looked.ok()) return failed(looked.error().code, looked.error().message);
+  if (!looked.ok()) return cli::failed(looked.error().code, looked.error().message);
   admin::ShareAnswer& answer = looked.value();
-  if (is_unknown_backend(answer, command.backend)) return unknown_backend(client, answer, command.backend);
-  if (std::vector<std::string> why = why_no_rule(answer, command.backend); !why.empty()) return {1, {}, std::move(why)};
-  const Result<std::vector<PendingSidecar>> unfit = await_fit_sidecars(client, command.backend, answer);
-  if (!unfit.ok()) return failed(unfit.error().code, unfit.error().message + "; nothing was changed");
+  if (cli::is_unknown_backend(answer, command.backend)) return unknown_backend(client, answer, command.backend);
+  if (std::vector<std::string> why = cli::why_no_rule(answer, command.backend); !why.empty())
+    return {1, {}, std::move(why)};
+  const Result<std::vector<cli::PendingSidecar>> unfit = await_fit_sidecars(client, command.backend, answer);
+  if (!unfit.ok()) return cli::failed(unfit.error().code, unfit.error().message + "; nothing was changed");
   if (!unfit.value().empty()) {
-    ControlOutcome out = failed(1, "a rollout needs all sidecars, so nothing was changed");
-    for (const PendingSidecar& sidecar : unfit.value()) out.errors.push_back("  " + to_text(sidecar));
+    cli::Outcome out = cli::failed(1, "a rollout needs all sidecars, so nothing was changed");
+    for (const cli::PendingSidecar& sidecar : unfit.value()) out.errors.push_back("  " + to_text(sidecar));
     return out;
   }
   const Result<std::vector<admin::Server>> servers = client.servers();
-  if (!servers.ok()) return failed(servers.error().code, servers.error().message);
-  share::RolloutRules rules(rule_in_force(answer, command.backend), command.rule.shares[0], command.keeps_clients,
-                            rule_facts(answer, command.backend));
-  const share::Fleet fleet = fleet_of(command, answer, servers.value());
-  share::RolloutPlan plan = wanted_plan(command, answer);
+  if (!servers.ok()) return cli::failed(servers.error().code, servers.error().message);
+  share::RolloutRules rules(cli::rule_in_force(answer, command.backend), command.tag, command.keeps_clients,
+                            cli::rule_facts(answer, command.backend));
+  const share::Fleet fleet = cli::fleet_of(command, answer, servers.value());
+  share::RolloutPlan plan = cli::wanted_plan(command, answer);
   if (const std::string why = fit_plan(plan, rules, fleet, command.backend); !why.empty())
-    return failed(1, why + "; nothing was changed");
+    return cli::failed(1, why + "; nothing was changed");
   reactor::ignore_sigpipe();
-  return RolloutDriver(command, client, std::move(plan), std::move(rules), fleet, std::move(looked.value()),
+  return RolloutDriver(command, json, client, std::move(plan), std::move(rules), fleet, std::move(looked.value()),
                        std::move(check.value()), print)
       .run();
 }

@@ -6,13 +6,14 @@
 
 #include "admin/route_list.h"
 #include "app/cli/control_exchange.h"
-#include "config/cli.h"
+#include "cli/routes_text.h"
 
 namespace shoal::app {
 
-[[nodiscard]] ControlOutcome run_routes(const config::Command& command, const config::Loaded& loaded);
+[[nodiscard]] cli::Outcome run_routes(const cli::RoutesOptions& command, bool json, const config::Loaded& loaded);
 /// Asks all proxies of the cluster, through the observer that listens on this socket.
-[[nodiscard]] ControlOutcome run_routes_in_cluster(const config::Command& command, const std::string& observer_socket);
+[[nodiscard]] cli::Outcome run_routes_in_cluster(const cli::RoutesOptions& command, bool json,
+                                                 const std::string& observer_socket);
 /// None if the shoal there keeps no routes, or does not answer.
 [[nodiscard]] std::vector<admin::RouteRow> routes_at(const std::string& socket);
 

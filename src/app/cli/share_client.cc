@@ -4,9 +4,9 @@
 
 #include "app/cli/cluster_look.h"
 #include "app/cli/control_exchange.h"
-#include "app/cli/task_choice.h"
-#include "app/control/task_names.h"
 #include "base/safe_text.h"
+#include "cli/task_choice.h"
+#include "cli/task_names.h"
 
 namespace shoal::app {
 namespace {
@@ -20,18 +20,18 @@ Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& request) 
   const auto reply = ask_control(socket_, admin::route_of(admin::Operation::kShare), to_json(request), 0, kRoundWait);
   if (!reply.ok()) {
     const int code = exit_code_without_reply(reply.error());
-    const bool may_be_set = request.rule && code == kExitTemporary;
+    const bool may_be_set = request.rule && code == cli::kExitTemporary;
     return Error{code, reply.error().message + (may_be_set ? "; the rule may have been set anyway" : "")};
   }
   const int status = reply.value().status;
-  if (status == 404) return Error{kExitFailed, "the running shoal is too old for shares; ask a newer one"};
+  if (status == 404) return Error{cli::kExitFailed, "the running shoal is too old for shares; ask a newer one"};
   if (status != 200) {
     const auto why = admin::error_from_json(reply.value().body);
-    return Error{status == 503 || status == 504 ? kExitTemporary : kExitFailed,
+    return Error{status == 503 || status == 504 ? cli::kExitTemporary : cli::kExitFailed,
                  plain_text(why.value_or("it answered " + std::to_string(status) + " without a reason"))};
   }
   admin::ShareAnswer answer;
-  if (!admin::from_json(reply.value().body, answer)) return Error{kExitFailed, kNoShoalAnswers};
+  if (!admin::from_json(reply.value().body, answer)) return Error{cli::kExitFailed, cli::kNoShoalAnswers};
   return answer;
 }
 
@@ -53,7 +53,7 @@ Result<admin::ShareAnswer> ShareClient::set(const std::string& rule, std::uint64
 
 Result<std::vector<admin::Server>> ShareClient::servers() const {
   // Not GET /v1/servers: without gossip a task lists only its own there.
-  const Result<ClusterLook> look = look_at_cluster(socket_, kRoundWait);
+  const Result<cli::ClusterLook> look = look_at_cluster(socket_, kRoundWait);
   if (!look.ok()) return look.error();
   return all_servers(look.value());
 }
@@ -67,11 +67,11 @@ std::string ShareClient::suggest_backend() const {
     if (server.pool != backend_) {
       known.push_back(server.pool);
     } else if (server.state != admin::ServerState::kGone && !server.reason.empty()) {
-      return plain_text("; its task " + task_name_of(server) + " is " + std::string(server.state.text()) + ": " +
+      return plain_text("; its task " + cli::task_name_of(server) + " is " + std::string(server.state.text()) + ": " +
                         server.reason);
     }
   }
-  return plain_text(suggest_name(backend_, known));
+  return plain_text(cli::suggest_name(backend_, known));
 }
 
 }  // namespace shoal::app

@@ -5,15 +5,15 @@
 
 #include "app/cli/control_exchange.h"
 #include "app/cli/share_client.h"
-#include "config/cli.h"
+#include "cli/share_change.h"
 #include "config/load.h"
 
 namespace shoal::app {
 
-[[nodiscard]] ControlOutcome run_share(const config::Command& command, const config::Loaded& loaded);
+[[nodiscard]] cli::Outcome run_share(const cli::ShareOptions& command, bool json, const config::Loaded& loaded);
 
 /// The refusal of a backend that no sidecar has.
-[[nodiscard]] ControlOutcome unknown_backend(const ShareClient& client, const admin::ShareAnswer& answer,
-                                             const std::string& backend);
+[[nodiscard]] cli::Outcome unknown_backend(const ShareClient& client, const admin::ShareAnswer& answer,
+                                           const std::string& backend);
 
 }  // namespace shoal::app

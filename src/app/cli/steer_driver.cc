@@ -1,4 +1,4 @@
-#include "app/cli/steer_command.h"
+#include "app/cli/steer_driver.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -6,38 +6,41 @@
 #include "admin/status.h"
 #include "app/cli/cluster_look.h"
 #include "app/cli/confirmation.h"
-#include "app/cli/control_answer.h"
-#include "app/cli/control_text.h"
+#include "app/cli/control_client.h"
 #include "app/cli/share_client.h"
-#include "app/cli/task_choice.h"
-#include "app/cli/wait_command.h"
+#include "app/cli/wait_driver.h"
+#include "cli/consent_text.h"
+#include "cli/control_answer.h"
+#include "cli/control_text.h"
+#include "cli/task_choice.h"
 
 namespace shoal::app {
 namespace {
 
 constexpr Duration kSteerAnswerWait = 7s;  // The shoal that is asked gives up after 5 s.
+constexpr Duration kWarningWait = 1s;      // A mere warning must not delay the command for longer.
 
 /// The members, and the servers of all sidecars in one list. An error's code is the exit code.
-Result<void> look_for_tasks(const config::Command& command, const std::string& socket,
+Result<void> look_for_tasks(const cli::SteerOptions& command, const std::string& socket,
                             std::vector<admin::Member>& members, std::vector<admin::Server>& servers) {
-  Result<ClusterLook> look = look_at_cluster_afresh(socket, kSteerAnswerWait);
+  Result<cli::ClusterLook> look = look_at_cluster_afresh(socket, kSteerAnswerWait);
   if (look.ok()) {
     members = std::move(look.value().members);
     servers = all_servers(look.value());
     return {};
   }
-  if (command.waits || look.error().code != kExitFailed) return look.error();
+  if (command.waits || look.error().code != cli::kExitFailed) return look.error();
   // An older shoal has the list of one sidecar.
   const auto of_members = ask_for(socket, admin::Operation::kMembers);
   const auto of_servers = ask_for(socket, admin::Operation::kServers);
   if (!of_members.ok()) return Error{exit_code_without_reply(of_members.error()), of_members.error().message};
-  if (!admin::from_json(of_members.value(), members)) return Error{kExitFailed, kNoShoalAnswers};
+  if (!admin::from_json(of_members.value(), members)) return Error{cli::kExitFailed, cli::kNoShoalAnswers};
   if (!of_servers.ok() || !admin::from_json(of_servers.value(), servers)) servers.clear();
   return {};
 }
 
 /// Empty where it does not matter to the choice, or if the running shoal cannot tell.
-std::vector<admin::SidecarShares> look_for_shares(const config::Command& command, const std::string& socket) {
+std::vector<admin::SidecarShares> look_for_shares(const cli::SteerOptions& command, const std::string& socket) {
   if (command.backend.empty() && (command.tags.empty() || command.wish == "ready")) return {};
   Result<admin::ShareAnswer> answer = ShareClient(socket, {}).look();
   if (!answer.ok()) return {};
@@ -64,7 +67,7 @@ bool is_leaving_or_left(const std::string& socket, const std::string& task) {
 }
 
 /// What went wrong; empty: it is done. Sets `is_lost` when the shoal at `socket` no longer answers.
-std::string steer_one(const config::Command& command, const std::string& socket, const std::string& task,
+std::string steer_one(const cli::SteerOptions& command, const std::string& socket, const std::string& task,
                       bool& is_lost) {
   if (is_lost) return "skipped: the running shoal does not answer";
   const auto reply =
@@ -72,15 +75,15 @@ std::string steer_one(const config::Command& command, const std::string& socket,
                   admin::to_json(admin::SteerRequest{task, command.wish, command.stop}), 0, kSteerAnswerWait);
   is_lost = !reply.ok();
   if (is_lost) return reply.error().message;
-  const ControlOutcome told = tell_answer(command, reply.value().status, reply.value().body);
+  const cli::Outcome told = cli::tell_done(reply.value(), {});
   if (told.errors.empty()) return {};
   if (told.errors[0] != admin::kTaskIsStopping && !is_leaving_or_left(socket, task)) return told.errors[0];
   return std::string(command.wish == "ready" ? admin::kTaskIsStopping : "");
 }
 
 /// Returns the tasks for which it is done.
-std::vector<std::string> steer_each(const config::Command& command, const std::string& socket,
-                                    const std::vector<std::string>& tasks, JsonWriter& json, ControlOutcome& out) {
+std::vector<std::string> steer_each(const cli::SteerOptions& command, const std::string& socket,
+                                    const std::vector<std::string>& tasks, JsonWriter& json, cli::Outcome& out) {
   json.key("tasks");
   json.begin_array();
   std::vector<std::string> done;
@@ -99,73 +102,100 @@ std::vector<std::string> steer_each(const config::Command& command, const std::s
       done.push_back(task);
       out.out += plain_text(task) + ": " + (command.stop ? "stop" : command.wish) + "\n";
     } else {
-      out.exit_code = kExitFailed;
+      out.exit_code = cli::kExitFailed;
       out.errors.push_back(plain_text(task) + ": " + error);
     }
   }
   json.end_array();
-  if (done.empty()) out.exit_code = kExitFailed;
+  if (done.empty()) out.exit_code = cli::kExitFailed;
   return done;
 }
 
-WaitGoal goal_of(const config::Command& command, std::vector<std::string> tasks) {
-  WaitGoal goal;
-  if (command.wish != "ready") goal.kind = command.stop ? WaitGoal::Kind::kEnded : WaitGoal::Kind::kGone;
+cli::WaitGoal goal_of(const cli::SteerOptions& command, std::vector<std::string> tasks) {
+  cli::WaitGoal goal;
+  if (command.wish != "ready") goal.kind = command.stop ? cli::WaitGoal::Kind::kEnded : cli::WaitGoal::Kind::kGone;
   goal.count = static_cast<std::uint32_t>(tasks.size());
   std::sort(tasks.begin(), tasks.end());
   goal.names = std::move(tasks);
   return goal;
 }
 
-}  // namespace
-
-bool steers_a_set(const config::Command& command) {
-  return command.kind == config::Command::Kind::kSteer &&
-         (command.names.size() > 1 || !command.tags.empty() || !command.backend.empty() || command.waits);
+/// Returns a warning if the task is the last one of a backend, as far as the shoal at `socket` knows.
+std::string last_server_warning(const std::string& socket, std::string_view name) {
+  const auto body = ask_for(socket, admin::Operation::kServers, 0, kWarningWait);
+  std::vector<admin::Server> servers;
+  if (!body.ok() || !admin::from_json(body.value(), servers)) return {};
+  const std::vector<std::string> warnings = cli::last_server_warnings(servers, {std::string(name)});
+  return warnings.empty() ? "" : warnings[0];
 }
 
-std::optional<ControlOutcome> ask_about_one_task(const config::Command& command, const std::string& socket) {
+/// Returns the outcome of a command with one name if the person at the terminal calls it off.
+std::optional<cli::Outcome> ask_about_one_task(const cli::SteerOptions& command, const std::string& socket) {
   if (!may_need_consent(command)) return std::nullopt;
   std::vector<admin::Member> members;
   std::vector<admin::Server> servers;
   // A task has to stay within reach while no sidecar answers.
   if (!look_for_tasks(command, socket, members, servers).ok()) return std::nullopt;
-  return ask_for_consent(command, servers, choose_tasks(command, members, servers, {}).tasks);
+  return ask_for_consent(command, servers, cli::choose_tasks(command, members, servers, {}).tasks);
 }
 
-ControlOutcome run_steer_set(const config::Command& command, const config::Loaded& loaded) {
-  const ControlChoice asked = choose_control_socket(loaded, true, command.subject);
-  if (asked.failure) return *asked.failure;
+cli::Outcome steer_named_task(const cli::SteerOptions& command, cli::Format format, const std::string& socket) {
+  const std::string& task = command.names[0];
+  if (auto called_off = ask_about_one_task(command, socket)) return *std::move(called_off);
+  const std::string warning = command.wish == "ready" ? "" : last_server_warning(socket, task);
+  const ControlQuestion question{admin::Operation::kSteer,
+                                 to_json(admin::SteerRequest{task, command.wish, command.stop})};
+  return ask_once(socket, question, format, [&](const cli::ControlReply& reply, cli::Format) {
+    cli::Outcome out = cli::tell_done(reply, format);
+    if (!warning.empty() && out.exit_code != cli::kExitFailed)
+      out.errors.insert(out.errors.begin(), "warning: " + warning);
+    return out;
+  });
+}
+
+cli::Outcome steer_set(const cli::SteerOptions& command, cli::Format format, const config::Loaded& loaded,
+                       const std::string& socket) {
   std::vector<admin::Member> members;
   std::vector<admin::Server> servers;
-  const Result<void> looked = look_for_tasks(command, asked.socket, members, servers);
-  if (!looked.ok()) return failed(looked.error().code, looked.error().message);
-  TaskChoice choice = choose_tasks(command, members, servers, look_for_shares(command, asked.socket));
-  ControlOutcome out{0, {}, choice.errors};
+  const Result<void> looked = look_for_tasks(command, socket, members, servers);
+  if (!looked.ok()) return cli::failed(looked.error().code, looked.error().message);
+  cli::TaskChoice choice = cli::choose_tasks(command, members, servers, look_for_shares(command, socket));
+  cli::Outcome out{0, {}, choice.errors};
   for (const std::string& line : choice.warnings) out.errors.push_back("warning: " + line);
   if (!choice.errors.empty()) {
-    out.exit_code = kExitFailed;
+    out.exit_code = cli::kExitFailed;
     out.errors.emplace_back("nothing was changed");
     return out;
   }
   if (auto called_off = ask_for_consent(command, servers, choice.tasks)) return *std::move(called_off);
-  if (const std::string line = several_backends_warning(command, servers, choice.tasks);
+  if (const std::string line = cli::several_backends_warning(command, servers, choice.tasks);
       !line.empty() && !may_need_consent(command)) {
     out.errors.push_back("warning: " + line);
   }
-  const bool stops_asked_task = command.stop && put_asked_task_last(asked.socket, choice.tasks);
+  const bool stops_asked_task = command.stop && put_asked_task_last(socket, choice.tasks);
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  WaitGoal goal = goal_of(command, steer_each(command, asked.socket, choice.tasks, json, out));
+  cli::WaitGoal goal = goal_of(command, steer_each(command, socket, choice.tasks, json, out));
   goal.ends_with_asked_task = stops_asked_task && goal.names == std::vector{choice.tasks.back()};
   if (command.wish != "ready") {
-    for (const std::string& line : last_server_warnings(servers, goal.names)) out.errors.push_back("warning: " + line);
+    for (const std::string& line : cli::last_server_warnings(servers, goal.names))
+      out.errors.push_back("warning: " + line);
   }
-  if (command.waits && !goal.names.empty()) wait_for_goal(command, loaded, asked.socket, goal, json, out);
+  if (command.waits && !goal.names.empty()) wait_for_goal(command.timeout, loaded, socket, goal, json, out);
   json.end_object();
-  if (command.json) out.out = text + "\n";
+  if (format.json) out.out = text + "\n";
   return out;
+}
+
+}  // namespace
+
+cli::Outcome run_steer(const cli::SteerOptions& command, cli::Format format, const config::Loaded& loaded) {
+  const ControlChoice choice = choose_control_socket(loaded, true, command.names.empty() ? "" : command.names[0]);
+  if (choice.failure) return *choice.failure;
+  const bool is_one_request = command.names.size() == 1 && command.backend.empty() && !command.waits;
+  return is_one_request ? steer_named_task(command, format, choice.socket)
+                        : steer_set(command, format, loaded, choice.socket);
 }
 
 }  // namespace shoal::app

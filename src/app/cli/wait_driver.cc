@@ -1,14 +1,14 @@
-#include "app/cli/wait_command.h"
+#include "app/cli/wait_driver.h"
 
 #include <algorithm>
 #include <map>
 #include <utility>
 
 #include "app/cli/cluster_look.h"
-#include "app/cli/control_text.h"
 #include "app/cli/share_client.h"
-#include "app/cli/task_choice.h"
 #include "app/common/process.h"
+#include "cli/control_text.h"
+#include "cli/task_choice.h"
 #include "config/duration.h"
 #include "config/text.h"
 #include "config/values.h"
@@ -29,7 +29,7 @@ constexpr std::size_t kMissingShownMost = 50;
 
 class GoalWait {
  public:
-  GoalWait(const config::Loaded& loaded, std::string socket, const WaitGoal& goal, Duration timeout)
+  GoalWait(const config::Loaded& loaded, std::string socket, const cli::WaitGoal& goal, Duration timeout)
       : loaded_(loaded), socket_(std::move(socket)), goal_(goal), timeout_(timeout) {}
 
   /// The exit code.
@@ -44,7 +44,7 @@ class GoalWait {
     }
   }
 
-  [[nodiscard]] const WaitVerdict& verdict() const { return verdict_; }
+  [[nodiscard]] const cli::WaitVerdict& verdict() const { return verdict_; }
   [[nodiscard]] bool is_refused() const { return is_refused_; }
   [[nodiscard]] bool has_seen_tags() const { return has_seen_tags_; }
   /// Their HAProxies may still send requests.
@@ -52,12 +52,12 @@ class GoalWait {
 
  private:
   int look_once() {
-    Result<ClusterLook> looked =
+    Result<cli::ClusterLook> looked =
         look_at_cluster(socket_, std::clamp(began_ + timeout_ - time_now(), kLookLeast, kLookMost));
     const bool is_first = std::exchange(is_first_, false);
     if (!looked.ok()) {
       const int code = looked.error().code;
-      is_refused_ = is_first && code != kExitTemporary && goal_.names.empty();
+      is_refused_ = is_first && code != cli::kExitTemporary && goal_.names.empty();
       verdict_ = {false, 0, "cannot query the cluster", {looked.error().message}, {}};
       const ControlChoice choice = choose_control_socket(loaded_, true);
       const bool is_nobody_left = code == kExitUnavailable && (choice.failure || choice.socket == socket_);
@@ -68,31 +68,31 @@ class GoalWait {
       if (!choice.failure) socket_ = choice.socket;
       return code;
     }
-    ClusterLook& look = looked.value();
+    cli::ClusterLook& look = looked.value();
     check_sidecars(look);
-    has_seen_tags_ = has_seen_tags_ || are_tags_known(goal_.tags, look);
+    has_seen_tags_ = has_seen_tags_ || cli::are_tags_known(goal_.tags, look);
     if (!goal_.backend.empty() && is_unknown(goal_.backend) && !has_seen_backend_) {
       is_refused_ = true;
       verdict_ = {};
       verdict_.summary = "no sidecar has the backend " + config::in_quotes(goal_.backend) +
                          ShareClient(socket_, goal_.backend).suggest_backend();
-      return kExitFailed;
+      return cli::kExitFailed;
     }
     look.absent_backends = absent_backends_;
-    verdict_ = judge_wait(goal_, look);
+    verdict_ = cli::judge_wait(goal_, look);
     if (!verdict_.holds && !verdict_.backends.empty()) {
       const Instant until = time_now() + kLookLeast;
       for (const std::string& backend : verdict_.backends) {
         if (time_now() < until) static_cast<void>(is_unknown(backend));
       }
       look.absent_backends = absent_backends_;
-      verdict_ = judge_wait(goal_, look);
+      verdict_ = cli::judge_wait(goal_, look);
     }
-    return verdict_.holds ? 0 : kExitFailed;
+    return verdict_.holds ? 0 : cli::kExitFailed;
   }
 
   /// Sets the error of those whose word does not count, and adds those that are missing.
-  void check_sidecars(ClusterLook& look) {
+  void check_sidecars(cli::ClusterLook& look) {
     const Instant now = time_now();
     failed_sidecars_.clear();
     for (admin::SidecarServers& sidecar : look.sidecars) {
@@ -123,10 +123,10 @@ class GoalWait {
     for (const admin::SidecarShares& sidecar : answer.value().sidecars) {
       const bool has_said = sidecar.error.empty() && !sidecar.backends.empty();
       if (has_said && !sidecar.backends[0].exists) {
-        absent_backends_.insert(backend_at(sidecar.name, backend));
+        absent_backends_.insert(cli::backend_at(sidecar.name, backend));
         ++without;
       } else {
-        absent_backends_.erase(backend_at(sidecar.name, backend));
+        absent_backends_.erase(cli::backend_at(sidecar.name, backend));
         has_seen_backend_ = has_seen_backend_ || (has_said && backend == goal_.backend);
       }
     }
@@ -135,7 +135,7 @@ class GoalWait {
 
   const config::Loaded& loaded_;
   std::string socket_;
-  const WaitGoal& goal_;
+  const cli::WaitGoal& goal_;
   const Duration timeout_;
   const Instant began_ = time_now();
   bool is_first_ = true;
@@ -146,18 +146,18 @@ class GoalWait {
   std::map<std::string, Instant> asked_at_;  // Backends.
   std::set<std::string> absent_backends_;
   std::vector<std::string> failed_sidecars_;
-  WaitVerdict verdict_;
+  cli::WaitVerdict verdict_;
 };
 
 }  // namespace
 
-void wait_for_goal(const config::Command& command, const config::Loaded& loaded, const std::string& socket,
-                   const WaitGoal& goal, JsonWriter& json, ControlOutcome& out) {
-  const Duration timeout = command.timeout > Duration{} ? command.timeout : kWaitByDefault;
+void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::string& socket, const cli::WaitGoal& goal,
+                   JsonWriter& json, cli::Outcome& out) {
+  if (timeout == Duration{}) timeout = kWaitByDefault;
   GoalWait wait(loaded, socket, goal, timeout);
   const int code = wait.run();
   if (out.exit_code == 0) out.exit_code = code;
-  const WaitVerdict& verdict = wait.verdict();
+  const cli::WaitVerdict& verdict = wait.verdict();
   json.boolean("reached", verdict.holds);
   json.number("count", verdict.tasks);
   json.text("summary", verdict.summary);
@@ -169,8 +169,8 @@ void wait_for_goal(const config::Command& command, const config::Loaded& loaded,
     out.errors.push_back("warning: the sidecar " + plain_text(name) + " has failed, so its HAProxy was not checked");
   }
   if (verdict.holds) {
-    if (goal.kind == WaitGoal::Kind::kGone && !goal.tags.empty() && !wait.has_seen_tags()) {
-      out.errors.push_back("note: no task" + choice_text(goal.tags, {}) +
+    if (goal.kind == cli::WaitGoal::Kind::kGone && !goal.tags.empty() && !wait.has_seen_tags()) {
+      out.errors.push_back("note: no task" + cli::choice_text(goal.tags, {}) +
                            " is known: all have gone, or the tag is misspelled; `shoal servers` shows the tags");
     }
     out.out += verdict.summary + "\n";
@@ -183,24 +183,6 @@ void wait_for_goal(const config::Command& command, const config::Loaded& loaded,
   if (shown < verdict.missing.size()) {
     out.errors.push_back("  and " + std::to_string(verdict.missing.size() - shown) + " more; -o json has all");
   }
-}
-
-ControlOutcome run_wait(const config::Command& command, const config::Loaded& loaded) {
-  const ControlChoice choice = choose_control_socket(loaded, true);
-  if (choice.failure) return *choice.failure;
-  const WaitGoal goal{command.gone ? WaitGoal::Kind::kGone : WaitGoal::Kind::kServing,
-                      command.serving,
-                      command.backend,
-                      command.tags,
-                      {}};
-  ControlOutcome out;
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  wait_for_goal(command, loaded, choice.socket, goal, json, out);
-  json.end_object();
-  if (command.json) out.out = text + "\n";
-  return out;
 }
 
 }  // namespace shoal::app

@@ -4,17 +4,14 @@
 #include <string>
 
 #include "app/cli/control_exchange.h"
-#include "app/cli/wait_verdict.h"
 #include "base/json.h"
-#include "config/cli.h"
+#include "cli/wait_verdict.h"
 
 namespace shoal::app {
 
 /// Adds the result to `out`: as text, or with -o json as members of the open object of `json`. When the shoal at
-/// `socket` goes away, one is chosen anew.
-void wait_for_goal(const config::Command& command, const config::Loaded& loaded, const std::string& socket,
-                   const WaitGoal& goal, JsonWriter& json, ControlOutcome& out);
-
-[[nodiscard]] ControlOutcome run_wait(const config::Command& command, const config::Loaded& loaded);
+/// `socket` goes away, one is chosen anew. A `timeout` of zero stands for the default.
+void wait_for_goal(Duration timeout, const config::Loaded& loaded, const std::string& socket, const cli::WaitGoal& goal,
+                   JsonWriter& json, cli::Outcome& out);
 
 }  // namespace shoal::app

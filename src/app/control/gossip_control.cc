@@ -10,7 +10,7 @@
 
 #include "admin/page.h"
 #include "app/control/metrics.h"
-#include "app/control/task_names.h"
+#include "cli/task_names.h"
 #include "config/private_ranges.h"
 #include "config/settings.h"
 #include "reactor/system.h"
@@ -172,7 +172,8 @@ void GossipControl::on_control(const ControlRequest& request) {
     case admin::Operation::kKeysRemove: return change_keys(request, serf::KeyOperation::kRemove);
     case admin::Operation::kForceLeave:
       if (gossip_.node().members().get(request.name) == nullptr) {
-        return server_.fail(request.ref, 404, unknown_name_error(request.name, member_names(gossip_.node().members())));
+        return server_.fail(request.ref, 404,
+                            cli::unknown_name_error(request.name, member_names(gossip_.node().members())));
       }
       if (!gossip_.force_leave(request.name, request.prune)) {
         return server_.fail(request.ref, 409, "a node cannot force itself to leave; stop it with SIGTERM instead");
@@ -230,19 +231,19 @@ void GossipControl::steer(const ControlRequest& request) {
   wish.weight = request.weight;
   // A node's name works without any sidecar.
   if (gossip_.node().members().get(request.name) != nullptr) return steer_node(ref, request.name, wish);
-  const SteerCommand command{std::string(request.wish), std::string(request.name), request.stop, request.weight};
+  const cli::SteerCommand command{std::string(request.wish), std::string(request.name), request.stop, request.weight};
   name_survey_.begin(sidecars_to_ask(), [this, ref, wish, command](const ServersSurvey::Servers& of_sidecars) {
     std::vector<admin::Server> servers = of_sidecars.value_or(std::vector<admin::Server>());
     for (admin::Server& own : view_.servers(loop_.now())) {
       if (config_.role == config::Role::kTask) own.node = gossip_.node().name();
       servers.push_back(std::move(own));
     }
-    const ResolvedTask task = resolve_task(command.name, member_names(gossip_.node().members()), servers);
+    const cli::ResolvedTask task = cli::resolve_task(command.name, member_names(gossip_.node().members()), servers);
     if (!task.node.empty()) return steer_node(ref, task.node, wish);
-    std::string error = task.http_status == 404 ? etcd_server_error(command, servers) : "";
+    std::string error = task.http_status == 404 ? cli::etcd_server_error(command, servers) : "";
     if (error.empty() && !gossip_.is_on()) {
       const bool is_task = config_.role == config::Role::kTask;
-      error = unknown_without_gossip_error(command, is_task ? gossip_.node().name() : "", servers);
+      error = cli::unknown_without_gossip_error(command, is_task ? gossip_.node().name() : "", servers);
     }
     server_.fail(ref, task.http_status, error.empty() ? task.error : error);
   });

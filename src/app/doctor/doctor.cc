@@ -6,13 +6,13 @@
 
 #include "admin/findings.h"
 #include "app/cli/cluster_reports.h"
-#include "app/cli/control_text.h"
 #include "app/common/host_settings.h"
-#include "app/doctor/doctor_cluster.h"
 #include "app/doctor/doctor_config.h"
 #include "app/doctor/doctor_diff.h"
 #include "app/haproxy/file_preflight.h"
 #include "app/haproxy/haproxy_look.h"
+#include "cli/cluster_findings.h"
+#include "cli/findings_text.h"
 #include "config/config.h"
 #include "gossip/exposure.h"
 #include "reactor/dns/resolver.h"
@@ -206,45 +206,10 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Hapr
   return asked;
 }
 
-bool has_only_info(const Findings& findings) {
-  return std::all_of(findings.begin(), findings.end(), [](const Finding& f) { return f.severity == admin::kInfo; });
-}
-
-Tone tone_of(const Finding& finding) {
-  if (finding.severity == admin::kError) return Tone::kBad;
-  return finding.severity == admin::kInfo ? Tone::kQuiet : Tone::kWarn;
-}
-
-/// `asked` ends the last line. With `names_nodes`, each finding says which shoal has made it.
-std::string text_of(const Findings& findings, const std::string& asked, bool names_nodes,
-                    const config::Command& command) {
-  const bool has_colours = command.has_colours;
-  std::string out;
-  for (const Finding& finding : findings) {
-    out += toned(plain_text(finding.about), tone_of(finding), has_colours) + ": " + plain_text(finding.seen) + " [" +
-           plain_text(finding.severity.text()) + "]\n";
-    if (!finding.matters.empty()) out += "  impact  " + plain_text(finding.matters) + "\n";
-    if (!finding.fix.empty()) out += "  fix     " + plain_text(finding.fix) + "\n";
-    const bool is_clear = !names_nodes || finding.node.empty() || finding.node == finding.about;
-    if (!is_clear) out += "  from    " + plain_text(finding.node) + "\n";
-  }
-  if (std::all_of(findings.begin(), findings.end(), [](const Finding& f) { return f.intended; }))
-    return out + (out.empty() ? "" : "\n") + toned("nothing is wrong", Tone::kGood, has_colours) + "; " + asked;
-  if (has_only_info(findings)) return out + "\nno fault was found, but not everything was checked; " + asked;
-  return out + "\n" + std::to_string(findings.size()) + (findings.size() == 1 ? " finding; " : " findings; ") + asked;
-}
-
-ControlOutcome outcome_of(const Findings& found, const std::string& asked, bool names_nodes,
-                          const config::Command& command) {
-  return {has_only_info(found) ? 0 : 1,
-          command.json ? admin::to_json(found) + "\n" : text_of(found, asked + "\n", names_nodes, command),
-          {}};
-}
-
 }  // namespace
 
-ControlOutcome run_doctor(const config::Command& command, const config::Loaded& loaded,
-                          const std::vector<std::string>& cluster_errors) {
+cli::Outcome run_doctor(const DoctorOptions& command, cli::Format format, const config::Loaded& loaded,
+                        const std::vector<std::string>& cluster_errors) {
   Findings found;
   Asked asked;
   look_at_settings(loaded, found);
@@ -267,19 +232,20 @@ ControlOutcome run_doctor(const config::Command& command, const config::Loaded& 
   const std::string count =
       std::to_string(asked.answered) + (asked.answered == 1 ? " shoal checked" : " shoals checked");
   // Of several shoals it has to be seen whose seeds or worker are meant.
-  return outcome_of(found, command.paths.empty() ? count : "only the files were checked", asked.answered > 1, command);
+  return cli::tell_findings(found, command.paths.empty() ? count : "only the files were checked", asked.answered > 1,
+                            format);
 }
 
-ControlOutcome run_doctor_in_cluster(const config::Command& command, const config::Loaded& loaded) {
+cli::Outcome run_doctor_in_cluster(cli::Format format, const config::Loaded& loaded) {
   const Result<admin::ClusterReport> report = ask_sidecars(loaded.config.control.socket, admin::kAskFindings);
-  if (!report.ok()) return failed(report.error().code, report.error().message);
+  if (!report.ok()) return cli::failed(report.error().code, report.error().message);
   Findings found;
   add_problems(loaded, "", found);
-  const std::size_t answered = add_cluster_findings(report.value(), found);
-  return outcome_of(found,
-                    std::to_string(answered) + " of " + std::to_string(report.value().sidecars.size()) +
-                        " proxies and sidecars checked",
-                    true, command);
+  const std::size_t answered = cli::add_cluster_findings(report.value(), found);
+  return cli::tell_findings(found,
+                            std::to_string(answered) + " of " + std::to_string(report.value().sidecars.size()) +
+                                " proxies and sidecars checked",
+                            true, format);
 }
 
 }  // namespace shoal::app

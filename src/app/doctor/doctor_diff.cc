@@ -163,13 +163,13 @@ bool add_choices(const doctor::Patch& patch, std::vector<std::string>& notes) {
 
 }  // namespace
 
-ControlOutcome run_doctor_diff(const config::Command& command, const config::Loaded& loaded) {
-  ControlOutcome out;
+cli::Outcome run_doctor_diff(const DoctorOptions& command, const config::Loaded& loaded) {
+  cli::Outcome out;
   const HaproxyProgram program = HaproxyProgram::find(loaded.config.haproxy);
   const Result<doctor::PatchInputs> inputs = gather_patch_inputs(command, loaded, program, out.errors);
   const Result<doctor::Patch> patch =
       inputs.ok() ? doctor::plan_patch(inputs.value(), hold_script_text()) : inputs.error();
-  if (!patch.ok()) return failed(kExitUnavailable, patch.error().message);
+  if (!patch.ok()) return cli::failed(kExitUnavailable, patch.error().message);
   const bool has_choices = add_choices(patch.value(), out.errors);
   for (const doctor::PatchTarget& target : inputs.value().targets) {
     if (patch.value().fixed.empty() || accepts_patch(program, inputs.value(), patch.value().result, target, out.errors))
@@ -181,13 +181,13 @@ ControlOutcome run_doctor_diff(const config::Command& command, const config::Loa
   }
   add_changed_behaviour(inputs.value(), patch.value().result, out.errors);
   out.out = diff_of(patch.value().result, out.errors);
-  out.exit_code = out.out.empty() && !has_choices ? 0 : kExitFailed;
+  out.exit_code = out.out.empty() && !has_choices ? 0 : cli::kExitFailed;
   std::set<std::string> said;  // Several HAProxies may load one file.
   std::erase_if(out.errors, [&](const std::string& note) { return !said.insert(note).second; });
   return out;
 }
 
-void check_named_files(const config::Command& command, const config::Loaded& loaded, std::vector<admin::Finding>& out) {
+void check_named_files(const DoctorOptions& command, const config::Loaded& loaded, std::vector<admin::Finding>& out) {
   std::vector<std::string> notes;
   const Result<doctor::PatchInputs> inputs =
       gather_patch_inputs(command, loaded, HaproxyProgram::find(loaded.config.haproxy), notes);

@@ -10,6 +10,7 @@
 #include "app/cli/control_exchange.h"
 #include "app/doctor/doctor_config.h"
 #include "app/inspect/config_check.h"
+#include "cli/command_line.h"
 #include "config/limits.h"
 #include "config/text.h"
 #include "doctor/config_findings.h"
@@ -70,7 +71,7 @@ std::string listed(const std::vector<std::string>& names) {
 
 class InputFinder {
  public:
-  InputFinder(const config::Command& command, const config::Loaded& loaded, const HaproxyProgram& program,
+  InputFinder(const DoctorOptions& command, const config::Loaded& loaded, const HaproxyProgram& program,
               std::vector<std::string>& notes)
       : command_(command), program_(program), notes_(notes) {
     out_.settings = loaded;
@@ -139,10 +140,11 @@ class InputFinder {
     const pid_t pid = process_at(sidecar_->socket);
     std::vector<std::string> words = haproxy::split_list(reactor::text_of(pid, "cmdline"), '\0');
     // Its name, and what a supervising shoal tells it.
-    while (!words.empty() && !std::holds_alternative<config::Command>(config::parse_command_line(words)))
+    while (!words.empty() &&
+           !std::holds_alternative<cli::Invocation>(cli::parse_command_line(command_.commands, words)))
       words.erase(words.begin());
-    const auto parsed = config::parse_command_line(words);
-    const auto* const started = std::get_if<config::Command>(&parsed);
+    const auto parsed = cli::parse_command_line(command_.commands, words);
+    const auto* const started = std::get_if<cli::Invocation>(&parsed);
     const std::string process = "/proc/" + std::to_string(pid);
     const std::string file =
         started == nullptr || started->file.empty()
@@ -278,7 +280,7 @@ class InputFinder {
     std::vector<std::string> all;
     all.reserve(candidates.size());
     for (const haproxy::CandidateBackend& candidate : candidates) all.push_back(candidate.name);
-    std::set<std::string> chosen(command_.names.begin(), command_.names.end());
+    std::set<std::string> chosen(command_.backends.begin(), command_.backends.end());
     for (const std::string& name : chosen) {
       if (config.backend(name) == nullptr)
         return Error{EINVAL,
@@ -289,7 +291,7 @@ class InputFinder {
         if (config.backend(named.name) != nullptr) chosen.insert(named.name);
       }
       if (all.size() == 1 && settings().backends.empty()) target.only_backend = all.front();
-      if (command_.names.empty() && settings().backends.empty()) {
+      if (command_.backends.empty() && settings().backends.empty()) {
         guess_backends(candidates, chosen);
         name_doubtful_backends(config, chosen);
       }
@@ -341,7 +343,7 @@ class InputFinder {
                        ", where HAProxy has answers of its own; choose otherwise with --backend");
   }
 
-  const config::Command& command_;
+  const DoctorOptions& command_;
   const HaproxyProgram& program_;
   std::vector<std::string>& notes_;
   std::optional<RunningSidecar> sidecar_;
@@ -350,7 +352,7 @@ class InputFinder {
 
 }  // namespace
 
-Result<doctor::PatchInputs> gather_patch_inputs(const config::Command& command, const config::Loaded& loaded,
+Result<doctor::PatchInputs> gather_patch_inputs(const DoctorOptions& command, const config::Loaded& loaded,
                                                 const HaproxyProgram& program, std::vector<std::string>& notes) {
   constexpr int kAttemptsMax = 4;
   const std::size_t earlier_notes = notes.size();

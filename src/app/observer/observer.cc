@@ -9,13 +9,12 @@
 #include "app/etcd/etcd_files.h"
 #include "app/gossip/gossip_keys.h"
 #include "app/observer/observer_app.h"
+#include "config/exit_codes.h"
 #include "config/text.h"
 #include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
-
-using CommandKind = config::Command::Kind;
 
 constexpr Duration kReportWait = 20s;  // Beyond all deadlines of the observer's own.
 constexpr Duration kPullInterval = 1s;
@@ -26,15 +25,8 @@ bool is_flag(const config::Loaded& loaded, std::string_view key) {
   });
 }
 
-/// These ask only sidecars, which etcd reaches too.
-bool works_with_etcd_alone(CommandKind kind) {
-  return kind == CommandKind::kServers || kind == CommandKind::kExplain || kind == CommandKind::kShare ||
-         kind == CommandKind::kWait || kind == CommandKind::kRollout || kind == CommandKind::kRoutes ||
-         kind == CommandKind::kDoctor;
-}
-
 /// The settings may be a running shoal's: this takes from them the way to the cluster, and nothing that it owns.
-config::Config observer_config(const config::Loaded& loaded, CommandKind kind) {
+config::Config observer_config(const config::Loaded& loaded, cli::Reach reach) {
   config::Config config = loaded.config;
   const std::string id = std::to_string(reactor::entropy_u64());
   config.role = config::Role::kTask;  // Like a task it has no HAProxy, and asks the sidecars.
@@ -43,7 +35,7 @@ config::Config observer_config(const config::Loaded& loaded, CommandKind kind) {
   config.http = {};
   // Not under @shoal/, where other commands look for a shoal.
   config.control = {config::Control::Kind::kSocket, "@shoal-command/" + id};
-  if (!works_with_etcd_alone(kind) && kind != CommandKind::kSteer) config.etcd.endpoints.clear();  // For --wait.
+  if (reach == cli::Reach::kMemberList || reach == cli::Reach::kMembers) config.etcd.endpoints.clear();
   config::Gossip& gossip = config.gossip;
   gossip.enabled = gossip.enabled && !gossip.join.empty();
   if (!is_flag(loaded, "gossip.bind")) gossip.bind = {IpAddress::parse("::").value_or(IpAddress{}), 0};
@@ -55,7 +47,7 @@ config::Config observer_config(const config::Loaded& loaded, CommandKind kind) {
   return config;
 }
 
-Observer::Failure check_way(const config::Loaded& loaded, const config::Config& config, CommandKind kind) {
+Observer::Failure check_way(const config::Loaded& loaded, const config::Config& config, cli::Reach reach) {
   if (is_flag(loaded, "control.socket")) {
     const std::string other = is_flag(loaded, "gossip.join") ? "--join" : "--etcd-endpoints";
     return {config::kExitUsage,
@@ -64,7 +56,7 @@ Observer::Failure check_way(const config::Loaded& loaded, const config::Config& 
   if (!loaded.config.gossip.enabled && is_flag(loaded, "gossip.join")) {
     return {config::kExitUsage, {"--join needs gossip, and gossip.enabled is false; leave one of them out"}};
   }
-  if (!config.gossip.enabled && (!works_with_etcd_alone(kind) || config.etcd.endpoints.empty())) {
+  if (!config.gossip.enabled && (reach != cli::Reach::kSidecars || config.etcd.endpoints.empty())) {
     return {config::kExitUsage,
             {"from another machine this command needs gossip; give a member's address with --join, or, with etcd "
              "alone, run it where the task runs"}};
@@ -98,10 +90,10 @@ bool describes_local_shoal(const config::Loaded& loaded) {
   return loaded.config.role || std::any_of(loaded.values.begin(), loaded.values.end(), is_for_running);
 }
 
-Observer::Failure Observer::start(config::Loaded& loaded, CommandKind kind) {
-  const config::Config config = observer_config(loaded, kind);
-  if (Failure failure = check_way(loaded, config, kind); failure.exit_code != 0) return failure;
-  const bool asks_members = kind != CommandKind::kMembers;
+Observer::Failure Observer::start(config::Loaded& loaded, cli::Reach reach) {
+  const config::Config config = observer_config(loaded, reach);
+  if (Failure failure = check_way(loaded, config, reach); failure.exit_code != 0) return failure;
+  const bool asks_members = reach != cli::Reach::kMemberList;
   if (!ensure_descriptors(kDescriptorsToRun)) return {kExitSystemLimit, {}};
   const Result<void> started =
       process_.start([&](reactor::OwnedFd link) { run_observer(config, asks_members, std::move(link)); });

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "config/cli.h"
+#include "cli/command.h"
 #include "config/load.h"
 #include "reactor/process/helper_process.h"
 
@@ -29,7 +29,7 @@ class Observer {
   };
 
   /// Returns once the cluster has answered, and then has `loaded` name the observer's control socket.
-  [[nodiscard]] Failure start(config::Loaded& loaded, config::Command::Kind kind);
+  [[nodiscard]] Failure start(config::Loaded& loaded, cli::Reach reach);
   [[nodiscard]] bool is_started() const { return is_started_; }
 
  private:

@@ -8,7 +8,7 @@
 #include "app/proxy/certificate_store.h"
 #include "app/proxy/lines_check.h"
 #include "app/proxy/proxy_files.h"
-#include "config/cli.h"
+#include "config/exit_codes.h"
 #include "config/proxy.h"
 #include "haproxy/versions.h"
 #include "reactor/fs/directory.h"

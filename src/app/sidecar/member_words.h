@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "app/gossip/member_status.h"
 #include "base/check.h"
+#include "gossip/member_status.h"
 
 namespace shoal::app {
 

@@ -29,7 +29,7 @@
 #include "app/sidecar/sidecar_view.h"
 #include "app/sidecar/silence_monitor.h"
 #include "base/stop_time.h"
-#include "config/cli.h"
+#include "config/exit_codes.h"
 #include "gossip/member_status.h"
 #include "reactor/descriptor_limit.h"
 #include "reactor/net/connect_probe.h"

@@ -18,7 +18,7 @@
 #include "app/task/task_services.h"
 #include "app/task/task_view.h"
 #include "app/task/worker_setup.h"
-#include "config/cli.h"
+#include "config/exit_codes.h"
 #include "gossip/member_status.h"
 #include "reactor/signals.h"
 #include "share/rule.h"

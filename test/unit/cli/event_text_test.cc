@@ -1,14 +1,14 @@
 // What people read of events and servers.
-#include "app/cli/event_text.h"
+#include "cli/event_text.h"
 
 #include <doctest/doctest.h>
 
-#include "app/cli/control_text.h"
+#include "cli/control_text.h"
 
 namespace event_text_test {
 
 using namespace shoal;
-using namespace shoal::app;
+using namespace shoal::cli;
 
 namespace {
 

@@ -1,14 +1,14 @@
-#include "app/cli/task_choice.h"
+#include "cli/task_choice.h"
 
 #include <doctest/doctest.h>
 #include <fnmatch.h>
 
 #include <random>
 
-#include "app/cli/control_text.h"
 #include "base/pattern.h"
+#include "cli/control_text.h"
 
-namespace shoal::app::task_choice_test {
+namespace shoal::cli::task_choice_test {
 namespace {
 
 using Names = std::vector<std::string>;
@@ -43,7 +43,7 @@ std::vector<admin::Member> members() {
 }
 
 TaskChoice choose(Names names, Names tags = {}, const char* backend = "") {
-  config::Command command;
+  SteerOptions command;
   command.wish = "drain";
   command.names = std::move(names);
   command.tags = std::move(tags);
@@ -64,7 +64,7 @@ struct Drain {
     sidecar.backends[0].rule = rule;
     return !choice().errors.empty();
   }
-  config::Command command;
+  SteerOptions command;
   std::vector<admin::Member> all = {member("a", "v1"), member("c", "v2")};
   std::vector<admin::Server> servers = {server("a", "web"), server("c", "web")};
   admin::SidecarShares sidecar;
@@ -177,4 +177,4 @@ TEST_CASE("servers get a column of tags only if one has any, and tags stay text"
   CHECK_FALSE(read[1].tags.has_value());
 }
 
-}  // namespace shoal::app::task_choice_test
+}  // namespace shoal::cli::task_choice_test

@@ -1,8 +1,8 @@
-#include "app/control/task_names.h"
+#include "cli/task_names.h"
 
 #include <doctest/doctest.h>
 
-namespace shoal::app::task_names_test {
+namespace shoal::cli::task_names_test {
 namespace {
 
 admin::Server named_server(const char* node, const char* backend, const char* name, std::uint32_t proxies = 1,
@@ -111,4 +111,4 @@ TEST_CASE("a command for a server from etcd is answered with the command for its
 }
 
 }  // namespace
-}  // namespace shoal::app::task_names_test
+}  // namespace shoal::cli::task_names_test

@@ -1,8 +1,8 @@
-#include "app/cli/wait_verdict.h"
+#include "cli/wait_verdict.h"
 
 #include <doctest/doctest.h>
 
-namespace shoal::app::wait_verdict_test {
+namespace shoal::cli::wait_verdict_test {
 namespace {
 
 using Lines = std::vector<std::string>;
@@ -134,4 +134,4 @@ TEST_CASE_FIXTURE(Cluster, "names leave the other tasks out") {
   CHECK_FALSE(judge_wait({Kind::kServing, 1, {}, {}, {"old"}}, look).holds);
 }
 
-}  // namespace shoal::app::wait_verdict_test
+}  // namespace shoal::cli::wait_verdict_test

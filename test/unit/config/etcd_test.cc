@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "config/cli.h"
+#include "command_line.h"
 #include "config/load.h"
 #include "config/values.h"
 
@@ -19,8 +19,8 @@ namespace {
 
 Loaded load(std::vector<std::string> arguments, std::string file, std::vector<std::string> variables = {}) {
   const auto parsed = parse_command_line(arguments);
-  REQUIRE(std::holds_alternative<Command>(parsed));
-  const Command& command = *std::get_if<Command>(&parsed);
+  REQUIRE(std::holds_alternative<shoal::cli::Invocation>(parsed));
+  const shoal::cli::Invocation& command = *std::get_if<shoal::cli::Invocation>(&parsed);
   Sources sources;
   sources.file_name = "shoal.toml";
   sources.file_text = std::move(file);

@@ -5,7 +5,7 @@
 #include <csignal>
 #include <variant>
 
-#include "config/cli.h"
+#include "command_line.h"
 #include "config/report.h"
 
 namespace load_test {
@@ -24,8 +24,8 @@ struct Run {
 
   [[nodiscard]] Loaded load() const {
     const auto parsed = parse_command_line(arguments);
-    REQUIRE(std::holds_alternative<Command>(parsed));
-    const Command& command = *std::get_if<Command>(&parsed);
+    REQUIRE(std::holds_alternative<shoal::cli::Invocation>(parsed));
+    const shoal::cli::Invocation& command = *std::get_if<shoal::cli::Invocation>(&parsed);
     Sources sources;
     if (file) sources.file_name = "shoal.toml";
     sources.file_text = file;

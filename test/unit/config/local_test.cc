@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "config/cli.h"
+#include "command_line.h"
 #include "config/private_ranges.h"
 #include "config/report.h"
 #include "config/text.h"
@@ -17,7 +17,7 @@ Loaded run(std::string_view line, const std::vector<std::string>& variables = {}
   std::vector<std::string> arguments;
   for (const std::string_view word : split(line, ' ')) arguments.emplace_back(word);
   const auto parsed = parse_command_line(arguments);
-  const Command* const command = std::get_if<Command>(&parsed);
+  const shoal::cli::Invocation* const command = std::get_if<shoal::cli::Invocation>(&parsed);
   REQUIRE(command != nullptr);
   Sources sources;
   sources.file_name = "shoal.toml";
@@ -25,7 +25,7 @@ Loaded run(std::string_view line, const std::vector<std::string>& variables = {}
   sources.environment = variables;
   sources.flags = command->flags;
   sources.role = command->role;
-  sources.role_needed = command->kind == Command::Kind::kRun;
+  sources.role_needed = command->command->scope == shoal::cli::Scope::kRole;
   sources.random_hex = "00000";
   return load(sources);
 }

@@ -2,8 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "command_line.h"
 #include "config/changes.h"
-#include "config/cli.h"
 #include "config/report.h"
 #include "support/texts.h"
 
@@ -17,7 +17,7 @@ struct Start {
   [[nodiscard]] Loaded load() const {
     const auto parsed = parse_command_line(arguments);
     Loaded refused;
-    if (const auto* error = std::get_if<UsageError>(&parsed)) {
+    if (const auto* error = std::get_if<shoal::cli::UsageError>(&parsed)) {
       refused.errors.push_back({{}, {}, error->message});
       return refused;
     }
@@ -25,8 +25,8 @@ struct Start {
     sources.file_name = "shoal.toml";
     sources.file_text = file;
     sources.environment = variables;
-    sources.flags = std::get<Command>(parsed).flags;
-    sources.role = std::get<Command>(parsed).role;
+    sources.flags = std::get<shoal::cli::Invocation>(parsed).flags;
+    sources.role = std::get<shoal::cli::Invocation>(parsed).role;
     sources.is_root = is_root;
     sources.random_hex = "00000";
     return config::load(sources);
@@ -263,18 +263,6 @@ TEST_CASE("SIGHUP takes a proxy's domains, routes and lines, and names the rest"
   const Proxy& now = in_force.config.proxy;
   CHECK((now.http == Endpoint{{}, 80} && now.domains.empty() && now.routes.contains("a.com")));
   CHECK((now.lines.contains("global") && !now.lines.contains("backend.old")));
-}
-
-TEST_CASE("shoal routes takes a URL, or a route to remove") {
-  const auto command = [](const Texts& arguments) { return std::get<Command>(parse_command_line(arguments)); };
-  CHECK(command({"routes"}).kind == Command::Kind::kRoutes);
-  CHECK(command({"routes", "https://a.com:8443/x?y"}).subject == "https://a.com:8443/x?y");
-  const Command removal = command({"routes", "--remove", "https://A.com/x/"});
-  CHECK((removal.removes && removal.subject == "a.com/x"));
-  CHECK(command({"routes", "--remove", "*"}).subject == "*");
-  CHECK(contains(Start{{"routes", "--remove"}}.errors(), "write shoal routes --remove HOST[/PATH]"));
-  CHECK(contains(Start{{"routes", "--remove", "a.com/x?y"}}.errors(), "write HOST/PATH alone"));
-  CHECK(command({"proxy", "--print"}).prints_config);
 }
 
 }  // namespace shoal::config::proxy_test

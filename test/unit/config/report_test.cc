@@ -24,24 +24,6 @@ Loaded loaded_from(const std::string& file, Role role, const std::vector<std::st
 
 }  // namespace
 
-TEST_CASE("help names every flag of a role and none of the other") {
-  for (const Role role : {Role::kSidecar, Role::kTask}) {
-    const std::string help = help_text(to_text(role));
-    for (const Setting& setting : settings()) {
-      const std::string flag = flag_of(setting);
-      if (flag.empty() || setting.key.substr(0, 14) == "gossip.timing.") continue;
-      CAPTURE(flag);
-      const bool listed = has(help, setting.type == Type::kCommand ? flag + " " : "\n  " + flag + " ");
-      CHECK(listed == concerns_role(setting, role));
-    }
-    CHECK(has(help, "--join-srv"));
-    CHECK(has(help, "78 bad settings"));
-  }
-  CHECK(has(help_text(""), "shoal config check"));
-  CHECK(has(help_text("config"), "reference"));
-  CHECK(has(help_text("version"), "-o json"));
-}
-
 TEST_CASE("the reference has every key, flag, variable and default") {
   const std::string markdown = reference_markdown();
   const std::string json = reference_json();

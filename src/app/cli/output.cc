@@ -1,0 +1,78 @@
+#include "app/cli/output.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "app/cli/control_exchange.h"
+#include "app/common/process.h"
+#include "base/safe_text.h"
+#include "config/exit_codes.h"
+#include "config/limits.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr Duration kWatchEvery = 2s;
+constexpr const char* kClearScreen = "\x1b[H\x1b[2J";
+
+}  // namespace
+
+int print_exactly(const std::string& text) {
+  const bool written = std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
+  if (written) return 0;
+  std::fprintf(stderr, "shoal: cannot write to stdout: %s\n", std::strerror(errno));
+  return kExitUnavailable;
+}
+
+int print(const std::string& raw) { return print_exactly(escape_unsafe(raw, "\n\t\x1b")); }
+
+int print_outcome(const cli::Outcome& outcome) {
+  const int printed = outcome.out.empty() ? 0 : print(outcome.out);
+  print_errors(outcome.errors);
+  return outcome.exit_code != 0 ? outcome.exit_code : printed;
+}
+
+void print_problem(const char* kind, const std::string& text) {
+  std::fprintf(stderr, "shoal: %s%s\n", kind, escape_unsafe(config::with_bounded_lines(text), "\n").c_str());
+}
+
+void print_errors(const std::vector<std::string>& errors) {
+  for (const std::string& error : errors) print_problem("", error);
+}
+
+void print_warnings(const config::Loaded& loaded) {
+  for (const config::Problem& warning : loaded.warnings) print_problem("warning: ", warning.text);
+}
+
+int fail_with(const config::Loaded& loaded) {
+  for (const config::Problem& error : loaded.errors) print_problem("", error.text);
+  return config::kExitBadSettings;
+}
+
+int fail_with(const Error& error) {
+  print_problem("", error.message);
+  return error.code;
+}
+
+bool shows_colours() {
+  const auto is_set = [](const char* name) { return !reactor::environment_variable(name).value_or("").empty(); };
+  return reactor::is_terminal(STDOUT_FILENO) && !is_set("NO_COLOR") &&
+         reactor::environment_variable("TERM").value_or("dumb") != "dumb";
+}
+
+cli::Outcome print_repeatedly(cli::Format format, const std::function<cli::Outcome()>& show) {
+  for (bool is_first = true;; is_first = false, pause_command(kWatchEvery)) {
+    cli::Outcome shown = show();
+    if (shown.exit_code != 0 && shown.out.empty()) return shown;
+    const std::string before = format.has_colours ? kClearScreen : is_first || format.json ? "" : "\n";
+    if (const int code = print(before + shown.out); code != 0) return {code, {}, {}};
+    // One of several shoals has failed: keep watching the others.
+    if (shown.exit_code != 0) print_errors(shown.errors);
+  }
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,57 @@
+#include "app/command_context.h"
+
+#include <utility>
+
+#include "app/cli/control_exchange.h"
+#include "app/cli/output.h"
+#include "app/command_settings.h"
+#include "app/common/process.h"
+#include "app/common/process_limits.h"
+#include "app/observer/observer.h"
+
+namespace shoal::app {
+namespace {
+
+/// Starts the observer if the command line names a cluster, or if the settings do and no shoal runs here.
+Observer::Failure observe_if_needed(const cli::Command& command, config::Loaded& loaded, Observer& observer) {
+  if (command.scope != cli::Scope::kCluster) return {};
+  if (names_cluster(loaded)) return observer.start(loaded, command.reach);
+  if (!falls_back_to_cluster(loaded)) return {};
+  Observer::Failure failure = observer.start(loaded, command.reach);
+  if (failure.exit_code == 0) return {};
+  // The errors say first that no shoal runs here, and then why the cluster could not be asked.
+  if (const auto none = choose_control_socket(loaded, true).failure) {
+    failure.errors.insert(failure.errors.begin(), none->errors.begin(), none->errors.end());
+  }
+  return {kExitUnavailable, std::move(failure.errors)};
+}
+
+}  // namespace
+
+cli::Format CommandContext::format() const { return {invocation_.json, shows_colours()}; }
+
+config::Loaded CommandContext::load_settings() {
+  return load_command_settings(invocation_, start_.environment, start_.input);
+}
+
+int CommandContext::with_client(const std::function<cli::Outcome(const ControlClient&)>& ask,
+                                std::span<const std::string> notes) {
+  config::Loaded loaded = load_settings();
+  if (!ensure_descriptors(kDescriptorsToAsk)) return kExitSystemLimit;
+  if (!loaded.errors.empty()) return fail_with(loaded);
+  for (const std::string& note : notes) print_problem("", "note: " + note);
+  Observer observer;
+  const Observer::Failure failure = observe_if_needed(*invocation_.command, loaded, observer);
+  if (failure.exit_code != 0) {
+    print_errors(failure.errors);
+    return failure.exit_code;
+  }
+  return print_outcome(ask({loaded, format(), observer.is_started()}));
+}
+
+bool falls_back_to_cluster(const config::Loaded& loaded) {
+  return loaded.config.control.kind == config::Control::Kind::kAuto && knows_cluster(loaded.config) &&
+         control_sockets_here(loaded).empty();
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,99 @@
+#include "app/command_settings.h"
+
+#include <sys/random.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <utility>
+
+#include "app/etcd/etcd_files.h"
+#include "app/etcd/etcd_tls.h"
+#include "app/gossip/gossip_driver.h"
+#include "app/gossip/gossip_keys.h"
+#include "app/proxy/proxy_setup.h"
+#include "config/ipv6_only.h"
+#include "gossip/own_address.h"
+#include "reactor/system.h"
+
+namespace shoal::app {
+namespace {
+
+std::string own_hostname() {
+  char name[256] = {};
+  return gethostname(name, sizeof name - 1) == 0 ? std::string(name) : std::string();
+}
+
+/// Returns five hex digits that differ at each start, so that a restarted node is not taken for its predecessor.
+std::string random_hex() {
+  std::uint32_t number = 0;
+  if (getrandom(&number, sizeof number, GRND_NONBLOCK) != static_cast<ssize_t>(sizeof number)) {
+    number = static_cast<std::uint32_t>(getpid()) * 2654435761U;
+  }
+  char text[16];
+  std::snprintf(text, sizeof text, "%05x", number & 0xfffffU);
+  return text;
+}
+
+/// Attributes the message `what` to the setting whose key it begins with.
+config::Problem etcd_problem(const config::Loaded& loaded, const std::string& what) {
+  const std::string key = what.substr(0, what.find(' '));
+  for (const config::Given& given : loaded.values) {
+    if (given.setting->key != key) continue;
+    const std::string place = to_text(given.origin);
+    return {place, key, place + ": " + what};
+  }
+  return {{}, key, what};
+}
+
+void fit_defaults_to_host(config::Loaded& loaded) {
+  const auto all = reactor::interfaces();
+  if (!all.ok() || !gossip::is_ipv6_only(all.value())) return;
+  const auto is_v4_loopback = [](const Interface& one) { return one.addr.is_v4() && one.addr.is_loopback(); };
+  config::default_to_ipv6(loaded, std::any_of(all.value().begin(), all.value().end(), is_v4_loopback));
+}
+
+}  // namespace
+
+config::Loaded load_command_settings(const cli::Invocation& invocation, std::span<const std::string> environment,
+                                     SettingsInput& input) {
+  const bool runs_role = invocation.command->scope == cli::Scope::kRole;
+  const bool only_asks = invocation.command->asks_shoal();
+  config::Sources sources;
+  sources.file_name = invocation.file;
+  sources.environment = environment;
+  sources.flags = invocation.flags;
+  sources.role = invocation.role;
+  sources.role_needed = runs_role;
+  sources.is_root = geteuid() == 0;
+  sources.hostname = own_hostname();
+  static const std::string hex = random_hex();  // The node keeps its name when the settings are reloaded.
+  sources.random_hex = hex;
+  config::Loaded loaded = input.load(std::move(sources));
+  if (loaded.errors.empty() && loaded.config.proxy.is_on) name_proxy_files(loaded);
+  if (loaded.errors.empty()) {
+    if (runs_role) fit_defaults_to_host(loaded);
+    // These checks need gossip's encoding or access to files, which config/ does not have.
+    for (const config::Given& given : loaded.values) {
+      Result<void> good;
+      if (given.setting->key == "node.tags") good = check_tags(loaded.config.node.tags);
+      // A command that only asks a running shoal does not need its keys.
+      if (given.setting->key == "gossip.keyring_file" && !only_asks) {
+        if (const auto keys = load_gossip_keys(loaded.config.gossip); !keys.ok()) good = keys.error();
+      }
+      if (!good.ok()) loaded.errors.push_back(config::problem_with(given, good.error().message));
+    }
+    if (!loaded.config.etcd.endpoints.empty() && !only_asks) {
+      if (const auto good = check_etcd_files(loaded.config.etcd); !good.ok())
+        loaded.errors.push_back(etcd_problem(loaded, good.error().message));
+      for (const std::string& text : etcd_certificate_warnings(loaded.config.etcd)) {
+        loaded.warnings.push_back(etcd_problem(loaded, text));
+        loaded.config.warnings.push_back(loaded.warnings.back().text);
+      }
+    }
+  }
+  return loaded;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,16 @@
+// Loads the settings of a command, with all that only this host can tell: its name, its addresses and its files.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "app/common/settings_input.h"
+#include "cli/command.h"
+#include "config/load.h"
+
+namespace shoal::app {
+
+[[nodiscard]] config::Loaded load_command_settings(const cli::Invocation& invocation,
+                                                   std::span<const std::string> environment, SettingsInput& input);
+
+}  // namespace shoal::app

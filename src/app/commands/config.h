@@ -1,0 +1,73 @@
+// `shoal config` checks, shows and describes the settings.
+#pragma once
+
+#include <string_view>
+
+#include "app/cli/output.h"
+#include "app/command_context.h"
+#include "app/haproxy/file_preflight.h"
+#include "app/proxy/proxy_setup.h"
+#include "cli/command.h"
+#include "config/exit_codes.h"
+#include "config/report.h"
+
+namespace shoal::app::config_command {
+
+inline constexpr std::string_view kHelp =
+    "Usage: shoal config check [sidecar|task|proxy] [-c FILE] [-o json] [flags]\n"
+    "       shoal config print [sidecar|task|proxy] [-c FILE] [-o json] [flags]\n"
+    "       shoal config reference [-o json]\n\n"
+    "check      Reads all settings as a run would, reports everything that is wrong, and starts nothing.\n"
+    "           Exit code 0 or 78.\n"
+    "print      Shows each value and where it came from, in the form of a settings file.\n"
+    "reference  Describes every setting, in Markdown.\n\n"
+    "Flags are those of shoal sidecar, shoal task and shoal proxy.\n\n";
+
+inline int check(CommandContext& context) {
+  config::Loaded loaded = context.load_settings();
+  if (loaded.errors.empty()) loaded.config.proxy.is_on ? check_proxy(loaded) : check_written_file(loaded);
+  const int code = loaded.errors.empty() ? 0 : config::kExitBadSettings;
+  if (context.format().json) {
+    const int printed = print(config::check_json(loaded));
+    return code != 0 ? code : printed;
+  }
+  print_warnings(loaded);
+  if (code != 0) return fail_with(loaded);
+  return print("settings are good\n");
+}
+
+inline int print_values(CommandContext& context) {
+  const config::Loaded loaded = context.load_settings();
+  print_warnings(loaded);
+  if (!loaded.errors.empty()) return fail_with(loaded);
+  return print(context.format().json ? config::values_json(loaded) : config::values_text(loaded));
+}
+
+inline int print_reference(CommandContext& context) {
+  return print(context.format().json ? config::reference_json() : config::reference_markdown());
+}
+
+inline constexpr cli::Command kCheck{
+    .name = "config check",
+    .scope = cli::Scope::kSettings,
+    .overview =
+        "  shoal config check [-c FILE] [flags]  Check all settings and start nothing.\n"
+        "  shoal config print [-c FILE] [flags]  Show each value and where it came from.\n"
+        "  shoal config reference                Describe every setting.\n",
+    .help = kHelp,
+    .completion = {.summary = "check and show the settings"},
+    .run = check,
+};
+
+inline constexpr cli::Command kPrint{
+    .name = "config print",
+    .scope = cli::Scope::kSettings,
+    .run = print_values,
+};
+
+inline constexpr cli::Command kReference{
+    .name = "config reference",
+    .run = print_reference,
+};
+
+}  // namespace shoal::app::config_command

@@ -1,0 +1,105 @@
+// `shoal doctor` finds what is wrong, and says how to fix it.
+#pragma once
+
+#include <unistd.h>
+
+#include <array>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "app/cli/output.h"
+#include "app/command_context.h"
+#include "app/common/process_limits.h"
+#include "app/doctor/doctor.h"
+#include "app/doctor/doctor_diff.h"
+#include "app/observer/observer.h"
+#include "base/safe_text.h"
+#include "cli/command.h"
+#include "config/text.h"
+#include "reactor/fs/stall_guard.h"
+#include "reactor/system.h"
+
+namespace shoal::app::doctor_command {
+
+inline constexpr std::string_view kHelp =
+    "Usage: shoal doctor [-c FILE] [-o json] [HAPROXY.CFG]...\n"
+    "       shoal doctor --diff [-c FILE] [--backend BACKEND]... [HAPROXY.CFG]...\n\n"
+    "Checks the settings, each shoal on this host and HAProxy's configuration, and reports every problem with its\n"
+    "effect and its fix. If no shoal is running, it tests the seeds and HAProxy's socket directly. It changes\n"
+    "nothing. Exits 0 if nothing is wrong (a drain is not a problem), otherwise 1.\n\n"
+    "Given HAProxy's files or directories, it checks only those, and nothing has to run. With --join, it shows\n"
+    "what each proxy and sidecar of the cluster finds, and names those that could not be asked.\n\n"
+    "  --diff             Print the fixes to HAProxy's files and shoal's settings as a diff for `patch -p0`, checked\n"
+    "                     with `haproxy -c`. What needs your decision goes to stderr.\n"
+    "  --backend BACKEND  A backend that tasks will fill; default: those that the settings name, or a guess.\n\n";
+
+using Options = DoctorOptions;
+
+inline std::string read_backends(const std::string& value, Options& options) {
+  for (const std::string_view name : config::split(value, ',')) options.backends.emplace_back(config::trimmed(name));
+  return {};
+}
+
+inline constexpr std::array kFlags = {
+    cli::switch_flag<&Options::diff>("--diff"),
+    cli::value_flag<read_backends>("--backend"),
+};
+
+inline std::string read_operands(const cli::Invocation& invocation, Options& options) {
+  const std::vector<std::string>& words = invocation.operands;
+  options.paths = words;
+  options.file = invocation.file;
+  if (options.diff && invocation.json) return "--diff prints a patch, not JSON; leave out -o json";
+  return options.backends.empty() || options.diff || !words.empty() ? "" : "--backend needs --diff, or HAProxy's file";
+}
+
+/// `patch` needs the files' own bytes; a terminal must not get them.
+inline int print_diff(const cli::Outcome& diff) {
+  const int printed = print_exactly(reactor::is_terminal(STDOUT_FILENO) ? escape_unsafe(diff.out, "\n\t") : diff.out);
+  print_errors(diff.errors);
+  return printed != 0 ? printed : diff.exit_code;
+}
+
+/// Settings that describe a shoal of this host are checked here even while it is down, as are HAProxy's files.
+inline int examine(const Options& options, const CommandContext& context, config::Loaded& loaded) {
+  if (options.diff) {
+    if (!loaded.errors.empty()) return fail_with(loaded);
+    if (names_cluster(loaded)) print_problem("", "note: --diff reads this host's files, and asks no cluster");
+    return print_diff(run_doctor_diff(options, loaded));
+  }
+  Observer observer;
+  Observer::Failure failure;
+  if (loaded.errors.empty() && options.paths.empty() &&
+      (names_cluster(loaded) || (!describes_local_shoal(loaded) && falls_back_to_cluster(loaded)))) {
+    failure = observer.start(loaded, context.invocation().command->reach);
+  }
+  const cli::Outcome found = observer.is_started() ? run_doctor_in_cluster(context.format(), loaded)
+                                                   : run_doctor(options, context.format(), loaded, failure.errors);
+  const int printed = print(found.out);
+  print_errors(found.errors);
+  return printed != 0 ? printed : found.exit_code;
+}
+
+inline int run(const Options& given, CommandContext& context) {
+  Options options = given;
+  options.commands = context.commands();
+  if (!options.diff) reactor::guard_against_stalls();
+  config::Loaded loaded = context.load_settings();
+  return ensure_descriptors(kDescriptorsToAsk) ? examine(options, context, loaded) : kExitSystemLimit;
+}
+
+inline constexpr cli::Command kCommand{
+    .name = "doctor",
+    .scope = cli::Scope::kCluster,
+    .reach = cli::Reach::kSidecars,
+    .overview = "  shoal doctor                          Find what is wrong, and how to fix it.\n",
+    .help = kHelp,
+    .completion = {.summary = "find problems and their fixes", .operands = cli::Completion::Offer::kFiles},
+    .usage = "shoal doctor [-c FILE] [--diff] [--backend BACKEND]... [HAPROXY.CFG]...",
+    .flags = kFlags,
+    .operands = {.max = cli::Operands::kMany, .read = cli::operands_by<read_operands>},
+    .run = runs<run>,
+};
+
+}  // namespace shoal::app::doctor_command

@@ -1,0 +1,66 @@
+// `shoal health` is a container's health check. Container platforms know only the exit codes 0 and 1.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+#include "app/cli/control_exchange.h"
+#include "app/command_context.h"
+#include "app/common/process_limits.h"
+#include "cli/command.h"
+#include "cli/flag_values.h"
+#include "config/exit_codes.h"
+
+namespace shoal::app::health_command {
+
+inline constexpr std::string_view kHelp =
+    "Usage: shoal health [--ready] [--timeout TIME] [-o json]\n\n"
+    "Exits 0 if the running shoal is healthy, and 1 if it is not or does not answer, with the reason on stderr.\n"
+    "The only other exit code is 64, for a usage error.\n"
+    "For a container's health check, without a shell: HEALTHCHECK CMD [\"/usr/bin/shoal\", \"health\"].\n\n"
+    "A task becomes healthy once it is in rotation in health.min_proxies HAProxies, and stays so while its worker\n"
+    "is healthy: redeploying HAProxy or a sidecar does not affect it. A sidecar is healthy while it responds; if\n"
+    "it supervises HAProxy, that must have started too.\n\n"
+    "  --ready                               Check readiness: a task is in rotation now; a sidecar is connected\n"
+    "                                        to every HAProxy and has reconciled it recently.\n"
+    "  --timeout TIME                        Response timeout, 1ms to 1m. Default: 1s\n\n";
+
+struct Options {
+  bool ready = false;
+  Duration timeout = 1s;
+};
+
+inline constexpr std::array kFlags = {
+    cli::switch_flag<&Options::ready>("--ready"),
+    cli::value_flag<&Options::timeout, cli::read_up_to_a_minute>("--timeout"),
+};
+
+inline cli::Outcome ask(const Options& options, const ControlClient& client) {
+  const ControlQuestion question{
+      options.ready ? admin::Operation::kReady : admin::Operation::kHealth, {}, options.timeout};
+  const auto tell = [&options](const cli::ControlReply& reply, cli::Format format) {
+    return cli::tell_health(reply, format, options.ready);
+  };
+  const ControlChoice choice = choose_control_socket(client.loaded, false);
+  cli::Outcome out = choice.failure ? *choice.failure : ask_once(choice.socket, question, client.format, tell);
+  if (out.exit_code != 0) out.exit_code = cli::kExitFailed;
+  return out;
+}
+
+inline int run(CommandContext& context) {
+  const int code = asks<ask>(context);
+  return code == kExitSystemLimit || code == config::kExitBadSettings ? cli::kExitFailed : code;
+}
+
+inline constexpr cli::Command kCommand{
+    .name = "health",
+    .scope = cli::Scope::kThisHost,
+    .overview = "  shoal health [--ready]                Exit 0 or 1, for a container's health check.\n",
+    .help = kHelp,
+    .completion = {.summary = "exit 0 or 1, for a health check"},
+    .usage = "shoal health [--ready]",
+    .flags = kFlags,
+    .run = run,
+};
+
+}  // namespace shoal::app::health_command

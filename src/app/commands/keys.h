@@ -1,0 +1,113 @@
+// `shoal keys` lists and changes the gossip keys of the whole cluster.
+#pragma once
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "admin/api.h"
+#include "app/command_context.h"
+#include "cli/command.h"
+#include "config/exit_codes.h"
+#include "config/text.h"
+#include "config/values.h"
+
+namespace shoal::app::keys_command {
+
+inline constexpr std::string_view kHelp =
+    "Usage: shoal keys list [-o json]\n"
+    "       shoal keys install KEY\n"
+    "       shoal keys use KEY\n"
+    "       shoal keys remove KEY\n\n"
+    "list     Shows how many members have each key, and how many encrypt with it.\n"
+    "install  Adds a decryption key to every member.\n"
+    "use      Makes every member encrypt with an installed key.\n"
+    "remove   Removes a key from every member, unless it is in use.\n\n"
+    "To rotate the key: install the new one, use it, then remove the old one. Each step must succeed everywhere\n"
+    "before the next. The change survives a restart only with gossip.keyring_file. A KEY on the command line is\n"
+    "visible to other users of the host; `-` reads it from stdin.\n\n"
+    "    shoal keygen | tee new.key | shoal keys install -\n\n";
+
+struct Options {
+  std::string key;  // "-" stands for the first line of stdin.
+};
+
+/// Returns one line without its end, or nothing if there is none.
+inline std::string read_line(int fd) {
+  constexpr std::size_t kLineMax = 1024;
+  std::string out;
+  while (out.size() < kLineMax) {
+    char c = 0;
+    const ssize_t size = ::read(fd, &c, 1);
+    if (size < 0 && errno == EINTR) continue;
+    if (size <= 0 || c == '\n') break;
+    out += c;
+  }
+  return std::string(config::trimmed(out));
+}
+
+inline cli::Outcome list(const NoOptions& /*options*/, const ControlClient& client) {
+  return client.ask({admin::Operation::kKeysList}, cli::tell_key_list);
+}
+
+inline cli::Outcome send_key(admin::Operation operation, const Options& options, const ControlClient& client) {
+  const std::string key = options.key == "-" ? read_line(STDIN_FILENO) : options.key;
+  if (key.empty()) return cli::failed(config::kExitUsage, "there is no key on stdin");
+  std::vector<std::uint8_t> bytes;
+  const std::string wrong = config::read_key(key, bytes);
+  if (!wrong.empty()) return cli::failed(config::kExitUsage, "the key " + wrong);
+  return client.ask({operation, to_json(admin::KeyRequest{key})}, cli::tell_key_change);
+}
+
+inline cli::Outcome install(const Options& options, const ControlClient& client) {
+  return send_key(admin::Operation::kKeysInstall, options, client);
+}
+
+inline cli::Outcome use(const Options& options, const ControlClient& client) {
+  return send_key(admin::Operation::kKeysUse, options, client);
+}
+
+inline cli::Outcome remove(const Options& options, const ControlClient& client) {
+  return send_key(admin::Operation::kKeysRemove, options, client);
+}
+
+inline constexpr cli::Command kList{
+    .name = "keys list",
+    .scope = cli::Scope::kCluster,
+    .overview = "  shoal keys list|install|use|remove    Change the keys of the whole cluster.\n",
+    .help = kHelp,
+    .completion = {.summary = "change the keys of the cluster", .omitted_flags = "--join"},
+    .usage = "shoal keys list",
+    .run = asks<list>,
+};
+
+inline constexpr cli::Command kInstall{
+    .name = "keys install",
+    .scope = cli::Scope::kCluster,
+    .usage = "shoal keys install KEY (- reads it from stdin)",
+    .operands = {.min = 1, .max = 1, .read = cli::first_operand<&Options::key>},
+    .run = asks<install>,
+};
+
+inline constexpr cli::Command kUse{
+    .name = "keys use",
+    .scope = cli::Scope::kCluster,
+    .usage = "shoal keys use KEY (- reads it from stdin)",
+    .operands = {.min = 1, .max = 1, .read = cli::first_operand<&Options::key>},
+    .run = asks<use>,
+};
+
+inline constexpr cli::Command kRemove{
+    .name = "keys remove",
+    .scope = cli::Scope::kCluster,
+    .usage = "shoal keys remove KEY (- reads it from stdin)",
+    .operands = {.min = 1, .max = 1, .read = cli::first_operand<&Options::key>},
+    .run = asks<remove>,
+};
+
+}  // namespace shoal::app::keys_command

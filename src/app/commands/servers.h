@@ -1,0 +1,97 @@
+// `shoal servers` lists the servers that shoal manages.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "admin/api.h"
+#include "app/cli/control_exchange.h"
+#include "app/cli/output.h"
+#include "app/command_context.h"
+#include "cli/command.h"
+#include "cli/control_text.h"
+#include "cli/flag_values.h"
+#include "cli/member_views.h"
+#include "cli/task_choice.h"
+
+namespace shoal::app::servers_command {
+
+inline constexpr std::string_view kHelp =
+    "Usage: shoal servers [NAME] [--tag NAME=VALUE] [--watch] [-o json]\n\n"
+    "Lists the servers that shoal manages, with their state, their traffic, and why they are out of rotation.\n"
+    "Works on any member. NAME filters by task, backend, address or state; `*` is a wildcard.\n\n"
+    "NOW is the requests in flight, REQUESTS the total. REQ/S, ERRORS and RETRIES cover the last 10 to 20 s.\n"
+    "TIME is HAProxy's average response time. WEIGHT is the task's own, before shares and zones.\n\n"
+    "serving   in rotation; `serving 1/2`: in one of two HAProxies\n"
+    "standby   healthy, but its share is 0% (shoal share)\n"
+    "held      kept in rotation although its task seems to be gone (haproxy.removal_floor)\n"
+    "waiting   not in rotation yet; shoal keeps trying\n"
+    "ejected   temporarily out, because it fails requests (haproxy.eject)\n"
+    "refused   cannot enter rotation until the cause is fixed\n"
+    "draining  out of rotation, with requests in flight\n"
+    "out       taken out by an operator, or its worker is not ready\n"
+    "gone      its task has exited; will be deleted\n\n"
+    "  --tag NAME=VALUE                      Only tasks with this tag. Repeatable: all must match.\n"
+    "  --watch                               Refresh every two seconds, until Ctrl-C.\n\n";
+
+struct Options {
+  std::string pattern;
+  std::vector<std::string> tags;
+  bool watches = false;
+};
+
+inline constexpr std::array kFlags = {
+    cli::switch_flag<&Options::watches>("--watch"),
+    cli::value_flag<&Options::tags, cli::read_tag_filter>("--tag"),
+};
+
+inline bool is_task_without_gossip(const std::string& socket) {
+  const std::vector<admin::Member> members = members_at(socket);
+  return cli::is_without_gossip(members) && cli::tag_of(members[0], "role") == "task";
+}
+
+/// An older shoal lists servers without tags, but has those of the members.
+inline std::string with_tags(const std::string& socket, const std::string& body) {
+  std::vector<admin::Server> servers;
+  const auto lacks_tags = [](const admin::Server& server) { return !server.tags && !server.node.empty(); };
+  if (!admin::from_json(body, servers) || std::none_of(servers.begin(), servers.end(), lacks_tags)) return body;
+  cli::add_tags_of_members(servers, members_at(socket));
+  return admin::to_json(servers);
+}
+
+inline cli::Outcome look(const Options& options, const ControlClient& client) {
+  const ControlChoice choice = choose_control_socket(client.loaded, true);
+  if (choice.failure) return *choice.failure;
+  const auto tell = [&](cli::ControlReply reply, cli::Format format) {
+    if (reply.status == 200) reply.body = with_tags(choice.socket, reply.body);
+    return cli::tell_servers(reply, format, options.pattern, options.tags);
+  };
+  cli::Outcome out = ask_once(choice.socket, {admin::Operation::kServers}, client.format, tell);
+  const bool has_no_rows = !client.format.json && std::count(out.out.begin(), out.out.end(), '\n') == 1;
+  if (has_no_rows && is_task_without_gossip(choice.socket)) out.errors.emplace_back(cli::kServersAreElsewhere);
+  return out;
+}
+
+inline cli::Outcome ask(const Options& options, const ControlClient& client) {
+  const auto show = [&] { return look(options, client); };
+  return options.watches ? print_repeatedly(client.format, show) : show();
+}
+
+inline constexpr cli::Command kCommand{
+    .name = "servers",
+    .scope = cli::Scope::kCluster,
+    .reach = cli::Reach::kSidecars,
+    .overview = "  shoal servers [NAME] [--watch]        Show every server, its state, and why it does not serve.\n",
+    .help = kHelp,
+    .completion = {.summary = "show every server, and why it does not serve",
+                   .operands = cli::Completion::Offer::kMembers},
+    .usage = "shoal servers [NAME] [--tag NAME=VALUE] [--watch]",
+    .flags = kFlags,
+    .operands = {.max = 1, .read = cli::first_operand<&Options::pattern>},
+    .run = asks<ask>,
+};
+
+}  // namespace shoal::app::servers_command

@@ -1,0 +1,58 @@
+// `shoal status` shows the state of each shoal on this host.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+#include "app/cli/control_exchange.h"
+#include "app/cli/host_status.h"
+#include "app/cli/output.h"
+#include "app/command_context.h"
+#include "cli/command.h"
+#include "cli/flag_values.h"
+
+namespace shoal::app::status_command {
+
+inline constexpr std::string_view kHelp =
+    "Usage: shoal status [--watch] [--timeout TIME] [-o json]\n\n"
+    "Shows the state of each shoal on this host, sidecars first: a sidecar's HAProxies and servers; a task's\n"
+    "worker, address and status at each sidecar. -o json prints one object per shoal, one per line.\n\n"
+    "For each HAProxy: CLAIMED servers belong to a known task, and MISSING ones should be in rotation but are not.\n"
+    "RECONCILED is the time since the last full comparison. SENT and REFUSED count commands.\n\n"
+    "  --watch                               Refresh every two seconds, until Ctrl-C.\n"
+    "  --timeout TIME                        Response timeout, 1ms to 1m. Default: 5s\n\n";
+
+struct Options {
+  bool watches = false;
+  Duration timeout = 5s;
+};
+
+inline constexpr std::array kFlags = {
+    cli::switch_flag<&Options::watches>("--watch"),
+    cli::value_flag<&Options::timeout, cli::read_up_to_a_minute>("--timeout"),
+};
+
+inline cli::Outcome look(const Options& options, const ControlClient& client) {
+  const ControlChoice choice = choose_control_socket(client.loaded, false);
+  if (!choice.candidates.empty()) return host_status(client.format, choice.candidates, options.timeout);
+  if (choice.failure) return *choice.failure;
+  return ask_once(choice.socket, {admin::Operation::kStatus, {}, options.timeout}, client.format, cli::tell_status);
+}
+
+inline cli::Outcome ask(const Options& options, const ControlClient& client) {
+  const auto show = [&] { return look(options, client); };
+  return options.watches ? print_repeatedly(client.format, show) : show();
+}
+
+inline constexpr cli::Command kCommand{
+    .name = "status",
+    .scope = cli::Scope::kThisHost,
+    .overview = "  shoal status [--watch]                Show the state of each shoal on this host.\n",
+    .help = kHelp,
+    .completion = {.summary = "show the state of each shoal on this host"},
+    .usage = "shoal status [--watch]",
+    .flags = kFlags,
+    .run = asks<ask>,
+};
+
+}  // namespace shoal::app::status_command

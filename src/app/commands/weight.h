@@ -1,0 +1,58 @@
+// `shoal weight` changes a task's weight.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "admin/api.h"
+#include "app/command_context.h"
+#include "cli/command.h"
+#include "cli/flag_values.h"
+#include "config/text.h"
+
+namespace shoal::app::weight_command {
+
+inline constexpr std::string_view kHelp =
+    "Usage: shoal weight NAME WEIGHT\n\n"
+    "Sets a task's weight, 1 to 256, in every HAProxy and in its key in etcd, until the task exits. It overrides\n"
+    "task.weight for all of the task's services. NAME is as for shoal drain.\n\n";
+
+inline constexpr std::uint32_t kWeightMax = 256;
+
+struct Options {
+  std::string name;
+  std::uint32_t weight = 0;
+};
+
+inline std::string read_operands(const cli::Invocation& invocation, Options& options) {
+  const std::vector<std::string>& words = invocation.operands;
+  options.name = words[0];
+  if (cli::read_whole_number(words[1], 1, kWeightMax, options.weight)) return {};
+  return config::in_quotes(words[1]) + " is not a weight; write 1 to 256. `shoal drain` takes a task out of rotation";
+}
+
+inline cli::Outcome tell(const cli::ControlReply& reply, cli::Format format) {
+  if (reply.status != 400) return cli::tell_done(reply, format);
+  return cli::failed(cli::kExitFailed,
+                     "the running shoal is too old to change a weight; ask a newer one, or use --join");
+}
+
+inline cli::Outcome ask(const Options& options, const ControlClient& client) {
+  const admin::SteerRequest request{options.name, {}, false, static_cast<std::uint16_t>(options.weight)};
+  return client.ask({admin::Operation::kSteer, to_json(request)}, tell, options.name);
+}
+
+inline constexpr cli::Command kCommand{
+    .name = "weight",
+    .scope = cli::Scope::kCluster,
+    .overview = "  shoal weight NAME WEIGHT              Change a task's weight.\n",
+    .help = kHelp,
+    .completion = {.summary = "change the weight of a task", .operands = cli::Completion::Offer::kMembers},
+    .usage = "shoal weight NAME WEIGHT",
+    .operands = {.min = 2, .max = 2, .read = cli::operands_by<read_operands>},
+    .run = asks<ask>,
+};
+
+}  // namespace shoal::app::weight_command

@@ -1,0 +1,92 @@
+#include "app/role_start.h"
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "app/cli/output.h"
+#include "app/common/process.h"
+#include "app/common/process_limits.h"
+#include "app/keeper/proxy_lock.h"
+#include "app/keeper/supervised_app.h"
+#include "app/proxy/proxy_setup.h"
+#include "app/sidecar/sidecar_app.h"
+#include "app/task/task_app.h"
+#include "config/exit_codes.h"
+#include "config/settings_file.h"
+#include "reactor/fs/output_relay.h"
+
+namespace shoal::app {
+namespace {
+
+int run_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input,
+               reactor::AppendFile* lock = nullptr) {
+  const Result<reactor::OwnedFd> settings = input.hand_over(arguments);
+  if (settings.ok()) return run_supervised(config, arguments, settings.value().get(), lock);
+  print_problem(
+      "", "cannot keep the settings for the sidecar: " + settings.error().message + "; name a regular file after -c");
+  return kExitUnavailable;
+}
+
+int run_proxy_parent(const config::Config& config, std::vector<std::string> arguments, const SettingsInput& input,
+                     bool replaces) {
+  if (config.proxy.access_log) reactor::relay_appended_stdout();
+  reactor::AppendFile lock;
+  const auto take_lock = [&](const std::string& path) { return lock_proxy_directory(config, path, replaces, lock); };
+  if (const Result<void> prepared = prepare_proxy(config, take_lock); !prepared.ok()) {
+    return fail_with(prepared.error());
+  }
+  lock.keep_only_lock();
+  const int code = run_parent(config, std::move(arguments), input, &lock);
+  const std::vector<std::string> problems = code == 1 ? port_problems(config) : std::vector<std::string>();
+  print_errors(problems);
+  return problems.empty() ? code : kExitUnavailable;
+}
+
+}  // namespace
+
+int run_role(CommandContext& context, bool replaces) {
+  const CommandContext::Start& start = context.start();
+  std::function<config::Loaded()> reload;
+  if (!context.invocation().file.empty()) reload = [&context] { return context.load_settings(); };
+  config::Loaded loaded = context.load_settings();
+  if (!loaded.errors.empty()) {
+    // A mistyped variable is only a warning, but may well be the cause of the error. A run that starts logs them
+    // itself.
+    print_warnings(loaded);
+    return fail_with(loaded);
+  }
+  if (replaces && !loaded.config.proxy.is_on) {
+    return fail_with(Error{config::kExitUsage, "--replace applies only to shoal proxy"});
+  }
+  if (replaces) {
+    if (const auto safe = check_replacement(loaded.config, reload != nullptr); !safe.ok())
+      return fail_with(safe.error());
+  }
+  if (!ensure_descriptors(kDescriptorsToRun)) return kExitSystemLimit;
+  reactor::relay_remote_output();
+  if (loaded.config.proxy.is_on) {
+    if (const Result<void> found = find_haproxy(loaded.config); !found.ok()) return fail_with(found.error());
+    if (!start.is_supervised) return run_proxy_parent(loaded.config, start.arguments, start.input, replaces);
+  }
+  const bool is_parent = !loaded.config.haproxy.command.empty() && !start.is_supervised;
+  const bool is_task = *loaded.config.role == config::Role::kTask;
+  if (is_parent && !is_task) {
+    reactor::relay_appended_stdout();  // The shipped haproxy.cfg logs there.
+    return run_parent(loaded.config, start.arguments, start.input);
+  }
+  config::SettingsFile settings(std::move(loaded), reload);
+  return is_task ? run_task(settings) : run_sidecar(settings);
+}
+
+int print_proxy_config(config::Loaded loaded) {
+  print_warnings(loaded);
+  if (!loaded.errors.empty()) return fail_with(loaded);
+  if (!loaded.config.proxy.is_on) return fail_with(Error{config::kExitUsage, "--print applies only to shoal proxy"});
+  if (const Result<void> found = find_haproxy(loaded.config); !found.ok()) return fail_with(found.error());
+  const Result<std::string> text = proxy_config_text(loaded.config);
+  return text.ok() ? print(text.value()) : fail_with(text.error());
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,17 @@
+# cli: the parser with a small table, and the commands' texts. app/command_table_test.cc tests the program's own table.
+unit_cli_sources = files(
+  'command_test.cc',
+  'consent_text_test.cc',
+  'control_answer_test.cc',
+  'event_text_test.cc',
+  'explanation_test.cc',
+  'findings_test.cc',
+  'rollout_test.cc',
+  'routes_text_test.cc',
+  'share_test.cc',
+  'task_choice_test.cc',
+  'task_names_test.cc',
+  'wait_verdict_test.cc',
+)
+test('unit-cli', executable('unit-cli', unit_cli_sources, link_with: doctest_main, implicit_include_directories: false,
+  cpp_args: doctest_args, dependencies: cli_dep), timeout: 120, suite: 'unit')
