@@ -313,6 +313,18 @@ std::string read_request(std::string_view text, KeyRequest& out) {
   return out.key.empty() ? "the request names no key" : "";
 }
 
+std::string read_request(std::string_view text, DecodedKey& out) {
+  KeyRequest request;
+  if (std::string wrong = read_request(text, request); !wrong.empty()) return wrong;
+  std::uint8_t key[32];
+  const std::size_t size = base64_decode_key(request.key, key).value_or(0);
+  if (size != 16 && size != 24 && size != 32) {
+    return "the key is not base64 of 16, 24 or 32 bytes; `shoal keygen` makes one";
+  }
+  out.bytes = as_text(Bytes(key).first(size));
+  return {};
+}
+
 std::string read_request(std::string_view text, ForceLeaveRequest& out) {
   const std::string wrong = read_object(text, [&](JsonReader& r, std::string_view key) {
     if (key == "name") {

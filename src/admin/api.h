@@ -85,6 +85,10 @@ struct KeysAnswer {
 struct KeyRequest {
   std::string key;
 };
+/// A KeyRequest as the server takes it.
+struct DecodedKey {
+  std::string bytes;  // There are 16, 24 or 32.
+};
 /// {"name": "web-1", "prune": false}
 struct ForceLeaveRequest {
   std::string name;
@@ -121,6 +125,7 @@ struct SteerRequest {
 
 // For the server: what is wrong in words for the caller, empty when all is well.
 [[nodiscard]] std::string read_request(std::string_view text, KeyRequest& out);
+[[nodiscard]] std::string read_request(std::string_view text, DecodedKey& out);
 [[nodiscard]] std::string read_request(std::string_view text, ForceLeaveRequest& out);
 [[nodiscard]] std::string read_request(std::string_view text, EventRequest& out);
 [[nodiscard]] std::string read_request(std::string_view text, SteerRequest& out);

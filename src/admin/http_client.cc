@@ -4,11 +4,11 @@
 
 namespace shoal::admin {
 
-std::string http_request(const Route& route, std::string_view json, std::uint64_t from) {
+std::string http_request(const ApiEndpoint& endpoint, std::string_view json, std::uint64_t from) {
   const std::string query = from == 0 ? std::string() : "?from=" + std::to_string(from);
-  std::string out = std::string(to_text(route.method)) + " " + std::string(route.path) + query +
+  std::string out = std::string(to_text(endpoint.method)) + " " + std::string(endpoint.path) + query +
                     " HTTP/1.1\r\nHost: shoal\r\nConnection: close\r\n";
-  if (route.method == Method::kPost) {
+  if (endpoint.method == Method::kPost) {
     out += "Content-Type: application/json\r\nContent-Length: " + std::to_string(json.size()) + "\r\n";
   }
   out += "\r\n";

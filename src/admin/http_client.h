@@ -5,14 +5,14 @@
 #include <string>
 #include <string_view>
 
-#include "admin/routes.h"
+#include "admin/endpoints.h"
 #include "base/bytes.h"
 
 namespace shoal::admin {
 
 /// `json` is the body of a POST; empty for a GET.
-/// `from`: of a route that takes it; 0 is left out.
-[[nodiscard]] std::string http_request(const Route& route, std::string_view json, std::uint64_t from = 0);
+/// `from`: of an endpoint that takes it; 0 is left out.
+[[nodiscard]] std::string http_request(const ApiEndpoint& endpoint, std::string_view json, std::uint64_t from = 0);
 
 /// One answer. It must have a Content-Length, since a connection that ends early must not look like a short list.
 class HttpResponseParser {

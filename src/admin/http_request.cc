@@ -49,7 +49,7 @@ void HttpRequestParser::reset() {
   method_ = Known::kGet;
   part_ = Part::kRequestLine;
   state_ = State::kReading;
-  route_ = nullptr;
+  endpoint_ = nullptr;
   from_number_ = 0;
   has_bad_query_ = false;
   host_.clear();
@@ -130,18 +130,18 @@ void HttpRequestParser::on_request_line(std::string_view line) {
   } else {
     return fail(501, "unsupported method; use GET or POST");
   }
-  find_route_of(target);
+  find_endpoint_of(target);
   part_ = Part::kHeaders;
 }
 
-void HttpRequestParser::find_route_of(std::string_view target) {
+void HttpRequestParser::find_endpoint_of(std::string_view target) {
   constexpr std::string_view kFrom = "from=";
   const std::size_t mark = target.find('?');
-  route_ = find_route(target.substr(0, mark));
-  if (route_ != nullptr && asker_ == Asker::kAnybody && !route_->is_public) route_ = nullptr;
-  if (route_ == nullptr || mark == std::string_view::npos) return;
-  if (!route_->takes_from) {
-    route_ = nullptr;
+  endpoint_ = find_endpoint(target.substr(0, mark));
+  if (endpoint_ != nullptr && asker_ == Asker::kAnybody && !endpoint_->is_public) endpoint_ = nullptr;
+  if (endpoint_ == nullptr || mark == std::string_view::npos) return;
+  if (!endpoint_->takes_from) {
+    endpoint_ = nullptr;
     return;
   }
   const std::string_view query = target.substr(mark + 1);
@@ -183,10 +183,11 @@ void HttpRequestParser::on_content_length(std::string_view value) {
 
 void HttpRequestParser::on_head_end() {
   if (hosts_ != 1 && !(http_1_0_ && hosts_ == 0)) return fail(400, "exactly one Host header is required");
-  if (route_ == nullptr) return fail(404, "there is no such path");
+  if (endpoint_ == nullptr) return fail(404, "there is no such path");
   if (has_bad_query_) return fail(400, "the query is not ?from=NUMBER");
-  const bool fits = method_ != Known::kOther && (method_ == Known::kGet) == (route_->method == Method::kGet);
-  if (!fits) return fail(405, "method not allowed; see the Allow header", to_text(route_->method));
+  const bool fits =
+      method_ != Known::kOther && (method_ == Known::kGet) == (endpoint_->method == Method::kGet);
+  if (!fits) return fail(405, "method not allowed; see the Allow header", to_text(endpoint_->method));
   if (method_ == Known::kGet && body_wanted_ > 0) return fail(400, "a GET must not have a body");
   if (method_ == Known::kPost && !has_length_) return fail(411, "a POST needs Content-Length");
   part_ = Part::kBody;

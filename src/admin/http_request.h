@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "admin/routes.h"
+#include "admin/endpoints.h"
 #include "base/containers.h"
 
 namespace shoal::admin {
@@ -29,12 +29,12 @@ class HttpRequestParser {
 
   enum class State : std::uint8_t {
     kReading,   // More bytes are needed.
-    kComplete,  // route() and body() are good. Further bytes are ignored.
+    kComplete,  // endpoint() and body() are good. Further bytes are ignored.
     kFailed,    // error() says what to answer. Further bytes are ignored.
   };
 
   /// Whose requests they are: of the control socket's clients, or of anybody who reaches http.bind. The latter find the
-  /// public routes alone, and have no body to send.
+  /// public endpoints alone, and have no body to send.
   enum class Asker : std::uint8_t { kOperator, kAnybody };
   explicit HttpRequestParser(Asker asker = Asker::kOperator);
   /// The next piece of the stream; pieces may end anywhere. Allocates nothing.
@@ -43,8 +43,8 @@ class HttpRequestParser {
   void reset();
 
   [[nodiscard]] State state() const { return state_; }
-  /// REQUIRES: kComplete. The route's method is that of the request.
-  [[nodiscard]] const Route& route() const { return *route_; }
+  /// REQUIRES: kComplete. The endpoint's method is that of the request.
+  [[nodiscard]] const ApiEndpoint& endpoint() const { return *endpoint_; }
   /// REQUIRES: kComplete. The number of `?from=`; 0 without it.
   [[nodiscard]] std::uint64_t from() const { return from_number_; }
   /// REQUIRES: kComplete. Whom the client means to speak to: a name or an address, without the port.
@@ -56,7 +56,7 @@ class HttpRequestParser {
 
  private:
   enum class Part : std::uint8_t { kRequestLine, kHeaders, kBody };
-  enum class Known : std::uint8_t { kGet, kPost, kOther };  // kOther: a method of HTTP that no route has.
+  enum class Known : std::uint8_t { kGet, kPost, kOther };  // kOther: a method of HTTP that no endpoint has.
 
   void on_head_byte(std::uint8_t byte);
   void on_line(std::string_view line);
@@ -64,7 +64,7 @@ class HttpRequestParser {
   void on_header(std::string_view line);
   void on_content_length(std::string_view value);
   void on_host(std::string_view value);
-  void find_route_of(std::string_view target);
+  void find_endpoint_of(std::string_view target);
   void on_head_end();
   void fail(int status, std::string_view message, std::string_view allow = {});
 
@@ -80,7 +80,7 @@ class HttpRequestParser {
   Known method_ = Known::kGet;
   Part part_ = Part::kRequestLine;
   State state_ = State::kReading;
-  const Route* route_ = nullptr;
+  const ApiEndpoint* endpoint_ = nullptr;
   Asker asker_;
   std::uint64_t from_number_ = 0;
   bool has_bad_query_ = false;

@@ -1,4 +1,4 @@
-// The control socket: a request is read the same however it is cut, ends in a route with a body or in an answer of 4xx
+// The control socket: a request is read the same however it is cut, ends in an endpoint with a body or in an answer of 4xx
 // or 5xx, and what a body says is taken or refused in words. Then the clients' side, which
 // reads answers: the control socket's, the probe of a worker, and ECS's task metadata.
 #include <algorithm>
@@ -59,13 +59,13 @@ void requests(Bytes all) {
     SHOAL_ASSERT(in_pieces(pieces, all, step) == state);
     switch (state) {
       case State::kReading: break;
-      case State::kComplete: SHOAL_ASSERT(&pieces.route() == &whole.route() && pieces.body() == whole.body()); break;
+      case State::kComplete: SHOAL_ASSERT(&pieces.endpoint() == &whole.endpoint() && pieces.body() == whole.body()); break;
       case State::kFailed: SHOAL_ASSERT(pieces.error().status == whole.error().status); break;
     }
   }
   static HttpRequestParser anybody(HttpRequestParser::Asker::kAnybody);
   anybody.reset();
-  if (anybody.on_bytes(all) == State::kComplete) SHOAL_ASSERT(anybody.route().is_public && anybody.body().empty());
+  if (anybody.on_bytes(all) == State::kComplete) SHOAL_ASSERT(anybody.endpoint().is_public && anybody.body().empty());
   if (state == State::kComplete) {
     SHOAL_ASSERT(whole.body().size() <= HttpRequestParser::kBodyMax);
     bodies(whole.body());
@@ -141,11 +141,11 @@ void read_answers(std::string_view text) {
 /// What our client says about this text arrives whole.
 void round_trip(std::string_view text) {
   const std::string json = error_json(text);
-  for (const Route& route : routes()) {
+  for (const ApiEndpoint& endpoint : kEndpoints) {
     HttpRequestParser parser;
-    const bool post = route.method == Method::kPost;
-    SHOAL_ASSERT(parser.on_bytes(as_bytes(http_request(route, post ? json : std::string()))) == State::kComplete);
-    SHOAL_ASSERT(&parser.route() == &route && parser.body() == (post ? json : std::string()));
+    const bool post = endpoint.method == Method::kPost;
+    SHOAL_ASSERT(parser.on_bytes(as_bytes(http_request(endpoint, post ? json : std::string()))) == State::kComplete);
+    SHOAL_ASSERT(&parser.endpoint() == &endpoint && parser.body() == (post ? json : std::string()));
   }
 }
 

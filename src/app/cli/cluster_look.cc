@@ -15,8 +15,8 @@ namespace {
 constexpr Duration kFreshListWait = 2s;
 constexpr Duration kFreshListPoll = 50ms;
 
-Result<std::string> body_for_look(const std::string& socket, admin::Operation operation, Duration wait) {
-  const auto reply = ask_control(socket, admin::route_of(operation), {}, 0, wait);
+Result<std::string> body_for_look(const std::string& socket, admin::ApiPath path, Duration wait) {
+  const auto reply = ask_control(socket, path, {}, 0, wait);
   if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
   if (reply.value().status == 200) return reply.value().body;
   if (reply.value().status == 404) {
@@ -29,9 +29,9 @@ Result<std::string> body_for_look(const std::string& socket, admin::Operation op
 }  // namespace
 
 Result<cli::ClusterLook> look_at_cluster(const std::string& socket, Duration wait) {
-  const Result<std::string> sidecars = body_for_look(socket, admin::Operation::kSurvey, wait);
+  const Result<std::string> sidecars = body_for_look(socket, "/v1/survey", wait);
   if (!sidecars.ok()) return sidecars.error();
-  const Result<std::string> members = body_for_look(socket, admin::Operation::kMembers, wait);
+  const Result<std::string> members = body_for_look(socket, "/v1/members", wait);
   if (!members.ok()) return members.error();
   cli::ClusterLook look;
   if (!admin::from_json(sidecars.value(), look.sidecars) || !admin::from_json(members.value(), look.members)) {

@@ -8,7 +8,7 @@ namespace shoal::app {
 cli::Outcome ask_once(const std::string& socket, const ControlQuestion& question, cli::Format format,
                       const TellReply& tell) {
   const Duration timeout = question.timeout.value_or(ControlServer::kAnswerMost + 3s);
-  const auto reply = ask_control(socket, admin::route_of(question.operation), question.body, 0, timeout);
+  const auto reply = ask_control(socket, question.path, question.body, 0, timeout);
   return reply.ok() ? tell(reply.value(), format) : no_answer(reply.error());
 }
 

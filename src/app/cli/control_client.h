@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "admin/routes.h"
+#include "admin/endpoints.h"
 #include "base/time.h"
 #include "cli/control_answer.h"
 #include "cli/outcome.h"
@@ -15,7 +15,7 @@
 namespace shoal::app {
 
 struct ControlQuestion {
-  admin::Operation operation;
+  admin::ApiPath path;
   std::string body{};
   /// By default the command waits a little longer than the shoal may take to answer.
   std::optional<Duration> timeout{};

@@ -199,7 +199,7 @@ void pause_command(Duration time) {
 }
 
 std::vector<admin::Member> members_at(const std::string& socket) {
-  const auto body = ask_for(socket, admin::Operation::kMembers, 0, kLookWait);
+  const auto body = ask_for(socket, "/v1/members", 0, kLookWait);
   std::vector<admin::Member> members;
   const bool is_told = body.ok() && admin::from_json(body.value(), members);
   return is_told ? members : std::vector<admin::Member>();
@@ -248,24 +248,24 @@ std::vector<std::string> control_sockets_here(const config::Loaded& loaded) {
   return out;
 }
 
-Result<cli::ControlReply> ask_control(const std::string& socket, const admin::Route& route, std::string_view body,
+Result<cli::ControlReply> ask_control(const std::string& socket, admin::ApiPath path, std::string_view body,
                                       std::uint64_t from, Duration wait) {
   reactor::Loop loop;
   Exchange exchange(loop, wait, [&loop] { loop.stop(); });
-  const Result<void> begun = exchange.begin(socket, admin::http_request(route, body, from));
+  const Result<void> begun = exchange.begin(socket, admin::http_request(path.endpoint(), body, from));
   if (!begun.ok()) return begun.error();
   loop.run();
   return exchange.reply();
 }
 
-Result<std::string> ask_for(const std::string& socket, admin::Operation operation, std::uint64_t from, Duration wait) {
-  return body_of(ask_control(socket, admin::route_of(operation), {}, from, wait));
+Result<std::string> ask_for(const std::string& socket, admin::ApiPath path, std::uint64_t from, Duration wait) {
+  return body_of(ask_control(socket, path, {}, from, wait));
 }
 
-std::vector<Result<std::string>> ask_each_for(const std::vector<std::string>& sockets, admin::Operation operation,
+std::vector<Result<std::string>> ask_each_for(const std::vector<std::string>& sockets, admin::ApiPath path,
                                               Duration wait) {
   std::vector<Result<std::string>> bodies;
-  for (const Result<cli::ControlReply>& reply : ask_each(sockets, operation, wait)) bodies.push_back(body_of(reply));
+  for (const Result<cli::ControlReply>& reply : ask_each(sockets, path, wait)) bodies.push_back(body_of(reply));
   return bodies;
 }
 
@@ -273,7 +273,7 @@ int exit_code_without_reply(const Error& error) { return error.code == ETIME ? c
 
 cli::Outcome no_answer(const Error& error) { return cli::failed(exit_code_without_reply(error), error.message); }
 
-std::vector<Result<cli::ControlReply>> ask_each(const std::vector<std::string>& sockets, admin::Operation operation,
+std::vector<Result<cli::ControlReply>> ask_each(const std::vector<std::string>& sockets, admin::ApiPath path,
                                                 Duration wait) {
   reactor::Loop loop;
   std::size_t waits = 0;
@@ -283,7 +283,7 @@ std::vector<Result<cli::ControlReply>> ask_each(const std::vector<std::string>& 
     exchanges.push_back(std::make_unique<Exchange>(loop, wait, [&] {
       if (--waits == 0) loop.stop();
     }));
-    begun.push_back(exchanges.back()->begin(socket, admin::http_request(admin::route_of(operation), {}, 0)));
+    begun.push_back(exchanges.back()->begin(socket, admin::http_request(path.endpoint(), {}, 0)));
     waits += begun.back().ok() ? 1 : 0;
   }
   if (waits > 0) loop.run();

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "admin/api.h"
-#include "admin/routes.h"
+#include "admin/endpoints.h"
 #include "app/control/control_socket.h"
 #include "base/result.h"
 #include "base/time.h"
@@ -44,22 +44,22 @@ struct ControlChoice {
 [[nodiscard]] pid_t process_at(const std::string& socket);
 
 /// The error's code is ETIME when the connection was made and no answer came, else why there was no connection.
-[[nodiscard]] Result<cli::ControlReply> ask_control(const std::string& socket, const admin::Route& route,
+[[nodiscard]] Result<cli::ControlReply> ask_control(const std::string& socket, admin::ApiPath path,
                                                     std::string_view body, std::uint64_t from, Duration wait);
 /// A GET to several at the same time: all together take no longer than `wait`. In the order of `sockets`.
 [[nodiscard]] std::vector<Result<cli::ControlReply>> ask_each(const std::vector<std::string>& sockets,
-                                                              admin::Operation operation, Duration wait);
+                                                              admin::ApiPath path, Duration wait);
 /// For an error of either: 75 without an answer, 69 without a connection.
 [[nodiscard]] int exit_code_without_reply(const Error& error);
 /// Fails a command with that exit code and the error's message.
 [[nodiscard]] cli::Outcome no_answer(const Error& error);
 
 /// The body of a good answer to a GET. The error is as above, or in the words of the shoal.
-[[nodiscard]] Result<std::string> ask_for(const std::string& socket, admin::Operation operation, std::uint64_t from = 0,
+[[nodiscard]] Result<std::string> ask_for(const std::string& socket, admin::ApiPath path, std::uint64_t from = 0,
                                           Duration wait = 5s);
 /// `ask_for` for several sockets at the same time. The results are in the order of `sockets`.
 [[nodiscard]] std::vector<Result<std::string>> ask_each_for(const std::vector<std::string>& sockets,
-                                                            admin::Operation operation, Duration wait = 5s);
+                                                            admin::ApiPath path, Duration wait = 5s);
 
 /// The places that fit the settings, out of those that somebody may listen on.
 [[nodiscard]] std::vector<ControlPlace> fitting_places(const std::vector<std::string>& sockets,

@@ -31,7 +31,7 @@ cli::Outcome status_of_one(cli::Format format, const Result<cli::ControlReply>& 
 
 cli::Outcome host_status(cli::Format format, const std::vector<ControlPlace>& shoals, Duration timeout) {
   const std::vector<std::string> sockets = sidecars_first(shoals);
-  const std::vector<Result<cli::ControlReply>> replies = ask_each(sockets, admin::Operation::kStatus, timeout);
+  const std::vector<Result<cli::ControlReply>> replies = ask_each(sockets, "/v1/status", timeout);
   cli::Outcome out;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
     const cli::Outcome one = status_of_one(format, replies[i]);

@@ -14,9 +14,9 @@ constexpr Duration kRoutesWait = 5s;
 constexpr const char* kClaimedAgain = "a task has claimed the route again";
 
 /// The error's code is the command's exit code.
-Result<std::string> ask_about_routes(const std::string& socket, admin::Operation operation,
+Result<std::string> ask_about_routes(const std::string& socket, admin::ApiPath path,
                                      std::string_view body = {}) {
-  Result<cli::ControlReply> reply = ask_control(socket, admin::route_of(operation), body, 0, kRoutesWait);
+  Result<cli::ControlReply> reply = ask_control(socket, path, body, 0, kRoutesWait);
   if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
   if (reply->status == 200) return std::move(reply->body);
   if (reply->status == 404) return Error{cli::kExitFailed, "the running shoal is too old for routes; ask a newer one"};
@@ -24,7 +24,7 @@ Result<std::string> ask_about_routes(const std::string& socket, admin::Operation
 }
 
 Result<admin::RouteList> list_routes(const std::string& socket) {
-  const Result<std::string> body = ask_about_routes(socket, admin::Operation::kRoutes);
+  const Result<std::string> body = ask_about_routes(socket, "/v1/routes");
   if (!body.ok()) return body.error();
   admin::RouteList list;
   if (!admin::from_json(body.value(), list)) return Error{cli::kExitFailed, cli::kNoShoalAnswers};
@@ -33,7 +33,7 @@ Result<admin::RouteList> list_routes(const std::string& socket) {
 
 cli::Outcome remove_route(const cli::RoutesOptions& command, bool json, const std::string& socket) {
   const Result<std::string> removed =
-      ask_about_routes(socket, admin::Operation::kRouteRemove, to_json(admin::RouteRemoval{command.subject}));
+      ask_about_routes(socket, "/v1/routes/remove", to_json(admin::RouteRemoval{command.subject}));
   if (!removed.ok()) return cli::failed(removed.error().code, removed.error().message);
   const Instant deadline = time_now() + kRoutesWait;
   for (DoublingWait pause(5ms, 500ms); time_now() < deadline; pause_command(pause.take())) {

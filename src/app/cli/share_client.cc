@@ -17,7 +17,7 @@ constexpr int kLooksMax = 3;
 }  // namespace
 
 Result<admin::ShareAnswer> ShareClient::ask(const admin::ShareRequest& request) const {
-  const auto reply = ask_control(socket_, admin::route_of(admin::Operation::kShare), to_json(request), 0, kRoundWait);
+  const auto reply = ask_control(socket_, "/v1/share", to_json(request), 0, kRoundWait);
   if (!reply.ok()) {
     const int code = exit_code_without_reply(reply.error());
     const bool may_be_set = request.rule && code == cli::kExitTemporary;

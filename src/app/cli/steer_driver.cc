@@ -31,8 +31,8 @@ Result<void> look_for_tasks(const cli::SteerOptions& command, const std::string&
   }
   if (command.waits || look.error().code != cli::kExitFailed) return look.error();
   // An older shoal has the list of one sidecar.
-  const auto of_members = ask_for(socket, admin::Operation::kMembers);
-  const auto of_servers = ask_for(socket, admin::Operation::kServers);
+  const auto of_members = ask_for(socket, "/v1/members");
+  const auto of_servers = ask_for(socket, "/v1/servers");
   if (!of_members.ok()) return Error{exit_code_without_reply(of_members.error()), of_members.error().message};
   if (!admin::from_json(of_members.value(), members)) return Error{cli::kExitFailed, cli::kNoShoalAnswers};
   if (!of_servers.ok() || !admin::from_json(of_servers.value(), servers)) servers.clear();
@@ -49,7 +49,7 @@ std::vector<admin::SidecarShares> look_for_shares(const cli::SteerOptions& comma
 
 /// If it stopped first, nobody would pass the command on to the others. False if it is not among them.
 bool put_asked_task_last(const std::string& socket, std::vector<std::string>& tasks) {
-  const auto body = ask_for(socket, admin::Operation::kStatus);
+  const auto body = ask_for(socket, "/v1/status");
   admin::Status status;
   if (!body.ok() || !admin::from_json(body.value(), status)) return false;
   const auto asked = std::find(tasks.begin(), tasks.end(), status.name);
@@ -71,7 +71,7 @@ std::string steer_one(const cli::SteerOptions& command, const std::string& socke
                       bool& is_lost) {
   if (is_lost) return "skipped: the running shoal does not answer";
   const auto reply =
-      ask_control(socket, admin::route_of(admin::Operation::kSteer),
+      ask_control(socket, "/v1/steer",
                   admin::to_json(admin::SteerRequest{task, command.wish, command.stop}), 0, kSteerAnswerWait);
   is_lost = !reply.ok();
   if (is_lost) return reply.error().message;
@@ -122,7 +122,7 @@ cli::WaitGoal goal_of(const cli::SteerOptions& command, std::vector<std::string>
 
 /// Returns a warning if the task is the last one of a backend, as far as the shoal at `socket` knows.
 std::string last_server_warning(const std::string& socket, std::string_view name) {
-  const auto body = ask_for(socket, admin::Operation::kServers, 0, kWarningWait);
+  const auto body = ask_for(socket, "/v1/servers", 0, kWarningWait);
   std::vector<admin::Server> servers;
   if (!body.ok() || !admin::from_json(body.value(), servers)) return {};
   const std::vector<std::string> warnings = cli::last_server_warnings(servers, {std::string(name)});
@@ -143,7 +143,7 @@ cli::Outcome steer_named_task(const cli::SteerOptions& command, cli::Format form
   const std::string& task = command.names[0];
   if (auto called_off = ask_about_one_task(command, socket)) return *std::move(called_off);
   const std::string warning = command.wish == "ready" ? "" : last_server_warning(socket, task);
-  const ControlQuestion question{admin::Operation::kSteer,
+  const ControlQuestion question{"/v1/steer",
                                  to_json(admin::SteerRequest{task, command.wish, command.stop})};
   return ask_once(socket, question, format, [&](const cli::ControlReply& reply, cli::Format) {
     cli::Outcome out = cli::tell_done(reply, format);

@@ -34,7 +34,7 @@ inline std::string read_operands(const cli::Invocation& invocation, Options& opt
 
 inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   const admin::EventRequest request{options.name, options.payload, options.coalesce};
-  return client.ask({admin::Operation::kEvent, to_json(request)}, cli::tell_done);
+  return client.ask({"/v1/event", to_json(request)}, cli::tell_done);
 }
 
 inline constexpr cli::Command kCommand{

@@ -35,7 +35,7 @@ inline constexpr std::array kFlags = {
 
 inline cli::Outcome follow(const std::string& socket, cli::Format format) {
   for (std::uint64_t from = 0;; pause_command(kFollowEvery)) {
-    const auto body = ask_for(socket, admin::Operation::kEvents, from);
+    const auto body = ask_for(socket, "/v1/events", from);
     if (!body.ok()) return no_answer(body.error());
     cli::ShownEvents told;
     if (!from_json(body.value(), told)) return no_answer({0, cli::kNoShoalAnswers});
@@ -53,7 +53,7 @@ inline cli::Outcome follow(const std::string& socket, cli::Format format) {
 }
 
 inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  if (!options.follows) return client.ask({admin::Operation::kEvents}, cli::tell_events);
+  if (!options.follows) return client.ask({"/v1/events"}, cli::tell_events);
   const ControlChoice choice = choose_control_socket(client.loaded, true);
   if (choice.failure) return *choice.failure;
   return follow(choice.socket, client.format);

@@ -27,14 +27,14 @@ struct Options {
 
 /// Returns why the task is not ready, if it is the shoal at `socket`. It knows that better than any sidecar.
 inline std::string own_trouble(const std::string& socket, const std::string& name) {
-  const auto body = ask_for(socket, admin::Operation::kStatus);
+  const auto body = ask_for(socket, "/v1/status");
   admin::Status status;
   if (!body.ok() || !admin::from_json(body.value(), status)) return {};
   return status.task && status.name == name && !status.ready.healthy ? status.ready.reason : "";
 }
 
 inline std::string ask_why_no_server(const std::string& socket, const std::string& name) {
-  const auto body = ask_for(socket, admin::Operation::kMembers);
+  const auto body = ask_for(socket, "/v1/members");
   std::vector<admin::Member> members;
   if (!body.ok() || !admin::from_json(body.value(), members)) return {};
   return cli::why_no_server(name, members);
@@ -43,9 +43,9 @@ inline std::string ask_why_no_server(const std::string& socket, const std::strin
 inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   const ControlChoice choice = choose_control_socket(client.loaded, true);
   if (choice.failure) return *choice.failure;
-  const auto servers = ask_for(choice.socket, admin::Operation::kServers);
+  const auto servers = ask_for(choice.socket, "/v1/servers");
   if (!servers.ok()) return no_answer(servers.error());
-  const auto events = ask_for(choice.socket, admin::Operation::kEvents);
+  const auto events = ask_for(choice.socket, "/v1/events");
   if (!events.ok()) return no_answer(events.error());
   std::vector<admin::Server> all;
   cli::ShownEvents told;

@@ -27,7 +27,7 @@ inline constexpr std::array kFlags = {
 
 inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   const admin::ForceLeaveRequest request{options.name, options.prune};
-  return client.ask({admin::Operation::kForceLeave, to_json(request)}, cli::tell_done);
+  return client.ask({"/v1/force-leave", to_json(request)}, cli::tell_done);
 }
 
 inline constexpr cli::Command kCommand{

@@ -37,7 +37,7 @@ inline constexpr std::array kFlags = {
 
 inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   const ControlQuestion question{
-      options.ready ? admin::Operation::kReady : admin::Operation::kHealth, {}, options.timeout};
+      options.ready ? admin::ApiPath("/v1/ready") : admin::ApiPath("/v1/health"), {}, options.timeout};
   const auto tell = [&options](const cli::ControlReply& reply, cli::Format format) {
     return cli::tell_health(reply, format, options.ready);
   };

@@ -52,28 +52,28 @@ inline std::string read_line(int fd) {
 }
 
 inline cli::Outcome list(const NoOptions& /*options*/, const ControlClient& client) {
-  return client.ask({admin::Operation::kKeysList}, cli::tell_key_list);
+  return client.ask({"/v1/keys"}, cli::tell_key_list);
 }
 
-inline cli::Outcome send_key(admin::Operation operation, const Options& options, const ControlClient& client) {
+inline cli::Outcome send_key(admin::ApiPath path, const Options& options, const ControlClient& client) {
   const std::string key = options.key == "-" ? read_line(STDIN_FILENO) : options.key;
   if (key.empty()) return cli::failed(config::kExitUsage, "there is no key on stdin");
   std::vector<std::uint8_t> bytes;
   const std::string wrong = config::read_key(key, bytes);
   if (!wrong.empty()) return cli::failed(config::kExitUsage, "the key " + wrong);
-  return client.ask({operation, to_json(admin::KeyRequest{key})}, cli::tell_key_change);
+  return client.ask({path, to_json(admin::KeyRequest{key})}, cli::tell_key_change);
 }
 
 inline cli::Outcome install(const Options& options, const ControlClient& client) {
-  return send_key(admin::Operation::kKeysInstall, options, client);
+  return send_key("/v1/keys/install", options, client);
 }
 
 inline cli::Outcome use(const Options& options, const ControlClient& client) {
-  return send_key(admin::Operation::kKeysUse, options, client);
+  return send_key("/v1/keys/use", options, client);
 }
 
 inline cli::Outcome remove(const Options& options, const ControlClient& client) {
-  return send_key(admin::Operation::kKeysRemove, options, client);
+  return send_key("/v1/keys/remove", options, client);
 }
 
 inline constexpr cli::Command kList{

@@ -35,7 +35,7 @@ inline constexpr std::array kFlags = {
 };
 
 inline cli::Outcome ask(const Options& options, const ControlClient& client) {
-  return client.ask({admin::Operation::kMembers}, [&options](const cli::ControlReply& reply, cli::Format format) {
+  return client.ask({"/v1/members"}, [&options](const cli::ControlReply& reply, cli::Format format) {
     return cli::tell_members(reply, format, options);
   });
 }

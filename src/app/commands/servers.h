@@ -50,7 +50,7 @@ inline constexpr std::array kFlags = {
 
 inline bool is_task_without_gossip(const std::string& socket) {
   const std::vector<admin::Member> members = members_at(socket);
-  return cli::is_without_gossip(members) && cli::tag_of(members[0], "role") == "task";
+  return cli::is_without_gossip(members) && members[0].role() == MemberRole::kTask;
 }
 
 /// An older shoal lists servers without tags, but has those of the members.
@@ -69,7 +69,7 @@ inline cli::Outcome look(const Options& options, const ControlClient& client) {
     if (reply.status == 200) reply.body = with_tags(choice.socket, reply.body);
     return cli::tell_servers(reply, format, options.pattern, options.tags);
   };
-  cli::Outcome out = ask_once(choice.socket, {admin::Operation::kServers}, client.format, tell);
+  cli::Outcome out = ask_once(choice.socket, {"/v1/servers"}, client.format, tell);
   const bool has_no_rows = !client.format.json && std::count(out.out.begin(), out.out.end(), '\n') == 1;
   if (has_no_rows && is_task_without_gossip(choice.socket)) out.errors.emplace_back(cli::kServersAreElsewhere);
   return out;

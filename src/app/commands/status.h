@@ -36,7 +36,7 @@ inline cli::Outcome look(const Options& options, const ControlClient& client) {
   const ControlChoice choice = choose_control_socket(client.loaded, false);
   if (!choice.candidates.empty()) return host_status(client.format, choice.candidates, options.timeout);
   if (choice.failure) return *choice.failure;
-  return ask_once(choice.socket, {admin::Operation::kStatus, {}, options.timeout}, client.format, cli::tell_status);
+  return ask_once(choice.socket, {"/v1/status", {}, options.timeout}, client.format, cli::tell_status);
 }
 
 inline cli::Outcome ask(const Options& options, const ControlClient& client) {

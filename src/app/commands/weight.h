@@ -41,7 +41,7 @@ inline cli::Outcome tell(const cli::ControlReply& reply, cli::Format format) {
 
 inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   const admin::SteerRequest request{options.name, {}, false, static_cast<std::uint16_t>(options.weight)};
-  return client.ask({admin::Operation::kSteer, to_json(request)}, tell, options.name);
+  return client.ask({"/v1/steer", to_json(request)}, tell, options.name);
 }
 
 inline constexpr cli::Command kCommand{

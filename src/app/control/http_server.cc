@@ -98,18 +98,18 @@ void HttpServer::begin(reactor::TcpStream& stream) {
     constexpr std::string_view kElsewhere = "shoal listens on loopback only; use localhost as the host name";
     return send(stream, admin::http_response(403, admin::error_json(kElsewhere)));
   }
-  const admin::Route& route = client.parser.route();
+  const admin::ApiEndpoint& endpoint = client.parser.endpoint();
   const std::uint64_t from = client.parser.from();
   const Instant now = loop_.now();
   client.until = now + kAnswerMost;
   arm();
-  if (route.takes_from) {  // What one wants to know is of no use to another.
+  if (endpoint.takes_from) {  // What one wants to know is of no use to another.
     const std::uint64_t ref = client.waits_for = next_ref_();
-    return ask_(route, from, ref);
+    return ask_(endpoint, from, ref);
   }
   std::size_t place = 0;
-  while (place < shared_.size() && shared_[place].route != &route) ++place;
-  if (place == shared_.size()) shared_.emplace_back().route = &route;
+  while (place < shared_.size() && shared_[place].endpoint != &endpoint) ++place;
+  if (place == shared_.size()) shared_.emplace_back().endpoint = &endpoint;
   Shared& shared = shared_[place];
   if (shared.answer != nullptr && now < shared.made + kShareFor) return send(stream, shared.answer);
   const bool is_under_way = shared.ref != 0 && now < shared.asked + kAnswerMost;
@@ -118,7 +118,7 @@ void HttpServer::begin(reactor::TcpStream& stream) {
     shared.asked = now;
   }
   const std::uint64_t ref = client.waits_for = shared.ref;
-  if (!is_under_way) ask_(route, from, ref);
+  if (!is_under_way) ask_(endpoint, from, ref);
 }
 
 void HttpServer::respond(std::uint64_t ref, std::string response) {

@@ -30,9 +30,9 @@ class HttpServer final : private reactor::StreamHandler {
   static constexpr Duration kTakeMost = 20s;    // For the client to take it.
   static constexpr Duration kShareFor = 500ms;
 
-  /// `ask(route, from, ref)`: answered by `respond`, inside the call or later. `next_ref` gives a number that nobody
+  /// `ask(endpoint, from, ref)`: answered by `respond`, inside the call or later. `next_ref` gives a number that nobody
   /// else has.
-  using Ask = std::function<void(const admin::Route&, std::uint64_t from, std::uint64_t ref)>;
+  using Ask = std::function<void(const admin::ApiEndpoint&, std::uint64_t from, std::uint64_t ref)>;
   HttpServer(reactor::Loop& loop, Log& log, Ask ask, std::function<std::uint64_t()> next_ref);
 
   /// The error names the setting and the fix.
@@ -54,7 +54,7 @@ class HttpServer final : private reactor::StreamHandler {
   };
   /// The last answer to a path, and the question that is under way for the next one.
   struct Shared {
-    const admin::Route* route = nullptr;
+    const admin::ApiEndpoint* endpoint = nullptr;
     Answer answer;
     Instant made{};
     std::uint64_t ref = 0;

@@ -34,10 +34,8 @@ std::optional<admin::SidecarReport> unpack_report(std::string_view packed) {
   return report;
 }
 
-ReportTeller::ReportTeller(reactor::Loop& loop, Log& log, RoleView& view, std::function<void()> look_for_trouble)
-    : loop_(loop), log_(log), view_(view), look_for_trouble_(std::move(look_for_trouble)), timer_(loop, [this] {
-        advance();
-      }) {}
+ReportTeller::ReportTeller(reactor::Loop& loop, Log& log, std::function<void()> look_for_trouble)
+    : loop_(loop), log_(log), look_for_trouble_(std::move(look_for_trouble)), timer_(loop, [this] { advance(); }) {}
 
 void ReportTeller::prepare(const announce::ReportRequest& request, std::string_view from, bool is_trusted,
                            std::function<void()> done) {
@@ -93,17 +91,16 @@ admin::SidecarReport ReportTeller::report_routes(std::string_view question, std:
   const bool removes = question.starts_with(admin::kAskRemoval);
   const bool is_about_one = removes || question.starts_with(admin::kAskRoute);
   if (!is_about_one && question != admin::kAskRoutes) return {{}, "its version of shoal is too old for this question"};
-  std::optional<admin::RouteList> list = view_.routes();
   admin::SidecarReport report;
-  if (!list) return report;
+  if (routes_ == nullptr) return report;
   report.keeps_routes = true;
-  report.routes = std::move(list->routes);
+  report.routes = routes_->list().routes;
   if (!is_about_one) return report;
   const std::string_view route = question.substr(question.find(':') + 1);
   std::erase_if(report.routes, [route](const admin::RouteRow& row) { return row.route != route; });
-  const route::Router::Objection objection = view_.objection_to_removal(route);
+  const route::Router::Objection objection = routes_->objection_to_removal(route);
   report.needs_route = objection.is_needed;
-  report.refusal = removes ? view_.remove_route(route) : objection.reason;
+  report.refusal = removes ? routes_->remove_route(route) : objection.reason;
   if (removes && report.refusal.empty()) log_.info("a command removes a route", {{"route", route}, {"from", from}});
   return report;
 }

@@ -14,9 +14,9 @@
 
 #include "admin/sidecar_report.h"
 #include "announce/report_codec.h"
-#include "app/control/role_view.h"
 #include "base/log.h"
 #include "reactor/loop.h"
+#include "route/router.h"
 
 namespace shoal::app {
 
@@ -24,11 +24,26 @@ namespace shoal::app {
 [[nodiscard]] std::string pack_report(const admin::SidecarReport& report);
 [[nodiscard]] std::optional<admin::SidecarReport> unpack_report(std::string_view packed);
 
+/// What a report needs from a sidecar that keeps routes.
+class RouteOwner {
+ public:
+  [[nodiscard]] virtual admin::RouteList list() const = 0;
+  /// Returns why the route cannot be removed, or an empty text.
+  [[nodiscard]] virtual std::string remove_route(std::string_view route) = 0;
+  /// Returns what `remove_route` would object, and changes nothing.
+  [[nodiscard]] virtual route::Router::Objection objection_to_removal(std::string_view route) const = 0;
+
+ protected:
+  ~RouteOwner() = default;
+};
+
 class ReportTeller {
  public:
   /// `look_for_trouble` leads to one call of `on_findings`, at once or later. All arguments outlive this object.
-  ReportTeller(reactor::Loop& loop, Log& log, RoleView& view, std::function<void()> look_for_trouble);
+  ReportTeller(reactor::Loop& loop, Log& log, std::function<void()> look_for_trouble);
 
+  /// Without an owner, the reports say that this sidecar keeps no routes. The owner outlives this object.
+  void set_route_owner(RouteOwner& owner) { routes_ = &owner; }
   /// Calls `done` when `part` can answer the request. If too many requests wait, it drops this one, and the asker
   /// repeats it. `from` names the asker in the log. Without `is_trusted` the report has no findings.
   void prepare(const announce::ReportRequest& request, std::string_view from, bool is_trusted,
@@ -59,7 +74,7 @@ class ReportTeller {
 
   reactor::Loop& loop_;
   Log& log_;
-  RoleView& view_;
+  RouteOwner* routes_ = nullptr;
   std::function<void()> look_for_trouble_;
   std::vector<Waiting> waiting_;  // The oldest comes first, as in `kept_`.
   std::vector<Kept> kept_;

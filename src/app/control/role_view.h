@@ -1,20 +1,16 @@
 // What a role's app shows of itself to those who ask over the control socket.
 #pragma once
 
-#include <optional>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "admin/exposition.h"
 #include "admin/findings.h"
 #include "admin/health.h"
-#include "admin/route_list.h"
 #include "admin/servers.h"
 #include "admin/shares.h"
 #include "admin/status.h"
 #include "base/time.h"
-#include "route/router.h"
 
 namespace shoal::app {
 
@@ -47,12 +43,6 @@ class RoleView {
   [[nodiscard]] virtual std::vector<admin::BackendShares> shares(Instant /*now*/, std::string_view /*backend*/) const {
     return {};
   }
-  /// None unless it keeps routes.
-  [[nodiscard]] virtual std::optional<admin::RouteList> routes() const { return std::nullopt; }
-  /// Returns why it cannot be done, or nothing. REQUIRES: it keeps routes.
-  [[nodiscard]] virtual std::string remove_route(std::string_view /*route*/) { return {}; }
-  /// Returns what `remove_route` would object, and changes nothing. REQUIRES: it keeps routes.
-  [[nodiscard]] virtual route::Router::Objection objection_to_removal(std::string_view /*route*/) const { return {}; }
   /// What is wrong now, as far as this role knows.
   virtual void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const = 0;
   /// Tries again what has failed, so that the next findings do not have what has been mended.

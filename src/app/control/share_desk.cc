@@ -53,17 +53,21 @@ void add_lost_sidecars(admin::ShareAnswer& answer, const serf::Members& members,
 }  // namespace
 
 ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
-                     ControlServer& server)
+                     admin::ApiDispatcher& api)
     : loop_(loop),
       config_(config),
       log_(log),
       gossip_(gossip),
       view_(view),
-      server_(server),
       queries_(loop, gossip, kDeskQueriesMax, kDeskLane),
       exchanges_(loop, gossip, queries_, rules_, is_sidecar(),
                  [this](const share::VersionedRule& rule, std::string_view from) { merge(rule, from); }),
       teller_(loop, gossip, [this](std::string_view backend) { return own_report(backend); }) {
+  api.handle("/v1/shares",
+             [this](const admin::ApiRequest&, admin::ApiReply reply) { reply.json(to_json(own_shares({}))); });
+  api.handle("/v1/share", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+    on_request(request.body_as<admin::ShareRequest>(), reply);
+  });
   on_settings_changed();
 }
 
@@ -171,23 +175,21 @@ std::string ShareDesk::stamp(const admin::ShareRequest& request, share::Versione
          "; set haproxy.accept_shares = false, and the share in the sidecars' settings";
 }
 
-void ShareDesk::on_control(const ControlRequest& request) {
-  if (request.share == nullptr) return server_.answer(request.ref, to_json(own_shares({})), admin::Content::kJson);
-  const admin::ShareRequest& asked = *request.share;
+void ShareDesk::on_request(const admin::ShareRequest& asked, admin::ApiReply reply) {
   share::VersionedRule rule;
   std::string wrong = check_backend(asked);
   if (wrong.empty() && asked.rule) wrong = stamp(asked, rule);
-  if (!wrong.empty()) return server_.fail(request.ref, 400, wrong);
+  if (!wrong.empty()) return reply.fail(400, wrong);
   if (asked.rule && !accepts_) {
-    return server_.fail(request.ref, 409,
-                        "this sidecar accepts no rules from commands (haproxy.accept_shares); set "
-                        "haproxy.backend.NAME.share in its settings, or run the command at another member");
+    return reply.fail(409,
+                      "this sidecar accepts no rules from commands (haproxy.accept_shares); set "
+                      "haproxy.backend.NAME.share in its settings, or run the command at another member");
   }
-  auto* const command = std::find_if(commands_.begin(), commands_.end(), [](const Command& c) { return c.ref == 0; });
+  auto* const command = std::find_if(commands_.begin(), commands_.end(), [](const Command& c) { return !c.reply; });
   if (command == commands_.end()) {
-    return server_.fail(request.ref, 503, "too many pending commands; try again in a few seconds");
+    return reply.fail(503, "too many pending commands; try again in a few seconds");
   }
-  command->ref = request.ref;
+  command->reply = reply;
   command->backend = asked.backend;
   begin(*command, asked.rule ? &rule : nullptr);
 }
@@ -239,10 +241,10 @@ void ShareDesk::take_report(Command& command, const admin::ShareAnswer& report) 
 
 void ShareDesk::end_step(Command& command) {
   if (--command.pending > 0) return;
-  const std::uint64_t ref = std::exchange(command.ref, 0);
+  const admin::ApiReply reply = *std::exchange(command.reply, std::nullopt);
   const std::string error = std::exchange(command.error, {});
   admin::ShareAnswer answer = std::exchange(command.answer, {});
-  if (!error.empty() && is_store_alone()) return server_.fail(ref, 503, error);
+  if (!error.empty() && is_store_alone()) return reply.fail(503, error);
   if (!error.empty()) answer.notes.push_back(error);
   const share::VersionedRule* const newest = rules_.find(command.backend);
   if (newest != nullptr && !command.sets) {
@@ -255,7 +257,7 @@ void ShareDesk::end_step(Command& command) {
     answer.notes.emplace_back("this member has not joined the cluster yet, and knows no other sidecar");
   }
   if (gossip_.is_on()) add_lost_sidecars(answer, gossip_.node().members(), loop_.now());
-  server_.answer(ref, to_json(answer), admin::Content::kJson);
+  reply.json(to_json(answer));
 }
 
 }  // namespace shoal::app

@@ -4,13 +4,14 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "admin/api_dispatcher.h"
 #include "admin/servers.h"
 #include "admin/shares.h"
-#include "app/control/control_server.h"
 #include "app/control/role_view.h"
 #include "app/control/rule_exchanges.h"
 #include "app/control/share_queries.h"
@@ -49,7 +50,7 @@ class ShareDesk {
   static constexpr std::size_t kCommandsMax = 8;  // Under way at once.
 
   ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip, RoleView& view,
-            ControlServer& server);
+            admin::ApiDispatcher& api);
 
   /// Empty while haproxy.accept_shares is off. What is heard meanwhile is kept aside, and counts once it is on again.
   [[nodiscard]] const share::RuleBook& rules() const { return accepts_ ? rules_ : no_rules_; }
@@ -69,8 +70,6 @@ class ShareDesk {
   /// A sidecar's value of share::kDigestTag; empty: no tag.
   [[nodiscard]] share::DigestText digest_tag() const;
 
-  /// kShares and kShare.
-  void on_control(const ControlRequest& request);
   void on_settings_changed();
   /// `member` is null for a reaped one.
   void on_member(std::string_view name, const serf::Member* member) { exchanges_.on_member(name, member); }
@@ -82,7 +81,7 @@ class ShareDesk {
 
  private:
   struct Command {
-    std::uint64_t ref = 0;  // 0: none is under way here.
+    std::optional<admin::ApiReply> reply;  // It is empty while no command uses this entry.
     std::string backend;
     bool sets = false;
     int pending = 0;
@@ -94,6 +93,7 @@ class ShareDesk {
   [[nodiscard]] bool is_store_alone() const { return store_ != nullptr && !gossip_.is_on(); }
   [[nodiscard]] admin::ShareAnswer own_report(std::string_view backend) const;
   [[nodiscard]] std::string stamp(const admin::ShareRequest& request, share::VersionedRule& out) const;
+  void on_request(const admin::ShareRequest& asked, admin::ApiReply reply);
   void begin(Command& command, const share::VersionedRule* rule);
   void take_report(Command& command, const admin::ShareAnswer& report);
   void end_step(Command& command);
@@ -104,7 +104,6 @@ class ShareDesk {
   Log& log_;
   GossipDriver& gossip_;
   RoleView& view_;
-  ControlServer& server_;
   share::RuleBook rules_;
   const share::RuleBook no_rules_{};
   bool accepts_ = true;

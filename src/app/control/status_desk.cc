@@ -1,29 +1,66 @@
 #include "app/control/status_desk.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
+#include "app/control/stall_report.h"
+#include "config/settings.h"
 
 namespace shoal::app {
 
-StatusDesk::StatusDesk(reactor::Loop& loop, RoleView& view, Answers answers)
-    : loop_(loop), view_(view), answers_(std::move(answers)), timer_(loop, [this] { settle(); }) {
+StatusDesk::StatusDesk(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, RoleView& view,
+                       admin::ApiDispatcher& api)
+    : loop_(loop),
+      config_(config),
+      gossip_(gossip),
+      view_(view),
+      started_(loop.now()),
+      timer_(loop, [this] { settle(); }) {
+  using admin::ApiReply;
+  using admin::ApiRequest;
+  const auto on_health = [this](const ApiRequest&, ApiReply reply) {
+    ask({Question::kHealth, [this, reply](Instant) { reply.health(health()); }});
+  };
+  const auto on_ready = [this](const ApiRequest&, ApiReply reply) {
+    ask({Question::kReady, [this, reply](Instant since) { reply.health(ready(since)); }});
+  };
+  api.handle("/v1/health", on_health);
+  api.handle("/livez", on_health);
+  api.handle("/v1/ready", on_ready);
+  api.handle("/readyz", on_ready);
+  api.handle("/joinedz", [this](const ApiRequest&, ApiReply reply) { reply.health(view_.joined()); });
+  api.handle("/v1/status", [this](const ApiRequest&, ApiReply reply) {
+    ask({Question::kStatus, [this, reply](Instant since) { reply.json(to_json(status(since))); }});
+  });
+  api.handle("/v1/findings", [this](const ApiRequest&, ApiReply reply) {
+    find_trouble([reply](const std::vector<admin::Finding>& found) { reply.json(to_json(found)); });
+  });
   loop_.at_end_of_turn([this] { settle(); });
 }
 
-void StatusDesk::ask(std::uint64_t ref, admin::Operation operation) {
+void StatusDesk::list_servers(OnServers done) {
+  ask({Question::kServers, [this, deliver = std::move(done)](Instant) { deliver(view_.servers(loop_.now())); }});
+}
+
+void StatusDesk::find_trouble(OnFindings done) {
+  ask({.question = Question::kFindings, .on_findings = std::move(done)});
+}
+
+void StatusDesk::ask(Waiting asked) {
   const Instant now = loop_.now();
-  Waiting asked{ref, operation, now - kFreshFor, now + kConfirmMost};
-  const bool is_known = operation == admin::Operation::kHealth && !view_.health_is_open();
-  if (operation == admin::Operation::kServers) {
+  asked.since = now - kFreshFor;
+  asked.until = now + kConfirmMost;
+  const bool is_known = asked.question == Question::kHealth && !view_.health_is_open();
+  if (asked.question == Question::kServers) {
     view_.refresh_servers(now, asked.since);
   } else if (!is_known) {
     view_.refresh(now, asked.since);
   }
   // Full: as many as there are connections are waiting already, some of clients that have gone.
   if (is_known || waiting_.full()) return answer(asked);
-  if (!advance(asked)) waiting_.push_back(asked);
+  if (!advance(asked)) waiting_.push_back(std::move(asked));
 }
 
 void StatusDesk::settle() {
@@ -49,7 +86,7 @@ bool StatusDesk::advance(Waiting& waiting) {
     view_.refresh(now, now);
   }
   if (!is_over(waiting)) return false;
-  if (waiting.operation == admin::Operation::kFindings && !std::exchange(waiting.has_looked, true))
+  if (waiting.question == Question::kFindings && !std::exchange(waiting.has_looked, true))
     return look_for_trouble(waiting);
   answer(waiting);
   return true;
@@ -62,7 +99,7 @@ bool StatusDesk::look_for_trouble(Waiting& waiting) {
   view_.find_trouble(now, waiting.since, found);
   const bool has_time = now + 2 * kSecondLookAfter <= waiting.until;
   if (found.empty() || !has_time) {
-    answers_.findings(waiting.ref, std::move(found));
+    deliver_findings(waiting, std::move(found));
     return true;
   }
   view_.recheck();
@@ -74,50 +111,63 @@ bool StatusDesk::look_for_trouble(Waiting& waiting) {
 bool StatusDesk::is_over(const Waiting& waiting) const {
   const Instant now = loop_.now();
   if (now >= waiting.until) return true;
-  if (waiting.operation == admin::Operation::kServers) return view_.has_fresh_servers(waiting.since);
+  if (waiting.question == Question::kServers) return view_.has_fresh_servers(waiting.since);
   if (view_.is_fresh(waiting.since)) return true;
-  switch (waiting.operation) {
-    case admin::Operation::kHealth: return !view_.health_is_open();
-    case admin::Operation::kReady: return view_.ready(now, waiting.since).healthy;
-    case admin::Operation::kJoined:
-    case admin::Operation::kStatus:
-    case admin::Operation::kMembers:
-    case admin::Operation::kServers:
-    case admin::Operation::kEvents:
-    case admin::Operation::kMetrics:
-    case admin::Operation::kPage:
-    case admin::Operation::kFindings:
-    case admin::Operation::kKeysList:
-    case admin::Operation::kKeysInstall:
-    case admin::Operation::kKeysUse:
-    case admin::Operation::kKeysRemove:
-    case admin::Operation::kForceLeave:
-    case admin::Operation::kEvent:
-    case admin::Operation::kSurvey:
-    case admin::Operation::kRoutes:
-    case admin::Operation::kRouteRemove:
-    case admin::Operation::kReports:
-    case admin::Operation::kShares:
-    case admin::Operation::kShare:
-    case admin::Operation::kSteer: return false;
-  }
-  SHOAL_UNREACHABLE();
+  if (waiting.question == Question::kHealth) return !view_.health_is_open();
+  return waiting.question == Question::kReady && ready(waiting.since).healthy;
 }
 
 void StatusDesk::answer(const Waiting& waiting) {
-  const Instant now = loop_.now();
-  if (waiting.operation == admin::Operation::kHealth) return answers_.health(waiting.ref, view_.health(now));
-  if (waiting.operation == admin::Operation::kReady)
-    return answers_.health(waiting.ref, view_.ready(now, waiting.since));
-  if (waiting.operation == admin::Operation::kServers) return answers_.servers(waiting.ref, view_.servers(now));
-  if (waiting.operation == admin::Operation::kFindings) {
-    std::vector<admin::Finding> found;
-    view_.find_trouble(now, waiting.since, found);
-    return answers_.findings(waiting.ref, std::move(found));
+  if (waiting.question != Question::kFindings) return waiting.answer(waiting.since);
+  std::vector<admin::Finding> found;
+  view_.find_trouble(loop_.now(), waiting.since, found);
+  deliver_findings(waiting, std::move(found));
+}
+
+/// `found` has the role's findings. Those that any node can have are added here.
+void StatusDesk::deliver_findings(const Waiting& waiting, std::vector<admin::Finding> found) {
+  gossip_.find_trouble(found);
+  StallReport::find_trouble(found);
+  for (admin::Finding& finding : found) finding.node = gossip_.name();
+  waiting.on_findings(std::move(found));
+}
+
+/// A task that nobody can reach is unhealthy, whatever the sidecars accepted before. An unreachable sidecar stays
+/// healthy, because the platform would otherwise end its HAProxy with it.
+admin::Health StatusDesk::health() const {
+  const admin::Health of_role = view_.health(loop_.now());
+  if (gossip_.unreachable().empty() || !of_role.healthy) return of_role;
+  return {config_.role != config::Role::kTask, gossip_.unreachable()};
+}
+
+admin::Health StatusDesk::ready(Instant since) const {
+  return gossip_.unreachable().empty() ? view_.ready(loop_.now(), since) : admin::Health{false, gossip_.unreachable()};
+}
+
+admin::Status StatusDesk::status(Instant since) const {
+  admin::Status out;
+  view_.fill(loop_.now(), since, out);
+  out.health = health();
+  out.ready = ready(since);
+  if (const auto open = gossip_.exposure(); open && open->severity == admin::kError) {
+    out.exposure = admin::Exposure{open->seen, open->matters, open->fix};
   }
-  admin::Status status;
-  view_.fill(now, waiting.since, status);
-  answers_.status(waiting.ref, status);
+  out.name = gossip_.name();
+  out.role = std::string(config::to_text(*config_.role));
+  out.version = SHOAL_VERSION;
+  out.pid = ::getpid();
+  out.uptime_ms = to_ms(loop_.now() - started_);
+  if (gossip_.started()) {
+    const serf::Members& members = gossip_.node().members();
+    const auto count = [&](serf::Status status) { return static_cast<std::uint32_t>(members.count(status)); };
+    if (gossip_.is_on()) out.address = std::string(to_text(gossip_.advertise()).view());
+    out.members = static_cast<std::uint32_t>(members.size());
+    out.alive = count(serf::Status::kAlive);
+    out.leaving = count(serf::Status::kLeaving);
+    out.left = count(serf::Status::kLeft);
+    out.failed = count(serf::Status::kFailed);
+  }
+  return out;
 }
 
 }  // namespace shoal::app

@@ -6,8 +6,9 @@
 #include <cstdint>
 #include <functional>
 
-#include "admin/routes.h"
+#include "admin/api_dispatcher.h"
 #include "app/control/role_view.h"
+#include "app/gossip/gossip_driver.h"
 #include "base/containers.h"
 #include "reactor/loop.h"
 #include "reactor/net/unix_listener.h"
@@ -22,38 +23,47 @@ class StatusDesk {
   static constexpr Duration kFreshFor = 200ms;
   static constexpr Duration kSecondLookAfter = 150ms;
 
-  /// Each answers a request by its ref. All must outlive the desk.
-  struct Answers {
-    std::function<void(std::uint64_t, const admin::Health&)> health;
-    std::function<void(std::uint64_t, const admin::Status&)> status;
-    std::function<void(std::uint64_t, const std::vector<admin::Server>&)> servers;
-    std::function<void(std::uint64_t, std::vector<admin::Finding>)> findings;
-  };
-  StatusDesk(reactor::Loop& loop, RoleView& view, Answers answers);
+  using OnServers = std::function<void(std::vector<admin::Server>)>;
+  using OnFindings = std::function<void(std::vector<admin::Finding>)>;
 
-  /// `operation` is kHealth, kReady, kStatus, kServers or kFindings.
-  void ask(std::uint64_t ref, admin::Operation operation);
+  /// Handles the endpoints for health, status and findings. All arguments must outlive the desk.
+  StatusDesk(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, RoleView& view,
+             admin::ApiDispatcher& api);
+
+  // Each of these calls `done` once, inside the call or later.
+  void list_servers(OnServers done);
+  void find_trouble(OnFindings done);
 
  private:
+  enum class Question : std::uint8_t { kHealth, kReady, kStatus, kServers, kFindings };
   struct Waiting {
-    std::uint64_t ref = 0;
-    admin::Operation operation = admin::Operation::kHealth;
+    Question question = Question::kHealth;
+    /// Answers any question but kFindings, by what others have confirmed since the given time.
+    std::function<void(Instant since)> answer;
+    OnFindings on_findings;
     Instant since{};
     Instant until{};
     Instant second_look_at = kNever;
     bool has_looked = false;
   };
 
+  void ask(Waiting asked);
   void settle();
   [[nodiscard]] bool is_over(const Waiting& waiting) const;
   /// True if it has been answered.
   [[nodiscard]] bool advance(Waiting& waiting);
   [[nodiscard]] bool look_for_trouble(Waiting& waiting);
   void answer(const Waiting& waiting);
+  void deliver_findings(const Waiting& waiting, std::vector<admin::Finding> found);
+  [[nodiscard]] admin::Health health() const;
+  [[nodiscard]] admin::Health ready(Instant since) const;
+  [[nodiscard]] admin::Status status(Instant since) const;
 
   reactor::Loop& loop_;
+  const config::Config& config_;
+  GossipDriver& gossip_;
   RoleView& view_;
-  Answers answers_;
+  const Instant started_;
   InlineVector<Waiting, reactor::UnixListener::kConnectionsMax> waiting_;
   reactor::Timer timer_;
 };

@@ -171,7 +171,7 @@ struct Asked {
 
 /// What each shoal here says of itself.
 Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Haproxy& settings, Findings& out) {
-  const auto answers = ask_each_for(sockets, admin::Operation::kFindings);
+  const auto answers = ask_each_for(sockets, "/v1/findings");
   Asked asked;
   std::vector<std::string> answering;
   std::vector<Findings> of_each;
@@ -192,7 +192,7 @@ Asked look_at_shoals(const std::vector<std::string>& sockets, const config::Hapr
                    "its checks were skipped",
                    hangs ? "check whether the process is stopped (SIGSTOP) or starved of CPU" : ""});
   }
-  const auto statuses = ask_each_for(answering, admin::Operation::kStatus);
+  const auto statuses = ask_each_for(answering, "/v1/status");
   for (std::size_t i = 0; i < answering.size(); ++i) {
     complete_config_findings(answering[i], statuses[i].ok() ? statuses[i].value() : "", settings, of_each[i]);
     // Every shoal on this host reports the same finding about its private network, so doctor shows it once.

@@ -23,7 +23,7 @@ std::vector<admin::Finding> all_findings(const LocatedConfig& config, const admi
 void check_for_older_sidecar(const std::string& control_socket, const admin::SidecarStatus& sidecar,
                              const config::Haproxy& settings, std::vector<admin::Finding>& out) {
   std::vector<admin::Server> servers;
-  const Result<std::string> body = ask_for(control_socket, admin::Operation::kServers);
+  const Result<std::string> body = ask_for(control_socket, "/v1/servers");
   if (!body.ok() || !from_json(body.value(), servers)) servers.clear();
   for (const admin::ProxyRow& proxy : sidecar.proxies) {
     if (!proxy.connected) continue;

@@ -33,7 +33,7 @@ struct RunningSidecar {
 };
 
 std::vector<RunningSidecar> sidecars_at(const std::vector<std::string>& sockets) {
-  const auto answers = ask_each_for(sockets, admin::Operation::kStatus);
+  const auto answers = ask_each_for(sockets, "/v1/status");
   std::vector<RunningSidecar> out;
   for (std::size_t i = 0; i < sockets.size(); ++i) {
     admin::Status status;
@@ -45,7 +45,7 @@ std::vector<RunningSidecar> sidecars_at(const std::vector<std::string>& sockets)
 
 std::vector<admin::BackendSetup> backends_in_use(const RunningSidecar& sidecar, const config::Haproxy& settings) {
   std::vector<admin::Server> servers;
-  const Result<std::string> body = ask_for(sidecar.socket, admin::Operation::kServers);
+  const Result<std::string> body = ask_for(sidecar.socket, "/v1/servers");
   if (!body.ok() || !from_json(body.value(), servers)) return {};
   admin::SidecarSetup setup;
   const std::vector<std::string>& allowed = settings.backends;

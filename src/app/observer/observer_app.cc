@@ -58,9 +58,10 @@ class ObserverApp final : private GossipHandler, private GossipListener {
         timer_(loop_, [this] { on_timer(); }) {
     gossip_.observe();
     gossip_.set_listener(this);
-    control_.set_reports_source([this](std::string_view question, ReportSurvey::Done done) {
+    control_.api().handle("/v1/reports", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+      const auto done = [reply](const admin::ClusterReport& report) { reply.json(to_json(report)); };
       if (reports_.is_busy()) return done({{}, "the last question to the sidecars is still open; try again"});
-      reports_.begin(question, store_.get(), std::move(done));
+      reports_.begin(request.body_as<admin::ReportsRequest>().question, store_.get(), done);
     });
     loop_.at_end_of_turn([this] { advance(); });
   }

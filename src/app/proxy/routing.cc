@@ -93,6 +93,14 @@ std::set<std::string> Routing::served_hosts() const {
   return hosts;
 }
 
+void Routing::handle_requests(admin::ApiDispatcher& api) {
+  api.handle("/v1/routes", [this](const admin::ApiRequest&, admin::ApiReply reply) { reply.json(to_json(list())); });
+  api.handle("/v1/routes/remove", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+    const std::string wrong = remove_route(request.body_as<admin::RouteRemoval>().route);
+    wrong.empty() ? reply.done() : reply.fail(409, wrong);
+  });
+}
+
 admin::RouteList Routing::list() const {
   admin::RouteList out = desk_->list();
   for (admin::RouteRow& row : out.routes) {

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "admin/api_dispatcher.h"
+#include "app/control/report_teller.h"
 #include "app/proxy/https_service.h"
 #include "app/proxy/proxy_reloads.h"
 #include "app/proxy/route_desk.h"
@@ -15,7 +17,7 @@
 
 namespace shoal::app {
 
-class Routing {
+class Routing final : public RouteOwner {
  public:
   /// All outlive this.
   Routing(reactor::Loop& loop, const config::Config& config, Log& log, GossipDriver& gossip);
@@ -24,6 +26,7 @@ class Routing {
   [[nodiscard]] Result<void> open();
   /// All that follows needs it. REQUIRES: `writer` follows `core`.
   void start(const sidecar::Core& core, ConfigWriter& writer, RouteDesk::TellCore tell_core);
+  void handle_requests(admin::ApiDispatcher& api);
   [[nodiscard]] RouteDesk& desk() { return *desk_; }
   [[nodiscard]] route::Router& router() { return router_; }
 
@@ -41,9 +44,11 @@ class Routing {
   [[nodiscard]] bool has_caught_up() const { return desk_->has_caught_up(); }
   [[nodiscard]] bool is_reloading() const { return reloads_ != nullptr && reloads_->is_loading(); }
   [[nodiscard]] sidecar::OwnReload reload_stage() const;
-  [[nodiscard]] admin::RouteList list() const;
-  /// Returns why it cannot be done, or nothing.
-  [[nodiscard]] std::string remove_route(std::string_view route);
+  [[nodiscard]] admin::RouteList list() const override;
+  [[nodiscard]] std::string remove_route(std::string_view route) override;
+  [[nodiscard]] route::Router::Objection objection_to_removal(std::string_view route) const override {
+    return router_.objection_to_removal(route);
+  }
   void add_blockers(admin::Blockers& out) const;
   void find_trouble(std::vector<admin::Finding>& out) const;
   void measure(admin::Exposition& out) const;

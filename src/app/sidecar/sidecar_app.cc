@@ -216,6 +216,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     });
     tell_core([this](auto& core, Instant, auto&) { core.set_route_judge(routing_->desk()); });
     view_.set_routing(routing_.get());
+    routing_->handle_requests(control_.api());
+    control_.report_teller().set_route_owner(*routing_);
   }
 
   RpcServer::Role rpc_role() {

@@ -65,13 +65,6 @@ class SidecarView final : public RoleView {
   [[nodiscard]] std::vector<admin::Server> servers(Instant now) const override;
   [[nodiscard]] std::string_view doubt_about_servers(Instant now) const override;
   [[nodiscard]] std::vector<admin::BackendShares> shares(Instant now, std::string_view backend) const override;
-  [[nodiscard]] std::optional<admin::RouteList> routes() const override {
-    return routing_ == nullptr ? std::nullopt : std::optional(routing_->list());
-  }
-  [[nodiscard]] std::string remove_route(std::string_view route) override { return routing_->remove_route(route); }
-  [[nodiscard]] route::Router::Objection objection_to_removal(std::string_view route) const override {
-    return routing_->router().objection_to_removal(route);
-  }
   void find_trouble(Instant now, Instant since, std::vector<admin::Finding>& out) const override;
   void recheck() override {
     if (core_ != nullptr) recheck_();

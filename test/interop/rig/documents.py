@@ -226,7 +226,8 @@ def faults_of_words(number, words):
     if re.match(r"shoal [a-z|-]", words) and (wrong := wrong_in_command(words.split())):
         yield f"{number}: `{words}`: {wrong}"
     route = re.fullmatch(r"(GET|POST) (/v1/\S+)", words)
-    if route and f'Method::k{route.group(1).title()}, "{route.group(2)}"' not in text_of("src/admin/routes.cc"):
+    if route and not re.search(rf'Method::k{route.group(1).title()},\s+\.path = "{re.escape(route.group(2))}"',
+                               text_of("src/admin/endpoints.h")):
         yield f"{number}: there is no {words}"
     sections = "node|gossip|haproxy|proxy|acme|sidecar|task|worker|health|control|log"
     key = re.fullmatch(rf"((?:{sections})\.[a-z_.]+?)(?: = .*)?", words)

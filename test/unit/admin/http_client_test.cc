@@ -20,13 +20,13 @@ State judge(std::string_view text) {
 
 }  // namespace
 
-TEST_CASE("what the client writes the server reads, for every route") {
-  for (const Route& route : routes()) {
-    CAPTURE(route.path);
-    const std::string body = route.method == Method::kPost ? R"({"a":"b"})" : "";
+TEST_CASE("what the client writes the server reads, for every endpoint") {
+  for (const ApiEndpoint& endpoint : kEndpoints) {
+    CAPTURE(endpoint.path);
+    const std::string body = endpoint.method == Method::kPost ? R"({"a":"b"})" : "";
     HttpRequestParser server;
-    REQUIRE(server.on_bytes(as_bytes(http_request(route, body))) == HttpRequestParser::State::kComplete);
-    CHECK(server.route().operation == route.operation);
+    REQUIRE(server.on_bytes(as_bytes(http_request(endpoint, body))) == HttpRequestParser::State::kComplete);
+    CHECK(&server.endpoint() == &endpoint);
     CHECK(server.body() == body);
   }
 }

@@ -39,16 +39,14 @@ int judge_header(const std::string& line) { return judge("GET /v1/status HTTP/1.
 
 }  // namespace
 
-TEST_CASE("each route is found by its method and path") {
-  for (const Route& route : routes()) {
-    CAPTURE(route.path);
-    const std::string path(route.path);
+TEST_CASE("each endpoint is found by its method and path") {
+  for (const ApiEndpoint& endpoint : kEndpoints) {
+    CAPTURE(endpoint.path);
+    const std::string path(endpoint.path);
     HttpRequestParser parser;
-    CHECK(parser.on_bytes(as_bytes(route.method == Method::kGet ? get(path) : post(path, "{}"))) == State::kComplete);
-    CHECK(parser.route().operation == route.operation);
-    const bool is_other_name = route.path == "/livez" || route.path == "/readyz";
-    CHECK((&route_of(route.operation) == &route) != is_other_name);
-    CHECK(parser.body() == (route.method == Method::kGet ? "" : "{}"));
+    CHECK(parser.on_bytes(as_bytes(endpoint.method == Method::kGet ? get(path) : post(path, "{}"))) == State::kComplete);
+    CHECK(&parser.endpoint() == &endpoint);
+    CHECK(parser.body() == (endpoint.method == Method::kGet ? "" : "{}"));
   }
 }
 
@@ -192,13 +190,13 @@ TEST_CASE("a damaged request is judged the same whatever the pieces") {
 }
 
 TEST_CASE("anybody finds what is public, and no body is taken from him") {
-  for (const Route& route : routes()) {
-    CAPTURE(route.path);
-    const std::string path(route.path);
+  for (const ApiEndpoint& endpoint : kEndpoints) {
+    CAPTURE(endpoint.path);
+    const std::string path(endpoint.path);
     HttpRequestParser parser(HttpRequestParser::Asker::kAnybody);
-    parser.on_bytes(as_bytes(route.method == Method::kGet ? get(path) : post(path, "{}")));
-    CHECK(status_of(parser) == (route.is_public ? 0 : 404));
-    if (route.is_public) CHECK(route.method == Method::kGet);
+    parser.on_bytes(as_bytes(endpoint.method == Method::kGet ? get(path) : post(path, "{}")));
+    CHECK(status_of(parser) == (endpoint.is_public ? 0 : 404));
+    if (endpoint.is_public) CHECK(endpoint.method == Method::kGet);
   }
   HttpRequestParser parser(HttpRequestParser::Asker::kAnybody);
   parser.on_bytes(as_bytes(post("/v1/status", std::string(20000, 'x'))));

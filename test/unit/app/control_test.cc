@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "admin/status.h"
 #include "app/commands/health.h"
 #include "app/commands/members.h"
 #include "app/commands/status.h"
@@ -21,25 +22,27 @@ namespace {
 
 std::string socket_name() { return "@shoal-unit-control/" + std::to_string(::getpid()); }
 
-struct Fixture final : ControlHandler, reactor::ClientStreamHandler {
+struct Fixture final : reactor::ClientStreamHandler {
   Fixture() {
     config::Control control;
     control.kind = config::Control::Kind::kSocket;
     control.socket = socket_name();
     REQUIRE(server.open(control, "task", 7947).ok());
     CHECK(server.socket() == socket_name());
+    for (const admin::ApiPath each : std::initializer_list<admin::ApiPath>{
+             "/v1/health", "/v1/ready", "/v1/status", "/v1/members", "/v1/survey", "/v1/keys/install", "/v1/keys/use",
+             "/v1/event", "/v1/force-leave", "/v1/steer"}) {
+      api.handle(each, [this, each](const admin::ApiRequest& request, admin::ApiReply to) {
+        asked_path = each.endpoint().path;
+        asked_body = request.body;
+        reply = to;
+        if (on_request) on_request();
+      });
+    }
   }
-  void on_control(const ControlRequest& request) override {
-    ref = request.ref;
-    operation = request.operation;
-    name = request.name;
-    key.assign(request.key.begin(), request.key.end());
-    payload = as_text(request.payload);
-    prune = request.prune;
-    coalesce = request.coalesce;
-    wish = request.wish;
-    stop = request.stop;
-    if (on_request) on_request();
+  template <typename Request>
+  Request asked() const {
+    return admin::ApiRequest{asked_body}.body_as<Request>();
   }
   void on_bytes(Bytes bytes) override { answer += as_text(bytes); }
   void on_closed(const Error&) override { loop.stop(); }
@@ -63,14 +66,11 @@ struct Fixture final : ControlHandler, reactor::ClientStreamHandler {
 
   reactor::Loop loop;
   Log log{LogLevel::kError, LogFormat::kText, [](void*, std::string_view) {}, nullptr, [] { return std::int64_t{0}; }};
-  ControlServer server{loop, log, *this};
+  admin::ApiDispatcher api{[](admin::Needs) { return Result<void>(); }};
+  ControlServer server{loop, log, api};
   std::function<void()> on_request;
-  std::uint64_t ref = 0;
-  admin::Operation operation = admin::Operation::kStatus;
-  std::string name, payload, answer;
-  std::vector<std::uint8_t> key;
-  bool prune = false, coalesce = false, stop = false;
-  std::string wish;
+  std::optional<admin::ApiReply> reply;
+  std::string asked_path, asked_body, answer;
 };
 
 admin::Status named(const std::string& name) {
@@ -83,39 +83,39 @@ admin::Status named(const std::string& name) {
 
 TEST_CASE("each request reaches the handler with what it says, and is answered at once or later") {
   Fixture f;
-  f.on_request = [&] { f.server.answer(f.ref, named("n")); };
+  f.on_request = [&] { f.reply->json(to_json(named("n"))); };
   CHECK(f.ask("GET /v1/status HTTP/1.1\r\nHost: x\r\n\r\n").find("HTTP/1.1 200 OK {\"name\":\"n\"") == 0);
-  CHECK(f.operation == admin::Operation::kStatus);
+  CHECK(f.asked_path == "/v1/status");
 
   f.on_request = [&] {  // Two turns later.
-    f.loop.post([&] { f.loop.post([&] { f.server.answer(f.ref, admin::KeysAnswer{{}, 3, 3, {}}); }); });
+    f.loop.post([&] { f.loop.post([&] { f.reply->json(to_json(admin::KeysAnswer{{}, 3, 3, {}})); }); });
   };
   CHECK(f.post("/v1/keys/use", R"({"key":"AAECAwQFBgcICQoLDA0ODw=="})") ==
         R"(HTTP/1.1 200 OK {"keys":[],"nodes":3,"answered":3,"errors":[]})");
-  CHECK(f.operation == admin::Operation::kKeysUse);
-  CHECK(f.key == std::vector<std::uint8_t>{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15});
+  CHECK(f.asked_path == "/v1/keys/use");
+  CHECK(f.asked<admin::DecodedKey>().bytes == std::string{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15});
 
-  f.on_request = [&] { f.server.done(f.ref); };
+  f.on_request = [&] { f.reply->done(); };
   CHECK(f.post("/v1/event", R"({"name":"deploy","payload":"v1","coalesce":true})") == "HTTP/1.1 200 OK {}");
-  CHECK(f.name == "deploy");
-  CHECK(f.payload == "v1");
-  CHECK(f.coalesce);
-  f.on_request = [&] { f.server.fail(f.ref, 404, "no such member"); };
+  CHECK(f.asked<admin::EventRequest>().name == "deploy");
+  CHECK(f.asked<admin::EventRequest>().payload == "v1");
+  CHECK(f.asked<admin::EventRequest>().coalesce);
+  f.on_request = [&] { f.reply->fail(404, "no such member"); };
   CHECK(f.post("/v1/force-leave", R"({"name":"web-1","prune":true})") ==
         R"(HTTP/1.1 404 Not Found {"error":"no such member"})");
-  CHECK(f.name == "web-1");
-  CHECK(f.prune);
-  f.on_request = [&] { f.server.done(f.ref); };
+  CHECK(f.asked<admin::ForceLeaveRequest>().name == "web-1");
+  CHECK(f.asked<admin::ForceLeaveRequest>().prune);
+  f.on_request = [&] { f.reply->done(); };
   CHECK(f.post("/v1/steer", R"({"name":"web-2","wish":"maint","stop":true})") == "HTTP/1.1 200 OK {}");
-  CHECK(f.operation == admin::Operation::kSteer);
-  CHECK(f.name == "web-2");
-  CHECK(f.wish == "maint");
-  CHECK(f.stop);
+  CHECK(f.asked_path == "/v1/steer");
+  CHECK(f.asked<admin::SteerRequest>().name == "web-2");
+  CHECK(f.asked<admin::SteerRequest>().wish == "maint");
+  CHECK(f.asked<admin::SteerRequest>().stop);
 }
 
 TEST_CASE("health and ready are two paths, and what is not well is a 503") {
   Fixture f;
-  f.on_request = [&] { f.server.answer(f.ref, admin::Health{f.operation == admin::Operation::kHealth, "why"}); };
+  f.on_request = [&] { f.reply->health(admin::Health{f.asked_path == "/v1/health", "why"}); };
   CHECK(f.ask("GET /v1/health HTTP/1.1\r\nHost: x\r\n\r\n") == R"(HTTP/1.1 200 OK {"healthy":true,"reason":"why"})");
   CHECK(f.ask("GET /v1/ready HTTP/1.1\r\nHost: x\r\n\r\n") ==
         R"(HTTP/1.1 503 Service Unavailable {"healthy":false,"reason":"why"})");
@@ -143,19 +143,19 @@ TEST_CASE("a bad request never reaches the handler") {
 
 TEST_CASE("an answer to nobody changes nothing") {
   Fixture f;
-  std::uint64_t first = 0;
+  std::optional<admin::ApiReply> first;
   f.on_request = [&] {
-    first = f.ref;
-    f.server.done(f.ref);
-    f.server.done(f.ref);  // Twice.
+    first = f.reply;
+    f.reply->done();
+    f.reply->done();  // Twice.
   };
   CHECK(f.post("/v1/event", R"({"name":"a"})") == "HTTP/1.1 200 OK {}");
   f.on_request = [&] {
-    f.server.fail(first, 400, "late");
-    f.server.done(f.ref);
+    first->fail(400, "late");
+    f.reply->done();
   };
   CHECK(f.post("/v1/event", R"({"name":"a"})") == "HTTP/1.1 200 OK {}");
-  f.server.done(0);
+  first->done();
 }
 
 TEST_CASE("a command finds the named socket, asks, and prints the answer") {

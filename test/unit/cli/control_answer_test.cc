@@ -61,7 +61,7 @@ TEST_CASE("a status is one screen, the troubled first, and says what it leaves o
   status.uptime_ms = 3'725'000;
   status.ready = {false, "why\x1b not"};
   admin::TaskStatus& task = status.task.emplace();
-  task.state = "ready";
+  task.state = admin::TaskState::kReady;
   task.workers = {{7, 1, "running", 5000}};
   task.accept_queue = admin::AcceptQueue{2, 128, 5};
   task.sidecars.resize(20);
@@ -139,7 +139,7 @@ TEST_CASE("shoals that share a living member are of one cluster") {
     m.name = name;
     m.addr = "10.0.0.1";
     m.port = port;
-    m.status = status;
+    m.status.decode(status);
     return m;
   };
   const std::vector<admin::Member> proxy = {member("proxy", 7946), member("a", 7947), member("old", 7950, "failed")};

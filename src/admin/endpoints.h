@@ -1,0 +1,116 @@
+// The table of the API's endpoints. A running shoal serves all of them on its control socket, and the public ones also
+// at http.bind. The object that owns an endpoint's data registers its handler (admin/api_dispatcher.h).
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "admin/api.h"
+#include "admin/route_list.h"
+#include "admin/shares.h"
+#include "admin/sidecar_report.h"
+
+namespace shoal::admin {
+
+enum class Method : std::uint8_t { kGet, kPost };
+
+[[nodiscard]] constexpr std::string_view to_text(Method method) { return method == Method::kGet ? "GET" : "POST"; }
+
+/// What must be true of the node before an endpoint's handler is called.
+enum class Needs : std::uint8_t {
+  kNothing,
+  kStartedNode,  // The node has found its address, and has a member list. Without gossip it is the only member.
+  kGossip,       // The node has started, and gossip is on.
+};
+
+struct ApiEndpoint {
+  Method method;
+  std::string_view path;
+  bool is_public = false;   // Anybody who reaches http.bind may ask, so the endpoint must change nothing.
+  bool takes_from = false;  // The path may be followed by ?from=NUMBER.
+  Needs needs = Needs::kNothing;
+  /// Returns what is wrong with a request's body, or an empty text. An endpoint without a body has null here.
+  std::string (*check_body)(std::string_view body) = nullptr;
+  /// A shoal that has no handler for the endpoint answers 409 with this reason.
+  std::string_view without_handler = "this shoal cannot answer that in its role";
+};
+
+template <typename Request>
+[[nodiscard]] std::string check_as(std::string_view body) {
+  Request request;
+  return read_request(body, request);
+}
+
+inline constexpr std::string_view kKeepsNoRoutes =
+    "this shoal keeps no routes; run the command where `shoal proxy` runs, or a sidecar with haproxy.route_map, or "
+    "name a member of their cluster with --join";
+
+inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
+    {.method = Method::kGet, .path = "/", .is_public = true},
+    {.method = Method::kGet, .path = "/metrics", .is_public = true},
+    {.method = Method::kGet, .path = "/livez", .is_public = true},
+    {.method = Method::kGet, .path = "/readyz", .is_public = true},
+    {.method = Method::kGet, .path = "/joinedz", .is_public = true},
+    {.method = Method::kGet, .path = "/v1/health", .is_public = true},
+    {.method = Method::kGet, .path = "/v1/ready", .is_public = true},
+    {.method = Method::kGet, .path = "/v1/status", .is_public = true},
+    {.method = Method::kGet, .path = "/v1/servers", .is_public = true},
+    {.method = Method::kGet, .path = "/v1/events", .is_public = true, .takes_from = true},
+    {.method = Method::kGet, .path = "/v1/findings"},
+    {.method = Method::kGet, .path = "/v1/members", .is_public = true, .needs = Needs::kStartedNode},
+    {.method = Method::kGet, .path = "/v1/survey", .needs = Needs::kStartedNode},
+    {.method = Method::kGet, .path = "/v1/keys", .needs = Needs::kGossip},
+    {.method = Method::kPost, .path = "/v1/keys/install", .needs = Needs::kGossip, .check_body = check_as<DecodedKey>},
+    {.method = Method::kPost, .path = "/v1/keys/use", .needs = Needs::kGossip, .check_body = check_as<DecodedKey>},
+    {.method = Method::kPost, .path = "/v1/keys/remove", .needs = Needs::kGossip, .check_body = check_as<DecodedKey>},
+    {.method = Method::kPost,
+     .path = "/v1/force-leave",
+     .needs = Needs::kGossip,
+     .check_body = check_as<ForceLeaveRequest>},
+    {.method = Method::kPost, .path = "/v1/event", .needs = Needs::kGossip, .check_body = check_as<EventRequest>},
+    {.method = Method::kPost, .path = "/v1/steer", .needs = Needs::kStartedNode, .check_body = check_as<SteerRequest>},
+    {.method = Method::kGet, .path = "/v1/shares", .is_public = true, .needs = Needs::kStartedNode},
+    {.method = Method::kPost, .path = "/v1/share", .needs = Needs::kStartedNode, .check_body = check_as<ShareRequest>},
+    {.method = Method::kGet,
+     .path = "/v1/routes",
+     .is_public = true,
+     .needs = Needs::kStartedNode,
+     .without_handler = kKeepsNoRoutes},
+    {.method = Method::kPost,
+     .path = "/v1/routes/remove",
+     .needs = Needs::kStartedNode,
+     .check_body = check_as<RouteRemoval>,
+     .without_handler = kKeepsNoRoutes},
+    {.method = Method::kPost,
+     .path = "/v1/reports",
+     .needs = Needs::kStartedNode,
+     .check_body = check_as<ReportsRequest>,
+     .without_handler = "only a command with --join collects reports"},
+});
+
+/// Returns the endpoint with exactly this path, or null. The caller removes the query string and compares the method.
+[[nodiscard]] constexpr const ApiEndpoint* find_endpoint(std::string_view path) {
+  for (const ApiEndpoint& endpoint : kEndpoints) {
+    if (endpoint.path == path) return &endpoint;
+  }
+  return nullptr;
+}
+
+/// Code names an endpoint by its path, as in `api.handle("/v1/status", ...)`. A path that the table lacks does not
+/// compile, because the search then reads past the table's end.
+class ApiPath {
+ public:
+  consteval ApiPath(const char* path) {
+    while (kEndpoints.at(row_).path != path) ++row_;
+  }
+
+  [[nodiscard]] constexpr const ApiEndpoint& endpoint() const { return kEndpoints[row_]; }
+
+ private:
+  std::size_t row_ = 0;
+};
+
+}  // namespace shoal::admin

@@ -1,0 +1,110 @@
+#include "app/control/membership_api.h"
+
+#include <algorithm>
+#include <string>
+
+#include "cli/task_names.h"
+
+namespace shoal::app {
+namespace {
+
+using admin::ApiReply;
+using admin::ApiRequest;
+
+admin::Member describe_member(const serf::Node& node, const serf::Member& member) {
+  admin::Member out;
+  if (const auto round_trip = node.round_trip(member.name.view())) {
+    const std::int64_t us = std::chrono::duration_cast<std::chrono::microseconds>(*round_trip).count();
+    out.rtt_us = static_cast<std::uint32_t>(std::min<std::int64_t>(us, UINT32_MAX));
+  }
+  out.name = std::string(member.name.view());
+  out.addr = std::string(to_text(member.endpoint().addr).view());
+  out.port = member.endpoint().port;
+  out.status.decode(serf::to_text(member.status));
+  static_cast<void>(wire::for_each_tag(
+      member.meta(), [&out](std::string_view key, std::string_view value) { out.tags.emplace_back(key, value); }));
+  const swim::Versions v = member.versions();
+  out.protocol = {v[0], v[1], v[2]};
+  out.delegate = {v[3], v[4], v[5]};
+  return out;
+}
+
+admin::KeysAnswer describe_keys(const serf::KeyTally& tally) {
+  admin::KeysAnswer out;
+  out.nodes = static_cast<std::uint32_t>(tally.nodes());
+  out.answered = static_cast<std::uint32_t>(tally.answered());
+  for (const serf::KeyCount& count : tally.keys()) {
+    out.keys.push_back({std::string(count.key.view()), count.nodes, count.primary});
+  }
+  for (const serf::KeyMessage& message : tally.messages()) {
+    out.errors.push_back({std::string(message.node.view()), std::string(message.text.view())});
+  }
+  return out;
+}
+
+std::vector<admin::Member> list_members(const GossipDriver& gossip) {
+  std::vector<admin::Member> out;
+  const serf::Members& members = gossip.node().members();
+  for (const Slot slot : members.slots()) {
+    if (gossip.is_observer() && gossip.is_on() && members[slot].name == gossip.name()) continue;
+    out.push_back(describe_member(gossip.node(), members[slot]));
+  }
+  return out;
+}
+
+void run_key_operation(GossipDriver& gossip, serf::KeyOperation operation, Bytes key, ApiReply reply) {
+  const auto done = [reply](const serf::KeyTally& tally) { reply.json(to_json(describe_keys(tally))); };
+  if (!gossip.key_operation(operation, key, done)) {
+    reply.fail(409, "another key operation is in progress; try again in a few seconds");
+  }
+}
+
+admin::ApiDispatcher::Handler key_change_handler(GossipDriver& gossip, serf::KeyOperation operation) {
+  return [&gossip, operation](const ApiRequest& request, ApiReply reply) {
+    run_key_operation(gossip, operation, as_bytes(request.body_as<admin::DecodedKey>().bytes), reply);
+  };
+}
+
+void force_member_to_leave(GossipDriver& gossip, const admin::ForceLeaveRequest& request, ApiReply reply) {
+  if (gossip.node().members().get(request.name) == nullptr) {
+    return reply.fail(404, cli::unknown_name_error(request.name, member_names(gossip.node().members())));
+  }
+  if (!gossip.force_leave(request.name, request.prune)) {
+    return reply.fail(409, "a node cannot force itself to leave; stop it with SIGTERM instead");
+  }
+  reply.done();
+}
+
+void send_user_event(GossipDriver& gossip, const admin::EventRequest& event, ApiReply reply) {
+  if (!gossip.user_event(event.name, as_bytes(event.payload), event.coalesce)) {
+    return reply.fail(400, "an event is limited to 512 bytes, which leaves about 470 for its name and payload");
+  }
+  reply.done();
+}
+
+}  // namespace
+
+void handle_membership(admin::ApiDispatcher& api, GossipDriver& gossip) {
+  api.handle("/v1/members",
+             [&gossip](const ApiRequest&, ApiReply reply) { reply.json(to_json(list_members(gossip))); });
+  api.handle("/v1/keys", [&gossip](const ApiRequest&, ApiReply reply) {
+    run_key_operation(gossip, serf::KeyOperation::kList, {}, reply);
+  });
+  api.handle("/v1/keys/install", key_change_handler(gossip, serf::KeyOperation::kInstall));
+  api.handle("/v1/keys/use", key_change_handler(gossip, serf::KeyOperation::kUse));
+  api.handle("/v1/keys/remove", key_change_handler(gossip, serf::KeyOperation::kRemove));
+  api.handle("/v1/force-leave", [&gossip](const ApiRequest& request, ApiReply reply) {
+    force_member_to_leave(gossip, request.body_as<admin::ForceLeaveRequest>(), reply);
+  });
+  api.handle("/v1/event", [&gossip](const ApiRequest& request, ApiReply reply) {
+    send_user_event(gossip, request.body_as<admin::EventRequest>(), reply);
+  });
+}
+
+std::vector<std::string_view> member_names(const serf::Members& members) {
+  std::vector<std::string_view> out;
+  for (const Slot slot : members.slots()) out.push_back(members[slot].name.view());
+  return out;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,133 @@
+#include "app/control/servers_api.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace shoal::app {
+namespace {
+
+/// A sidecar answers the query `servers` if its tag `shoal` has at least this value.
+constexpr std::uint32_t kTellsServers = 2;
+
+}  // namespace
+
+ServersApi::ServersApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,
+                       StatusDesk& status, ServersTeller& teller, const ShareDesk& shares, admin::ApiDispatcher& api)
+    : loop_(loop),
+      config_(config),
+      gossip_(gossip),
+      status_(status),
+      teller_(teller),
+      shares_(shares),
+      one_sidecar_(loop, queries),
+      all_sidecars_(loop, queries) {
+  api.handle("/v1/servers", [this](const admin::ApiRequest&, admin::ApiReply reply) {
+    config_.role == config::Role::kTask ? ask_one_sidecar(reply) : list_own(reply);
+  });
+  api.handle("/v1/survey", [this](const admin::ApiRequest&, admin::ApiReply reply) { survey(reply); });
+}
+
+void ServersApi::ask_all_sidecars(ServersSurvey::Done done) { all_sidecars_.begin(sidecars_to_ask(), std::move(done)); }
+
+void ServersApi::list_own(admin::ApiReply reply) {
+  status_.list_servers([this, reply](std::vector<admin::Server> servers) {
+    if (config_.role == config::Role::kTask && gossip_.started()) {
+      for (admin::Server& server : servers) server.node = gossip_.node().name();  // A task lists only itself.
+    }
+    reply.json(to_json(servers));
+  });
+}
+
+std::vector<const serf::Member*> ServersApi::sidecars_to_ask() const {
+  std::vector<const serf::Member*> out;
+  for (std::size_t i = 0; gossip_.started() && i < gossip_.node().members().slots().size(); ++i) {
+    const serf::Member& member = gossip_.node().members()[gossip_.node().members().slots()[i]];
+    const bool is_here = member.status == serf::Status::kAlive && member.role() == MemberRole::kSidecar;
+    if (!is_here || member.name.view() == gossip_.node().name()) continue;
+    if (shoal_version(wire::tag_value(member.meta(), kShoalTag)) >= kTellsServers) out.push_back(&member);
+  }
+  return out;
+}
+
+/// Only a sidecar knows all servers. If none answers, a task lists what the sidecars have said of its own servers.
+void ServersApi::ask_one_sidecar(admin::ApiReply reply) {
+  const std::vector<const serf::Member*> sidecars = sidecars_to_ask();
+  const auto without_sidecar = [this, reply] {
+    if (!gossip_.is_observer()) return list_own(reply);
+    // An empty list would say that all servers are gone.
+    reply.fail(504, "no sidecar returned its servers; check their status (`shoal members`) and version");
+  };
+  if (sidecars.empty() && gossip_.is_observer() && shares_.store() != nullptr) {
+    return shares_.store()->ask_servers({}, [this, reply, without_sidecar](const RuleStore::Lists& found) {
+      for (const admin::SidecarServers& list : found.sidecars) {
+        if (list.error.empty()) return reply.json(to_json(list.servers));
+      }
+      if (gossip_.is_on()) return without_sidecar();
+      reply.fail(504, found.error.empty() ? "no sidecar returned its servers through etcd" : found.error);
+    });
+  }
+  if (sidecars.empty()) return without_sidecar();
+  one_sidecar_.begin({sidecars.back()}, [reply, without_sidecar](const ServersSurvey::Servers& servers) {
+    servers ? reply.json(to_json(*servers)) : without_sidecar();
+  });
+}
+
+/// Gossip and etcd are asked side by side, and a sidecar lists its own servers last.
+struct ServersApi::SurveyRound {
+  admin::ApiReply reply;
+  int pending = 0;
+  ServersSurvey::Lists lists;
+  Instant aged_at{};  // The `age_ms` of the lists were true at this time.
+};
+
+void ServersApi::survey(admin::ApiReply reply) {
+  const bool is_sidecar = config_.role == config::Role::kSidecar;
+  RuleStore* const store = shares_.store();
+  const auto round = std::make_shared<SurveyRound>(SurveyRound{reply});
+  round->pending = 1 + (store != nullptr ? 1 : 0) + (is_sidecar ? 1 : 0);
+  const auto add = [this, round, is_sidecar](const ServersSurvey::Lists& lists) {
+    add_to_survey(*round, lists);
+    if (!is_sidecar || round->pending != 1) return;
+    teller_.renew([this, round] { add_to_survey(*round, {teller_.own_list()}); });
+  };
+  const std::vector<const serf::Member*> members = sidecars_to_ask();
+  if (store != nullptr) {
+    std::vector<std::string> skipped;
+    if (is_sidecar) skipped.emplace_back(gossip_.name());
+    for (const serf::Member* const member : members) skipped.emplace_back(member->name.view());
+    store->ask_servers(std::move(skipped), [this, add](RuleStore::Lists found) {
+      // Beside gossip, etcd's user need not have the permission.
+      if (!found.error.empty() && !gossip_.is_on()) found.sidecars.push_back({"*", found.error, {}, 0, {}});
+      add(found.sidecars);
+    });
+  }
+  all_sidecars_.begin_each(members, add);
+}
+
+void ServersApi::add_to_survey(SurveyRound& round, const ServersSurvey::Lists& lists) {
+  const Duration passed = loop_.now() - std::exchange(round.aged_at, loop_.now());
+  for (admin::SidecarServers& list : round.lists) list.age_ms += static_cast<std::uint32_t>(to_ms(passed));
+  round.lists.insert(round.lists.end(), lists.begin(), lists.end());
+  if (--round.pending == 0) answer_survey(round.reply, std::move(round.lists));
+}
+
+/// Every living sidecar is in the answer, with its list or with an error.
+void ServersApi::answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists) {
+  const serf::Members& members = gossip_.node().members();
+  for (const Slot slot : members.slots()) {
+    const serf::Member& member = members[slot];
+    if (member.status != serf::Status::kAlive || member.role() != MemberRole::kSidecar) continue;
+    const auto is_its = [&member](const admin::SidecarServers& list) { return list.name == member.name.view(); };
+    if (std::any_of(lists.begin(), lists.end(), is_its)) continue;
+    const bool is_old = shoal_version(wire::tag_value(member.meta(), kShoalTag)) < kTellsServers;
+    admin::SidecarServers& list = lists.emplace_back();
+    list.name = member.name.view();
+    list.error = is_old ? "it is too old to list its servers"
+                        : "not queried: it has just joined, or there are more than 32 sidecars";
+  }
+  reply.json(admin::to_json(lists));
+}
+
+}  // namespace shoal::app

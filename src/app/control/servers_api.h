@@ -1,0 +1,45 @@
+// The endpoints that list servers. /v1/servers has the list of one sidecar, and /v1/survey has those of all sidecars.
+#pragma once
+
+#include <vector>
+
+#include "admin/api_dispatcher.h"
+#include "app/control/query_client.h"
+#include "app/control/server_queries.h"
+#include "app/control/share_desk.h"
+#include "app/control/status_desk.h"
+#include "app/gossip/gossip_driver.h"
+
+namespace shoal::app {
+
+class ServersApi {
+ public:
+  /// All arguments outlive this object. `shares` provides the way to the sidecars that only etcd reaches.
+  ServersApi(reactor::Loop& loop, const config::Config& config, GossipDriver& gossip, QueryClient& queries,
+             StatusDesk& status, ServersTeller& teller, const ShareDesk& shares, admin::ApiDispatcher& api);
+
+  /// Collects the servers of all other sidecars that gossip reaches.
+  void ask_all_sidecars(ServersSurvey::Done done);
+
+ private:
+  struct SurveyRound;
+
+  /// Returns the other living sidecars that answer the query `servers`.
+  [[nodiscard]] std::vector<const serf::Member*> sidecars_to_ask() const;
+  void list_own(admin::ApiReply reply);
+  void ask_one_sidecar(admin::ApiReply reply);
+  void survey(admin::ApiReply reply);
+  void add_to_survey(SurveyRound& round, const ServersSurvey::Lists& lists);
+  void answer_survey(admin::ApiReply reply, ServersSurvey::Lists lists);
+
+  reactor::Loop& loop_;
+  const config::Config& config_;
+  GossipDriver& gossip_;
+  StatusDesk& status_;
+  ServersTeller& teller_;
+  const ShareDesk& shares_;
+  ServersSurvey one_sidecar_;
+  ServersSurvey all_sidecars_;
+};
+
+}  // namespace shoal::app
