@@ -11,9 +11,9 @@ constexpr Duration kLowerWithin = 300ms;  // A flag that is left behind does no 
 }  // namespace
 
 IpAddress Binding::address(const IpAddress& host) const {
-  if (route == Route::kForwarded) return host;
+  if (access == Access::kForwarded) return host;
   if (!bound.is_unspecified()) return bound;
-  return route == Route::kDirect && bound.is_v4() && !host.is_v4() ? IpAddress{} : host;  // [::] takes both families.
+  return access == Access::kDirect && bound.is_v4() && !host.is_v4() ? IpAddress{} : host;  // [::] takes both families.
 }
 
 ServiceKey::ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now)

@@ -35,13 +35,13 @@ namespace shoal::etcd {
 
 /// How a service listens, and what the settings say about the way there.
 struct Binding {
-  enum class Route : std::uint8_t {
+  enum class Access : std::uint8_t {
     kDirect,     // Proxies connect to the socket as it is bound here.
     kUnknown,    // The worker binds the port itself, or another port is advertised.
     kForwarded,  // An advertised address was set that may lead here although it is not the bound one.
   };
   IpAddress bound;
-  Route route = Route::kDirect;
+  Access access = Access::kDirect;
 
   /// Where proxies reach the service while the task advertises `host`. Empty: nowhere.
   [[nodiscard]] IpAddress address(const IpAddress& host) const;

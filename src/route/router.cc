@@ -17,7 +17,7 @@ std::string about(std::string_view route, std::string_view what) {
   return "the route " + plain_text(route.substr(0, kShownSizeMax)).append(more).append(what);
 }
 
-bool grants(const Router::Verdict& verdict, std::string_view route) {
+bool grants(const Router::Grant& verdict, std::string_view route) {
   return std::find(verdict.granted.begin(), verdict.granted.end(), route) != verdict.granted.end();
 }
 
@@ -55,7 +55,7 @@ void Router::set_knowledge(const Knowledge& knowledge) {
   if (std::exchange(knowledge_, knowledge) != knowledge) has_news_ = true;
 }
 
-const Router::Verdict& Router::set_task(std::int64_t now_ms, TaskId id, Task task) {
+const Router::Grant& Router::set_task(std::int64_t now_ms, TaskId id, Task task) {
   const auto [known, is_new] = tasks_.try_emplace(id);
   Claimant& claimant = known->second;
   if (!is_new && claimant.task == task) return claimant.verdict;
@@ -80,7 +80,7 @@ void Router::leave_backend(TaskId id, const std::string& backend) {
   has_news_ = true;
 }
 
-void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Verdict verdict) {
+void Router::store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant verdict) {
   if (verdict.is_admitted) {
     backends_.try_emplace(claimant.task.backend, Backend{{}, now_ms}).first->second.tasks.insert(id);
   } else {
@@ -175,8 +175,8 @@ bool Router::settle_options(std::int64_t now_ms, const std::string& route, const
   return true;
 }
 
-Router::Verdict Router::judge(std::int64_t now_ms, TaskId id, const Task& task) {
-  Verdict out;
+Router::Grant Router::judge(std::int64_t now_ms, TaskId id, const Task& task) {
+  Grant out;
   if (task.backend.starts_with(kReservedPrefix) || rules_.reserved.contains(task.backend)) {
     return {{}, "the proxy uses the name `" + task.backend + "` itself; choose another with --backend", false, false};
   }
@@ -283,7 +283,7 @@ std::vector<Router::TaskId> Router::review(std::int64_t now_ms) {
   has_news_ = false;
   std::erase_if(ids, [&](TaskId id) {
     Claimant& claimant = tasks_.find(id)->second;
-    Verdict verdict = judge(now_ms, id, claimant.task);
+    Grant verdict = judge(now_ms, id, claimant.task);
     if (verdict == claimant.verdict) return true;
     store(now_ms, id, claimant, std::move(verdict));
     return false;
@@ -291,7 +291,7 @@ std::vector<Router::TaskId> Router::review(std::int64_t now_ms) {
   return ids;
 }
 
-const Router::Verdict* Router::verdict(TaskId id) const {
+const Router::Grant* Router::verdict(TaskId id) const {
   const auto known = tasks_.find(id);
   return known == tasks_.end() ? nullptr : &known->second.verdict;
 }

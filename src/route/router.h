@@ -47,14 +47,14 @@ class Router {
     bool is_ready = false;  // It could take requests. Until then it claims nothing.
     friend bool operator==(const Task&, const Task&) = default;
   };
-  struct Verdict {
+  struct Grant {
     std::vector<std::string> granted;
     std::string refusal;                 // Of the first route that is refused, with the fix.
     bool waits = false;                  // Some claim cannot be decided yet.
     bool is_admitted = true;             // It may get its backend's requests.
     std::vector<std::string> guarded{};  // The routes that are refused because its backend lacks their lines.
     bool has_pending_options = false;    // A granted route does not yet have the options that the task declares.
-    friend bool operator==(const Verdict&, const Verdict&) = default;
+    friend bool operator==(const Grant&, const Grant&) = default;
   };
   /// An objection says why a route cannot be removed.
   struct Objection {
@@ -77,7 +77,7 @@ class Router {
   void set_lines(BackendLines lines);
   void set_knowledge(const Knowledge& knowledge);
   /// A task that lives, and whose backend lets it in.
-  const Verdict& set_task(std::int64_t now_ms, TaskId id, Task task);
+  const Grant& set_task(std::int64_t now_ms, TaskId id, Task task);
   void remove_task(TaskId id);
   /// An entry from the map's file. Returns false if there is no room.
   bool load(std::string_view route, const Entry& entry) { return table_.put(route, entry); }
@@ -97,7 +97,7 @@ class Router {
   [[nodiscard]] bool has_unsettled() const { return !unsettled_.empty(); }
 
   /// Null for a task that is not set.
-  [[nodiscard]] const Verdict* verdict(TaskId id) const;
+  [[nodiscard]] const Grant* verdict(TaskId id) const;
   /// Returns null unless the task is set, and may get its backend's requests.
   [[nodiscard]] const Task* admitted_task(TaskId id) const;
   [[nodiscard]] Routes in_force() const;
@@ -113,7 +113,7 @@ class Router {
  private:
   struct Claimant {
     Task task;
-    Verdict verdict;
+    Grant verdict;
   };
   struct Backend {
     std::set<TaskId> tasks;
@@ -139,8 +139,8 @@ class Router {
   /// Returns true if the route's backend has, or may have, a task that declares the entry's options.
   [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) const;
   [[nodiscard]] bool may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const;
-  [[nodiscard]] Verdict judge(std::int64_t now_ms, TaskId id, const Task& task);
-  void store(std::int64_t now_ms, TaskId id, Claimant& claimant, Verdict verdict);
+  [[nodiscard]] Grant judge(std::int64_t now_ms, TaskId id, const Task& task);
+  void store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant verdict);
   void leave_backend(TaskId id, const std::string& backend);
   void write(std::int64_t now_ms, std::string_view route, const Target& target);
 

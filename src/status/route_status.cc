@@ -17,11 +17,11 @@ bool has_backend(const sidecar::Core& core, std::string_view backend) {
 
 /// Returns for each backend the number of tasks whose verdict `counts`.
 std::map<std::string_view, std::uint32_t> count_routed_tasks(const sidecar::Core& core, const route::Router& router,
-                                                             bool (*counts)(const route::Router::Verdict&)) {
+                                                             bool (*counts)(const route::Router::Grant&)) {
   std::map<std::string_view, std::uint32_t> out;
   std::set<std::pair<std::string_view, std::string>> seen;  // A task may be known from gossip and from etcd.
   for (std::uint32_t id = 0; id < core.registry().size(); ++id) {
-    const route::Router::Verdict* const verdict = router.verdict(id);
+    const route::Router::Grant* const verdict = router.verdict(id);
     if (verdict == nullptr || !counts(*verdict)) continue;
     const sidecar::TaskRecord& record = core.registry()[id];
     const std::string_view backend = record.announcement->pool.view();
@@ -32,7 +32,7 @@ std::map<std::string_view, std::uint32_t> count_routed_tasks(const sidecar::Core
 
 }  // namespace
 
-bool are_published(const route::Routes& published, const route::Router::Verdict& verdict, std::string_view backend) {
+bool are_published(const route::Routes& published, const route::Router::Grant& verdict, std::string_view backend) {
   return std::all_of(verdict.granted.begin(), verdict.granted.end(), [&](const std::string& route) {
     const auto found = published.find(route);
     return found != published.end() && found->second.backend == backend;
@@ -47,7 +47,7 @@ void RouteReport::amend(const sidecar::TaskRecord& record, const std::optional<B
     standing.in_rotation = false;
     sidecar::because(standing, reason, parts...);
   };
-  const route::Router::Verdict* const verdict = router.verdict(record.index);
+  const route::Router::Grant* const verdict = router.verdict(record.index);
   if (verdict == nullptr) {
     if (record.is_unrouted) lacks_route(Reason::kRetry, "the sidecar has no room for this task's routes yet");
     return;

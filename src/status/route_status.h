@@ -23,7 +23,7 @@ struct BackendReload {
 };
 
 /// Returns true if HAProxy's map leads every granted route to `backend`.
-[[nodiscard]] bool are_published(const route::Routes& published, const route::Router::Verdict& verdict,
+[[nodiscard]] bool are_published(const route::Routes& published, const route::Router::Grant& verdict,
                                  std::string_view backend);
 
 /// A report borrows everything, and is made again for each question.

@@ -102,40 +102,40 @@ void Drain::follow_senders(Instant now) {
   if (!witnesses_.etcd_aside || witnesses_.sidecar_silent) unconnected_since_ = kNever;
 }
 
-std::optional<Drain::Verdict> Drain::poll(Instant now, const Witnesses& witnesses) {
+std::optional<Drain::Outcome> Drain::poll(Instant now, const Witnesses& witnesses) {
   if (leave_ == Leave::kLeftGossip && witnesses.etcd_left) {
     leave_ = Leave::kReported;
-    return Verdict::kLeft;
+    return Outcome::kLeft;
   }
   if (is_judged_) return std::nullopt;
   witnesses_ = witnesses;
   follow_senders(now);
-  const std::optional<Verdict> verdict = judge(now);
+  const std::optional<Outcome> verdict = judge(now);
   traffic_.reset();
   // A withdrawal goes on where the worker that was to be renewed has to be restarted instead.
   is_judged_ = verdict.has_value() && phase_ != Phase::kWithdraw;
   return verdict;
 }
 
-std::optional<Drain::Verdict> Drain::judge(Instant now) const {
+std::optional<Drain::Outcome> Drain::judge(Instant now) const {
   if (phase_ == Phase::kStepAside || phase_ == Phase::kInRotation) {
-    if (witnesses_.sidecars_aside && witnesses_.etcd_aside) return Verdict::kAside;
+    if (witnesses_.sidecars_aside && witnesses_.etcd_aside) return Outcome::kAside;
   }
   // Without waiting for etcd: such a sidecar goes on sending requests until it hears the leave.
-  if (phase_ == Phase::kDepart && sidecars_ == Sidecars::kCannotConfirm) return Verdict::kUnconfirmed;
+  if (phase_ == Phase::kDepart && sidecars_ == Sidecars::kCannotConfirm) return Outcome::kUnconfirmed;
   if (!traffic_) return std::nullopt;
   if (is_decisive_ && traffic_->requests == 0) {
-    return sidecars_ == Sidecars::kCannotConfirm ? Verdict::kUnconfirmed : Verdict::kDrained;
+    return sidecars_ == Sidecars::kCannotConfirm ? Outcome::kUnconfirmed : Outcome::kDrained;
   }
   if (phase_ == Phase::kInRotation && has_lasted(only_short_since_, kBusyInRotationFor, now)) {
-    return Verdict::kStillBusy;
+    return Outcome::kStillBusy;
   }
   if (phase_ == Phase::kWithdraw) {
-    if (has_lasted(only_short_since_, kBusyWithdrawnFor, now)) return Verdict::kStillBusy;
+    if (has_lasted(only_short_since_, kBusyWithdrawnFor, now)) return Outcome::kStillBusy;
     // Nobody is connected and nobody can connect. A stop waits on, so that a sidecar that returns can be told.
-    if (has_check_failed(now) && !block_failed_ && !traffic_->has_connection) return Verdict::kUnconfirmed;
+    if (has_check_failed(now) && !block_failed_ && !traffic_->has_connection) return Outcome::kUnconfirmed;
   }
-  if (phase_ == Phase::kLeaveFirst && has_lasted(unconnected_since_, kUnconnectedFor, now)) return Verdict::kPortsIdle;
+  if (phase_ == Phase::kLeaveFirst && has_lasted(unconnected_since_, kUnconnectedFor, now)) return Outcome::kPortsIdle;
   return std::nullopt;
 }
 

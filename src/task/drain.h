@@ -39,7 +39,7 @@ namespace shoal::task {
 class Drain final {
  public:
   enum class Phase : std::uint8_t { kNone, kStepAside, kInRotation, kWithdraw, kWithdrawn, kDepart, kLeaveFirst };
-  enum class Verdict : std::uint8_t { kAside, kDrained, kUnconfirmed, kStillBusy, kPortsIdle, kLeft };
+  enum class Outcome : std::uint8_t { kAside, kDrained, kUnconfirmed, kStillBusy, kPortsIdle, kLeft };
 
   /// What is known now of those who send requests.
   struct Witnesses {
@@ -73,7 +73,7 @@ class Drain final {
   void on_sidecars_drained(bool confirmed);
   void on_gossip_left();
   /// The next verdict for the supervisor. Call it after any change, until there is none.
-  [[nodiscard]] std::optional<Verdict> poll(Instant now, const Witnesses& witnesses);
+  [[nodiscard]] std::optional<Outcome> poll(Instant now, const Witnesses& witnesses);
 
   /// Whether the listeners are to drop new connections. Changes with `set_phase` and `poll`.
   [[nodiscard]] bool blocks_connections() const { return blocked_since_ != kNever; }
@@ -93,7 +93,7 @@ class Drain final {
   [[nodiscard]] bool have_senders_stopped() const;
   [[nodiscard]] bool has_check_failed(Instant now) const;
   void follow_senders(Instant now);
-  [[nodiscard]] std::optional<Verdict> judge(Instant now) const;
+  [[nodiscard]] std::optional<Outcome> judge(Instant now) const;
 
   Phase phase_ = Phase::kNone;
   Instant began_{};

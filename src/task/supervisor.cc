@@ -128,15 +128,15 @@ void Supervisor::request_stop(Instant now, SupervisorOutbox& out) {
   if (!is_stopping()) on_stop_signal(now, false, out);
 }
 
-void Supervisor::on_verdict(Instant now, Drain::Verdict verdict, SupervisorOutbox& out) {
+void Supervisor::on_verdict(Instant now, Drain::Outcome verdict, SupervisorOutbox& out) {
   tick(now, out);
   switch (verdict) {
-    case Drain::Verdict::kAside: return happen(now, Event::kAside, out);
-    case Drain::Verdict::kDrained:
-    case Drain::Verdict::kPortsIdle: return happen(now, Event::kDrained, out);
-    case Drain::Verdict::kUnconfirmed: return happen(now, Event::kDrainedUnconfirmed, out);
-    case Drain::Verdict::kStillBusy: return happen(now, Event::kDrainShareUsed, out);
-    case Drain::Verdict::kLeft: return happen(now, Event::kLeft, out);
+    case Drain::Outcome::kAside: return happen(now, Event::kAside, out);
+    case Drain::Outcome::kDrained:
+    case Drain::Outcome::kPortsIdle: return happen(now, Event::kDrained, out);
+    case Drain::Outcome::kUnconfirmed: return happen(now, Event::kDrainedUnconfirmed, out);
+    case Drain::Outcome::kStillBusy: return happen(now, Event::kDrainShareUsed, out);
+    case Drain::Outcome::kLeft: return happen(now, Event::kLeft, out);
   }
 }
 

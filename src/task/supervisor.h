@@ -179,7 +179,7 @@ class Supervisor final {
   /// An operator's command. Unlike a second signal, it does not hurry a stop that has begun.
   void request_stop(Instant now, SupervisorOutbox& out);
   /// From Drain::poll.
-  void on_verdict(Instant now, Drain::Verdict verdict, SupervisorOutbox& out);
+  void on_verdict(Instant now, Drain::Outcome verdict, SupervisorOutbox& out);
   /// SIGUSR1, SIGUSR2, SIGWINCH: passed on while there is a worker, to both generations.
   void on_forward_signal(Instant now, std::int32_t signal, SupervisorOutbox& out);
   void on_deadline(Instant now, SupervisorOutbox& out);

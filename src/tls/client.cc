@@ -86,7 +86,7 @@ struct Client::Impl {
   Options options;
   Files names;  // Without their contents.
   Credentials credentials;
-  std::unique_ptr<Verdict> verdict;
+  std::unique_ptr<ChainVerifier> verifier;
   mbedtls_ssl_config config;
   mbedtls_ssl_context ssl;
   State state = State::kHandshake;
@@ -119,7 +119,7 @@ int Client::Impl::set_up() {
 #endif
   mbedtls_ssl_conf_authmode(&config, MBEDTLS_SSL_VERIFY_REQUIRED);
   mbedtls_ssl_conf_ca_chain(&config, &credentials.ca.first(), nullptr);
-  mbedtls_ssl_conf_verify(&config, &Verdict::on_certificate, verdict.get());
+  mbedtls_ssl_conf_verify(&config, &ChainVerifier::on_certificate, verifier.get());
   if (const int code = mbedtls_ssl_conf_alpn_protocols(&config, protocols); code != 0) return code;
   if (!credentials.own.empty()) {
     const int code = mbedtls_ssl_conf_own_cert(&config, &credentials.own.first(), &credentials.key.get());
@@ -151,9 +151,9 @@ void Client::Impl::fail(int code) {
   if (state == State::kHandshake) {
     failure.flags = mbedtls_ssl_get_verify_result(&ssl);
     if (failure.flags == 0xffffffff) failure.flags = 0;  // It has not come that far.
-    failure.refusal = verdict->text();
+    failure.refusal = verifier->text();
   }
-  failure.has_seen_certificate = verdict->has_judged();
+  failure.has_seen_certificate = verifier->has_judged();
   failure.is_tls13 = std::strcmp(mbedtls_ssl_get_version(&ssl), "TLSv1.3") == 0;
   // The library has no call that says what it has failed on. The message is still in its buffer.
   if (ssl.MBEDTLS_PRIVATE(in_msgtype) == MBEDTLS_SSL_MSG_HANDSHAKE) {
@@ -194,7 +194,7 @@ Result<void> Client::open(const Files& files, const Options& options) {
   my.options = options;
   my.names = {{files.ca.name, {}}, {files.certificate.name, {}}, {files.key.name, {}}};
   if (auto parsed = my.credentials.parse(files, options.fill_random); !parsed.ok()) return parsed;
-  my.verdict = std::make_unique<Verdict>(options.host, files.ca.name, my.credentials.skipped_ca, options.wall_seconds);
+  my.verifier = std::make_unique<ChainVerifier>(options.host, files.ca.name, my.credentials.skipped_ca, options.wall_seconds);
   if (const int code = my.set_up(); code != 0) {
     return Error{0, words_for({.code = code}, my.names, my.credentials, options.wall_seconds)};
   }

@@ -93,17 +93,17 @@ std::string wrong_day(const mbedtls_x509_crt& certificate, std::int64_t wall_sec
   return wall_seconds < from ? "is not valid before " + text_of(from) + clock : std::string();
 }
 
-int Verdict::on_certificate(void* self, mbedtls_x509_crt* certificate, int depth, std::uint32_t* flags) {
-  static_cast<Verdict*>(self)->judge(*certificate, depth, *flags);
+int ChainVerifier::on_certificate(void* self, mbedtls_x509_crt* certificate, int depth, std::uint32_t* flags) {
+  static_cast<ChainVerifier*>(self)->judge(*certificate, depth, *flags);
   return 0;
 }
 
-void Verdict::say(std::string_view what) {
+void ChainVerifier::say(std::string_view what) {
   if (!text_.empty()) text_ += "; ";
   text_ += what;
 }
 
-std::string Verdict::breach_of_constraints(const mbedtls_x509_crt& certificate, int depth) const {
+std::string ChainVerifier::breach_of_constraints(const mbedtls_x509_crt& certificate, int depth) const {
   std::string breach;
   const auto check_name = [&](int kind, Bytes name) {
     for (const NameConstraints& constraints : constraints_) {
@@ -126,7 +126,7 @@ std::string Verdict::breach_of_constraints(const mbedtls_x509_crt& certificate, 
   return breach;
 }
 
-std::string Verdict::why_untrusted(const mbedtls_x509_crt& certificate) const {
+std::string ChainVerifier::why_untrusted(const mbedtls_x509_crt& certificate) const {
   const std::string signer = "was signed by " + name_of(certificate.issuer);
   const std::string_view issuer = as_text(inside({certificate.issuer_raw.p, certificate.issuer_raw.len}));
   for (const Skipped& one : skipped_) {
@@ -135,7 +135,7 @@ std::string Verdict::why_untrusted(const mbedtls_x509_crt& certificate) const {
   return signer + ", which is not in " + ca_name_;
 }
 
-void Verdict::judge(const mbedtls_x509_crt& certificate, int depth, std::uint32_t& flags) {
+void ChainVerifier::judge(const mbedtls_x509_crt& certificate, int depth, std::uint32_t& flags) {
   has_judged_ = true;
   const std::string whose =
       depth == 0 ? "the server's certificate " : "the certificate of " + name_of(certificate.subject) + " ";

@@ -23,10 +23,10 @@ inline constexpr const char* kTooWeak =
 /// "expired on DAY…" or "is not valid before DAY…"; empty where the day is right.
 [[nodiscard]] std::string wrong_day(const mbedtls_x509_crt& certificate, std::int64_t wall_seconds);
 
-class Verdict {
+class ChainVerifier {
  public:
   /// `ca_name` is what people call the file of the trusted certificates; `skipped`, borrowed, what was left out of it.
-  Verdict(std::string host, std::string ca_name, const std::vector<Skipped>& skipped, std::int64_t wall_seconds)
+  ChainVerifier(std::string host, std::string ca_name, const std::vector<Skipped>& skipped, std::int64_t wall_seconds)
       : host_(std::move(host)), ca_name_(std::move(ca_name)), skipped_(skipped), wall_seconds_(wall_seconds) {}
 
   /// The library's verify callback, called for each certificate of the chain, the server's own (depth 0) last. The

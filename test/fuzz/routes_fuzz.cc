@@ -40,7 +40,7 @@ void take_line(std::string_view line, route::Router::TaskId id, route::Router& r
   take_options(line);
   const route::Options options(line.size() % 2 == 0, line);
   SHOAL_ASSERT(route::routes_matching(line).back() == route::kAnyHost);
-  const route::Router::Verdict& verdict =
+  const route::Router::Grant& verdict =
       router.set_task(id, id, {"b" + std::to_string(id % 3), {std::string(line), options}, true});
   SHOAL_ASSERT(plain_text(verdict.refusal) == verdict.refusal);
   for (const std::string& granted : verdict.granted) {

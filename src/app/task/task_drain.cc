@@ -52,7 +52,7 @@ void TaskDrain::follow(const task::Supervisor& supervisor) {
   if (is_draining && supervisor.successor() == 0) successor_.clear();
 }
 
-std::optional<Drain::Verdict> TaskDrain::poll() {
+std::optional<Drain::Outcome> TaskDrain::poll() {
   if (const auto confirmed = announcements_.take_drained()) drain_.on_sidecars_drained(*confirmed);
   const announce::SidecarHistory& history = announcements_.history();
   const bool are_all_lost = history.has_lost() && announcements_.sidecars_here() == 0;
@@ -68,7 +68,7 @@ std::optional<Drain::Verdict> TaskDrain::poll() {
                                                  .etcd_left = etcd_.is_over()});
   update_block();
   timer_.at(drain_.next_port_check());
-  if (verdict == Drain::Verdict::kPortsIdle) {
+  if (verdict == Drain::Outcome::kPortsIdle) {
     log_.info("nobody is connected to the service port any more", {{"port", services_.first().bound().port}});
   }
   return verdict;

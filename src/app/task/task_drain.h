@@ -27,7 +27,7 @@ class TaskDrain {
   void follow(const task::Supervisor& supervisor);
   void on_gossip_left() { drain_.on_gossip_left(); }
   /// At the end of each turn, until there is none.
-  [[nodiscard]] std::optional<task::Drain::Verdict> poll();
+  [[nodiscard]] std::optional<task::Drain::Outcome> poll();
 
   /// The drain ends early. Gives the requests that may be in flight, and adds them to the totals.
   std::uint64_t on_cut_short();

@@ -8,21 +8,21 @@ namespace shoal::app {
 
 etcd::Binding binding_of(const config::Config& config, std::size_t service) {
   using Kind = config::Advertise::Kind;
-  using Route = etcd::Binding::Route;
+  using Access = etcd::Binding::Access;
   const config::Service& its = config.task.services[service];
   const Kind advertise = config.gossip.advertise.kind;
-  if (advertise == Kind::kAddress) return {its.listen.addr, Route::kForwarded};  // Perhaps a NAT's.
+  if (advertise == Kind::kAddress) return {its.listen.addr, Access::kForwarded};  // Perhaps a NAT's.
   // Of an attached server loopback is only where shoal reaches it.
-  if (config.task.attach && its.listen.addr.is_loopback()) return {its.listen.addr, Route::kForwarded};
+  if (config.task.attach && its.listen.addr.is_loopback()) return {its.listen.addr, Access::kForwarded};
   if (config.worker.socket == config::WorkerSocket::kPass && !its.advertise_port)
-    return {its.listen.addr, Route::kDirect};
-  return {its.listen.addr, advertise == Kind::kAuto ? Route::kUnknown : Route::kForwarded};
+    return {its.listen.addr, Access::kDirect};
+  return {its.listen.addr, advertise == Kind::kAuto ? Access::kUnknown : Access::kForwarded};
 }
 
 void warn_of_other_addresses(const config::Config& config, const IpAddress& advertised, Log& log) {
   for (std::size_t i = 0; config.gossip.enabled && i < config.task.services.size(); ++i) {
     const etcd::Binding binding = binding_of(config, i);
-    if (binding.route != etcd::Binding::Route::kDirect || same_host(binding.address(advertised), advertised)) continue;
+    if (binding.access != etcd::Binding::Access::kDirect || same_host(binding.address(advertised), advertised)) continue;
     log.warn("the service does not listen on the advertised address",
              {{"listen", to_text(config.task.services[i].listen)},
               {"addr", to_text(advertised)},

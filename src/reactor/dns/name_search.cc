@@ -55,8 +55,8 @@ bool NameSearch::advance(Instant now, Instant deadline, Servers& servers) {
   bool may_change = false;
   DnsStatus worst = DnsStatus::kBadName;
   for (std::size_t i = 0; i < candidates_.size() && (!is_blocked || age >= kStagger); ++i) {
-    const Verdict first = poll(i, is_srv_ ? DnsType::kSrv : DnsType::kA, age, is_over, servers);
-    const Verdict v6 = is_srv_ ? Verdict{} : poll(i, DnsType::kAaaa, age, is_over, servers);
+    const CombinedReply first = poll(i, is_srv_ ? DnsType::kSrv : DnsType::kA, age, is_over, servers);
+    const CombinedReply v6 = is_srv_ ? CombinedReply{} : poll(i, DnsType::kAaaa, age, is_over, servers);
     if (first.found != nullptr || v6.found != nullptr) {
       if (is_blocked || (!is_srv_ && !take_addresses(first, v6, now))) return false;
       if (is_srv_ && first.found != nullptr) srv_packet_ = first.found->packet;
@@ -73,7 +73,7 @@ bool NameSearch::advance(Instant now, Instant deadline, Servers& servers) {
   return true;
 }
 
-NameSearch::Verdict NameSearch::poll(std::size_t candidate, DnsType type, Duration age, bool is_over,
+NameSearch::CombinedReply NameSearch::poll(std::size_t candidate, DnsType type, Duration age, bool is_over,
                                      Servers& servers) {
   const std::size_t count = conf_.servers.size();
   DnsReply* const replies = &replies_[(candidate * 2 + (type == DnsType::kAaaa ? 1 : 0)) * count];
@@ -100,7 +100,7 @@ NameSearch::Verdict NameSearch::poll(std::size_t candidate, DnsType type, Durati
 }
 
 /// False: the other family is still waited for.
-bool NameSearch::take_addresses(const Verdict& v4, const Verdict& v6, Instant now) {
+bool NameSearch::take_addresses(const CombinedReply& v4, const CombinedReply& v6, Instant now) {
   if (v4.status == DnsStatus::kOpen) return false;
   v4_found_at_ = earlier(v4_found_at_, now);
   if (v6.status == DnsStatus::kOpen && now - v4_found_at_ < kStagger) return false;

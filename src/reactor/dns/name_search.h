@@ -53,13 +53,13 @@ class NameSearch {
 
  private:
   /// What all servers together say to one query.
-  struct Verdict {
+  struct CombinedReply {
     DnsReply::Status status = DnsReply::Status::kBadName;
     const DnsReply* found = nullptr;
     bool may_change = false;  // A server before the one that said no has yet to answer.
   };
-  Verdict poll(std::size_t candidate, DnsType type, Duration age, bool is_over, Servers& servers);
-  bool take_addresses(const Verdict& v4, const Verdict& v6, Instant now);
+  CombinedReply poll(std::size_t candidate, DnsType type, Duration age, bool is_over, Servers& servers);
+  bool take_addresses(const CombinedReply& v4, const CombinedReply& v6, Instant now);
 
   const ResolvConf& conf_;
   bool is_srv_ = false;

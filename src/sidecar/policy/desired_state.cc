@@ -87,7 +87,7 @@ Candidate candidate_of(Instant now, const TaskRecord& record, const ClaimState& 
                        const LocalEvidence& local) {
   if (!record.announcement.exists()) return {.intent = Intent::kIgnore};
   const Objection objected = objection(record, policy);
-  const Verdict verdict = claim.verdict(now, local);
+  const OwnershipVerdict verdict = claim.verdict(now, local);
   Candidate out{.ownership = verdict.ownership,
                 .intent = intent_of(record, objected),
                 .cause = cause_of(record, objected, verdict.ownership),

@@ -83,7 +83,7 @@ class CandidateBuilder {
   void add_lack_of_task() {
     const TaskLink& link = server_.task;
     const Policy& policy = options_.policy;
-    const Verdict verdict = ClaimState::verdict_without_claim(now_, server_.gaps.evidence());
+    const OwnershipVerdict verdict = ClaimState::verdict_without_claim(now_, server_.gaps.evidence());
     out_ = {.ownership = verdict.ownership, .cause = Cause::kUnclaimed, .changes_at = verdict.changes_at};
     if (verdict.ownership == Ownership::kDoubted) out_.cause = Cause::kUnconfirmed;
     if (verdict.ownership == Ownership::kTaken) out_.cause = Cause::kTaken;

@@ -225,7 +225,7 @@ void HaproxyInstance::on_replaced(Instant now, Reporter& report) {
     Event* const event = backend < ServerTable::kBackendsMax ? report.log(kind) : nullptr;
     if (event != nullptr) event->pool = table_.backend_name(backend);
   };
-  const Crashes::Verdict verdict = crashes_.up_again(now);
+  const Crashes::Suspects verdict = crashes_.up_again(now);
   log(EventKind::kPoolLeftOut, verdict.left_out);
   log(EventKind::kPoolWithoutChecks, verdict.without_checks);
 }

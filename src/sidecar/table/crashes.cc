@@ -32,8 +32,8 @@ void Crashes::lost(Instant now, std::uint64_t batch) {
   lost_batch_ = batch;
 }
 
-Crashes::Verdict Crashes::up_again(Instant now) {
-  Verdict verdict;
+Crashes::Suspects Crashes::up_again(Instant now) {
+  Suspects verdict;
   const Instant lost_at = std::exchange(lost_at_, kNever);
   const Instant died_at = std::exchange(is_on_purpose_, false) ? kNever : lost_at;
   turn_until_ = now + kBeforeChecks;

@@ -27,7 +27,7 @@ class Crashes {
   static constexpr Duration kPauseMax = 1h;
 
   /// What follows from a death: a pool, or kNone.
-  struct Verdict {
+  struct Suspects {
     std::uint32_t left_out = kNone;
     std::uint32_t without_checks = kNone;
   };
@@ -46,7 +46,7 @@ class Crashes {
   void still_there() { lost_at_ = kNever; }
   void replaced_on_purpose() { is_on_purpose_ = true; }
   /// Another process answers.
-  [[nodiscard]] Verdict up_again(Instant now);
+  [[nodiscard]] Suspects up_again(Instant now);
 
   // ---- what may be told
   [[nodiscard]] bool is_careful() const { return is_careful_; }

@@ -40,15 +40,15 @@ Instant ClaimState::closes_at(Instant now, const LocalEvidence& local) const {
   return needs_proof(now) ? earlier(closes_at_, local.closes_at(doubted_since_)) : kNever;
 }
 
-Verdict ClaimState::verdict(Instant now, const LocalEvidence& local) const {
+OwnershipVerdict ClaimState::verdict(Instant now, const LocalEvidence& local) const {
   if (is_taken_) return {Ownership::kTaken};
   if (now < barred_until_) return {Ownership::kTaken, barred_until_};
-  if (!needs_proof(now)) return is_withheld(now) ? Verdict{Ownership::kPending, withheld_until_} : Verdict{};
+  if (!needs_proof(now)) return is_withheld(now) ? OwnershipVerdict{Ownership::kPending, withheld_until_} : OwnershipVerdict{};
   if (const Instant at = closes_at(now, local); now < at) return {Ownership::kPending, at};
   return {Ownership::kDoubted, now < unexcused_until_ ? unexcused_until_ : kNever};
 }
 
-Verdict ClaimState::verdict_without_claim(Instant now, const LocalEvidence& local) {
+OwnershipVerdict ClaimState::verdict_without_claim(Instant now, const LocalEvidence& local) {
   if (now >= local.taken_at) return {Ownership::kTaken};
   if (now >= local.closes_at()) return {Ownership::kDoubted, local.taken_at};
   return {Ownership::kPending, earlier(local.taken_at, local.closes_at())};

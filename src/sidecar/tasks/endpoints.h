@@ -71,7 +71,7 @@ struct LocalEvidence {
   [[nodiscard]] Instant closes_at(Instant asked_at = {}) const;
 };
 
-struct Verdict {
+struct OwnershipVerdict {
   Ownership ownership = Ownership::kOwned;
   Instant changes_at = kNever;  // By time alone.
 };
@@ -79,9 +79,9 @@ struct Verdict {
 /// A claim with the evidence for and against it.
 class ClaimState {
  public:
-  [[nodiscard]] Verdict verdict(Instant now, const LocalEvidence& local = {}) const;
+  [[nodiscard]] OwnershipVerdict verdict(Instant now, const LocalEvidence& local = {}) const;
   /// Of a server that no task claims.
-  [[nodiscard]] static Verdict verdict_without_claim(Instant now, const LocalEvidence& local);
+  [[nodiscard]] static OwnershipVerdict verdict_without_claim(Instant now, const LocalEvidence& local);
   /// When a doubt closes that server; kNever = none does.
   [[nodiscard]] Instant closes_at(Instant now, const LocalEvidence& local) const;
 

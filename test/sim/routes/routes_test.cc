@@ -119,7 +119,7 @@ class Story {
         if (found->second.backend == task.backend) owned.push_back(found->first);
       }
       for (const Proxy& proxy : world_.proxies) {
-        const route::Router::Verdict& verdict = *proxy.process->router.verdict(id);
+        const route::Router::Grant& verdict = *proxy.process->router.verdict(id);
         if (verdict.waits || verdict.granted != owned || verdict.is_admitted == owned.empty()) {
           return "a task is told something else than the table says";
         }

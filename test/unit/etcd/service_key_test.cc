@@ -171,8 +171,8 @@ TEST_CASE("a key follows the host's address, and a deleted one stays deleted") {
   CHECK(t.state() == "deleted");
 }
 
-TEST_CASE("a service's address, for each kind of bind and route") {
-  using Route = Binding::Route;
+TEST_CASE("a service's address, for each kind of bind and access") {
+  using Access = Binding::Access;
   const struct {
     const char *bound, *host, *direct, *unknown;
   } rows[] = {
@@ -183,10 +183,10 @@ TEST_CASE("a service's address, for each kind of bind and route") {
   };
   for (const auto& row : rows) {
     INFO(std::string(row.bound), " on ", std::string(row.host));
-    const auto address = [&](Route route) { return Binding{ip(row.bound), route}.address(ip(row.host)); };
-    CHECK(address(Route::kDirect) == ip(row.direct));
-    CHECK(address(Route::kUnknown) == ip(row.unknown));
-    CHECK(address(Route::kForwarded) == ip(row.host));
+    const auto address = [&](Access access) { return Binding{ip(row.bound), access}.address(ip(row.host)); };
+    CHECK(address(Access::kDirect) == ip(row.direct));
+    CHECK(address(Access::kUnknown) == ip(row.unknown));
+    CHECK(address(Access::kForwarded) == ip(row.host));
   }
 }
 

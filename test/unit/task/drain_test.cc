@@ -11,7 +11,7 @@ namespace shoal::task::drain_test {
 namespace {
 
 using Phase = Drain::Phase;
-using Verdict = Drain::Verdict;
+using Outcome = Drain::Outcome;
 
 using Witnesses = Drain::Witnesses;
 
@@ -30,7 +30,7 @@ struct Run {
   void enter(Phase phase) { drain.set_phase(now, phase); }
 
   /// Makes each port check that is due within `time`, until there is a verdict.
-  std::optional<Verdict> pass(Duration time, const Witnesses& witnesses, const Drain::Traffic& traffic = kIdle) {
+  std::optional<Outcome> pass(Duration time, const Witnesses& witnesses, const Drain::Traffic& traffic = kIdle) {
     for (const Instant end = now + time;;) {
       if (const auto verdict = drain.poll(now, witnesses)) return verdict;
       now = std::max(now, earlier(end, drain.next_port_check()));
@@ -59,7 +59,7 @@ TEST_CASE("the task is aside when both the sidecars and etcd say so, once") {
   Run run(Phase::kStepAside);
   CHECK_FALSE(run.pass(1s, {.sidecars_aside = true}));
   CHECK_FALSE(run.pass(1s, {.etcd_aside = true}));
-  CHECK(run.pass(0s, kAllAgree) == Verdict::kAside);
+  CHECK(run.pass(0s, kAllAgree) == Outcome::kAside);
   run.enter(Phase::kStepAside);
   CHECK_FALSE(run.pass(1s, kAllAgree));
 }
@@ -70,14 +70,14 @@ TEST_CASE("the task is drained at once when the sidecars, etcd and its connectio
     Run etcd_first(phase);
     CHECK_FALSE(etcd_first.pass(1s, kAllAgree));
     etcd_first.drain.on_sidecars_drained(true);
-    CHECK(etcd_first.pass(0s, kAllAgree) == Verdict::kDrained);
+    CHECK(etcd_first.pass(0s, kAllAgree) == Outcome::kDrained);
     CHECK_FALSE(etcd_first.pass(0s, kAllAgree));
 
     Run sidecars_first(phase);
     sidecars_first.drain.on_sidecars_drained(true);
     CHECK_FALSE(sidecars_first.pass(1s, kEtcdWaits));
     CHECK_FALSE(sidecars_first.pass(1min, kAllAgree, kLong));
-    CHECK(sidecars_first.pass(25ms, kAllAgree) == Verdict::kDrained);
+    CHECK(sidecars_first.pass(25ms, kAllAgree) == Outcome::kDrained);
   }
 }
 
@@ -95,7 +95,7 @@ TEST_CASE("a sidecar that comes after the others' result is waited for") {
   CHECK_FALSE(run.pass(3s, kOneLost, kLong));
   CHECK_FALSE(run.pass(1s, {.sidecar_awaited = true, .etcd_aside = true}));
   CHECK(run.drain.blocks_connections());
-  CHECK(run.pass(0s, kAllAgree) == Verdict::kDrained);
+  CHECK(run.pass(0s, kAllAgree) == Outcome::kDrained);
 }
 
 TEST_CASE("the sidecars' result counts for its own departure only") {
@@ -110,21 +110,21 @@ TEST_CASE("the sidecars' result counts for its own departure only") {
   SUBCASE("for the next worker of the same withdrawal") {
     run.enter(Phase::kWithdrawn);
     run.enter(Phase::kWithdraw);
-    CHECK(run.pass(0s, kAllAgree) == Verdict::kDrained);
+    CHECK(run.pass(0s, kAllAgree) == Outcome::kDrained);
   }
   SUBCASE("not for a stop, but from there on into its leave") {
     run.enter(Phase::kDepart);
     CHECK_FALSE(run.pass(1s, kAllAgree));
     run.drain.on_sidecars_drained(true);
     run.enter(Phase::kLeaveFirst);
-    CHECK(run.pass(0s, kAllAgree) == Verdict::kDrained);
+    CHECK(run.pass(0s, kAllAgree) == Outcome::kDrained);
   }
 }
 
 TEST_CASE("in a stop, a sidecar that cannot confirm gets the leave without waiting for etcd") {
   Run run(Phase::kDepart);
   run.drain.on_sidecars_drained(false);
-  CHECK(run.pass(0s, kEtcdWaits) == Verdict::kUnconfirmed);
+  CHECK(run.pass(0s, kEtcdWaits) == Outcome::kUnconfirmed);
   run.enter(Phase::kLeaveFirst);
   CHECK_FALSE(run.pass(1min, kAllAgree));
 }
@@ -135,7 +135,7 @@ TEST_CASE("in a withdrawal, a sidecar that cannot confirm ends neither the wait 
   CHECK_FALSE(run.pass(1s, kEtcdWaits));
   CHECK_FALSE(run.pass(1min, kAllAgree, kLong));
   CHECK(run.drain.criteria(run.now).from_others == Evidence::kLikely);
-  CHECK(run.pass(25ms, kAllAgree) == Verdict::kUnconfirmed);
+  CHECK(run.pass(25ms, kAllAgree) == Outcome::kUnconfirmed);
 }
 
 TEST_CASE("idle ports count only while etcd has had its time and no sidecar is silent") {
@@ -143,18 +143,18 @@ TEST_CASE("idle ports count only while etcd has had its time and no sidecar is s
     Run run(Phase::kLeaveFirst);
     CHECK_FALSE(run.pass(5s, objection, kNobody));
     CHECK_FALSE(run.pass(1900ms, kAllAgree, kNobody));
-    CHECK(run.pass(200ms, kAllAgree, kNobody) == Verdict::kPortsIdle);
+    CHECK(run.pass(200ms, kAllAgree, kNobody) == Outcome::kPortsIdle);
   }
 }
 
 TEST_CASE("after the leave, two seconds without a connection end the drain") {
   Run run(Phase::kLeaveFirst);
   CHECK_FALSE(run.pass(2s, kAllAgree, kNobody));
-  SUBCASE("at the next check") { CHECK(run.pass(100ms, kAllAgree, kNobody) == Verdict::kPortsIdle); }
+  SUBCASE("at the next check") { CHECK(run.pass(100ms, kAllAgree, kNobody) == Outcome::kPortsIdle); }
   SUBCASE("a connection restarts the count") {
     CHECK_FALSE(run.pass(100ms, kAllAgree, kIdle));
     CHECK_FALSE(run.pass(2s, kAllAgree, kNobody));
-    CHECK(run.pass(100ms, kAllAgree, kNobody) == Verdict::kPortsIdle);
+    CHECK(run.pass(100ms, kAllAgree, kNobody) == Outcome::kPortsIdle);
   }
   SUBCASE("a check that is not due does not count") {
     run.drain.on_port_check(run.now + 99ms, kNobody);
@@ -199,13 +199,13 @@ TEST_CASE("for a lost sidecar they are blocked when the others have stopped send
   run.drain.on_sidecars_drained(true);
   CHECK_FALSE(run.drain.poll(run.now, kOneLost));
   CHECK(run.drain.blocks_connections());
-  CHECK(run.pass(0s, kOneLost) == Verdict::kDrained);
+  CHECK(run.pass(0s, kOneLost) == Outcome::kDrained);
 }
 
 TEST_CASE("a withdrawal does not wait for a silent sidecar once nobody is or can get connected") {
   Run run(Phase::kWithdraw);
   CHECK_FALSE(run.pass(7900ms, kOneSilent, kNobody));
-  SUBCASE("then") { CHECK(run.pass(100ms, kOneSilent, kNobody) == Verdict::kUnconfirmed); }
+  SUBCASE("then") { CHECK(run.pass(100ms, kOneSilent, kNobody) == Outcome::kUnconfirmed); }
   SUBCASE("not with a connection") { CHECK_FALSE(run.pass(1min, kOneSilent, kIdle)); }
   SUBCASE("not without the block") {
     run.drain.on_block_failed();
@@ -219,9 +219,9 @@ TEST_CASE("in rotation a gap between requests is waited for, and not for long wh
   CHECK(run.drain.criteria(run.now).from_others == Evidence::kCurrent);
   CHECK_FALSE(run.drain.blocks_connections());
   CHECK_FALSE(run.pass(2s, {}, kShort));
-  SUBCASE("a gap") { CHECK(run.pass(25ms, {}) == Verdict::kDrained); }
-  SUBCASE("none") { CHECK(run.pass(25ms, {}, kShort) == Verdict::kStillBusy); }
-  SUBCASE("out of rotation after all") { CHECK(run.pass(0s, kAllAgree, kLong) == Verdict::kAside); }
+  SUBCASE("a gap") { CHECK(run.pass(25ms, {}) == Outcome::kDrained); }
+  SUBCASE("none") { CHECK(run.pass(25ms, {}, kShort) == Outcome::kStillBusy); }
+  SUBCASE("out of rotation after all") { CHECK(run.pass(0s, kAllAgree, kLong) == Outcome::kAside); }
 }
 
 TEST_CASE("short requests that keep coming end a withdrawal after five seconds, and never a stop") {
@@ -229,7 +229,7 @@ TEST_CASE("short requests that keep coming end a withdrawal after five seconds, 
     Run run(phase);
     run.drain.on_sidecars_drained(true);
     CHECK_FALSE(run.pass(4900ms, kAllAgree, kShort));
-    CHECK((run.pass(100ms, kAllAgree, kShort) == Verdict::kStillBusy) == (phase == Phase::kWithdraw));
+    CHECK((run.pass(100ms, kAllAgree, kShort) == Outcome::kStillBusy) == (phase == Phase::kWithdraw));
   }
 }
 
@@ -248,7 +248,7 @@ TEST_CASE("a stop drops new connections when requests keep coming after the read
     CHECK_FALSE(run.pass(100ms, kEtcdAside, kFresh));
     CHECK_FALSE(run.pass(1s, kEtcdAside, kLong));
     CHECK(run.drain.blocks_connections() == (phase == Phase::kDepart));
-    CHECK(run.pass(100ms, kEtcdAside, kIdle) == Verdict::kDrained);
+    CHECK(run.pass(100ms, kEtcdAside, kIdle) == Outcome::kDrained);
   }
 }
 
@@ -268,7 +268,7 @@ TEST_CASE("the task has left when it is out of both the cluster and etcd, once")
   CHECK_FALSE(run.pass(0s, kAllAgree));
   run.drain.on_gossip_left();
   CHECK_FALSE(run.pass(0s, kEtcdWaits));
-  CHECK(run.pass(0s, kAllAgree) == Verdict::kLeft);
+  CHECK(run.pass(0s, kAllAgree) == Outcome::kLeft);
   run.drain.on_gossip_left();
   CHECK_FALSE(run.pass(0s, kAllAgree));
 }
@@ -302,7 +302,7 @@ TEST_CASE("the supervisor names the phase") {
   CHECK(phase() == Phase::kDepart);
   t.all_drained(false);
   CHECK(phase() == Phase::kLeaveFirst);
-  t.verdict(Verdict::kPortsIdle);
+  t.verdict(Outcome::kPortsIdle);
   CHECK(t.supervisor.state() == State::kStopping);
   CHECK(phase() == Phase::kNone);
 }

@@ -103,7 +103,7 @@ TEST_CASE("a task that stays in rotation waits for the old generation's requests
     CHECK(t.has_note(Note::Kind::kDrainCutShort));
   }
   SUBCASE("until it is plain that they never pause") {
-    CHECK(t.verdict(Drain::Verdict::kStillBusy).take() == "signal 15");
+    CHECK(t.verdict(Drain::Outcome::kStillBusy).take() == "signal 15");
     CHECK(t.has_note(Note::Kind::kDrainCutShort));
   }
   SUBCASE("and withdraws when it is out of rotation after all") { CHECK(t.aside().take() == "withdraw"); }

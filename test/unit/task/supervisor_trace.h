@@ -99,14 +99,14 @@ struct Trace {
   Trace& unhealthy() { return supervisor.on_unhealthy(now, out), drain(), *this; }
   Trace& healthy() { return supervisor.on_healthy(now, out), drain(), *this; }
   Trace& replace() { return supervisor.restart_worker(now, out), drain(), *this; }
-  Trace& verdict(Drain::Verdict v) { return supervisor.on_verdict(now, v, out), drain(), *this; }
-  Trace& aside() { return verdict(Drain::Verdict::kAside); }
+  Trace& verdict(Drain::Outcome v) { return supervisor.on_verdict(now, v, out), drain(), *this; }
+  Trace& aside() { return verdict(Drain::Outcome::kAside); }
   Trace& renew() { return supervisor.renew(now, out), drain(), *this; }
   Trace& stop(bool fast = false) { return supervisor.on_stop_signal(now, fast, out), drain(), *this; }
   Trace& all_drained(bool confirmed = true) {
-    return verdict(confirmed ? Drain::Verdict::kDrained : Drain::Verdict::kUnconfirmed);
+    return verdict(confirmed ? Drain::Outcome::kDrained : Drain::Outcome::kUnconfirmed);
   }
-  Trace& left() { return verdict(Drain::Verdict::kLeft); }
+  Trace& left() { return verdict(Drain::Outcome::kLeft); }
   Trace& forward(int signal) { return supervisor.on_forward_signal(now, signal, out), drain(), *this; }
   /// Nobody runs meanwhile; then the deadlines are called late.
   Trace& stand_still(Duration d) { return now += d, supervisor.on_deadline(now, out), drain(), *this; }
