@@ -99,7 +99,8 @@ Outcome tell_servers(const ControlReply& reply, Format format, const std::string
   Outcome out;
   std::erase_if(servers, [&](const admin::Server& server) { return !is_asked_for(pattern, tags, server); });
   std::sort(servers.begin(), servers.end(), [](const admin::Server& a, const admin::Server& b) {
-    return std::forward_as_tuple(a.pool, a.node, a.key, a.server, a.told_by.text()) < std::forward_as_tuple(b.pool, b.node, b.key, b.server, b.told_by.text());
+    return std::forward_as_tuple(a.pool, a.node, a.key, a.server, a.told_by.text()) <
+           std::forward_as_tuple(b.pool, b.node, b.key, b.server, b.told_by.text());
   });
   out.out = format.json ? admin::to_json(servers) + "\n" : servers_text(servers, format.has_colours);
   return out;

@@ -19,9 +19,9 @@ constexpr const char* kRegisteredInEtcd =
 std::string server_lines(const admin::Server& server, bool has_colours) {
   std::string out = plain_text(server.node.empty() ? server.server : server.node) + " in backend " +
                     (server.pool.empty() ? "(default)" : plain_text(server.pool)) + ": " +
-                    toned(plain_text(server.state.text()), tone_of_state(server.state.value()), has_colours) + ", in rotation in " +
-                    std::to_string(server.proxies_in_rotation) + " of " + std::to_string(server.proxies) +
-                    " connected HAProxies\n";
+                    toned(plain_text(server.state.text()), tone_of_state(server.state.value()), has_colours) +
+                    ", in rotation in " + std::to_string(server.proxies_in_rotation) + " of " +
+                    std::to_string(server.proxies) + " connected HAProxies\n";
   if (!server.reason.empty()) out += "  why      " + plain_text(server.reason) + "\n";
   out += "  address  " + plain_text(server.address) + ", weight " + std::to_string(server.weight) + "\n";
   if (!server.server.empty()) out += "  server   " + plain_text(server.server) + "\n";

@@ -16,7 +16,8 @@ bool is_one_cluster(const std::vector<std::vector<admin::Member>>& views) {
     });
   };
   return std::all_of(views.begin(), views.end(), [&](const std::vector<admin::Member>& view) {
-    return std::any_of(view.begin(), view.end(), [&](const admin::Member& m) { return m.status == admin::MemberState::kAlive && has(m); });
+    return std::any_of(view.begin(), view.end(),
+                       [&](const admin::Member& m) { return m.status == admin::MemberState::kAlive && has(m); });
   });
 }
 

@@ -90,8 +90,8 @@ admin::RouteList RouteReport::list(const route::Routes& fixed,
       state = admin::RouteState::kAdding;
     }
     if (!wanted.contains(route)) state = admin::RouteState::kRemoving;
-    out.routes.push_back(
-        {route, target.backend, target.options.strips_prefix(), fixed.contains(route) ? "settings" : "tasks", state, tasks});
+    out.routes.push_back({route, target.backend, target.options.strips_prefix(),
+                          fixed.contains(route) ? "settings" : "tasks", state, tasks});
   }
   return out;
 }

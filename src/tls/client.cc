@@ -194,7 +194,8 @@ Result<void> Client::open(const Files& files, const Options& options) {
   my.options = options;
   my.names = {{files.ca.name, {}}, {files.certificate.name, {}}, {files.key.name, {}}};
   if (auto parsed = my.credentials.parse(files, options.fill_random); !parsed.ok()) return parsed;
-  my.verifier = std::make_unique<ChainVerifier>(options.host, files.ca.name, my.credentials.skipped_ca, options.wall_seconds);
+  my.verifier =
+      std::make_unique<ChainVerifier>(options.host, files.ca.name, my.credentials.skipped_ca, options.wall_seconds);
   if (const int code = my.set_up(); code != 0) {
     return Error{0, words_for({.code = code}, my.names, my.credentials, options.wall_seconds)};
   }

@@ -9,8 +9,8 @@ namespace shoal::app {
 
 Result<admin::ClusterReport> ask_sidecars(const std::string& observer_socket, std::string_view question) {
   const Result<cli::ControlReply> reply =
-      ask_control(observer_socket, "/v1/reports",
-                  to_json(admin::ReportsRequest{std::string(question)}), 0, ControlServer::kAnswerMost + 3s);
+      ask_control(observer_socket, "/v1/reports", to_json(admin::ReportsRequest{std::string(question)}), 0,
+                  ControlServer::kAnswerMost + 3s);
   if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
   admin::ClusterReport report;
   if (reply.value().status != 200 || !from_json(reply.value().body, report)) {

@@ -14,8 +14,7 @@ constexpr Duration kRoutesWait = 5s;
 constexpr const char* kClaimedAgain = "a task has claimed the route again";
 
 /// The error's code is the command's exit code.
-Result<std::string> ask_about_routes(const std::string& socket, admin::ApiPath path,
-                                     std::string_view body = {}) {
+Result<std::string> ask_about_routes(const std::string& socket, admin::ApiPath path, std::string_view body = {}) {
   Result<cli::ControlReply> reply = ask_control(socket, path, body, 0, kRoutesWait);
   if (!reply.ok()) return Error{exit_code_without_reply(reply.error()), reply.error().message};
   if (reply->status == 200) return std::move(reply->body);

@@ -70,9 +70,8 @@ bool is_leaving_or_left(const std::string& socket, const std::string& task) {
 std::string steer_one(const cli::SteerOptions& command, const std::string& socket, const std::string& task,
                       bool& is_lost) {
   if (is_lost) return "skipped: the running shoal does not answer";
-  const auto reply =
-      ask_control(socket, "/v1/steer",
-                  admin::to_json(admin::SteerRequest{task, command.wish, command.stop}), 0, kSteerAnswerWait);
+  const auto reply = ask_control(
+      socket, "/v1/steer", admin::to_json(admin::SteerRequest{task, command.wish, command.stop}), 0, kSteerAnswerWait);
   is_lost = !reply.ok();
   if (is_lost) return reply.error().message;
   const cli::Outcome told = cli::tell_done(reply.value(), {});
@@ -143,8 +142,7 @@ cli::Outcome steer_named_task(const cli::SteerOptions& command, cli::Format form
   const std::string& task = command.names[0];
   if (auto called_off = ask_about_one_task(command, socket)) return *std::move(called_off);
   const std::string warning = command.wish == "ready" ? "" : last_server_warning(socket, task);
-  const ControlQuestion question{"/v1/steer",
-                                 to_json(admin::SteerRequest{task, command.wish, command.stop})};
+  const ControlQuestion question{"/v1/steer", to_json(admin::SteerRequest{task, command.wish, command.stop})};
   return ask_once(socket, question, format, [&](const cli::ControlReply& reply, cli::Format) {
     cli::Outcome out = cli::tell_done(reply, format);
     if (!warning.empty() && out.exit_code != cli::kExitFailed)

@@ -32,7 +32,8 @@ void check_for_older_sidecar(const std::string& control_socket, const admin::Sid
     for (const admin::Server& server : servers) {
       admin::BackendSetup& backend = doctor::backend_in(setup, settings, server.pool);
       backend.uses_slots = !proxy.method.empty();
-      if (server.state != admin::ServerState::kGone) doctor::count_task(backend, static_cast<std::uint16_t>(server.weight));
+      if (server.state != admin::ServerState::kGone)
+        doctor::count_task(backend, static_cast<std::uint16_t>(server.weight));
     }
     const LocatedConfig config = locate_config_of(proxy, settings);
     std::vector<admin::Finding> found = all_findings(config, setup);

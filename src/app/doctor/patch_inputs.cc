@@ -52,7 +52,8 @@ std::vector<admin::BackendSetup> backends_in_use(const RunningSidecar& sidecar, 
   for (const admin::Server& server : servers) {
     if (!allowed.empty() && std::find(allowed.begin(), allowed.end(), server.pool) == allowed.end()) continue;
     admin::BackendSetup& backend = doctor::backend_in(setup, settings, server.pool);
-    if (server.state != admin::ServerState::kGone) doctor::count_task(backend, static_cast<std::uint16_t>(server.weight));
+    if (server.state != admin::ServerState::kGone)
+      doctor::count_task(backend, static_cast<std::uint16_t>(server.weight));
   }
   return setup.backends;
 }

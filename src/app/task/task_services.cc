@@ -22,7 +22,8 @@ etcd::Binding binding_of(const config::Config& config, std::size_t service) {
 void warn_of_other_addresses(const config::Config& config, const IpAddress& advertised, Log& log) {
   for (std::size_t i = 0; config.gossip.enabled && i < config.task.services.size(); ++i) {
     const etcd::Binding binding = binding_of(config, i);
-    if (binding.access != etcd::Binding::Access::kDirect || same_host(binding.address(advertised), advertised)) continue;
+    if (binding.access != etcd::Binding::Access::kDirect || same_host(binding.address(advertised), advertised))
+      continue;
     log.warn("the service does not listen on the advertised address",
              {{"listen", to_text(config.task.services[i].listen)},
               {"addr", to_text(advertised)},

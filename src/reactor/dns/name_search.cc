@@ -74,7 +74,7 @@ bool NameSearch::advance(Instant now, Instant deadline, Servers& servers) {
 }
 
 NameSearch::CombinedReply NameSearch::poll(std::size_t candidate, DnsType type, Duration age, bool is_over,
-                                     Servers& servers) {
+                                           Servers& servers) {
   const std::size_t count = conf_.servers.size();
   DnsReply* const replies = &replies_[(candidate * 2 + (type == DnsType::kAaaa ? 1 : 0)) * count];
   bool waits = false;

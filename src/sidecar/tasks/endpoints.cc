@@ -43,7 +43,8 @@ Instant ClaimState::closes_at(Instant now, const LocalEvidence& local) const {
 OwnershipVerdict ClaimState::verdict(Instant now, const LocalEvidence& local) const {
   if (is_taken_) return {Ownership::kTaken};
   if (now < barred_until_) return {Ownership::kTaken, barred_until_};
-  if (!needs_proof(now)) return is_withheld(now) ? OwnershipVerdict{Ownership::kPending, withheld_until_} : OwnershipVerdict{};
+  if (!needs_proof(now))
+    return is_withheld(now) ? OwnershipVerdict{Ownership::kPending, withheld_until_} : OwnershipVerdict{};
   if (const Instant at = closes_at(now, local); now < at) return {Ownership::kPending, at};
   return {Ownership::kDoubted, now < unexcused_until_ ? unexcused_until_ : kNever};
 }

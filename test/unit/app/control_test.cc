@@ -173,9 +173,8 @@ TEST_CASE("a command finds the named socket, asks, and prints the answer") {
     ::_exit(written < 0 ? 99 : outcome.exit_code);
   }
   f.on_request = [&] {
-    f.server.answer(
-        f.ref,
-        {admin::Member{"web-1", "10.0.0.1", 7946, admin::MemberState::kAlive, {{"role", "task"}}, 1250, {}, {}}});
+    f.reply->json(to_json(std::vector{
+        admin::Member{"web-1", "10.0.0.1", 7946, admin::MemberState::kAlive, {{"role", "task"}}, 1250, {}, {}}}));
     f.loop.post([&] { f.loop.post([&] { f.loop.post([&] { f.loop.stop(); }); }); });
   };
   reactor::Timer limit(f.loop, [&] { f.loop.stop(); });

@@ -16,7 +16,7 @@ struct Proxy {
   Proxy() { router.set_knowledge({true, true}); }
 
   Router::Grant claim(Router::TaskId id, const std::string& backend, const std::string& routes, bool strips = false,
-                        std::string_view pairs = "") {
+                      std::string_view pairs = "") {
     return router.set_task(now_ms, id, {backend, {routes, Options(strips, pairs)}, true});
   }
   /// What the program does after each input.
