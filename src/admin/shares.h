@@ -66,6 +66,9 @@ struct SidecarShares {
   std::vector<BackendShares> backends;  // The one that was asked for; else those with a rule.
 
   std::optional<std::string> default_backend;  // haproxy.backend; older sidecars do not tell.
+
+  /// Returns true if asking again cannot help. The released answer has no field for this, so we decode its error.
+  [[nodiscard]] bool is_too_old() const { return error.find("too old") != std::string::npos; }
 };
 
 struct ShareRequest {

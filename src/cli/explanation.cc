@@ -44,7 +44,7 @@ std::string explanation_json(const Explanation& found, const admin::RouteList& r
   json.begin_object();
   json.members_of(admin::to_json(found.servers));
   if (!routes.routes.empty()) json.members_of(admin::to_json(routes));
-  if (!found.why.empty()) json.text("reason", found.why);
+  if (!found.why.text.empty()) json.text("reason", found.why.text);
   json.key("events");
   json.begin_array();
   for (const ShownEvent& event : found.events) json.raw(event_json(event));
@@ -62,10 +62,11 @@ std::string explanation_text(const Explanation& found, const admin::RouteList& r
     }
   }
   if (found.servers.empty()) {
-    out += plain_text(found.name) +
-           (found.why == kRegisteredInEtcd ? " has no server status here\n" : " has no server now\n");
+    out +=
+        plain_text(found.name) + (found.why.may_have_server ? " has no server status here\n" : " has no server now\n");
   }
-  if (!found.why.empty()) out += (found.servers.empty() ? "  why      " : "  task     ") + plain_text(found.why) + "\n";
+  if (!found.why.text.empty())
+    out += (found.servers.empty() ? "  why      " : "  task     ") + plain_text(found.why.text) + "\n";
   out += "\n";
   for (const ShownEvent& event : found.events) out += event_text(event, has_colours);
   if (found.events.empty()) out += "no recent events\n";
@@ -88,17 +89,17 @@ Explanation explanation_of(const std::string& name, const std::vector<admin::Ser
   return {name, std::move(servers), events_about(events, names)};
 }
 
-std::string why_no_server(const std::string& name, const std::vector<admin::Member>& members) {
+TaskReason why_no_server(const std::string& name, const std::vector<admin::Member>& members) {
   const auto member = std::find_if(members.begin(), members.end(), [&](const auto& m) { return m.name == name; });
   if (member == members.end()) return {};
   if (member->status != admin::MemberState::kAlive)
-    return member->status == admin::MemberState::kFailed ? "gossip reports it as failed" : "it has left the cluster";
-  if (member->role() != MemberRole::kTask) return "it is a member of the cluster, but not a task";
+    return {member->status == admin::MemberState::kFailed ? "gossip reports it as failed" : "it has left the cluster"};
+  if (member->role() != MemberRole::kTask) return {"it is a member of the cluster, but not a task"};
   if (member->task_state() == admin::TaskState::kStarting)
-    return "its worker is not ready yet; run `shoal doctor` on the task's host";
-  if (member->task_state() == admin::TaskState::kUnhealthy) return "its worker is unhealthy; the task's log says why";
-  if (is_without_gossip(members)) return kRegisteredInEtcd;
-  return "it is stopping, or its announcement has not been confirmed; run `shoal status` on the task's host";
+    return {"its worker is not ready yet; run `shoal doctor` on the task's host"};
+  if (member->task_state() == admin::TaskState::kUnhealthy) return {"its worker is unhealthy; the task's log says why"};
+  if (is_without_gossip(members)) return {kRegisteredInEtcd, true};
+  return {"it is stopping, or its announcement has not been confirmed; run `shoal status` on the task's host"};
 }
 
 Outcome nothing_to_explain(const std::string& name, const std::vector<admin::Server>& all) {
@@ -109,7 +110,7 @@ Outcome nothing_to_explain(const std::string& name, const std::vector<admin::Ser
 }
 
 Outcome tell_explanation(Explanation found, admin::RouteList routes, Format format) {
-  if (found.servers.empty() && found.why.empty()) found.why = "no member or key has this name any more";
+  if (found.servers.empty() && found.why.text.empty()) found.why.text = "no member or key has this name any more";
   std::erase_if(routes.routes, [&found](const admin::RouteRow& row) {
     return std::none_of(found.servers.begin(), found.servers.end(),
                         [&row](const auto& server) { return server.pool == row.backend; });

@@ -49,7 +49,7 @@ std::vector<PendingSidecar> pending_sidecars(const admin::ShareAnswer& answer, s
     PendingSidecar late{plain_text(sidecar.name), {}, false};
     if (!sidecar.error.empty()) {
       late.reason = plain_text(sidecar.error);
-      late.is_final = sidecar.error.find("too old") != std::string::npos;
+      late.is_final = sidecar.is_too_old();
     } else if (shares == nullptr) {
       continue;
     } else if (!sidecar.accepts_rules) {

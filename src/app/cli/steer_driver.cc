@@ -66,18 +66,25 @@ bool is_leaving_or_left(const std::string& socket, const std::string& task) {
   });
 }
 
-/// What went wrong; empty: it is done. Sets `is_lost` when the shoal at `socket` no longer answers.
-std::string steer_one(const cli::SteerOptions& command, const std::string& socket, const std::string& task,
+struct SteerResult {
+  std::string error{};  // This is empty if the task has done it.
+  bool task_is_stopping = false;
+};
+
+/// Sets `is_lost` when the shoal at `socket` no longer answers.
+SteerResult steer_one(const cli::SteerOptions& command, const std::string& socket, const std::string& task,
                       bool& is_lost) {
-  if (is_lost) return "skipped: the running shoal does not answer";
+  if (is_lost) return {"skipped: the running shoal does not answer"};
   const auto reply = ask_control(
       socket, "/v1/steer", admin::to_json(admin::SteerRequest{task, command.wish, command.stop}), 0, kSteerAnswerWait);
   is_lost = !reply.ok();
-  if (is_lost) return reply.error().message;
+  if (is_lost) return {reply.error().message};
   const cli::Outcome told = cli::tell_done(reply.value(), {});
   if (told.errors.empty()) return {};
-  if (told.errors[0] != admin::kTaskIsStopping && !is_leaving_or_left(socket, task)) return told.errors[0];
-  return std::string(command.wish == "ready" ? admin::kTaskIsStopping : "");
+  // The refusal of a released task has no code, so its text is decoded here.
+  if (told.errors[0] != admin::kTaskIsStopping && !is_leaving_or_left(socket, task)) return {told.errors[0]};
+  if (command.wish != "ready") return {};  // A task that stops leaves rotation anyway.
+  return {std::string(admin::kTaskIsStopping), true};
 }
 
 /// Returns the tasks for which it is done.
@@ -88,8 +95,8 @@ std::vector<std::string> steer_each(const cli::SteerOptions& command, const std:
   std::vector<std::string> done;
   bool is_lost = false;
   for (const std::string& task : tasks) {
-    const std::string error = steer_one(command, socket, task, is_lost);
-    if (error == admin::kTaskIsStopping && command.names.empty()) {
+    const auto [error, task_is_stopping] = steer_one(command, socket, task, is_lost);
+    if (task_is_stopping && command.names.empty()) {
       out.errors.push_back("note: " + plain_text(task) + " is skipped: " + error);
       continue;
     }

@@ -33,7 +33,7 @@ inline std::string own_trouble(const std::string& socket, const std::string& nam
   return status.task && status.name == name && !status.ready.healthy ? status.ready.reason : "";
 }
 
-inline std::string ask_why_no_server(const std::string& socket, const std::string& name) {
+inline cli::TaskReason ask_why_no_server(const std::string& socket, const std::string& name) {
   const auto body = ask_for(socket, "/v1/members");
   std::vector<admin::Member> members;
   if (!body.ok() || !admin::from_json(body.value(), members)) return {};
@@ -52,8 +52,8 @@ inline cli::Outcome ask(const Options& options, const ControlClient& client) {
   if (!admin::from_json(servers.value(), all) || !from_json(events.value(), told))
     return no_answer({0, cli::kNoShoalAnswers});
   cli::Explanation found = cli::explanation_of(options.name, all, told.events);
-  found.why = own_trouble(choice.socket, options.name);
-  if (found.servers.empty() && found.why.empty()) found.why = ask_why_no_server(choice.socket, options.name);
+  found.why.text = own_trouble(choice.socket, options.name);
+  if (found.servers.empty() && found.why.text.empty()) found.why = ask_why_no_server(choice.socket, options.name);
   if (found.is_empty()) return cli::nothing_to_explain(options.name, all);
   return cli::tell_explanation(std::move(found), {routes_at(choice.socket)}, client.format);
 }

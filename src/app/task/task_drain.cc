@@ -133,7 +133,7 @@ void TaskDrain::update_block() {
                 {port});
       continue;
     }
-    log_.info(failure->fix == kTraceFix
+    log_.info(failure->needs_tracing
                   ? "a HAProxy cannot be told of the drain, and new connections cannot be dropped; use worker.socket = "
                     "pass, or allow shoal to trace the worker (CAP_SYS_PTRACE)"
                   : "a HAProxy cannot be told of the drain, and new connections cannot be dropped; requests may fail",
@@ -163,11 +163,11 @@ std::optional<TaskDrain::BlockFailure> TaskDrain::block(const ServiceSocket& soc
     if (copy.ok()) {
       add(copy->get());
     } else {
-      failure = {"cannot reach the worker's listener: " + copy.error().message, kTraceFix};
+      failure = {"cannot reach the worker's listener: " + copy.error().message, kTraceFix, true};
     }
   }
   if (is_found) return failure;
-  if (!sockets.are_all_seen()) return BlockFailure{"cannot see the worker's sockets", kTraceFix};
+  if (!sockets.are_all_seen()) return BlockFailure{"cannot see the worker's sockets", kTraceFix, true};
   return BlockFailure{"the worker does not listen on the port", "use worker.socket = pass"};
 }
 

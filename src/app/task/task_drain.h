@@ -38,6 +38,7 @@ class TaskDrain {
   struct BlockFailure {
     std::string reason;
     std::string_view fix;
+    bool needs_tracing = false;
   };
 
   void check_ports();

@@ -29,10 +29,10 @@ TEST_CASE("any name of a server finds its events and its routes") {
 
 TEST_CASE("a member without a server is explained by its tags") {
   const std::vector members = {living("a", {{"role", "task"}, {"state", "starting"}}), living("b", {})};
-  CHECK(why_no_server("a", members).starts_with("its worker is not ready yet"));
-  CHECK(why_no_server("b", members).ends_with("but not a task"));
-  CHECK(why_no_server("c", members).empty());
-  const Explanation found{.name = "a", .why = "it starts"};
+  CHECK(why_no_server("a", members).text.starts_with("its worker is not ready yet"));
+  CHECK(why_no_server("b", members).text.ends_with("but not a task"));
+  CHECK(why_no_server("c", members).text.empty());
+  const Explanation found{.name = "a", .why = {"it starts"}};
   CHECK(tell_explanation(found, {}, {}).out == "a has no server now\n  why      it starts\n\nno recent events\n");
   CHECK(tell_explanation(found, {}, {.json = true}).out == "{\"servers\":[],\"reason\":\"it starts\",\"events\":[]}\n");
 }
