@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include "base/log.h"
-#include "gossip/member_status.h"
 #include "sidecar/table/outbox.h"
 
 namespace shoal::status {
