@@ -42,7 +42,7 @@ config::Problem etcd_problem(const config::Loaded& loaded, const std::string& wh
   for (const config::Given& given : loaded.values) {
     if (given.setting->key != key) continue;
     const std::string place = to_text(given.origin);
-    return {place, key, place + ": " + what};
+    return {place, key, std::string(place).append(": ").append(what)};
   }
   return {{}, key, what};
 }
