@@ -40,7 +40,7 @@ class Part(NamedTuple):
 
 GOSSIP = "src/wire/ src/swim/ src/serf/"
 SIDECAR = "src/sidecar/ src/announce/ src/haproxy/runtime/ proto/"
-SIDECAR_APP = f"{SIDECAR} src/app/sidecar/ src/app/haproxy/"
+SIDECAR_APP = f"{SIDECAR} src/status/ src/app/sidecar/ src/app/haproxy/"
 TASK_APP = "src/task/ src/app/task/ src/app/worker/"
 VERSIONS = "src/haproxy/versions src/haproxy/faults src/haproxy/server_keywords test/with"
 ADVICE = "src/haproxy/config/ src/haproxy/advice/ src/*doctor/"
@@ -51,7 +51,7 @@ GROUPS = {
     "sidecar-seeds": Group(4, f"{SIDECAR} test/sim/sidecar_ test/sim/haproxy_", "simulators", weekly=1),
     "gossip-seeds": Group(1, f"{GOSSIP} test/sim/*cluster test/sim/swarm test/sim/checkers", "simulators"),
     "other-seeds": Group(3, f"{SIDECAR} src/task/ src/etcd/ src/share/ src/route/ test/sim/*/", "simulators", weekly=1),
-    "bookworm": Group(1, "src/haproxy/ src/app/haproxy/ src/*etcd/ src/app/gossip/"),
+    "bookworm": Group(1, "src/haproxy/ src/app/haproxy/ src/*etcd/ src/app/gossip/ src/gossip/"),
     "trixie": Group(2, VERSIONS, weekly=1),
     "sid": Group(2, "src/ test/interop/"),
     "sanitized": Group(2, "src/base/ src/reactor/ src/app/", "sanitized"),
@@ -66,7 +66,8 @@ GROUPS = {
         packaging/examples/ packaging/kubernetes/ packaging/nomad/ docs/ecs.md docs/containers.md
         test/interop/*/platforms/""", minutes_min=10),
     "soak": Group(2, f"{TASK_APP} src/reactor/ src/*keeper/ src/app/haproxy/ src/sidecar/file/", minutes_min=8),
-    "chaos": Group(2, f"{SIDECAR_APP} {TASK_APP} {GOSSIP} src/app/gossip/ test/interop/*chaos", minutes_min=6),
+    "chaos": Group(2, f"{SIDECAR_APP} {TASK_APP} {GOSSIP} src/app/gossip/ src/gossip/ test/interop/*chaos",
+                   minutes_min=6),
     "chaos-standby": Group(2, "src/share/ src/sidecar/policy/", minutes_min=6),
     "chaos-sid": Group(1, "src/*etcd/"),
     "variations": Group(1, "src/*proxy/ src/route/ src/sidecar/policy/ src/sidecar/runtime/"),
