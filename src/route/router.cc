@@ -60,6 +60,7 @@ const Router::Grant& Router::set_task(std::int64_t now_ms, TaskId id, Task task)
   Claimant& claimant = known->second;
   if (!is_new && claimant.task == task) return claimant.verdict;
   if (claimant.task.backend != task.backend) leave_backend(id, claimant.task.backend);
+  if (const auto backend = backends_.find(task.backend); backend != backends_.end()) backend->second.disputes.clear();
   claimant.task = std::move(task);
   store(now_ms, id, claimant, judge(now_ms, id, claimant.task));
   return claimant.verdict;
@@ -75,7 +76,9 @@ void Router::remove_task(TaskId id) {
 
 void Router::leave_backend(TaskId id, const std::string& backend) {
   const auto known = backends_.find(backend);
-  if (known == backends_.end() || known->second.tasks.erase(id) == 0 || !known->second.tasks.empty()) return;
+  if (known == backends_.end() || known->second.tasks.erase(id) == 0) return;
+  known->second.disputes.clear();
+  if (!known->second.tasks.empty()) return;
   backends_.erase(known);
   has_news_ = true;
 }
@@ -151,16 +154,22 @@ bool Router::may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) con
   return !knows_tasks_of(entry) || (named != new_owners_ms_.end() && now_ms - named->second < kNewOwnerWaitMs);
 }
 
-bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) const {
+bool Router::are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) {
   const std::string_view pairs = entry.target.options.pairs();
   // An entry without pairs may come from a released proxy, which drops them. It is mended without a wait.
   if (!pairs.empty() && may_have_unknown_tasks(now_ms, entry)) return true;
   const auto backend = backends_.find(entry.target.backend);
   if (backend == backends_.end()) return false;
-  return std::any_of(backend->second.tasks.begin(), backend->second.tasks.end(), [&](TaskId id) {
+  const auto declares_them = [&](TaskId id) {
     const Claimant& claimant = tasks_.find(id)->second;
     return claimant.task.declaration.options.pairs() == pairs && grants(claimant.verdict, route);
-  });
+  };
+  std::optional<TaskId>& witness = backend->second.disputes[route].witness;
+  if (witness && declares_them(*witness)) return true;
+  const std::set<TaskId>& tasks = backend->second.tasks;
+  const auto found = std::find_if(tasks.begin(), tasks.end(), declares_them);
+  if (found != tasks.end()) witness = *found;
+  return found != tasks.end();
 }
 
 bool Router::settle_options(std::int64_t now_ms, const std::string& route, const Task& task) {
@@ -168,6 +177,12 @@ bool Router::settle_options(std::int64_t now_ms, const std::string& route, const
   const Options& wanted = task.declaration.options;
   if (entry == nullptr || entry->target.options.pairs() == wanted.pairs() || rules_.fixed.contains(route)) return true;
   if (!task.is_ready || !knowledge_.has_peers_routes || are_options_wanted(now_ms, route, *entry)) return false;
+  // Proxies that see different tasks would overwrite each other without end. After its first rewrite, a proxy
+  // therefore yields to options that outrank its own.
+  if (const auto backend = backends_.find(task.backend); backend != backends_.end()) {
+    const bool has_rewritten = std::exchange(backend->second.disputes[route].has_rewritten, true);
+    if (has_rewritten && entry->target.options.pairs() > wanted.pairs()) return false;
+  }
   // The time of the claim stays. With a later one, the other proxies would defend their entry as the earlier claim.
   const std::int64_t version = std::max(now_ms, entry->next_version());
   table_.put(route, {target_for(route, task.backend, wanted), entry->since_ms, version});

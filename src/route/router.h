@@ -19,6 +19,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -115,9 +116,15 @@ class Router {
     Task task;
     Grant verdict;
   };
+  /// What this proxy remembers of a route whose options differ from those of one of its tasks.
+  struct OptionDispute {
+    std::optional<TaskId> witness{};  // This task last declared the route's options. It saves a search of all tasks.
+    bool has_rewritten = false;       // This proxy has already replaced the route's options once.
+  };
   struct Backend {
     std::set<TaskId> tasks;
     std::int64_t has_tasks_since_ms = 0;
+    std::map<std::string, OptionDispute> disputes{};  // The key is the route. Any change of the tasks clears this.
   };
   enum class Outcome : std::uint8_t { kHeld, kFree, kWaits, kRefused, kGuarded };
   struct Claim {
@@ -137,7 +144,7 @@ class Router {
   /// Gives a route that the task holds the task's options, if it may. Returns false if that has to be tried again.
   [[nodiscard]] bool settle_options(std::int64_t now_ms, const std::string& route, const Task& task);
   /// Returns true if the route's backend has, or may have, a task that declares the entry's options.
-  [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry) const;
+  [[nodiscard]] bool are_options_wanted(std::int64_t now_ms, const std::string& route, const Entry& entry);
   [[nodiscard]] bool may_have_unknown_tasks(std::int64_t now_ms, const Entry& entry) const;
   [[nodiscard]] Grant judge(std::int64_t now_ms, TaskId id, const Task& task);
   void store(std::int64_t now_ms, TaskId id, Claimant& claimant, Grant verdict);

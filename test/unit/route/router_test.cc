@@ -224,6 +224,29 @@ TEST_CASE_FIXTURE(Proxy, "Options that a released proxy has dropped come back at
   CHECK(entry("a.com/api").is_newer_than(renewed));
 }
 
+TEST_CASE("Proxies that see tasks with different options come to rest") {
+  Proxy with;
+  Proxy without;
+  with.claim(1, "api", "a.com", false, "a=1");
+  without.claim(1, "api", "a.com");
+  std::int64_t now_ms = with.now_ms;
+  const auto pass_on = [&now_ms](Proxy& from, Proxy& to) {
+    to.router.merge(now_ms, "a.com", from.entry("a.com"));
+    now_ms += Router::kNewOwnerWaitMs;
+    static_cast<void>(to.router.review(now_ms));
+  };
+  for (int round = 0; round < 3; ++round) {
+    pass_on(with, without);
+    pass_on(without, with);
+  }
+  CHECK(without.entry("a.com") == with.entry("a.com"));
+  CHECK(without.entry("a.com").target.options.text() == "a=1");
+  // A change of its own tasks is a reason to try again.
+  without.now_ms = now_ms;
+  without.claim(2, "api", "a.com");
+  CHECK(without.entry("a.com").target == Target{"api"});
+}
+
 TEST_CASE_FIXTURE(Proxy, "Options from another proxy stay until this one has had time to hear of their tasks") {
   router.merge(now_ms, "a.com", {{"api", Options(false, "a=1")}, 1, 1});
   CHECK(claim(1, "api", "a.com").is_admitted);
