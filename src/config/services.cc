@@ -53,7 +53,9 @@ std::string read_parts(const ServiceParts& parts, bool has_backends, Service& ou
     if (key.needs_backends != has_backends) continue;
     const std::string wrong = key.read(name, value, out);
     if (wrong.empty()) continue;
-    return (key.has_whole_message ? std::string() : name + " = " + in_quotes(value) + " ") + wrong;
+    std::string message;
+    if (!key.has_whole_message) message.append(name).append(" = ").append(in_quotes(value)).append(" ");
+    return message + wrong;
   }
   return {};
 }

@@ -199,7 +199,7 @@ TEST_CASE("looking commands take which rows to show, and whether to go on") {
       options<members_command::Options>({"members", "web-1", "--role", "task", "--status=failed", "--tag", "zone=a*"});
   CHECK(members.name == "web-1");
   CHECK(members.role == "task");
-  CHECK(members.status == admin::MemberState::kFailed);
+  CHECK(members.status == "failed");
   CHECK(members.tags == std::vector<std::string>{"zone=a*"});
   CHECK(says({"members", "--status", "alife"}, "alive"));
   CHECK(says({"members", "--tag", "zone"}, "NAME=VALUE"));

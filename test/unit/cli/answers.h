@@ -32,7 +32,7 @@ inline admin::Server serving(const std::string& node, const std::string& backend
 }
 
 inline admin::Member living(const std::string& name, const admin::TagPairs& tags) {
-  return {name, "10.0.0.1", 7946, "alive", tags, {}, {}, {}};
+  return {name, "10.0.0.1", 7946, shoal::admin::MemberState::kAlive, tags, {}, {}, {}};
 }
 
 /// Returns the answer of the sidecars a and b, which have both applied "version=v2 25%" to the backend web as

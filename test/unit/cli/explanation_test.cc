@@ -12,8 +12,8 @@ TEST_CASE("any name of a server finds its events and its routes") {
   const std::vector all = {serving("web-1", "web"), serving("api-1", "api")};
   const std::vector<ShownEvent> events = {{{{"node", "web-1", true}, {"load", "1.5", false}}},
                                           {{{"node", "api-1", true}}}};
-  const admin::RouteList routes{
-      {{"a.com", "web", false, "tasks", "active"}, {"b.com", "api", false, "tasks", "active"}}};
+  const admin::RouteList routes{{{"a.com", "web", false, "tasks", shoal::admin::RouteState::kActive},
+                                 {"b.com", "api", false, "tasks", shoal::admin::RouteState::kActive}}};
   for (const char* name : {"web-1", "web/shoal-web-1", "web-1:80"}) {
     const Explanation found = explanation_of(name, all, events);
     const std::string text = tell_explanation(found, routes, {}).out;

@@ -6,8 +6,8 @@
 namespace shoal::cli::routes_text_test {
 
 TEST_CASE("a URL shows the longest route that matches it") {
-  const admin::RouteList list{
-      {{"a.com", "web", false, "tasks", "active"}, {"a.com/x", "api", true, "tasks", "active", 2, 86'400'000}}};
+  const admin::RouteList list{{{"a.com", "web", false, "tasks", shoal::admin::RouteState::kActive},
+                               {"a.com/x", "api", true, "tasks", shoal::admin::RouteState::kActive, 2, 86'400'000}}};
   CHECK(show_routes({"https://a.com/x/y"}, false, list).out ==
         "ROUTE               BACKEND  TASKS  STATE   FROM   CERTIFICATE\n"
         "a.com/x (stripped)  api      2      active  tasks  until 1970-01-02\n");

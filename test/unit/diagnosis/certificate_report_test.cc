@@ -20,7 +20,7 @@ TEST_CASE("A certificate is a warning when its renewal is overdue, and an error 
   const auto found_on = [](int day) {
     std::vector<admin::Finding> found;
     add_validity_finding(found, "a.pem", valid_until(13), day * kDayMs);
-    return found.empty() ? "" : found[0].severity + ": " + found[0].seen;
+    return found.empty() ? "" : std::string(found[0].severity.text()) + ": " + found[0].seen;
   };
   CHECK(found_on(0) == "error: the certificate for a.test is not valid before 1970-01-02 00:00:00 UTC");
   CHECK(found_on(10).empty());

@@ -47,9 +47,9 @@ TEST_CASE_FIXTURE(Tables, "A table is unused until a route or one of the user's 
 TEST_CASE_FIXTURE(Tables, "It is an error if a route has lost the lines of the backend that is named after it") {
   settings.proxy.lines["backend.a.com"] = "http-request auth";
   add_route("a.com", "web");
-  CHECK(findings().at(0).severity == std::string(admin::kError));
+  CHECK(findings().at(0).severity == admin::kError);
   settings.proxy.lines["backend.web"] = "# The same rule.\nhttp-request   auth";
-  CHECK(findings().at(0).severity == std::string(admin::kWarning));
+  CHECK(findings().at(0).severity == admin::kWarning);
 }
 
 TEST_CASE_FIXTURE(Tables, "An open route below a restricted one is a bypass, but not one beside the default route") {
