@@ -14,6 +14,8 @@ unit_sidecar_sources = files('admission_test.cc', 'adoption_test.cc', 'backend_c
   'core_shares_test.cc', 'stop_test.cc', 'table_reader_test.cc', 'task_record_test.cc', 'waiting_queries_test.cc',
   'backend_configs_test.cc')
 # Optimised a little: its harness goes through hours of virtual time.
+# The quick build cannot optimise, because its precompiled header forbids that.
+unit_sidecar_args = get_option('optimization') == 'plain' ? [] : ['-O1']
 test('unit-sidecar', executable('unit-sidecar', unit_sidecar_sources, link_with: doctest_main,
   implicit_include_directories: false, dependencies: sidecar_dep,
-  cpp_args: doctest_args + ['-O1']), timeout: 120, suite: 'unit')
+  cpp_args: doctest_args + unit_sidecar_args), timeout: 120, suite: 'unit')

@@ -9,5 +9,5 @@ unit_status_sources = files(
   'task_report_test.cc',
 )
 test('unit-status', executable('unit-status', unit_status_sources, link_with: doctest_main,
-  implicit_include_directories: false, cpp_args: doctest_args + ['-I' + meson.current_source_dir() / '../sidecar'],
+  implicit_include_directories: false, cpp_args: doctest_args,
   dependencies: status_dep), timeout: 120, suite: 'unit')

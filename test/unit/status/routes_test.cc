@@ -3,10 +3,10 @@
 
 #include <string>
 
-#include "harness.h"
 #include "status/declared_routes.h"
 #include "status/route_admission.h"
 #include "status/route_status.h"
+#include "unit/sidecar/harness.h"
 
 namespace shoal::status::routes_test {
 namespace {

@@ -5,12 +5,12 @@
 #include <string>
 #include <vector>
 
-#include "harness.h"
-#include "parts.h"
 #include "status/sidecar_findings.h"
 #include "status/sidecar_metrics.h"
 #include "status/sidecar_summary.h"
 #include "status/traffic_report.h"
+#include "unit/sidecar/harness.h"
+#include "unit/sidecar/parts.h"
 
 namespace shoal::status::server_list_test {
 namespace {

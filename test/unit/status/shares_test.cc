@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "harness.h"
 #include "status/server_list.h"
 #include "status/share_report.h"
 #include "status/share_status.h"
 #include "status/sidecar_summary.h"
+#include "unit/sidecar/harness.h"
 
 namespace shoal::status::shares_test {
 namespace {
