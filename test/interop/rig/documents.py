@@ -286,7 +286,8 @@ def faults_of_link(path, text, target):
 def sources():
     """Of the program, texts that stand in pieces put together."""
     for path in sorted(glob.glob("src/**/*.[ch]*", root_dir=ROOT, recursive=True)):
-        yield re.sub(r'"\s*\n\s*"', "", text_of(path))
+        text = re.sub(r'"\s*\n\s*"', "", text_of(path))
+        yield re.sub(r'because_an_operator\(\w+,\s*"', '"an operator ', text)
 
 
 def events_of_the_source():
