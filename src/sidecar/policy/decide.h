@@ -190,6 +190,7 @@ enum class Relief : std::uint8_t { kNone, kReady, kServing };
 struct BackendPolicy {
   std::uint32_t floor_percent = 50;
   const share::Rule* rule = nullptr;  // Null: tasks have their own weights. With zones alone, an empty rule.
+  std::uint8_t rolled_back = 0;       // A bit for each side at 0% whose version the operator has rolled back.
   bool ejects = false;
   bool is_atomic = false;       // All changes take effect together, as with a written file.
   bool knows_all_sides = true;  // False at the start, when a side may only seem to have no servers.

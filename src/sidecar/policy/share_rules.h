@@ -75,6 +75,13 @@ struct BackendRule {
   RuleHistory history;
   std::optional<share::Share> previous;  // Had 100% before the present share of 100%, if this sidecar saw that.
 
+  /// Returns a bit for each side whose version the operator has rolled back.
+  [[nodiscard]] std::uint8_t rolled_back() const {
+    unsigned sides = 0;
+    for (share::Side side = 0; side < share::kOthers; ++side)
+      sides |= history.sides[side].is_rolled_back ? 1U << side : 0;
+    return static_cast<std::uint8_t>(sides);
+  }
   /// The tag that tells versions apart.
   [[nodiscard]] std::string_view version_tag() const {
     return (rule.whole() != nullptr ? *rule.whole() : rule.shares[rule.shares.size() - 1]).tag.view();

@@ -111,6 +111,7 @@ BackendPolicy Rotation::policy_of(Instant now, std::uint32_t backend) const {
           .rule = found != nullptr                            ? &found->rule
                   : rules_.has_zones() || rules_.is_awaited() ? &no_rule
                                                               : nullptr,
+          .rolled_back = found != nullptr ? found->rolled_back() : std::uint8_t{0},
           .ejects = ejector_.is_on(name),
           .is_atomic = is_atomic_,
           .knows_all_sides = now >= rules_.all_heard_at(),
