@@ -44,6 +44,7 @@ void visit(V& v, BackendShares& x) {
   v("protocol", x.protocol);
   v("serving", x.serving);
   v("previous", x.previous);
+  v("warnings", x.warnings);
 }
 
 template <typename V>
@@ -69,6 +70,7 @@ void visit(V& v, ShareAnswer& x) {
   v("sidecars", x.sidecars);
   v("notes", x.notes);
   v("lost", x.lost);
+  v("memory", x.memory);
 }
 
 std::string to_json(const SidecarShares& shares) { return object_json(shares); }

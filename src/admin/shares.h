@@ -57,6 +57,7 @@ struct BackendShares {
   std::string protocol{};              // To the servers: "http", "h2" or "tcp"; empty: not known.
   std::vector<std::string> serving{};  // The tags of the tasks that get requests; an empty one: without the rule's tag.
   std::string previous{};              // Among several unnamed versions, the one that had 100% before.
+  std::vector<std::string> warnings{};  // Each says what is wrong after a rollback, then "; " and the fix.
 };
 
 struct SidecarShares {
@@ -85,6 +86,8 @@ struct ShareAnswer {
   std::vector<SidecarShares> sidecars;  // Sorted by name.
   std::vector<std::string> notes;       // For instance, why the list of sidecars may be incomplete.
   std::vector<std::string> lost;        // Sidecars that gossip has lately declared failed. Their HAProxy may serve on.
+  /// The rule's memory (share/rule_memory.h). Only a sidecar's report to another member has it.
+  std::optional<std::string> memory{};
 };
 
 [[nodiscard]] std::string to_json(const SidecarShares& shares);

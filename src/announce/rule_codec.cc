@@ -16,17 +16,36 @@ static_assert(shoal_v1_Rule_size + 3 <= share::RulePage::kBytesMost);
 static_assert(shoal_v1_SharesRequest_size <= kPayloadBytesMax);
 static_assert(shoal_v1_SharesResponse_size <= kServersBytesMax);
 static_assert(sizeof(shoal_v1_SharesResponse{}.text.bytes) == SharesPart::kBytesMost);
+static_assert(sizeof(shoal_v1_RuleMemory{}.seen) == share::RuleMemory::kSeenMax * sizeof(share::VersionId));
+
+shoal_v1_RuleMemory raw_memory(const share::RuleMemory& memory) {
+  shoal_v1_RuleMemory raw{};
+  for (const share::VersionId version : memory.seen) raw.seen[raw.seen_count++] = version;
+  raw.complete = memory.is_complete;
+  raw.rolled_back = memory.rolled_back;
+  raw.previous = memory.previous;
+  return raw;
+}
+
+share::RuleMemory read_memory(const shoal_v1_RuleMemory& raw) {
+  share::RuleMemory memory{.is_complete = raw.complete, .rolled_back = raw.rolled_back, .previous = raw.previous};
+  for (std::size_t i = 0; i < raw.seen_count; ++i) memory.add_seen(raw.seen[i]);
+  return memory;
+}
 
 /// REQUIRES: `to` is zeroed.
 void write_rule(const share::VersionedRule& rule, shoal_v1_Rule& to) {
   rule.backend.view().copy(to.backend, sizeof to.backend - 1);
   to.version = rule.version;
   rule.text.view().copy(to.text, sizeof to.text - 1);
+  to.has_memory = rule.memory.has_value();
+  if (rule.memory) to.memory = raw_memory(*rule.memory);
 }
 
 std::optional<share::VersionedRule> read_rule(const shoal_v1_Rule& raw) {
   share::VersionedRule rule;
   rule.version = raw.version;
+  if (raw.has_memory) rule.memory = read_memory(raw.memory);
   if (plain_text(raw.backend) != raw.backend || !rule.backend.assign(raw.backend) || !rule.text.assign(raw.text)) {
     return std::nullopt;
   }

@@ -130,6 +130,19 @@ std::vector<std::string> serving_tags(const admin::ShareAnswer& answer, std::str
   return tags;
 }
 
+std::vector<std::string> share_warnings(const admin::ShareAnswer& answer) {
+  std::vector<std::string> lines;
+  for (const admin::SidecarShares& sidecar : answer.sidecars) {
+    for (const admin::BackendShares& shares : sidecar.backends) {
+      for (const std::string& warning : shares.warnings) {
+        std::string line = plain_text("warning: backend " + shares.backend + ": " + warning);
+        if (std::find(lines.begin(), lines.end(), line) == lines.end()) lines.push_back(std::move(line));
+      }
+    }
+  }
+  return lines;
+}
+
 std::string serving_text(const std::vector<std::string>& tags) {
   std::string text;
   for (const std::string& tag : tags)

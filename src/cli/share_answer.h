@@ -48,4 +48,7 @@ inline constexpr std::string_view kOthersText = "(others)";
 /// "serving now: version=v1 and version=v2"
 [[nodiscard]] std::string serving_text(const std::vector<std::string>& tags);
 
+/// Returns the sidecars' warnings as lines for stderr, each once.
+[[nodiscard]] std::vector<std::string> share_warnings(const admin::ShareAnswer& answer);
+
 }  // namespace shoal::cli

@@ -205,8 +205,8 @@ Outcome share_report(const admin::ShareAnswer& answer, const std::vector<Pending
   }
   std::vector<BackendSum> sums = newest_rules(answer);
   for (BackendSum& sum : sums) fill_sum(sum, answer, told.notes);
-  if (json) return {0, shares_json(told, sums, pending), {}};
-  Outcome out{0, shares_table(sums), {}};
+  if (json) return {0, shares_json(told, sums, pending), share_warnings(answer)};
+  Outcome out{0, shares_table(sums), share_warnings(answer)};
   for (const std::string& note : told.notes) out.errors.push_back("note: " + note);
   return out;
 }

@@ -14,11 +14,6 @@ std::int64_t KeyTable::lease_of(std::string_view name) {
   return key == nullptr ? 0 : key->lease;
 }
 
-Revisions KeyTable::revisions_of(std::string_view name) {
-  const Key* const key = find(name);
-  return key == nullptr ? Revisions{} : key->revisions;
-}
-
 bool KeyTable::has_place(std::size_t more_keys, std::size_t more_bytes) const {
   return size_ + more_keys <= limits_.keys_max && bytes_ + more_bytes <= limits_.bytes_max;
 }

@@ -62,7 +62,6 @@ class KeyTable {
 
   /// 0: it has none, or there is no such key.
   [[nodiscard]] std::int64_t lease_of(std::string_view name);
-  [[nodiscard]] Revisions revisions_of(std::string_view name);
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::size_t left_out() const { return left_out_; }
   /// Some are left out, and others have gone since: a reading would find some of them a place.

@@ -43,19 +43,16 @@ void RuleMirror::update(Instant now, std::uint64_t unix_ms) {
     if (const std::string rules = keys_.rule(); key.starts_with(rules)) {
       on_rule(std::string_view(key).substr(rules.size()), change, unix_ms);
       has_news_ = true;
+    } else if (const std::string memories = keys_.memory(); key.starts_with(memories)) {
+      on_memory(std::string_view(key).substr(memories.size()), change);
+      has_news_ = true;
     } else if (const std::string requests = keys_.request(); key.starts_with(requests)) {
       if (!change.removed && change.lease != 0) handlers_.on_request(key.substr(requests.size()), change.lease);
     }
   }
-  if (std::exchange(digest_, book_.digest()) != digest_) has_news_ = true;
-  if (call_ != 0 || !watcher_.is_current() || !std::exchange(has_news_, false) || digest_ == 0) return;
+  if (std::exchange(changes_, book_.changes()) != changes_) has_news_ = true;
+  if (call_ != 0 || !watcher_.is_current() || !std::exchange(has_news_, false) || changes_ == 0) return;
   write_at_ = earlier(write_at_, std::max(denied_until_, now + kWriteBackAfter + rng_.below(kWriteBackSpread)));
-}
-
-std::int64_t RuleMirror::revision_of(std::string_view backend, std::uint64_t version) const {
-  const auto is_it = [&](const Entry& entry) { return entry.backend == backend && entry.stored.version == version; };
-  if (std::none_of(entries_.begin(), entries_.end(), is_it)) return 0;
-  return watcher_.revisions_of(keys_.rule(backend).substr(keys_.watched().size())).modified;
 }
 
 RuleMirror::Entry* RuleMirror::find(std::string_view backend) {
@@ -83,11 +80,56 @@ void RuleMirror::on_rule(std::string_view backend, const Watcher::Change& change
     entry.stored = {};
     return handlers_.on_bad_value(keys_.rule(backend), change.value, wrong);
   }
-  if (!is_hand_written(entry.stored, book_)) return handlers_.merge(entry.stored);
+  if (!is_hand_written(entry.stored, book_)) return handlers_.merge(with_stored_memory(entry.stored));
   entry.hand_written = as_next_version(entry.stored, book_);
   handlers_.merge(entry.hand_written);
   // The time counts only once etcd has confirmed that the value is still there: this sidecar may lag behind.
   entry.hand_written.version = std::max(entry.hand_written.version, unix_ms);
+}
+
+const RuleMirror::StoredMemory* RuleMirror::find_memory(std::string_view backend) const {
+  for (const StoredMemory& stored : memories_) {
+    if (stored.backend == backend) return &stored;
+  }
+  return nullptr;
+}
+
+share::VersionedRule RuleMirror::with_stored_memory(share::VersionedRule rule) const {
+  const StoredMemory* const stored = find_memory(rule.backend);
+  if (stored != nullptr && stored->value) rule.memory = read_memory_value(rule.version, *stored->value);
+  return rule;
+}
+
+void RuleMirror::on_memory(std::string_view backend, const Watcher::Change& change) {
+  std::erase_if(memories_, [backend](const StoredMemory& each) { return each.backend == backend; });
+  if (change.removed) return;
+  StoredMemory& stored = memories_.emplace_back();
+  stored.backend = backend;
+  if (!change.too_long) stored.value = change.value;
+  const Entry* const entry = find(backend);
+  if (entry != nullptr && entry->hand_written.version == 0) handlers_.merge(with_stored_memory(entry->stored));
+}
+
+std::optional<RuleMirror::Write> RuleMirror::missing_rule(const share::VersionedRule& known) {
+  const Entry* const entry = find(known.backend);
+  const share::VersionedRule& rule =
+      entry != nullptr && entry->hand_written.is_newer_than(known) ? entry->hand_written : known;
+  if (entry == nullptr ? rule.text.empty() : entry->is_too_long || !rule.is_newer_than(entry->stored))
+    return std::nullopt;
+  Write write{keys_.rule(rule.backend), std::nullopt, rule_value(rule)};
+  if (entry != nullptr && entry->value) write.expected = *entry->value;
+  return write;
+}
+
+std::optional<RuleMirror::Write> RuleMirror::missing_memory(const share::VersionedRule& known) {
+  const Entry* const entry = find(known.backend);
+  if (!known.memory || entry == nullptr || entry->stored.version != known.version) return std::nullopt;
+  const StoredMemory* const stored = find_memory(known.backend);
+  if ((stored != nullptr && !stored->value) || with_stored_memory(entry->stored).memory == known.memory)
+    return std::nullopt;
+  Write write{keys_.memory(known.backend), std::nullopt, memory_value(known.version, *known.memory)};
+  if (stored != nullptr) write.expected = *stored->value;
+  return write;
 }
 
 void RuleMirror::on_deadline(Instant now) {
@@ -103,15 +145,11 @@ void RuleMirror::write_next(Instant now) {
   }
   for (const share::VersionedRule& known : book_.all()) {
     if (known.backend.view() <= last_written_) continue;
-    const Entry* const entry = find(known.backend);
-    const share::VersionedRule& rule =
-        entry != nullptr && entry->hand_written.is_newer_than(known) ? entry->hand_written : known;
-    if (entry == nullptr ? rule.text.empty() : entry->is_too_long || !rule.is_newer_than(entry->stored)) continue;
-    last_written_ = rule.backend.view();
-    const std::string key = keys_.rule(rule.backend);
-    const std::string value = rule_value(rule);
-    SwapRequest request{.key = key, .expected = {}, .value = value};
-    if (entry != nullptr && entry->value) request.expected = *entry->value;
+    std::optional<Write> write = missing_rule(known);
+    if (!write) write = missing_memory(known);
+    if (!write) continue;
+    last_written_ = known.backend.view();
+    const SwapRequest request{.key = write->key, .expected = write->expected, .value = write->value};
     call_ = calls_.start(now, Method::kTxn, as_bytes(encode(request)), *this);
     if (call_ != 0) return;
     break;

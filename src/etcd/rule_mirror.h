@@ -7,7 +7,8 @@
 //   a rule without a version              takes it as next     gets it with the time as its version
 //   a key deleted while it is watched     takes a clearing     likewise
 //
-// Each write is conditional on the value that was seen, so it never undoes a newer one.
+// Each write is conditional on the value that was seen, so it never undoes a newer one. Once etcd has the book's
+// rule, the two merge their memories of it.
 #pragma once
 
 #include <cstdint>
@@ -53,8 +54,6 @@ class RuleMirror final : private CallHandler {
   [[nodiscard]] bool is_settled() const { return watcher_.has_read() || watcher_.has_old_copy() || is_denied(); }
   [[nodiscard]] bool is_current() const { return watcher_.is_current(); }
   [[nodiscard]] bool is_denied() const { return watcher_.is_denied(); }
-  /// At which etcd got that version of the backend's rule; 0 if it has another.
-  [[nodiscard]] std::int64_t revision_of(std::string_view backend, std::uint64_t version) const;
 
  private:
   struct Entry {
@@ -65,6 +64,21 @@ class RuleMirror final : private CallHandler {
     share::VersionedRule hand_written;  // With the version that it is to get; 0: it is not.
   };
 
+  struct StoredMemory {
+    std::string backend;
+    std::optional<std::string> value;  // This is empty if the value was too long to read.
+  };
+  struct Write {
+    std::string key;
+    std::optional<std::string_view> expected;
+    std::string value;
+  };
+
+  void on_memory(std::string_view backend, const Watcher::Change& change);
+  [[nodiscard]] const StoredMemory* find_memory(std::string_view backend) const;
+  [[nodiscard]] share::VersionedRule with_stored_memory(share::VersionedRule rule) const;
+  [[nodiscard]] std::optional<Write> missing_rule(const share::VersionedRule& known);
+  [[nodiscard]] std::optional<Write> missing_memory(const share::VersionedRule& known);
   void on_rule(std::string_view backend, const Watcher::Change& change, std::uint64_t unix_ms);
   [[nodiscard]] Entry* find(std::string_view backend);
   void write_next(Instant now);
@@ -79,11 +93,12 @@ class RuleMirror final : private CallHandler {
   Rng rng_;
   Watcher watcher_;
   std::vector<Entry> entries_;
+  std::vector<StoredMemory> memories_;
   bool relays_ = true;
 
   // A pass writes each rule that etcd lacks, one after the other. Passes follow until one finds nothing to write.
-  std::uint64_t digest_ = 0;  // The book's, when last seen.
-  bool has_news_ = false;     // Since the last pass was planned.
+  std::uint64_t changes_ = 0;  // The book's, when last seen.
+  bool has_news_ = false;      // Since the last pass was planned.
   Instant write_at_ = kNever;
   Instant denied_until_{};
   std::string last_written_;  // The backend; empty at the start of a pass.

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/safe_text.h"
+#include "base/words.h"
 #include "etcd/backend_value.h"
 
 namespace shoal::etcd {
@@ -49,6 +50,15 @@ std::string read_rule_value(std::string_view backend, std::string_view value, sh
   share::Rule rule;
   if (const std::string wrong = share::parse_rule(value, rule); !wrong.empty()) return plain_text(wrong);
   return out.text.assign(share::to_text(rule)) ? "" : "the rule is too long";
+}
+
+std::string memory_value(std::uint64_t version, const share::RuleMemory& memory) {
+  return std::string("@").append(std::to_string(version)).append(" ").append(to_text(memory));
+}
+
+std::optional<share::RuleMemory> read_memory_value(std::uint64_t version, std::string_view value) {
+  if (take_word(value) != std::string("@").append(std::to_string(version))) return std::nullopt;
+  return share::parse_memory(value);
 }
 
 bool is_hand_written(const share::VersionedRule& stored, const share::RuleBook& book) {

@@ -1,11 +1,14 @@
 // The keys for shares. They are outside etcd.prefix, whose readers take every key for a backend:
 //
 //   _shoal:/services/backend/:rule/web                    version=v2 5% @1766868000000
+//   _shoal:/services/backend/:remembered/web              @1766868000000 and that rule's memory (share/rule_memory.h)
 //   _shoal:/services/backend/:sidecar/proxy-1             there while that sidecar lives
 //   _shoal:/services/backend/:request/shares:web          a question to all sidecars, under a short lease
 //   _shoal:/services/backend/:answer/shares:web/proxy-1   under the request's lease
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,6 +24,7 @@ class ShareKeys {
   [[nodiscard]] const std::string& base() const { return base_; }
   // With an empty name, the prefix of all such keys.
   [[nodiscard]] std::string rule(std::string_view backend = {}) const { return key("rule/", backend); }
+  [[nodiscard]] std::string memory(std::string_view backend = {}) const { return key("remembered/", backend); }
   [[nodiscard]] std::string request(std::string_view question = {}) const { return key("request/", question); }
   [[nodiscard]] std::string sidecar(std::string_view name = {}) const { return key("sidecar/", name); }
   [[nodiscard]] std::string answer(std::string_view question, std::string_view sidecar = {}) const {
@@ -28,7 +32,7 @@ class ShareKeys {
   }
   /// The prefix of a proxy's routes (route_mirror.h).
   [[nodiscard]] std::string routes() const { return key("map/", {}); }
-  /// The prefix of rules and requests alone, so that one watch has both and no sidecar hears the others' answers.
+  /// The prefix of rules, memories and requests, so that one watch has them and no sidecar hears the others' answers.
   [[nodiscard]] std::string watched() const { return key("r", {}); }
   /// What to do about "permission denied".
   [[nodiscard]] std::string permission_fix() const;
@@ -45,6 +49,11 @@ class ShareKeys {
 [[nodiscard]] std::string rule_value(const share::VersionedRule& rule);
 /// Returns what is wrong, or nothing. A value without "@VERSION" gives version 0.
 [[nodiscard]] std::string read_rule_value(std::string_view backend, std::string_view value, share::VersionedRule& out);
+/// Returns the value of a memory's key. The memory has a key of its own, because older sidecars refuse a rule's value
+/// with anything more in it.
+[[nodiscard]] std::string memory_value(std::uint64_t version, const share::RuleMemory& memory);
+/// Returns nothing if the value is damaged, or belongs to another version of the rule.
+[[nodiscard]] std::optional<share::RuleMemory> read_memory_value(std::uint64_t version, std::string_view value);
 /// A person wrote it: it has no version, or that of another text.
 [[nodiscard]] bool is_hand_written(const share::VersionedRule& stored, const share::RuleBook& book);
 /// A hand-written rule, with the lowest version that puts it in force. No clock has a say, so all readers agree.

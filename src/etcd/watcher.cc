@@ -341,7 +341,6 @@ bool Watcher::take_change(Change& change) {
 }
 
 std::int64_t Watcher::lease_of(std::string_view key) const { return impl_->table.lease_of(key); }
-Revisions Watcher::revisions_of(std::string_view key) const { return impl_->table.revisions_of(key); }
 bool Watcher::has_old_copy() const { return impl_->has_old_copy; }
 bool Watcher::has_read() const { return impl_->has_read; }
 bool Watcher::is_current() const { return impl_->is_current; }

@@ -8,6 +8,7 @@ share_sources = files(
   'rule.cc',
   'rule_book.cc',
   'rule_change.cc',
+  'rule_memory.cc',
   'rule_page.cc',
   'rule_sync.cc',
   'weights.cc',

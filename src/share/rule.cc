@@ -79,6 +79,22 @@ const Share* Rule::whole() const {
   return found == shares.end() ? nullptr : found;
 }
 
+Side Rule::position_of(const Share& like) const {
+  const Share* const found = find(like);
+  return found == nullptr ? kOthers : static_cast<Side>(found - shares.begin());
+}
+
+bool Rule::has_whole_of(const Rule& other) const {
+  const Share* const own = whole();
+  const Share* const theirs = other.whole();
+  return own != nullptr && theirs != nullptr ? *own == *theirs : own == theirs;
+}
+
+std::string_view Rule::version_tag() const {
+  const Share* const found = whole();
+  return (found != nullptr ? *found : shares[shares.size() - 1]).tag.view();
+}
+
 std::uint16_t Rule::wanted(Side side) const {
   const auto rest = static_cast<std::uint16_t>(kWhole - std::min<std::uint32_t>(kWhole, sum_of_parts(*this)));
   if (side == kOthers) return count_wholes(*this) == 0 ? rest : 0;

@@ -39,6 +39,7 @@ inline constexpr Side kOthers = kSharesMax;
 /// Tasks that still wait for a tag which decides their side. They have no share.
 inline constexpr Side kUndecided = kOthers + 1;
 inline constexpr std::size_t kSidesMax = kUndecided + 1;
+[[nodiscard]] constexpr std::uint8_t side_bit(Side side) { return static_cast<std::uint8_t>(1U << side); }
 
 /// Names the tags that a node still waits for: "zone,version".
 inline constexpr std::string_view kPendingTag = "ecs_pending";
@@ -57,6 +58,12 @@ struct Rule {
   /// The share with the same tag, and the one of 100%. Null if there is none.
   [[nodiscard]] const Share* find(const Share& like) const;
   [[nodiscard]] const Share* whole() const;
+  /// Returns the side of the share with the same tag, or kOthers.
+  [[nodiscard]] Side position_of(const Share& like) const;
+  /// Returns true if both rules give 100% to the same tag, or neither gives it to any.
+  [[nodiscard]] bool has_whole_of(const Rule& other) const;
+  /// Returns the name of the tag that tells versions apart. REQUIRES: !empty().
+  [[nodiscard]] std::string_view version_tag() const;
   /// What that side is to get. All sides add up to kWhole.
   [[nodiscard]] std::uint16_t wanted(Side side) const;
   /// `value_of(name)` gives a task's tag, empty if it has none. Of several shares that fit, the smallest counts.

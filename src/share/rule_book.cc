@@ -14,6 +14,13 @@ bool is_given_up_before(const VersionedRule& a, const VersionedRule& b) {
          std::tuple(!b.text.empty(), b.version, b.backend.view());
 }
 
+bool merge_memory(std::optional<RuleMemory>& own, const std::optional<RuleMemory>& other) {
+  if (!other) return false;
+  if (own) return own->merge(*other);
+  own = other;
+  return true;
+}
+
 }  // namespace
 
 std::size_t RuleBook::position(std::string_view backend) const {
@@ -36,7 +43,11 @@ bool RuleBook::make_room_for(const VersionedRule& rule) {
 
 bool RuleBook::merge(const VersionedRule& rule) {
   const VersionedRule* const known = find(rule.backend);
-  if (known != nullptr && !rule.is_newer_than(*known)) return false;
+  if (known != nullptr && !rule.is_newer_than(*known)) {
+    if (known->is_newer_than(rule) || !merge_memory(rules_[position(rule.backend)].memory, rule.memory)) return false;
+    ++changes_;
+    return true;
+  }
   Rule parsed;
   if (rule.backend.empty() || rule.version == 0 || rule.version > kVersionMax) return false;
   if (plain_text(rule.backend) != rule.backend.view()) return false;
@@ -53,6 +64,7 @@ bool RuleBook::merge(const VersionedRule& rule) {
     hash = hash64(each.text.bytes(), hash64(each.backend.bytes(), hash) + each.version);
   }
   digest_ = std::max<std::uint64_t>(hash, 1);
+  ++changes_;
   return true;
 }
 

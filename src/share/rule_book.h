@@ -4,11 +4,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
 #include "base/containers.h"
 #include "share/rule.h"
+#include "share/rule_memory.h"
 
 namespace shoal::share {
 
@@ -19,8 +21,9 @@ inline constexpr std::uint64_t kVersionMax = (std::uint64_t{1} << 53) - 1;
 
 struct VersionedRule {
   FixedString<64> backend;
-  std::uint64_t version = 0;  // Unix milliseconds of the command, but above every version that it has seen.
-  RuleText text;              // Empty: cleared.
+  std::uint64_t version = 0;           // Unix milliseconds of the command, but above every version that it has seen.
+  RuleText text;                       // Empty: cleared.
+  std::optional<RuleMemory> memory{};  // Older members drop this, so neither the order nor the digest depends on it.
 
   [[nodiscard]] bool is_newer_than(const VersionedRule& other) const {
     return version != other.version ? version > other.version : text.view() > other.text.view();
@@ -32,7 +35,7 @@ class RuleBook {
   static constexpr std::size_t kCapacity = 4 * kRulesMax;
 
   /// True if the book has changed. Takes no text that is not a rule. A full book gives up its oldest cleared rule, or
-  /// else its oldest.
+  /// else its oldest. Two copies of one rule merge their memories.
   bool merge(const VersionedRule& rule);
 
   /// Null: none, not even a cleared one.
@@ -43,6 +46,8 @@ class RuleBook {
   [[nodiscard]] std::size_t in_force() const;
   /// Equal for equal books; 0 only for an empty one.
   [[nodiscard]] std::uint64_t digest() const { return digest_; }
+  /// Counts the merges that have changed the book, also those that have changed only a memory.
+  [[nodiscard]] std::uint64_t changes() const { return changes_; }
 
  private:
   [[nodiscard]] std::size_t position(std::string_view backend) const;
@@ -50,6 +55,7 @@ class RuleBook {
 
   FixedVector<VersionedRule> rules_{kCapacity};
   std::uint64_t digest_ = 0;
+  std::uint64_t changes_ = 0;
 };
 
 }  // namespace shoal::share

@@ -17,6 +17,8 @@ RulePage page_of(const RuleBook& book, std::size_t position) {
   std::size_t bytes = 0;
   for (std::size_t i = position; i < size && !page.rules.full(); ++i) {
     bytes += order[i]->backend.size() + order[i]->text.size() + RulePage::kRuleOverhead;
+    if (const auto& memory = order[i]->memory)
+      bytes += RulePage::kMemoryOverhead + memory->seen.size() * sizeof(VersionId);
     if (bytes > RulePage::kBytesMost) break;
     page.rules.push_back(*order[i]);
   }

@@ -13,9 +13,10 @@ namespace shoal::share {
 
 struct RulePage {
   static constexpr std::size_t kRulesMost = 16;
-  /// Of all rules on the wire, each counted as its backend, its text and kRuleOverhead. Any one rule fits.
+  /// Of all rules on the wire, each counted as its backend, its text, its memory and kRuleOverhead. Any one rule fits.
   static constexpr std::size_t kBytesMost = 440;
   static constexpr std::size_t kRuleOverhead = 17;
+  static constexpr std::size_t kMemoryOverhead = 14;  // A memory takes this much beside its list of versions.
 
   std::uint64_t digest = 0;  // Of the sender's whole book.
   InlineVector<VersionedRule, kRulesMost> rules;

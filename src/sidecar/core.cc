@@ -52,6 +52,7 @@ void Core::on_shares_changed(std::string_view backend) {
     TaskRecord& record = registry_[i];
     if (record.used) shared_.shares.assign_group(record, record.announcement->pool == backend);
   }
+  shared_.shares.take_census(shared_.now, registry_, backend);
   for (HaproxyInstance& proxy : proxies_) {
     proxy.rotation().shares().on_rules_changed(backend);
     proxy.count_requests();  // From here on they count for the new rule.

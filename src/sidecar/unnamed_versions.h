@@ -8,8 +8,7 @@
 
 namespace shoal::sidecar {
 
-/// The version that had 100% before the present share of 100%, if others stand by beside it. A sidecar that has not
-/// seen that change takes the last one that started before it.
+/// The version that had 100% before the present share of 100%, if others stand by beside it.
 [[nodiscard]] std::optional<share::Share> previous_version(const Core& core, const BackendRule& rule);
 
 /// A partial share that has lapsed becomes 0%. One of 100% is dropped, or where an older version has to stay on

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/safe_text.h"
 #include "haproxy/words.h"
+#include "sidecar/rotation/rollback_watch.h"
 #include "sidecar/unnamed_versions.h"
 
 namespace shoal::status {
@@ -45,6 +46,7 @@ class ShareReport {
     add_side(share::kOthers);
     if (found_ == nullptr) return std::move(out_);
     add_notes();
+    if (out_.waits_for.empty()) add_warnings();
     if (const auto previous = previous_version(core_, *found_)) out_.previous = share::tag_text(*previous);
     return std::move(out_);
   }
@@ -128,7 +130,7 @@ class ShareReport {
     weights_[side] += weight;
     serving_[side] += weight > 0 ? 1 : 0;
     if (weight == 0 || found_ == nullptr || out_.serving.size() == kTagsMax) return;
-    const std::string_view name = side < rule_.shares.size() ? rule_.shares[side].tag.view() : found_->version_tag();
+    const std::string_view name = side < rule_.shares.size() ? rule_.shares[side].tag.view() : rule_.version_tag();
     const std::string_view value = core_.shares().tag_of(task, name);
     const std::string tag = value.empty() ? "" : plain_text(std::string(name).append("=").append(value));
     if (std::find(out_.serving.begin(), out_.serving.end(), tag) == out_.serving.end()) out_.serving.push_back(tag);
@@ -178,6 +180,26 @@ class ShareReport {
     if (foreign_ > 0) {
       out_.notes.push_back("the backend has static servers in haproxy.cfg (" + std::to_string(foreign_) +
                            "); unless they are backups, they get requests by their own weights, outside these shares");
+    }
+  }
+
+  void add_warnings() {
+    std::uint64_t rolled_back = 0;
+    std::uint64_t serving = 0;
+    for (share::Side side = 0; side < share::kSidesMax; ++side) {
+      if (side >= rule_.shares.size() || !found_->is_rolled_back(side)) {
+        serving += serving_[side] / std::max<std::size_t>(proxies_.size(), 1);
+        continue;
+      }
+      rolled_back += tasks_[side];
+      if (serving_[side] == 0) continue;
+      out_.warnings.push_back(
+          share::tag_text(rule_.shares[side]) +
+          " is rolled back and still gets requests, because no other task can serve; start tasks of a good version");
+    }
+    if (const std::uint64_t before = found_->tasks_before_rollback(serving, rolled_back); before > 0) {
+      out_.warnings.push_back("after the rollback, " + std::string(sidecar::few_tasks_text(serving, before).view()) +
+                              "; start more tasks of the good version");
     }
   }
 

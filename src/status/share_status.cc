@@ -59,6 +59,10 @@ void add_share_findings(const admin::BackendShares& shares, std::vector<admin::F
   }
   if (!shares.waits_for.empty())
     add(shares.waits_for, rule + " is not applied everywhere yet", "").severity = admin::kInfo;
+  for (const std::string& warning : shares.warnings) {
+    const std::size_t fix = warning.rfind("; ");
+    add(warning.substr(0, fix), "requests may fail although the bad version has 0%", warning.substr(fix + 2));
+  }
   for (const std::string& note : shares.notes) {
     if (is_rule_met(shares)) {
       admin::Finding& finding = add(note, "requests may not be shared exactly as " + rule + " says", "");

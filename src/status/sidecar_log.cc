@@ -44,6 +44,18 @@ void log_event(Log& log, const sidecar::Event& e, std::string_view socket, std::
       return log.warn("share spills over",
                       {pool, tag, at, {"reason", "it has lost tasks, and the rest are overloaded"}});
     case Kind::kSpillEnded: return log.info("share no longer spills over", {pool, tag, at});
+    case Kind::kRolledBackServes:
+      return log.warn("rolled-back version serves", {{"backend", e.pool.view()},
+                                                     tag,
+                                                     at,
+                                                     {"reason", "no other task can serve"},
+                                                     {"fix", "start tasks of a good version"}});
+    case Kind::kRolledBackIdle:
+      return log.info("rolled-back version no longer serves", {{"backend", e.pool.view()}, tag, at});
+    case Kind::kFewAfterRollback:
+      return log.warn("too few tasks after a rollback",
+                      {{"backend", e.pool.view()}, at, reason, {"fix", "start more tasks of the good version"}});
+    case Kind::kCensusTaken:
     case Kind::kShareLapsed: return;  // SidecarShares says what comes of it.
     case Kind::kServerOut: return log.info("server out of rotation", {node, server, pool, addr, at, reason});
     case Kind::kServerDrained: return say_server("server drained");

@@ -23,6 +23,7 @@ void check_rule(const share::Rule& rule) {
 }
 
 void take_line(std::string_view line, share::Rule& so_far, share::RuleBook& book) {
+  if (const auto memory = share::parse_memory(line)) SHOAL_ASSERT(share::parse_memory(to_text(*memory)) == memory);
   share::Rule rule;
   const std::string wrong = share::parse_rule(line, rule);
   SHOAL_ASSERT(plain_text(wrong) == wrong);

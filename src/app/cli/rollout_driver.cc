@@ -231,6 +231,7 @@ class RolloutDriver {
     const std::vector<std::string> serving = cli::serving_tags(answer_, command_.backend);
     message += (failing_since_ == kNever ? "; " : "; at the last look, ") + cli::serving_text(serving);
     cli::Outcome out{exit_code, {}, notes_.gone_sidecars(answer_)};
+    for (std::string& warning : cli::share_warnings(answer_)) out.errors.push_back(std::move(warning));
     if (json_ || exit_code == 0) tell({"end", rollout_.step(), rollout_.counts(), message, result, serving});
     if (exit_code != 0) out.errors.push_back(std::move(message));
     return out;

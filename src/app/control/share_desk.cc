@@ -72,7 +72,15 @@ ShareDesk::ShareDesk(reactor::Loop& loop, const config::Config& config, Log& log
 }
 
 bool ShareDesk::merge(const share::VersionedRule& rule, std::string_view from) {
+  const std::uint64_t digest = rules_.digest();
   if (!rules_.merge(rule) || !accepts_) return false;
+  if (rules_.digest() != digest) log_received(rule, from);  // Otherwise only the rule's memory has grown.
+  for (const auto& listener : listeners_) listener(rule);
+  exchanges_.on_book_changed();
+  return true;
+}
+
+void ShareDesk::log_received(const share::VersionedRule& rule, std::string_view from) {
   const std::initializer_list<Field> fields = {
       {"backend", rule.backend}, {"rule", rule.text}, {"version", rule.version}, {"from", from}};
   if (is_sidecar() || from == gossip_.name()) {
@@ -80,9 +88,6 @@ bool ShareDesk::merge(const share::VersionedRule& rule, std::string_view from) {
   } else {
     log_.debug("share rule received", fields);  // Every task hears the rules of every backend.
   }
-  for (const auto& listener : listeners_) listener(rule);
-  exchanges_.on_book_changed();
-  return true;
 }
 
 void ShareDesk::on_settings_changed() {
@@ -116,6 +121,7 @@ admin::ShareAnswer ShareDesk::own_report(std::string_view backend) const {
   if (const share::VersionedRule* const rule = rules().find(backend)) {
     report.version = rule->version;
     report.rule = rule->text.view();
+    if (rule->memory) report.memory = to_text(*rule->memory);
   }
   report.sidecars.push_back(own_shares(backend));
   return report;
@@ -236,6 +242,7 @@ void ShareDesk::take_report(Command& command, const admin::ShareAnswer& report) 
   add_sidecar(command.answer.sidecars, sidecar);
   share::VersionedRule rule;
   rule.version = report.version;
+  if (report.memory) rule.memory = share::parse_memory(*report.memory);
   if (rule.backend.assign(command.backend) && rule.text.assign(report.rule)) merge(rule, sidecar.name);
 }
 

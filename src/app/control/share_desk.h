@@ -97,6 +97,7 @@ class ShareDesk {
   void begin(Command& command, const share::VersionedRule* rule);
   void take_report(Command& command, const admin::ShareAnswer& report);
   void end_step(Command& command);
+  void log_received(const share::VersionedRule& rule, std::string_view from);
   void on_announcement(std::string_view node, Bytes payload);
 
   reactor::Loop& loop_;

@@ -16,7 +16,7 @@ namespace shoal::app {
 
 class PoolFile {
  public:
-  /// Older than this nobody's place is sure to be his any more: then it is not used.
+  /// Older than this nobody's place is sure to be his any more: then only its rules are used.
   static constexpr Duration kAgeMost = 10min;
   /// Between two writings, so that a storm of changes costs few.
   static constexpr Duration kWriteEvery = 5s;

@@ -32,7 +32,6 @@ class EtcdRules {
   void settle();
   /// The desk has etcd's rules, or they are not to be had.
   [[nodiscard]] bool is_settled() const { return mirror_.is_settled(); }
-  [[nodiscard]] const etcd::RuleMirror& mirror() const { return mirror_; }
   /// Takes this sidecar off the list, so that no command waits for it. Calls `done` at once or within 300 ms.
   void leave(std::function<void()> done);
 

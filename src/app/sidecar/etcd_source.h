@@ -64,13 +64,6 @@ class EtcdSource {
   [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view node, std::string_view name) const {
     return facts_.tag_of(node, name);
   }
-  // See sidecar::TagSource.
-  [[nodiscard]] std::int64_t revision_of_key(std::string_view node) const {
-    return watcher_ == nullptr ? 0 : watcher_->revisions_of(facts_.key_of(node)).created;
-  }
-  [[nodiscard]] std::int64_t revision_of_rule(std::string_view backend, std::uint64_t version) const {
-    return rules_ == nullptr ? 0 : rules_->mirror().revision_of(backend, version);
-  }
 
  private:
   void take(const etcd::Watcher::Change& change);

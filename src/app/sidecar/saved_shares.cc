@@ -7,6 +7,13 @@ namespace {
 
 void add_shares(sidecar::LastPool& pool, const sidecar::Core& core, const ShareDesk& desk, const TaskTags& tags) {
   for (const share::VersionedRule& rule : desk.rules().all()) pool.rules.push_back(rule);
+  for (const sidecar::BackendRule& rule : core.shares().all()) {
+    if (rule.version != 0) continue;
+    share::VersionedRule& saved = pool.rules.emplace_back();
+    saved.backend.assign_cut(rule.backend);
+    saved.text.assign_cut(to_text(rule.rule));
+    saved.memory = rule.memory();
+  }
   for (const sidecar::LastServer& server : pool.servers) {
     if (!core.shares().has_zones() && core.shares().find(server.word.pool) == nullptr) continue;
     // A task's servers follow each other.
@@ -20,9 +27,15 @@ void add_shares(sidecar::LastPool& pool, const sidecar::Core& core, const ShareD
 }  // namespace
 
 void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar::Core& core, ShareDesk& desk,
-                    TaskTags& tags) {
+                    SidecarShares& shares, TaskTags& tags) {
   for (const sidecar::LastTags& task : last.tags) tags.remember(task.node, task.tags);
-  for (const share::VersionedRule& rule : last.rules) desk.merge(rule, "haproxy.state_file");
+  for (const share::VersionedRule& rule : last.rules) {
+    if (rule.version == 0) {
+      shares.restore_memory(rule);
+    } else {
+      desk.merge(rule, "haproxy.state_file");
+    }
+  }
   file.set_completer([&core, &desk, &tags](sidecar::LastPool& pool) { add_shares(pool, core, desk, tags); });
   desk.listen([&file](const share::VersionedRule&) { file.write_soon(); });
 }

@@ -4,6 +4,7 @@
 
 #include "app/control/share_desk.h"
 #include "app/haproxy/pool_file.h"
+#include "app/sidecar/sidecar_shares.h"
 #include "app/sidecar/task_tags.h"
 #include "sidecar/core.h"
 
@@ -12,6 +13,6 @@ namespace shoal::app {
 /// Takes both from `last`, before the core hears of its servers, and has `file` write them from now on. All but `last`
 /// outlive the file's use.
 void keep_shares_in(PoolFile& file, const sidecar::LastPool& last, const sidecar::Core& core, ShareDesk& desk,
-                    TaskTags& tags);
+                    SidecarShares& shares, TaskTags& tags);
 
 }  // namespace shoal::app

@@ -197,7 +197,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     shares_.start(*core_, control_.shares());
     control_.shares().listen_for_awaits([this](bool awaits) { shares_.set_awaits_rules(awaits); });
     const sidecar::LastPool last = pool_file_.open(config_.haproxy.state_file, config_.gossip.members_max);
-    keep_shares_in(pool_file_, last, *core_, control_.shares(), tags_);
+    keep_shares_in(pool_file_, last, *core_, control_.shares(), shares_, tags_);
     config_writer_.follow(*core_);
     if (routing_ != nullptr) start_routing();
     gossip_.start(own_tags_.all());
@@ -541,7 +541,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     const bool is_own_reload = routing_ != nullptr && routing_->is_reloading();  // That is no cause for a warning.
     if (e.kind == Kind::kHaproxyReplaced && is_own_reload) return;
     if (e.kind == Kind::kHaproxyDown && !is_own_reload) tell_haproxy_away(e.proxy, e.text.view(), false);
-    if (e.kind == Kind::kShareLapsed) shares_.on_share_lapsed();
+    if (e.kind == Kind::kShareLapsed || e.kind == Kind::kCensusTaken) shares_.on_rule_event();
     status::log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
     if (e.kind == Kind::kHaproxyDown || e.kind == Kind::kOldProcessEnded || e.kind == Kind::kOldProcessGivenUp) {
       if (!any_haproxy()) stop(Stop::Event::kAlone);

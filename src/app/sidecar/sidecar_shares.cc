@@ -49,6 +49,28 @@ std::string_view SidecarShares::commanded(std::string_view backend) const {
   return rule == nullptr ? std::string_view() : rule->text.view();
 }
 
+void SidecarShares::restore_memory(const share::VersionedRule& saved) {
+  const sidecar::BackendRule* const known = core_->shares().find(saved.backend);
+  if (known == nullptr || known->version != 0 || saved.text != share::to_text(known->rule)) return;
+  tell_core_(saved.backend, [&](sidecar::ShareRules& rules) {
+    return rules.set_rule(saved.backend, known->rule, {.memory = saved.memory});
+  });
+}
+
+void SidecarShares::follow_core() {
+  for (const sidecar::BackendRule& rule : core_->shares().all()) publish_memory(rule.backend);
+  end_lapsed_shares();
+}
+
+/// The desk passes the memory on to the tasks, etcd and the state file.
+void SidecarShares::publish_memory(std::string_view backend) {
+  const sidecar::BackendRule* const known = core_->shares().find(backend);
+  if (known == nullptr || is_from_settings(backend) || config_.haproxy.dry_run) return;
+  share::VersionedRule rule = *desk_->rules().find(backend);
+  rule.memory = known->memory();
+  desk_->merge(rule, config_.node.name);
+}
+
 void SidecarShares::end_lapsed_shares() {
   std::vector<share::VersionedRule> changed;
   for (const sidecar::BackendRule& rule : core_->shares().all()) {
@@ -56,6 +78,7 @@ void SidecarShares::end_lapsed_shares() {
     share::VersionedRule next = *desk_->rules().find(rule.backend);
     const std::string text = share::to_text(without_lapsed_share(*core_, rule));
     if (next.text == text || !next.text.assign(text)) continue;
+    next.memory.reset();
     ++next.version;  // The same at every sidecar, and below that of any later command.
     log_.info("share ended", {{"backend", rule.backend},
                               {"rule", share::to_text(rule.rule)},
@@ -72,20 +95,25 @@ void SidecarShares::update(std::string_view backend) {
   }
   share::Rule rule;
   if (!share::parse_rule(text, rule).empty()) return;  // Both sources have checked it.
-  const std::uint64_t version = is_from_settings(backend) ? 0 : desk_->rules().find(backend)->version;
+  const share::VersionedRule command =
+      is_from_settings(backend) ? share::VersionedRule() : *desk_->rules().find(backend);
+  const std::uint64_t version = command.version;
   // A new sidecar hears old rules too. Only then does the command's clock have to tell them apart.
   const bool is_settled = loop_.now() >= core_->shares().all_heard_at() && !core_->shares().is_awaited();
   const bool is_new = started_ms_ != 0 && (is_settled || version == 0 || version >= started_ms_);
   tell_core_(backend, [&](sidecar::ShareRules& rules) {
-    if (!rules.set_rule(backend, rule, {version, is_new})) return false;
+    const sidecar::BackendRule* const known = rules.find(backend);
+    const bool was_in_force = known != nullptr && known->rule == rule;
+    if (!rules.set_rule(backend, rule, {version, is_new, command.memory})) return false;
     if (rule.empty()) {
       log_.info("share rule ended", {{"backend", backend}});
-    } else {
+    } else if (!was_in_force) {
       const std::string_view source = is_from_settings(backend) ? "settings" : "command";
       log_.info("share rule in force", {{"backend", backend}, {"rule", text}, {"source", source}});
     }
     return true;
   });
+  publish_memory(backend);
 }
 
 }  // namespace shoal::app

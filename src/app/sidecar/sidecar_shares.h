@@ -25,13 +25,15 @@ class SidecarShares {
         tags_(tags),
         tell_core_(std::move(tell_core)),
         loop_(loop),
-        lapse_timer_(loop, [this] { end_lapsed_shares(); }) {}
+        event_timer_(loop, [this] { follow_core(); }) {}
 
   /// Before the core hears of any task. Both outlive this object's use.
   void start(const sidecar::Core& core, ShareDesk& desk);
   void on_settings_changed();
-  /// See sidecar/policy/vacancies.h. May be called while the core is busy.
-  void on_share_lapsed() { lapse_timer_.at(loop_.now()); }
+  /// Gives a rule from the settings the memory that the state file has for it, unless the settings have changed.
+  void restore_memory(const share::VersionedRule& saved);
+  /// A share has lapsed, or a rule's memory has grown. This may be called while the core is busy.
+  void on_rule_event() { event_timer_.at(loop_.now()); }
   /// While others have rules that this sidecar has not heard yet, no server comes in and no weight changes. The caller
   /// bounds the time. REQUIRES: started.
   void set_awaits_rules(bool awaits);
@@ -42,6 +44,8 @@ class SidecarShares {
  private:
   [[nodiscard]] std::string_view commanded(std::string_view backend) const;
   void update(std::string_view backend);
+  void follow_core();
+  void publish_memory(std::string_view backend);
   void end_lapsed_shares();
 
   const config::Config& config_;
@@ -51,7 +55,7 @@ class SidecarShares {
   const sidecar::Core* core_ = nullptr;
   ShareDesk* desk_ = nullptr;
   reactor::Loop& loop_;
-  reactor::Timer lapse_timer_;
+  reactor::Timer event_timer_;
   std::uint64_t started_ms_ = 0;  // Unix time; 0 until the first rules are in force.
 };
 

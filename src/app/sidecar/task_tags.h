@@ -25,12 +25,6 @@ class TaskTags final : public sidecar::TagSource {
 
   [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
                                                      std::string_view name) const override;
-  [[nodiscard]] std::int64_t revision_of_key(const sidecar::TaskRecord& task) const override {
-    return etcd_ == nullptr ? 0 : etcd_->revision_of_key(task.node.view());
-  }
-  [[nodiscard]] std::int64_t revision_of_rule(std::string_view backend, std::uint64_t version) const override {
-    return etcd_ == nullptr ? 0 : etcd_->revision_of_rule(backend, version);
-  }
   /// Without shoal's own.
   [[nodiscard]] Tags of(const sidecar::TaskRecord& task) const;
   /// The sidecar's, with which haproxy.prefer compares them.

@@ -12,33 +12,35 @@ namespace {
 
 constexpr double kRateSeconds = 5;
 
-bool has_same_whole(const share::Rule& a, const share::Rule& b) {
-  return a.whole() != nullptr && b.whole() != nullptr ? *a.whole() == *b.whole() : a.whole() == b.whole();
-}
-
-/// Takes over what is known of the sides that `next` treats as `last` did.
+/// Takes over what is known of the sides that have a share under both rules.
 void inherit(BackendRule& next, const BackendRule& last) {
-  const bool keeps_whole = has_same_whole(next.rule, last.rule);
+  const bool keeps_whole = next.rule.has_whole_of(last.rule);
   next.rate = last.rate;
   if (keeps_whole) next.previous = last.previous;
   if (!keeps_whole && last.rule.whole() != nullptr && next.rule.whole() != nullptr) next.previous = *last.rule.whole();
   const auto carry = [&](share::Side side, share::Side before) {
+    if (next.rule.wanted(side) == 0 || last.rule.wanted(before) == 0) return;
     SideHistory& history = next.history.sides[side];
-    const bool has_share = next.rule.wanted(side) > 0;
-    if (has_share == (last.rule.wanted(before) > 0)) {
-      history = last.history.sides[before];
-      history.is_counted = history.has_lapsed = false;
-      history.empty_since = kNever;
-    } else {
-      history.is_rolled_back = !has_share && side != share::kOthers;
-    }
+    history = last.history.sides[before];
+    history.is_counted = false;
+    history.lapse.reopen();
   };
-  for (std::size_t side = 0; side < next.rule.shares.size(); ++side) {
-    const share::Share* const before = last.rule.find(next.rule.shares[side]);
-    if (before != nullptr)
-      carry(static_cast<share::Side>(side), static_cast<share::Side>(before - last.rule.shares.begin()));
+  for (const share::Share& each : next.rule.shares) {
+    if (last.rule.find(each) != nullptr) carry(next.rule.position_of(each), last.rule.position_of(each));
   }
-  if (keeps_whole) carry(share::kOthers, share::kOthers);
+  carry(share::kOthers, share::kOthers);
+}
+
+/// `last` is null if the backend had no rule.
+RuleCensus begin_census(const BackendRule* last, const share::Rule& rule, const RuleSource& source) {
+  RuleCensus census = RuleCensus::of_found_rule(rule, source.version == 0);
+  if (source.is_new && last != nullptr) {
+    census = last->census.of_next_rule(last->rule, rule, last->history.has_successors());
+  } else if (source.is_new) {
+    census = RuleCensus().of_next_rule({}, rule, false);
+  }
+  if (source.memory) census.adopt(*source.memory);
+  return census;
 }
 
 }  // namespace
@@ -68,6 +70,18 @@ void SideCounters::add(Instant now, const LedgerEntry& entry) {
               std::uint64_t{entry.timed} * entry.mean_ms};
 }
 
+bool BackendRule::is_new_version(const TaskRecord& task) const {
+  return task.group.side == share::kOthers && census.memory().is_new(task.version) && rule.wanted(share::kOthers) == 0;
+}
+
+std::uint64_t BackendRule::tasks_before_rollback(std::uint64_t serving, std::uint64_t rolled_back_tasks) const {
+  std::uint64_t before = serving;
+  for (const SideHistory& side : history.sides)
+    before += side.vacant - std::min(side.vacant, side.successors + side.spilled);
+  before = std::max(before, rolled_back_tasks);
+  return serving > 0 && rolled_back_tasks > 0 && before >= 2 * serving ? before : 0;
+}
+
 std::size_t ShareRules::position(std::string_view backend) const {
   const auto is_before = [backend](const BackendRule& rule) { return rule.backend.view() < backend; };
   return static_cast<std::size_t>(std::partition_point(rules_.begin(), rules_.end(), is_before) - rules_.begin());
@@ -83,20 +97,31 @@ BackendRule* ShareRules::find(std::string_view backend) {
 }
 
 bool ShareRules::set_rule(std::string_view backend, const share::Rule& rule, const RuleSource& source) {
-  const BackendRule* const known = find(backend);
-  if (known != nullptr ? known->rule == rule : rule.empty() || rules_.full()) return false;
+  BackendRule* const known = find(backend);
+  if (known == nullptr && (rule.empty() || rules_.full())) return false;
+  if (known != nullptr && known->rule == rule) return renew_rule(*known, source);
   BackendRule next;
   if (!next.backend.assign(backend)) return false;
   next.rule = rule;
-  next.history.sides.fill({.since_order = last_order_, .since_ms = source.version, .was_witnessed = source.is_new});
+  next.version = source.version;
+  next.history.sides.fill({.knows_size = source.is_new});
+  if (!rule.empty()) next.census = begin_census(known, rule, source);
   // An older rule, as from the state file, says nothing of the changes that this sidecar has missed.
   if (known != nullptr && source.is_new) inherit(next, *known);
   if (known != nullptr) rules_.erase(position(backend));
-  if (rule.moves_clients && !rule.empty() && rule.shares[rule.shares.size() - 1].amount == 0) {
-    next.history.sides[rule.shares.size() - 1].is_rolled_back = true;
-  }
   next.number = ++changes_;
   if (!rule.empty()) rules_.insert(position(backend), next);
+  return true;
+}
+
+/// The text is the same, so the counters and the history go on.
+bool ShareRules::renew_rule(BackendRule& known, const RuleSource& source) {
+  if (std::exchange(known.version, source.version) != source.version) {
+    known.census = begin_census(&known, known.rule, source);
+  } else if (!source.memory || !known.census.adopt(*source.memory)) {
+    return false;
+  }
+  ++changes_;
   return true;
 }
 
@@ -132,7 +157,7 @@ bool ShareRules::assign_group(TaskRecord& task, bool is_rule_new) {
   }
   const bool has_changed = (is_known || is_rule_new) && std::exchange(task.group, group) != group;
   if (rule == nullptr) return has_changed;
-  if (is_known) task.version = static_cast<std::uint32_t>(hash64(as_bytes(value_of(rule->version_tag()))));
+  if (is_known) task.version = share::version_id(rule->rule.version_tag(), value_of(rule->rule.version_tag()));
   count_crashes(task, *rule, is_rule_new);
   return has_changed;
 }
@@ -158,31 +183,14 @@ void ShareRules::on_refused(TaskRecord& task) {
   if (BackendRule* const rule = find(task.announcement->pool)) count_crashes(task, *rule, false);
 }
 
-void ShareRules::learn_revisions(BackendRule& rule) const {
-  for (SideHistory& side : rule.history.sides) {
-    if (tags_ != nullptr && side.since_ms != 0 && side.since_revision == 0)
-      side.since_revision = tags_->revision_of_rule(rule.backend, side.since_ms);
-  }
-}
-
-TaskOrigin ShareRules::origin_of(const TaskRecord& task, const BackendRule& rule) const {
-  const SideHistory& side = rule.history.sides[task.group.side];
-  const auto came = [&task](bool is_after) {
-    return TaskOrigin{is_after ? Arrival::kAfter : Arrival::kBefore, task.version};
-  };
-  const bool saw_it_come = task.order > found_order_;
-  if (side.was_witnessed && (saw_it_come || task.order <= side.since_order)) return came(task.order > side.since_order);
-  // What this sidecar has not seen happen, etcd's revisions tell, or else the clocks of two machines.
-  const std::int64_t created = task.by_key && side.since_revision != 0 ? tags_->revision_of_key(task) : 0;
-  if (created != 0) return came(created > side.since_revision);
-  const std::uint64_t started_ms = task.announcement->generation.start_id;
-  if (side.since_ms != 0 && started_ms != 0) return came(started_ms > side.since_ms);
-  return {side.was_witnessed || saw_it_come ? Arrival::kAfter : Arrival::kUnknown, task.version};
+bool ShareRules::take_census(Instant now, const Registry& registry, std::string_view backend) {
+  BackendRule* const rule = find(backend);
+  if (rule == nullptr || !rule->census.take_if_due(now, registry, backend)) return false;
+  ++changes_;
+  return true;
 }
 
 void ShareRules::on_task_heard(Instant now, const TaskRecord& task) {
-  last_order_ = std::max(last_order_, task.order);
-  if (now < all_heard_at_ || !has_heard_a_live_task_) found_order_ = last_order_;
   if (has_heard_a_live_task_ || !task.announcement.exists()) return;
   has_heard_a_live_task_ = !task.is_remembered();
   if (has_heard_a_live_task_ || all_heard_at_ == kNever) all_heard_at_ = now + kAllHeardWithin;

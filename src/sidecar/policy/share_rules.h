@@ -13,6 +13,7 @@
 #include "share/counts.h"
 #include "share/rule_book.h"
 #include "share/weights.h"
+#include "sidecar/policy/rule_census.h"
 #include "sidecar/policy/traffic.h"
 #include "sidecar/policy/vacancies.h"
 #include "sidecar/tasks/task_record.h"
@@ -24,11 +25,6 @@ class TagSource {
  public:
   /// Empty if the task has no such tag; nothing if the task is not known (any more).
   [[nodiscard]] virtual std::optional<std::string_view> find(const TaskRecord& task, std::string_view name) const = 0;
-  // etcd's revisions, at which the task's key was created and that version of a rule written. 0: not known.
-  [[nodiscard]] virtual std::int64_t revision_of_key(const TaskRecord& /*task*/) const { return 0; }
-  [[nodiscard]] virtual std::int64_t revision_of_rule(std::string_view /*backend*/, std::uint64_t /*version*/) const {
-    return 0;
-  }
 
  protected:
   ~TagSource() = default;
@@ -64,28 +60,32 @@ class RequestRate {
 struct RuleSource {
   std::uint64_t version = 0;  // A command's; 0: the settings.
   bool is_new = false;        // It was set while this sidecar ran.
+  std::optional<share::RuleMemory> memory{};
 };
 
 struct BackendRule {
   announce::PoolName backend;
   share::Rule rule;
-  std::uint64_t number = 0;  // Differs for each rule that this sidecar has had.
+  std::uint64_t version = 0;  // RuleSource explains this.
+  std::uint64_t number = 0;   // Differs for each rule that this sidecar has had.
   std::array<SideCounters, share::kSidesMax> counters{};
   RequestRate rate;
   RuleHistory history;
+  RuleCensus census;
   std::optional<share::Share> previous;  // Had 100% before the present share of 100%, if this sidecar saw that.
 
   /// Returns a bit for each side whose version the operator has rolled back.
-  [[nodiscard]] std::uint8_t rolled_back() const {
-    unsigned sides = 0;
-    for (share::Side side = 0; side < share::kOthers; ++side)
-      sides |= history.sides[side].is_rolled_back ? 1U << side : 0;
-    return static_cast<std::uint8_t>(sides);
+  [[nodiscard]] std::uint8_t rolled_back() const { return census.rolled_back(); }
+  [[nodiscard]] bool is_rolled_back(share::Side side) const { return (rolled_back() & share::side_bit(side)) != 0; }
+  /// Returns the memory to pass on with the rule, if there is one yet.
+  [[nodiscard]] std::optional<share::RuleMemory> memory() const {
+    return census.is_decided() ? std::optional(census.memory()) : std::nullopt;
   }
-  /// The tag that tells versions apart.
-  [[nodiscard]] std::string_view version_tag() const {
-    return (rule.whole() != nullptr ? *rule.whole() : rule.shares[rule.shares.size() - 1]).tag.view();
-  }
+  /// Returns true if the task stands by with a version that the rule does not name and has never seen.
+  [[nodiscard]] bool is_new_version(const TaskRecord& task) const;
+  /// Returns how many tasks the `serving` ones stand for after a rollback, if that is at least twice their number.
+  /// Otherwise it returns 0.
+  [[nodiscard]] std::uint64_t tasks_before_rollback(std::uint64_t serving, std::uint64_t rolled_back_tasks) const;
 };
 
 class ShareRules {
@@ -110,9 +110,8 @@ class ShareRules {
   void on_task_heard(Instant now, const TaskRecord& task);
   /// Its endpoint has refused a probe.
   void on_refused(TaskRecord& task);
-  /// For origin_of. A rule may come by another way before etcd is read.
-  void learn_revisions(BackendRule& rule) const;
-  [[nodiscard]] TaskOrigin origin_of(const TaskRecord& task, const BackendRule& rule) const;
+  /// Takes the census of the backend's rule if that is due, and then returns true. REQUIRES: groups are assigned.
+  bool take_census(Instant now, const Registry& registry, std::string_view backend);
   /// Empty if it has none, or that is not known.
   [[nodiscard]] std::string_view tag_of(const TaskRecord& task, std::string_view name) const;
 
@@ -131,6 +130,7 @@ class ShareRules {
 
  private:
   [[nodiscard]] std::size_t position(std::string_view backend) const;
+  bool renew_rule(BackendRule& known, const RuleSource& source);
   void count_crashes(TaskRecord& task, BackendRule& rule, bool is_rule_new) const;
 
   const TagSource* tags_ = nullptr;
@@ -140,8 +140,6 @@ class ShareRules {
   bool is_awaited_ = false;
   bool has_heard_a_live_task_ = false;
   Instant all_heard_at_ = kNever;
-  std::uint64_t last_order_ = 0;   // See TaskRecord::order.
-  std::uint64_t found_order_ = 0;  // Of the last task that may have run before this sidecar.
   std::uint64_t changes_ = 0;
 };
 

@@ -1,9 +1,8 @@
-// Who takes the place of the tasks that leave a side. An orchestrator knows nothing of shares: it retires serving tasks
-// as soon as new ones are healthy, even if those stand by. Pure.
+// Decides who takes the place of the tasks that leave a side. An orchestrator knows nothing of shares: it retires
+// serving tasks as soon as new ones are healthy, even if those stand by. Pure.
 //
-//   Successors   Tasks that the rule does not name, of a version that came after it, take the places at once.
-//   Spill-over   Other idle tasks take them only when the side is overloaded, and never those that were rolled back.
-//   Lapse        A share ends when all its tasks are gone, and unnamed ones serve for good.
+//   Successors   Tasks of a version that the rule has never seen (share/rule_memory.h) take the places at once.
+//   Spill-over   Other idle tasks take them only while the side is overloaded. A rolled-back version never does.
 //
 // A server takes a place by counting for that side in decide.h.
 #pragma once
@@ -16,62 +15,57 @@
 #include "base/time.h"
 #include "share/rule.h"
 #include "sidecar/policy/decide.h"
+#include "sidecar/policy/share_lapse.h"
 
 namespace shoal::sidecar {
 
-/// When a task came, compared with the moment at which its side was put on standby.
-enum class Arrival : std::uint8_t { kBefore, kUnknown, kAfter };
-
 /// What a Candidate does not say of its task.
 struct TaskOrigin {
-  Arrival arrival = Arrival::kUnknown;
-  std::uint32_t version = 0;  // A hash of its value for the rule's tag.
-  bool is_lent = false;       // Set by fill_vacancies.
+  bool is_new_version = false;  // The rule does not name its version, and has never seen it.
+  bool is_lent = false;         // fill_vacancies sets this.
 };
 
-/// Of one side. It outlasts changes of the rule while the side keeps, or keeps lacking, a share.
+/// The history of a side that has a share. It outlasts changes of the rule while the side keeps a share.
 struct SideHistory {
-  // On standby
-  std::uint64_t since_order = 0;    // TaskRecord::order of the last task before.
-  std::uint64_t since_ms = 0;       // The rule's version; 0: it is from the settings.
-  std::int64_t since_revision = 0;  // That version's in etcd; 0: not known.
-  bool was_witnessed = false;       // This sidecar ran at that moment.
-  bool is_rolled_back = false;      // Its 0% was set while it had tasks.
-
-  // With a share
-  std::uint32_t places = 0;  // The most tasks that it has had.
+  bool knows_size = false;   // This sidecar has run since the side got its share, so it has seen every task leave.
+  std::uint32_t places = 0;  // The most tasks that the side has had.
   std::uint32_t vacant = 0;
   std::uint32_t successors = 0;
-  std::uint32_t spilled = 0;  // Other tasks that fill a place.
-  bool is_counted = false;    // Under this rule.
-  bool may_spill = false;     // It has places left, and tasks could fill them.
+  std::uint32_t spilled = 0;  // The other tasks that fill a place.
+  bool is_counted = false;    // The places have been counted under the present rule.
+  bool may_spill = false;     // The side has places left, and tasks could fill them.
   bool spills = false;
-  bool has_lapsed = false;
   Instant shrunk_at{};
-  Instant empty_since = kNever;
-  Instant spills_until{};  // At least.
+  Instant spills_until{};  // The side does not try alone again before this.
   Duration spill_time{};
-  // Requests a second for each of its tasks.
+  // These are requests a second for each of the side's tasks.
   double load = 0;
   double load_when_full = 0;
   double load_at_spill = 0;
+  ShareLapse lapse{};
 
-  /// Its servers are overloaded.
+  /// Lets the side spill over, because its servers are overloaded.
   void spill(Instant now);
 };
 
 struct RuleHistory {
   std::array<SideHistory, share::kSidesMax> sides{};
+  std::uint32_t found_serving = 0;  // So many servers had a weight when this sidecar first saw any.
 
   [[nodiscard]] bool has_lapsed_share() const {
-    return std::any_of(sides.begin(), sides.end(), [](const SideHistory& side) { return side.has_lapsed; });
+    return std::any_of(sides.begin(), sides.end(), [](const SideHistory& side) { return side.lapse.has_lapsed(); });
+  }
+  [[nodiscard]] bool has_successors() const {
+    return std::any_of(sides.begin(), sides.end(), [](const SideHistory& side) { return side.successors > 0; });
   }
 };
 
 struct VacancyInputs {
   Instant now;
-  double rate = 0;              // The backend's requests a second.
-  bool knows_all_sides = true;  // See BackendPolicy.
+  double rate = 0;  // The backend's requests a second.
+  // BackendPolicy explains these two.
+  bool knows_all_sides = true;
+  std::uint8_t rolled_back = 0;
 };
 
 /// Changes the side of the servers that fill a place. Returns a bit for each side that has lent one.

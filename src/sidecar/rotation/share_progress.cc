@@ -38,9 +38,10 @@ void ShareProgress::on_decided(std::uint32_t backend, const BackendPolicy& polic
   std::uint8_t& reported = empty_sides_[backend];
   if (policy.rule == nullptr) reported = 0;
   if (policy.rule == nullptr || !policy.knows_all_sides) return;
+  rollbacks_.on_decided(backend, rules_.find(table_.backend_name(backend).view()), report);
   const share::Rule& rule = *policy.rule;
   for (share::Side side = 0; side < share::kSidesMax; ++side) {
-    const auto bit = static_cast<std::uint8_t>(1U << side);
+    const std::uint8_t bit = share::side_bit(side);
     const bool is_empty = !rule.empty() && rule.wanted(side) > 0 && (summary.sides & bit) == 0;
     if (is_empty == ((reported & bit) != 0)) continue;
     reported ^= bit;

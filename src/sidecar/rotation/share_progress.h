@@ -8,6 +8,7 @@
 
 #include "base/containers.h"
 #include "sidecar/policy/share_rules.h"
+#include "sidecar/rotation/rollback_watch.h"
 #include "sidecar/table/plan_schedule.h"
 #include "sidecar/table/reporter.h"
 #include "sidecar/table/server_task.h"
@@ -42,6 +43,7 @@ class ShareProgress {
   ShareRules& rules_;
   ServerTable& table_;
   PlanSchedule& schedule_;
+  RollbackWatch rollbacks_{registry_, table_};
   // By backend.
   ZeroedArray<std::uint8_t> empty_sides_{ServerTable::kBackendsMax + 1};  // With a share and no server, as last logged.
   IndexSet with_rule_{ServerTable::kBackendsMax + 1};

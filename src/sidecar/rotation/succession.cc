@@ -18,23 +18,28 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
   const haproxy::BackendName& name = table_.backend_name(backend);
   BackendRule* const rule = rules_.find(name.view());
   if (rule == nullptr || rules_.is_awaited()) return 0;
-  rules_.learn_revisions(*rule);
+  if (rules_.take_census(now, registry_, name.view()))
+    log_side(EventKind::kCensusTaken, name, rule->rule, share::kOthers, report);
   origins_.clear();
   table_.each_of_backend(backend, [&](std::uint32_t row) {
     if (table_[row].is_backup()) return;
     const TaskRecord* const task = task_of(table_[row], registry_);
-    origins_.push_back(task == nullptr ? TaskOrigin{} : rules_.origin_of(*task, *rule));
+    origins_.push_back({.is_new_version = task != nullptr && rule->is_new_version(*task)});
+    if (task != nullptr && task->is_present() && !task->is_remembered())
+      rule->census.on_task_seen(now + ShareRules::kAllHeardWithin);
   });
+  schedule_.plan_all_at(rule->census.due_at());
   const bool had_lapsed = rule->history.has_lapsed_share();
-  const VacancyInputs inputs{now, rule->rate.at(now), now >= rules_.all_heard_at()};
+  const VacancyInputs inputs{now, rule->rate.at(now), now >= rules_.all_heard_at(), rule->rolled_back()};
   const std::uint8_t lenders =
       fill_vacancies(rule->rule, rule->history, inputs, servers, {origins_.begin(), origins_.size()});
   if (rule->history.has_lapsed_share() && !had_lapsed)
     log_side(EventKind::kShareLapsed, name, rule->rule, share::kOthers, report);
   for (share::Side side = 0; side < share::kSidesMax; ++side) {
     const SideHistory& history = rule->history.sides[side];
+    if (history.lapse.is_counting()) schedule_.plan_all_at(now + ShareLapse::kUpdateEvery);
     if (history.may_spill) alert_until_ = std::max(alert_until_, history.shrunk_at + kAlertFor);
-    const auto bit = static_cast<std::uint8_t>(1U << side);
+    const std::uint8_t bit = share::side_bit(side);
     if ((history.spilled > 0) == ((spilling_[backend] & bit) != 0)) continue;
     spilling_[backend] ^= bit;
     if (rule->rule.wanted(side) == 0) continue;  // The rule has changed.

@@ -59,6 +59,10 @@ enum class EventKind : std::uint8_t {
   kSideSpills,   // As kSideEmpty.
   kSpillEnded,   // Likewise.
   kShareLapsed,  // pool
+  kCensusTaken,  // pool
+  kRolledBackServes,   // As kSideEmpty.
+  kRolledBackIdle,     // As kSideEmpty.
+  kFewAfterRollback,   // pool, text: how many serve
 };
 
 struct Event {

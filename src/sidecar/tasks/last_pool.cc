@@ -43,15 +43,18 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
 void read_saved_rule(JsonReader& r, std::vector<share::VersionedRule>& out) {
   std::string backend;
   std::string text;
+  std::string memory;
   share::VersionedRule rule;
   r.object([&](std::string_view key) {
     if (key == "backend") return r.text(backend);
     if (key == "version") return r.number(rule.version);
     if (key == "rule") return r.text(text);
+    if (key == "memory") return r.text(memory);
     return r.skip();
   });
+  rule.memory = share::parse_memory(memory);
   const bool is_whole = r.ok() && rule.backend.assign(backend) && rule.text.assign(text);
-  if (is_whole && out.size() < share::RuleBook::kCapacity) out.push_back(rule);
+  if (is_whole && out.size() < share::RuleBook::kCapacity + share::kRulesMax) out.push_back(rule);
 }
 
 bool read_saved_tags(JsonReader& r, std::size_t tasks_max, std::vector<LastTags>& out) {
@@ -71,6 +74,7 @@ void write_shares(JsonWriter& w, const LastPool& pool) {
       w.text("backend", rule.backend.view());
       w.number("version", static_cast<std::int64_t>(rule.version));
       w.text("rule", rule.text.view());
+      if (rule.memory) w.text("memory", to_text(*rule.memory));
       w.end_object();
     }
     w.end_array();
@@ -136,8 +140,8 @@ std::optional<LastPool> last_pool_from_json(std::string_view bytes, std::size_t 
       if (read_server(r, server, good) && good && out.servers.size() < servers_max) out.servers.push_back(server);
     });
   });
-  // A torn end takes none of the servers before it away.
-  if (version != kVersion || (!r.at_end() && out.servers.empty())) return std::nullopt;
+  // A torn end takes none of the rules and servers before it away.
+  if (version != kVersion || (!r.at_end() && out.servers.empty() && out.rules.empty())) return std::nullopt;
   return out;
 }
 

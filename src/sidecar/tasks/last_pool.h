@@ -7,6 +7,8 @@
 // A backend beside its task's first one has "further": true, which an older sidecar passes over.
 // So it does "rules": [{"backend": "web", "version": 1700000000000, "rule": "version=v2 5%"}] and "tags": {"web-1":
 // {"version": "v2"}}, which stand before the servers, so that a damaged file has no server without them.
+// A rule may have a "memory" (share/rule_memory.h). A rule from the settings is saved for its memory alone, and has the
+// version 0, which no book takes.
 // A backup has "backup_weight" for "weight", so that an older sidecar leaves it out.
 // Nothing in it is believed unseen: each place is connected to before HAProxy hears of it (haproxy.verify), and each
 // task asked at its gossip port.

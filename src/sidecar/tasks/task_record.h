@@ -197,7 +197,7 @@ struct TaskRecord {
 
   std::optional<TagMarks> tags;  // From gossip; empty before they are known.
   share::Group group;            // By its tags, while there are rules or zones.
-  std::uint32_t version = 0;     // Likewise: see TaskOrigin.
+  std::uint32_t version = 0;     // Its share::VersionId, while its backend has a rule.
   CrashCount crashes;
   announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.
   Instant doubted_until{};  // Until then a missing key proves nothing: the server leaves only if its endpoint refuses.

@@ -69,10 +69,12 @@ std::uint32_t Cluster::tasks(int version) const {
 }
 
 void Cluster::restart_sidecar() {
+  const sidecar::BackendRule* const last = stage_.core->shares().find("shoal");
+  const std::optional<share::RuleMemory> memory = last == nullptr ? std::nullopt : last->memory();
   stage_.start_sidecar();
   sidecar_started_ms_ = wall_clock_ms();
   stage_.change_shares({}, [this](sidecar::ShareRules& rules) { return rules.set_tag_source(this), false; });
-  set_rule(rule_, rule_version_);
+  set_rule(rule_, rule_version_, memory);
   const std::size_t first = rng_.below(100);
   for (std::size_t i = 0; i < tasks_.size(); ++i) announce(tasks_[(first + i) % tasks_.size()]);
   stage_.cluster_ready();
@@ -80,11 +82,11 @@ void Cluster::restart_sidecar() {
 
 // ---- commands
 
-void Cluster::set_rule(const share::Rule& rule, std::uint64_t version) {
+void Cluster::set_rule(const share::Rule& rule, std::uint64_t version, const std::optional<share::RuleMemory>& memory) {
   rule_ = rule;
   rule_version_ = version;
   stage_.change_shares("shoal", [&](sidecar::ShareRules& rules) {
-    return rules.set_rule("shoal", rule_, {version, version >= sidecar_started_ms_});
+    return rules.set_rule("shoal", rule_, {version, version >= sidecar_started_ms_, memory});
   });
 }
 

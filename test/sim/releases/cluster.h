@@ -62,7 +62,7 @@ class Cluster final : sidecar::TagSource {
   [[nodiscard]] share::RuleFacts facts() const;
   [[nodiscard]] share::RolloutLook look(int version, std::uint16_t amount) const;
   void announce(Task& task);
-  void set_rule(const share::Rule& rule, std::uint64_t version);
+  void set_rule(const share::Rule& rule, std::uint64_t version, const std::optional<share::RuleMemory>& memory = {});
   void send_request();
   void amend(const std::string& line, std::string& answer);
 

@@ -21,7 +21,11 @@ share::VersionedRule any_rule(Rng& rng) {
   const std::string backend = std::string(rng.one_in(3) ? 60 : 1, 'w') + std::to_string(rng.below(1000));
   const std::string value(rng.one_in(3) ? 127 : 1, 'v');
   const std::string text = rng.one_in(3) ? "" : "a=" + value + " 5% b=" + value + " 0%";
-  return {std::string_view(backend), share::kVersionMax - rng.below(100), std::string_view(text)};
+  share::VersionedRule rule{std::string_view(backend), share::kVersionMax - rng.below(100), std::string_view(text)};
+  if (rng.one_in(3)) return rule;
+  rule.memory = share::RuleMemory{.is_complete = true, .rolled_back = 255, .previous = 7};
+  for (auto count = rng.below(12); count > 0; --count) rule.memory->add_seen(static_cast<share::VersionId>(rng.next()));
+  return rule;
 }
 
 Announcement longest_announcement() {
@@ -44,6 +48,7 @@ void check_same(const share::RulePage& a, const share::RulePage& b) {
     CHECK(a.rules[i].backend == b.rules[i].backend);
     CHECK(a.rules[i].version == b.rules[i].version);
     CHECK(a.rules[i].text == b.rules[i].text);
+    CHECK(a.rules[i].memory == b.rules[i].memory);
   }
 }
 

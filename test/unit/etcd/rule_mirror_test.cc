@@ -38,6 +38,30 @@ TEST_CASE("a sidecar is settled once it has the rules, and writes none that etcd
   for (const auto& sidecar : s.sidecars) CHECK(sidecar.calls.started(Method::kTxn) == 0);
 }
 
+TEST_CASE("sidecars merge their memories of a rule through a key of its own, and then stop writing") {
+  Ruled s;
+  share::RuleMemory both{.is_complete = true};
+  for (ShareStage::Sidecar& sidecar : s.sidecars) {
+    const auto version = static_cast<share::VersionId>(both.seen.size() + 1);
+    both.add_seen(version);
+    share::VersionedRule rule = *sidecar.book.find("web");
+    rule.memory = share::RuleMemory{.is_complete = true};
+    rule.memory->add_seen(version);
+    sidecar.book.merge(rule);
+  }
+  s.run(5s);
+  s.store.put(s.keys.memory("web"), "damaged");
+  s.run(5s);
+  const auto writes = s.a.calls.started(Method::kTxn);
+  s.add("late");
+  s.run(1min);
+  for (const auto& sidecar : s.sidecars) CHECK(sidecar.book.find("web")->memory == both);
+  CHECK(s.all_have("version=v2 5% @10"));
+  CHECK(s.a.calls.started(Method::kTxn) == writes);
+  s.put("version=v3 5% @11");
+  CHECK_FALSE(s.a.book.find("web")->memory.has_value());
+}
+
 TEST_CASE("a hand-written rule is in force at once, and gets the time as its version") {
   for (const char* value : {"version=v2 0", "version=v2 0% @10"}) {
     Ruled s;

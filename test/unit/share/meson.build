@@ -5,6 +5,7 @@ unit_share_sources = files(
   'rollout_plan_test.cc',
   'rollout_test.cc',
   'rule_book_test.cc',
+  'rule_memory_test.cc',
   'rule_sync_test.cc',
   'rule_test.cc',
   'weights_test.cc',

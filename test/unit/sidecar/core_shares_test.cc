@@ -283,12 +283,12 @@ TEST_CASE_FIXTURE(Sharing, "Tasks of a later version take the places of those th
   run(100ms);
   CHECK((has(100, "v3") && !saw(EventKind::kShareLapsed)));
   depart("v2-a2", 1, 3);
-  run(100ms);
+  run(ShareLapse::kAfterReplacement + 1s);
   REQUIRE(saw(EventKind::kShareLapsed));
   CHECK(to_text(without_lapsed_share(*core, *core->shares().find("shoal"))) == "version=v3 100%");
 }
 
-TEST_CASE_FIXTURE(Sharing, "The places of a scale-down are not kept for ever, nor is a share without tasks") {
+TEST_CASE_FIXTURE(Sharing, "The places of a scale-down are not kept for ever, but the chosen version is") {
   start_all({"v1-a1", "v2-a1", "v2-a2"});
   rule("version=v2 100%");
   depart("v2-a1", 1, 2);
@@ -297,11 +297,72 @@ TEST_CASE_FIXTURE(Sharing, "The places of a scale-down are not kept for ever, no
   CHECK(has(100));
   depart("v3-a1", 1, 2);
   depart("v2-a2", 1, 2);
-  run(9min);
+  run(11min);
+  CHECK(has(100, "v1"));
   CHECK(!saw(EventKind::kShareLapsed));
-  run(2min);
-  REQUIRE(saw(EventKind::kShareLapsed));
-  CHECK(without_lapsed_share(*core, *core->shares().find("shoal")).empty());
+  SUBCASE("It takes over when it returns") {
+    start("v2-a3");
+    CHECK(has(100));
+  }
+  SUBCASE("A new version takes over once it has as many tasks") {
+    start("v4-a1");
+    CHECK(has(50, "v4"));
+    start("v4-a2");
+    run(ShareLapse::kAfterReplacement + 1s);
+    CHECK(to_text(without_lapsed_share(*core, *core->shares().find("shoal"))) == "version=v4 100%");
+  }
+  SUBCASE("It gives way to a canary, which would otherwise get all the requests") {
+    rule("version=v2 100% version=v4 5%");
+    CHECK(to_text(without_lapsed_share(*core, *core->shares().find("shoal"))) == "version=v4 5%");
+  }
+}
+
+TEST_CASE_FIXTURE(Sharing, "No version inherits the share because it is the first to return from a restart") {
+  start_all({"v1-a1", "v2-a1"});
+  rule("version=v2 100%");
+  start("v3-a1");
+  for (const char* const node : {"v2-a1", "v1-a1", "v3-a1"}) {
+    depart(node, 1, 2);
+    run(1s);
+  }
+  start_all({"v1-a2", "v3-a2"});
+  run(1min);
+  start("v2-a2");
+  CHECK(has(100));
+  CHECK(!saw(EventKind::kShareLapsed));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A rule that was set before any task remembers the versions that start together") {
+  rule("version=v2 100%");
+  start_all({"v1-a1", "v2-a1", "v2-a2"});
+  depart("v2-a1", 1, 2);
+  start("v1-a2");
+  CHECK(has(100));
+  start("v3-a1");
+  CHECK(has(50, "v3"));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A suspension of the sidecar does not count against a share") {
+  start_all({"v1-a1", "v2-a1"});
+  rule("version=v2 50%");
+  depart("v2-a1", 1, 2);
+  run(1s);
+  now += 1h;
+  run(10s);
+  CHECK(!saw(EventKind::kShareLapsed));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A rollback warns if half of the old tasks have left") {
+  start_all({"v1-a1", "v1-a2", "v1-a3", "v1-a4", "v2-a1"});
+  rule("version=v2 50%");
+  depart("v1-a1", 1, 2);
+  rule("version=v2 0%");
+  CHECK(!saw(EventKind::kFewAfterRollback));
+  depart("v1-a2", 1, 2);
+  run(100ms);
+  CHECK(saw(EventKind::kFewAfterRollback));
+  CHECK(has(0));
+  CHECK(!saw(EventKind::kRolledBackServes));
 }
 
 TEST_CASE_FIXTURE(Sharing, "A partial share waits for its first task, and for 10 minutes after its last") {
@@ -425,7 +486,7 @@ TEST_CASE("Through any changes the rule's share holds, or the living get everyth
       h.run(100ms);
       if (living.empty()) continue;
       const bool has_old = living.begin()->starts_with("v1"), has_new = living.rbegin()->starts_with("v2");
-      const auto stands_by = [&](const std::string& node) { return node.starts_with("v1") && living.contains(node); };
+      const auto stands_by = [](const std::string& node) { return node.starts_with("v1"); };
       const bool may_have_successors =
           wanted == 100 && has_new && has_old && std::none_of(older.begin(), older.end(), stands_by);
       REQUIRE((may_have_successors ? h.percent("v2") > 0

@@ -40,6 +40,7 @@ TEST_CASE("A last pool keeps rules and tags, and a torn file has no server witho
   CHECK(to_json(pool).find("tags") == std::string::npos);
   pool.rules.push_back({std::string_view("shoal"), share::kVersionMax, std::string_view("version=v2 5%")});
   pool.rules.push_back({std::string_view("cleared"), 7, {}});
+  pool.rules[0].memory = share::parse_memory("complete=1 rolled_back=1 seen=5").value();
   pool.tags = {{"web-1", {{"version", "v2"}, {"zone", "a \"b\""}}}, {"web-2", {}}};
   const std::string text = to_json(pool);
   REQUIRE(last_pool_from_json(text, 10).has_value());
@@ -47,7 +48,8 @@ TEST_CASE("A last pool keeps rules and tags, and a torn file has no server witho
   CHECK(last_pool_from_json(text, 1)->tags.size() == 1);
   for (std::size_t size = 0; size < text.size(); ++size) {
     const auto torn = last_pool_from_json(text.substr(0, size), 10);
-    if (torn) CHECK((torn->rules.size() == 2 && torn->tags.size() == 2));
+    if (size > text.find("cleared")) CHECK(torn.value().rules.at(0).memory == pool.rules[0].memory);
+    if (torn && !torn->servers.empty()) CHECK((torn->rules.size() == 2 && torn->tags.size() == 2));
   }
   const std::string odd = R"({"version": 1, "rules": [{"new": 1, "backend": ")" + std::string(65, 'x') + R"("}]})";
   CHECK(last_pool_from_json(odd, 10)->rules.empty());

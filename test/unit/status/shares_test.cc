@@ -64,6 +64,16 @@ TEST_CASE_FIXTURE(TwoVersions, "a share without a task is a warning") {
   CHECK(findings.at(0).severity == admin::kWarning);
 }
 
+TEST_CASE_FIXTURE(TwoVersions, "a rolled-back version that serves is a warning") {
+  REQUIRE(report_under("version=v2 0%").warnings.empty());
+  depart("v1", 1, 2);
+  run(10s);
+  add_share_findings(report_shares(now, *core, {}, "shoal", 1), findings);
+  CHECK(findings.at(0).seen.starts_with("version=v2 is rolled back and still gets requests"));
+  CHECK(findings.at(0).fix == "start tasks of a good version");
+  CHECK(findings.at(0).severity == admin::kWarning);
+}
+
 TEST_CASE("until HAProxy answers, the written file says whether a backend exists") {
   sidecar::Options options = sidecar::Harness::default_options();
   options.reads_only = true;

@@ -1,0 +1,87 @@
+#include "sidecar/policy/rule_census.h"
+
+#include "sidecar/tasks/registry.h"
+
+namespace shoal::sidecar {
+namespace {
+
+// A task that has failed this recently may be restarting or cut off, so its version still exists.
+constexpr Duration kFailedVersionExists = 1min;
+
+/// Only a rollback moves clients away from the share that it sets, and that share is the rule's last.
+std::uint8_t rollback_in_text(const share::Rule& rule) {
+  const auto last = static_cast<share::Side>(rule.shares.size() - 1);
+  return rule.moves_clients && rule.shares[last].amount == 0 ? share::side_bit(last) : std::uint8_t{0};
+}
+
+share::VersionId id_of_share(const share::Share& named) { return share::version_id(named.tag, named.value); }
+
+}  // namespace
+
+RuleCensus RuleCensus::of_found_rule(const share::Rule& rule, bool is_from_settings) {
+  RuleCensus census;
+  census.memory_.rolled_back = rollback_in_text(rule);
+  for (const share::Share& each : rule.shares) {
+    if (each.amount == 0 && !is_from_settings) census.undecided_ |= share::side_bit(rule.position_of(each));
+  }
+  return census;
+}
+
+RuleCensus RuleCensus::of_next_rule(const share::Rule& last, const share::Rule& next, bool has_successors) const {
+  RuleCensus census;
+  census.due_at_ = {};
+  if (last.wanted(share::kOthers) == 0 && last.has_whole_of(next) && last.version_tag() == next.version_tag()) {
+    census.memory_ = memory_;
+    census.keeps_seen_ = has_successors;
+  } else if (last.whole() != nullptr && next.whole() != nullptr) {
+    census.memory_.previous = id_of_share(*last.whole());
+  }
+  for (const share::Share& each : last.shares) {
+    if (each.amount > 0 && next.find(each) == nullptr) census.memory_.add_seen(id_of_share(each));
+  }
+
+  census.memory_.rolled_back = rollback_in_text(next);
+  for (const share::Share& each : next.shares) {
+    if (each.amount > 0) continue;
+    const std::uint8_t bit = share::side_bit(next.position_of(each));
+    const share::Side before = last.position_of(each);
+    if (before == share::kOthers || (undecided_ & share::side_bit(before)) != 0) {
+      census.undecided_ |= bit;
+    } else if (last.shares[before].amount > 0 || (memory_.rolled_back & share::side_bit(before)) != 0) {
+      census.memory_.rolled_back |= bit;
+    }
+  }
+  return census;
+}
+
+bool RuleCensus::adopt(const share::RuleMemory& remembered) {
+  const bool was_decided = is_decided();
+  // The maker of an incomplete memory saw no tasks. A sidecar that sees the rule being set may know better.
+  if (remembered.is_complete || due_at_ != Instant{}) undecided_ = 0;
+  if (remembered.is_complete) due_at_ = kNever;
+  return memory_.merge(remembered) || is_decided() != was_decided;
+}
+
+void RuleCensus::on_task_seen(Instant all_heard_at) {
+  if (!memory_.is_complete) due_at_ = earlier(due_at_, all_heard_at);
+}
+
+bool RuleCensus::take_if_due(Instant now, const Registry& registry, std::string_view backend) {
+  if (now < due_at_) return false;
+  for (std::uint32_t i = 0; i < registry.size(); ++i) {
+    const TaskRecord& task = registry[i];
+    if (!task.has_server() || task.announcement->pool != backend) continue;
+    const bool has_just_failed =
+        task.membership.has_failed() && now - task.membership.gone_since() < kFailedVersionExists;
+    if (!task.is_present() && !has_just_failed) continue;
+    memory_.is_complete = true;
+    if (task.group.side == share::kOthers && !keeps_seen_) memory_.add_seen(task.version);
+    const std::uint8_t bit = share::side_bit(task.group.side);
+    if (task.is_present() && !task.announcement.has_departed() && (undecided_ & bit) != 0) memory_.rolled_back |= bit;
+  }
+  undecided_ = 0;
+  due_at_ = kNever;
+  return true;
+}
+
+}  // namespace shoal::sidecar

@@ -1,0 +1,45 @@
+// Makes and keeps the memory (share/rule_memory.h) of one rule at this sidecar.
+//
+// A sidecar that sees a rule being set notes at once which versions run. A sidecar that starts later gets the memory
+// with the rule. If none comes, as from older members, it notes the versions that it finds.
+#pragma once
+
+#include <cstdint>
+
+#include "base/time.h"
+#include "share/rule.h"
+#include "share/rule_memory.h"
+
+namespace shoal::sidecar {
+
+class Registry;
+
+class RuleCensus {
+ public:
+  /// Begins the census of a rule that is older than this sidecar.
+  [[nodiscard]] static RuleCensus of_found_rule(const share::Rule& rule, bool is_from_settings);
+  /// Begins the census of the rule that has just replaced `last`, which is this object's. `last` may be empty.
+  [[nodiscard]] RuleCensus of_next_rule(const share::Rule& last, const share::Rule& next, bool has_successors) const;
+
+  /// Takes what others remember of the rule. Returns true if anything has changed.
+  bool adopt(const share::RuleMemory& remembered);
+  /// Notes the versions of the backend's tasks if it is time for that, and then returns true.
+  bool take_if_due(Instant now, const Registry& registry, std::string_view backend);
+  /// Tells the census that the backend has a task. The others are expected by `all_heard_at`.
+  void on_task_seen(Instant all_heard_at);
+  [[nodiscard]] Instant due_at() const { return due_at_; }
+
+  [[nodiscard]] const share::RuleMemory& memory() const { return memory_; }
+  /// Returns true if the memory may be passed on.
+  [[nodiscard]] bool is_decided() const { return undecided_ == 0; }
+  /// Returns a bit for each side that is rolled back, or may turn out to be.
+  [[nodiscard]] std::uint8_t rolled_back() const { return memory_.rolled_back | undecided_; }
+
+ private:
+  share::RuleMemory memory_;
+  std::uint8_t undecided_ = 0;  // A bit for each share of 0% that is a rollback if the census finds tasks of it.
+  bool keeps_seen_ = false;     // The census adds no version, because successors are taking over.
+  Instant due_at_ = kNever;
+};
+
+}  // namespace shoal::sidecar
