@@ -1,0 +1,6 @@
+# Tasks of three versions restart, scale and fail in any order, while an operator chooses between them.
+simulator = executable('sim-versions', files('intent.cc', 'versions_test.cc', 'world.cc'), link_with: doctest_main,
+  implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_dep)
+test('sim-versions', simulator, timeout: 300, suite: 'sim')
+test('sim-versions-sample', simulator, args: '--test-case=requests go to*',
+  env: {'SHOAL_SIM_SEEDS': '1..5'}, timeout: 120, suite: 'sample')

@@ -1,0 +1,264 @@
+#include "sim/versions/world.h"
+
+#include <array>
+#include <span>
+#include <vector>
+
+#include "share/rule_change.h"
+#include "sidecar/unnamed_versions.h"
+#include "sim/versions/intent.h"
+#include "unit/sidecar/harness.h"
+
+namespace shoal::test::versions {
+namespace {
+
+using sidecar::EventKind;
+
+constexpr int kSteps = 60;
+constexpr int kHostsMax = 230;  // Each task has an address of its own in one /24.
+constexpr std::size_t kTasksMax = 9;
+constexpr Duration kSettlesWithin = 8s;
+
+sidecar::Options roomy_options() {
+  sidecar::Options options = sidecar::Harness::default_options();
+  options.registry.members_max = 256;
+  return options;
+}
+
+class World final : sidecar::TagSource {
+ public:
+  World(std::uint64_t seed, Plant plant) : rng_(seed), plant_(plant), stage_(roomy_options()) {}
+
+  std::string run() {
+    static constexpr std::array kEvents = {&World::scale_up,      &World::scale_up,        &World::scale_down,
+                                           &World::stop_version,  &World::restart_one,     &World::restart_all,
+                                           &World::toggle_health, &World::toggle_drain,    &World::command,
+                                           &World::command,       &World::replace_sidecar, &World::replace_haproxy,
+                                           &World::wait};
+    start_sidecar();
+    for (int step = 0; step < kSteps && hosts_ < kHostsMax && breach_.empty(); ++step) {
+      tasks_.empty() ? scale_up() : (this->*kEvents[rng_.below(kEvents.size())])();
+      pass(kSettlesWithin);
+      judge();
+    }
+    return breach_;
+  }
+
+ private:
+  struct Task {
+    std::string node;
+    std::size_t version = 0;
+    int host = 0;
+    std::uint64_t announcements = 0;
+    bool is_ready = true;
+    bool is_drained = false;
+  };
+
+  [[nodiscard]] std::optional<std::string_view> find(const sidecar::TaskRecord& task,
+                                                     std::string_view name) const override {
+    return name == "version" ? task.node.view().substr(0, 2) : "";
+  }
+
+  // ---- tasks
+
+  void announce(Task& task) {
+    if (!has_sidecar_) return;
+    announce::Announcement word = sidecar::Harness::word(1, ++task.announcements);
+    if (!task.is_ready) word.state = announce::TaskState::kUnready;
+    stage_.member(task.node, task.host);
+    stage_.wish(task.node, task.is_drained ? announce::Wish::kDrain : announce::Wish::kNone);
+    stage_.announce(task.node, word);
+  }
+
+  void start(std::size_t version) {
+    const int host = ++hosts_;
+    tasks_.push_back(
+        {std::string("v").append(std::to_string(version)).append("-").append(std::to_string(host)), version, host});
+    note("start " + tasks_.back().node);
+    stage_.host_result[host] = sidecar::ConnectResult::kConnected;
+    announce(tasks_.back());
+  }
+
+  /// Stops or kills the task, and returns its version.
+  std::size_t end(std::size_t index) {
+    const Task task = tasks_[index];
+    tasks_.erase(tasks_.begin() + static_cast<std::ptrdiff_t>(index));
+    const bool crashes = rng_.one_in(2);
+    note((crashes ? "kill " : "stop ") + task.node);
+    stage_.host_result[task.host] = sidecar::ConnectResult::kRefused;
+    if (has_sidecar_ && !crashes) stage_.depart(task.node, 1, task.announcements + 1);
+    if (has_sidecar_) stage_.member(task.node, task.host, crashes ? MemberStatus::kFailed : MemberStatus::kLeft);
+    return task.version;
+  }
+
+  void scale_up() {
+    const std::size_t version = rng_.below(kVersions);
+    for (auto more = 1 + rng_.below(3); more > 0 && tasks_.size() < kTasksMax; --more) start(version);
+  }
+  void scale_down() { end(rng_.below(tasks_.size())); }
+  void restart_one() { start(end(rng_.below(tasks_.size()))); }
+  void stop_version() {
+    const std::size_t version = rng_.below(kVersions);
+    for (std::size_t i = tasks_.size(); i-- > 0;) {
+      if (tasks_[i].version == version) end(i);
+    }
+  }
+
+  void restart_all() {
+    std::vector<std::size_t> versions;
+    while (!tasks_.empty()) versions.push_back(end(rng_.below(tasks_.size())));
+    rng_.shuffle(std::span(versions));
+    for (const std::size_t version : versions) {
+      if (has_sidecar_) pass(rng_.below(rng_.one_in(4) ? 20s : 1s));
+      start(version);
+    }
+  }
+
+  void toggle_health() {
+    Task& task = tasks_[rng_.below(tasks_.size())];
+    task.is_ready = !task.is_ready;
+    note((task.is_ready ? "heal " : "fail ") + task.node);
+    announce(task);
+  }
+
+  void toggle_drain() {
+    Task& task = tasks_[rng_.below(tasks_.size())];
+    task.is_drained = !task.is_drained;
+    note((task.is_drained ? "drain " : "ready ") + task.node);
+    announce(task);
+  }
+
+  // ---- the operator
+
+  void command() {
+    static constexpr std::array<std::uint16_t, 5> kAmounts = {0, 0, 1000, share::kWhole, share::kWhole};
+    const std::size_t version = rng_.below(kVersions);
+    share::Rule change;
+    change.shares.push_back(share_of(version, kAmounts[rng_.below(kAmounts.size())]));
+    change.moves_clients = rng_.one_in(3);
+    share::RuleFacts facts;
+    if (in_force() != nullptr) facts.previous = previous_version(*stage_.core, *in_force());
+    share::Rule rule = intent_.rule();
+    if (!apply_change(rule, change, facts).empty()) rule = {};  // The operator clears the rule instead.
+    note("share " + to_text(rule));
+    intent_.on_command(rule, count());
+    set_rule({++rule_version_, true});
+  }
+
+  void set_rule(const sidecar::RuleSource& source) {
+    stage_.change_shares("shoal",
+                         [&](sidecar::ShareRules& rules) { return rules.set_rule("shoal", intent_.rule(), source); });
+  }
+  [[nodiscard]] const sidecar::BackendRule* in_force() const { return stage_.core->shares().find("shoal"); }
+
+  // ---- the sidecar and HAProxy
+
+  void start_sidecar() {
+    std::optional<share::RuleMemory> memory = in_force() == nullptr ? std::nullopt : in_force()->memory();
+    if (memory && plant_ == Plant::kForgetsVersions) memory->seen.clear();
+    if (memory && plant_ == Plant::kForgetsRollbacks) memory->rolled_back = 0;
+    stage_.start_sidecar();
+    has_sidecar_ = true;
+    stage_.change_shares({}, [this](sidecar::ShareRules& rules) {
+      rules.set_tag_source(this);
+      return false;
+    });
+    set_rule({rule_version_, false, memory});
+    rng_.shuffle(std::span(tasks_));
+    for (Task& task : tasks_) {
+      stage_.run(rng_.below(50ms));
+      announce(task);
+    }
+    stage_.cluster_ready();
+  }
+
+  void replace_sidecar() {
+    note("the sidecar stops");
+    has_sidecar_ = false;
+    if (rng_.one_in(2)) rng_.one_in(2) ? restart_all() : scale_up();
+    if (rng_.one_in(2)) replace_haproxy();
+    stage_.now += rng_.one_in(2) ? 1s : 11min;
+    note("the sidecar starts");
+    start_sidecar();
+  }
+
+  void replace_haproxy() {
+    const bool reloads = rng_.one_in(2);
+    note(reloads ? "HAProxy reloads" : "HAProxy restarts");
+    reloads ? stage_.haproxy().reload() : stage_.haproxy().restart();
+  }
+
+  void wait() {
+    const bool is_long = rng_.one_in(6);
+    note(is_long ? "11 minutes pass" : "20 s pass");
+    pass(is_long ? 11min : 20s);
+  }
+
+  void pass(Duration time) {
+    for (const Instant until = stage_.now + time; stage_.now < until;) {
+      stage_.run(std::min<Duration>(1s, until - stage_.now));
+      has_warned_ = has_warned_ || stage_.saw(EventKind::kRolledBackServes);
+      const bool has_lapsed = stage_.saw(EventKind::kShareLapsed);
+      stage_.events.clear();
+      stage_.haproxy().received.clear();
+      if (!has_lapsed) continue;
+      const share::Rule rule = without_lapsed_share(*stage_.core, *in_force());
+      note("the rule becomes " + to_text(rule));
+      report(intent_.on_lapse(rule, count()));
+      set_rule({++rule_version_, true});
+      stage_.run(100ms);
+    }
+  }
+
+  // ---- judging
+
+  [[nodiscard]] Counts count() {
+    Counts counts{};
+    for (const Task& task : tasks_) {
+      const FakeHaproxy::Server* const server = stage_.haproxy().find("shoal", "shoal-" + task.node + "-1");
+      VersionCount& own = counts[task.version];
+      ++own.tasks;
+      own.healthy += task.is_ready && !task.is_drained ? 1 : 0;
+      own.serving += server != nullptr && FakeHaproxy::serves(*server) ? 1 : 0;
+      own.bound += server != nullptr && (server->admin & haproxy::kAdminMaintBits) == 0 ? 1 : 0;
+    }
+    return counts;
+  }
+
+  void judge() {
+    const Counts counts = count();
+    report(intent_.judge(counts));
+    has_warned_ = intent_.rolled_back_serves(counts) && (has_warned_ || stage_.saw(EventKind::kRolledBackServes));
+    if (intent_.rolled_back_serves(counts) && !has_warned_) report("a rolled-back version serves without a warning");
+  }
+
+  void note(const std::string& step) { story_.append(step).append("; "); }
+  void report(const std::string& breach) {
+    if (breach.empty() || !breach_.empty()) return;
+    breach_ = breach + " under `" + to_text(intent_.rule()) + "`; tasks/healthy/serving/bound:";
+    for (const VersionCount& each : count()) {
+      breach_.append(" ").append(std::to_string(each.tasks));
+      for (const std::uint32_t number : {each.healthy, each.serving, each.bound})
+        breach_.append("/").append(std::to_string(number));
+    }
+    breach_.append("\n").append(story_);
+  }
+
+  Rng rng_;
+  const Plant plant_;
+  sidecar::Harness stage_;
+  Intent intent_;
+  std::vector<Task> tasks_;
+  int hosts_ = 0;
+  std::uint64_t rule_version_ = 0;
+  bool has_sidecar_ = false;
+  bool has_warned_ = false;  // The sidecar has warned since a rolled-back version was last seen idle.
+  std::string story_;
+  std::string breach_;
+};
+
+}  // namespace
+
+std::string run_versions(std::uint64_t seed, Plant plant) { return World(seed, plant).run(); }
+
+}  // namespace shoal::test::versions
