@@ -1,6 +1,7 @@
 #include "etcd/outage.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/hash.h"
 
@@ -13,7 +14,19 @@ constexpr Duration kExtendInterval = 100ms;
 
 }  // namespace
 
+/// A probe that could not even be sent in time says as little about etcd as one that was answered late.
+void Outage::notice_suspension(Instant now) {
+  const Instant due = probe_.next_deadline();
+  if (now - QuorumProbe::kLate >= due && std::exchange(missed_probe_, due) != due) ended_at_ = now;
+}
+
+void Outage::on_deadline(Instant now) {
+  notice_suspension(now);
+  probe_.on_deadline(now);
+}
+
 Outage::Event Outage::on_watcher(Instant now, bool is_current, bool has_old_copy) {
+  notice_suspension(now);
   const State before = state_;
   if (is_current) {
     state_ = State::kWatching;

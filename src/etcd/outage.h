@@ -4,6 +4,8 @@
 // snapshot. So a key from before the end of the last outage has kGrace from that end to come back. A key that was put
 // after it and is gone was deleted on purpose, or its owner is dead. If another outage begins before a key's time is
 // up, its owner cannot come back either, and the time counts from the end of that one.
+//
+// A time in which the sidecar did not run counts as an outage: etcd and the tasks may have been suspended with it.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +32,7 @@ class Outage {
   enum class Event : std::uint8_t { kNone, kWatchLost, kWatchResumed };
   /// What the Watcher says of itself, after each input and before its changes are handled.
   Event on_watcher(Instant now, bool is_current, bool has_old_copy);
-  void on_deadline(Instant now) { probe_.on_deadline(now); }
+  void on_deadline(Instant now);
   [[nodiscard]] Instant next_deadline() const { return earlier(probe_.next_deadline(), check_at_); }
 
   void on_put(Instant now, std::string_view key);
@@ -62,6 +64,8 @@ class Outage {
     kAway,
   };
 
+  void notice_suspension(Instant now);
+
   QuorumProbe probe_;
   State state_ = State::kStarting;
   Instant away_since_;
@@ -69,6 +73,7 @@ class Outage {
   std::unordered_map<std::uint64_t, Instant> put_at_;  // By the key's hash. The Watcher limits the number of keys.
   std::map<std::string, Tolerated, std::less<>> tolerated_;
   Instant check_at_ = kNever;
+  Instant missed_probe_ = kNever;  // When the last probe was due that a suspension delayed.
 };
 
 }  // namespace shoal::etcd

@@ -95,6 +95,17 @@ TEST_CASE("a cluster that does not answer has an outage although the watch stays
   CHECK(s.outage.on_removed("a") == s.now + 8s);
 }
 
+TEST_CASE("a time in which the sidecar did not run is an outage, whatever wakes it") {
+  Sidecar s;
+  s.watch(true);
+  s.outage.on_put(s.now, "a");
+  s.pass(1s);
+  s.now += 1min;
+  SUBCASE("its timer") { s.pass(100ms); }
+  SUBCASE("the deletion of the key") { s.watch(true); }
+  CHECK(s.outage.on_removed("a") == s.now + 8s);
+}
+
 TEST_CASE("keys from a member without a quorum are from before the end of an outage") {
   Sidecar s;
   s.has_old_copy = true;
