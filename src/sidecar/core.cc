@@ -276,6 +276,7 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   if (index == Registry::kNone) return pump(now, out);
   registry_[index].doubted_until = said.doubted_until;
   if (said.is_withdrawn || said.status == MemberStatus::kAlive) registry_[index].is_withdrawn = said.is_withdrawn;
+  if (said.is_unready || said.status == MemberStatus::kAlive) registry_[index].is_key_unready = said.is_unready;
   if (said.status != MemberStatus::kAlive) return pump(now, out);
   const KeyValue& key = said.value;
   registry_[index].owner = key.owner;

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <optional>
 #include <tuple>
+#include <utility>
+
+#include "sidecar/policy/backups.h"
+#include "sidecar/policy/tiers.h"
 
 namespace shoal::sidecar {
 namespace {
-
-constexpr int kTiers = 4;
 
 unsigned bit_of(Rank rank) { return 1U << static_cast<unsigned>(rank); }
 bool is_confirmed(const Candidate& server) { return !server.is_suspect() || server.probe == Probe::kAccepts; }
@@ -87,57 +89,102 @@ void delete_if_expired(const Candidate& server, bool has_enough_others, Decision
   if (is_over) out.goal = Goal::kAbsent;
 }
 
-/// Steps 3 and 4.
-class BackendDecision {
- public:
-  BackendDecision(const BackendPolicy& policy, std::span<const Candidate> servers, std::span<Decision> out)
-      : policy_(policy), servers_(servers), out_(out) {}
+bool is_ejection(const Candidate& server, Rank rank) {
+  return (rank == Rank::kOutlier || rank == Rank::kEjected) && server.suspicion <= Suspicion::kSlight;
+}
 
-  BackendSummary run(share::WeightPlan& plan) {
-    each([this](Candidate server, Decision& out) {
-      // Under such a rule standby is maintenance. Without a rule every tier is 0.
-      if (tier_of(server) > 0 && policy_.rule->moves_clients) server.takes_bound_clients = false;
-      out = apply_limits(server);
-      ranks_ |= bit_of(out.rank);
+/// Closes a server below healthy that the backend does not need.
+void release(const Candidate& server, Decision& out) {
+  out.goal = Goal::kOut;
+  out.weight = 0;
+  if (is_ejection(server, out.rank)) out.cause = Cause::kEjected;
+  if (out.hold != Hold::kNone) out.hold = Hold::kReleased;
+}
+
+void keep_present_weight(const Candidate& server, Decision& out) {
+  out.is_deferred = true;
+  out.weight = server.present_weight;
+  if (out.weight == 0) out.goal = Goal::kUnverified;
+}
+
+/// Whether healthy servers of the other role could take over: backups from active servers, or the reverse.
+enum class Relief : std::uint8_t { kNone, kReady, kServing };
+
+enum class ServerRole : std::uint8_t { kActive, kBackup };
+
+/// Steps 4 and 5, for either the active servers or the backups. Barred servers take no part in them.
+class RolePlan {
+ public:
+  RolePlan(ServerRole role, const BackendPolicy& policy, const Tiers& tiers, std::span<const Candidate> servers,
+           std::span<Decision> out)
+      : policy_(policy),
+        tiers_(tiers),
+        servers_(servers),
+        out_(out),
+        has_shares_(role == ServerRole::kActive && policy.rule != nullptr),
+        ejects_(role == ServerRole::kActive && policy.ejects),
+        floor_percent_(role == ServerRole::kActive || policy.backups.uses_all ? policy.floor_percent : 0) {
+    // A backup that is good enough to bar a rolled-back version has to relieve failing servers in its place.
+    const bool must_relieve = role == ServerRole::kBackup && policy.rolled_back != 0;
+    bool is_serving = false;
+    each([&](const Candidate& server, const Decision& ranked) {
+      ranks_ |= bit_of(ranked.rank);
+      has_sound_server_ |= ranked.rank <= Rank::kUnproven && serves_now(server);
+      if (ranked.rank != Rank::kHealthy && !(must_relieve && seems_to_work(ranked.rank) && server.can_serve())) return;
+      if (must_relieve || server.suspicion == Suspicion::kNone) offer_ = Relief::kReady;
+      // The healthy backup may have no weight, because a slightly suspect one precedes it.
+      is_serving = is_serving || (serves_now(server) && (must_relieve || is_confirmed(server)));
     });
-    if (policy_.rule != nullptr) choose_active_tier();
+    if (offer_ == Relief::kReady && is_serving) offer_ = Relief::kServing;
+  }
+
+  /// Returns the relief that these servers offer to those of the other role.
+  [[nodiscard]] Relief offer() const { return offer_; }
+  /// After `run`: returns true if a server that keeps a weight is in rotation. At the start, one without a task does
+  /// not count, because its version may be the rolled-back one.
+  [[nodiscard]] bool has_serving() const { return has_serving_ || (has_serving_stray_ && policy_.knows_all_sides); }
+
+  BackendSummary run(Relief relief, share::WeightPlan& plan) {
+    if (servers_.empty()) return summary_;
+    if (has_shares_) choose_active_tier();
     count_active();
-    if (policy_.rule != nullptr && policy_.knows_all_sides && !policy_.awaits_rules) choose_stand_ins();
+    if (has_shares_ && policy_.knows_all_sides && !policy_.awaits_rules) choose_stand_ins();
     summary_.staying = summary_.healthy;
     for (auto rank = static_cast<unsigned>(Rank::kUnproven); rank < static_cast<unsigned>(Rank::kUnavailable); ++rank) {
-      if ((ranks_ >> rank & 1U) != 0) fill_floor(static_cast<Rank>(rank));
+      if ((ranks_ >> rank & 1U) != 0) fill_floor(static_cast<Rank>(rank), relief);
     }
-    if (policy_.rule != nullptr) set_weights(plan);
-    each([this](const Candidate& server, Decision& out) {
-      delete_if_expired(server, summary_.healthy >= summary_.least, out);
-    });
+    if (has_shares_) divide_requests(plan);
+    plan_weights(plan);
     return summary_;
   }
 
  private:
   template <typename Visit>
   void each(Visit&& visit) {
-    for (std::size_t i = 0; i < servers_.size(); ++i) visit(servers_[i], out_[i]);
+    for (std::size_t i = 0; i < servers_.size(); ++i) {
+      if (!tiers_.is_barred(servers_[i])) visit(servers_[i], out_[i]);
+    }
+  }
+
+  template <typename Visit>
+  void each_by_tier(Visit&& visit) {
+    for (const Tier tier : kTiersInOrder) {
+      if (tier > last_tier_) return;
+      each([&](const Candidate& server, Decision& out) {
+        if (tier_of(server) == tier) visit(server, out);
+      });
+    }
   }
 
   /// Some server has a rank in this range.
   [[nodiscard]] bool has(Rank first, Rank last) const { return (ranks_ & (2 * bit_of(last) - bit_of(first))) != 0; }
-  /// 0 for sides with a share; then the standby, in the order in which share/weights.h falls back on it.
-  [[nodiscard]] int tier_of(const Candidate& server) const {
-    const share::Side side = server.group.side;
-    if (policy_.rule == nullptr || server.weight == 0 || policy_.rule->wanted(side) > 0) return 0;
-    return side == share::kOthers ? 1 : side == share::kUndecided ? 2 : 3;
-  }
-  /// It gets requests, or will without further ado.
-  [[nodiscard]] static bool can_serve(const Candidate& server) {
-    return server.health != Health::kDown && (server.position != Position::kClosed || server.may_open());
-  }
+  [[nodiscard]] Tier tier_of(const Candidate& server) const { return has_shares_ ? tiers_.of(server) : Tier::kChosen; }
   [[nodiscard]] bool serves_now(const Candidate& server) const {
-    return policy_.is_atomic ? can_serve(server) : server.position == Position::kServing && can_serve(server);
+    return policy_.is_atomic ? server.can_serve() : server.position == Position::kServing && server.can_serve();
   }
   /// It seems to fail, and ejection needs peers with traffic to compare it with.
   [[nodiscard]] bool needs_peers(const Candidate& server) const {
-    return policy_.ejects && (server.health == Health::kOnTrial || server.health == Health::kUseless);
+    return ejects_ && (server.health == Health::kOnTrial || server.health == Health::kUseless);
   }
   [[nodiscard]] bool is_failing(const Candidate& server, const Decision& out) const {
     return needs_peers(server) || out.rank == Rank::kUnready ||
@@ -145,32 +192,39 @@ class BackendDecision {
   }
 
   void choose_active_tier() {
-    int best = 2 * kTiers;
+    std::optional<std::pair<bool, Tier>> best;
     each([&](const Candidate& server, const Decision& out) {
       if (out.rank >= Rank::kUnavailable) return;
-      const bool is_last_resort = out.rank >= Rank::kSilent || !can_serve(server);
-      best = std::min(best, tier_of(server) + (is_last_resort ? kTiers : 0));
+      const bool is_last_resort = out.rank >= Rank::kSilent || !server.can_serve();
+      last_tier_ = std::max(last_tier_, tier_of(server));
+      const std::pair key(is_last_resort, tier_of(server));
+      if (!best || key < *best) best = key;
     });
-    active_tier_ = policy_.knows_all_sides ? best % kTiers : 0;
+    if (best && policy_.knows_all_sides) active_tier_ = best->second;
   }
 
   /// No standby server steps in for one that awaits its probe, unless a failing one would have to stay meanwhile.
   [[nodiscard]] bool is_untroubled(const Candidate& server, Rank rank) const {
+    const bool still_answers = rank <= Rank::kUnprobed && server.can_serve() && !needs_peers(server);
+    if (policy_.outage == OutagePhase::kRecovery && still_answers) return true;
     const bool has_failing = has(Rank::kUnproven, Rank::kUnready) || has(Rank::kOutlier, Rank::kSuspectDown);
-    if (rank == Rank::kUnprobed) return can_serve(server) ? !has(Rank::kUnproven, Rank::kUnready) : !has_failing;
+    if (rank == Rank::kUnprobed) return server.can_serve() ? !has(Rank::kUnproven, Rank::kUnready) : !has_failing;
     return rank == Rank::kHealthy && !needs_peers(server) && (is_confirmed(server) || !has_failing);
   }
 
   void count_active() {
     std::uint32_t silent = 0;
+    std::uint32_t proven = 0;
     each([&](const Candidate& server, const Decision& out) {
       const bool is_idle = out.rank == Rank::kUnproven && server.position == Position::kClosed && !server.may_open();
       if (out.rank == Rank::kOutside || is_idle || tier_of(server) != active_tier_) return;
       const bool is_silent = server.suspicion > Suspicion::kSlight && server.probe == Probe::kSilent;
       if (!server.is_uncounted) ++summary_.size;
       if (!server.is_uncounted && (is_silent || may_be_a_stranger(server))) ++silent;
-      if (out.rank == Rank::kLost || out.rank == Rank::kUnproven) summary_.has_lost_server = true;
+      const bool lacks_key = out.rank == Rank::kUnready && server.cause == Cause::kKeyGone;
+      if (out.rank == Rank::kLost || out.rank == Rank::kUnproven || lacks_key) summary_.has_lost_server = true;
       if (out.rank == Rank::kHealthy) count_healthy(server);
+      if (out.rank == Rank::kHealthy && server.may_open() && !server.is_suspect() && serves_now(server)) ++proven;
       // One without a task may be what an earlier sidecar had yet to delete of a retired version.
       const bool leaves_no_gap = out.rank == Rank::kMissing &&
                                  (server.is_uncounted || (server.weight == 0 && server.probe != Probe::kAccepts));
@@ -180,8 +234,9 @@ class BackendDecision {
         ++troubled_;
       }
     });
-    summary_.least = floor_of(summary_.size, policy_.floor_percent);
-    least_of_living_ = floor_of(summary_.size - silent, policy_.floor_percent);
+    summary_.least = floor_of(summary_.size, floor_percent_);
+    needs_no_standby_ = proven >= summary_.least;
+    least_of_living_ = floor_of(summary_.size - silent, floor_percent_);
   }
 
   void count_healthy(const Candidate& server) {
@@ -193,19 +248,17 @@ class BackendDecision {
   /// As many as the floor lacks because of failing or lost servers.
   void choose_stand_ins() {
     std::uint32_t lacking = std::min(troubled_, summary_.least - std::min(summary_.least, untroubled_));
-    for (int tier = active_tier_ + 1; tier < kTiers; ++tier) {
-      each([&](const Candidate& server, Decision& out) {
-        if (out.rank != Rank::kHealthy || !is_confirmed(server) || tier_of(server) != tier) return;
-        if (summary_.has_lost_server && !server.is_fresh) return;
-        if (lacking == 0) {
-          ++spare_standby_;
-          return;
-        }
-        --lacking;
-        out.stands_in = true;
-        count_healthy(server);
-      });
-    }
+    each_by_tier([&](const Candidate& server, Decision& out) {
+      if (out.rank != Rank::kHealthy || !is_confirmed(server) || tier_of(server) <= active_tier_) return;
+      if (summary_.has_lost_server && !server.is_fresh) return;
+      if (lacking == 0) {
+        ++spare_standby_;
+        return;
+      }
+      --lacking;
+      out.stands_in = true;
+      count_healthy(server);
+    });
   }
 
   /// How many better servers make one of this rank needless.
@@ -216,39 +269,34 @@ class BackendDecision {
     return rank >= Rank::kSilent ? summary_.least - std::min(summary_.least - 1, spare_standby_) : summary_.least;
   }
 
-  void fill_floor(Rank rank) {
-    const bool yields = policy_.relief != Relief::kNone && summary_.staying == 0 && yields_to_relief(rank);
+  void fill_floor(Rank rank, Relief relief) {
+    const bool may_recover = rank == Rank::kUnready && has_shares_ && policy_.outage == OutagePhase::kRecovery;
+    const bool yields = relief != Relief::kNone && summary_.staying == 0 && yields_to_relief(rank) && !may_recover;
     const std::uint32_t enough = yields ? 0 : enough_for(rank);
     const std::uint32_t serving_before = serving_;
-    each([&](const Candidate& server, Decision& out) {
+    each_by_tier([&](const Candidate& server, Decision& out) {
       if (out.rank != rank) return;
-      const bool is_ejection =
-          (rank == Rank::kOutlier || rank == Rank::kEjected) && server.suspicion <= Suspicion::kSlight;
+      const bool is_ejected = is_ejection(server, rank);
+      const bool awaits_probe = rank == Rank::kUnprobed && (tier_of(server) <= active_tier_ || !needs_no_standby_);
       // Unproven servers do not displace each other: their tasks may yet answer.
       const bool is_unproven = rank == Rank::kUnproven;
-      const bool is_needed = rank == Rank::kUnprobed || (is_unproven ? summary_.healthy : summary_.staying) < enough;
-      const bool is_relieved =
-          yields ? policy_.relief == Relief::kServing : (is_unproven ? serving_before : serving_) >= enough;
+      const bool is_needed = awaits_probe || (is_unproven ? summary_.healthy : summary_.staying) < enough;
+      const bool is_relieved = yields ? relief == Relief::kServing || has_sound_server_
+                                      : (is_unproven ? serving_before : serving_) >= enough;
       // An ejection need not wait for HAProxy, since it can be undone; but a suspect that is closed stays closed.
-      if (!is_needed &&
-          (is_relieved || (is_ejection && !server.is_suspect()) || server.position == Position::kClosed)) {
-        out.goal = Goal::kOut;
-        out.weight = 0;
-        if (is_ejection) out.cause = Cause::kEjected;
-        if (out.hold != Hold::kNone) out.hold = Hold::kReleased;
-        return;
-      }
+      if (!is_needed && (is_relieved || (is_ejected && !server.is_suspect()) || server.position == Position::kClosed))
+        return release(server, out);
       if (is_unproven && tier_of(server) > active_tier_) return;  // It stays on standby.
       out.is_deferred = !is_needed;
-      if (is_needed && out.hold == Hold::kWaiting && rank != Rank::kUnprobed && !is_ejection) out.hold = Hold::kHeld;
-      if (is_needed && can_serve(server)) ++summary_.staying;
+      if (is_needed && out.hold == Hold::kWaiting && rank != Rank::kUnprobed && !is_ejected) out.hold = Hold::kHeld;
+      if (is_needed && server.can_serve()) ++summary_.staying;
       if (serves_now(server) && (is_needed || tier_of(server) == active_tier_)) ++serving_;
     });
   }
 
   /// It is among those that the requests are divided between, or on standby.
   [[nodiscard]] static bool is_planned(const Candidate& server, const Decision& out) {
-    return out.rank < Rank::kUnavailable && wants_rotation(out.goal) && !out.is_deferred && can_serve(server);
+    return out.rank < Rank::kUnavailable && wants_rotation(out.goal) && !out.is_deferred && server.can_serve();
   }
 
   /// It serves for the floor's sake, beside a tier that is not its own.
@@ -259,7 +307,7 @@ class BackendDecision {
 
   /// The side whose share guests take part in: the largest that has a working server, if any has.
   void choose_lead_side() {
-    std::optional<std::tuple<bool, int, bool, int>> best;
+    std::optional<std::tuple<bool, Tier, bool, int>> best;
     std::uint32_t local = 0, local_with_errors = 0;
     each([&](const Candidate& server, const Decision& out) {
       if (!is_planned(server, out) || (tier_of(server) != active_tier_ && !is_guest(server, out))) return;
@@ -269,7 +317,7 @@ class BackendDecision {
         best = key;
         lead_side_ = server.group.side;
       }
-      const bool has_errors = is_failing(server, out) || (policy_.ejects && server.health == Health::kErrors);
+      const bool has_errors = is_failing(server, out) || (ejects_ && server.health == Health::kErrors);
       local += server.group.is_local ? 1 : 0;
       local_with_errors += server.group.is_local && has_errors ? 1 : 0;
     });
@@ -288,65 +336,129 @@ class BackendDecision {
     return group;
   }
 
-  void set_weights(share::WeightPlan& plan) {
+  void divide_requests(share::WeightPlan& plan) {
     choose_lead_side();
     bool has_unknown_side = false;  // A server without a task serves.
-    bool needs_standby = active_tier_ > 0;
+    bool needs_standby = active_tier_ != Tier::kChosen;
     plan.reset();
     each([&](const Candidate& server, const Decision& out) {
-      if (out.goal == Goal::kNone && out.rank < Rank::kUnavailable && can_serve(server)) has_unknown_side = true;
+      if (out.goal == Goal::kNone && out.rank < Rank::kUnavailable && server.can_serve()) has_unknown_side = true;
       if (!is_planned(server, out)) return;
       needs_standby = needs_standby || is_guest(server, out);
       summary_.sides |= static_cast<std::uint8_t>(1U << server.group.side);
+      // Left to itself, the plan would fall back on other standby sides than the floor has chosen.
+      if (lead_side_ && tier_of(server) > active_tier_ && group_of(server, out).side != *lead_side_) return;
       plan.add(group_of(server, out), server.weight);
     });
     plan.solve(*policy_.rule, policy_.knows_all_sides && (!has_unknown_side || needs_standby));
-
-    bool has_serving = false;
-    each([&](const Candidate& server, Decision& out) {
-      if (!wants_rotation(out.goal)) return;
-      out.weight = plan.weight(group_of(server, out), server.weight);
-      has_serving |= out.weight > 0 && out.rank < Rank::kSilent && is_planned(server, out) && serves_now(server);
-    });
-    const bool is_frozen = has_unknown_side && !policy_.knows_all_sides;
-    each([&](const Candidate& server, Decision& out) {
-      if (wants_rotation(out.goal)) finish_weight(server, out, is_frozen || (out.weight == 0 && !has_serving));
-    });
+    is_frozen_ = has_unknown_side && !policy_.knows_all_sides;
   }
 
-  void finish_weight(const Candidate& server, Decision& out, bool must_wait) const {
-    const bool is_open = server.present_weight > 0;
-    out.is_deferred = out.is_deferred || policy_.awaits_rules || (is_open && must_wait);
-    if (out.is_deferred) {
-      if (!is_open) out.goal = Goal::kUnverified;
-      out.weight = server.present_weight;
-    } else if (out.weight > 0) {
-      if (out.goal == Goal::kUnverified && !is_open) out.weight = 0;
-    } else if (!policy_.rule->moves_clients) {
-      out.standby = Standby::kWithoutWeight;
-    } else {
-      if (out.goal == Goal::kInRotation && out.hold == Hold::kNone) out.standby = Standby::kInMaintenance;
-      if (out.mark == Mark::kDrain) out.mark = Mark::kClosedDrain;
-      out.goal = Goal::kOut;
-      out.cause = Cause::kStandby;
-    }
+  /// A drained server gets a planned weight too, which tells whether its version is on standby.
+  void plan_weights(const share::WeightPlan& plan) {
+    each([&](const Candidate& server, Decision& out) {
+      has_serving_stray_ |= out.goal == Goal::kNone && out.rank < Rank::kSilent && serves_now(server);
+      if (!wants_rotation(out.goal) && out.goal != Goal::kDrain) return;
+      out.weight = has_shares_ ? plan.weight(group_of(server, out), server.weight) : server.weight;
+      has_serving_ |= out.weight > 0 && out.rank < Rank::kSilent && is_planned(server, out) && serves_now(server);
+    });
+    if (!has_shares_ && !policy_.awaits_rules) return;
+    each([&](const Candidate& server, Decision& out) {
+      const bool must_wait = server.present_weight > 0 && (is_frozen_ || (out.weight == 0 && !has_serving_));
+      if (wants_rotation(out.goal) && (out.is_deferred || policy_.awaits_rules || must_wait))
+        keep_present_weight(server, out);
+    });
   }
 
   const BackendPolicy& policy_;
+  const Tiers& tiers_;
   std::span<const Candidate> servers_;
   std::span<Decision> out_;
+  const bool has_shares_;
+  const bool ejects_;
+  const std::uint32_t floor_percent_;
   BackendSummary summary_;
-  unsigned ranks_ = 0;   // A bit for each that occurs.
-  int active_tier_ = 0;  // Servers of later tiers are on standby.
+  Relief offer_ = Relief::kNone;
+  unsigned ranks_ = 0;                // A bit for each that occurs.
+  Tier active_tier_ = Tier::kChosen;  // Servers of later tiers are on standby.
+  Tier last_tier_ = Tier::kChosen;    // No later tier has a server that the floor has a say about.
   std::uint32_t least_of_living_ = 1;
   std::uint32_t serving_ = 0;  // Of those that stay, HAProxy shows so many in rotation.
   std::uint32_t troubled_ = 0;
   std::uint32_t untroubled_ = 0;
   std::uint32_t spare_standby_ = 0;
   bool has_working_ = false;
+  bool has_serving_ = false;
+  bool has_serving_stray_ = false;
+  bool needs_no_standby_ = false;
+  bool has_sound_server_ = false;  // A healthy or unproven server is in rotation, of whichever tier.
+  bool is_frozen_ = false;
   bool prefers_zone_ = true;
   std::optional<share::Side> lead_side_;
 };
+
+/// Steps 1 to 3.
+void rank_servers(const BackendPolicy& policy, Tiers& tiers, std::span<const Candidate> servers,
+                  std::span<Decision> out) {
+  const std::size_t active = servers.size() - policy.backups.count;
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    Candidate server = servers[i];
+    const Tier tier = i < active ? tiers.of(server) : tiers.of_backup(server);
+    // Under such a rule standby is maintenance.
+    if (tier != Tier::kChosen && policy.moves_clients()) server.takes_bound_clients = false;
+    // An awaited rule may move the clients of a drained server, which therefore does not leave maintenance yet.
+    if (policy.awaits_rules && (server.intent == Intent::kDrain || server.mark != Mark::kNone))
+      server.is_verified = false;
+    out[i] = apply_limits(server);
+  }
+  if (policy.rule == nullptr) return;
+  tiers.survey(servers, out);
+  for (std::size_t i = 0; i < active; ++i) {
+    if (!tiers.is_recalled(servers[i])) continue;
+    Candidate server = servers[i];
+    server.position = Position::kOpening;
+    out[i] = apply_limits(server);
+  }
+}
+
+/// Steps 4 and 5 for a barred server. It has no share, but keeps its requests until it is relieved of them.
+void plan_barred(const BackendPolicy& policy, const Candidate& server, bool is_relieved, Decision& out) {
+  out.weight = 0;
+  if (!wants_rotation(out.goal)) return;
+  if (server.present_weight > 0 && (!is_relieved || policy.awaits_rules)) {
+    keep_present_weight(server, out);
+  } else if (out.rank > Rank::kHealthy && out.rank < Rank::kUnavailable) {
+    release(server, out);
+  }
+}
+
+/// Puts a server without a share into maintenance, where not even a cookie leads to it.
+void close_to_bound_clients(Decision& out) {
+  if (out.goal == Goal::kInRotation && out.hold == Hold::kNone) out.standby = Standby::kInMaintenance;
+  if (out.mark == Mark::kDrain) out.mark = Mark::kClosedDrain;
+  if (out.goal != Goal::kDrain) out.cause = Cause::kStandby;
+  out.goal = Goal::kOut;
+}
+
+/// Step 7.
+void grant_access(const BackendPolicy& policy, const Candidate& server, const Turn& turn, Decision& out) {
+  out.backup_number = turn.number;
+  out.is_idle_backup = turn.is_idle;
+  out.awaits_turn = turn.must_wait && !policy.is_atomic && server.position != Position::kServing;
+  if (!wants_rotation(out.goal) && out.goal != Goal::kDrain) return;
+  const bool has_share = out.weight > 0 || out.is_deferred;
+  if (!has_share && policy.moves_clients()) {
+    close_to_bound_clients(out);
+  } else if (out.goal == Goal::kDrain) {
+    out.weight = 0;
+  } else if (!has_share || (!turn.has_weight && out.mark == Mark::kNone)) {
+    out.standby = Standby::kWithoutWeight;
+    out.weight = 0;
+  } else if (server.present_weight == 0 && (out.goal == Goal::kUnverified || (turn.must_wait && policy.is_atomic))) {
+    out.goal = Goal::kUnverified;
+    out.weight = 0;
+  }
+}
 
 }  // namespace
 
@@ -362,10 +474,28 @@ bool depends_on_others(const Candidate& server) {
   return rank > Rank::kHealthy && rank < Rank::kUnavailable && rank != Rank::kUnprobed;
 }
 
-BackendSummary decide(const BackendPolicy& policy, std::span<const Candidate> servers, std::span<Decision> out,
-                      share::WeightPlan& plan) {
-  SHOAL_ASSERT(servers.size() == out.size());
-  return BackendDecision(policy, servers, out).run(plan);
+Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers, std::span<Decision> out,
+                 share::WeightPlan& plan) {
+  SHOAL_ASSERT(servers.size() == out.size() && policy.backups.count <= servers.size());
+  Tiers tiers(policy);
+  rank_servers(policy, tiers, servers, out);
+
+  const std::size_t count = servers.size() - policy.backups.count;
+  RolePlan active(ServerRole::kActive, policy, tiers, servers.first(count), out.first(count));
+  RolePlan backups(ServerRole::kBackup, policy, tiers, servers.subspan(count), out.subspan(count));
+  const Summaries summaries{active.run(backups.offer(), plan), backups.run(active.offer(), plan)};
+  const bool is_relieved = active.has_serving() || backups.has_serving();
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    if (tiers.is_barred(servers[i])) plan_barred(policy, servers[i], is_relieved, out[i]);
+  }
+
+  BackupOrder order(policy, tiers, servers, out);
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    const BackendSummary& summary = i < count ? summaries.active : summaries.backups;
+    grant_access(policy, servers[i], order.next_turn(), out[i]);
+    delete_if_expired(servers[i], summary.healthy >= summary.least, out[i]);
+  }
+  return summaries;
 }
 
 Decision decide_alone(const Candidate& server) {

@@ -3,9 +3,12 @@
 //
 //   1. Limits    Ownership, the task's intent and an operator's mark each cap a server's access, for good.
 //   2. Rank      The others are ranked, from healthy to silent.
-//   3. Floor     A server below healthy stays only while better ones are fewer than haproxy.removal_floor of the
-//                backend. Healthy standby servers step in first.
-//   4. Weights   By share/weights.h.
+//   3. Tiers     A rolled-back version is barred while any other server works (tiers.h).
+//   4. Floor     A server below healthy stays only while better ones are fewer than haproxy.removal_floor of the
+//                backend. Healthy standby servers step in first. The backups have a floor of their own.
+//   5. Shares    share/weights.h plans a weight for each active server that stays.
+//   6. Turns     Backups follow the active servers, and each other (backups.h).
+//   7. Access    A server that has both a share and its turn gets its weight. Any other stands by.
 //
 // A server that can still serve is closed only once HAProxy shows the ones that replace it.
 #pragma once
@@ -113,6 +116,10 @@ struct Candidate {
     return is_wanted() && suspicion != Suspicion::kNone && suspicion != Suspicion::kUnproven;
   }
   [[nodiscard]] bool may_open() const { return ownership == Ownership::kOwned && is_verified && weight > 0; }
+  /// It gets requests, or will without further ado.
+  [[nodiscard]] bool can_serve() const {
+    return health != Health::kDown && (position != Position::kClosed || may_open());
+  }
 };
 
 enum class Goal : std::uint8_t {
@@ -179,13 +186,35 @@ struct Decision {
   friend bool operator==(const Decision&, const Decision&) = default;
 };
 
-/// Healthy servers beside those that are being decided: the backups of active servers, and the reverse.
-enum class Relief : std::uint8_t { kNone, kReady, kServing };
-
-/// As the last of its kind, such a server still leaves if there is relief. One that is only out of touch does not.
+/// Returns true if the last active server of this rank leaves for a healthy backup, and the reverse. A server that is
+/// only out of touch does not.
 [[nodiscard]] constexpr bool yields_to_relief(Rank rank) {
   return rank == Rank::kUnready || (rank >= Rank::kOutlier && rank < Rank::kUnavailable);
 }
+
+/// What HAProxy's present process has of a server.
+struct Listing {
+  static constexpr std::uint32_t kLast = UINT32_MAX;
+
+  std::uint32_t line = kLast;  // In its table.
+  bool is_slot = false;
+  bool is_up = false;        // Neither maintenance nor a check keeps it from serving, if it has a weight.
+  bool is_expected = false;  // If it does not serve yet, that is worth waiting for.
+  bool is_new = false;       // Neither this process nor the previous one has enabled it.
+};
+
+struct Backups {
+  std::size_t count = 0;                // So many of the servers are backups. They come last, in their order.
+  bool uses_all = false;                // The backend has `option allbackups`.
+  std::span<const Listing> listings{};  // If there are backups, this has an entry for every server.
+};
+
+/// Whether the tasks may be in an outage that all of them share (shared_outage.h).
+enum class OutagePhase : std::uint8_t {
+  kNone,
+  kOnset,     // A rolled-back version does not replace an unready server that still answers.
+  kRecovery,  // No standby version replaces a server that still answers.
+};
 
 struct BackendPolicy {
   std::uint32_t floor_percent = 50;
@@ -195,7 +224,12 @@ struct BackendPolicy {
   bool is_atomic = false;       // All changes take effect together, as with a written file.
   bool knows_all_sides = true;  // False at the start, when a side may only seem to have no servers.
   bool awaits_rules = false;    // No server is opened, and no weight changes.
-  Relief relief = Relief::kNone;
+
+  bool has_static_server = false;  // A `server` line of haproxy.cfg serves, and precedes all backups.
+  OutagePhase outage = OutagePhase::kNone;
+  Backups backups{};
+
+  [[nodiscard]] bool moves_clients() const { return rule != nullptr && rule->moves_clients; }
 };
 
 struct BackendSummary {
@@ -207,6 +241,11 @@ struct BackendSummary {
   bool has_lost_server = false;  // One that a fresh standby server could relieve.
 };
 
+struct Summaries {
+  BackendSummary active;
+  BackendSummary backups;
+};
+
 /// The share rounded up, and at least 1.
 [[nodiscard]] std::uint32_t floor_of(std::uint32_t size, std::uint32_t percent);
 
@@ -216,9 +255,9 @@ struct BackendSummary {
 [[nodiscard]] bool depends_on_others(const Candidate& server);
 
 /// Among equals the earlier servers are kept. `plan` is scratch space. REQUIRES: both spans have the same size.
-BackendSummary decide(const BackendPolicy& policy, std::span<const Candidate> servers, std::span<Decision> out,
-                      share::WeightPlan& plan);
-/// The same result for one server. REQUIRES: no rule, and !depends_on_others(server).
+Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers, std::span<Decision> out,
+                 share::WeightPlan& plan);
+/// The same result for one server. REQUIRES: no rule, no backups, and !depends_on_others(server).
 [[nodiscard]] Decision decide_alone(const Candidate& server);
 
 }  // namespace shoal::sidecar

@@ -117,7 +117,9 @@ class CandidateBuilder {
     // Its check does not run in maintenance, but it has not passed either.
     if (server_.has_failed_check() || (server_.retry.is_refused() && !last_.is_enabled())) return Health::kDown;
     if (server_.ejection.is_proposed) return Health::kOutlier;
-    const Health traffic = last_.is_enabled() ? server_.outlier().health(now_) : Health::kGood;
+    // An unready server may be recalled (tiers.h), and must not look better for having been closed.
+    const bool has_record = last_.is_enabled() || (task_ != nullptr && task_->is_unready());
+    const Health traffic = has_record ? server_.outlier().health(now_) : Health::kGood;
     return std::max(traffic, server_.ejection.is_on_trial(now_) ? Health::kOnTrial : Health::kGood);
   }
 
@@ -170,6 +172,9 @@ class CandidateBuilder {
     }
     out_.takes_bound_clients = takes_bound_clients();
     out_.probe = SuspectProbes::result(now_, server_);
+    // A task without a key cannot be followed, so its report of an unready worker holds only while its port accepts.
+    const bool accepts = out_.probe == Probe::kAccepts && out_.ownership == Ownership::kOwned;
+    if (accepts && task_ != nullptr && task_->is_key_unready) out_.suspicion = Suspicion::kUnready;
     out_.is_verified = out_.probe == Probe::kAccepts || server_.observed().is_enabled();
   }
 

@@ -192,12 +192,7 @@ bool Rotation::is_expected(Instant now, Server& server, const Candidate& candida
   return since == kNever || now - since < kBackupsWaitAtMost;
 }
 
-BackupSummary Rotation::decide_rows(Instant now, const BackendPolicy& policy, std::size_t active) {
-  const std::span<Decision> out(decisions_.begin(), decisions_.size());
-  if (active == rows_.size() || table_[rows_[0]].backend_number == ServerTable::kBackendsMax) {
-    const BackendSummary summary = decide(policy, candidates_.view(), out, plan_);
-    return {summary, summary};
-  }
+std::span<const Listing> Rotation::list_rows(Instant now) {
   listings_.clear();
   for (std::size_t i = 0; i < rows_.size(); ++i) {
     Server& server = table_[rows_[i]];
@@ -210,10 +205,29 @@ BackupSummary Rotation::decide_rows(Instant now, const BackendPolicy& policy, st
                          .is_new = !is_enabled && !server.saved.exists()});
   }
   if (!is_seen_) schedule_.plan_all_at(next_poll(now));  // No table comes that would end a wait.
+  return listings_.view();
+}
+
+OutagePhase Rotation::follow_outage(Instant now, std::uint32_t backend, const BackendPolicy& policy) {
+  const bool has_members = std::any_of(rows_.begin(), rows_.end(), [this](std::uint32_t row) {
+    const TaskLink& task = table_[row].task;
+    return task.has_record() && !inputs_.registry[task.record()].by_key;
+  });
+  const OutagePhase phase = outages_[backend].update(now, policy, candidates_.view(), has_members);
+  schedule_.plan_all_at(outages_[backend].next_deadline(now));
+  return phase;
+}
+
+Summaries Rotation::decide_rows(Instant now, BackendPolicy policy, std::size_t active) {
+  if (rows_.empty()) return {};
+  const std::uint32_t backend = table_[rows_[0]].backend_number;
   const std::string_view name = table_[rows_[0]].backend.view();
-  const BackupPolicy backups{active, catalog_.options().config(name).uses_all_backups,
-                             has_static_server_ && has_static_server_(name)};
-  return decide_with_backups(policy, backups, candidates_.view(), listings_.view(), out, plan_);
+  if (active < rows_.size() && backend != ServerTable::kBackendsMax) {
+    policy.backups = {rows_.size() - active, catalog_.options().config(name).uses_all_backups, list_rows(now)};
+    policy.has_static_server = has_static_server_ && has_static_server_(name);
+  }
+  if (policy.rule != nullptr && !policy.rule->empty()) policy.outage = follow_outage(now, backend, policy);
+  return decide(policy, candidates_.view(), {decisions_.begin(), decisions_.size()}, plan_);
 }
 
 void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& report) {
@@ -236,7 +250,8 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   const bool needs_standby = summary.has_lost_server && summary.healthy < summary.least;
   bool has_standby = false;
   for (std::size_t i = 0; i < rows_.size(); ++i) {
-    store(now, rows_[i], candidates_[i], decisions_[i], i < active ? summary : of_backups, report);
+    const bool is_backup = decisions_[i].backup_number > 0;
+    store(now, rows_[i], candidates_[i], decisions_[i], is_backup ? of_backups : summary, report);
     if (i >= active || decisions_[i].standby == Standby::kNo) continue;
     has_standby = true;
     if (needs_standby && !candidates_[i].is_fresh) endpoints_.ask(now, table_[rows_[i]].task.record());

@@ -10,8 +10,9 @@
 
 #include "base/hash_chains.h"
 #include "haproxy/config/config_template.h"
-#include "sidecar/policy/backups.h"
+#include "sidecar/policy/decide.h"
 #include "sidecar/policy/share_rules.h"
+#include "sidecar/policy/shared_outage.h"
 #include "sidecar/rotation/check_gaps.h"
 #include "sidecar/rotation/ejector.h"
 #include "sidecar/rotation/share_progress.h"
@@ -61,7 +62,9 @@ class Rotation {
   [[nodiscard]] Candidate gather(Instant now, std::uint32_t row, Reporter& report);
   void decide_backend(Instant now, std::uint32_t backend, Reporter& report);
   std::size_t collect_rows(std::uint32_t backend);
-  [[nodiscard]] BackupSummary decide_rows(Instant now, const BackendPolicy& policy, std::size_t active);
+  [[nodiscard]] Summaries decide_rows(Instant now, BackendPolicy policy, std::size_t active);
+  [[nodiscard]] std::span<const Listing> list_rows(Instant now);
+  [[nodiscard]] OutagePhase follow_outage(Instant now, std::uint32_t backend, const BackendPolicy& policy);
   [[nodiscard]] bool is_expected(Instant now, Server& server, const Candidate& candidate);
   void store(Instant now, std::uint32_t row, const Candidate& candidate, const Decision& decision,
              const BackendSummary& summary, Reporter& report);
@@ -80,6 +83,7 @@ class Rotation {
   ShareProgress shares_;
   Succession succession_;
   ZeroedArray<UsualLoad> loads_{ServerTable::kBackendsMax + 1};  // By backend.
+  ZeroedArray<SharedOutage> outages_{ServerTable::kBackendsMax + 1};
   bool is_seen_ = true;
   bool is_atomic_ = false;
   HashChains lost_;  // By backend: rows that are lost, and not replaced yet.

@@ -98,6 +98,7 @@ void KeyFacts::on_deleted_on_purpose(std::string_view node, bool is_leaving) {
   tell(known->first, MemberStatus::kFailed, KeyValue{known->second.place, {}, 0, false});
   words_.back().doubted_until = {};
   words_.back().is_withdrawn = is_leaving;
+  words_.back().is_unready = !is_leaving;
 }
 
 bool KeyFacts::is_live(std::string_view node) const {

@@ -205,6 +205,8 @@ struct TaskRecord {
   std::uint64_t lifeline = 0;  // The connection that the task holds to us; 0 = none.
   Instant cut_since = kNever;  // That connection has ended, and the task has not shown since that it is alive.
 
+  bool is_key_unready = false;  // Its task has deleted its key because the worker is unready.
+
   // Its server's name.
   haproxy::ServerName server;   // Empty without an announcement.
   bool name_taken = false;      // Another node holds it.
@@ -225,6 +227,9 @@ struct TaskRecord {
   /// It has announced itself, and holds the name `server`.
   [[nodiscard]] bool has_server() const { return used && announcement.exists() && !name_taken; }
   [[nodiscard]] Endpoint endpoint() const { return Endpoint{membership.address(), announcement->port}; }
+  [[nodiscard]] bool is_unready() const {
+    return is_key_unready || announcement->state == announce::TaskState::kUnready;
+  }
   /// For good or for a while.
   [[nodiscard]] bool departs() const {
     return announcement.has_departed() || announcement->state == announce::TaskState::kDeparting;

@@ -22,7 +22,8 @@ struct Database {
   }
   Weights weights() {
     share::WeightPlan plan;
-    decide_with_backups(policy, backups, servers, listings, out, plan);
+    policy.backups.listings = listings;
+    decide(policy, servers, out, plan);
     return {out[0].weight, out[1].weight, out[2].weight};
   }
   void fail_check(std::size_t i) {
@@ -35,8 +36,7 @@ struct Database {
     listings.fill({.is_expected = true, .is_new = true});
   }
 
-  BackendPolicy policy;
-  BackupPolicy backups{.active = 1};
+  BackendPolicy policy{.backups = {.count = 2}};
   std::array<Candidate, 3> servers;
   std::array<Listing, 3> listings;
   std::array<Decision, 3> out;
@@ -47,7 +47,7 @@ TEST_CASE_FIXTURE(Database, "a backup has no weight while HAProxy would prefer i
   listings[1].line = 7;
   CHECK(weights() == Weights{9, 9, 0});
   SUBCASE("the better one is down") { fail_check(1); }
-  SUBCASE("all backups serve") { backups.uses_all = true; }
+  SUBCASE("all backups serve") { policy.backups.uses_all = true; }
   SUBCASE("a file sorts them") { policy.is_atomic = true; }
   CHECK(weights() == Weights{9, 9, 9});
 }
@@ -59,7 +59,7 @@ TEST_CASE_FIXTURE(Database, "of slots only the one whose turn it is has a weight
   CHECK(weights() == Weights{0, 9, 0});
   fail_check(1);
   CHECK(weights() == Weights{0, 0, 9});
-  backups.has_static_server = true;
+  policy.has_static_server = true;
   CHECK(weights() == Weights{9, 0, 0});
 }
 

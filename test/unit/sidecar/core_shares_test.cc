@@ -155,7 +155,7 @@ TEST_CASE_FIXTURE(Sharing, "The standby serves before the last other server leav
 
 TEST_CASE_FIXTURE(Sharing, "The removal floor counts on the standby only once that has answered since the failures") {
   start_all({"v1-a1", "v1-a2", "v2-a1", "v2-a2", "v2-a3"});
-  rule("version=v2 0%");
+  rule("version=v1 100%");
   leaving_result = ConnectResult::kConnected;
   member("v1-a1", hosts["v1-a1"], MemberStatus::kFailed);
   member("v1-a2", hosts["v1-a2"], MemberStatus::kFailed);

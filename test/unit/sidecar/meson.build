@@ -1,6 +1,6 @@
 # sidecar: one doctest binary; each *_test.cc mirrors a file of src/sidecar/.
 unit_sidecar_sources = files('admission_test.cc', 'adoption_test.cc', 'backend_catalog_test.cc', 'batch_test.cc',
-  'backend_options_test.cc', 'backups_test.cc', 'backend_meter_test.cc', 'cloudwatch_test.cc',
+  'backend_options_test.cc', 'backups_test.cc', 'shared_outage_test.cc', 'backend_meter_test.cc', 'cloudwatch_test.cc',
   'config_sync_test.cc', 'connects_test.cc', 'core_check_test.cc', 'core_crashes_test.cc', 'core_dry_run_test.cc',
   'core_file_test.cc', 'core_floor_test.cc', 'core_foreign_test.cc', 'core_lifeline_test.cc', 'core_old_test.cc',
   'core_operator_test.cc', 'core_refusals_test.cc',

@@ -126,9 +126,9 @@ def test_backups_all_serve_with_allbackups_and_follow_no_share_rule(scene):
     database = Database(scene, ("added", "slots"), lines="    option allbackups\n")
     seeds = [sidecar.gossip for sidecar in database.sidecars]
     new = {"node": {"tags": {"version": "v2"}}}
+    database.tasks["main"].command("share", POOL, "version=v2", "0%")
     standby = scene.task(seeds, "new", more=new)
-    database.wait_states(new="serving")
-    standby.command("share", POOL, "version=v2", "0%")
+    database.wait_states(new="standby")
     database.wait_only("main")
     standby.command("drain", "main")
     database.wait_only("new")
