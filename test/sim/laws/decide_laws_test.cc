@@ -1,22 +1,24 @@
 // `decide` against the laws of docs/concepts.md, for every input of one server, and for every combination of two and of
-// three servers in states that can occur. Three servers are tried under all policies only with SHOAL_LAWS=all.
+// three servers in states that can occur. Versions and backups multiply both states and policies, so most of their
+// policies are tried with typical states. SHOAL_LAWS=all tries far more of the combinations.
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "sidecar/policy/decide.h"
+#include "sim/laws/judge.h"
 
 namespace shoal::sidecar::decide_laws_test {
 namespace {
 
 constexpr share::Side kNamed = 0;  // By the rules below. The others have a small share, or stand by.
-using Servers = InlineVector<Candidate, 3>;
-using Decisions = std::array<Decision, 3>;
+constexpr share::Side kStaged = 1;  // The rules for versions give 0% to this side and the next.
+constexpr share::Side kRolledBack = 2;
+using States = std::vector<Candidate>;
 
 template <typename Visit>
 void each_candidate(Visit&& visit) {
@@ -50,18 +52,6 @@ void each_candidate(Visit&& visit) {
   }
 }
 
-bool is_unlimited(const Candidate& s) {
-  return s.ownership < Ownership::kDoubted && s.intent == Intent::kServe && s.mark == Mark::kNone &&
-         s.probe != Probe::kDead;
-}
-bool is_healthy(const Candidate& s) {
-  return is_unlimited(s) && s.may_open() && s.is_fresh && s.suspicion == Suspicion::kNone && s.health == Health::kGood;
-}
-bool is_failing_or_unproven(const Candidate& s) {
-  if (s.suspicion > Suspicion::kUnproven) return s.probe != Probe::kUnknown;
-  return s.suspicion == Suspicion::kUnproven || s.health == Health::kOutlier || s.health == Health::kEjected;
-}
-
 /// Leaves out what contradicts itself, and differences that only the server's own limits look at.
 bool is_distinct_state(const Candidate& s) {
   const bool is_plain = s.suspicion == Suspicion::kNone && s.health == Health::kGood;
@@ -93,152 +83,72 @@ bool is_distinct_state(const Candidate& s) {
          s.position == (s.health == Health::kEjected ? Position::kClosed : Position::kServing);
 }
 
-class Judge {
- public:
-  Judge(std::uint32_t floor, std::string_view rule, bool ejects) : policy_{.floor_percent = floor, .ejects = ejects} {
-    name_ = "floor " + std::to_string(floor) + ", rule " + std::string(rule) + (ejects ? ", eject" : "");
-    if (rule != "none") policy_.rule = &rule_;
-    if (rule != "none") REQUIRE(share::parse_rule(rule, rule_) == "");
-  }
-  Judge(const Judge&) = delete;
-  ~Judge() { CHECK(breaches_ == 0); }
-
-  void check_limits(const Servers& servers) { report(servers, breach_of_limits(servers, run(servers, false))); }
-  void check_all(const Servers& servers) { report(servers, breach_of(servers)); }
-
- private:
-  Decisions run(const Servers& servers, bool is_atomic) {
-    Decisions out;
-    policy_.is_atomic = is_atomic;
-    decide(policy_, {servers.begin(), servers.size()}, {out.data(), servers.size()}, plan_);
-    return out;
-  }
-
-  /// HAProxy follows the decisions until they open and close nothing more. False if that does not end.
-  bool settle(Servers& servers, Decisions decisions, bool is_atomic) {
-    for (int round = 0; round < 6; ++round) {
-      bool has_changed = false;
-      for (std::size_t i = 0; i < servers.size(); ++i) {
-        Candidate& s = servers[i];
-        const Position open = s.health == Health::kDown ? Position::kOpening : Position::kServing;
-        const Position next = decisions[i].weight > 0  ? open
-                              : decisions[i].is_kept() ? Position::kOpening
-                                                       : Position::kClosed;
-        has_changed = has_changed || next != s.position;
-        s.position = next;
-        s.takes_bound_clients = s.takes_bound_clients && wants_rotation(decisions[i].goal);
-        s.present_weight = decisions[i].weight;
-      }
-      if (!has_changed) return true;
-      decisions = run(servers, is_atomic);
-    }
-    return false;
-  }
-
-  [[nodiscard]] const char* breach_of_limits(const Servers& servers, const Decisions& decisions) const {
-    for (std::size_t i = 0; i < servers.size(); ++i) {
-      const Candidate& s = servers[i];
-      const Decision& d = decisions[i];
-      const bool is_closed =
-          d.weight == 0 && (d.goal == Goal::kAbsent || (d.goal == Goal::kOut && d.mark != Mark::kDrain));
-      const bool opens = d.may_open || d.goal == Goal::kInRotation || (s.present_weight == 0 && d.weight > 0) ||
-                         (s.mark == Mark::kClosedDrain && d.mark == Mark::kDrain);
-      if (s.ownership >= Ownership::kDoubted && !is_closed) return "1: a taken or doubted address can get requests";
-      if (s.ownership == Ownership::kPending && opens) return "1: opened without a proof";
-      if (s.intent >= Intent::kClose && !is_closed) return "2: closed by its task or an operator, and open";
-      if (s.intent == Intent::kDrain && (d.weight > 0 || !is_leaving(d.goal)))
-        return "2: drained, and gets new clients";
-      if ((s.mark == Mark::kNone) != (d.mark == Mark::kNone) ||
-          (s.mark == Mark::kMaintenance) != (d.mark == Mark::kMaintenance)) {
-        return "2: a mark is lost or invented";
-      }
-      if (policy_.rule == nullptr && !depends_on_others(s) && decide_alone(s) != d)
-        return "alone it is decided otherwise";
-    }
-    return nullptr;
-  }
-
-  const char* breach_of(const Servers& servers) {
-    const auto count = [](const Servers& of, auto is_it) {
-      return static_cast<std::uint32_t>(std::count_if(of.begin(), of.end(), is_it));
-    };
-    const auto works = [](const Candidate& s) {
-      return is_unlimited(s) && s.position == Position::kServing &&
-             (s.probe != Probe::kSilent || s.suspicion == Suspicion::kSlight);
-    };
-    const Decisions first = run(servers, false);
-    if (const char* const breach = breach_of_limits(servers, first)) return breach;
-    bool has_gap = count(servers, works) > 0;
-    for (std::size_t i = 0; i < servers.size(); ++i) {
-      if (works(servers[i]) && (first[i].weight > 0 || first[i].cause == Cause::kEjected)) has_gap = false;
-    }
-    if (has_gap) return "4: the last server is closed before another serves";
-
-    Servers by_socket = servers, by_file = servers;
-    if (!settle(by_socket, first, false) || !settle(by_file, run(servers, true), true))
-      return "it does not come to rest";
-    for (const Servers* const settled : {&by_socket, &by_file}) {
-      const auto serves_badly = [](const Candidate& s) {
-        return s.position == Position::kServing && is_failing_or_unproven(s);
-      };
-      const bool has_enough =
-          count(servers, is_healthy) >= floor_of(static_cast<std::uint32_t>(servers.size()), policy_.floor_percent);
-      if (has_enough && count(*settled, serves_badly) > 0)
-        return "3: a failing or unproven server serves beside enough healthy ones";
-      if (count(servers, works) + count(servers, is_healthy) > 0 && count(*settled, works) == 0)
-        return "4: the backend is empty";
-    }
-    const auto is_same = [](const Candidate& a, const Candidate& b) { return a.present_weight == b.present_weight; };
-    return std::equal(by_socket.begin(), by_socket.end(), by_file.begin(), is_same) ? nullptr
-                                                                                    : "5: socket and file differ";
-  }
-
-  void report(const Servers& servers, const char* breach) {
-    if (breach == nullptr) return;
-    ++breaches_;
-    static std::vector<const char*> reported;  // One example of each is enough.
-    if (std::find(reported.begin(), reported.end(), breach) != reported.end()) return;
-    reported.push_back(breach);
-    std::string text = std::string(breach) + "; " + name_;
-    for (const Candidate& s : servers) {
-      const auto field = [](const char* name, auto value) {
-        return std::string(" ") + name + "=" + std::to_string(static_cast<int>(value));
-      };
-      text += "\n" + field("ownership", s.ownership) + field("intent", s.intent) + field("mark", s.mark) +
-              field("suspicion", s.suspicion) + field("probe", s.probe) + field("health", s.health) +
-              field("position", s.position) + field("verified", s.is_verified) + field("fresh", s.is_fresh) +
-              field("uncounted", s.is_uncounted) + field("side", s.group.side) + field("local", s.group.is_local) +
-              field("weight", s.weight) + field("bound", s.takes_bound_clients);
-    }
-    FAIL_CHECK(text);
-  }
-
-  BackendPolicy policy_;
-  share::Rule rule_;
-  share::WeightPlan plan_;
-  std::string name_;
-  std::uint64_t breaches_ = 0;
-};
-
 constexpr std::array kRules{"none", "v=2 100%", "v=2 100% move-clients", "v=2 80%", ""};  // The last: zones alone.
 
-void try_combinations(Judge& judge, std::size_t size) {
-  static const std::vector<Candidate> states = [] {
-    std::vector<Candidate> out;
+constexpr std::array kVersionRules{"v=2 100% v=3 0% v=4 0%", "v=2 100% v=3 0% v=4 0% move-clients"};
+
+bool tries_everything() { return std::getenv("SHOAL_LAWS") != nullptr; }
+
+const States& distinct_states() {
+  static const States states = [] {
+    States out;
     each_candidate([&out](const Candidate& s) { is_distinct_state(s) ? out.push_back(s) : void(); });
     MESSAGE(out.size(), " states of a server");
     return out;
   }();
+  return states;
+}
+
+/// Returns the distinct states without zones, each for a chosen, an unnamed, a staged and a rolled-back version.
+States version_states() {
+  States states;
+  for (Candidate s : distinct_states()) {
+    if (s.weight == 0) states.push_back(s);
+    if (s.weight == 0 || s.group.is_local || (s.group.side != kNamed && s.is_fresh)) continue;
+    for (const share::Side side : {kNamed, share::kOthers, kStaged, kRolledBack}) {
+      s.group.side = side;
+      states.push_back(s);
+    }
+  }
+  return states;
+}
+
+/// Leaves out the states that the next probe ends. Three versions need not come to rest before that.
+States probed_states() {
+  States states = version_states();
+  std::erase_if(states, [](const Candidate& s) {
+    if (s.suspicion == Suspicion::kSlight) return s.probe != Probe::kAccepts;
+    return s.is_suspect() && s.probe == Probe::kUnknown;
+  });
+  return states;
+}
+
+bool is_typical_state(const Candidate& s) {
+  if (s.group.side == share::kOthers || s.is_uncounted || !s.is_fresh || !s.is_verified) return false;
+  if (!is_unlimited(s)) return s.intent == Intent::kDrain || s.mark == Mark::kDrain;
+  if (s.health != Health::kGood) return s.suspicion == Suspicion::kNone && s.health >= Health::kEjected;
+  if (s.suspicion == Suspicion::kSlight) return s.takes_bound_clients;
+  if (s.suspicion == Suspicion::kLost) return s.position == Position::kServing && s.probe != Probe::kUnknown;
+  return s.position != Position::kOpening && (!s.is_suspect() || s.probe == Probe::kAccepts);
+}
+
+States typical_states() {
+  States states = version_states();
+  std::erase_if(states, [](const Candidate& s) { return !is_typical_state(s); });
+  return states;
+}
+
+void try_combinations(Judge& judge, std::size_t size, const States& states = distinct_states()) {
   Servers servers;
   while (servers.size() < size) servers.push_back({});
-  // The order only chooses among servers of one rank, so three are tried in one order.
+  // The order only chooses among servers of one rank, so three active ones are tried in one order.
   for (std::size_t a = 0; a < states.size(); ++a) {
     servers[0] = states[a];
     if (size == 1) judge.check_all(servers);
-    for (std::size_t b = size == 2 ? 0 : a; size > 1 && b < states.size(); ++b) {
+    for (std::size_t b = size == 2 || judge.backups() > 1 ? 0 : a; size > 1 && b < states.size(); ++b) {
       servers[1] = states[b];
       if (size == 2) judge.check_all(servers);
-      for (std::size_t c = b; size == 3 && c < states.size(); ++c) {
+      for (std::size_t c = judge.backups() > 0 ? 0 : b; size == 3 && c < states.size(); ++c) {
         servers[2] = states[c];
         judge.check_all(servers);
       }
@@ -250,10 +160,48 @@ void try_all_policies(std::size_t size) {
   for (const std::uint32_t floor : {0, 50, 100}) {
     for (const char* const rule : kRules) {
       for (const bool ejects : {false, true}) {
-        Judge judge(floor, rule, ejects);
+        Judge judge({.floor_percent = floor, .ejects = ejects}, rule);
         try_combinations(judge, size);
       }
     }
+  }
+}
+
+constexpr BackendPolicy kAfterRollback{.rolled_back = 1U << kRolledBack, .ejects = true};
+
+/// Returns kAfterRollback, and the policies that differ from it in one respect.
+std::array<BackendPolicy, 8> version_policies() {
+  std::array<BackendPolicy, 8> policies;
+  policies.fill(kAfterRollback);
+  policies[1].floor_percent = 0;
+  policies[2].floor_percent = 100;
+  policies[3].ejects = false;
+  policies[4].outage = OutagePhase::kOnset;
+  policies[5].outage = OutagePhase::kRecovery;
+  policies[6].knows_all_sides = false;
+  policies[7].awaits_rules = true;
+  return policies;
+}
+
+/// Tries every number of backups, in each way in which HAProxy can have them.
+void try_all_roles(BackendPolicy policy, const char* rule, std::size_t size, const States& states) {
+  for (std::size_t count = 0; count <= size; ++count) {
+    for (const Layout layout : {Layout::kAdded, Layout::kAddedInReverse, Layout::kSlots}) {
+      for (const bool uses_all : {false, true}) {
+        if (layout == Layout::kAddedInReverse && (count < 2 || uses_all)) continue;
+        if ((count < 2 && uses_all) || (count == 0 && layout == Layout::kSlots)) continue;
+        policy.backups = {count, uses_all};
+        Judge judge(policy, rule, layout);
+        try_combinations(judge, size, states);
+      }
+    }
+  }
+}
+
+void try_all_version_policies(std::size_t size, const States& states) {
+  try_all_roles({}, "none", size, states);
+  for (const char* const rule : kVersionRules) {
+    for (const BackendPolicy& policy : version_policies()) try_all_roles(policy, rule, size, states);
   }
 }
 
@@ -261,7 +209,7 @@ void try_all_policies(std::size_t size) {
 
 TEST_CASE("No input of a server gets past its limits") {
   for (const char* const rule : {kRules[0], kRules[2]}) {
-    Judge judge(50, rule, true);
+    Judge judge({.ejects = true}, rule);
     Servers servers;
     servers.push_back({});
     each_candidate([&](const Candidate& server) {
@@ -290,14 +238,39 @@ TEST_CASE("The laws hold for a slightly suspect standby server when a rule begin
   standby.probe = Probe::kAccepts;
   standby.takes_bound_clients = true;
   standby.group.side = share::kOthers;
-  Judge(100, kRules[2], false).check_all(servers);
+  Judge({.floor_percent = 100}, kRules[2]).check_all(servers);
 }
 
 TEST_CASE("The laws hold for any three servers") {
-  if (std::getenv("SHOAL_LAWS") != nullptr) return try_all_policies(3);
+  if (tries_everything()) return try_all_policies(3);
   for (const auto& [floor, rule] : {std::pair(50U, kRules[0]), {50U, kRules[1]}, {0U, kRules[1]}}) {
-    Judge judge(floor, rule, true);
+    Judge judge({.floor_percent = floor, .ejects = true}, rule);
     try_combinations(judge, 3);
+  }
+}
+
+TEST_CASE("The laws hold for one or two servers of any versions and roles") {
+  try_all_version_policies(1, version_states());
+  try_all_version_policies(2, tries_everything() ? version_states() : typical_states());
+}
+
+TEST_CASE("The laws hold for three typical servers of any versions and roles") {
+  if (tries_everything()) return try_all_version_policies(3, typical_states());
+  BackendPolicy policy = kAfterRollback;
+  for (const Layout layout : {Layout::kAdded, Layout::kSlots, Layout::kAddedInReverse}) {
+    Judge judge(policy, kVersionRules[1], layout);
+    try_combinations(judge, 3, typical_states());
+    ++policy.backups.count;
+  }
+}
+
+TEST_CASE("The laws hold for servers in any states after a rollback, without a backup and with one") {
+  BackendPolicy policy = kAfterRollback;
+  for (const char* const rule : kVersionRules) {
+    Judge judge(policy, rule);
+    try_combinations(judge, 2, version_states());
+    if (tries_everything()) try_combinations(judge, 3, probed_states());
+    ++policy.backups.count;
   }
 }
 
