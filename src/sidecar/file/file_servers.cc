@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "sidecar/policy/target.h"
 #include "sidecar/rotation/candidates.h"
 
 namespace shoal::sidecar {
@@ -24,8 +25,10 @@ bool awaits_task(Instant now, const Core& core, const FileServer* line) {
   return line != nullptr && line->is_disabled && !core.knows_all(now);
 }
 
-bool is_in_maintenance_by_hand(const FileServer* line) {
-  return line != nullptr && line->is_disabled && line->weight > 0;
+ServerState state_of_line(const FileServer* line) {
+  if (line == nullptr) return {};
+  using haproxy::AdminState;
+  return {true, line->is_disabled ? AdminState::kMaint : AdminState::kReady, line->weight, line->address};
 }
 
 std::optional<FileServer> line_of(Instant now, const Core& core, const Server& server, const FileServer* present,
@@ -33,36 +36,25 @@ std::optional<FileServer> line_of(Instant now, const Core& core, const Server& s
   const Decision& decision = server.decision();
   // Its row is newer than the last planning pass, as are all when a new sidecar has just read the table.
   if (decision == Decision{}) return present != nullptr ? std::optional(*present) : std::nullopt;
-  const Observed& last = server.last_known();
-  const TaskRecord* const task = task_of(server, core.registry());
-  const Endpoint address =
-      task != nullptr && !decision.is_kept() ? task->endpoint() : endpoint_of(server, core.registry());
+  const Endpoint address = wanted_endpoint(server, core.registry());
   if (decision.goal == Goal::kAbsent || endpoint_hash(address) == 0) return std::nullopt;
-  FileServer line{server.backend, server.name, address, decision.weight};
+  const LineInputs inputs{.shown = server.last_known().state(),
+                          .written = state_of_line(present),
+                          .mark = mark_on(server),
+                          .is_down = server.last_known().is_down(),
+                          .uses_socket = core.options().may_change_haproxy()};
+  // A mark that the file lacks is lost at the next reload. So the file's own stays until HAProxy's table has been read.
+  if (!has_table && present != nullptr && inputs.written.has_mark()) return *present;
+  const ServerState state = state_to_write(decision, address, inputs);
+  if (!state.exists) {
+    const bool may_be_claimed = decision.cause == Cause::kUnclaimed || decision.cause == Cause::kUnconfirmed;
+    return may_be_claimed && awaits_task(now, core, present) ? std::optional(*present) : std::nullopt;
+  }
+  const TaskRecord* const task = task_of(server, core.registry());
+  FileServer line{server.backend, server.name, state.address, state.weight, state.is_closed()};
+  // The server has this weight when the operator ends the maintenance.
+  if (state.has_mark() && task != nullptr) line.weight = task->announcement->weight;
   line.speaks_http2 = server.speaks_http2 || (task == nullptr && present != nullptr && present->speaks_http2);
-  const bool is_restored = core.options().may_change_haproxy();
-  // A mark that the file lacks is lost at the next reload. So the file's own stays until HAProxy's table has been read,
-  // and the table's counts at once, before a planning pass has put it into the decision.
-  if (!has_table && is_in_maintenance_by_hand(present)) return *present;
-  const Mark mark = decision.mark != Mark::kNone ? decision.mark : mark_on(server);
-  if (mark == Mark::kMaintenance || (mark == Mark::kClosedDrain && is_restored)) {
-    line.weight = task != nullptr ? task->announcement->weight : static_cast<std::uint16_t>(last.weight);
-    line.is_disabled = true;
-    return line;
-  }
-  const bool opens = decision.may_open && decision.goal != Goal::kUnverified;
-  if (decision.goal == Goal::kOut) {
-    const Cause cause = decision.cause;
-    if ((cause == Cause::kUnclaimed || cause == Cause::kUnconfirmed) && awaits_task(now, core, present))
-      return *present;
-    if (cause != Cause::kOperator && cause != Cause::kStandby && cause != Cause::kEjected) return std::nullopt;
-  } else if (!opens && !(last.in_rotation() && same_place(last.address, address))) {
-    if (present == nullptr) return std::nullopt;
-    line = *present;
-    if (decision.goal == Goal::kDrain) line.weight = 0;
-  }
-  line.is_disabled = line.is_disabled || decision.goal == Goal::kOut || (is_restored && last.is_down());
-  if (line.is_disabled || (is_restored && mark == Mark::kDrain)) line.weight = 0;
   return line;
 }
 
@@ -125,6 +117,20 @@ bool are_loaded(const Core& core, const std::vector<FileServer>& servers) {
       present += !server.adoption.is_foreign() && !server.slot.exists() && server.observed().present ? 1 : 0;
     }
     if (!has_all || present != servers.size()) return false;
+  }
+  return true;
+}
+
+bool are_shares_loaded(const Core& core, const std::vector<FileServer>& servers, std::string_view backend) {
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    if (!core.instance(proxy).has_read()) continue;
+    for (const FileServer& line : servers) {
+      if (line.pool != backend) continue;
+      const Server* const shown = core.instance(proxy).table().find_server(backend, line.name.view());
+      if (shown == nullptr || shown->observed().weight != line.weight) return false;
+      const bool moves_clients = line.is_disabled && shown->decision().cause == Cause::kStandby;
+      if (moves_clients && !shown->observed().state().is_closed()) return false;
+    }
   }
   return true;
 }

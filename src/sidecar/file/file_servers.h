@@ -1,4 +1,4 @@
-// The servers of HAProxy's configuration file, read off the decisions (decide.h): a HAProxy that starts from it is to
+// The servers of HAProxy's configuration file, read off the decisions (target.h): a HAProxy that starts from it is to
 // serve as the present ones do. Pure. A line has the server's state as far as a line can:
 //
 //   `shoal drain`, standby                                   weight 0
@@ -10,6 +10,7 @@
 // Where HAProxies differ, the one that gives the server most counts.
 #pragma once
 
+#include <string_view>
 #include <vector>
 
 #include "haproxy/config/config_template.h"
@@ -23,5 +24,10 @@ namespace shoal::sidecar {
 
 /// Every HAProxy whose table has been read has just these servers of shoal's.
 [[nodiscard]] bool are_loaded(const Core& core, const std::vector<haproxy::FileServer>& servers);
+
+/// Returns true if every such HAProxy has the weights of the backend's lines, and has closed the standby servers whose
+/// clients are to move.
+[[nodiscard]] bool are_shares_loaded(const Core& core, const std::vector<haproxy::FileServer>& servers,
+                                     std::string_view backend);
 
 }  // namespace shoal::sidecar

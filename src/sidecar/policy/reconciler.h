@@ -12,6 +12,7 @@
 #include "base/endpoint.h"
 #include "base/time.h"
 #include "sidecar/policy/desired_state.h"
+#include "sidecar/policy/target.h"
 
 namespace shoal::sidecar {
 
@@ -65,6 +66,7 @@ struct Observed {
     using haproxy::AdminState;
     return in_maintenance() ? AdminState::kMaint : admin != 0 ? AdminState::kDrain : AdminState::kReady;
   }
+  [[nodiscard]] ServerState state() const;
 };
 
 enum class Step : std::uint8_t {
@@ -101,6 +103,8 @@ struct NextStep {
   Instant not_before = kNever;  // With kNone: when to ask again although nothing changed.
 };
 
+/// Returns the next step towards `target_of(wanted, place, observed.state())`. It adds only servers that are to be
+/// ready: whether a drained one is worth adding depends on its backend.
 [[nodiscard]] NextStep next_step(const Decision& wanted, const Endpoint& place, const Observed& observed, Instant now);
 
 }  // namespace shoal::sidecar

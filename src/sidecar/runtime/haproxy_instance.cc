@@ -447,7 +447,6 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
   }
   const Step check_step = options_.may_change_haproxy() ? rotation_.gaps().check_step(now, server) : Step::kNone;
   if (check_step != Step::kNone) return {row, 0, check_step};
-  const TaskRecord* const task = task_of(server, registry_);
   Decision goal = server.decision();
   goal.weight = slots_.allowed_weight(server, goal.weight);
   if (goal.goal == Goal::kInRotation && slots_.has_left_inherited_mark(server) && options_.may_change_haproxy()) {
@@ -455,8 +454,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
     schedule_.plan_all();
     return {};
   }
-  // One that the floor keeps stays at its address, wherever its task is said to be by now.
-  const Endpoint endpoint = task != nullptr && !goal.is_kept() ? task->endpoint() : endpoint_of(server, registry_);
+  const Endpoint endpoint = wanted_endpoint(server, registry_);
   const std::uint16_t full_weight = goal.weight;
   const Duration slowstart = backends_.server_options(server.backend.view()).slowstart();
   schedule_.plan_all_at(SlowStart::apply(now, server, slowstart, goal.weight));
@@ -466,7 +464,7 @@ PlannedStep HaproxyInstance::choose_step(Instant now, std::uint32_t row, Reporte
     const NextStep next = next_step(goal, endpoint, server.observed(), now);
     schedule_.plan_all_at(next.not_before);
     planned = {row, goal.weight, next.step};
-    if (goal.goal == Goal::kDrain && goal.may_open && !server.is_in_haproxy() &&
+    if (!server.is_in_haproxy() && target_of(goal, endpoint, {}).admin == haproxy::AdminState::kDrain &&
         backends_.adds_in_drain(server.backend.view()) && !uses_slots(server)) {
       planned = {row, 0, Step::kAdd, haproxy::AdminState::kDrain};
     }

@@ -101,22 +101,14 @@ bool SavedStates::is_outdated(Instant now, const Server& server) const {
   return was_slot != server.slot.exists() || address.addr.empty() || server.gaps.evidence().taken_at != kNever;
 }
 
-std::optional<PlannedStep> SavedStates::target_of(Instant now, const Server& server, const Decision& goal,
-                                                  const Endpoint& endpoint) const {
-  using haproxy::AdminState;
-  const Observed& saved = server.saved.observed();
-  if (goal.goal == Goal::kAbsent || is_outdated(now, server)) return std::nullopt;
-  if (saved.is_operators())
-    return restore_as(goal.mark == Mark::kDrain ? AdminState::kDrain : AdminState::kMaint, saved.weight);
-  if (server.gaps.is_check_stopped()) return std::nullopt;  // The next sidecar would take that for an operator's doing.
-  const bool has_moved = !same_place(saved.address, endpoint) ||
-                         (server.observed().present && !same_place(server.observed().address, endpoint));
-  if (has_moved || goal.cause == Cause::kNotAllowed) return std::nullopt;
-  if (goal.goal == Goal::kInRotation) return restore_as(AdminState::kReady, goal.weight);
-  if (goal.goal == Goal::kDrain && (goal.may_open || !saved.in_maintenance())) return restore_as(AdminState::kDrain, 0);
-  if (goal.goal != Goal::kOut && !saved.in_maintenance()) return restore_as(saved.admin_state(), saved.weight);
-  if (goal.cause == Cause::kOperator) return restore_as(AdminState::kMaint, 0);
-  return std::nullopt;
+std::optional<PlannedStep> SavedStates::restoring_step(Instant now, const Server& server, const Decision& goal,
+                                                       const Endpoint& endpoint) const {
+  const ServerState state =
+      state_to_restore(goal, endpoint, server.saved.observed().state(), server.observed().state());
+  if (!state.exists || is_outdated(now, server)) return std::nullopt;
+  // The next sidecar would take a stopped check that has been restored for an operator's doing.
+  if (server.gaps.is_check_stopped() && !state.has_mark()) return std::nullopt;
+  return restore_as(state.admin, state.weight);
 }
 
 std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row, const Decision& goal,
@@ -124,7 +116,7 @@ std::optional<PlannedStep> SavedStates::next_step(Instant now, std::uint32_t row
   Server& server = table_[row];
   if (!server.saved.exists()) return std::nullopt;
   const Observed& observed = server.observed();
-  auto step = target_of(now, server, goal, endpoint);
+  auto step = restoring_step(now, server, goal, endpoint);
   // Whatever a state file has made of a slot, it ends up out of rotation before it is given up.
   if (!step && server.slot.exists()) {
     step = restore_as(haproxy::AdminState::kMaint, 0);

@@ -6,13 +6,8 @@
 // process shows meanwhile (nothing, a half-done step, what it has loaded from its files) changes nothing of the saved
 // state, so that survives further reloads too.
 //
-//   saved, and wanted now                        restored as
-//   an operator's drain or maintenance           the same with its weight, which is the mark; unless it is to go
-//   any; in rotation                             in rotation; down until its check passes, if it was down
-//   not in maintenance; drained                  drained, weight 0
-//   any; nothing (unclaimed, not probed yet)     as it was
-//   a slot or `shoal maint`; out                 in maintenance, weight 0
-//   any other; out, or at another address        not at all
+// `state_to_restore` (target.h) says what each server is restored as. One that was down stays down until its check
+// passes. A slot with nothing to restore is put into maintenance.
 #pragma once
 
 #include <cstdint>
@@ -64,8 +59,8 @@ class SavedStates {
   bool save_all(Instant now, std::uint8_t process);
   static void update(Instant now, Server& server, const haproxy::ServerRow& shown);
   [[nodiscard]] bool is_outdated(Instant now, const Server& server) const;
-  [[nodiscard]] std::optional<PlannedStep> target_of(Instant now, const Server& server, const Decision& goal,
-                                                     const Endpoint& endpoint) const;
+  [[nodiscard]] std::optional<PlannedStep> restoring_step(Instant now, const Server& server, const Decision& goal,
+                                                          const Endpoint& endpoint) const;
 
   GoalInputs inputs_;
   ServerTable& table_;

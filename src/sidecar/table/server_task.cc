@@ -42,4 +42,9 @@ Endpoint endpoint_of(const Server& server, const Registry& registry) {
   return task != nullptr ? task->endpoint() : server.rotation.address();
 }
 
+Endpoint wanted_endpoint(const Server& server, const Registry& registry) {
+  const TaskRecord* const task = task_of(server, registry);
+  return task != nullptr && !server.decision().is_kept() ? task->endpoint() : endpoint_of(server, registry);
+}
+
 }  // namespace shoal::sidecar

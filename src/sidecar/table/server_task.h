@@ -38,6 +38,9 @@ struct GoalInputs {
 /// Where HAProxy sends the server's requests, or will once it has the server again. Its task may have moved since.
 [[nodiscard]] Endpoint endpoint_of(const Server& server, const Registry& registry);
 
+/// Returns the address at which the server is wanted: its task's, unless the floor keeps the server where it is.
+[[nodiscard]] Endpoint wanted_endpoint(const Server& server, const Registry& registry);
+
 /// The server's task does not claim it any more: notes since when, and whether that task has another server now.
 void abandon(Instant now, Server& server, const Registry& registry);
 
