@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sidecar/policy/lease_wait.h"
 #include "sidecar/table/explain.h"
 #include "sidecar/task_status.h"
 
@@ -291,18 +292,25 @@ void Core::on_key(Instant now, const KeyFact& said, Outbox& out) {
   pump(now, out);
 }
 
-/// The key's next renewal may be far off. It is not waited for if less than half of its backend is left.
+/// The key's next renewal may be far off. Stops waiting for it if its backend cannot do without the server.
 void Core::end_long_wait(Instant now, const TaskRecord& key) {
-  std::uint32_t all = 0;
-  std::uint32_t left = 0;
-  for (std::uint32_t i = 0; i < registry_.size(); ++i) {
-    const TaskRecord& other = registry_[i];
-    const ClaimState& claim = registry_.endpoints()[i];
-    if (!claim.is_serving() || other.announcement->pool != key.announcement->pool) continue;
-    ++all;
-    if (!claim.needs_proof(now) && !other.silence.is_silent() && !other.reachability.has_failed()) ++left;
+  BackendPolicy policy{.floor_percent = options_.policy.removal_floor};
+  if (const BackendRule* const found = shared_.shares.find(key.announcement->pool)) {
+    policy.rule = &found->rule;
+    policy.rolled_back = found->rolled_back();
   }
-  if (2 * left < all) registry_.endpoints().excuse(now, key.index);
+  const auto preference = [&policy](const TaskRecord& task) {
+    return preference_of(policy, task.group.side, task.announcement->role.is_backup);
+  };
+  LeaseWait wait;
+  for (std::uint32_t i = 0; i < registry_.size(); ++i) {
+    const TaskRecord& task = registry_[i];
+    const ClaimState& claim = registry_.endpoints()[i];
+    if (!claim.is_serving() || task.announcement->pool != key.announcement->pool) continue;
+    if (task.wish != announce::Wish::kNone) continue;
+    wait.add(preference(task), !claim.needs_proof(now) && !task.silence.is_silent() && !task.reachability.has_failed());
+  }
+  if (wait.ends_for(preference(key), policy.floor_percent)) registry_.endpoints().excuse(now, key.index);
 }
 
 void Core::on_lease(Instant now, const LeaseFact& fact, Outbox& out) {

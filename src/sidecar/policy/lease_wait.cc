@@ -1,0 +1,30 @@
+#include "sidecar/policy/lease_wait.h"
+
+#include <algorithm>
+
+namespace shoal::sidecar {
+
+Preference preference_of(const BackendPolicy& policy, share::Side side, bool is_backup) {
+  if (is_backup) return Preference::kBackup;
+  if (policy.rule == nullptr || policy.rule->wanted(side) > 0) return Preference::kChosen;
+  return (policy.rolled_back & (1U << side)) != 0 ? Preference::kRolledBack : Preference::kStandby;
+}
+
+void LeaseWait::add(Preference preference, bool is_usable) {
+  Tasks& tasks = tasks_[static_cast<std::size_t>(preference)];
+  ++tasks.all;
+  if (is_usable) ++tasks.usable;
+}
+
+bool LeaseWait::ends_for(Preference preference, std::uint32_t floor_percent) const {
+  // Only the most wanted kind that has a usable task gets requests, so only its tasks count towards the floor.
+  for (const Preference serving : {Preference::kChosen, Preference::kStandby}) {
+    if (of(serving).usable == 0) continue;
+    const std::uint32_t least = floor_of(of(preference).all, std::min(floor_percent, kFloorPercentMax));
+    return preference <= serving && of(serving).usable < least;
+  }
+  if (of(Preference::kBackup).usable > 0) return false;  // One backup is meant to take all requests.
+  return preference != Preference::kRolledBack || of(Preference::kRolledBack).usable == 0;
+}
+
+}  // namespace shoal::sidecar
