@@ -80,7 +80,7 @@ class ShareReport {
     out_.exists = (allowed.empty() || std::find(allowed.begin(), allowed.end(), backend_) != allowed.end()) &&
                   (!proxies_.empty() || (!core_.has_read_a_table() && file_.may_exist));
     out_.is_counted = !proxies_.empty() && proxies_[0]->requests().has_counts();
-    if (options.reads_only && out_.waits_for.empty()) out_.waits_for = file_.why_without_shares;
+    if (out_.waits_for.empty()) out_.waits_for = file_.why_without_shares;
     if (options.dry_run) out_.waits_for = "this sidecar is in dry-run mode (haproxy.dry_run)";
   }
 

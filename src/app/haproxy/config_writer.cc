@@ -14,8 +14,8 @@
 #include "reactor/process/process.h"
 #include "reactor/system.h"
 #include "sidecar/file/file_servers.h"
+#include "sidecar/file/first_file.h"
 #include "sidecar/tasks/last_pool.h"
-#include "sidecar/tasks/registry.h"
 
 namespace shoal::app {
 namespace {
@@ -27,6 +27,7 @@ constexpr Duration kCompareInterval = 5s;
 constexpr Duration kKeysPollInterval = 250ms;
 constexpr Duration kMaxWaitForConfig = 1s;
 constexpr Duration kMaxWaitForTable = 10s;
+constexpr Duration kMaxWaitForShares = 3s;  // A write begins at most 2 s after a change.
 constexpr Duration kTablePollInterval = 50ms;
 constexpr std::size_t kFileSizeMax = FileCheck::kFileSizeMax;
 constexpr const char* kLastGood = ".last";
@@ -69,6 +70,8 @@ void ConfigWriter::prepare(std::function<void()> done) {
 void ConfigWriter::poll() {
   if (core_ == nullptr) return;
   if (reload_) reload_->poll();
+  if (std::exchange(seen_shares_, core_->shares().changes()) != core_->shares().changes())
+    shares_due_at_ = loop_.now() + kMaxWaitForShares;
   if (std::exchange(seen_changes_, core_->file_changes()) == core_->file_changes()) return;
   sync_->on_servers_changed(loop_.now());
   flush();
@@ -288,18 +291,16 @@ std::string ConfigWriter::why_without_shares(std::string_view backend) const {
   if (core_ == nullptr) return {};
   const ConfigSync::Faults& faults = sync_->faults();
   const std::string& fault = faults.of_disk.empty() ? faults.of_last_good : faults.of_disk;
+  // The socket has applied the rule, but a reload would undo that for a moment until the file has it too. A file that
+  // cannot be written must not fail a rollback, though.
+  const bool uses_socket = !core_->options().reads_only;
+  const bool is_overdue = seen_shares_ == core_->shares().changes() && loop_.now() >= shares_due_at_;
+  if (uses_socket && (is_overdue || !fault.empty())) return {};
   if (rendered_shares_ != core_->shares().changes() || sync_->is_writing() || !fault.empty()) {
     return haproxy_.config_file + " has not been written yet" + (fault.empty() ? "" : ": " + fault);
   }
-  for (std::size_t i = 0; i < core_->proxies(); ++i) {
-    if (!core_->instance(i).has_read()) continue;
-    for (const haproxy::FileServer& line : sync_->file_servers()) {
-      const sidecar::Server* const shown = core_->instance(i).table().find_server(line.pool.view(), line.name.view());
-      if (line.pool != backend || (shown != nullptr && shown->observed().weight == line.weight)) continue;
-      return "HAProxy has not loaded " + haproxy_.config_file + " yet";
-    }
-  }
-  return {};
+  if (uses_socket || sidecar::are_shares_loaded(*core_, sync_->file_servers(), backend)) return {};
+  return "HAProxy has not loaded " + haproxy_.config_file + " yet";
 }
 
 std::vector<haproxy::FileServer> ConfigWriter::wanted_servers() {
@@ -315,19 +316,13 @@ std::vector<haproxy::FileServer> ConfigWriter::last_pool() const {
   const auto pool = bytes.ok() ? sidecar::last_pool_from_json(bytes.value(), config_.gossip.members_max) : std::nullopt;
   const std::int64_t most = std::chrono::duration_cast<std::chrono::milliseconds>(PoolFile::kAgeMost).count();
   if (!pool || reactor::wall_clock_ms() - pool->written_ms > most) return {};
-  sidecar::RegistryOptions options;
-  options.members_max = options.tombstones_max = 1;
-  SHOAL_ASSERT(options.server_prefix.assign(haproxy_.server_prefix));
-  const sidecar::Registry names(options);
-  std::vector<haproxy::FileServer> out;
-  for (const sidecar::LastServer& server : pool->servers) {
-    const auto name = haproxy::BackendName::parse(server.word.pool);
-    if (!name) continue;
-    const auto& word = server.word;
-    out.push_back({*name, names.server_name(server.node, word.generation.start_id, word.port, word.role.is_backup),
-                   Endpoint{server.addr, word.port}, word.weight, false, word.role.speaks_http2});
-  }
-  return out;
+  const auto configured_rule = [this](std::string_view backend) -> std::string_view {
+    for (const config::BackendShare& share : haproxy_.backend_shares) {
+      if (share.backend == backend) return share.rule;
+    }
+    return {};
+  };
+  return sidecar::first_file_servers(*pool, {haproxy_.server_prefix, haproxy_.accept_shares, configured_rule});
 }
 
 std::string_view ConfigWriter::options_of(std::string_view pool) const {

@@ -104,6 +104,8 @@ class ConfigWriter {
   haproxy::OptionsByBackend reduced_options_;                   // See read_default_servers.
   std::uint64_t seen_changes_ = 0;
   std::uint64_t rendered_shares_ = 0;  // ShareRules::changes when the servers were last selected for a write.
+  std::uint64_t seen_shares_ = 0;      // ShareRules::changes at the last poll.
+  Instant shares_due_at_{};            // In mode `runtime`, a new rule waits for the file until then.
   Instant poll_at_{};
   Instant compare_at_{};
   Instant start_at_{};  // Nothing is written before.

@@ -106,7 +106,7 @@ std::vector<admin::BackendShares> SidecarView::shares(Instant now, std::string_v
   if (core_ == nullptr) return out;
   const auto add = [&](std::string_view name) {
     status::WrittenBackend file{writer_.servers(), writer_.may_have_backend(name)};
-    if (core_->options().reads_only) file.why_without_shares = writer_.why_without_shares(name);
+    file.why_without_shares = writer_.why_without_shares(name);
     admin::BackendShares& shares = out.emplace_back(status::report_shares(now, *core_, file, name, start_id_));
     shares.is_from_settings = !shares.rule.empty() && shares_.is_from_settings(name);
   };

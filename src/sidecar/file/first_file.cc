@@ -1,0 +1,82 @@
+#include "sidecar/file/first_file.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <span>
+
+#include "sidecar/policy/target.h"
+#include "sidecar/tasks/registry.h"
+
+namespace shoal::sidecar {
+namespace {
+
+share::Rule rule_at_start(const LastPool& pool, const FirstFileOptions& options, std::string_view backend) {
+  std::string_view text = options.configured_rule(backend);
+  for (const share::VersionedRule& saved : pool.rules) {
+    if (options.accepts_saved_rules && saved.backend == backend && !saved.text.empty()) text = saved.text.view();
+  }
+  share::Rule rule;
+  return share::parse_rule(text, rule).empty() ? rule : share::Rule{};
+}
+
+std::string_view saved_tag(const LastPool& pool, std::string_view node, std::string_view name) {
+  for (const LastTags& task : pool.tags) {
+    if (task.node != node) continue;
+    for (const auto& [key, value] : task.tags) {
+      if (key == name) return value;
+    }
+  }
+  return {};
+}
+
+/// Applies the rule to the backend's active servers. `lines` has one line for each server of `pool`.
+void apply_rule_at_start(const share::Rule& rule, const LastPool& pool, std::string_view backend,
+                         std::span<haproxy::FileServer> lines) {
+  FixedVector<Candidate> candidates(lines.size());
+  FixedVector<Decision> decisions(lines.size());
+  FixedVector<std::size_t> indices(lines.size());
+  for (std::size_t i = 0; i < lines.size(); ++i) {
+    const LastServer& server = pool.servers[i];
+    if (server.word.pool != backend || server.word.role.is_backup) continue;
+    Candidate& candidate = candidates.push_back({.is_verified = true, .weight = server.word.weight});
+    candidate.group.side = rule.side_of([&](std::string_view name) { return saved_tag(pool, server.node, name); });
+    decisions.emplace_back();
+    indices.push_back(i);
+  }
+  // The state file may lack tasks, so it is left to the sidecar to fall back on standby servers.
+  const BackendPolicy policy{.rule = &rule, .is_atomic = true, .knows_all_sides = false};
+  decide(policy, candidates.view(), {decisions.begin(), decisions.size()}, *std::make_unique<share::WeightPlan>());
+  for (std::size_t i = 0; i < indices.size(); ++i) {
+    haproxy::FileServer& line = lines[indices[i]];
+    const ServerState target = target_of(decisions[i], line.address, {});
+    line.weight = target.weight;
+    line.is_disabled = target.is_closed();
+  }
+}
+
+}  // namespace
+
+std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool, const FirstFileOptions& options) {
+  RegistryOptions naming;
+  naming.members_max = naming.tombstones_max = 1;
+  SHOAL_ASSERT(naming.server_prefix.assign(options.server_prefix));
+  const Registry names(naming);
+  std::vector<haproxy::FileServer> lines;
+  for (const LastServer& server : pool.servers) {
+    const announce::Announcement& word = server.word;
+    lines.push_back({haproxy::BackendName::parse(word.pool).value_or(haproxy::BackendName{}),
+                     names.server_name(server.node, word.generation.start_id, word.port, word.role.is_backup),
+                     Endpoint{server.addr, word.port}, word.weight, false, word.role.speaks_http2});
+  }
+  for (auto line = lines.begin(); line != lines.end(); ++line) {
+    const auto is_of_same_backend = [&](const haproxy::FileServer& other) { return other.pool == line->pool; };
+    if (std::any_of(lines.begin(), line, is_of_same_backend)) continue;
+    const share::Rule rule = rule_at_start(pool, options, line->pool.view());
+    if (!rule.empty()) apply_rule_at_start(rule, pool, line->pool.view(), lines);
+  }
+  std::erase_if(lines, [](const haproxy::FileServer& line) { return line.pool.view().empty(); });
+  return lines;
+}
+
+}  // namespace shoal::sidecar

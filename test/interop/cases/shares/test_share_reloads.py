@@ -1,0 +1,123 @@
+"""No file that HAProxy loads gives a rolled-back version its requests back."""
+import contextlib
+import pathlib
+import re
+import signal
+
+from rig import POOL, Failure, check, freeze, hold_true, test, wait_until
+from rig.clients import COOKIES, ask
+from rig.haproxy.reloads import ReloadedHAProxy
+from rig.haproxy.written_file import Reloading, Written
+
+WAY = "SIGUSR2 to the master"
+
+
+def start_versions(scene, sidecar, written):
+    """Starts the tasks v1 and v2, and returns them when the file has both."""
+    tasks = [scene.task(sidecar, name, more={"node": {"tags": {"version": name}}}) for name in ("v1", "v2")]
+    written.wait_nodes("v1", "v2", timeout=40)
+    return tasks
+
+
+def share(sidecar, *words):
+    sidecar.command("share", POOL, "version=v2", *words, "--timeout", "30s", timeout=40)
+
+
+def is_rolled_back(text):
+    """Returns whether this haproxy.cfg has v1 with a weight, and v2 in shoal's own maintenance."""
+    return re.search(r"server shoal-v1-.* weight [1-9]", text) and re.search(r"shoal-v2-.* weight 0 disabled", text)
+
+
+def check_only(haproxy, name):
+    workers = {ask(haproxy.http_port)[0] for _ in range(10)}
+    check(workers == {name}, f"{workers} have answered: {haproxy.servers()}")
+
+
+@test(seconds=90)
+def test_a_reload_right_after_a_rollback_keeps_it(scene):
+    written = Written(scene, ReloadedHAProxy, way=WAY)
+    haproxy = written.haproxy.start()
+    sidecar = scene.sidecar(haproxy, more=written.settings())
+    start_versions(scene, sidecar, written)
+    share(sidecar, "0%", "--move-clients")
+    freeze(sidecar.pid)  # This prolongs the moment before the sidecar corrects the new process.
+    haproxy.reload()
+    check_only(haproxy, "v1")
+    sidecar.signal(signal.SIGCONT)
+
+
+@test(seconds=90)
+def test_a_rollback_in_mode_reload_returns_when_the_clients_have_moved(scene):
+    written = Reloading(scene, extra_backends=COOKIES)
+    haproxy = written.start()
+    slow_reload = ["sh", "-c", f"sleep 1; kill -USR2 {haproxy.pid}"]
+    sidecar = scene.sidecar(haproxy, more=written.settings("reload", reload_command=slow_reload))
+    start_versions(scene, sidecar, written)
+    haproxy.wait_in_rotation("v1", "v2", timeout=40)
+    share(sidecar, "0%")
+    share(sidecar, "0%", "--move-clients")
+    # The old process shares the socket for a moment, so one of several answers is enough.
+    servers = [haproxy.server_of("v2") for _ in range(20)]
+    check(any(server and server.admin for server in servers), f"bound clients still reach {servers[-1]}")
+
+
+@test(seconds=90)
+def test_a_rollback_holds_in_a_file_that_is_made_from_the_state_file(scene):
+    written = Written(scene)
+    config, state, first = (pathlib.Path(path) for path in (written.file, scene.path("state"), scene.path("first")))
+    config.unlink()
+    command = ["sh", "-c", f"cp {config} {first}; exec haproxy -W -db -f {config}"]
+    sidecar = scene.sidecar(written.haproxy, more=written.settings(command=command, state_file=str(state)))
+    start_versions(scene, sidecar, written)
+    share(sidecar, "0%", "--move-clients")
+    wait_until(lambda: state.exists() and "version=v2 0%" in state.read_text("utf-8"), 20, "the saved rule")
+    check(sidecar.stop() == 0, "the sidecar did not stop with 0")
+    config.unlink()
+    sidecar.start()
+    wait_until(written.haproxy.servers, 20, "HAProxy's servers")
+    text = first.read_text("utf-8")
+    check(is_rolled_back(text), f"HAProxy has started with {re.findall('server shoal-.*', text)}")
+    check_only(written.haproxy, "v1")
+
+
+@test(seconds=90)
+def test_a_new_sidecar_keeps_a_rollback_that_haproxy_has_yet_to_load(scene):
+    written = Written(scene, ReloadedHAProxy, way=WAY)
+    haproxy = written.haproxy.start()
+    sidecar = scene.sidecar(haproxy, more=written.settings("render"))
+    tasks = start_versions(scene, sidecar, written)
+    haproxy.reload()
+    with contextlib.suppress(Failure):  # The command waits in vain for a reload, and leaves the rule set.
+        sidecar.command("share", POOL, "version=v2", "0%", "--move-clients", "--timeout", "1s")
+    wait_until(lambda: is_rolled_back(written.text()), 20, "the rollback in the file")
+    sidecar.kill()
+    for task in tasks:
+        freeze(task.pid)  # Their workers go on, but the new sidecar hears neither of them nor of the rule.
+    written.write_template("# The new sidecar has written this.\n" + written.original)
+    sidecar.start()
+    wait_until(lambda: written.text().startswith("# The new"), 20, "a file by the new sidecar")
+    hold_true(lambda: is_rolled_back(written.text()), 1, "the rollback in the file")
+    haproxy.reload()
+    check_only(haproxy, "v1")
+    for task in tasks:
+        task.signal(signal.SIGCONT)
+
+
+@test(seconds=90)
+def test_a_rollback_survives_an_outdated_server_state_file_and_can_be_undone(scene):
+    state = pathlib.Path(scene.path("server-state"))
+    state.write_text("1\n", "ascii")
+    written = Written(scene, ReloadedHAProxy, way=WAY, extra_backends="    load-server-state-from-file global\n")
+    haproxy = written.haproxy.add_global(f"server-state-file {state}").start()
+    written.write_template(written.original.replace("global\n", f"global\n    server-state-file {state}\n", 1))
+    sidecar = scene.sidecar(haproxy, more=written.settings())
+    start_versions(scene, sidecar, written)
+    haproxy.wait_in_rotation("v1", "v2")
+    state.write_text(haproxy.tell("show servers state") + "\n", "ascii")
+    share(sidecar, "0%", "--move-clients")
+    wait_until(lambda: is_rolled_back(written.text()), 20, "the rollback in the file")
+    haproxy.reload()
+    wait_until(lambda: (server := haproxy.server_of("v2")) and server.weight == 0, 20, "v2 without a weight")
+    check_only(haproxy, "v1")
+    share(sidecar, "100%")
+    haproxy.wait_in_rotation("v2")
