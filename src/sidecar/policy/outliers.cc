@@ -118,6 +118,11 @@ Health OutlierDetector::health(Instant now) const {
   return latest_.bad >= kLatestFailuresMin && latest_.share() >= kShareForErrors ? Health::kErrors : Health::kGood;
 }
 
+double OutlierDetector::failing_share(Instant now) const {
+  const Health present = health(now);
+  return present == Health::kUseless ? 1 : present == Health::kErrors ? latest_.share() : 0;
+}
+
 bool OutlierDetector::fails(Instant now, const ServerTraffic& traffic, const BackendSample& backend) {
   const Outcomes last = outcomes_of(traffic.last());
   // Successes that excuse it must not hide for long that it has stopped having any.
@@ -223,7 +228,8 @@ OutlierFacts OutlierFacts::of(Outlier cause, const OutlierDetector& seen, const 
 
 void Ejection::begin(Instant now, Rng& rng, std::uint32_t level_min) {
   constexpr std::uint32_t kLevelMax = 6;
-  level_ = std::clamp(level(now) + 1, level_min, kLevelMax);
+  level_ = std::clamp(level(now) + (is_pardoned_ ? 0 : 1), level_min, kLevelMax);
+  is_pardoned_ = is_lifted_ = false;
   const Duration pause = wait_after(level_ - 1, kFirstPause, kLongestPause);
   until_ = now + pause + rng.below(pause / 4);
 }
@@ -231,6 +237,17 @@ void Ejection::begin(Instant now, Rng& rng, std::uint32_t level_min) {
 void Ejection::end(Instant now) {
   until_ = kNever;
   ended_at_ = now;
+}
+
+void Ejection::pardon(Instant began_at) {
+  is_pardoned_ = true;
+  if (is_active() && level_ > 1) until_ = earlier(until_, began_at + kFirstPause);
+}
+
+void Ejection::lift(Instant now) {
+  until_ = now;
+  level_ = 1;
+  is_pardoned_ = is_lifted_ = true;
 }
 
 std::uint32_t Ejection::level(Instant now) const {

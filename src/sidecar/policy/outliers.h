@@ -55,6 +55,8 @@ class OutlierDetector {
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
   /// By its own latest requests alone: kGood, kErrors or kUseless.
   [[nodiscard]] Health health(Instant now) const;
+  /// Returns the part of its latest requests that have failed, or 0 if its health is good.
+  [[nodiscard]] double failing_share(Instant now) const;
   /// What its peers show it to be, for people: kNo, kAborts or kSlow.
   [[nodiscard]] Outlier finding(Instant now) const;
   /// Of the last verdict kFails: bound clients may be the cause, or most likely are.
@@ -109,11 +111,17 @@ class Ejection {
 
   void begin(Instant now, Rng& rng, std::uint32_t level_min = 1);
   void end(Instant now);
+  /// The present ejection is part of a failure of the whole backend. It lasts no longer than a first one, and does not
+  /// make the next one longer.
+  void pardon(Instant began_at);
+  /// An operator ends the present ejection. The next one counts as the first.
+  void lift(Instant now);
   /// The server leaves for another reason, and begins afresh if it returns.
   void cancel() { *this = {}; }
 
   [[nodiscard]] bool is_active() const { return until_ != kNever; }
   [[nodiscard]] Instant until() const { return until_; }
+  [[nodiscard]] bool is_lifted() const { return is_lifted_; }
   /// It has just returned.
   [[nodiscard]] bool is_on_trial(Instant now) const { return !is_active() && level_ > 0 && now < ended_at_ + kTrial; }
   /// How many ejections still count against it.
@@ -123,6 +131,8 @@ class Ejection {
   Instant until_ = kNever;
   Instant ended_at_{};
   std::uint32_t level_ = 0;
+  bool is_pardoned_ = false;  // The last ejection is part of `level_`, but does not count.
+  bool is_lifted_ = false;
 };
 
 /// No ejection for a while: twice as long each time that one is needed again soon. All zero at first.

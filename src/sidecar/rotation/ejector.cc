@@ -13,6 +13,9 @@ constexpr double kEvidenceOfOverload = 5;
 constexpr double kHarmMin = 0.05;
 constexpr Duration kDelayOfOverload = 400ms;
 constexpr Duration kClientsMoveWithin = 10s;
+// Servers feel the beginning or the end of an outage within this time of each other.
+constexpr Duration kOutageSpread = 15s;
+constexpr double kFailingShareInOutage = 0.45;
 
 bool is_judged(const Server& server) { return server.gets_requests() && !server.ejection.is_active(); }
 
@@ -62,6 +65,38 @@ BackendSample Ejector::sample(Instant now, std::span<const std::uint32_t> rows) 
   return backend;
 }
 
+void Ejector::follow_outage(Instant now, std::span<const std::uint32_t> rows, const BackendSample& sampled) {
+  Backend& backend = backends_[table_[rows[0]].backend_number];
+  // An outage ends at half the limits at which it begins, so that a steady share of errors is not a series of outages.
+  const double scale = backend.is_in_outage ? 0.5 : 1;
+  std::uint32_t failing = 0;
+  std::uint32_t ejected = 0;
+  for (const std::uint32_t row : rows) {
+    const Server& server = table_[row];
+    if (server.ejection.is_active()) ++ejected;
+    if (!is_judged(server)) continue;
+    const bool is_slow = sampled.ejects_slow &&
+                         server.traffic().latest().mean_ms() > scale * static_cast<double>(to_ms(sampled.slow_above));
+    if (is_slow || server.outlier().failing_share(now) >= scale * kFailingShareInOutage) ++failing;
+  }
+  const bool is_outage = 3 * failing > 2 * sampled.servers && failing + ejected >= 2;
+  if (std::exchange(backend.is_in_outage, is_outage) == is_outage) return;
+  backend.pardons_until = now + kOutageSpread;
+  for (const std::uint32_t row : rows) {
+    EjectionState& state = table_[row].ejection;
+    if (state.level(now) == 0 || now - state.began_at > kOutageSpread) continue;
+    state.pardon(state.began_at);
+    schedule_.plan(row);
+  }
+}
+
+void Ejector::lift(Instant now, const TaskRecord& task) {
+  const std::uint32_t row = table_.find(task.announcement->pool, task.server.view());
+  if (row == ServerTable::kNone || !table_[row].ejection.is_active()) return;
+  table_[row].ejection.lift(now);
+  schedule_.plan(row);
+}
+
 void Ejector::pause_if_overloaded(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual) {
   Backend& backend = backends_[table_[rows[0]].backend_number];
   double harm = 0;
@@ -101,6 +136,7 @@ bool Ejector::excuse(Instant now, const Server& server, std::span<const std::uin
 
 void Ejector::on_counters(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual) {
   const BackendSample backend = sample(now, rows);
+  follow_outage(now, rows, backend);
   const bool has_ejected =
       std::any_of(rows.begin(), rows.end(), [this](std::uint32_t row) { return table_[row].ejection.is_active(); });
   if (has_ejected) pause_if_overloaded(now, rows, usual);
@@ -136,6 +172,7 @@ void Ejector::eject(Instant now, Server& server, Reporter& report) {
   state.may_be_cold = state.cause != Outlier::kFails && state.level(now) == 0;
   // Each return of a slow server delays some requests, and more often would show in the 99th percentile.
   state.begin(now, rng_, state.cause == Outlier::kSlow ? 2 : 1);
+  if (now < backends_[server.backend_number].pardons_until) state.pardon(now);
   server.stats->start_afresh();
   ++backends_[server.backend_number].ejections;
   report.status_changed(server);
@@ -153,7 +190,7 @@ bool Ejector::end_if_over(Instant now, Server& server, Reporter& report) const {
   if (now < state.for_load.until) why = "the other servers do no better without it";
   if (!is_on_for(state.cause, server.backend.view()))
     why = state.cause == Outlier::kSlow ? "haproxy.eject_slow is off now" : "haproxy.eject is off now";
-  if (now >= state.until()) why = "its ejection time is over";
+  if (now >= state.until()) why = state.is_lifted() ? "an operator has run `shoal ready`" : "its ejection time is over";
   if (why.empty()) return false;
   end_ejection(now, server, why, report);
   return true;

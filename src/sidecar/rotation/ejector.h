@@ -6,6 +6,9 @@
 //
 // An ejection that does not help is undone: the other servers cannot carry the load, or the failures have moved on with
 // the clients. It is not repeated for a while.
+//
+// When a whole backend fails, the first server to fail and the last to recover are outliers for a moment. Ejections
+// near the beginning or the end of such an outage are pardoned.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +21,7 @@
 #include "sidecar/table/plan_schedule.h"
 #include "sidecar/table/reporter.h"
 #include "sidecar/table/server_table.h"
+#include "sidecar/tasks/task_record.h"
 
 namespace shoal::sidecar {
 
@@ -31,6 +35,8 @@ class Ejector {
   }
   /// The counters of these rows, which are one backend's, have been read.
   void on_counters(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual);
+  /// Has the next decision end the ejection of this task's server, if it is ejected.
+  void lift(Instant now, const TaskRecord& task);
   // Before and after each decision about the server. True if its ejection has just ended.
   [[nodiscard]] bool end_if_over(Instant now, Server& server, Reporter& report) const;
   [[nodiscard]] bool follow_decision(Instant now, Server& server, Reporter& report);
@@ -44,10 +50,13 @@ class Ejector {
     std::uint64_t ejections;
     TrafficSums since_ejection;  // Of the servers that stayed.
     EjectionPause for_clients;
+    bool is_in_outage;
+    Instant pardons_until;
   };
 
   [[nodiscard]] bool is_on_for(Outlier cause, std::string_view backend) const;
   [[nodiscard]] BackendSample sample(Instant now, std::span<const std::uint32_t> rows);
+  void follow_outage(Instant now, std::span<const std::uint32_t> rows, const BackendSample& sampled);
   void pause_if_overloaded(Instant now, std::span<const std::uint32_t> rows, const UsualLoad& usual);
   /// For a server that fails. True if it stays because of its bound clients.
   [[nodiscard]] bool excuse(Instant now, const Server& server, std::span<const std::uint32_t> rows);

@@ -54,6 +54,7 @@ class Rotation {
   [[nodiscard]] CheckGaps& gaps() { return gaps_; }
   [[nodiscard]] ShareProgress& shares() { return shares_; }
   [[nodiscard]] const ShareProgress& shares() const { return shares_; }
+  [[nodiscard]] Ejector& ejector() { return ejector_; }
   [[nodiscard]] const Ejector& ejector() const { return ejector_; }
   [[nodiscard]] const Succession& succession() const { return succession_; }
 

@@ -31,6 +31,13 @@ TEST_CASE("of one of four that fails everything, at most ten errors get through;
   CHECK(late <= 4);  // In one run of a hundred, fewer than 20 of its 100 requests fail.
 }
 
+TEST_CASE("shared outages keep no server out for longer than a first ejection") {
+  Duration longest{};
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) longest = std::max(longest, longest_absence_after_outages(seed));
+  MESSAGE("out for at most ", to_ms(longest), " ms");
+  CHECK(longest < 13s);
+}
+
 TEST_CASE("a day of evenly spread errors has no outlier") {
   // Read as often as the sidecar would.
   for (const Steady& load : {Steady{2, 1}, Steady{2, 100, 10'000, 100ms}, Steady{4, 40}, Steady{4, 400, 10'000, 100ms},

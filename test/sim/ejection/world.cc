@@ -41,6 +41,7 @@ struct Worker {
   unsigned in_flight = 0;
   // As the sidecar has said.
   Instant ejected_until = kNever;
+  Instant ejected_at{};
   Instant returned_at{};
   Instant undone_at = Instant{} - 1h;
   Duration last_pause{};
@@ -80,6 +81,23 @@ class World {
       result.took += serves(failing) ? kTick : 0s;
     result.errors = failing.totals.status_5xx - before;
     return result;
+  }
+
+  Duration repeat_outage() {
+    Duration longest{};
+    for (int outage = 0; outage < 5; ++outage) {
+      for (const std::uint32_t errors_ppm : {1'000'000U, 0U}) {
+        pass(10s + rng_.below(20s));
+        for (std::size_t i = 0; i < workers_.size(); ++i) {
+          workers_[errors_ppm > 0 ? i : workers_.size() - 1 - i].errors_ppm = errors_ppm;
+          pass(500ms + rng_.below(2s));
+        }
+      }
+      const Instant recovered_at = stage_.now;
+      while (useful() < workers_.size() && stage_.now < recovered_at + 10min) pass(kTick);
+      longest = std::max(longest, stage_.now - recovered_at);
+    }
+    return longest;
   }
 
   std::string run() {
@@ -167,6 +185,10 @@ class World {
         if (plant_ == Plant::kNeverEnables && worker.out_since != kNever) server->admin = 1, server->weight = 0;
         if (FakeHaproxy::serves(*server) && !worker.is_down) serving.push_back(&worker);
       }
+      const auto failing = std::count_if(serving.begin(), serving.end(), [](const Worker* worker) {
+        return worker->errors_ppm >= 300'000 || worker->is_silent;
+      });
+      if (3 * failing > 2 * std::ssize(serving)) most_failed_at_ = stage_.now;
       for (owed_ += rate_ * static_cast<std::uint64_t>(to_ms(kTick)); owed_ >= 1000; owed_ -= 1000) {
         if (!serving.empty()) send_request(serving);
       }
@@ -291,7 +313,8 @@ class World {
       if (worker.faulty_until < stage_.now - kPeriod)
         fail("a server like its peers is ejected: " + std::string(event.text.view()), worker);
       const bool follows_soon = stage_.now < worker.returned_at + 50s && worker.last_pause < 5min;
-      if (follows_soon && event.pause <= worker.last_pause) fail("the pause has not grown", worker);
+      const bool is_near_outage = most_failed_at_ > std::exchange(worker.ejected_at, stage_.now) - 25s;
+      if (follows_soon && !is_near_outage && event.pause <= worker.last_pause) fail("the pause has not grown", worker);
       worker.last_pause = event.pause;
       worker.ejected_until = stage_.now + event.pause;
     }
@@ -334,6 +357,7 @@ class World {
   std::uint64_t owed_ = 0;  // Thousandths of a request.
   Instant disturbed_at_{};
   Instant all_failed_until_{};
+  Instant most_failed_at_ = Instant{} - 1h;
   Instant below_since_ = kNever;
   std::string failure_;
 };
@@ -346,6 +370,10 @@ std::string run(std::uint64_t seed, Plant plant) {
   const std::uint64_t rate = size * (10 + rng.below(40));
   const auto floor = static_cast<std::uint32_t>(rng.one_in(2) ? 50 : rng.below(101));
   return World(rng.fork(), size, rate, floor, plant).run();
+}
+
+Duration longest_absence_after_outages(std::uint64_t seed) {
+  return World(Rng(seed), 4, 80, 50, Plant::kNone).repeat_outage();
 }
 
 Detection fail_one_of_four(std::uint64_t seed, std::uint32_t percent, bool has_noise) {

@@ -27,6 +27,10 @@ enum class Plant : std::uint8_t {
 /// Empty, or the first rule that was broken.
 [[nodiscard]] std::string run(std::uint64_t seed, Plant plant = Plant::kNone);
 
+/// Four servers share five outages, in which the first to fail is the last to recover. Returns the longest time for
+/// which one stayed out of rotation after all had recovered.
+[[nodiscard]] Duration longest_absence_after_outages(std::uint64_t seed);
+
 struct Detection {
   Duration took{};           // Until it was out.
   std::uint64_t errors = 0;  // That clients got in all ten seconds.

@@ -64,6 +64,34 @@ TEST_CASE_FIXTURE(Ejecting, "A failing server is out for a pause, and then wante
   CHECK(rotation.ejector().ejections(table[1].backend_number) == 1);
 }
 
+TEST_CASE_FIXTURE(Ejecting, "Ejections double for a server that fails alone, and not at the edges of a shared outage") {
+  std::string_view before = "gggg";
+  std::string_view after = "gggg";
+  SUBCASE("it fails alone") {}
+  SUBCASE("it is the first to fail") { after = "ffff"; }
+  SUBCASE("it is the last to recover") { before = "ffff"; }
+  for (int round = 0; round < 3; ++round) {
+    out.events.clear();
+    run("gggg", 45s);
+    run(before, 4s);
+    run("gfgg", 4s);
+    REQUIRE(is_ejected(1));
+    run(after, 4s);
+  }
+  CHECK(table[1].ejection.level(now) == (before == after ? 3 : 1));
+}
+
+TEST_CASE_FIXTURE(Ejecting, "An operator ends an ejection, and the next one is as short as a first") {
+  run("gggg", 5s);
+  run("gfgg", 45s);
+  REQUIRE(table[1].ejection.level(now) == 3);
+  rotation.ejector().lift(now, task_in(1));
+  CHECK(goal(1) == Goal::kInRotation);
+  run("gfgg", 2s);
+  CHECK(is_ejected(1));
+  CHECK(table[1].ejection.level(now) == 1);
+}
+
 TEST_CASE_FIXTURE(Ejecting, "An ejected server returns only once its task has answered") {
   const std::uint32_t task = table[1].task.record();
   registry[task].peer.is_shoal = registry[task].peer.is_task = true;
