@@ -38,11 +38,14 @@ class Backoff {
   static constexpr Duration kFirst = 1s;
   static constexpr Duration kMost = 30s;
   static constexpr Duration kSteadyAfter = 60s;
+  static constexpr Duration kPardoned = 2 * kFirst;
 
   [[nodiscard]] Duration next(Duration was_up, Rng& rng) {
     if (was_up >= kSteadyAfter) restarts_ = 0;
     return rng.jittered(restarts_++ == 0 ? kAtOnce : wait_after(restarts_ - 2, kFirst, kMost));
   }
+  /// The failures so far were not the process's fault, so the next wait is at most kPardoned.
+  void pardon() { restarts_ = std::min(restarts_, 2U); }
 
  private:
   std::uint32_t restarts_ = 0;

@@ -6,6 +6,8 @@
 //   kUnready   its task        it was deleted on purpose, and the floor applies
 //   kServing   any sidecar     a HAProxy still has its server in rotation, and is about to take it out
 //
+// notices.h describes the other flags.
+//
 // The IDs derive from the key's lease, so a flag says nothing of a later life of the key. A lease without keys needs no
 // permission. Whoever misses a flag acts as with a peer that raises none.
 #pragma once
@@ -28,6 +30,9 @@ enum class Flag : std::int64_t {
   kLeaving = 0x5348'0000'0000'0001,
   kUnready = 0x5348'0000'0000'0002,
   kServing = 0x5348'0000'0000'0003,
+  kFailing = 0x5348'0000'0000'0004,
+  kSharedFailure = 0x5348'0000'0000'0005,
+  kReadmit = 0x5348'0000'0000'0006,
 };
 
 class LeaseFlags final : private CallHandler {

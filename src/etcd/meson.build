@@ -10,6 +10,7 @@ etcd_sources = files(
   'lease_probe.cc',
   'login.cc',
   'messages.cc',
+  'notices.cc',
   'outage.cc',
   'quorum_probe.cc',
   'registration.cc',

@@ -63,6 +63,7 @@ void ServiceKey::depart(Instant now, Depart how) {
   draining_until_ = !says_draining ? now : how == Depart::kForGood ? now + kDrainingFor : kNever;
   is_leaving_ = is_leaving_ || state_ == State::kReady || how != Depart::kForAWhile;
   state_ = State::kDeparting;
+  is_stopping_ = is_stopping_ || how != Depart::kForAWhile;
   if (how == Depart::kAtOnce) exits_at_ = earlier(exits_at_, now);
   poll_at_ = now;
   write(now);
@@ -79,7 +80,7 @@ void ServiceKey::leave(Instant now) {
 /// Before the key changes, so that a sidecar which hears of that finds the flag.
 void ServiceKey::set_flag(Instant now) {
   std::optional<Flag> flag = is_leaving_ || is_held_out_ ? Flag::kLeaving : Flag::kUnready;
-  const std::int64_t lease = registration_.lease_id() != 0 ? registration_.lease_id() : lease_;
+  const std::int64_t lease = last_lease();
   if (wants_requests() || exits_at_ != kNever || lease == 0) flag.reset();
   if (flag == flag_ && lease == lease_) return;
   if (flag) flags_.raise(now, {lease, *flag});

@@ -94,6 +94,12 @@ class ServiceKey {
   [[nodiscard]] bool may_exit(Instant now) const;
   /// The key is meant to say "ready".
   [[nodiscard]] bool wants_requests() const { return state_ == State::kReady && !is_held_out_; }
+  /// Returns true if the key is withdrawn only until its worker is healthy again, or has restarted.
+  [[nodiscard]] bool is_failing() const { return state_ != State::kReady && !is_held_out_ && !is_stopping_; }
+  /// Returns the key's lease, or the last one that it had, or 0.
+  [[nodiscard]] std::int64_t last_lease() const {
+    return registration_.lease_id() != 0 ? registration_.lease_id() : lease_;
+  }
   /// Why it does not, for people; empty when nothing is known to be wrong.
   [[nodiscard]] std::string_view trouble() const;
   /// What etcd should have; empty: no key.
@@ -113,6 +119,7 @@ class ServiceKey {
   LeaseFlags flags_;
   State state_ = State::kUnready;
   bool is_held_out_ = false;
+  bool is_stopping_ = false;
   bool is_leaving_ = false;  // It departs, and the floor is not to hold it.
   BackendValue value_;
   std::string text_;

@@ -41,6 +41,21 @@ void Core::on_wish(Instant now, std::string_view node, announce::Wish wish, Outb
   pump(now, out);
 }
 
+void Core::end_ejections(Instant now, std::string_view node, Outbox& out) {
+  begin_input(now, out);
+  registry_.each_of_node(registry_.find(node), [&](std::uint32_t index) {
+    for (HaproxyInstance& proxy : proxies_) proxy.rotation().ejector().lift(now, registry_[index]);
+  });
+  pump(now, out);
+}
+
+void Core::on_failing_flag(Instant now, std::string_view node, bool is_raised, Outbox& out) {
+  begin_input(now, out);
+  const std::uint32_t index = registry_.find(node);
+  if (index != Registry::kNone) registry_[index].has_failing_flag = is_raised;
+  pump(now, out);
+}
+
 void Core::regroup(std::uint32_t index) {
   if (!shared_.shares.is_active() || !shared_.shares.assign_group(registry_[index], false)) return;
   ++shared_.changes.file;

@@ -66,6 +66,10 @@ class Core final {
   // Records. What the queries write into the registry is acted upon with the next input.
   /// After any change of the node's tags. `wish`: what an operator wants of its server, by one of them.
   void on_wish(Instant now, std::string_view node, announce::Wish wish, Outbox& out);
+  /// An operator has run `shoal ready` for this node.
+  void end_ejections(Instant now, std::string_view node, Outbox& out);
+  /// The task of this key says that its worker fails, or has stopped saying so.
+  void on_failing_flag(Instant now, std::string_view node, bool is_raised, Outbox& out);
   /// What a key of a store says: as a node that is there and has announced or departed, or that is gone.
   void on_key(Instant now, const KeyFact& said, Outbox& out);
   void on_lease(Instant now, const LeaseFact& fact, Outbox& out);

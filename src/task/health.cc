@@ -1,6 +1,7 @@
 #include "task/health.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace shoal::task {
 namespace {
@@ -33,7 +34,7 @@ void Health::tick(Instant now, const HealthOutbox& out) {
 void Health::start(Instant now, HealthOutbox& out) {
   stop(now, out);
   unhealthy_ = false;
-  has_fallen_ = false;
+  last_fall_ = {};
   rise_needed_ = options_.rise;
   failures_ = successes_ = untried_ = 0;
   fault_ = HealthFault::kNone;
@@ -144,6 +145,13 @@ void Health::on_joined(Instant now, Joined joined, const QueueReading& reading, 
   failed(now, HealthFault::kNotAccepted, out);
 }
 
+bool Health::pardon() {
+  if (!is_watching() || !unhealthy_ || std::exchange(is_pardoned_, true)) return false;
+  last_fall_ = fall_before_;
+  rise_needed_ = options_.rise;
+  return true;
+}
+
 void Health::passed(Instant now, HealthOutbox& out) {
   untried_ = 0;
   failures_ = 0;
@@ -161,10 +169,10 @@ void Health::failed(Instant now, HealthFault fault, HealthOutbox& out) {
   fault_ = fault;
   if (fault != HealthFault::kBadStatus && fault != HealthFault::kOtherStatus) http_status_ = 0;
   if (unhealthy_ || failures_ < options_.fall) return;
-  const bool again = has_fallen_ && now - last_fall_ < kDampedFor;
-  rise_needed_ = again ? std::min(rise_needed_ * 2, std::max(options_.rise, kRiseMost)) : options_.rise;
-  has_fallen_ = true;
-  last_fall_ = now;
+  const bool again = now < last_fall_.damps_until;
+  rise_needed_ = again ? std::min(last_fall_.rise_needed * 2, std::max(options_.rise, kRiseMost)) : options_.rise;
+  fall_before_ = std::exchange(last_fall_, {now + kDampedFor, rise_needed_});
+  is_pardoned_ = false;
   unhealthy_ = true;
   unhealthy_since_ = now;
   out.add(WorkerUnhealthy{fault_, http_status_, failures_, rise_needed_});

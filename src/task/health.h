@@ -15,7 +15,8 @@
 //
 // Flapping is damped: each fall less than ten minutes after the one before doubles the successes that it needs to come
 // back, up to 30. Every fall costs clients errors before it is noticed, and every change is gossip and commands to
-// HAProxy; a worker that keeps falling is better out for longer than back sooner.
+// HAProxy; a worker that keeps falling is better out for longer than back sooner. A fall that the other tasks share
+// says nothing about this worker, and is pardoned.
 #pragma once
 
 #include <cstddef>
@@ -120,6 +121,9 @@ class Health final {
   void on_reading(Instant now, const QueueReading& reading, HealthOutbox& out);
   void on_joined(Instant now, Joined joined, const QueueReading& reading, HealthOutbox& out);
   void on_deadline(Instant now, HealthOutbox& out);
+  /// The other tasks fail too, so the present fall needs only `rise` successes, and the next is not a relapse of it.
+  /// Returns false if the worker is healthy, or the fall was pardoned before.
+  bool pardon();
 
   [[nodiscard]] Instant next_deadline() const { return next_; }
   [[nodiscard]] bool is_watching() const { return phase_ != Phase::kOff; }
@@ -153,8 +157,13 @@ class Health final {
   Instant next_ = kNever;
   bool unhealthy_ = false;
   Instant unhealthy_since_{};
-  bool has_fallen_ = false;  // Since the start; last_fall_ is good.
-  Instant last_fall_{};
+  struct Fall {
+    Instant damps_until{};
+    std::uint32_t rise_needed = 0;
+  };
+  Fall last_fall_;    // This is the last fall that was not pardoned.
+  Fall fall_before_;  // A pardon restores this one.
+  bool is_pardoned_ = false;
   std::uint32_t rise_needed_ = 0;
   std::uint32_t failures_ = 0;
   std::uint32_t successes_ = 0;

@@ -102,6 +102,13 @@ void Supervisor::on_healthy(Instant now, SupervisorOutbox& out) {
   happen(now, Event::kHealthy, out);
 }
 
+void Supervisor::on_shared_failure(Instant now, SupervisorOutbox& out) {
+  tick(now, out);
+  backoff_.pardon();
+  if (state_ != State::kBackingOff) return;
+  deadline(Timer::kBackoff) = earlier(deadline(Timer::kBackoff), now + rng_.jittered(Backoff::kPardoned));
+}
+
 void Supervisor::on_worker_paused(Instant now, SupervisorOutbox& out) {
   tick(now, out);
   if (state_ == State::kReady) state_ = State::kUnhealthy;

@@ -164,6 +164,8 @@ class Supervisor final {
   /// what it gets: of a pool that is unhealthy as a whole the sidecars keep a part in rotation (haproxy.removal_floor).
   void on_unhealthy(Instant now, SupervisorOutbox& out);
   void on_healthy(Instant now, SupervisorOutbox& out);
+  /// The other tasks' workers fail too, so the delay before a restart stops doubling.
+  void on_shared_failure(Instant now, SupervisorOutbox& out);
   /// The ready worker is stopped (SIGSTOP) and serves nobody: withdrawn whatever the floor says, until on_healthy.
   void on_worker_paused(Instant now, SupervisorOutbox& out);
   /// Health wants another worker in its place: withdrawn, told to stop as soon as no request is in flight, killed when

@@ -5,6 +5,7 @@ app_cli_sources = files(
   'confirmation.cc',
   'control_client.cc',
   'control_exchange.cc',
+  'ejection_report.cc',
   'host_status.cc',
   'output.cc',
   'rollout_check.cc',

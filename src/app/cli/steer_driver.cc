@@ -7,6 +7,7 @@
 #include "app/cli/cluster_look.h"
 #include "app/cli/confirmation.h"
 #include "app/cli/control_client.h"
+#include "app/cli/ejection_report.h"
 #include "app/cli/share_client.h"
 #include "app/cli/wait_driver.h"
 #include "cli/consent_text.h"
@@ -149,11 +150,20 @@ cli::Outcome steer_named_task(const cli::SteerOptions& command, cli::Format form
   const std::string& task = command.names[0];
   if (auto called_off = ask_about_one_task(command, socket)) return *std::move(called_off);
   const std::string warning = command.wish == "ready" ? "" : last_server_warning(socket, task);
+  cli::ClusterLook before;
+  if (command.wish == "ready") {
+    // A task has to stay within reach while no sidecar answers.
+    if (auto look = look_at_cluster_afresh(socket, kWarningWait); look.ok()) before = std::move(look.value());
+  }
   const ControlQuestion question{"/v1/steer", to_json(admin::SteerRequest{task, command.wish, command.stop})};
   return ask_once(socket, question, format, [&](const cli::ControlReply& reply, cli::Format) {
     cli::Outcome out = cli::tell_done(reply, format);
     if (!warning.empty() && out.exit_code != cli::kExitFailed)
       out.errors.insert(out.errors.begin(), "warning: " + warning);
+    if (out.exit_code == 0 && !before.sidecars.empty()) {
+      const std::vector<admin::Server> servers = all_servers(before);
+      out.errors = report_ejections(socket, cli::choose_tasks(command, before.members, servers, {}).tasks, servers);
+    }
     return out;
   });
 }
@@ -186,6 +196,8 @@ cli::Outcome steer_set(const cli::SteerOptions& command, cli::Format format, con
   if (command.wish != "ready") {
     for (const std::string& line : cli::last_server_warnings(servers, goal.names))
       out.errors.push_back("warning: " + line);
+  } else {
+    for (std::string& line : report_ejections(socket, goal.names, servers)) out.errors.push_back(std::move(line));
   }
   if (command.waits && !goal.names.empty()) wait_for_goal(command.timeout, loaded, socket, goal, json, out);
   json.end_object();

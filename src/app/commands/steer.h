@@ -22,7 +22,7 @@ inline constexpr std::string_view kHelp =
     "Sets the admin state of a task's server in every HAProxy.\n\n"
     "drain   No new requests, except from clients that a cookie or a stick table binds to it.\n"
     "maint   No new requests at all.\n"
-    "ready   Back into rotation.\n\n"
+    "ready   Back into rotation. This also ends an ejection.\n\n"
     "  --stop                                Drain and stop the task, as SIGTERM does.\n"
     "  --tag NAME=VALUE                      Select the tasks that have this tag now. Repeatable: all must match.\n"
     "  --backend BACKEND                     Only tasks of this backend. Without it, a tag reaches every service.\n"

@@ -64,7 +64,9 @@ EtcdSource::EtcdSource(reactor::Loop& loop, const config::Config& config, Log& l
       facts_(facts_options(config)),
       timer_(loop, [this] { wake(); }) {}
 
-Result<void> EtcdSource::open() { return link_.open(EtcdRules::kCallsMax + etcd::RouteMirror::kCallsMax); }
+Result<void> EtcdSource::open() {
+  return link_.open(EtcdRules::kCallsMax + etcd::RouteMirror::kCallsMax + etcd::SidecarNotices::kCallsMax);
+}
 
 void EtcdSource::start(const sidecar::Core& core, GossipControl& control, Routing* routing) {
   core_ = &core;
@@ -81,6 +83,7 @@ void EtcdSource::start(const sidecar::Core& core, GossipControl& control, Routin
   outage_ = std::make_unique<etcd::Outage>(config_.etcd.prefix, link_.calls(), loop_.now());
   leases_ = std::make_unique<etcd::LeaseProbe>(link_.calls(), rng_.fork());
   departures_ = std::make_unique<etcd::Departures>(link_.calls(), config_.gossip.members_max, rng_.fork());
+  notices_ = std::make_unique<etcd::SidecarNotices>(link_.calls(), config_.gossip.members_max, rng_.fork());
 }
 
 void EtcdSource::leave(std::function<void()> done) { rules_ == nullptr ? done() : rules_->leave(std::move(done)); }
@@ -207,7 +210,10 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
   if (change.removed) {
     unreadable_.erase(hash64(as_bytes(change.key)));
     facts_.doubt(outage_->on_removed(change.key));
-    if (const auto node = facts_.node_of(change.key); !node.empty()) departures_->add(loop_.now(), node, change.lease);
+    if (const auto node = facts_.node_of(change.key); !node.empty()) {
+      departures_->add(loop_.now(), node, change.lease);
+      notices_->on_withdrawn(loop_.now(), node, change.lease);
+    }
     if (facts_.remove(loop_.now(), change.key))
       log_.info("backend gone from etcd", {{"key", shown(change.key)}, {"reason", "server key deleted"}});
     return;
@@ -231,6 +237,7 @@ void EtcdSource::take(const etcd::Watcher::Change& change) {
     routing_->desk().on_declared({std::string(node), backend, 0}, value.routes);
   }
   value.draining ? departures_->add(loop_.now(), node, change.lease) : departures_->remove(loop_.now(), node);
+  if (value.draining) notices_->on_withdrawn(loop_.now(), node, change.lease);
 }
 
 void EtcdSource::tell_value(std::string_view key, const sidecar::KeyValue& value, const sidecar::KeyTags& tags) {

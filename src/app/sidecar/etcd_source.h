@@ -21,6 +21,7 @@
 #include "config/config.h"
 #include "etcd/departures.h"
 #include "etcd/lease_probe.h"
+#include "etcd/notices.h"
 #include "etcd/outage.h"
 #include "etcd/watcher.h"
 #include "reactor/loop.h"
@@ -51,6 +52,9 @@ class EtcdSource {
 
   /// The prefix has been read whole, and the core has been told.
   [[nodiscard]] bool has_told() const { return has_told_; }
+  /// The caller drives this object. REQUIRES: `start` has been called.
+  [[nodiscard]] etcd::SidecarNotices& notices() { return *notices_; }
+  [[nodiscard]] std::int64_t lease_of(const sidecar::TaskRecord& record) const;
   /// Null unless the sidecar keeps routes.
   [[nodiscard]] const EtcdRoutes* routes() const { return routes_.get(); }
   [[nodiscard]] admin::EtcdStatus status(Instant now) const;
@@ -74,7 +78,6 @@ class EtcdSource {
   void drain();
   void update_outage();
   void check_leases();
-  [[nodiscard]] std::int64_t lease_of(const sidecar::TaskRecord& record) const;
   void wake();
   [[nodiscard]] std::string_view trouble() const;
 
@@ -91,6 +94,7 @@ class EtcdSource {
   std::unique_ptr<etcd::Departures> departures_;  // Likewise.
   std::unique_ptr<EtcdRules> rules_;              // Likewise.
   std::unique_ptr<EtcdRoutes> routes_;            // Likewise, if the sidecar keeps routes.
+  std::unique_ptr<etcd::SidecarNotices> notices_;
   Routing* routing_ = nullptr;
   Instant rules_awaited_until_ = kNever;  // From the first reading of the keys on.
   std::uint64_t lease_questions_ = 0;     // Endpoints' count, as last seen.

@@ -22,6 +22,7 @@
 #include "app/sidecar/cloudwatch_publisher.h"
 #include "app/sidecar/config_monitor.h"
 #include "app/sidecar/etcd_source.h"
+#include "app/sidecar/failure_desk.h"
 #include "app/sidecar/member_words.h"
 #include "app/sidecar/own_tags.h"
 #include "app/sidecar/saved_shares.h"
@@ -205,6 +206,8 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
       tell_core([&](auto& core, Instant now, auto& out) { core.remember(now, server, out); });
     }
     if (etcd_ != nullptr) etcd_->start(*core_, control_, routing_.get());
+    failures_ = std::make_unique<FailureDesk>(loop_, gossip_, etcd_.get(), *core_,
+                                              [this](std::string_view node, auto news) { tell_notice(node, news); });
     pool_file_.follow(*core_);
     service_manager_.ready();
     timer_.at(sidecar_->next_deadline());
@@ -306,6 +309,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     pool_file_.close();
     if (routing_ != nullptr) routing_->close();
     config_writer_.close();
+    failures_.reset();
     if (etcd_ != nullptr) etcd_->close();
     control_.close();
     if (rpc_ != nullptr) rpc_->close();
@@ -396,6 +400,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
 
   void on_query(std::uint64_t ref, const serf::QueryEvent& query) override {
     if (control_.on_query(ref, query)) return;
+    if (failures_ != nullptr && failures_->on_query(ref, query)) return;
     if (routing_ != nullptr && is_allowed(query.ref.reply_to.addr) && routing_->on_query(ref, query)) return;
     if (RoutePeers::answer_without_routes(gossip_, ref, query)) return;
     if (query.name == announce::kLifelineQuery) return keep_lifeline(query);
@@ -420,6 +425,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
 
   void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
     if (control_.on_response(token, from, payload)) return;
+    if (failures_ != nullptr && failures_->on_response(token, from, payload)) return;
     if (routing_ != nullptr && routing_->on_response(token, from, payload)) return;
     drive([&](Instant now) { sidecar_->on_solicit_answer(now, token, from, payload, *out_); });
   }
@@ -445,6 +451,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (!gossip_.started()) return;
     if (etcd_ != nullptr) follow_etcd();
     silence_->poll();
+    if (failures_ != nullptr) failures_->poll();
     if (!config_writer_.servers().empty() && !std::exchange(file_told_, true)) {
       tell_core(
           [this](auto& core, Instant now, auto& out) { core.on_file_servers(now, config_writer_.servers(), out); });
@@ -471,6 +478,13 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     if (etcd_->has_told() && !std::exchange(keys_told_, true)) {
       tell_core([](auto& core, Instant now, auto& out) { core.on_keys_read(now, out); });
     }
+  }
+
+  void tell_notice(std::string_view node, FailureDesk::News news) {
+    tell_core([&](auto& core, Instant now, auto& out) {
+      if (news == FailureDesk::News::kReadmit) return core.end_ejections(now, node, out);
+      core.on_failing_flag(now, node, news == FailureDesk::News::kFailing, out);
+    });
   }
 
   void tell_key(const sidecar::KeyFact& said) {
@@ -541,6 +555,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
     const bool is_own_reload = routing_ != nullptr && routing_->is_reloading();  // That is no cause for a warning.
     if (e.kind == Kind::kHaproxyReplaced && is_own_reload) return;
     if (e.kind == Kind::kHaproxyDown && !is_own_reload) tell_haproxy_away(e.proxy, e.text.view(), false);
+    if (e.kind == Kind::kServerEjected && failures_ != nullptr) failures_->on_server_ejected();
     if (e.kind == Kind::kShareLapsed || e.kind == Kind::kCensusTaken) shares_.on_rule_event();
     status::log_event(log_, e, socket_text(e.proxy), core_->session(e.proxy).info().version.view());
     if (e.kind == Kind::kHaproxyDown || e.kind == Kind::kOldProcessEnded || e.kind == Kind::kOldProcessGivenUp) {
@@ -578,6 +593,7 @@ class SidecarApp final : private GossipHandler, private RuntimeStreamsHandler, p
   reactor::ConnectProbes probes_;
   reactor::HangUps lifelines_;
   std::unique_ptr<SilenceMonitor> silence_;          // From `start` on.
+  std::unique_ptr<FailureDesk> failures_;            // From `start` until the end of the stop.
   std::unique_ptr<CloudWatchPublisher> cloudwatch_;  // From `start` on, if there is a namespace.
   reactor::Timer timer_;
   reactor::Timer ready_timer_;

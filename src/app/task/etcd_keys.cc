@@ -16,7 +16,8 @@ EtcdKeys::EtcdKeys(reactor::Loop& loop, const config::Config& config, Log& log, 
 
 Result<void> EtcdKeys::open(ShareDesk& desk) {
   if (!is_on()) return {};
-  auto opened = link_->open(backends_.size() * etcd::ServiceKey::kCallsMax + EtcdRuleStore::kCallsMax);
+  constexpr std::size_t kCallsPerKey = etcd::ServiceKey::kCallsMax + etcd::KeyNotices::kCallsMax;
+  auto opened = link_->open(backends_.size() * kCallsPerKey + EtcdRuleStore::kCallsMax);
   if (!opened.ok()) return opened;
   rules_ = std::make_unique<EtcdRuleStore>(loop_, config_, *link_, desk);
   for (const config::TaskBackend& backend : backends_) {
@@ -88,6 +89,21 @@ void EtcdKeys::set_wish(bool is_out) {
 
 void EtcdKeys::leave() {
   drive(kAllServices, [](etcd::ServiceKey& key, Instant now) { key.leave(now); });
+}
+
+void EtcdKeys::readmit() {
+  for (const auto& key : keys_) {
+    if (key->key().wants_requests()) key->notices().readmit(loop_.now());
+    key->settle();
+  }
+}
+
+std::uint32_t EtcdKeys::take_shared_failures() {
+  std::uint32_t services = 0;
+  for (std::size_t i = 0; i < keys_.size(); ++i) {
+    if (keys_[i]->notices().take_shared_failure()) services |= 1U << backends_[i].service;
+  }
+  return services;
 }
 
 bool EtcdKeys::is_aside() const {

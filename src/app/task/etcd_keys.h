@@ -38,6 +38,10 @@ class EtcdKeys {
   void depart(EtcdRegistrar::Depart how);
   void set_wish(bool is_out);
   void leave();
+  /// Asks the sidecars to end the ejections of the task's servers.
+  void readmit();
+  /// Returns a bit for each service whose failure a sidecar has called shared since the last call.
+  [[nodiscard]] std::uint32_t take_shared_failures();
 
   // Of all keys.
   [[nodiscard]] bool is_aside() const;

@@ -6,13 +6,20 @@ namespace shoal::app {
 
 EtcdRegistrar::EtcdRegistrar(reactor::Loop& loop, Log& log, EtcdLink& link, const etcd::ServiceKey::Options& options,
                              Rng rng)
-    : loop_(loop), log_(log), link_(link), key_(options, link.calls(), rng, loop.now()), timer_(loop, [this] {
+    : loop_(loop),
+      log_(log),
+      link_(link),
+      key_(options, link.calls(), rng.fork(), loop.now()),
+      notices_(link.calls(), rng.fork()),
+      timer_(loop, [this] {
         key_.on_deadline(loop_.now());
+        notices_.on_deadline(loop_.now());
       }) {}
 
 void EtcdRegistrar::settle() {
   key_.on_answers(loop_.now());
-  timer_.at(key_.next_deadline());
+  notices_.follow(loop_.now(), key_.last_lease(), key_.is_failing());
+  timer_.at(earlier(key_.next_deadline(), notices_.next_deadline()));
   if (key_.registration().is_gone() && std::exchange(was_there_, false)) {
     log_.info("no longer in etcd", {{"key", key_.registration().key()}});
   }

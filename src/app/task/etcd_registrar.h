@@ -8,6 +8,7 @@
 #include "app/etcd/etcd_link.h"
 #include "base/log.h"
 #include "base/rng.h"
+#include "etcd/notices.h"
 #include "etcd/service_key.h"
 #include "reactor/loop.h"
 
@@ -23,6 +24,7 @@ class EtcdRegistrar {
 
   /// Call `settle` after an input, and at the end of each turn.
   [[nodiscard]] etcd::ServiceKey& key() { return key_; }
+  [[nodiscard]] etcd::KeyNotices& notices() { return notices_; }
   void settle();
 
   [[nodiscard]] admin::Registered registered() const;
@@ -37,6 +39,7 @@ class EtcdRegistrar {
   Log& log_;
   EtcdLink& link_;
   etcd::ServiceKey key_;
+  etcd::KeyNotices notices_;
   reactor::Timer timer_;
   bool was_there_ = false;
   admin::Registered told_ = admin::Registered::kUnwanted;

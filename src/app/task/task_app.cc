@@ -10,6 +10,7 @@
 #include "app/common/process.h"
 #include "app/common/service_manager.h"
 #include "app/control/gossip_control.h"
+#include "app/control/notice_sender.h"
 #include "app/control/rpc_server.h"
 #include "app/gossip/gossip_driver.h"
 #include "app/task/announcements.h"
@@ -167,6 +168,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
       return {};
     }
     if (wanted.weight > 0) return set_weight(wanted.weight, from);
+    if (wanted.wish == announce::Wish::kNone) end_ejections();
     if (wanted.wish == wish_) return {};
     wish_ = wanted.wish;
     if (wish_ == announce::Wish::kNone) {
@@ -179,6 +181,32 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     tell_sidecars_tags();
     etcd_.set_wish(wish_ != announce::Wish::kNone);
     return {};
+  }
+
+  /// A task does not know where it is ejected, so it asks every sidecar.
+  void end_ejections() {
+    etcd_.readmit();
+    const serf::Members& members = gossip_.node().members();
+    for (const serf::Slot slot : members.slots()) {
+      if (members[slot].role() == MemberRole::kSidecar) readmits_.send(members[slot].name.view());
+    }
+  }
+
+  /// `services` has a bit for each service in whose backend most tasks fail.
+  void on_shared_failures(std::uint32_t services) {
+    if (services == 0) return;
+    for (std::size_t i = 0; i < services_.size(); ++i) {
+      if ((services >> i & 1U) != 0) services_.on_shared_failure(i);
+    }
+    drive_supervisor([this](Instant now) { supervisor_.on_shared_failure(now, supervisor_out_); });
+  }
+
+  void on_outage_notice(std::uint64_t ref, const serf::QueryEvent& query) {
+    if (!is_notice_from(MemberRole::kSidecar, gossip_, query)) return;
+    for (std::size_t i = 0; i < services_.size(); ++i) {
+      if (as_text(query.payload.view()) == std::to_string(services_.port(i))) on_shared_failures(1U << i);
+    }
+    gossip_.answer(ref, {});
   }
 
   std::string set_weight(std::uint16_t weight, std::string_view from) {
@@ -507,6 +535,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     if (news.generation != 0 && news.generation == supervisor_.generation()) {
       drive_supervisor([&](Instant now) { take_health(now, news.healthy); });
     }
+    on_shared_failures(etcd_.take_shared_failures());
     while (const auto verdict = drain_.poll()) {
       drive_supervisor([&](Instant now) { supervisor_.on_verdict(now, *verdict, supervisor_out_); });
     }
@@ -530,12 +559,13 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void on_query(std::uint64_t ref, const serf::QueryEvent& query) override {
     if (control_.on_query(ref, query)) return;
     if (query.name == announce::kSteerQuery) return on_steer(ref, query);
+    if (query.name == kOutageNotice) return on_outage_notice(ref, query);
     if (query.name != announce::kSolicitQuery) return;
     announcements_.on_solicit(ref, query.source.view(), query.payload.view());
   }
 
   void on_response(std::uint64_t token, std::string_view from, Bytes payload) override {
-    if (control_.on_response(token, from, payload)) return;
+    if (control_.on_response(token, from, payload) || readmits_.on_response(token, from, payload)) return;
     announcements_.on_response(token, from, payload);
   }
 
@@ -578,6 +608,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   Ring<task::SupervisorEffect> effects_{2 * task::SupervisorOutbox::kEffectsMax};
   reactor::Timer supervisor_timer_;
   TaskDrain drain_;
+  NoticeSender readmits_{loop_, gossip_, kReadmitNotice};
   announce::Wish wish_ = announce::Wish::kNone;
   std::uint32_t crashes_ = 0;  // As in its tags. With retries, `shoal rollout` may see no other sign of them.
   admin::TaskState state_tag_ = admin::TaskState::kStarting;

@@ -57,6 +57,7 @@ class TaskServices {
   void set_weight(std::uint16_t weight) {
     for (const auto& watch : watches_) watch->set_weight(weight);
   }
+  void on_shared_failure(std::size_t service) { watches_[service]->on_shared_failure(); }
   [[nodiscard]] bool is_of_worker(std::size_t service) const { return watches_[service]->is_of_worker(); }
 
   /// For the tag `services`: "http:41233 grpc:41234"; empty for one without a name.

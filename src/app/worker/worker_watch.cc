@@ -101,6 +101,13 @@ void WorkerWatch::follow(std::uint32_t ready_generation) {
   }
 }
 
+void WorkerWatch::on_shared_failure() {
+  if (!health_.pardon()) return;
+  log_.info("the failure is shared", {{"reason", "most tasks of the backend fail, so this is no relapse"},
+                                      {"successes_needed", health_.rise_needed()},
+                                      {"service", std::string_view(settings_.name)}});
+}
+
 bool WorkerWatch::read_gauge() {
   const auto queue = reactor::accept_queue(fd_);
   if (!queue) return false;

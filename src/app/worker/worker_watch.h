@@ -47,6 +47,8 @@ class WorkerWatch {
   /// In the place of task.weight, also for later workers. An adaptive weight starts from it anew.
   void set_weight(std::uint16_t whole) { feedback_ = task::LoadFeedback(whole, loop_.now()); }
   [[nodiscard]] const task::Health& health() const { return health_; }
+  /// Most tasks of this service's backend fail too: see task::Health::pardon.
+  void on_shared_failure();
   /// Why it is unhealthy; empty while it is not.
   [[nodiscard]] std::string_view reason() const { return health_.is_healthy() ? std::string_view() : reason_; }
   /// It is worker.health that is asked: what becomes of it concerns the whole worker, not this service alone.

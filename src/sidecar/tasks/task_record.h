@@ -220,6 +220,8 @@ struct TaskRecord {
   bool is_refused = false;   // By haproxy.backend.NAME.members, and counted.
   bool is_unrouted = false;  // Its routes are refused (RouteJudge).
 
+  bool has_failing_flag = false;  // The task of this key says that its worker is unhealthy or restarting.
+
   [[nodiscard]] bool is_further() const { return first != NameIndex::kNone; }
   [[nodiscard]] bool is_present() const { return membership.is_present(); }
   /// Only the state file says that it is there.

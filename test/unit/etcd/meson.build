@@ -13,6 +13,7 @@ unit_etcd_sources = files(
   'lease_probe_test.cc',
   'login_test.cc',
   'messages_test.cc',
+  'notices_test.cc',
   'outage_test.cc',
   'quorum_probe_test.cc',
   'recorded_connection_test.cc',

@@ -179,6 +179,19 @@ TEST_CASE("each fall within ten minutes doubles the successes that are needed, u
   CHECK(t.rise() == 2);
 }
 
+TEST_CASE("a fall that the other tasks share is no relapse, and leaves the worker's own falls counted") {
+  Trace t;
+  for (const std::uint32_t wanted : {2, 4, 8}) {
+    t.fall();
+    CHECK(t.health.pardon());
+    CHECK(!t.health.pardon());
+    CHECK(t.rise() == 2);
+    t.fall();
+    CHECK(t.rise() == wanted);
+    CHECK(!t.health.pardon());
+  }
+}
+
 TEST_CASE("a rise above 30 that the operator wants is kept") {
   Trace t({.rise = 50});
   t.fall();

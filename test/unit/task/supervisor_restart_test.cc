@@ -136,6 +136,20 @@ TEST_CASE("a crash loop backs off from 1 s to 30 s, and a minute of being ready 
   CHECK(t.supervisor.restarts() == 10);
 }
 
+TEST_CASE("the delay of a restart stays short while the other tasks fail too, and doubles again afterwards") {
+  Trace t = serving(restarting());
+  t.exited(1);
+  for (std::uint32_t generation = 2; generation <= 16; ++generation) {
+    const bool is_shared = generation >= 8 && generation <= 12;
+    SupervisorOutbox out;
+    if (is_shared) t.supervisor.on_shared_failure(t.now, out);
+    const Duration waited = until_spawned(t);
+    if (is_shared) CHECK(waited < 3s);
+    if (generation == 7 || generation == 16) CHECK(waited > 10s);
+    t.started(generation).ready(generation).after(1s).exited(1, generation);
+  }
+}
+
 TEST_CASE("a worker that is not ready in time counts as crashed where there is a restart") {
   Trace t(restarting());
   t.start().started().after(60s);

@@ -1,0 +1,40 @@
+#include "app/control/notice_sender.h"
+
+#include <array>
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+namespace shoal::app {
+namespace {
+
+constexpr std::uint8_t kNoticeLane = 4;
+constexpr std::size_t kNoticesPendingMax = 16;
+constexpr std::size_t kNoticesQueuedMax = 10'000;
+constexpr std::array<Duration, 3> kNoticeWaits = {500ms, 500ms, 2s};
+
+}  // namespace
+
+bool is_notice_from(MemberRole role, const GossipDriver& gossip, const serf::QueryEvent& query) {
+  const serf::Member* const member = gossip.node().members().get(query.source.view());
+  return member != nullptr && member->role() == role && same_host(member->endpoint().addr, query.ref.reply_to.addr);
+}
+
+void NoticeSender::send(std::string_view node, std::string payload) {
+  if (queries_ == nullptr) queries_ = std::make_unique<QueryClient>(loop_, gossip_, kNoticesPendingMax, kNoticeLane);
+  if (queue_.size() < kNoticesQueuedMax) queue_.push_back({std::string(node), std::move(payload)});
+  send_queued();
+}
+
+void NoticeSender::send_queued() {
+  for (; !queue_.empty(); queue_.pop_back()) {
+    const Notice& notice = queue_.back();
+    const serf::Member* const member = gossip_.node().members().get(notice.node);
+    if (member == nullptr || member->status != serf::Status::kAlive) continue;
+    const announce::DirectQueries::Request request{notice.node, member->endpoint(), name_, as_bytes(notice.payload),
+                                                   kNoticeWaits};
+    if (!queries_->start(request, [this](std::optional<Bytes>) { send_queued(); })) return;
+  }
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,88 @@
+#include "app/sidecar/failure_desk.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sidecar/tasks/shared_failure.h"
+
+namespace shoal::app {
+namespace {
+
+// Notices are repeated, because a worker that keeps crashing announces nothing new.
+constexpr Duration kNoticesEvery = 2s;
+constexpr Duration kScanRestMin = 200ms;
+constexpr Duration kScanRestPerNotice = 5ms;
+
+}  // namespace
+
+FailureDesk::FailureDesk(reactor::Loop& loop, GossipDriver& gossip, EtcdSource* etcd, const sidecar::Core& core,
+                         TellCore tell_core)
+    : loop_(loop),
+      gossip_(gossip),
+      etcd_(etcd),
+      core_(core),
+      tell_core_(std::move(tell_core)),
+      sender_(loop, gossip, kOutageNotice),
+      timer_(loop, [this] {
+        if (loop_.now() >= scan_at_) scan();
+        if (etcd_ != nullptr) etcd_->notices().on_deadline(loop_.now());
+      }) {}
+
+void FailureDesk::poll() {
+  if (std::exchange(changes_seen_, core_.file_changes()) != core_.file_changes()) scan_soon();
+  if (etcd_ == nullptr) return timer_.at(scan_at_);
+  etcd_->notices().on_answers(loop_.now(), [this](std::string_view node, News news) {
+    tell_core_(node, news);
+    scan_soon();
+  });
+  timer_.at(earlier(scan_at_, etcd_->notices().next_deadline()));
+}
+
+bool FailureDesk::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
+  if (query.name != kReadmitNotice) return false;
+  if (!is_notice_from(MemberRole::kTask, gossip_, query)) return true;
+  tell_core_(query.source.view(), News::kReadmit);
+  gossip_.answer(ref, {});
+  return true;
+}
+
+void FailureDesk::scan() {
+  const std::size_t records = core_.options().dry_run ? 0 : tell_shared_failures() + follow_ejected_keys();
+  const Duration rest = kScanRestPerNotice * static_cast<std::int64_t>(records);
+  rests_until_ = loop_.now() + std::clamp(rest, kScanRestMin, kNoticesEvery);
+  scan_at_ = records > 0 ? loop_.now() + kNoticesEvery : kNever;
+}
+
+std::size_t FailureDesk::tell_shared_failures() {
+  const std::vector<std::uint32_t> records = sidecar::find_shared_failures(core_.registry());
+  const bool is_sender_busy = sender_.has_queue();
+  for (const std::uint32_t record : records) {
+    const sidecar::TaskRecord& task = core_.registry()[record];
+    if (task.by_key && etcd_ != nullptr) {
+      etcd_->notices().tell_shared_failure(loop_.now(), task.node.view());
+    } else if (!is_sender_busy && core_.registry().node_of(task).peer.is_shoal) {
+      sender_.send(task.node.view(), std::to_string(task.announcement->port));
+    }
+  }
+  return records.size();
+}
+
+std::size_t FailureDesk::follow_ejected_keys() {
+  std::size_t count = 0;
+  for (std::uint32_t record = 0; etcd_ != nullptr && record < core_.registry().size(); ++record) {
+    const sidecar::TaskRecord& task = core_.registry()[record];
+    if (!task.by_key || !task.has_server()) continue;
+    for (std::size_t proxy = 0; proxy < core_.proxies(); ++proxy) {
+      const sidecar::Server* const server = core_.instance(proxy).find(task);
+      if (server == nullptr || !server->ejection.is_active()) continue;
+      etcd_->notices().on_ejected(loop_.now(), task.node.view(), etcd_->lease_of(task));
+      ++count;
+      break;
+    }
+  }
+  return count;
+}
+
+}  // namespace shoal::app

@@ -1,0 +1,91 @@
+#include "etcd/notices.h"
+
+#include <utility>
+
+namespace shoal::etcd {
+namespace {
+
+// Each sidecar polls a flag at least twice in this time.
+constexpr Duration kReadmitRaisedFor = 2s;
+// A flag expires after LeaseFlags::kTtl, and its task may take 3 s to raise it again. An interest outlasts that gap.
+constexpr Duration kInterestLasts = 5s;
+constexpr std::size_t kInterestsPerNode = 3;
+
+}  // namespace
+
+void KeyNotices::follow(Instant now, std::int64_t lease, bool is_failing) {
+  if (lease == lease_ && is_failing == is_failing_) return;
+  for (const Flag flag : {Flag::kFailing, Flag::kSharedFailure, Flag::kReadmit}) flags_.drop(now, {lease_, flag});
+  lease_ = lease;
+  is_failing_ = is_failing;
+  if (!is_failing || lease == 0) return;
+  flags_.raise(now, {lease, Flag::kFailing});
+  flags_.watch(now, {lease, Flag::kSharedFailure});
+}
+
+void KeyNotices::readmit(Instant now) {
+  if (lease_ == 0) return;
+  flags_.raise(now, {lease_, Flag::kReadmit});
+  readmit_until_ = earlier(readmit_until_, now + kReadmitRaisedFor);
+}
+
+bool KeyNotices::take_shared_failure() {
+  bool is_shared = false;
+  for (LeaseFlags::Result result; flags_.take_result(result);) {
+    is_shared = is_shared || (result.is_raised && result.id == LeaseFlags::Id{lease_, Flag::kSharedFailure});
+  }
+  return is_shared;
+}
+
+void KeyNotices::on_deadline(Instant now) {
+  if (now >= readmit_until_) {
+    readmit_until_ = kNever;
+    flags_.drop(now, {lease_, Flag::kReadmit});
+  }
+  flags_.on_deadline(now);
+}
+
+void SidecarNotices::add(Instant now, std::string_view node, LeaseFlags::Id id) {
+  if (id.lease == 0 || (interests_.size() >= kInterestsPerNode * nodes_max_ && !interests_.contains(id))) return;
+  Interest& interest = interests_[id];
+  if (interest.node.empty()) interest.node = node;
+  interest.until = now + kInterestLasts;
+  id.flag == Flag::kSharedFailure ? flags_.raise(now, id) : flags_.watch(now, id);
+}
+
+void SidecarNotices::on_withdrawn(Instant now, std::string_view node, std::int64_t lease) {
+  add(now, node, {lease, Flag::kFailing});
+}
+
+void SidecarNotices::on_ejected(Instant now, std::string_view node, std::int64_t lease) {
+  add(now, node, {lease, Flag::kReadmit});
+}
+
+void SidecarNotices::tell_shared_failure(Instant now, std::string_view node) {
+  const auto found = failing_.find(node);
+  if (found != failing_.end()) add(now, node, {found->second, Flag::kSharedFailure});
+}
+
+void SidecarNotices::on_answers(Instant now, const OnNews& on_news) {
+  for (LeaseFlags::Result result; flags_.take_result(result);) {
+    const auto found = interests_.find(result.id);
+    if (found == interests_.end()) continue;
+    Interest& interest = found->second;
+    const auto [lease, flag] = result.id;
+    const bool has_risen = !std::exchange(interest.is_raised, result.is_raised) && result.is_raised;
+    if (flag == Flag::kReadmit && has_risen) on_news(interest.node, News::kReadmit);
+    if (flag == Flag::kFailing && result.is_raised) interest.until = now + kInterestLasts;
+    if (flag == Flag::kFailing && has_risen && std::exchange(failing_[interest.node], lease) != lease)
+      on_news(interest.node, News::kFailing);
+    if (now < interest.until) continue;
+    const auto failing = failing_.find(interest.node);
+    if (flag == Flag::kFailing && failing != failing_.end() && failing->second == lease) {
+      failing_.erase(failing);
+      on_news(interest.node, News::kNotFailing);
+    }
+    flags_.drop(now, result.id);
+    interests_.erase(found);
+  }
+}
+
+}  // namespace shoal::etcd
