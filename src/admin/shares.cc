@@ -25,6 +25,8 @@ void visit(V& v, ShareSide& x) {
   v("crashes", x.crashes);
   v("cold_ejections", x.cold_ejections);
   v("ejected", x.ejected);
+  v("failing", x.failing);
+  v("held", x.held);
 }
 
 template <typename V>

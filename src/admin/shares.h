@@ -38,6 +38,8 @@ struct ShareSide {
   std::uint64_t crashes = 0;
   std::uint32_t cold_ejections = 0;
   std::uint32_t ejected = 0;  // Tasks, now.
+  std::uint32_t failing = 0;  // These tasks are unhealthy, restarting, marked down or ejected.
+  std::uint32_t held = 0;     // These failing tasks are still in rotation, so `healthy` counts them too.
 };
 
 struct BackendShares {

@@ -40,6 +40,8 @@ share::SidecarLook sidecar_look(const std::string& name, const admin::BackendSha
     sum.tasks += side.tasks;
     sum.healthy += side.healthy;
     sum.ejected += side.ejected;
+    sum.failing += side.failing;
+    sum.held += side.held;
     sum.in_flight += side.unanswered;
     sum.possible += side.possible;
   }

@@ -58,6 +58,7 @@ std::string_view reason_name(const share::Rollout& rollout) {
     case Reason::kNotApplied: return "not_applied";
     case Reason::kFewRequests: return "few_requests";
     case Reason::kCommonOutage: return "outage";
+    case Reason::kAccused:
     case Reason::kInDoubt:
     case Reason::kTrial: return "in_doubt";
     case Reason::kWorse: return words_for(rollout.symptom().value_or(share::Symptom::kErrors)).name;
@@ -107,6 +108,7 @@ std::string rollout_json(const share::Rollout& rollout, const RolloutNews& news,
 
 std::string rollout_reason(const share::Rollout& rollout, const std::string& detail) {
   using Reason = share::Rollout::Reason;
+  const std::string where = rollout.is_in_trial() ? " (at " + share::amount_text(rollout.amount()) + ")" : "";
   switch (rollout.reason()) {
     case Reason::kHold: return "holding";
     case Reason::kAwaitsCheck: return "waiting for the check";
@@ -116,7 +118,10 @@ std::string rollout_reason(const share::Rollout& rollout, const std::string& det
       return "too few requests to judge the new tasks (" +
              std::to_string(static_cast<std::uint64_t>(rollout.judge().requests(share::Judge::Period::kStep))) +
              " of " + std::to_string(rollout.plan().min_requests) + ", see --min-requests)";
-    case Reason::kCommonOutage: return "the old tasks fail as well, so this says nothing of the new ones";
+    case Reason::kAccused: return "the new tasks are in trouble; waiting to see whether the old ones fail too" + where;
+    case Reason::kCommonOutage:
+      if (!rollout.do_both_sides_fail()) return "the old tasks have failed as well; waiting for all to recover" + where;
+      return "the old tasks fail as well, so this says nothing of the new ones" + where;
     case Reason::kInDoubt: return symptom_text(rollout, &SymptomWords::doubt) + ", which may not last";
     case Reason::kTrial: {
       const std::string trial =

@@ -21,6 +21,8 @@ constexpr double kTrialsPerSecond = 50;
 constexpr double kPeerTrialsPerSecond = 100;
 constexpr Duration kSampleSpanMax = 2s;  // The failures of a longer sample may all be of one moment.
 constexpr Duration kUsualMemory = 30s;   // An outage that lasts longer is the new normal.
+constexpr Duration kCheckpointEvery = 10s;
+constexpr double kAlikeInOutage = 1.5;
 constexpr double kUsualRequestsMin = 20;
 constexpr double kUsualUncertaintyMax = 0.05;
 /// Without a control, this part of a long step may be outages that would have hit the old side too.
@@ -55,20 +57,35 @@ bool Judge::Track::is_unusual(const Outcomes& sample) const {
   return usual.requests >= kUsualRequestsMin && sample.bad > tolerated + 3 * std::sqrt(tolerated) + 1;
 }
 
-void Judge::Track::add(const Outcomes& own, const Outcomes& peers, Duration span, bool has_control) {
+void Judge::Track::note_failures(const Outcomes& own, const Outcomes& peers, bool has_control) {
+  const double plain_failure = std::min(usual_max, (1 + usual.share()) / 2);
+  // A sample that is too small to be unusual still shows that a failure goes on.
+  if (peers.requests > 0 || !has_control)
+    do_peers_fail = is_unusual(peers) || (do_peers_fail && peers.share() > plain_failure);
+  if (own.requests > 0)
+    does_own_fail = own.share() > plain_failure || (is_unusual(peers) && 2 * own.share() > peers.share());
+}
+
+void Judge::Track::add(const Outcomes& own, const Outcomes& peers, const Sample& sample, bool has_control) {
   if (!margin) return;
+  const Duration span = sample.span;
   const Duration own_span = std::min(idle_for + span, kSampleSpanMax);
   idle_for = own.requests > 0 ? Duration{} : own_span;
   const Outcomes own_trials = own.at_most(kTrialsPerSecond * seconds_of(own_span));
   Outcomes peer_trials = peers.at_most(kPeerTrialsPerSecond * seconds_of(std::min(span, kSampleSpanMax)));
   const bool are_peers_unusual = is_unusual(peer_trials);
-  if (peers.requests > 0) {
+  note_failures(own, peer_trials, has_control);
+  // A grave outage that hits both sides alike never becomes usual. One broken old task does, or it would hide a new
+  // side that is much worse. A new side without requests is out of rotation, which counts as failing them all.
+  const bool is_alike = (own.requests > 0 ? own.share() : 1) <= kAlikeInOutage * peers.share();
+  const bool is_grave = sample.is_excused && are_peers_unusual && is_alike && peers.share() > usual_max / 2;
+  if (peers.requests > 0 && !is_grave) {
     unusual_for = are_peers_unusual ? unusual_for + span : Duration{};
     if (!are_peers_unusual || unusual_for > kUsualMemory) usual = usual * fading(span, kUsualMemory) + peer_trials;
   }
   // A version that mends what the old one fails has to be able to pass.
   is_common_outage = are_peers_unusual && (own.requests == 0 || 2 * own.share() > peers.share());
-  if (is_common_outage) return;
+  if (is_common_outage || sample.is_excused) return;
   const bool is_passing_trouble = are_peers_unusual && unusual_for <= kUsualMemory;
   if (!has_control || is_passing_trouble) peer_trials = Outcomes{1, upper_share(usual)} * (4 * own_trials.requests);
   if (!is_passing_trouble || own.bad == 0) comparison.add(*margin, own_trials, peer_trials, own_span, recovery);
@@ -110,20 +127,36 @@ void Judge::expect_little() {
 void Judge::add(const Sample& sample) {
   // What was gathered without a control may be an outage of both sides.
   if (std::exchange(has_control_, sample.has_control) != sample.has_control) {
-    for (Track& each : tracks_) each.comparison = {};
+    for (Track& each : tracks_) each.comparison = each.checkpoints[0].comparison = each.checkpoints[1].comparison = {};
+  }
+  since_checkpoint_ += sample.span;
+  if (since_checkpoint_ >= kCheckpointEvery) {
+    since_checkpoint_ = {};
+    for (Track& each : tracks_) each.checkpoints = {each.checkpoints[1], {each.comparison, each.periods}};
   }
   for (const auto& [symptom, bad] : kCounted) {
-    track(symptom).add(part_of(sample.ended.new_side, bad), part_of(sample.ended.old_side, bad), sample.span,
-                       has_control_);
+    track(symptom).add(part_of(sample.ended.new_side, bad), part_of(sample.ended.old_side, bad), sample, has_control_);
   }
   pace_.add(sample);
   // The old side's times are in the limit already. An outage's quick errors say nothing of speed.
   const Outcomes slow = track(Symptom::kErrors).is_common_outage ? Outcomes{} : pace_.slow_requests(limits_);
-  track(Symptom::kSlow).add(slow, {10 * slow.requests, 0}, sample.span, true);
+  track(Symptom::kSlow).add(slow, {10 * slow.requests, 0}, sample, true);
 }
 
 void Judge::begin(Period period) {
-  for (Track& each : tracks_) std::fill(each.periods.begin() + static_cast<int>(period), each.periods.end(), Sides{});
+  for (Track& each : tracks_) {
+    for (auto* periods : {&each.periods, &each.checkpoints[0].periods, &each.checkpoints[1].periods})
+      std::fill(periods->begin() + static_cast<int>(period), periods->end(), Sides{});
+  }
+}
+
+void Judge::rewind() {
+  for (Track& each : tracks_) {
+    if (!each.comparison.is_open()) continue;
+    each.checkpoints[1] = each.checkpoints[0];
+    each.comparison = each.checkpoints[0].comparison;
+    each.periods = each.checkpoints[0].periods;
+  }
 }
 
 template <typename Fits>
@@ -174,6 +207,14 @@ double Judge::requests(Period period) const {
 
 bool Judge::is_common_outage() const {
   return find([](const Track& each, Symptom) { return each.is_common_outage; }).has_value();
+}
+
+bool Judge::do_old_requests_fail() const {
+  return pace_.is_old_silent() || find([](const Track& each, Symptom) { return each.do_peers_fail; });
+}
+
+bool Judge::do_new_requests_fail() const {
+  return pace_.is_new_silent() || find([](const Track& each, Symptom) { return each.does_own_fail; });
 }
 
 std::array<double, 2> Judge::figures(Symptom symptom) const {

@@ -39,6 +39,8 @@ class Judge {
   void add(const Sample& sample);
   /// A step is also its first stretch.
   void begin(Period period);
+  /// Forgets the bad requests of the last 10 to 20 s, which may have been the beginning of an outage.
+  void rewind();
   /// For a service of which nothing is known, and nothing can be learnt: only plain failure counts.
   void expect_little();
 
@@ -55,6 +57,9 @@ class Judge {
   /// The new side's that count.
   [[nodiscard]] double requests(Period period) const;
   [[nodiscard]] bool is_common_outage() const;
+  // These return true if that side's latest requests hang, or are far worse than is usual for the old side.
+  [[nodiscard]] bool do_old_requests_fail() const;
+  [[nodiscard]] bool do_new_requests_fail() const;
   /// Behind the present verdict or doubt, of the new and the old side: shares of bad requests, or seconds.
   [[nodiscard]] std::array<double, 2> figures(Symptom symptom) const;
   [[nodiscard]] const Pace& pace() const { return pace_; }
@@ -63,6 +68,10 @@ class Judge {
   struct Sides {
     Outcomes own;
     Outcomes peers;
+  };
+  struct Checkpoint {
+    Comparison comparison;
+    std::array<Sides, 2> periods{};
   };
   struct Track {
     std::optional<Margin> margin;  // None: turned off.
@@ -73,9 +82,14 @@ class Judge {
     Duration unusual_for{};
     Duration idle_for{};  // Since the new side's last request.
     bool is_common_outage = false;
+    // These two keep their values through samples without requests.
+    bool do_peers_fail = false;
+    bool does_own_fail = false;
     std::array<Sides, 2> periods{};
+    std::array<Checkpoint, 2> checkpoints{};  // The older one is first.
 
-    void add(const Outcomes& own, const Outcomes& peers, Duration span, bool has_control);
+    void add(const Outcomes& own, const Outcomes& peers, const Sample& sample, bool has_control);
+    void note_failures(const Outcomes& own, const Outcomes& peers, bool has_control);
     [[nodiscard]] bool is_unusual(const Outcomes& sample) const;
     [[nodiscard]] bool is_worse(double evidence, Duration lasting, double bad_min = 0) const;
     [[nodiscard]] double tolerated(Period period) const;
@@ -89,6 +103,7 @@ class Judge {
   Pace pace_;
   std::array<Track, kSymptoms> tracks_{};
   bool has_control_ = true;
+  Duration since_checkpoint_{};
 };
 
 }  // namespace shoal::share

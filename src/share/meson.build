@@ -2,6 +2,7 @@
 share_sources = files(
   'comparison.cc',
   'judge.cc',
+  'outage_watch.cc',
   'pace.cc',
   'rollout.cc',
   'rollout_plan.cc',

@@ -14,6 +14,8 @@ constexpr double kResponsesSmoothed = 4;  // One alone, however long, is not eno
 constexpr double kInFlightMin = 5;        // Fewer may be somebody's downloads.
 constexpr std::uint64_t kStalledRequestsMin = 3;
 constexpr double kStalledResponseTimes = 20;
+constexpr double kSilentResponseTimes = 5;
+constexpr double kSilentHistoryMin = 20;  // Fewer requests do not tell how long one usually takes.
 constexpr double kLongRequestSeconds = 10;
 
 bool is_side_stalled(const Counts& ended, std::uint64_t in_flight) {
@@ -30,6 +32,7 @@ void Pace::Times::add(const Counts& counts, std::uint64_t now_in_flight, Duratio
   rate += (present_rate - rate) * (1 - fading(span, kRateMemory));
   until_head = static_cast<double>(counts.response_ms()) / 1000;
   whole = in_flight / std::max({rate, present_rate / 2, 0.01});  // The mean lags when a step raises the rate.
+  silent_for = is_side_stalled(counts, now_in_flight) ? silent_for + span : Duration{};
 }
 
 void Pace::Mean::add(double more_sum, double more_count, Duration span) {
@@ -59,10 +62,12 @@ void Pace::add(const Sample& sample) {
   const bool is_unusual = usual_until_head_.count >= 20 && old_.until_head > 1 + 10 * usual_until_head_.value();
   if (!is_unusual)
     usual_until_head_.add(static_cast<double>(old.time_ms) / 1000, static_cast<double>(old.timed), sample.span);
-  if (has_control_ || usual_whole_.count == 0) {
+  if ((has_control_ && !sample.is_excused) || usual_whole_.count == 0) {
     usual_whole_.add(old_.in_flight * seconds_of(sample.span), static_cast<double>(old.requests), sample.span);
   }
-  const bool is_stalled = is_side_stalled(sample.ended.new_side, sample.new_in_flight) && !is_old_stalled;
+  if (old_.silent_for == Duration{}) whole_before_silence_ = usual_whole_;
+  if (sample.is_excused && is_old_silent()) usual_whole_ = whole_before_silence_;
+  const bool is_stalled = new_.silent_for > Duration{} && !is_old_stalled && !sample.is_excused;
   stalled_for_ = std::exchange(is_stalled_, is_stalled) && is_stalled ? stalled_for_ + sample.span : Duration{};
 }
 
@@ -86,6 +91,11 @@ Outcomes Pace::slow_requests(const Limits& limits) {
 
 Duration Pace::stalled_for() const {
   return seconds_of(stalled_for_) >= kStalledResponseTimes * usual_whole_.value() ? stalled_for_ : Duration{};
+}
+
+bool Pace::is_silent(const Times& side) const {
+  return whole_before_silence_.count >= kSilentHistoryMin &&
+         seconds_of(side.silent_for) > kSilentResponseTimes * whole_before_silence_.value();
 }
 
 bool Pace::has_long_requests() const { return usual_whole_.value() >= kLongRequestSeconds; }

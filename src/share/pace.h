@@ -23,6 +23,7 @@ struct Sample {
   Duration span = 1s;
   bool has_control = true;  // The old side gets enough requests to compare with.
   bool is_counted = true;   // False at first, and if all counters have restarted: what has ended is not known.
+  bool is_excused = false;  // Both sides share an outage, or are recovering from one.
 };
 
 class Pace {
@@ -40,6 +41,9 @@ class Pace {
   [[nodiscard]] Duration stalled_for() const;
   /// The old side's mostly stay open, so the new side's cannot be expected to end within a step.
   [[nodiscard]] bool has_long_requests() const;
+  // These return true if that side has not answered for much longer than the old side's requests used to take.
+  [[nodiscard]] bool is_new_silent() const { return is_silent(new_); }
+  [[nodiscard]] bool is_old_silent() const { return has_control_ && is_silent(old_); }
 
  private:
   /// Of one side, in seconds.
@@ -50,6 +54,7 @@ class Pace {
     double rate = 0;
     double until_head = 0;
     double whole = 0;
+    Duration silent_for{};  // For so long it has had requests, and has answered none.
 
     void add(const Counts& counts, std::uint64_t now_in_flight, Duration span);
   };
@@ -61,10 +66,13 @@ class Pace {
     [[nodiscard]] double value() const { return sum / std::max(count, 1.0); }
   };
 
+  [[nodiscard]] bool is_silent(const Times& side) const;
+
   Times new_;
   Times old_;
   Mean usual_until_head_;
   Mean usual_whole_;
+  Mean whole_before_silence_;  // This is `usual_whole_` as it was when the old side last answered.
   std::array<double, 2> last_slow_times_{};
   double lateness_ = 0;  // The last few responses' time until the head, over its limit.
   Duration stalled_for_{};

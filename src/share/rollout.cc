@@ -33,12 +33,22 @@ constexpr std::uint64_t kTrialRequests = 50;
 constexpr Duration kRelapseWithin = 10s;
 constexpr std::uint32_t kRelapsesMax = 2;
 
+// An accusation waits so long for the old side to fail too. A task that is out of rotation harms nobody meanwhile, but
+// errors reach clients, and have already lasted for some seconds.
+constexpr Duration kAccusedFor = 10s;
+constexpr Duration kAccusedOfErrorsFor = 3s;
+constexpr Duration kWatchedAfterOutage = 5s;
+
 constexpr Duration kFirstCheckAfter = 10s;
 constexpr Duration kCheckEvery = 30s;
 
 template <typename Fits>
 bool any_sidecar(const RolloutLook& look, const Fits& fits) {
   return std::any_of(look.sidecars.begin(), look.sidecars.end(), fits);
+}
+
+bool lacks_new_tasks(const SidecarLook& sidecar) {
+  return 2 * sidecar.new_side.working() < std::max(sidecar.new_side.tasks, 1U);
 }
 
 /// What the old tasks do as well is no fault of the new ones.
@@ -90,13 +100,18 @@ void Rollout::roll_back(Reason fault) {
 }
 
 bool Rollout::take_due_check(Instant now) {
-  if (phase_ != Phase::kHolding || must_set_rule_ || now < check_.due_at) return false;
+  if (phase_ != Phase::kHolding || must_set_rule_ || now < check_.due_at || outage_.excuses(now)) return false;
+  check_.is_excused = false;
   check_.due_at = kNever;
   check_.running_since = now;
   return true;
 }
 
 void Rollout::on_check(Instant now, bool has_passed) {
+  if (check_.is_excused) {
+    check_ = {.due_at = now};
+    return;
+  }
   check_.has_failed = !has_passed;
   check_.is_final = std::exchange(check_.running_since, kNever) >= hold_until_;
   if (has_passed) check_.due_at = earlier(now + kCheckEvery, check_.is_final ? kNever : hold_until_);
@@ -122,17 +137,67 @@ void Rollout::on_look(Instant now, const RolloutLook& look) {
     deadline_ = hold_until_ + plan_.timeout;
     if (plan_.has_check) check_.due_at = earlier(now + kFirstCheckAfter, hold_until_);
   }
-  if (check_.has_failed) return roll_back(Reason::kCheckFailed);
-  if (!look.sidecars.empty()) {
-    take_sample(now, look);
-    if (const Reason fault = find_fault(now, look); fault != Reason::kHold) return roll_back(fault);
-    if (begin_trial_if_needed(now, look)) return;
-  }
+  if (!look.sidecars.empty()) take_sample(now, look);
+  if (outage_.excuses(now)) return sit_out_outage(now, look);
+  // New tasks that an outage has kept away have yet to show that they work.
+  if (outage_.has_seen_outage() && now < deadline_ && any_sidecar(look, lacks_new_tasks))
+    hold_until_ = std::max(hold_until_, now + kWatchedAfterOutage);
+  if (follow_accusation(now, look)) return;
+  if (!look.sidecars.empty() && begin_trial_if_needed(now, look)) return;
   reason_ = is_in_trial() ? check_trial(now) : check_step(now, look);
   if (reason_ == Reason::kDone && step_ + 1 < plan_.steps.size()) return begin_step(now, step_ + 1);
   if (reason_ == Reason::kDone) phase_ = Phase::kEnded;
   // The check has a deadline of its own, and so has the hold after a trial.
   if (now >= deadline_ && reason_ >= Reason::kNotApplied && reason_ <= Reason::kTrial) end_at_deadline();
+}
+
+/// Forgets what the outage may have caused, including its first seconds, in which only the new side may have failed.
+void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
+  accusation_.reset();
+  symptom_.reset();
+  unhealthy_since_ = kNever;
+  for (Counter& counter : counters_) counter.in_step = {};
+  if (check_.has_failed) check_ = {.due_at = now};
+  check_.is_excused = true;
+  // Only requests to the old side can show when the outage ends.
+  if (judge_.do_new_requests_fail() && can_try_old_side(now, look)) begin_trial(now, 0);
+  if (is_in_trial()) {
+    judge_.begin(Period::kStep);
+    begin_stretch(now);
+  }
+  trial_.saw_outage = true;
+  hold_until_ = std::max(hold_until_, now + kWatchedAfterOutage);
+  reason_ = Reason::kCommonOutage;
+  if (now >= deadline_) end_at_deadline();
+}
+
+Duration Rollout::wait_for_old_side(Reason fault, const RolloutLook& look) const {
+  if (!plan_.has_old_tasks || fault == Reason::kHangs) return {};
+  if (fault == Reason::kWorse) {
+    // The other symptoms, and a trial, take long enough by themselves.
+    return symptom_ == Symptom::kErrors && has_served_well_ && !is_in_trial() ? kAccusedOfErrorsFor : Duration{};
+  }
+  const bool is_spreading = any_sidecar(look, [](const SidecarLook& sidecar) { return sidecar.old_side.failing > 0; });
+  return (is_spreading ? 2 : 1) * kAccusedFor - (fault == Reason::kNoHealthyTask ? kUnhealthyFor : Duration{});
+}
+
+bool Rollout::follow_accusation(Instant now, const RolloutLook& look) {
+  Reason fault = look.sidecars.empty() ? Reason::kHold : find_fault(now, look);
+  if (check_.has_failed && !accusation_) fault = Reason::kCheckFailed;
+  if (fault != Reason::kHold && !accusation_) accusation_ = Accusation{fault, symptom_, now};
+  if (!accusation_) return false;
+  const Accusation first = *accusation_;
+  // A later fault can hasten the verdict, as when a crash is followed by errors.
+  const Duration wait_of_latest = fault == Reason::kWorse ? wait_for_old_side(fault, look) : Duration::max();
+  symptom_ = first.symptom;
+  reason_ = Reason::kAccused;
+  const bool may_be_outage = outage_.do_both_fail() && !look.sidecars.empty();
+  if (now - first.since >= std::min(wait_of_latest, wait_for_old_side(first.fault, look)) && !may_be_outage) {
+    roll_back(first.fault);
+  } else if (can_try_old_side(now, look)) {
+    begin_trial(now, 0);
+  }
+  return true;
 }
 
 void Rollout::end_at_deadline() {
@@ -176,12 +241,17 @@ void Rollout::take_sample(Instant now, const RolloutLook& look) {
   const auto has_old_share = [](const SidecarLook& sidecar) { return sidecar.old_side.possible >= kControlShareMin; };
   sample.has_control = has_control_ = !is_trial_in_vain && any_sidecar(look, has_old_share);
   sample.span = now - std::exchange(looked_at_, now);
+  sample.is_excused = outage_.excuses(now);
   judge_.add(sample);
+  has_served_well_ = has_served_well_ || (sample.ended.new_side.requests > 0 && sample.ended.new_side.failures == 0);
+  outage_.on_look(now, look, sample.ended, judge_, accusation_.has_value());
+  if (outage_.excuses(now) && !sample.is_excused) judge_.rewind();
+  if (outage_.do_both_fail() || outage_.excuses(now) || accusation_) hold_until_ += sample.span;
 }
 
 Rollout::Reason Rollout::find_fault_of_tasks(Instant now, const RolloutLook& look) {
   const bool has_task = any_sidecar(
-      look, [](const SidecarLook& sidecar) { return sidecar.new_side.healthy + sidecar.new_side.ejected > 0; });
+      look, [](const SidecarLook& sidecar) { return sidecar.new_side.working() + sidecar.new_side.ejected > 0; });
   unhealthy_since_ = has_task ? kNever : earlier(unhealthy_since_, now);
   if (!has_task && now - unhealthy_since_ >= kUnhealthyFor) return Reason::kNoHealthyTask;
   for (const SidecarLook& sidecar : look.sidecars) {
@@ -209,9 +279,19 @@ Rollout::Reason Rollout::find_fault(Instant now, const RolloutLook& look) {
   return find_fault_of_tasks(now, look);
 }
 
-bool Rollout::begin_trial_if_needed(Instant now, const RolloutLook& look) {
+bool Rollout::can_try_old_side(Instant now, const RolloutLook& look) const {
   if (has_control_ || amount() <= kTrialAmount || phase_ != Phase::kHolding || now >= deadline_) return false;
-  if (!any_sidecar(look, [](const SidecarLook& sidecar) { return sidecar.old_side.healthy > 0; })) return false;
+  return any_sidecar(look, [](const SidecarLook& sidecar) { return sidecar.old_side.healthy > 0; });
+}
+
+void Rollout::begin_trial(Instant now, std::uint32_t relapses) {
+  trial_ = {.since = now, .counts = {}, .relapses = relapses};
+  begin_stretch(now);
+  must_set_rule_ = true;
+}
+
+bool Rollout::begin_trial_if_needed(Instant now, const RolloutLook& look) {
+  if (!can_try_old_side(now, look)) return false;
   symptom_ = judge_.worse_for(kTroubleBeforeTrial);
   // If nothing is known of the old side, even a few bad requests cannot be judged without it.
   if (!symptom_ && step_ == 0 && trial_.ended_at == kNever && reason_ == Reason::kInDoubt) {
@@ -219,10 +299,8 @@ bool Rollout::begin_trial_if_needed(Instant now, const RolloutLook& look) {
   }
   if (!symptom_ && judge_.pace().stalled_for() < kCountedWithin) return false;
   const bool is_relapse = !trial_.saw_outage && trial_.ended_at != kNever && now - trial_.ended_at <= kRelapseWithin;
-  trial_ = {.since = now, .counts = {}, .relapses = is_relapse ? trial_.relapses + 1 : 0};
-  begin_stretch(now);
+  begin_trial(now, is_relapse ? trial_.relapses + 1 : 0);
   reason_ = Reason::kTrial;
-  must_set_rule_ = true;
   // The new side can carry three quarters of the requests, and no more.
   if (trial_.relapses >= kRelapsesMax) roll_back(symptom_ ? Reason::kWorse : Reason::kHangs);
   return true;
@@ -252,10 +330,7 @@ Rollout::Reason Rollout::check_trial(Instant now) {
 Rollout::Reason Rollout::check_step(Instant now, const RolloutLook& look) {
   if (!look.is_applied) return Reason::kNotApplied;
   if (now < hold_until_) return Reason::kHold;
-  const auto lacks_tasks = [](const SidecarLook& sidecar) {
-    return 2 * sidecar.new_side.healthy < std::max(sidecar.new_side.tasks, 1U);
-  };
-  if (any_sidecar(look, lacks_tasks)) return Reason::kNotHealthy;
+  if (any_sidecar(look, lacks_new_tasks)) return Reason::kNotHealthy;
   if (const Reason reason = check_requests(now); reason != Reason::kDone) return reason;
   const bool awaits_check = plan_.has_check && (!check_.is_final || check_.running_since != kNever);
   return awaits_check ? Reason::kAwaitsCheck : Reason::kDone;

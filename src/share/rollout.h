@@ -3,6 +3,9 @@
 //
 // Above 75% the old side is no control: trouble may be an outage that would hit it too. So the rollout then goes back
 // to 75% for a trial, until the new side is clearly worse, or well again.
+//
+// The new side may also be just the first to feel an outage (outage_watch.h). So a fault is an accusation at first, and
+// leads to the rollback only if the old side does not fail as well within some seconds.
 #pragma once
 
 #include <cstddef>
@@ -13,33 +16,11 @@
 
 #include "base/time.h"
 #include "share/judge.h"
+#include "share/outage_watch.h"
+#include "share/rollout_look.h"
 #include "share/rollout_plan.h"
 
 namespace shoal::share {
-
-/// One side at one sidecar.
-struct SideLook {
-  Counts counts;  // Since SidecarLook::counting_id has changed.
-  std::uint32_t tasks = 0;
-  std::uint32_t healthy = 0;
-  std::uint32_t ejected = 0;
-  std::uint32_t in_flight = 0;
-  std::uint32_t possible = 0;  // Its share by the weights.
-};
-
-/// What a sidecar that has the rollout's rule reports.
-struct SidecarLook {
-  std::string name;
-  std::uint64_t counting_id = 0;
-  SideLook new_side;
-  SideLook old_side;
-};
-
-struct RolloutLook {
-  bool is_replaced = false;  // Somebody else has changed the shares since.
-  bool is_applied = false;   // By all sidecars.
-  std::vector<SidecarLook> sidecars;
-};
 
 class Rollout {
  public:
@@ -50,6 +31,7 @@ class Rollout {
   enum class Reason : std::uint8_t {
     kHold,
     kAwaitsCheck,
+    kAccused,
     // These end it at the step's timeout. The share stays.
     kNotApplied,
     kNotHealthy,  // At some sidecar most of the new tasks are not.
@@ -85,6 +67,7 @@ class Rollout {
   [[nodiscard]] std::optional<Symptom> symptom() const { return symptom_; }
   [[nodiscard]] bool has_failed() const { return has_failed_; }
   [[nodiscard]] bool is_in_trial() const { return trial_.since != kNever; }
+  [[nodiscard]] bool do_both_sides_fail() const { return outage_.do_both_fail() || judge_.is_common_outage(); }
   [[nodiscard]] bool has_control() const { return has_control_; }
   [[nodiscard]] const RolloutPlan& plan() const { return plan_; }
   [[nodiscard]] std::size_t step() const { return step_; }
@@ -114,7 +97,13 @@ class Rollout {
     Instant due_at = kNever;
     Instant running_since = kNever;
     bool has_failed = false;
-    bool is_final = false;  // One that began after the hold has passed.
+    bool is_final = false;    // One that began after the hold has passed.
+    bool is_excused = false;  // An outage has overlapped the last run.
+  };
+  struct Accusation {
+    Reason fault;
+    std::optional<Symptom> symptom;
+    Instant since;
   };
 
   void begin_step(Instant now, std::size_t step);
@@ -122,6 +111,12 @@ class Rollout {
   void roll_back(Reason fault);
   Counter& counter_of(const SidecarLook& sidecar);
   void take_sample(Instant now, const RolloutLook& look);
+  void sit_out_outage(Instant now, const RolloutLook& look);
+  /// Returns true if a fault of the new side awaits its verdict, or has just led to the rollback.
+  bool follow_accusation(Instant now, const RolloutLook& look);
+  [[nodiscard]] Duration wait_for_old_side(Reason fault, const RolloutLook& look) const;
+  [[nodiscard]] bool can_try_old_side(Instant now, const RolloutLook& look) const;
+  void begin_trial(Instant now, std::uint32_t relapses);
   // These return kHold if there is no reason to roll back.
   Reason find_fault_of_tasks(Instant now, const RolloutLook& look);
   Reason find_fault(Instant now, const RolloutLook& look);
@@ -153,6 +148,9 @@ class Rollout {
   std::uint64_t in_flight_ = 0;  // Of the new side.
   Trial trial_;
   Check check_;
+  OutageWatch outage_;
+  std::optional<Accusation> accusation_;
+  bool has_served_well_ = false;  // The new side has had a sample with requests and without failures.
 };
 
 }  // namespace shoal::share

@@ -8,6 +8,7 @@
 #include "base/safe_text.h"
 #include "haproxy/words.h"
 #include "sidecar/rotation/rollback_watch.h"
+#include "sidecar/tasks/shared_failure.h"
 #include "sidecar/unnamed_versions.h"
 
 namespace shoal::status {
@@ -107,6 +108,8 @@ class ShareReport {
   void count_in_proxies(const sidecar::TaskRecord& task, share::Side side) {
     bool is_healthy = true;
     bool is_ejected = false;
+    const sidecar::WorkerState worker = sidecar::worker_state_of(core_.registry(), task);
+    bool is_failing = worker == sidecar::WorkerState::kFailing;
     for (const sidecar::HaproxyInstance* const proxy : proxies_) {
       const sidecar::Server* const server = proxy->find(task);
       const bool serves = server != nullptr && server->observed().in_rotation();
@@ -115,6 +118,7 @@ class ShareReport {
       if (serves)
         unanswered_[side] += std::max<std::uint64_t>(server->traffic().in_flight(), server->traffic().unanswered());
       has_slots_ = has_slots_ || (server != nullptr && server->slot.exists());
+      if (worker == sidecar::WorkerState::kReady && server != nullptr && server->has_failed_check()) is_failing = true;
       // After an ejection it waits for its task's response.
       is_ejected = is_ejected || (server != nullptr && !serves && server->ejection.level(now_) > 0 &&
                                   task.is_present() && !task.departs());
@@ -123,6 +127,8 @@ class ShareReport {
     }
     ejected_[side] += is_ejected ? 1 : 0;
     healthy_[side] += is_healthy ? 1 : 0;
+    failing_[side] += is_failing || (is_ejected && !is_healthy) ? 1 : 0;
+    held_[side] += is_failing && is_healthy ? 1 : 0;
   }
 
   void add_serving(const sidecar::TaskRecord& task, share::Side side, std::uint32_t weight) {
@@ -158,6 +164,8 @@ class ShareReport {
     row.ejections = static_cast<std::uint32_t>(counts.ejections);
     row.cold_ejections = static_cast<std::uint32_t>(counts.cold_ejections);
     row.ejected = static_cast<std::uint32_t>(ejected_[side]);
+    row.failing = static_cast<std::uint32_t>(failing_[side]);
+    row.held = static_cast<std::uint32_t>(held_[side]);
     row.recent_requests = counters.recent(now_).requests;
     row.recent_failures = counters.recent(now_).failures();
   }
@@ -255,7 +263,7 @@ class ShareReport {
   share::Rule rule_;
   admin::BackendShares out_;
   InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;  // That have the backend.
-  SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{}, ejected_{};
+  SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{}, ejected_{}, failing_{}, held_{};
   std::uint32_t foreign_ = 0;
   bool has_slots_ = false;
 };

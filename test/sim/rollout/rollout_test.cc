@@ -74,10 +74,10 @@ TEST_CASE("each fault ends the step in which it begins, the last one too") {
            Case{Fault::kIsAborted, Reason::kWorse, 100s, Symptom::kAborts},
            Case{Fault::kIsSlow, Reason::kWorse, 100s, Symptom::kSlow},
            Case{Fault::kTrickles, Reason::kWorse, 3min, Symptom::kSlow},
-           Case{Fault::kCrashes, Reason::kCrashes, 5s},
+           Case{Fault::kCrashes, Reason::kCrashes, 15s},
            Case{Fault::kHangs, Reason::kHangs, 15s},
-           Case{Fault::kDies, Reason::kNoHealthyTask, 4s},
-           Case{Fault::kIsEjected, Reason::kEjected, 1s},
+           Case{Fault::kDies, Reason::kNoHealthyTask, 11s},
+           Case{Fault::kIsEjected, Reason::kEjected, 11s},
            Case{Fault::kIsReplaced, Reason::kReplaced, 0s},
        }) {
     for (std::uint64_t seed = 0; seed < 30; ++seed) {

@@ -140,6 +140,7 @@ TEST_CASE_FIXTURE(RolloutStage, "a step passes only by a check that began after 
   SUBCASE("fails") { passes = false; }
   rollout.on_check(now, passes);
   look();
+  if (!passes) CHECK(serve({50, 0}) == 10s);  // The old tasks might fail next.
   CHECK(rollout.amount() == (passes ? kWhole : 0));
 }
 
@@ -157,6 +158,33 @@ TEST_CASE_FIXTURE(RolloutStage, "a trial that finds the old side failing too ret
   CHECK(rollout.amount() == kWhole);
   serve({1000, 0});
   CHECK(rollout.reason() == Reason::kDone);
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "an outage that outlasts the timeout leaves the share as it is") {
+  serve({50, 0}, 2s);
+  sidecar.new_side.healthy = 0;
+  sidecar.old_side.failing = 4;
+  sidecar.old_side.healthy = sidecar.old_side.held = 2;
+  serve({});
+  CHECK(rollout.phase() == Phase::kEnded);
+  CHECK(rollout.reason() == Reason::kCommonOutage);
+  CHECK(rollout.amount() == 500);
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "a version that mends the old one passes") {
+  sidecar.old_side.failing = sidecar.old_side.held = 4;
+  old_side = {950, 950};
+  CHECK(serve({50, 0}) == 30s);
+  CHECK(rollout.amount() == kWhole);
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "neither one broken old task nor old tasks that stop excuse the new ones") {
+  serve({50, 0}, 5s);
+  SUBCASE("one is unhealthy") { sidecar.old_side.failing = sidecar.old_side.held = 1; }
+  SUBCASE("one fails its requests") { old_side = {900, 300}; }
+  SUBCASE("three stop") { sidecar.old_side.tasks = sidecar.old_side.healthy = 1; }
+  serve({50, 50});
+  CHECK(rollout.amount() == 0);
 }
 
 TEST_CASE_FIXTURE(RolloutStage, "a rerun at 100% needs no requests") {
