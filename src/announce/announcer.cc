@@ -149,11 +149,12 @@ void Announcer::set_ready(Instant now, const Announcement& what, AnnouncerOutbox
   tick(now, out);
   if (statement_ == Statement::kDeparting && !returns_) return;
   const bool same = statement_ == Statement::kReady && what_.port == what.port && what_.pool == what.pool &&
-                    what_.weight == what.weight;
+                    what_.weight == what.weight && what_.role.warm_up == what.role.warm_up;
   if (same) return;
   what_.port = what.port;
   what_.pool = what.pool;
   what_.weight = what.weight;
+  what_.role.warm_up = what.role.warm_up;
   what_.state = TaskState::kReady;
   statement_ = Statement::kReady;
   was_announced_ = true;

@@ -102,13 +102,14 @@ AnnouncerSet::Effects AnnouncerSet::on_deadline(Instant now) {
 }
 
 AnnouncerSet::Effects AnnouncerSet::set_ready(Instant now, std::size_t service, std::uint16_t port,
-                                              std::uint16_t weight) {
+                                              std::uint16_t weight, WarmUp warm_up) {
   return for_each_backend([&](std::size_t i, Announcer& announcer, AnnouncerOutbox& out) {
     if (backends_[i].of.service != service) return;
     Announcement what;
     what.port = port;
     what.pool = PoolName(backends_[i].of.pool);
     what.weight = weight;
+    what.role.warm_up = warm_up;
     announcer.set_ready(now, what, out);
   });
 }

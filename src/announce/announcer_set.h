@@ -52,7 +52,8 @@ class AnnouncerSet {
   [[nodiscard]] Effects on_response(Instant now, std::uint64_t token, std::string_view from, Bytes payload);
   [[nodiscard]] Effects on_send_failed(Instant now, std::uint64_t token);
   [[nodiscard]] Effects on_deadline(Instant now);
-  [[nodiscard]] Effects set_ready(Instant now, std::size_t service, std::uint16_t port, std::uint16_t weight);
+  [[nodiscard]] Effects set_ready(Instant now, std::size_t service, std::uint16_t port, std::uint16_t weight,
+                                  WarmUp warm_up = {});
   /// Without `service`: all of them.
   [[nodiscard]] Effects set_unready(Instant now, std::optional<std::size_t> service);
   [[nodiscard]] Effects depart(Instant now, Duration timeout, bool returns);

@@ -163,6 +163,8 @@ Bytes encode(const Announcement& message, MutableBytes memory) {
   raw.alternative = message.role.is_alternative;
   raw.has_routes = message.role.has_routes;
   raw.http2 = message.role.speaks_http2;
+  raw.warm_up_seconds = message.role.warm_up.seconds;
+  raw.worker_id = message.role.warm_up.worker_id;
   raw.weight = message.weight;
   raw.start_id = message.generation.start_id;
   raw.seq = message.generation.seq;
@@ -190,6 +192,8 @@ std::optional<Announcement> decode_announcement(Bytes payload) {
   out.generation = {raw.start_id, raw.seq};
   out.nonce = raw.nonce;
   out.role = {raw.backup || text_in(raw.state) == kReadyBackup, raw.alternative, raw.has_routes, raw.http2};
+  out.role.warm_up = {static_cast<std::uint16_t>(std::min<std::uint32_t>(raw.warm_up_seconds, WarmUp::kSecondsMax)),
+                      static_cast<std::uint16_t>(raw.worker_id % WarmUp::kWorkerIds)};
   out.further = raw.further;
   out.bound_port = static_cast<std::uint16_t>(raw.bound_port);
   out.backends = static_cast<std::uint16_t>(raw.backends);

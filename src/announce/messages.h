@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "base/containers.h"
+#include "base/warm_up.h"
 
 namespace shoal::announce {
 
@@ -45,6 +46,7 @@ struct BackendRole {
   bool is_alternative = false;  // The backend is among health.any_of.
   bool has_routes = false;      // Its announcement or key has routes, which a sidecar keeps elsewhere, if at all.
   bool speaks_http2 = false;    // task.protocol
+  WarmUp warm_up{};
   friend bool operator==(const BackendRole&, const BackendRole&) = default;
 };
 

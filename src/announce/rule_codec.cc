@@ -11,7 +11,10 @@ namespace shoal::announce {
 namespace {
 
 constexpr std::size_t kPageOverhead = 20;
-static_assert(shoal_v1_AnnounceRequest_size + share::RulePage::kBytesMost + kPageOverhead <= kPayloadBytesMax);
+// The field `state` has room for longer words than a task sends.
+constexpr std::size_t kAnnouncementSizeMax =
+    shoal_v1_AnnounceRequest_size - sizeof(shoal_v1_AnnounceRequest{}.state) + sizeof("departing");
+static_assert(kAnnouncementSizeMax + share::RulePage::kBytesMost + kPageOverhead <= kPayloadBytesMax);
 static_assert(shoal_v1_Rule_size + 3 <= share::RulePage::kBytesMost);
 static_assert(shoal_v1_SharesRequest_size <= kPayloadBytesMax);
 static_assert(shoal_v1_SharesResponse_size <= kServersBytesMax);

@@ -30,6 +30,8 @@ std::vector<CheckProblem> check_backend_roles(const Config& config) {
                    R"(makes a backup, which a plain address in etcd cannot say; set etcd.value = "json")"});
     break;
   }
+  if (writes_address && !config.gossip.enabled && config.task.warm_up > Duration{})
+    out.push_back({"task.warm_up", R"(cannot be said by a plain address in etcd; set etcd.value = "json")"});
   for (const std::string& backend : config.health.any_of) {
     const auto joins = [&backend](const Service& service) { return lists_backend(service.backends, backend); };
     if (std::none_of(services.begin(), services.end(), joins))

@@ -352,6 +352,7 @@ struct Task {
   Endpoint listen;                // The first service's.
   std::uint32_t weight = 0;       // 1 to 256; of a service that has none of its own.
   bool adaptive_weight = false;
+  Duration warm_up{};  // 0 = none.
   bool backup = false;
   Duration drain_timeout{};
   Duration stop_timeout{};

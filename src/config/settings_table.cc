@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/warm_up.h"
 #include "config/attach.h"
 #include "config/cloudwatch.h"
 #include "config/limits.h"
@@ -510,6 +511,10 @@ constexpr Setting kWrittenRows[] = {
     {.key = "task.adaptive_weight", .type = Type::kChoice, .concerns = Concerns::kTask, .unit = kFalseOrTrue,
      .fallback = "false", .example = "true", .help = "Lower the weight while connections wait to be accepted.",
      .apply = &set_read<&read_bool, &Config::task, &Task::adaptive_weight>},
+    {.key = "task.warm_up", .flag = "--warm-up", .type = Type::kDuration, .concerns = Concerns::kTask, .unit = kTime,
+     .fallback = "0s", .example = "\"30s\"",
+     .help = "How long a new worker gets only as many requests as it keeps up with.",
+     .most = WarmUp::kSecondsMax * kSecond, .apply = &set_duration<&Config::task, &Task::warm_up>},
     {.key = "task.backup", .type = Type::kChoice, .concerns = Concerns::kTask, .unit = kFalseOrTrue,
      .fallback = "false", .example = "true", .help = "Get requests only while no other server can.",
      .apply = &set_read<&read_bool, &Config::task, &Task::backup>},

@@ -113,6 +113,12 @@ std::string read_texts(JsonReader json) {
   return out;
 }
 
+/// Returns 0 for anything but a whole number, and `most` for a larger one.
+std::uint16_t read_number_up_to(JsonReader json, std::uint16_t most) {
+  std::uint32_t value = 0;
+  return static_cast<std::uint16_t>(json.number(value) ? std::min<std::uint32_t>(value, most) : 0);
+}
+
 std::string read_json(std::string_view text, BackendValue& out) {
   JsonReader json(text);
   std::string wrong;  // The first thing.
@@ -139,6 +145,8 @@ std::string read_json(std::string_view text, BackendValue& out) {
       if (key == "strip_prefix") options = route::Options(is_json_true(json), options.pairs());
       if (key == "route_options") options = route::Options(options.strips_prefix(), read_texts(json));
       if (key == "protocol") out.speaks_http2 = read_texts(json) == "h2";
+      if (key == "warm_up_seconds") out.warm_up.seconds = read_number_up_to(json, WarmUp::kSecondsMax);
+      if (key == "worker_id") out.warm_up.worker_id = read_number_up_to(json, WarmUp::kWorkerIds - 1);
       json.skip();
     }
     if (wrong.empty()) wrong = std::move(problem);
@@ -187,6 +195,10 @@ std::string json_text(const BackendValue& value) {
   if (value.routes.options.strips_prefix()) json.boolean("strip_prefix", true);
   if (const std::string_view pairs = value.routes.options.pairs(); !pairs.empty()) json.text("route_options", pairs);
   if (value.speaks_http2) json.text("protocol", "h2");
+  if (value.warm_up.seconds > 0) {
+    json.number("warm_up_seconds", value.warm_up.seconds);
+    json.number("worker_id", value.warm_up.worker_id);
+  }
   if (!value.tags.empty()) {
     json.key("tags");
     json.begin_object();

@@ -18,6 +18,7 @@
 
 #include "base/containers.h"
 #include "base/endpoint.h"
+#include "base/warm_up.h"
 #include "route/route.h"
 
 namespace shoal::etcd {
@@ -36,6 +37,7 @@ struct BackendValue {
   bool is_alternative = false;  // Its backend is among the task's health.any_of.
   route::Declaration routes{};  // "routes": ["app.example.com/api"], "strip_prefix": true, "route_options": "a=1 b=2"
   bool speaks_http2 = false;    // "protocol": "h2"
+  WarmUp warm_up{};             // "warm_up_seconds": 30, "worker_id": 7
 };
 
 /// It has only the characters of HAProxy's names.

@@ -28,12 +28,14 @@ ServiceKey::ServiceKey(const Options& options, Calls& calls, Rng rng, Instant no
   value_.speaks_http2 = options.speaks_http2;
 }
 
-void ServiceKey::set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight) {
+void ServiceKey::set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight,
+                           WarmUp warm_up) {
   state_ = State::kReady;
   is_leaving_ = false;
   exits_at_ = kNever;
   value_.place.port = port;
   value_.weight = weight;
+  value_.warm_up = warm_up;
   set_host(now, host);
 }
 

@@ -72,7 +72,7 @@ class ServiceKey {
   ServiceKey(const Options& options, Calls& calls, Rng rng, Instant now);
 
   /// `host`: the address that the task advertises. The key has the one that Binding makes of it.
-  void set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight);
+  void set_ready(Instant now, const IpAddress& host, std::uint16_t port, std::uint16_t weight, WarmUp warm_up = {});
   void set_host(Instant now, const IpAddress& host);
   void set_tags(Instant now, const Tags& tags);
   void set_unready(Instant now);

@@ -18,6 +18,7 @@ status_sources = files(
   'task_metrics.cc',
   'task_report.cc',
   'traffic_report.cc',
+  'warm_up_text.cc',
 )
 status_deps = [base_dep, admin_dep, announce_dep, config_dep, haproxy_dep, route_dep, share_dep, sidecar_dep, task_dep]
 status_lib = static_library('status', status_sources, implicit_include_directories: false, cpp_args: status_root,

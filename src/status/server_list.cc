@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "status/traffic_report.h"
+#include "status/warm_up_text.h"
 
 namespace shoal::status {
 namespace {
@@ -107,7 +108,7 @@ std::string role_text(const sidecar::Core& core, const sidecar::TaskRecord& reco
     return "it is backup " + std::to_string(server->decision().backup_number) +
            (server->gets_requests() ? ", and no active server is available" : "");
   }
-  return {};
+  return warm_up_text(core, record);
 }
 
 bool is_live_task(const sidecar::Core& core, std::uint32_t index) {

@@ -51,7 +51,7 @@ using KeyLookup = std::function<std::string(std::string_view)>;
 /// One row for each task and backend, and for each server of shoal's in HAProxy that no task claims.
 [[nodiscard]] std::vector<ListedServer> list_servers(const sidecar::Core& core, Instant now, const KeyLookup& key_of);
 
-/// What task.backup or health.any_of means for a healthy server now; empty if neither does.
+/// What task.backup, health.any_of or task.warm_up means for a healthy server now; empty if none does.
 [[nodiscard]] std::string role_text(const sidecar::Core& core, const sidecar::TaskRecord& record);
 
 }  // namespace shoal::status

@@ -47,7 +47,7 @@ struct OwnerFacts {
   bool is_etcd_key = false;
   bool is_host_silent = false;
   bool is_being_probed = false;
-  bool has_role = false;     // task.backup or health.any_of applies to the server now.
+  bool has_role = false;     // task.backup, task.warm_up or health.any_of applies to the server now.
   bool awaits_tags = false;  // A share rule names tags that the task has yet to get from ECS.
 };
 

@@ -38,7 +38,7 @@ sidecar::KeyValue key_value(const etcd::BackendValue& value) {
   out.place = value.place;
   out.pool = announce::PoolName(value.pool.view());
   out.weight = value.weight;
-  out.role = {value.is_backup, value.is_alternative, !value.routes.routes.empty(), value.speaks_http2};
+  out.role = {value.is_backup, value.is_alternative, !value.routes.routes.empty(), value.speaks_http2, value.warm_up};
   out.draining = value.draining || value.weight == 0;  // No requests, either way.
   return out;
 }

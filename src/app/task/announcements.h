@@ -36,8 +36,8 @@ class Announcements {
   void on_ask_failed(std::uint64_t token) { apply(set_.on_send_failed(loop_.now(), token)); }
   void repeat() { apply(set_.repeat(loop_.now())); }
   /// `service` is an index into config::Task::services.
-  void set_ready(std::size_t service, std::uint16_t port, std::uint16_t weight) {
-    apply(set_.set_ready(loop_.now(), service, port, weight));
+  void set_ready(std::size_t service, std::uint16_t port, std::uint16_t weight, WarmUp warm_up) {
+    apply(set_.set_ready(loop_.now(), service, port, weight, warm_up));
   }
   void set_unready(std::optional<std::size_t> service = {}) { apply(set_.set_unready(loop_.now(), service)); }
   void depart(Duration timeout, bool returns) { apply(set_.depart(loop_.now(), timeout, returns)); }

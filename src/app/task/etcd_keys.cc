@@ -61,8 +61,9 @@ void EtcdKeys::drive(std::size_t service, F&& f) {
   }
 }
 
-void EtcdKeys::say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight) {
-  drive(service, [&](etcd::ServiceKey& key, Instant now) { key.set_ready(now, place.addr, place.port, weight); });
+void EtcdKeys::say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight, WarmUp warm_up) {
+  drive(service,
+        [&](etcd::ServiceKey& key, Instant now) { key.set_ready(now, place.addr, place.port, weight, warm_up); });
 }
 
 void EtcdKeys::step_aside(std::size_t service) {

@@ -28,7 +28,7 @@ class EtcdKeys {
   void close();
 
   // `service`: its place in config::Task::services. The rest as etcd::ServiceKey has it.
-  void say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight);
+  void say_ready(std::size_t service, const Endpoint& place, std::uint16_t weight, WarmUp warm_up);
   void step_aside(std::size_t service);
   void step_aside() { step_aside(kAllServices); }
   /// The task advertises this address now. A service that is bound to one address keeps that.

@@ -307,6 +307,7 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   void on_stopped_or_continued() override {
     follow_worker();
     if (is_stopped(0)) {
+      if (config_.task.attach) ++worker_id_base_;  // An attached server restarts without a new generation.
       drive_supervisor([this](Instant now) { supervisor_.on_worker_paused(now, supervisor_out_); });
     } else if (supervisor_.is_serving()) {
       for (std::size_t i = 1; i < services_.size(); ++i) say(i);
@@ -369,6 +370,10 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     follow_worker();
     if (std::exchange(carrying_out_, true)) return;
     while (!effects_.empty()) carry_out(effects_.pop());
+    // A worker can be replaced while its task stays in rotation, and the sidecars must learn that it is cold.
+    if (supervisor_.is_serving() && announced_warm_up_ != warm_up()) {
+      for (std::size_t i = 0; i < services_.size(); ++i) say(i);
+    }
     carrying_out_ = false;
     tell_state();
   }
@@ -497,8 +502,15 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
     // Of one where nobody accepts what was said stays: a new worker may be about to.
     if (service > 0 && !accepts_at(service)) return;
     if (!is_well(service)) return say_unready(service);
-    announcements_.set_ready(service, services_.port(service), services_.weight(service));
-    etcd_.say_ready(service, {gossip_.advertise().addr, services_.port(service)}, services_.weight(service));
+    announcements_.set_ready(service, services_.port(service), services_.weight(service), warm_up());
+    etcd_.say_ready(service, {gossip_.advertise().addr, services_.port(service)}, services_.weight(service), warm_up());
+    announced_warm_up_ = warm_up();
+  }
+
+  [[nodiscard]] WarmUp warm_up() const {
+    if (config_.task.warm_up == Duration{}) return {};
+    return {static_cast<std::uint16_t>(std::chrono::ceil<std::chrono::seconds>(config_.task.warm_up).count()),
+            static_cast<std::uint16_t>((worker_id_base_ + supervisor_.generation()) % WarmUp::kWorkerIds)};
   }
 
   void say_unready(std::size_t service) {
@@ -610,6 +622,9 @@ class TaskApp final : private GossipHandler, private WorkerHandler, private Work
   TaskDrain drain_;
   NoticeSender readmits_{loop_, gossip_, kReadmitNotice};
   announce::Wish wish_ = announce::Wish::kNone;
+  // The base is random because a restarted task may have the same key in etcd, and so the same server.
+  std::uint64_t worker_id_base_ = reactor::entropy_u64();
+  WarmUp announced_warm_up_;
   std::uint32_t crashes_ = 0;  // As in its tags. With retries, `shoal rollout` may see no other sign of them.
   admin::TaskState state_tag_ = admin::TaskState::kStarting;
   struct HealthNews {

@@ -73,6 +73,7 @@ void Rotation::on_counters(Instant now, std::span<const std::uint32_t> rows, std
   ejector_.on_counters(now, rows, usual);
   succession_.on_counters(now, rows, usual);
   shares_.on_counters(now, rows);
+  warm_ups_.on_counters(now, rows);
 }
 
 void Rotation::on_file_server(Instant now, const haproxy::FileServer& line) {
@@ -135,7 +136,7 @@ void Rotation::update(Instant now, Reporter& report) {
   for (std::size_t i = 0; i < due.size(); ++i) {
     const std::uint32_t backend = table_[due[i]].backend_number;
     if (!table_[due[i]].used || due_backends_.contains(backend)) continue;
-    if (is_coupled_[backend] || table_[due[i]].is_backup() ||
+    if (is_coupled_[backend] || table_[due[i]].is_backup() || warm_ups_.is_pending(table_[due[i]]) ||
         (rules_.is_active() && policy_of(now, backend).rule != nullptr)) {
       due_backends_.insert(backend);
       continue;
@@ -244,6 +245,7 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   is_coupled_[backend] = is_coupled;
   const std::uint8_t lenders =
       policy.rule == nullptr ? 0 : succession_.fill(now, backend, {candidates_.begin(), active}, report);
+  is_coupled_[backend] |= warm_ups_.lower_weights(now, rows_.view(), {candidates_.begin(), rows_.size()}, is_seen_);
   auto [summary, of_backups] = decide_rows(now, policy, active);
   summary.sides |= lenders;
 

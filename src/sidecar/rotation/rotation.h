@@ -18,6 +18,7 @@
 #include "sidecar/rotation/share_progress.h"
 #include "sidecar/rotation/succession.h"
 #include "sidecar/rotation/suspect_probes.h"
+#include "sidecar/rotation/warm_ups.h"
 
 namespace shoal::sidecar {
 
@@ -57,6 +58,7 @@ class Rotation {
   [[nodiscard]] Ejector& ejector() { return ejector_; }
   [[nodiscard]] const Ejector& ejector() const { return ejector_; }
   [[nodiscard]] const Succession& succession() const { return succession_; }
+  [[nodiscard]] const WarmUps& warm_ups() const { return warm_ups_; }
 
  private:
   [[nodiscard]] BackendPolicy policy_of(Instant now, std::uint32_t backend) const;
@@ -83,6 +85,7 @@ class Rotation {
   Ejector ejector_;
   ShareProgress shares_;
   Succession succession_;
+  WarmUps warm_ups_{inputs_, table_, schedule_, catalog_};
   ZeroedArray<UsualLoad> loads_{ServerTable::kBackendsMax + 1};  // By backend.
   ZeroedArray<SharedOutage> outages_{ServerTable::kBackendsMax + 1};
   bool is_seen_ = true;

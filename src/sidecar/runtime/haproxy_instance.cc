@@ -329,7 +329,7 @@ void HaproxyInstance::send_batch(Instant now, Outbox& out, Reporter& report) {
   if (reads_table && has_read()) query_details(now);
   const bool polls_all = reads_table || now >= drains_.next_deadline();
   const bool has_polls = (has_steps || polls_all) && drains_.add_polls(now, polls_all, batch_);
-  requests_.set_alert(now, rotation_.succession().is_alert(now));
+  requests_.set_alert(now, rotation_.succession().is_alert(now) || rotation_.warm_ups().is_alert(now));
   const bool has_counts = has_read() && requests_.add_queries(now, reads_table, backends_, session_);
   const bool has_shutdowns = has_read() && shutdowns_.add_commands(now, session_);
   if (has_read()) {

@@ -13,6 +13,7 @@
 #include "sidecar/policy/decide.h"
 #include "sidecar/policy/outliers.h"
 #include "sidecar/policy/reconciler.h"
+#include "sidecar/policy/warm_up_level.h"
 #include "sidecar/table/server_retry.h"
 
 namespace shoal::sidecar {
@@ -259,6 +260,7 @@ class Server {
   CheckState check;
   SavedState saved;
   RampState ramp;
+  WarmUpState warm_up;
   RequestStats* stats = nullptr;  // The table's. Set once its counters have been read, if not before.
   EjectionState ejection;
   ShareState share;

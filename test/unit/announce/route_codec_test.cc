@@ -27,7 +27,7 @@ Announcement longest_answer_to_solicit() {
           .bound_port = 65535,
           .backends = 16,
           .worker = WorkerKind::kAttached,
-          .role = {true, true, true, true}};
+          .role = {true, true, true, true, {WarmUp::kSecondsMax, WarmUp::kWorkerIds - 1}}};
 }
 
 }  // namespace
@@ -62,6 +62,7 @@ TEST_CASE("The longest announcement has room for routes of any length, and for t
     const Bytes all = with_rules(with_routes(encode(longest_answer_to_solicit(), first), routes, memory), page, memory);
     REQUIRE(decode_announced_routes(all) == routes);
     REQUIRE(decode_announcement(all).value().nonce == kLargest);
+    REQUIRE(decode_announcement(all).value().role == longest_answer_to_solicit().role);
     const share::RulePage read = decode_announced_rules(all).value();
     REQUIRE(read.digest == page.digest);
     if (size <= 100) REQUIRE(read.rules.size() == 1);

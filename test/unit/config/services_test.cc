@@ -57,6 +57,17 @@ TEST_CASE("a service is a backup as task.backup says, or in the backends that it
         std::string::npos);
 }
 
+TEST_CASE("task.warm_up is off by default, lasts at most an hour, and needs a way to reach the sidecars") {
+  CHECK(with("").config.task.warm_up == 0s);
+  CHECK(with("[task]\nwarm_up = '30s'").config.task.warm_up == 30s);
+  CHECK(errors(with("[task]\nwarm_up = '61m'")).find("task.warm_up") != std::string::npos);
+  const std::string by_etcd = "[task]\nwarm_up = '30s'\n[etcd]\nendpoints = '10.0.0.1'\n";
+  const std::string alone = "[gossip]\nenabled = false\n[worker]\ncommand = ['./w']\n" + by_etcd;
+  CHECK(errors(with(by_etcd)) == "");
+  CHECK(errors(loaded(alone)).find("etcd.value") != std::string::npos);
+  CHECK(errors(loaded(alone + "value = 'json'")) == "");
+}
+
 TEST_CASE("[task] alone is one service without a name") {
   const Loaded all = with("[task]\nbackend = \"web\"\nlisten = \"0.0.0.0:80\"\nweight = 7\nadvertise_port = 81\n");
   CHECK(errors(all) == "");

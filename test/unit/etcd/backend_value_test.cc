@@ -165,4 +165,13 @@ TEST_CASE("A route's further options are one text beside strip_prefix") {
   CHECK(says(json_text(value), R"("strip_prefix":true,"route_options":"a=1 b=2")"));
 }
 
+TEST_CASE("A warm-up is read and written, and a key with an unusable one is still a server") {
+  BackendValue value;
+  REQUIRE(read_backend_value(R"({"address": "10.0.3.7:80", "warm_up_seconds": 99999, "worker_id": 7})", value).empty());
+  CHECK(says(json_text(value), R"("warm_up_seconds":3600,"worker_id":7)"));
+  REQUIRE(read_backend_value(R"({"warm_up_seconds": "x", "worker_id": -1, "address": "10.0.3.7:80"})", value).empty());
+  CHECK(value.warm_up == WarmUp{});
+  CHECK_FALSE(says(json_text(value), "warm_up"));
+}
+
 }  // namespace shoal::etcd::backend_value_test

@@ -1,0 +1,72 @@
+#!/usr/bin/python3
+"""An HTTP worker on descriptor 3 that is slow while it is cold. It sleeps instead of computing.
+
+    cold_worker.py [WORD=NUMBER...]
+
+A warm worker takes 40 ms for a request. Without one of the first four words, the worker is warm from its start.
+
+    start=S      It warms up steadily over so many seconds from its start.
+    first=S      It stays cold for so many seconds after its first request.
+    requests=N   It warms up steadily over so many requests.
+    count=N      It stays cold for so many requests.
+    cold=S       A request takes so many seconds while the worker is quite cold (0.5).
+    threads=N    It works on so many requests at once (4). The others queue, even if their clients have gone.
+    refuse=N     The others get this status at once instead, while it is cold.
+"""
+import contextlib
+import itertools
+import queue
+import socket
+import sys
+import threading
+import time
+
+WARM_SECONDS = 0.04
+WORDS = {name: float(value) for name, value in (word.split("=") for word in sys.argv[1:])}
+THREADS = int(WORDS.get("threads", 4))
+
+
+def respond(connection, status):
+    with contextlib.suppress(OSError):
+        connection.sendall(b"HTTP/1.1 %d -\r\ncontent-length: 0\r\n\r\n" % status)
+
+
+class Worker:
+    def __init__(self):
+        self._started_at, self._first_at, self._served = time.monotonic(), None, 0
+        self._requests = queue.Queue()
+
+    def _coldness(self):
+        """Returns 1 for a worker that is quite cold, and 0 for a warm one."""
+        now = time.monotonic()
+        if "start" in WORDS:
+            return max(0, 1 - (now - self._started_at) / WORDS["start"])
+        if "requests" in WORDS:
+            return max(0, 1 - self._served / WORDS["requests"])
+        if "count" in WORDS:
+            return int(self._served < WORDS["count"])
+        return int(now - self._first_at < WORDS.get("first", 0))
+
+    def work(self):
+        while connection := self._requests.get():
+            time.sleep(WARM_SECONDS + self._coldness() * (WORDS.get("cold", 0.5) - WARM_SECONDS))
+            self._served += 1
+            self._requests.task_done()
+            respond(connection, 200)
+
+    def read(self, connection):
+        with contextlib.suppress(OSError), connection, connection.makefile("rb") as lines:
+            while list(itertools.takewhile(bytes.strip, lines)):
+                self._first_at = self._first_at or time.monotonic()
+                if "refuse" in WORDS and self._coldness() > 0 and self._requests.unfinished_tasks >= THREADS:
+                    respond(connection, WORDS["refuse"])
+                else:
+                    self._requests.put(connection)
+
+
+worker, listener = Worker(), socket.socket(fileno=3)
+listener.setblocking(True)
+for _ in range(THREADS):
+    threading.Thread(target=worker.work, daemon=True).start()
+while True:
+    threading.Thread(target=worker.read, args=listener.accept()[:1], daemon=True).start()
