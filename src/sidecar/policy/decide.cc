@@ -126,7 +126,8 @@ class RolePlan {
         floor_percent_(role == ServerRole::kActive || policy.backups.uses_all ? policy.floor_percent : 0) {
     // A backup that is good enough to bar a rolled-back version has to relieve failing servers in its place.
     const bool must_relieve = role == ServerRole::kBackup && policy.rolled_back != 0;
-    bool is_serving = false;
+    // Beside a server of haproxy.cfg a backup's slot never gets a weight, so there is nothing to wait for.
+    bool is_serving = role == ServerRole::kBackup && policy.has_static_server;
     each([&](const Candidate& server, const Decision& ranked) {
       ranks_ |= bit_of(ranked.rank);
       has_sound_server_ |= ranked.rank <= Rank::kUnproven && serves_now(server);
