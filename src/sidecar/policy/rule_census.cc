@@ -51,6 +51,8 @@ RuleCensus RuleCensus::of_next_rule(const share::Rule& last, const share::Rule& 
       census.memory_.rolled_back |= bit;
     }
   }
+  census.awaits_late_tasks_ = true;
+  census.newly_at_zero_ = census.undecided_;
   return census;
 }
 
@@ -82,6 +84,21 @@ bool RuleCensus::take_if_due(Instant now, const Registry& registry, std::string_
   undecided_ = 0;
   due_at_ = kNever;
   return true;
+}
+
+bool RuleCensus::add_late_tasks(const Registry& registry, std::string_view backend, std::uint64_t set_at_ms) {
+  if (!awaits_late_tasks_) return false;
+  share::RuleMemory late;
+  for (std::uint32_t i = 0; i < registry.size(); ++i) {
+    const TaskRecord& task = registry[i];
+    if (!task.has_server() || task.announcement->pool != backend || !task.is_present()) continue;
+    const std::uint64_t started_ms = task.announcement->generation.start_id;
+    if (started_ms == 0 || started_ms >= set_at_ms || task.announcement.has_departed()) continue;
+    if (task.group.side == share::kOthers && !keeps_seen_) late.add_seen(task.version);
+    const std::uint8_t bit = share::side_bit(task.group.side);
+    if ((newly_at_zero_ & bit) != 0) late.rolled_back |= bit;
+  }
+  return memory_.merge(late);
 }
 
 }  // namespace shoal::sidecar

@@ -25,6 +25,11 @@ class RuleCensus {
   bool adopt(const share::RuleMemory& remembered);
   /// Notes the versions of the backend's tasks if it is time for that, and then returns true.
   bool take_if_due(Instant now, const Registry& registry, std::string_view backend);
+  /// A new sidecar may see a rule being set before it has heard of every task. This adds the tasks that have announced
+  /// themselves since, but started before `set_at_ms`. Returns true if the memory has changed.
+  bool add_late_tasks(const Registry& registry, std::string_view backend, std::uint64_t set_at_ms);
+  /// Tells the census that no further task is late.
+  void on_all_heard() { awaits_late_tasks_ = false; }
   /// Tells the census that the backend has a task. The others are expected by `all_heard_at`.
   void on_task_seen(Instant all_heard_at);
   [[nodiscard]] Instant due_at() const { return due_at_; }
@@ -39,6 +44,8 @@ class RuleCensus {
   share::RuleMemory memory_;
   std::uint8_t undecided_ = 0;  // A bit for each share of 0% that is a rollback if the census finds tasks of it.
   bool keeps_seen_ = false;     // The census adds no version, because successors are taking over.
+  bool awaits_late_tasks_ = false;
+  std::uint8_t newly_at_zero_ = 0;  // This keeps the bits of `undecided_` for the late tasks.
   Instant due_at_ = kNever;
 };
 

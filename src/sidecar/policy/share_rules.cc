@@ -185,7 +185,11 @@ void ShareRules::on_refused(TaskRecord& task) {
 
 bool ShareRules::take_census(Instant now, const Registry& registry, std::string_view backend) {
   BackendRule* const rule = find(backend);
-  if (rule == nullptr || !rule->census.take_if_due(now, registry, backend)) return false;
+  if (rule == nullptr) return false;
+  const bool is_taken = rule->census.take_if_due(now, registry, backend);
+  const bool has_late_tasks = rule->census.add_late_tasks(registry, backend, rule->version);
+  if (now >= all_heard_at_) rule->census.on_all_heard();
+  if (!is_taken && !has_late_tasks) return false;
   ++changes_;
   return true;
 }
