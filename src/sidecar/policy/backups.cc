@@ -66,11 +66,24 @@ bool BackupOrder::is_idle(std::size_t i) const {
   return policy_.backups.uses_all ? tiers_.is_barred(servers_[i]) && !stays(i) : i != lead_;
 }
 
+/// Returns true if HAProxy prefers this backup, and would turn to a worse one before it reaches the better ones. The
+/// worse one then has to lose its weight first.
+bool BackupOrder::hides_worse_backup(std::size_t i) const {
+  if (!is_open(i)) return false;
+  bool has_worse = false;
+  for (std::size_t other = servers_.size() - policy_.backups.count; other < servers_.size(); ++other) {
+    if (!is_open(other)) continue;
+    if (listings_[other].line < listings_[i].line) return false;
+    has_worse = has_worse || (other > i && listings_[other].line < last_line_);
+  }
+  return has_worse;
+}
+
 bool BackupOrder::has_weight(std::size_t i) const {
   if (policy_.is_atomic) return true;  // A file has `backup` lines, sorted by name.
   // With a weight, an active server would share the requests with a slot as soon as its check passes.
   if (!is_backup(i)) return !has_serving_slot_;
-  if (!listings_[i].is_slot) return listings_[i].line >= last_line_;
+  if (!listings_[i].is_slot) return listings_[i].line >= last_line_ || hides_worse_backup(i);
   const bool is_relieved = policy_.has_static_server || (lead_ < servers_.size() && listings_[lead_].is_up);
   return !is_idle(i) || (planned_[i].is_deferred && is_open(i) && !is_relieved);
 }

@@ -42,6 +42,7 @@ class BackupOrder {
   [[nodiscard]] bool is_open(std::size_t i) const;
   [[nodiscard]] bool is_on_its_way(std::size_t i) const;
   [[nodiscard]] bool is_idle(std::size_t i) const;
+  [[nodiscard]] bool hides_worse_backup(std::size_t i) const;
   [[nodiscard]] bool has_weight(std::size_t i) const;
   [[nodiscard]] std::size_t find_lead() const;
 
