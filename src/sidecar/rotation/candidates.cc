@@ -136,8 +136,10 @@ class CandidateBuilder {
     out_.present_weight = is_as_decided        ? before.weight
                           : last_.is_enabled() ? static_cast<std::uint16_t>(last_.weight)
                                                : 0;
-    if (out_.present_weight == 0) return;
-    out_.position = server_.observed().in_rotation() ? Position::kServing : Position::kOpening;
+    const bool holds_its_name = server_.observed().present && !server_.slot.exists();
+    if (out_.present_weight == 0 && !holds_its_name) return;
+    if (out_.present_weight > 0)
+      out_.position = server_.observed().in_rotation() ? Position::kServing : Position::kOpening;
     // It is deleted, and added again at its task's new address.
     if (!is_atomic_ && task_ != nullptr && !out_.is_suspect() && !same_place(last_.address, task_->endpoint())) {
       out_.health = Health::kDown;
