@@ -14,15 +14,19 @@ struct OutageSigns {
   bool has_fresh_standby = false;
 };
 
-OutageSigns outage_signs(const Tiers& tiers, std::span<const Candidate> servers) {
+OutageSigns outage_signs(const BackendPolicy& policy, std::span<const Candidate> servers) {
+  const Tiers tiers(policy);
   OutageSigns signs;
-  for (const Candidate& server : servers) {
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    const Candidate& server = servers[i];
     if (server.intent != Intent::kServe || server.mark != Mark::kNone || server.probe == Probe::kDead) continue;
     const Tier tier = tiers.of(server);
     const bool is_good = server.suspicion <= Suspicion::kSlight;
     if (tier != Tier::kRolledBack && server.suspicion != Suspicion::kUnready && passes_limits(server))
       signs.has_ready_server |= server.can_serve();
-    if (tier == Tier::kChosen) {
+    // A backup stands by whatever its version, so a healthy one shows that the outage is not shared.
+    const bool is_backup = i + policy.backups.count >= servers.size();
+    if (tier == Tier::kChosen && !is_backup) {
       signs.has_troubled_chosen |= !is_good;
       signs.has_lost_chosen |= server.suspicion == Suspicion::kLost && server.position != Position::kClosed;
     } else {
@@ -38,7 +42,7 @@ OutageSigns outage_signs(const Tiers& tiers, std::span<const Candidate> servers)
 
 OutagePhase SharedOutage::update(Instant now, const BackendPolicy& policy, std::span<const Candidate> servers,
                                  bool asks_members) {
-  const OutageSigns signs = outage_signs(Tiers(policy), servers);
+  const OutageSigns signs = outage_signs(policy, servers);
   if (had_ready_server_ && !signs.has_ready_server) onset_until_ = now + kSpread;
   had_ready_server_ = signs.has_ready_server;
 
