@@ -485,7 +485,8 @@ Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers
   RolePlan active(ServerRole::kActive, policy, tiers, servers.first(count), out.first(count));
   RolePlan backups(ServerRole::kBackup, policy, tiers, servers.subspan(count), out.subspan(count));
   const Summaries summaries{active.run(backups.offer(), plan), backups.run(active.offer(), plan)};
-  const bool is_relieved = active.has_serving() || backups.has_serving();
+  const bool is_relieved = active.has_serving() || backups.has_serving() ||
+                           (policy.has_static_server && backups.offer() != Relief::kNone);
   for (std::size_t i = 0; i < servers.size(); ++i) {
     if (tiers.is_barred(servers[i])) plan_barred(policy, servers[i], is_relieved, out[i]);
   }
