@@ -448,7 +448,10 @@ void grant_access(const BackendPolicy& policy, const Candidate& server, const Tu
   out.awaits_turn = turn.must_wait && !policy.is_atomic && server.position != Position::kServing;
   if (!wants_rotation(out.goal) && out.goal != Goal::kDrain) return;
   const bool has_share = out.weight > 0 || out.is_deferred;
-  if (!has_share && policy.moves_clients()) {
+  // HAProxy's check does not run in maintenance, so a server that is closed while down could never be chosen again.
+  const bool awaits_check = server.health == Health::kDown && out.goal == Goal::kInRotation &&
+                            out.mark == Mark::kNone && (policy.rolled_back & (1U << server.group.side)) == 0;
+  if (!has_share && policy.moves_clients() && !awaits_check) {
     close_to_bound_clients(out);
   } else if (out.goal == Goal::kDrain) {
     out.weight = 0;
