@@ -10,6 +10,7 @@ import traceback
 from rig import PROGRAMS, PYTHON, SHOAL, HAProxy, check, etcd, merged, wait_until
 from rig.haproxy.reloads import BY_MASTER, ReloadedHAProxy
 from rig.haproxy.written_file import Written
+from rig.released import start
 from rig.shares.rollout import Rollout
 from rig.shares.visitors import Visitors, versions_of, visit
 
@@ -40,7 +41,8 @@ class Service:
                    "worker": {"command": worker}}
             for table, entries in (more or {}).items():
                 own[table] = {**own.get(table, {}), **entries}  # Unlike `merged`, this keeps a None for the scene.
-            tasks.append(self.scene.task(self.site.sidecar, name, more={**self.site.of_tasks, **own}))
+            task = self.scene.task(self.site.sidecar, name, more={**self.site.of_tasks, **own}, start=False)
+            tasks.append(start(task, self.site.program))
         for task in tasks:
             wait_until(lambda t=task: self._is_healthy(t), 60, f"{task.name} is healthy", every=0.2)
         self.tasks.setdefault(version, []).extend(tasks)
@@ -131,10 +133,13 @@ def _haproxy_for(scene, mode, **options):
 
 
 class Site:
-    def __init__(self, scene, names, by_etcd=False, tcp=(), lines="", more=None, modes=("runtime",), zones=()):
+    def __init__(self, scene, names, by_etcd=False, tcp=(), lines="", more=None, modes=("runtime",), zones=(),
+                 program=SHOAL):
         """`tcp`: the backends in that mode. `lines`: for the end of haproxy.cfg, which is in the last backend's
         section. `more`: the sidecars' settings. `modes`: a HAProxy and a sidecar for each, see `_haproxy_for`; clients
-        take them in turn. `zones`: the tasks take them in turn, and so do the sidecars."""
+        take them in turn. `zones`: the tasks take them in turn, and so do the sidecars. Sidecars, tasks and commands
+        run `program`, which a test may change later."""
+        self.program = program
         self.scene, self.zones, self.haproxies, self.sidecars = scene, zones, [], []
         common = merged(CALM, etcd.Cluster(scene).settings() if by_etcd else None)
         self.of_tasks = merged(common, {"etcd": {"value": "json"}} if by_etcd else None)
@@ -147,11 +152,12 @@ class Site:
             if zones:
                 own["haproxy"]["prefer"], own["node.tags"] = "zone", {"zone": zones[number % len(zones)]}
             self.haproxies.append(haproxy.start())
-            self.sidecars.append(scene.sidecar(haproxy, f"proxy{suffix}", more={**common, **merged(own, more)}))
+            sidecar = scene.sidecar(haproxy, f"proxy{suffix}", more={**common, **merged(own, more)}, start=False)
+            self.sidecars.append(start(sidecar, program))
         self.haproxy, self.sidecar = self.haproxies[0], self.sidecars[0]
 
     def argv(self, *words):
-        return [SHOAL, *words, "--control-socket", self.sidecar.control_socket]
+        return [self.program, *words, "--control-socket", self.sidecar.control_socket]
 
     def shoal(self, *words):
         return subprocess.run(self.argv(*words), capture_output=True, text=True, timeout=120, check=False)
@@ -169,5 +175,6 @@ def side_by_side(scene, cases, **options):
 
 
 def _describe(error):
-    lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if "/cases/" in frame.filename]
+    lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__)
+             if "/cases/" in frame.filename or frame.filename.endswith("/versions.py")]
     return f"{type(error).__name__} at lines {lines}: {error}"
