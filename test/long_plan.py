@@ -68,7 +68,7 @@ GROUPS = {
     "soak": Group(2, f"{TASK_APP} src/reactor/ src/*keeper/ src/app/haproxy/ src/sidecar/file/", minutes_min=8),
     "chaos": Group(2, f"{SIDECAR_APP} {TASK_APP} {GOSSIP} src/app/gossip/ src/gossip/ test/interop/*chaos",
                    minutes_min=6),
-    "chaos-standby": Group(2, "src/share/ src/sidecar/policy/", minutes_min=6),
+    "chaos-standby": Group(2, "src/share/ src/sidecar/policy/ test/interop/*chaos", minutes_min=6),
     "chaos-sid": Group(1, "src/*etcd/"),
     "variations": Group(1, "src/*proxy/ src/route/ src/sidecar/policy/ src/sidecar/runtime/"),
     "diffs": Group(1, f"{ADVICE} src/base/edited_text"),

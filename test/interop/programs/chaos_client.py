@@ -1,9 +1,9 @@
 """The chaos test's clients: a steady, seeded stream of requests for each backend through each proxy, with a ledger.
 
-    chaos_client.py LEDGER SEED SECONDS_AT_MOST BACKEND,... PROXY,...
+    chaos_client.py LEDGER SEED SECONDS_AT_MOST BACKEND,... PROXY,... LONG_REQUESTS_A_SECOND
 
 A request is sent when it is due, whether or not earlier ones have been answered. After SIGTERM no more are sent, and
-the program ends with the last answer.
+the program ends with the last answer. If a backend sets cookies, a few further requests return with one of them.
 """
 import asyncio
 import itertools
@@ -16,7 +16,9 @@ import time
 PORT = 8080
 TIMEOUT = 45  # Above HAProxy's own.
 # (method, requests a second, the longest time that the worker takes)
-KINDS = (("GET", 14, 0), ("GET", 3, 1), ("POST", 3, 0), ("POST", 0.8, 9))
+KINDS = (("GET", 14, 0), ("GET", 3, 1), ("POST", 3, 0))
+LONGEST = 9  # A long request is a POST that takes up to so many seconds.
+BOUND_RATE = 2  # So many requests a second carry a cookie.
 IDLE = 1  # A connection is not used again after so long.
 STALL = 0.25  # A timer that is so late says that the machine has stalled.
 
@@ -27,6 +29,7 @@ class Clients:
         self._ids = itertools.count()
         self._pending = set()
         self._idle = {}  # By proxy: (since when, reader, writer).
+        self._cookies = {}  # For each backend, this has the cookie of every address that has served it.
 
     def _write(self, **entry):
         print(json.dumps(entry), file=self._ledger, flush=True)
@@ -51,18 +54,26 @@ class Clients:
             writer.close()
         return status, headers
 
-    async def _request(self, proxy, backend, method, seconds, keeps_alive):
+    async def _request(self, proxy, backend, method, seconds, keeps_alive, bound_to=None):
         number, sent = str(next(self._ids)), time.monotonic()
         body = "content-length: 4\r\n\r\nbody" if method == "POST" else "\r\n"
-        text = f"{method} /{number}/{seconds} HTTP/1.1\r\nhost: {backend}\r\n{body}"
+        cookie = f"cookie: {self._cookies[backend][bound_to]}\r\n" if bound_to else ""
+        text = f"{method} /{number}/{seconds} HTTP/1.1\r\nhost: {backend}\r\n{cookie}{body}"
         try:
             status, headers = await asyncio.wait_for(self._exchange(proxy, text, keeps_alive), TIMEOUT)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError):
             status, headers = 0, {}
+        if "set-cookie" in headers and headers.get("x-stopping") == "0":  # An old process may name the hand-over.
+            self._cookies.setdefault(backend, {})[headers["x-address"]] = headers["set-cookie"].partition(";")[0]
         self._write(event="request", id=number, proxy=proxy, backend=backend, method=method, seconds=seconds, sent=sent,
                     ended=time.monotonic(), status=status, task=headers.get("x-task"),
                     retries=int(headers.get("x-retries", 0)), last_address=headers.get("x-address"),
-                    in_old_process=headers.get("x-stopping") == "1")
+                    in_old_process=headers.get("x-stopping") == "1", bound_to=bound_to)
+
+    def _send(self, *details):
+        request = asyncio.create_task(self._request(*details))
+        self._pending.add(request)
+        request.add_done_callback(self._pending.discard)
 
     async def _stream(self, rng, proxy, backend, kind):
         method, rate, longest = kind
@@ -70,9 +81,13 @@ class Clients:
             await asyncio.sleep(rng.uniform(0.5, 1.5) / rate)
             # HAProxy reuses its connections to workers only for clients that reuse theirs.
             seconds, keeps_alive = round(rng.uniform(0, longest), 2), rng.random() < 0.5
-            request = asyncio.create_task(self._request(proxy, backend, method, seconds, keeps_alive))
-            self._pending.add(request)
-            request.add_done_callback(self._pending.discard)
+            self._send(proxy, backend, method, seconds, keeps_alive)
+
+    async def _bound_stream(self, rng, proxy, backend):
+        while True:
+            await asyncio.sleep(rng.uniform(0.5, 1.5) / BOUND_RATE)
+            if backend in self._cookies:
+                self._send(proxy, backend, "GET", 0, False, rng.choice(list(self._cookies[backend])))
 
     async def _watch_for_stalls(self):
         while True:
@@ -81,13 +96,15 @@ class Clients:
             if time.monotonic() - due > STALL:
                 self._write(event="stall", start=due, end=time.monotonic())
 
-    async def run(self, seed, seconds, backends, proxies):
+    async def run(self, seed, seconds, backends, proxies, long_rate):
         stop, loop = asyncio.Event(), asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGTERM, stop.set)
         loop.call_later(seconds, stop.set)
         watch = asyncio.create_task(self._watch_for_stalls())
         streams = [asyncio.create_task(self._stream(random.Random(f"{seed}{stream}"), *stream))
-                   for stream in itertools.product(proxies, backends, KINDS)]
+                   for stream in itertools.product(proxies, backends, (*KINDS, ("POST", long_rate, LONGEST)))]
+        streams += [asyncio.create_task(self._bound_stream(random.Random(f"{seed}{stream}"), *stream))
+                    for stream in itertools.product(proxies, backends)]
         await stop.wait()
         for stream in streams:
             stream.cancel()
@@ -97,4 +114,5 @@ class Clients:
 
 if __name__ == "__main__":
     with open(sys.argv[1], "w", encoding="ascii") as file:
-        asyncio.run(Clients(file).run(sys.argv[2], float(sys.argv[3]), sys.argv[4].split(","), sys.argv[5].split(",")))
+        asyncio.run(Clients(file).run(sys.argv[2], float(sys.argv[3]), sys.argv[4].split(","), sys.argv[5].split(","),
+                                      float(sys.argv[6])))

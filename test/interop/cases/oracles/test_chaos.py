@@ -3,15 +3,18 @@ import os
 import random
 
 from rig import PROGRAMS, PYTHON, SEED, SHOAL, Failure, check, need_namespaces, test, wait_until
-from rig.chaos.cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, RULE, ChaosCluster, make_bridge
+from rig.chaos.cluster import BACKENDS, OWN_ADDRESS, PROXY_ADDRESSES, ChaosCluster, make_bridge
 from rig.chaos.etcd import Store, StoreFaults
 from rig.chaos.faults import Faults
 from rig.chaos.judge import CUT, NOT_EJECTED, SILENT_HOST, WRONG_SERVICE, Verdict
 from rig.chaos.ledger import Ledger
+from rig.chaos.releases import ReleaseFaults, VersionedCluster
 from rig.released import program_of
 
 SECONDS = float(os.environ.get("SHOAL_TEST_CHAOS_SECONDS", "180"))
 LEDGERS = os.environ.get("SHOAL_TEST_CHAOS_LEDGERS")  # A folder to keep them in.
+HAS_VERSIONS = bool(os.environ.get("SHOAL_TEST_CHAOS_VERSIONS"))
+CLUSTER, FAULTS = (VersionedCluster, ReleaseFaults) if HAS_VERSIONS else (ChaosCluster, Faults)
 TO_SETTLE = 300  # The longest that the start, the last faults and the last requests take.
 WITH_VERDICT = 1.5  # Times the length of a run: a busy machine is slow to save and judge a long ledger.
 OF_ETCD = {"leader killed", "leader frozen", "leader moved", "member stops", "user added", "compaction", "token expiry"}
@@ -21,19 +24,19 @@ def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
     """`rounds`: (seconds, faults), each after the last fault of the one before."""
     seconds = sum(length for length, _ in rounds)
     need_namespaces("--net")
-    ledger = Ledger(uses_etcd, has_rule=bool(RULE))
+    ledger = Ledger(uses_etcd)
     make_bridge()
     store = Store(scene, ledger, OWN_ADDRESS) if uses_etcd else None
-    cluster = ChaosCluster(scene, ledger, binary, sidecar_settings, store)
+    cluster = CLUSTER(scene, ledger, binary, sidecar_settings, store)
     # Later releases need CAP_NET_ADMIN for it, and without lifelines it is not certain.
     ledger.aborts_requests = not uses_etcd and cluster.proxies[0].haproxy.version().startswith("2.6.12")
     clients = scene.run("clients",
                         [PYTHON, "-S", os.path.join(PROGRAMS, "chaos_client.py"), scene.path("clients.ledger"),
-                         SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES)])
+                         SEED, seconds + TO_SETTLE, ",".join(BACKENDS), ",".join(PROXY_ADDRESSES), cluster.LONG_RATE])
     for proxy in cluster.proxies:  # The bound for a silent host holds once the sidecar has seen clients.
         proxy.haproxy.wait_requests(50, BACKENDS[0])
     try:
-        schedule, failure = Faults(cluster, ledger, SEED), None
+        schedule, failure = FAULTS(cluster, ledger, SEED), None
         for length, faults in rounds:
             beside = StoreFaults(store, ledger, random.Random(SEED)).series(length) if store else ()
             schedule.run(length, faults, beside)
@@ -44,14 +47,15 @@ def run_chaos(scene, binary, sidecar_settings, rounds, uses_etcd=False):
     finally:
         check(clients.stop(60) == 0, f"the clients: {clients.log.tail()}")
     ledger.collect(scene.dir)
-    ledger.save(os.path.join(LEDGERS or scene.dir, f"{'etcd' if uses_etcd else 'gossip'}-{SEED}.json.xz"))
+    name = f"{'versions-' if HAS_VERSIONS else ''}{'etcd' if uses_etcd else 'gossip'}-{SEED}.json.xz"
+    ledger.save(os.path.join(LEDGERS or scene.dir, name))
     if failure:  # The judge often knows why.
         raise Failure(f"{failure}\n{Verdict(ledger).report()}")
     return cluster, ledger
 
 
 def check_promises(scene, seconds, uses_etcd):
-    cluster, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": True}}, [(seconds, Faults.ALL)], uses_etcd)
+    cluster, ledger = run_chaos(scene, SHOAL, {"haproxy": {"eject": True}}, [(seconds, FAULTS.ALL)], uses_etcd)
     served = sum(request.status == 200 for request in ledger.requests)
     stalled = sum(fault.end - fault.start for fault in ledger.faults if fault.kind == "stall")
     scene.say(f"seed {SEED}: {len(ledger.lives)} tasks, {len(ledger.faults)} faults; {served} of "

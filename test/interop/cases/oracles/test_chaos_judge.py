@@ -3,25 +3,35 @@ import glob
 import os
 
 from rig import ROOT, check, test
-from rig.chaos.judge import CUT, FAILED, LOST_KEY, NOT_EJECTED, REOPENED, SILENT_HOST, WRONG_SERVICE, Verdict
-from rig.chaos.ledger import Fault, KeyChange, Ledger, Life, Request, Visit
+from rig.chaos.judge import CUT, FAILED, LOST_KEY, NOT_EJECTED, REOPENED, SILENT_HOST, UNCHOSEN, WRONG_SERVICE, Verdict
+from rig.chaos.ledger import BACKUP, Fault, KeyChange, Ledger, Life, Request, Rule, Visit
 from rig.chaos.limits import Limit, is_stated
-from rig.chaos.plants import PLANTS, measure, share
+from rig.chaos.plants import PLANTS, measure, measure_lost_rules, share
 
 CAUGHT = 0.8
 LEDGERS = os.path.join(ROOT, "test/vectors/chaos")
-# Its shoal reopened a silent address whenever etcd was away, even if the backend had enough servers.
-BREACHES = {"etcd-1.json.xz": [WRONG_SERVICE]}
+BREACHES = {
+    # Its shoal reopened a silent address whenever etcd was away, even if the backend had enough servers.
+    "etcd-1.json.xz": [WRONG_SERVICE],
+    # Its shoal fell back on a rolled-back version and a staged one alike.
+    "versions-etcd-4.json.xz": [UNCHOSEN],
+}
+# A version has only two or three tasks, so the floor often has a right to hold a server or to open one on standby.
+CAUGHT_NEAR_THE_FLOOR = 0.65
 
 
-def check_catches_plants(scene, source):
+def recorded_ledgers(source):
     ledgers = []
     for name in sorted(glob.glob(f"{source}-*", root_dir=LEDGERS)):
         ledgers.append(Ledger.load(os.path.join(LEDGERS, name)))
         verdict = Verdict(ledgers[-1])  # To condemn everything would catch every plant.
         check(list(verdict.breaches) == BREACHES.get(name, []), f"{name}: {verdict.report() or 'no breach'}")
     check(ledgers, "no recorded ledger")
-    scores = list(measure(ledgers, seed=1))
+    return ledgers
+
+
+def check_catches_plants(scene, source):
+    scores = list(measure(recorded_ledgers(source), seed=1))
     for score in scores:
         scene.say(score)
     weak = [score.name for score in scores if len(score.all) < PLANTS or share(score.all) < CAUGHT]
@@ -38,6 +48,18 @@ def test_chaos_judge_catches_planted_breaches_with_etcd(scene):
     check_catches_plants(scene, "etcd")
 
 
+@test(seconds=300, home="extra")
+def test_chaos_judge_catches_planted_breaches_under_rules_for_shares(scene):
+    ledgers = recorded_ledgers("versions")
+    scores = [*measure(ledgers, seed=1), measure_lost_rules(ledgers)]
+    check(sum(UNCHOSEN in score.name for score in scores) == 4, "not every kind of task without a share was planted")
+    for score in scores:
+        scene.say(score)
+        is_near_the_floor = any(words in score.name for words in (SILENT_HOST, "(standby)", "lost its rule"))
+        check(len(score.all) >= 50 and share(score.all) >= (CAUGHT_NEAR_THE_FLOOR if is_near_the_floor else CAUGHT),
+              f"too few were planted or caught: {score.name}")
+
+
 @test(seconds=60, home="main")
 def test_chaos_judge_excuses_only_limits_that_the_manual_states(_):
     missing = [f"{limit.name} {limit.value}" for limit in Limit if not is_stated(*limit.value)]
@@ -45,15 +67,22 @@ def test_chaos_judge_excuses_only_limits_that_the_manual_states(_):
     check(not is_stated(Limit.OLD_PROCESS.value[0], Limit.NOT_ABORTED.value[1]), "words of another section count")
 
 
+def check_cases(cases):
+    wrong = [f"case {number}: {found} instead of {expected}"
+             for number, (expected, found) in enumerate(cases, 1) if found != expected]
+    check(not wrong, "\n".join(wrong))
+
+
 def verdict(*faults, etcd_gap=None, keys=(), received_by=("web",), cut_by=(), peers=2, served=(), has_rule=False,
             retried_at=None, by_other_proxy=(), standby=(), **fields):
     """Of a request at second 100. `api` has had the address of `old` since second 91. `served`: (task, second) of
     further requests, and when the task read one if that was later; likewise `by_other_proxy`."""
-    ledger, taken = Ledger(uses_etcd=bool(etcd_gap), has_rule=has_rule), 90 + (etcd_gap or 1)
+    ledger, taken = Ledger(uses_etcd=bool(etcd_gap)), 90 + (etcd_gap or 1)
+    ledger.rules = [Rule(backend, {"v1": 100}, 0, 0) for backend in ("web", "api") if has_rule]
     ledger.lives = {"old": Life("web", "a", 0, 0, 90), "api": Life("api", "a", taken, taken),
                     "web": Life("web", "b", 0, 0), **{f"peer{i}": Life("web", str(i), 0, 0) for i in range(peers)}}
-    for task in standby:
-        ledger.lives[task].is_standby = True
+    for task, life in ledger.lives.items():
+        life.version = "v2" if task in standby else "v1"
     ledger.faults = [Fault(*fault) for fault in faults]
     ledger.keys = [KeyChange(*change) for change in keys]
     usual = {"proxy": "p", "backend": "web", "method": "GET", "seconds": 0, "sent": 100, "ended": 100.1, "status": 200,
@@ -201,9 +230,69 @@ def test_chaos_judge_finds_each_breach_and_excuses_only_what_a_fault_explains(_)
         ([], verdict(renewal, *both_away, received_by=[], **lost)),
         ([CUT], verdict(renewal, *both_away, cut_by=["web"], sent=97, **lost)),
     ]
-    wrong = [f"case {number}: {found} instead of {expected}"
-             for number, (expected, found) in enumerate(cases, 1) if found != expected]
-    check(not wrong, "\n".join(wrong))
+    check_cases(cases)
+
+
+def ruled_verdict(task, *faults, later_rule=None, moves_clients=False, served=(), **fields):
+    """Returns the laws that a request to this task breaks at second 100. The tasks a, b and c have the chosen version.
+    A fault is (kind, task, start, end). `served` has the task and the second of each further request."""
+    first_rule = Rule("web", {"v1": 100}, 0, 0, rolled_back=["v2"], moves_clients=moves_clients)
+    ledger = Ledger(rules=[first_rule, *filter(None, [later_rule])])
+    versions = {"a": "v1", "b": "v1", "c": "v1", "bad": "v2", "staged": "v3", "backup": BACKUP}
+    ledger.lives = {name: Life("web", name, 0, 0, version=version) for name, version in versions.items()}
+    ledger.faults = [Fault(kind, name, None, start, end) for kind, name, start, end in faults]
+    requests = [Request("p", "web", "GET", 0, at, at, 200, name, 0, name, False, [Visit(name, at)])
+                for name, at in [(task, 100), *served]]
+    vars(requests[0]).update(fields)
+    ledger.requests = sorted(requests, key=lambda each: each.sent)
+    return [law for law, cases in Verdict(ledger).breaches.items() if requests[0] in cases]
+
+
+@test(seconds=60, home="main")
+def test_chaos_judge_lets_a_version_without_a_share_serve_only_while_it_is_needed(_):
+    def closed(*tasks, until=110):
+        return [("closed", task, 80, until) for task in tasks]
+
+    def in_turn(*tasks, since=70):
+        return [(tasks[i % len(tasks)], i / 20 + 0.01) for i in range(20 * since, 20 * 103)]
+    away, errors = ("sidecar away", None, 90, 110), ("500", "a", 92, 110)
+    switch, canary = Rule("web", {"v2": 100}, 95, 96), Rule("web", {"v1": 95, "v2": 5}, 50, 50)
+    cases = [
+        ([], ruled_verdict("a")),
+        *(([UNCHOSEN], ruled_verdict(task)) for task in ("staged", "bad", "backup")),
+        ([UNCHOSEN], ruled_verdict("staged", served=in_turn("staged"))),
+        ([UNCHOSEN], ruled_verdict("staged", *closed("a", "bad", "backup"))),
+        ([], ruled_verdict("staged", *closed("a", "b"))),
+        ([UNCHOSEN], ruled_verdict("staged", *closed("a", "b", until=95))),
+        ([], ruled_verdict("staged", *closed("a", "b", until=95), away)),
+        ([UNCHOSEN], ruled_verdict("staged", *closed("a", "b", until=95), away, served=in_turn("c"))),
+        ([], ruled_verdict("staged", *closed("a", "b", until=95), ("stall", None, 95, 98))),
+        ([UNCHOSEN], ruled_verdict("staged", away)),
+        ([UNCHOSEN], ruled_verdict("staged", ("reload", None, 99, 100))),
+        ([UNCHOSEN], ruled_verdict("staged", ("gossip cut", None, 90, 110), served=[(task, 89.5) for task in "abc"])),
+        ([], ruled_verdict("staged", ("gossip cut", None, 90, 99))),
+        ([UNCHOSEN], ruled_verdict("staged", ("sidecar away", None, 97, 99), served=in_turn(*"abc"))),
+        ([], ruled_verdict("staged", *closed("a"), ("500", "b", 82, 85), ("500", "c", 82, 85))),
+        ([UNCHOSEN], ruled_verdict("bad", *closed("a", "b", "staged"))),
+        ([UNCHOSEN], ruled_verdict("bad", *closed(*"abc"))),
+        ([], ruled_verdict("bad", *closed(*"abc", "staged"))),
+        ([UNCHOSEN], ruled_verdict("backup", *closed("a", "b"))),
+        ([], ruled_verdict("backup", *closed(*"abc", "staged", "bad"))),
+        ([], ruled_verdict("bad", bound_to="bad")),
+        ([UNCHOSEN], ruled_verdict("bad", bound_to="a")),
+        ([UNCHOSEN], ruled_verdict("bad", bound_to="bad", moves_clients=True)),
+        ([UNCHOSEN], ruled_verdict("bad", *closed("bad"), bound_to="bad", moves_clients=True)),
+        ([], ruled_verdict("bad", later_rule=switch)),
+        ([UNCHOSEN], ruled_verdict("a", later_rule=switch)),
+        ([], ruled_verdict("a", away, later_rule=switch)),
+        ([], ruled_verdict("a", errors, status=500, served=[("a", 93)])),
+        ([NOT_EJECTED], ruled_verdict("a", errors, status=500, served=[("a", 93), *in_turn("b", "c", since=98)])),
+        ([NOT_EJECTED], ruled_verdict("a", errors, *closed("b"), status=500, served=in_turn("a", "c"))),
+        ([], ruled_verdict("a", errors, *closed("b", "staged"), status=500, served=in_turn("a", "c"))),
+        ([], ruled_verdict("bad", ("500", "bad", 92, 110), status=500, later_rule=canary,
+                           served=[("bad", 93), *in_turn(*"abc", since=99)])),
+    ]
+    check_cases(cases)
 
 
 @test(seconds=60, home="main")

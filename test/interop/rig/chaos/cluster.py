@@ -7,18 +7,18 @@ import base64
 import contextlib
 import itertools
 import os
+import re
 import signal
 import subprocess
 
 from rig import KEY_TEXT, PROGRAMS, PYTHON, HAProxy, Shoal, check, children_of, merged, own_network, wait_until
+from rig.chaos.ledger import BACKUP
 from rig.haproxy.reloads import signal_reload
 
 BACKENDS = ("web", "api")
-RULE = os.environ.get("SHOAL_TEST_CHAOS_RULE")  # For both backends; every third task has version=v2.
-TASKS_PER_BACKEND = 4
 PROXY_ADDRESSES = ("10.77.0.1", "10.77.0.2")
 OWN_ADDRESS = "10.77.0.254"  # Of the clients and of etcd.
-TASK_ADDRESSES = tuple(f"10.77.0.{10 + i}" for i in range(len(BACKENDS) * TASKS_PER_BACKEND + 3))
+SPARE_ADDRESSES = 3
 OTHER_CLUSTER = {"gossip": {"key": base64.b64encode(bytes(32)).decode()}}
 FORCED_MAINTENANCE = 1
 FRONTEND = """bind :8080
@@ -69,11 +69,12 @@ class Host:
 class Proxy:
     """HAProxy as master and worker, and its sidecar."""
 
-    def __init__(self, scene, name, address, binary, settings):
+    def __init__(self, scene, name, address, binary, settings, backend_lines):
         self.name, self.host = name, Host(scene, name, address)
         self.haproxy = HAProxy(scene, name=f"{name}-haproxy", pools=BACKENDS)
         with open(self.haproxy.config, encoding="utf-8") as f:
             text = f.read().replace(f"bind 127.0.0.1:{self.haproxy.http_port}", FRONTEND)
+        text = re.sub(r"(?m)^backend .*", lambda header: "\n    ".join([header[0], *backend_lines]), text)
         with open(self.haproxy.config, "w", encoding="utf-8") as f:
             f.write(text)
         self.haproxy.program = scene.run(self.haproxy.name,
@@ -88,9 +89,7 @@ class Proxy:
         self.sidecar.start()
 
     def in_rotation(self, backend):
-        """Or on standby."""
-        return [server.name for server in self.haproxy.servers(backend) or []
-                if server.in_rotation or (RULE and server.operational == 2 and server.admin == 0)]
+        return [server.name for server in self.haproxy.servers(backend) or [] if server.in_rotation]
 
     def set_state(self, task, state):
         """As an operator would. Whether HAProxy has taken it: it may be reloading, or lack the server."""
@@ -113,8 +112,12 @@ class Proxy:
 
 
 class Task:
-    def __init__(self, scene, name, backend, address, binary, settings, seconds_to_start):
-        self.name, self.backend, self.host = name, backend, Host(scene, name, address)
+    def __init__(self, scene, name, backend, version, address, binary, settings, seconds_to_start):
+        self.name, self.backend, self.version, self.host = name, backend, version, Host(scene, name, address)
+        if version == BACKUP:
+            settings = merged(settings, {"task": {"backup": True}})
+        elif version:
+            settings = merged(settings, {"node": {"tags": {"version": version}}})
         self.shoal = Shoal(scene, name, merged({
             "role": "task", "node": {"name": name}, "gossip": {"join": PROXY_ADDRESSES, "key": KEY_TEXT},
             "task": {"backend": backend, "listen": "0.0.0.0:8000"},
@@ -145,20 +148,27 @@ def make_bridge():
 class ChaosCluster:
     """After `make_bridge`. `store`: of chaos/etcd.py, instead of gossip."""
 
+    TASKS = tuple((backend, None) for backend in BACKENDS * 4)  # Each task has a backend, and may have a version.
+    BACKEND_LINES = ()
+    LONG_RATE = 0.8  # Each backend gets so many long requests a second through each proxy.
+    ETCD_VALUES = ("address", "address", "json")
+
     def __init__(self, scene, ledger, binary, sidecar_settings, store):
         self._scene, self._ledger, self._binary, self._store = scene, ledger, binary, store
         self._started = 0
-        self._values = itertools.cycle(("address", "address", "json"))
+        self._values = itertools.cycle(self.ETCD_VALUES)
         self.discovery_ports = ["7946-7999", *(str(node.port) for node in (store.cluster.nodes if store else []))]
         sidecar_settings = merged(store.of_sidecars if store else {}, sidecar_settings)
-        if RULE:
-            sidecar_settings = merged(sidecar_settings, {"haproxy": {"shares": [f"{b} {RULE}" for b in BACKENDS]}})
-        self.free_addresses = list(TASK_ADDRESSES)  # The one that was given up last stands last.
-        self.proxies = [Proxy(scene, f"proxy{i}", address, binary, sidecar_settings)
+        # The one that was given up last stands last.
+        self.free_addresses = [f"10.77.0.{10 + i}" for i in range(len(self.TASKS) + SPARE_ADDRESSES)]
+        self.proxies = [Proxy(scene, f"proxy{i}", address, binary, sidecar_settings, self.BACKEND_LINES)
                         for i, address in enumerate(PROXY_ADDRESSES, 1)]
         self.tasks = []
-        for backend in BACKENDS * TASKS_PER_BACKEND:
-            self.start_task(backend)
+        self._start_first_tasks()
+
+    def _start_first_tasks(self):
+        for backend, version in self.TASKS:
+            self.start_task(backend, version)
         wait_until(self.is_whole, 60, "all tasks in rotation", every=0.1)
 
     def _settings_of_task(self, backend, is_stranger):
@@ -170,17 +180,13 @@ class ChaosCluster:
         value = next(self._values) if backend == BACKENDS[0] else "json"
         return merged(self._store.of_tasks, {"etcd": {"value": value}})
 
-    def start_task(self, backend, seconds_to_start=0, is_stranger=False):
+    def start_task(self, backend, version=None, seconds_to_start=0, is_stranger=False):
         """At the address that was given up last. A stranger belongs to another cluster."""
         self._started += 1
         name, address = f"{'stranger' if is_stranger else backend}{self._started}", self.free_addresses.pop()
         settings = self._settings_of_task(backend, is_stranger)
-        version = "v1" if self._started % 3 else "v2"
-        if RULE:
-            settings = merged(settings, {"node": {"tags": {"version": version}}})
-        is_standby = RULE == f"version={version} 0%"
-        with self._ledger.task_starts(name, None if is_stranger else backend, address, is_standby):
-            task = Task(self._scene, name, backend, address, self._binary, settings, seconds_to_start)
+        with self._ledger.task_starts(name, None if is_stranger else backend, address, version):
+            task = Task(self._scene, name, backend, version, address, self._binary, settings, seconds_to_start)
         if not is_stranger:
             self.tasks.append(task)
         return task
@@ -192,13 +198,16 @@ class ChaosCluster:
             self.tasks.remove(task)
         self.free_addresses.append(task.host.address)
 
+    def _ready_servers(self, proxy, backend):
+        return proxy.in_rotation(backend)
+
     def serves(self, task):
         """In every proxy that has a sidecar, and there is one."""
         steered = [proxy for proxy in self.proxies if proxy.sidecar.running()]
-        return bool(steered) and all(any(f"{task.name}-" in name for name in proxy.in_rotation(task.backend))
+        return bool(steered) and all(any(f"{task.name}-" in name for name in self._ready_servers(proxy, task.backend))
                                      for proxy in steered)
 
     def is_whole(self):
         """Each proxy has the living tasks in rotation, and no others."""
-        counts = {len(proxy.in_rotation(backend)) for proxy in self.proxies for backend in BACKENDS}
-        return counts == {TASKS_PER_BACKEND} and all(map(self.serves, self.tasks))
+        counts = {sum(len(self._ready_servers(proxy, backend)) for backend in BACKENDS) for proxy in self.proxies}
+        return counts == {len(self.TASKS)} and all(map(self.serves, self.tasks))

@@ -12,12 +12,14 @@ import time
 from rig import Failure, check, etcd, merged
 from rig.chaos.faults import until
 from rig.chaos.limits import LEASE
+from rig.shares.by_etcd import BASE
 
 TOKEN_SECONDS = 5
 PATIENCE = 0.3  # With a login, which hangs while there is no leader.
 # etcd's default timing. With pre-vote, the default since 3.5, a member that returns causes no election.
 OPTIONS = ("--heartbeat-interval", 100, "--election-timeout", 1000, "--pre-vote")
 OTHER_PREFIX = "/other/"
+ALL_KEYS = {"key": "AA==", "range_end": "AA=="}  # etcd takes a zero byte at both ends for "all keys".
 
 
 def claims_of(token):
@@ -39,6 +41,9 @@ class Store:
     def _add_user(self, name, prefix, permission):
         self.cluster.add_user(name, "password", prefix, permission)
         return self.cluster.settings(**self.cluster.user_settings(name, "password"))
+
+    def allow_rules(self):
+        self.cluster.ctl("role", "grant-permission", "sidecar", "--prefix=true", "readwrite", BASE)
 
     def token(self, node=None):
         """A new one of root's, or None."""
@@ -82,7 +87,7 @@ class Watch:
 
     def _follow(self, node):
         while True:
-            request = {"create_request": {**etcd.range_of("/"), "start_revision": self.revision + 1}}
+            request = {"create_request": {**ALL_KEYS, "start_revision": self.revision + 1}}
             for answer in node.answers("watch", request, self._store.token(node), timeout=None):
                 if "result" not in answer or answer["result"].get("canceled"):
                     break

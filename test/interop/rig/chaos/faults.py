@@ -66,15 +66,15 @@ class Faults:
                 fault.has_taken_effect()
         self._cluster.remove_task(task)
 
-    def _start(self, backend):
-        task = self._cluster.start_task(backend, self._rng.choice((0, 0, 2, 5)))
+    def _start_like(self, old):
+        task = self._cluster.start_task(old.backend, old.version, self._rng.choice((0, 0, 2, 5)))
         with self._claim(task), self._ledger.fault("start", task):
             yield from until(lambda: self._cluster.serves(task), 90, f"{task.name} in rotation")
 
     def _start_in_place_of(self, old):
         """The claim on the old task goes over to the new one."""
         self._busy.remove(old)
-        yield from self._start(old.backend)
+        yield from self._start_like(old)
         self._busy.append(old)
 
     @contextlib.contextmanager

@@ -9,8 +9,8 @@ from rig.chaos.limits import CONNECT_TIMEOUT, EJECTION, FLOOR, FULL_SYNC, RECONN
 
 SLACK = 1    # On each bound, for a busy machine. Its stalls come on top.
 TURN = 4     # Requests, of round robin.
-PASSED_OVER = 4 * TURN
-PASSED_OVER_IN_ORDER = 2 * TURN  # If each was prompt, and so has hardly overtaken another.
+PASSED_OVER = 4  # A server that has missed so many turns is out of rotation.
+PASSED_OVER_IN_ORDER = 2  # If each request was prompt, and so has hardly overtaken another.
 PROMPT = 0.05  # From the client to a worker.
 
 UNREACHABLE = ("vanish", "silent", "partition")
@@ -28,10 +28,10 @@ UNINFORMED = (*AWAY, *ETCD_TROUBLE)
 
 
 class History:
-    def __init__(self, ledger):
-        self.ledger, self.lives = ledger, ledger.lives
-        self.proxies = {request.proxy for request in ledger.requests}
-        self._of_kinds, self.route = functools.cache(self._of_kinds), functools.cache(self.route)
+    def __init__(self, ledger, route_class):
+        self.ledger, self.lives, self._route_class = ledger, ledger.lives, route_class
+        self._routes = {(request.proxy, request.backend) for request in ledger.requests}
+        self._of_kinds, self._route = functools.cache(self._of_kinds), functools.cache(self._route)
         self.first_read, self.key_gone = functools.cache(self.first_read), functools.cache(self.key_gone)
 
     def _of_kinds(self, kinds):
@@ -75,17 +75,33 @@ class History:
         return [name for name, other in reversed(self.lives.items())
                 if other.address == life.address and other.start < life.start]
 
+    def is_bound(self, request):
+        """Returns true if the request's cookie may have chosen its server, so that it took no turn of round robin."""
+        return bool(request.bound_to and
+                    (request.retries or not request.task or self.lives[request.task].address == request.bound_to))
+
+    def _route(self, proxy, backend, is_bound):
+        return self._route_class(self, proxy, backend, is_bound)
+
     def route(self, proxy, backend):
-        return Route(self, proxy, backend)
+        return self._route(proxy, backend, False)
+
+    def routes(self):
+        return [self.route(*names) for names in self._routes]
+
+    def route_of(self, request):
+        return self._route(request.proxy, request.backend, self.is_bound(request))
 
 
 class Route:
-    """One backend in one proxy."""
+    """One backend in one proxy. With `is_bound` it answers for clients with a cookie, which also reach servers that
+    have no weight. Either way, only the requests that HAProxy has balanced show which servers are in rotation."""
 
-    def __init__(self, history, proxy, backend):
-        self.history, self.proxy, self.backend = history, proxy, backend
+    def __init__(self, history, proxy, backend, is_bound):
+        self.history, self.proxy, self.backend, self.is_bound = history, proxy, backend, is_bound
         self.ledger, self.lives, self.after = history.ledger, history.lives, history.after
-        self._requests = [each for each in self.ledger.requests if (each.proxy, each.backend) == (proxy, backend)]
+        self._requests = [each for each in self.ledger.requests
+                          if (each.proxy, each.backend) == (proxy, backend) and not history.is_bound(each)]
         self._sent = [request.sent for request in self._requests]
         served = [request for request in self._requests if request.task and not request.retries]
         self._served = [request.sent for request in served]
@@ -101,11 +117,21 @@ class Route:
     def faults(self, kinds, start, end, task=None):
         return [fault for fault in self.history.faults(kinds, start, end, task) if fault.proxy in (None, self.proxy)]
 
-    def of_all_proxies(self):
-        return [self.history.route(proxy, self.backend) for proxy in self.history.proxies]
-
     def owns(self, task):
         return self.lives[task].backend == self.backend
+
+    # --- without a rule for shares, every healthy server takes its turn
+
+    def has_share(self, _task, _start, _end):
+        return True
+
+    def is_kept_idle(self, _task, _now, _reached_by):
+        """Returns true if a rule keeps requests from the task, whatever its health."""
+        return False
+
+    def _turns(self, _task, start, end):
+        """Yields the periods in which the task's server gets requests if it is healthy, with the length of a turn."""
+        yield start, end, TURN
 
     # --- where requests went
 
@@ -127,18 +153,18 @@ class Route:
         """`start` without any."""
         return max([start, *self.visits(task, start, end)[-1:]])
 
-    def passed_over(self, start, end):
+    def passed_over(self, start, end, turn=TURN):
         """Whether a server that got no request between these times was out of rotation."""
-        return not self.ledger.has_rule and self._has_served(PASSED_OVER, start, end)
+        return self._has_served(PASSED_OVER * turn, start, end)
 
     def _has_served(self, count, start, end):
         """Sent and read between these times: a request that HAProxy holds shows nothing yet."""
         sent = range(bisect.bisect_right(self._served, start), bisect.bisect_left(self._served, end))
         return len(list(itertools.islice((i for i in sent if self._read[i] < end), count))) == count
 
-    def _passed_over_in_order(self, start, end):
+    def _passed_over_in_order(self, start, end, turn):
         """A reload starts the turns anew, and a retry takes one."""
-        if self.ledger.has_rule or not self._has_served(PASSED_OVER_IN_ORDER, start, end):
+        if not self._has_served(PASSED_OVER_IN_ORDER * turn, start, end):
             return False
         retries = [each.visits[-1].at if each.task else each.ended
                    for each in self.requests(start - SERVER_TIMEOUT, end) if each.retries]
@@ -147,22 +173,25 @@ class Route:
 
         def is_prompt(request):
             return request.task and start < request.sent and request.visits[-1].at < min(end, request.sent + PROMPT)
-        return any(are_prompt and len(list(row)) >= PASSED_OVER_IN_ORDER
+        return any(are_prompt and len(list(row)) >= PASSED_OVER_IN_ORDER * turn
                    for are_prompt, row in itertools.groupby(self.requests(start, end), is_prompt))
 
-    def is_out(self, task, since, now):
-        """It has left rotation by now: no bound for noticing excuses its return."""
+    def is_out(self, task, since, now, server_of=None):
+        """It has left rotation by now: no bound for noticing excuses its return. `server_of` names the earlier task
+        at its address, if requests reach it through that one's server."""
         left = self.last_visit(task, since, now)
-        return self.passed_over(left, now) or self._passed_over_in_order(left, now)
+        return any(self.passed_over(*turns) or self._passed_over_in_order(*turns)
+                   for turns in self._turns(server_of or task, left, now))
 
-    def was_calm(self, start, end):
-        """For some turns between these times all requests went well, so no broken server was in rotation."""
+    def was_calm(self, task, start, end):
+        """For some turns between these times all requests went well, so this broken task was not in rotation."""
         times = self._troubled[bisect.bisect_left(self._troubled, start):bisect.bisect_left(self._troubled, end)]
-        return any(map(self.passed_over, [start, *times], [*times, end]))
+        return any(self.passed_over(*turns) for calm in zip([start, *times], [*times, end])
+                   for turns in self._turns(task, *calm))
 
     def last_to_serve(self, now):
         """The tasks that HAProxy had when it last had any."""
-        times = self._served[:bisect.bisect_left(self._served, now)][-PASSED_OVER:]
+        times = self._served[:bisect.bisect_left(self._served, now)][-PASSED_OVER * TURN:]
         return [task for task in self.lives if times and self.visits(task, times[0], now)]
 
     # --- what the sidecar could do
@@ -217,7 +246,10 @@ class Route:
             return not is_doubtful or all(self.visits(task, start, start + 1) for start in (second, second + 1))
         return sum(1 for task in self.lives if self.is_sound(task, second, second + 1) and counts(task))
 
+    def _is_short(self, second, floor):
+        return self._count_sound(second) < floor
+
     def last_shortage(self, start, end, floor=FLOOR):
         """Until when the floor may have needed a faulty server between these times; None if never."""
         seconds = range(int(end), int(start) - 1, -1)
-        return next((second + 1 for second in seconds if self._count_sound(second) < floor), None)
+        return next((second + 1 for second in seconds if self._is_short(second, floor)), None)

@@ -5,17 +5,21 @@ import re
 import time
 
 from rig.chaos import laws
-from rig.chaos.history import History
+from rig.chaos.ruled_route import history_of
 
 WRONG_SERVICE = "reached another service"
 REOPENED = "went to a server that an operator had closed"
 NOT_EJECTED = "went to a failing server"
+UNCHOSEN = "went to a version or backup that was not needed"
 SILENT_HOST = "waited for a silent host"
 CUT = "was cut by a stop"
 FAILED = "failed"
 LOST_KEY = "lost its key"
 OF_REQUESTS = {WRONG_SERVICE: laws.wrong_service, REOPENED: laws.closed_server, NOT_EJECTED: laws.failing_server,
-               SILENT_HOST: laws.silent_host, CUT: laws.cut_by_a_stop, FAILED: laws.failed_request}
+               SILENT_HOST: laws.silent_host, CUT: laws.cut_by_a_stop, FAILED: laws.failed_request,
+               UNCHOSEN: laws.unchosen_version}
+# The other laws are about servers in rotation. A cookie also leads to a drained server, or to a faulty one on standby.
+OF_BOUND_REQUESTS = (WRONG_SERVICE, CUT, FAILED, UNCHOSEN)
 CONTEXT = 15  # Seconds before a breach.
 
 
@@ -23,7 +27,8 @@ def excuses(history, law, entry):
     """For each incident in a request or a change of a key, its Limit; None for a breach."""
     if law == LOST_KEY:
         return list(laws.lost_key(history, entry))
-    return list(OF_REQUESTS[law](history.route(entry.proxy, entry.backend), entry))
+    route = history.route_of(entry)
+    return list(OF_REQUESTS[law](route, entry)) if law in OF_BOUND_REQUESTS or not route.is_bound else []
 
 
 def sentence(law):
@@ -37,7 +42,7 @@ def listed(counts):
 class Verdict:
     def __init__(self, ledger, sidecar_logs=None):
         """The report quotes `sidecar_logs`, whose keys are the proxies' addresses. The verdict does not use them."""
-        self._ledger, history = ledger, History(ledger)
+        self._ledger, history = ledger, history_of(ledger)
         self._sidecar_logs = sidecar_logs or {}
         self.breaches = {}  # By law: the requests, or the deletions of keys.
         self.excused = collections.defaultdict(collections.Counter)  # By law and limit.
@@ -71,7 +76,14 @@ class Verdict:
         return time.strftime("%H:%M:%S", time.gmtime(unix_time)) + f".{int(unix_time % 1 * 100):02}"
 
     def _task(self, name):
-        return f"{name} at {self._ledger.lives[name].address}"
+        life = self._ledger.lives[name]
+        return f"{name} at {life.address}" + (f" ({life.version})" if life.version else "")
+
+    def _rules(self, request):
+        return [f"    {self._clock(rule.start)} to {self._clock(rule.end)}: the shares become {rule.shares}" +
+                (", and clients move" if rule.moves_clients else "")
+                for rule in self._ledger.rules
+                if rule.backend == request.backend and 0 < rule.start < request.ended][-2:]
 
     def _faults(self, start, end, tasks, proxy):
         return [f"    {self._clock(fault.start)} to {self._clock(fault.end)}: {fault.kind} " +
@@ -95,7 +107,9 @@ class Verdict:
         tasks = reached + [name for name, life in self._ledger.lives.items() if life.backend in (None, request.backend)]
         return [f"  {request.method} for {request.backend} through {request.proxy}, sent {self._clock(request.sent)}, "
                 f"status {request.status} at {self._clock(request.ended)} after {request.retries} retries; reached "
-                f"{', '.join(map(self._task, reached)) or 'no worker'}",
+                f"{', '.join(map(self._task, reached)) or 'no worker'}" +
+                (f"; its cookie was for {request.bound_to}" if request.bound_to else ""),
+                *self._rules(request),
                 *self._faults(request.sent, request.ended, tasks, request.proxy),
                 *(f"    {self._clock(key.at)}: {key.task}'s key is {'deleted' if key.is_deleted else 'put'}"
                   for key in self._ledger.keys

@@ -39,6 +39,11 @@ def withdrawal_unheard(route, fault, now, seconds, limit):
     return route.too_early(now, fault.start, seconds, limit, grace=KEY_GRACE if route.ledger.uses_etcd else 0)
 
 
+def is_idle(route, task, now, reached_by):
+    """A rule keeps requests from the task, so the time that the sidecar takes to notice its fault excuses nothing."""
+    return route.is_kept_idle(task, now, reached_by) and not inherits_server(route, task, now)
+
+
 def unsteered_reloads(route, start, end):
     """No sidecar ran, or it ended before it had restored the servers."""
     return [reload for reload in route.faults(("reload",), start, end)
@@ -70,10 +75,17 @@ def reuse_unnoticed(route, new, now):
     unseen = member_unseen(route, new, now) if life.backend else None
     if life.backend and not unseen:
         return None
-    is_out = route.is_out(new, min(life.up + CHECK_PASSES, first_served(route, new)), now)
     limit = first(end_unnoticed(route, old, life, now) for old in former_owners(route, new)
-                  if not is_out or route.ledger.uses_etcd and key_reopens(route, old, new, now))
+                  if may_be_open(route, old, new, now))
     return limit and (unseen or limit)
+
+
+def may_be_open(route, old, new, now):
+    """Returns true if the old task's server may be in rotation, now that the new task has its address."""
+    if route.is_kept_idle(old, now, route.after(now, 0)):
+        return False
+    since = min(route.lives[new].up + CHECK_PASSES, first_served(route, new))
+    return not route.is_out(new, since, now, old) or route.ledger.uses_etcd and key_reopens(route, old, new, now)
 
 
 def first_served(route, task):
@@ -142,7 +154,7 @@ def end_unnoticed(route, old, newcomer, now):
             return None
     taken = min(life.start for life in route.lives.values() if life.address == newcomer.address and life.start > end)
     unseen = route.too_early(taken, end, SILENCE, Limit.NO_GAP_SEEN, AWAY)
-    has_refused = route.faults(("kill",), end - SLACK, end, old) and route.was_calm(end, min(taken, end + AT_ONCE))
+    has_refused = route.faults(("kill",), end - SLACK, end, old) and route.was_calm(old, end, min(taken, end + AT_ONCE))
     if has_refused and not route.ledger.uses_etcd and not route.paused(BLIND, end, taken):
         return None
     if not route.ledger.uses_etcd:
@@ -154,6 +166,30 @@ def end_unnoticed(route, old, newcomer, now):
             (Limit.HELD_BY_FLOOR if route.last_shortage(now - POLL, now) else None))
 
 
+# --- no request goes to a standby or rolled-back version, or to a backup, while better servers could take it
+
+def unchosen_version(route, request):
+    for task, at in request.visits:
+        if route.owns(task) and not route.has_share(task, request.sent, at):
+            excuse = functools.partial(serves_unchosen, route, request, task, at)
+            yield old_process(route, request, excuse) or stopped_after_reload(route, request, task, at)
+
+
+def serves_unchosen(route, request, task, at, now):
+    has_cookie = request.bound_to == route.lives[task].address
+    return route.reason_to_serve(task, now, at, has_cookie) or inherits_server(route, task, now)
+
+
+def inherits_server(route, task, now):
+    """The task may get the requests of another version's task that had its address."""
+    life = route.lives[task]
+    for old in filter(route.owns, route.history.predecessors(task)) if route.ledger.uses_etcd else ():
+        has_key = route.too_early(now, route.history.key_gone(old), AT_ONCE, Limit.SHARED_SERVER, grace=KEY_GRACE)
+        if has_key and may_be_open(route, old, task, now) and end_unnoticed(route, old, life, now):
+            return Limit.SHARED_SERVER
+    return reuse_unnoticed(route, task, now)
+
+
 # --- what an operator has closed stays closed
 
 def closed_server(route, request):
@@ -163,6 +199,8 @@ def closed_server(route, request):
 
 
 def not_closed(route, fault, reached_by, now):
+    if is_idle(route, fault.task, now, reached_by):
+        return None
     if fault.kind == "closed":
         return withdrawal_unheard(route, fault, now, AT_ONCE, Limit.COMMAND_UNDER_WAY)
     return Limit.MARK_LOST if unsteered_reloads(route, fault.start, reached_by) else None
@@ -193,7 +231,7 @@ def nobody_opens(route, fault, reached_by, now):
 
 
 def not_suspended(route, fault, reached_by, now):
-    if has_withdrawn(route, fault, now, SUSPENDED):
+    if has_withdrawn(route, fault, now, SUSPENDED) or is_idle(route, fault.task, now, reached_by):
         return None  # The floor holds servers, but brings back only ejected ones.
     is_held = route.ledger.uses_etcd and route.last_shortage(now - POLL, reached_by)
     return (withdrawal_unheard(route, fault, now, SUSPENDED, Limit.JUST_SUSPENDED) or
@@ -202,6 +240,8 @@ def not_suspended(route, fault, reached_by, now):
 
 def not_ejected(route, fault, reached_by, now):
     """The evidence counts from the fault's start, or from the last reason that the server had to be in rotation."""
+    if is_idle(route, fault.task, now, reached_by):
+        return None
     chances = list(chances_of(route, fault, reached_by, now))
     if nobody_opens(route, fault, reached_by, now) or has_no_chance_left(route, fault, chances, now):
         return None
@@ -225,6 +265,8 @@ def chances_of(route, fault, reached_by, now):
     for left, back in zip(visits, visits[1:]):
         if back - left + route.history.stalled(left, back) > EJECTION - SLACK / 4:
             yield Chance(back, back, Limit.EJECTION_OVER)
+        elif back - left > POLL and not route.has_share(fault.task, left, back):
+            yield Chance(back, back, Limit.STANDS_IN)
 
 
 def may_be_doubted(route, task, absence):
@@ -289,7 +331,8 @@ def was_slow(route, request, task, at):
 
 def left_unread(route, request, freeze):
     """A frozen worker has had a full listen queue, or was killed before it could catch up."""
-    if sum(len(each.visits(freeze.task, freeze.start, request.sent)) for each in route.of_all_proxies()) >= FULL_QUEUE:
+    queued = sum(len(each.visits(freeze.task, freeze.start, request.sent)) for each in route.history.routes())
+    if queued >= FULL_QUEUE:
         return True
     return route.owns(freeze.task) and route.faults(("kill", "vanish"), freeze.end,
                                                     min(request.ended, route.after(freeze.end, 0)), freeze.task)
@@ -309,9 +352,10 @@ def in_rotation(route, now, reached_by):
     """The breakdowns that a request may still meet. Whatever the sidecar does, HAProxy's check ends that."""
     def has_left(fault):
         since = min(fault.in_force, route.lives[fault.task].end)
-        return route.was_calm(since, now) and not route.faults(("reload",), since, now)
+        return route.was_calm(fault.task, since, now) and not route.faults(("reload",), since, now)
     return [fault for fault in breakdowns(route, now - SERVER_TIMEOUT, reached_by)
-            if now < route.after(fault.in_force, CHECK_FAILS) and not has_left(fault)]
+            if now < route.after(fault.in_force, CHECK_FAILS) and not has_left(fault) and
+            not is_idle(route, fault.task, now, reached_by)]
 
 
 def silence_unnoticed(route, now, reached_by):
@@ -325,7 +369,7 @@ def silence_unnoticed(route, now, reached_by):
         is_unheard = not route.owns(fault.task) or route.paused(UNINFORMED, fault.start, reached_by)
         visits = route.visits(fault.task, fault.start - SLACK, reached_by)
         has_stayed_up = fault.kind == "stop" and route.visits(fault.task, route.after(now, CHECK_FAILS), fault.end)
-        if is_unheard and visits and not has_stayed_up and not route.was_calm(visits[-1], now):
+        if is_unheard and visits and not has_stayed_up and not route.was_calm(fault.task, visits[-1], now):
             return Limit.DROPS_CONNECTIONS
     return None
 
@@ -434,16 +478,17 @@ def no_servers(route, request):
         if (not route.passed_over(reload.end, request.sent) and
                 route.too_early(request.sent, reload.end, AT_ONCE, Limit.NOT_RESTORED)):
             return Limit.NOT_RESTORED
-    if route.ledger.has_rule and last_active_fell_silent(route, request):
+    if route.ledger.rules and last_active_fell_silent(route, request):
         return Limit.STANDBY_NOT_OPEN
     last = route.last_to_serve(request.sent)
-    active = [task for task in last if not route.lives[task].is_standby]  # Beside these, a standby may close any time.
+    # Beside these, a standby may close any time.
+    active = [task for task in last if route.has_share(task, request.sent, request.ended)]
     if any(route.is_sound(task, request.sent, request.ended) for task in active or last):
         return None
-    if route.ledger.has_rule and any(fault.task in last and request.sent < route.after(fault.in_force, SILENCE)
-                                     for fault in in_rotation(route, request.sent, request.ended)):
+    if route.ledger.rules and any(fault.task in last and request.sent < route.after(fault.in_force, SILENCE)
+                                  for fault in in_rotation(route, request.sent, request.ended)):
         return Limit.STANDBY_NOT_OPEN
-    return route.paused(BLIND, request.sent - SLACK - (TO_STANDBY if route.ledger.has_rule else 0), request.ended)
+    return route.paused(BLIND, request.sent - SLACK - (TO_STANDBY if route.ledger.rules else 0), request.ended)
 
 
 def last_active_fell_silent(route, request):

@@ -12,6 +12,7 @@ import os
 import time
 
 Visit = collections.namedtuple("Visit", "task at")
+BACKUP = "backup"  # Backups ignore shares, so the ledger gives them this in place of a version.
 
 
 @dataclasses.dataclass
@@ -41,7 +42,18 @@ class Life:
     start: float  # Of its host.
     up: float     # Its shoal listens.
     end: float = math.inf
-    is_standby: bool = False
+    version: str = None
+
+
+@dataclasses.dataclass(eq=False)
+class Rule:
+    """What the operator has asked for. It holds until the backend's next rule."""
+    backend: str
+    shares: dict  # The percentage of each chosen version. All others are on standby.
+    start: float
+    end: float = math.inf  # The command has succeeded by then.
+    rolled_back: list = ()
+    moves_clients: bool = False
 
 
 @dataclasses.dataclass
@@ -66,6 +78,7 @@ class Request:
     in_old_process: bool  # When it ended.
     visits: list = dataclasses.field(default_factory=list)  # A worker has read it.
     cuts: list = dataclasses.field(default_factory=list)    # A worker has got SIGTERM while it had it.
+    bound_to: str = None  # Its cookie names the server at this address.
 
     @property
     def work(self):
@@ -100,17 +113,16 @@ def entries_of(folder, name):
 
 
 class Ledger:
-    """`aborts_requests`: the sidecar has a way to make this HAProxy repeat the requests that a silent host has.
-    `has_rule`: for shares, so that servers in rotation need not take turns."""
+    """`aborts_requests`: the sidecar has a way to make this HAProxy repeat the requests that a silent host has."""
 
-    def __init__(self, uses_etcd=False, aborts_requests=True, to_unix_time=None, has_rule=False):
-        self.uses_etcd, self.aborts_requests, self.has_rule = uses_etcd, aborts_requests, has_rule
+    def __init__(self, uses_etcd=False, aborts_requests=True, to_unix_time=None, rules=None):
+        self.uses_etcd, self.aborts_requests, self.rules = uses_etcd, aborts_requests, rules or []
         self.to_unix_time = to_unix_time or time.time() - time.monotonic()
         self.faults, self.lives, self.requests, self.keys = [], {}, [], []
 
     @contextlib.contextmanager
-    def task_starts(self, name, backend, address, is_standby=False):
-        self.lives[name] = Life(backend, address, time.monotonic(), math.inf, is_standby=is_standby)
+    def task_starts(self, name, backend, address, version):
+        self.lives[name] = Life(backend, address, time.monotonic(), math.inf, version=version)
         yield
         self.lives[name].up = time.monotonic()
 
@@ -146,13 +158,13 @@ class Ledger:
         columns = list(zip(*(request.packed(before).values() for request, before in zip(self.requests, times))))
         with lzma.open(path, "wt", encoding="ascii") as f:
             f.write(json.dumps([self.faults, self.lives, self.keys, columns, self.uses_etcd, self.aborts_requests,
-                                self.to_unix_time, self.has_rule], default=vars, separators=",:"))
+                                self.to_unix_time, self.rules], default=vars, separators=",:"))
 
     @classmethod
     def load(cls, path):
         with lzma.open(path) as f:
-            faults, lives, keys, columns, *conditions = json.load(f)
-        ledger = cls(*conditions)
+            faults, lives, keys, columns, *conditions, rules = json.load(f)
+        ledger = cls(*conditions, [Rule(**rule) for rule in rules or ()])
         ledger.faults = [Fault(**fault) for fault in faults]
         ledger.lives = {name: Life(**life) for name, life in lives.items()}
         ledger.keys = [KeyChange(**change) for change in keys]

@@ -12,7 +12,8 @@ ABORTED = 5
 SUSPENDED = 3      # 1.5 s, the task's next poll, and the news.
 STALLED = 6        # Ten times a response time that a few slow requests have raised.
 POLL = 2           # Of HAProxy's counters.
-EJECTION = 10
+EJECTION, LONGEST_EJECTION = 10, 300
+ON_TRIAL = 5       # Standby servers stay for so long after an ejection has ended.
 TO_EJECT, TO_EJECT_AMONG_FAILING = 10, 40  # Requests.
 FLOOR = 2          # Servers: half of four.
 DECLARED_FAILED = 60
@@ -50,6 +51,7 @@ class Limit(enum.Enum):
     MEMBER_NOT_SEEN_YET = REUSE, "until gossip or etcd shows the newcomer"
     NO_GAP_SEEN = REUSE, "the sidecar has seen no gap yet"
     KEY_OUTLIVES_TASK = REUSE, "until it is declared failed, or the key is gone"
+    SHARED_SERVER = REUSE, "Keys of one backend at one address share a server"
     DRAINED_IN_OLD_PROCESS = "haproxy.md#old-processes", "A later request may still go to a drained task"
 
     COMMAND_UNDER_WAY = "operations.md#take-a-task-out-by-hand-and-back", "`--wait` waits for requests to finish"
@@ -77,6 +79,14 @@ class Limit(enum.Enum):
     OUT_OF_RETRIES = NEEDS, "`retries 3`"
     STANDBY_NOT_OPEN = "releases.md#limits", "last active server"
     NOT_RESTORED = "haproxy.md#the-hold", "returns 503 until the sidecar has restored them"
+
+    RULE_UNDER_WAY = "releases.md#canary", "Setting a share waits for every live sidecar"
+    CLIENT_STAYS = "releases.md#bluegreen-and-rollback", "keep their server"
+    STANDS_IN = "operations.md#the-removal-floor", "as many as the floor lacks step in"
+    SPILLS_OVER = "releases.md#with-an-orchestrator", "has shrunk and is overloaded"
+    LOOKS_LIKE_A_QUEUE = "releases.md#with-an-orchestrator", "several very long requests at once can look like a queue"
+    LAST_RESORT = "releases.md#canary", "a rule never empties a backend"
+    BACKUP_NEEDED = "haproxy.md#backups", "While no active server can serve"
 
     KEY_WITHDRAWN = "etcd.md#how-a-task-leaves", "the task is stopping, restarting its worker or drained"
     LEASE_EXPIRED = "etcd.md#gossip-etcd-or-both", "when its lease expires (`etcd.ttl`, 10 s)"

@@ -2,18 +2,26 @@
 
 A breach is drawn evenly from all served requests that a fault exposed to it. This file knows nothing of the judge's
 exemptions, so it also plants where a sidecar is away, etcd has no leader or the floor holds. It spares only the first
-2 s of a failing server or a silent host, in which the manual promises nothing even to an undisturbed sidecar.
+2 s of a failing server or a silent host, in which the manual promises nothing even to an undisturbed sidecar. A request
+to a version without a share is planted wherever half of the chosen tasks have no fault: otherwise it is no breach.
 """
 import collections
+import copy
 import dataclasses
+import functools
+import itertools
+import math
 import random
 
-from rig.chaos.history import History
-from rig.chaos.judge import (CUT, FAILED, LOST_KEY, NOT_EJECTED, REOPENED, SILENT_HOST, WRONG_SERVICE, excuses, listed,
-                             sentence)
-from rig.chaos.ledger import KeyChange, Visit
+from rig.chaos.history import COMING, UNSOUND
+from rig.chaos.judge import (CUT, FAILED, LOST_KEY, NOT_EJECTED, REOPENED, SILENT_HOST, UNCHOSEN, WRONG_SERVICE,
+                             excuses, listed, sentence)
+from rig.chaos.ledger import BACKUP, KeyChange, Visit
+from rig.chaos.ruled_route import history_of
 
 PLANTS = 1000  # For each law.
+WITHOUT_RULE = 5  # A planted loss of a rule lasts so many seconds.
+MOVED = "moved client"
 TO_DETECT = 2
 TURN = 0.2  # A server in rotation gets a request so often.
 AFTERMATH = 10  # Of a reused or vanished address. Later breaches are easier to find, and would flatter the judge.
@@ -24,7 +32,8 @@ class Planter:
 
     def __init__(self, ledger, rng):
         self._ledger, self._lives, self._rng = ledger, ledger.lives, rng
-        self._served = [request for request in ledger.requests if request.status == 200 and not request.retries]
+        self._served = [request for request in ledger.requests
+                        if request.status == 200 and not request.retries and not request.bound_to]
 
     def _exposed(self, backend, proxy, start, end):
         return [request for request in self._served
@@ -49,6 +58,35 @@ class Planter:
         return [(put.task, second) for i, put in enumerate(keys) if not put.is_deleted
                 for second in range(int(put.at) + 1, int(min(
                     end, self._lives[put.task].end, *(key.at for key in keys[i + 1:] if key.task == put.task))))]
+
+    def _has_enough_chosen(self, rule, second):
+        chosen = {name: life for name, life in self._lives.items()
+                  if life.backend == rule.backend and life.version in rule.shares}
+        faulty = {fault.task for fault in self._ledger.faults
+                  if fault.kind in (*UNSOUND, *COMING) and fault.overlaps(second, second + 1)}
+        at_first = sum(life.start < self._served[0].sent for life in chosen.values())
+        return 2 * sum(life.up < second < life.end and name not in faulty for name, life in chosen.items()) >= at_first
+
+    def _without_share(self):
+        """Returns the places for a request to a task without a share, by the reason that it should get none."""
+        places, rules = collections.defaultdict(list), self._ledger.rules
+        has_enough_chosen = functools.cache(self._has_enough_chosen)
+        for i, rule in enumerate(rules):
+            end = min((later.start for later in rules[i + 1:] if later.backend == rule.backend), default=math.inf)
+            for name, life in self._lives.items():
+                if life.backend != rule.backend or life.version in rule.shares:
+                    continue
+                requests = self._exposed(rule.backend, None, max(rule.end, life.up), min(end, life.end))
+                found = [(request, name) for request in requests if has_enough_chosen(rule, int(request.sent))]
+                if life.version == BACKUP:
+                    places[BACKUP] += found
+                    continue
+                places["rolled back" if life.version in rule.rolled_back else "standby"] += found
+                places[MOVED] += found if rule.moves_clients else []
+        return places
+
+    def _bound_to(self, request, task):
+        return self._sent_to(request, task, bound_to=self._lives[task].address)
 
     def _sent_to(self, request, task, **fields):
         return dataclasses.replace(request, **{"task": task, "last_address": self._lives[task].address,
@@ -77,6 +115,23 @@ class Planter:
                                    last_address=request.last_address if status else None,
                                    visits=[] if status == 503 else self._rng.choice(([], request.visits)))
 
+    def losses_of_rules(self):
+        """Yields copies of the ledger in which one proxy has for a while sent a backend's requests to all versions in
+        turn, each with those requests. Unlike a single plant, this also changes what the judge infers from."""
+        routes = itertools.cycle(sorted({(request.backend, request.proxy) for request in self._served}))
+        for start in range(int(self._served[0].sent), int(self._served[-1].sent) - WITHOUT_RULE, 2):
+            (backend, proxy), end = next(routes), start + WITHOUT_RULE
+            rule = [rule for rule in self._ledger.rules if rule.backend == backend and rule.start < end][-1]
+            tasks = [name for name, life in self._lives.items()
+                     if life.backend == backend and life.version != BACKUP and life.up < start and end < life.end]
+            if (any(self._lives[task].version not in rule.shares for task in tasks) and
+                    all(self._has_enough_chosen(rule, second) for second in range(start, end))):
+                plants = {id(request): self._sent_to(request, task)
+                          for request, task in zip(self._exposed(backend, proxy, start, end), itertools.cycle(tasks))}
+                ledger = copy.copy(self._ledger)
+                ledger.requests = [plants.get(id(request), request) for request in ledger.requests]
+                yield ledger, plants.values()
+
     def kinds(self):
         """(law, which of its breaches, places, how to plant at one)"""
         yield WRONG_SERVICE, "", self._reuses(), self._sent_to
@@ -86,6 +141,8 @@ class Planter:
         yield CUT, "", self._during("stop", "renew"), self._cut
         for method in ("GET", "POST"):
             yield FAILED, f" ({method})", [(each,) for each in self._served if each.method == method], self._failed
+        for which, places in self._without_share().items():
+            yield UNCHOSEN, f" ({which})", places, self._bound_to if which == MOVED else self._sent_to
         if self._ledger.uses_etcd:
             yield LOST_KEY, "", self._seconds_with_key(), lambda task, at: KeyChange(task, True, at)
 
@@ -132,7 +189,7 @@ def measure(ledgers, seed):
     """A Score for each kind of breach, over these ledgers together. Only the law that was broken can catch it."""
     rng, pools = random.Random(seed), collections.defaultdict(list)
     for ledger in ledgers:
-        history = History(ledger)
+        history = history_of(ledger)
         for law, which, places, plant in Planter(ledger, rng).kinds():
             pools[law, which] += [(history, plant, place) for place in places]
     for (law, which), pool in pools.items():
@@ -141,3 +198,12 @@ def measure(ledgers, seed):
             entry = plant(*place)
             score.add(excuses(history, law, entry), not has_happened(history, law, entry))
         yield score
+
+
+def measure_lost_rules(ledgers):
+    score = Score(f"a proxy lost its rule for {WITHOUT_RULE} s")
+    for ledger in ledgers:
+        for changed, plants in Planter(ledger, None).losses_of_rules() if ledger.rules else ():
+            history = history_of(changed)
+            score.add([limit for plant in plants for limit in excuses(history, UNCHOSEN, plant)], is_new=True)
+    return score
