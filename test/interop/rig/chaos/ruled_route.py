@@ -196,7 +196,8 @@ class RuledRoute(Route):
         if version == BACKUP:  # HAProxy turns to it before the sidecar can open a standby server.
             return None if chosen else Limit.BACKUP_NEEDED
         if version in rule.rolled_back:
-            return None if chosen or standby else Limit.LAST_RESORT
+            has_backup = any(self._can_serve(task, second) for task in self._of_versions([BACKUP]))
+            return None if chosen or standby or has_backup else Limit.LAST_RESORT
         if sum(not self._is_on_trial(task, second) for task in chosen) < self._floor(rule, second):
             return Limit.STANDS_IN
         return next(filter(None, (self._spill(each, second) for each in rule.shares)), None)
