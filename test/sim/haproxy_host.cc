@@ -337,11 +337,11 @@ void HaproxyHost::begin_request() {
   auto& pools = live_->process->pools();
   ModelPool& pool = pools[rng_.below(std::uint64_t{pools.size()})];
   const auto serving =
-      std::count_if(pool.servers.begin(), pool.servers.end(), [](const auto& s) { return s.serves(); });
+      std::count_if(pool.servers.begin(), pool.servers.end(), [&](const auto& s) { return pool.sends_requests_to(s); });
   std::uint64_t at = rng_.below(static_cast<std::uint64_t>(serving));
   if (serving == 0) return;
   for (ModelServer& server : pool.servers) {
-    if (!server.serves() || at-- > 0) continue;
+    if (!pool.sends_requests_to(server) || at-- > 0) continue;
     ++requests;
     const bool queued = rng_.one_in(16);
     ++(queued ? server.queued : server.uncounted);

@@ -64,7 +64,7 @@ constexpr Keyword kKeywords[] = {
     {"pool-max-conn", 1, HaproxyVersion::k26}, {"pool-purge-delay", 1, HaproxyVersion::k26},
     {"observe", 1, HaproxyVersion::k26},       {"error-limit", 1, HaproxyVersion::k26},
     {"on-error", 1, HaproxyVersion::k26},      {"cookie", 1, HaproxyVersion::k30},
-    {"init-state", 1, HaproxyVersion::k32},
+    {"init-state", 1, HaproxyVersion::k32},    {"backup", 0, HaproxyVersion::k26},
 };
 
 std::uint32_t number_of(std::string_view text) {
@@ -111,6 +111,13 @@ ModelServer* ModelPool::find(std::string_view server) {
     if (s.label == server && (best == nullptr || rank(s) > rank(*best))) best = &s;
   }
   return best;
+}
+
+bool ModelPool::sends_requests_to(const ModelServer& server) const {
+  if (!server.serves() || !server.is_backup) return server.serves();
+  return std::none_of(servers.begin(), servers.end(), [&](const ModelServer& other) {
+    return other.serves() && (!other.is_backup || (!uses_all_backups && other.serial < server.serial));
+  });
 }
 
 bool ModelPool::has_slots() const {
@@ -396,6 +403,7 @@ std::string HaproxyProcess::add(Instant now, Hand hand, const Words& words) {
     }
     if (known == std::end(kKeywords) || version_ < known->since) return "unknown keyword '" + word + "'.\n";
     if (word == "check") server.has_check = true;
+    if (word == "backup") server.is_backup = true;
     if (word == "slowstart") server.has_slowstart = true;
     if (word == "cookie") server.has_cookie = true;
     if (word == "init-state") server.init_down = words[i + 1] == "down" || words[i + 1] == "fully-down";
@@ -542,7 +550,7 @@ std::string HaproxyProcess::show_stat(const Words& words) const {
     add(s.in_maintenance() ? "MAINT" : s.admin != 0 ? "DRAIN" : s.check_down ? "DOWN" : s.checks ? "UP" : "no check");
     add_number(s.told_weight);
     const std::string failures = s.check_failures > 0 ? std::to_string(s.check_failures) : "";
-    add("1"), add("0"), add(failures), add(failures);
+    add(s.is_backup ? "0" : "1"), add(s.is_backup ? "1" : "0"), add(failures), add(failures);
     out += "9,,,1,";
     add_number(pool->id), add_number(s.id);
     out += ",0,,2,0,,0,,,,0,0,0,0,0,0,,,,0,0,0,,,,,0,,,0,0,0,0,,,,,,,,,,,,";

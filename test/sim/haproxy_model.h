@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/time.h"
 #include "sim/haproxy_versions.h"
 
@@ -26,6 +27,7 @@ struct ModelServer {
   std::uint32_t id = 0;
   bool has_own_id = false;
   bool is_static = false;
+  bool is_backup = false;
   bool is_slot = false;  // Made by a server-template, disabled.
   std::string label;     // A slot's: whose address it has (HaproxyWatcher::label).
   std::uint32_t admin = 1;
@@ -63,7 +65,10 @@ struct ModelServer {
 
   [[nodiscard]] bool in_maintenance() const { return (admin & 0x67) != 0; }
   [[nodiscard]] std::uint32_t op_state() const { return in_maintenance() || check_down ? 0 : 2; }
-  /// HAProxy gives it new requests.
+  [[nodiscard]] bool is_at(const Endpoint& place) const {
+    return port == place.port && address == to_text(place.addr).view();
+  }
+  /// HAProxy gives it new requests, or would if it were a backup's turn.
   [[nodiscard]] bool serves() const { return admin == 0 && weight > 0 && !check_down; }
   [[nodiscard]] std::uint32_t in_flight() const { return queued + sessions + uncounted; }
   /// A slot that stands for nobody.
@@ -81,6 +86,9 @@ struct ModelPool {
   std::string cookie;              // Its name; empty = none.
   bool is_cookie_dynamic = false;  // `dynamic` in the configuration, or enabled since.
   bool has_cookie_key = false;
+  bool uses_all_backups = false;  // `option allbackups`
+  /// A backup gets requests only while no other server does, and then only the first in the table.
+  [[nodiscard]] bool sends_requests_to(const ModelServer& server) const;
   [[nodiscard]] bool gives_cookies() const { return is_cookie_dynamic && has_cookie_key; }
   /// By its name; else the slot that stands for it, the one that serves first.
   [[nodiscard]] ModelServer* find(std::string_view server);
