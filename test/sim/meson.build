@@ -35,6 +35,8 @@ endforeach
 
 # The sidecar's core against a HAProxy on virtual time; needs neither swim nor serf. The release's -Os makes it slow.
 sidecar_sim_lib = static_library('sidecar-simulator', files('haproxy_host.cc', 'haproxy_model.cc', 'haproxy_versions.cc', 'sidecar_checkers.cc',
+  'sidecar_backend_watch.cc', 'sidecar_backup_checker.cc', 'sidecar_releases.cc', 'sidecar_rules.cc', 'sidecar_standby.cc',
+  'sidecar_standby_plants.cc', 'sidecar_version_checker.cc',
   'sidecar_digests.cc', 'sidecar_identity_checker.cc', 'sidecar_plants.cc', 'sidecar_reload_checker.cc', 'sidecar_swarm.cc', 'sidecar_tasks.cc', 'sidecar_world.cc', '../support/allocation_counter.cc'),
   implicit_include_directories: false, cpp_args: doctest_args + (is_static ? ['-O2'] : []), dependencies: sidecar_dep)
 sidecar_sim_dep = declare_dependency(link_with: sidecar_sim_lib, dependencies: sidecar_dep)

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "sim/sidecar_standby.h"
+
 namespace shoal::test {
 namespace {
 
@@ -62,17 +64,12 @@ struct Line {
 
 std::string quoted(std::string_view line) { return "`" + std::string(line) + "`"; }
 
-/// HAProxy sends the server's requests to that place. One whose task has moved away serves nobody of it.
-bool stands_at(const ModelServer& server, const Endpoint& place) {
-  return server.port == place.port && server.address == to_text(place.addr).view();
-}
-
 /// The start's; where it has moved, the slot at its present place rather than the one at its last.
 const ModelServer* server_of(HaproxyProcess& process, const Start& start) {
   const ModelServer* first = process.find(start.pool, start.server);
   if (first == nullptr || !first->is_slot) return first;
   for (const ModelServer& server : process.find_pool(start.pool)->servers) {
-    const bool is_there = stands_at(server, start.place);
+    const bool is_there = server.is_at(start.place);
     if (server.who() == start.server && is_there && (server.serves() || !first->serves())) return &server;
   }
   return first;
@@ -81,7 +78,7 @@ const ModelServer* server_of(HaproxyProcess& process, const Start& start) {
 /// A slot of the pool is in rotation at that place, whoever it was filled for.
 bool has_slot_in_rotation(const ModelPool* pool, const Endpoint& place) {
   return pool != nullptr && std::any_of(pool->servers.begin(), pool->servers.end(), [&](const ModelServer& server) {
-           return server.is_slot && server.admin == 0 && server.weight > 0 && stands_at(server, place);
+           return server.is_slot && server.admin == 0 && server.weight > 0 && server.is_at(place);
          });
 }
 
@@ -91,6 +88,23 @@ std::uint32_t weight_of(HaproxyProcess& process, const Start& start) {
   const ModelServer* server = server_of(process, start);
   const bool is_fixed = pool != nullptr && !pool->takes_dynamic_servers && server != nullptr;
   return is_fixed ? server->initial_weight : start.weight;
+}
+
+/// Under a rule, find_wrong_share judges the weights of a backend together.
+bool has_right_weight(const World& world, HaproxyProcess& process, const Start& start, const ModelServer& server) {
+  const bool has_share = !start.kind.is_backup && !world.rules().of(start.pool).rule.empty();
+  return has_share ? server.weight > 0 : server.weight == weight_of(process, start);
+}
+
+/// "While a backup's slot serves, an active slot that is new or down stands by without a weight" (docs/haproxy.md).
+bool has_backup_slots(const World& world, const Start& start) {
+  return world.options().has_backups() && start.pool == world.options().backend_with_slots;
+}
+
+/// Returns true if the line does no more than put the task's server on standby, and the task may be there.
+bool puts_on_standby(const World& world, std::size_t host, const Start& start, const Line& line) {
+  if (line[3] == "weight") return may_lack_weight(world, start, world.batch_began(host));
+  return line[4] == "maint" && may_be_closed_by_rule(world, start, world.batch_began(host));
 }
 
 /// An operator's `state ready` may give it requests until the sidecar has seen that, and those take 30 s at most.
@@ -178,7 +192,7 @@ bool is_at_a_known_start(World& world, const ModelServer& server) {
   for (std::size_t which = 0; which < world.starts().size(); ++which) {
     const Start& known = world.starts()[which];
     const Endpoint told_place{world.told(known.node).addr, known.place.port};
-    if (world.was_told_of(which) && (stands_at(server, told_place) || stands_at(server, known.place))) return true;
+    if (world.was_told_of(which) && (server.is_at(told_place) || server.is_at(known.place))) return true;
   }
   return false;
 }
@@ -257,7 +271,7 @@ void RotationChecker::note_slots_left(World& world, const Told& told) {
     const ModelPool* pool = live == nullptr ? nullptr : live->find_pool(start.pool);
     if (pool == nullptr) continue;
     for (const ModelServer& server : pool->servers) {
-      if (server.is_slot && stands_at(server, place)) left_behind_[{host, server.name}] = world.now();
+      if (server.is_slot && server.is_at(place)) left_behind_[{host, server.name}] = world.now();
     }
   }
 }
@@ -286,7 +300,7 @@ bool RotationChecker::was_elsewhere(World& world, std::size_t host, std::string_
   HaproxyProcess* live = world.host(host).live();
   if (live != nullptr && world.is_connected_to(host, *live)) return false;
   const ModelServer* server = in_last_table(host, pool, name);
-  return server != nullptr && (!stands_at(*server, start.place) || pool != start.pool);
+  return server != nullptr && (!server->is_at(start.place) || pool != start.pool);
 }
 
 /// This sidecar has heard a task name the server's endpoint, even if that task has moved on since.
@@ -325,13 +339,15 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
   if (world.good_since(which) != kNever) {
     if (world.good_since(which) >= world.batch_began(host))
       return;  // The line is older than the word that speaks for it.
+    if (puts_on_standby(world, host, start, line)) return;
+    if (line[3] == "weight" && has_backup_slots(world, start) && shown != nullptr && shown->check_down) return;
     // The same name at another place than the member's has to go; an old process shows it longer.
     bool is_elsewhere = false, is_there_at_all = false;
     world.host(host).each_process([&](HaproxyProcess& process) {
       const ModelServer* server = process.find(line.pool(), line.server());
       if (server == nullptr) return;
       is_there_at_all = true;
-      is_elsewhere = is_elsewhere || !stands_at(*server, start.place) || line.pool() != start.pool;
+      is_elsewhere = is_elsewhere || !server->is_at(start.place) || line.pool() != start.pool;
     });
     if (is_elsewhere || (!is_there_at_all && line.is("del", "server"))) return;
     if (was_elsewhere(world, host, line.pool(), line.server(), start)) return;
@@ -367,7 +383,8 @@ void RotationChecker::on_line(World& world, std::size_t host, haproxy::Stream st
 void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream stream, std::string_view text) {
   const Line line(text);
   const bool is_enabled = line.is("enable", "server") || (line.is("set", "server") && line[4] == "ready");
-  if (line.is("add", "server") || is_enabled) going_.erase({host, std::string(line.server())});
+  const bool gets_weight = line[3] == "weight" && !line.takes_out();
+  if (line.is("add", "server") || is_enabled || gets_weight) going_.erase({host, std::string(line.server())});
   if (moment_.ends_with(host, stream, text) || !line.takes_out()) return;
   HaproxyProcess* live = world.host(host).live();
   if (live == nullptr || !live->permission_denied) going_[{host, std::string(line.server())}] = world.now();
@@ -382,14 +399,20 @@ void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream strea
                            told.state == TaskState::kReady && told.wish == announce::Wish::kNone && !told.is_mixed &&
                            !told.is_asked && told.addr == start.place.addr && !world.is_claimed_by_others(which);
   const ModelServer* server = live->find(line.pool(), line.server());
-  if (!serves || !only_failed || server == nullptr || !stands_at(*server, start.place)) return;
+  if (!serves || !only_failed || server == nullptr || !server->is_at(start.place)) return;
   if (line.is("del", "server"))
     return world.fail("a server that serves is deleted because gossip failed: " + quoted(text));
   if (server->admin != 0) return;  // It was drained by hand, or is being restored as one that was out.
+  const bool may_stand_by = may_lack_weight(world, start, world.batch_began(host));
+  if (may_stand_by && server->weight == 0) return;
   const ModelPool& pool = *live->find_pool(line.pool());
+  const bool is_last_resort = start.kind.is_backup || world.rules().role_of(start).may_be_rolled_back();
   const bool somebody_stays = std::any_of(pool.servers.begin(), pool.servers.end(), [&](const ModelServer& other) {
     const std::size_t its = world.start_of(other.who());
-    if (its == Node::kNoStart || its == which) return false;
+    if (its == Node::kNoStart) return start.kind.is_backup && other.serves();
+    if (its == which) return false;
+    // An active server yields to backups "not for failed requests or lost gossip" (docs/haproxy.md).
+    if (world.starts()[its].kind.is_backup && !is_last_resort) return false;
     // What an operator's hand has just done has not been seen.
     const bool by_hand = other.touched_by_operator != kNever &&
                          world.now() - other.touched_by_operator < options.core.reconcile_interval + 1s;
@@ -485,7 +508,7 @@ void OperatorChecker::on_change(World& world, std::size_t host, HaproxyProcess& 
   // The task has died, and the next one at its address took the slot over with the mark. That one has stopped too.
   if (!world.starts()[world.start_of(who)].task_lives && may_go(world, world.start_of(before->who()))) return;
   // A slot's mark holds for its address, and the task has moved away from that.
-  if (before->is_slot && !stands_at(*before, world.starts()[world.start_of(who)].place)) return;
+  if (before->is_slot && !before->is_at(world.starts()[world.start_of(who)].place)) return;
   const auto is_its_own_slot = [&](const ModelServer& other) {
     return other.name != before->name && other.admin == 0 && other.weight > 0 && other.who() == who;
   };
@@ -513,6 +536,7 @@ void TruthChecker::on_change(World& world, std::size_t host, HaproxyProcess& pro
   const bool was = before->admin == 0 && before->weight > 0;
   const bool is = after != nullptr && after->admin == 0 && after->weight > 0;
   if (was && !is) note_loss(host, pool, *before, world.now());
+  if (before->admin == 0) standby_lost_at_[{host, pool.name, before->address, before->port}] = world.now();
 }
 
 void TruthChecker::note_loss(std::size_t host, const ModelPool& pool, const ModelServer& server, Instant at) {
@@ -527,6 +551,7 @@ void TruthChecker::on_process_end(World& world, std::size_t host, HaproxyProcess
   for (const ModelPool& pool : process.pools()) {
     for (const ModelServer& server : pool.servers) {
       if (server.admin == 0 && server.weight > 0) note_loss(host, pool, server, seen);
+      if (server.admin == 0) standby_lost_at_[{host, pool.name, server.address, server.port}] = seen;
     }
   }
 }
@@ -534,7 +559,7 @@ void TruthChecker::on_process_end(World& world, std::size_t host, HaproxyProcess
 bool TruthChecker::was_in_rotation(World& world, std::size_t host, const Start& start, Duration within) const {
   if (HaproxyProcess* live = world.host(host).live()) {
     const ModelServer* server = server_of(*live, start);
-    const bool is_at_place = server != nullptr && stands_at(*server, start.place);
+    const bool is_at_place = server != nullptr && server->is_at(start.place);
     if (is_at_place && server->admin == 0 && server->weight > 0) return true;
     if (has_slot_in_rotation(live->find_pool(start.pool), start.place)) return true;
   }
@@ -548,6 +573,22 @@ bool TruthChecker::was_in_rotation(World& world, std::size_t host, const Start& 
     const auto lost = lost_at_.find({host, other.server});
     return lost != lost_at_.end() && world.now() - lost->second <= within;
   });
+}
+
+bool TruthChecker::was_on_standby(World& world, std::size_t host, const Start& start,
+                                  const announce::Standing& standing, Duration within) const {
+  // A server stands by until HAProxy has taken its weight, which may be long after the rule has changed.
+  const bool may_stand_by = may_lack_weight(world, start, world.sidecar_started()) || has_backup_slots(world, start);
+  if (standing.proxies_standby == 0 || !may_stand_by) return false;
+  if (may_be_closed_by_rule(world, start, world.now() - within)) return true;
+  if (HaproxyProcess* live = world.host(host).live(); live != nullptr && live->find_pool(start.pool) != nullptr) {
+    for (const ModelServer& server : live->find_pool(start.pool)->servers) {
+      if (server.admin == 0 && server.is_at(start.place) && (server.is_slot || server.name == start.server)) return true;
+    }
+  }
+  const auto lost =
+      standby_lost_at_.find({host, start.pool, std::string(to_text(start.place.addr).view()), start.place.port});
+  return lost != standby_lost_at_.end() && world.now() - lost->second <= within;
 }
 
 /// The start's task remembers what each answer says of HAProxy's processes, also one that does not accept it.
@@ -570,6 +611,7 @@ void TruthChecker::on_accepted(World& world, std::size_t which, const announce::
     const bool by_hand = server != nullptr && server->touched_by_operator != kNever &&
                          world.now() - server->touched_by_operator < bounds_.seen;
     if (by_hand || was_in_rotation(world, host, start, bounds_.stale)) continue;
+    if (was_on_standby(world, host, start, standing, bounds_.stale)) continue;
     const auto is_told = [&](std::size_t other) { return world.told(world.starts()[other].node).start == other; };
     if (is_slot_of_another(world, host, start.pool, start.server, which, is_told)) continue;
     return world.fail("accepted, but " + host_text(host) + " has it not in rotation: " + start.server);
@@ -600,7 +642,7 @@ void TruthChecker::on_request(World& world, std::size_t host, HaproxyProcess&, c
                               const ModelServer& server) {
   const std::size_t which = world.start_of(server.who());
   if (which == Node::kNoStart || !world.starts()[which].drained || is_operators_doing(world, server)) return;
-  if (!stands_at(server, world.starts()[which].place)) return;
+  if (!server.is_at(world.starts()[which].place)) return;
   // A state file can enable a slot again, and only a sidecar that is connected can undo that.
   if (!world.sidecar_runs() || !world.core().proxy_up(host)) return;
   // A slot serves an address: it may be filled for the next task there, or be the last one's, which a socket below
@@ -624,6 +666,7 @@ void TruthChecker::on_second(World& world) {
     if (!standing.in_rotation) continue;
     for (std::size_t host = 0; host < world.hosts(); ++host) {
       if (!world.core().proxy_up(host) || was_in_rotation(world, host, start, bounds_.seen + bounds_.stale)) continue;
+      if (was_on_standby(world, host, start, standing, bounds_.seen + bounds_.stale)) continue;
       return world.fail("still said to be in rotation at " + host_text(host) + ": " + start.server);
     }
   }
@@ -646,17 +689,21 @@ SidecarCheckers::SidecarCheckers(World& world)
                                   static_cast<WorldObserver*>(&reload_), static_cast<WorldObserver*>(&identity_)}) {
     world.observe(*observer);
   }
+  if (!world.options().has_standby()) return;
+  world.observe(versions_);
+  world.observe(backends_);
 }
 
 /// One that does not refuse connections may stay where too little of its pool would.
-bool SidecarCheckers::may_be_held(World& world, const ModelPool& pool, const Endpoint& place) {
+bool SidecarCheckers::may_be_held(World& world, const ModelPool& pool, const Start& held, const Endpoint& place) {
   if (!world.is_silent(place) && !world.answers(place)) return false;
   std::size_t whole = 0, serving = 0;
   for (const Node& node : world.nodes()) {
     if (node.start == Node::kNoStart) continue;
     const Start& other = world.starts()[node.start];
-    if (other.pool != pool.name) continue;
+    if (other.pool != pool.name || other.kind.is_backup != held.kind.is_backup) continue;
     ++whole;
+    if (world.rules().role_of(other).may_be_rolled_back()) continue;  // It does not step in.
     const auto is_held_by_hand = [&](const ModelServer& server) {
       return server.who() == other.server && server.admin != 0 && server.weight > 0;
     };
@@ -693,14 +740,14 @@ std::string SidecarCheckers::wrong_server(World& world, std::size_t host, const 
     if (allowed == Leftovers::kAccepting && answers && server.in_maintenance()) return "";
     const bool leftovers = allowed != Leftovers::kAny;
     const bool refuses = !answers && !world.is_silent(place);
-    if (start != nullptr && !refuses && (!leftovers || (answers && may_be_held(world, pool, place)))) return "";
+    if (start != nullptr && !refuses && (!leftovers || (answers && may_be_held(world, pool, *start, place)))) return "";
     if (in_rotation) return name + " is in rotation, its task is gone";
     return leftovers ? name + " is still there, its task is gone" : "";
   }
   if (node->wish != announce::Wish::kNone)
     return in_rotation ? name + " is in rotation against an operator's wish" : "";
   if (start->says != TaskState::kReady) {
-    if (!in_rotation || may_be_held(world, pool, start->place)) return "";
+    if (!in_rotation || may_be_held(world, pool, *start, start->place)) return "";
     return name + " is in rotation although unready";
   }
   return "";
@@ -716,6 +763,7 @@ std::string SidecarCheckers::wrong(World& world, Leftovers allowed) const {
         const std::string found = wrong_server(world, host, pool, server, allowed);
         if (!found.empty()) return found;
       }
+      if (std::string found = find_wrong_share(world, pool); !found.empty()) return found;
     }
     for (const Node& node : world.nodes()) {
       if (!node.is_member || node.start == Node::kNoStart || !is_there(node.status)) continue;
@@ -732,13 +780,13 @@ std::string SidecarCheckers::wrong(World& world, Leftovers allowed) const {
         const Start& there = world.starts()[other.start];
         if (!(there.place == start.place) || !there.task_lives || there.says != TaskState::kReady) continue;
         const ModelServer* server = server_of(*live, there);
-        const bool is_right = server != nullptr && server->admin == 0 && server->weight == weight_of(*live, there) &&
-                              stands_at(*server, there.place);
+        const bool is_right = server != nullptr && server->admin == 0 && server->is_at(there.place) &&
+                              has_right_weight(world, *live, there, *server);
         const ModelPool* its_pool = live->find_pool(there.pool);
         is_held = is_held || (its_pool != nullptr && !its_pool->can_take_servers());
         is_held = is_held || other.wish != announce::Wish::kNone;
         serving += is_right ? 1 : 0;
-        is_held = is_held || is_marked_start(world, host, there);
+        is_held = is_held || is_marked_start(world, host, there) || stands_by(world, there, server);
       }
       if (serving != 1 && !(serving == 0 && is_held)) {
         return std::to_string(serving) + " servers in rotation as they should be for " + start.server + " at " +
@@ -770,7 +818,9 @@ void SidecarCheckers::expect_quiet(World& world, Duration span) {
   }
   const Duration watch = world.options().promised_watch;
   // Looks, probes, and the polls of servers that are kept in maintenance with requests in flight.
-  lines_.begin_quiet(static_cast<std::size_t>(Duration(1s) / watch) * 2 + 26 + world.nodes().size() / 4);
+  const std::size_t usual = static_cast<std::size_t>(Duration(1s) / watch) * 2 + 26 + world.nodes().size() / 4;
+  // While servers stand by, the sidecar reads the table every 250 ms, with two lines each time.
+  lines_.begin_quiet(usual + (world.options().has_standby() ? 8 : 0));
   world.run_for(span);
 }
 

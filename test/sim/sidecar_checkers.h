@@ -9,6 +9,8 @@
 //   operator     what an operator has set on the socket stays until undone
 //   reload       the next process has each server as the last one had it (sidecar_reload_checker.h)
 //   identity     no request reaches another service (sidecar_identity_checker.h)
+//   versions     requests go to the version that the operator chose (sidecar_version_checker.h)
+//   backups      a backup gets requests when it is its turn, and only then (sidecar_backup_checker.h)
 //   truth        `accepted` and `drained` are so when they are said
 //   convergence  after the faults HAProxy holds what the tasks say, and then it is quiet
 #pragma once
@@ -20,8 +22,10 @@
 #include <tuple>
 
 #include "announce/sidecar_history.h"
+#include "sim/sidecar_backup_checker.h"
 #include "sim/sidecar_identity_checker.h"
 #include "sim/sidecar_reload_checker.h"
+#include "sim/sidecar_version_checker.h"
 #include "sim/sidecar_world.h"
 
 namespace shoal::test {
@@ -174,12 +178,16 @@ class TruthChecker final : public WorldObserver {
  private:
   /// The live process had the start's server in rotation at some moment of the last `within`.
   [[nodiscard]] bool was_in_rotation(World& world, std::size_t host, const Start& start, Duration within) const;
+  /// Returns true if the task is told that it stands by, and that was true at some moment of the last `within`.
+  [[nodiscard]] bool was_on_standby(World& world, std::size_t host, const Start& start,
+                                    const announce::Standing& standing, Duration within) const;
   void note_loss(std::size_t host, const ModelPool& pool, const ModelServer& server, Instant at);
   SidecarBounds bounds_;
   std::map<std::size_t, announce::SidecarHistory> histories_;  // By start.
   std::map<std::pair<std::size_t, std::string>, Instant> lost_at_;
   /// By host, pool, address and port.
   std::map<std::tuple<std::size_t, std::string, std::string, std::uint16_t>, Instant> slot_lost_at_;
+  decltype(slot_lost_at_) standby_lost_at_;
 };
 
 /// All of them, on one world.
@@ -203,7 +211,7 @@ class SidecarCheckers {
 
  private:
   [[nodiscard]] bool is_marked_start(World& world, std::size_t host, const Start& start) const;
-  [[nodiscard]] static bool may_be_held(World& world, const ModelPool& pool, const Endpoint& place);
+  [[nodiscard]] static bool may_be_held(World& world, const ModelPool& pool, const Start& held, const Endpoint& place);
   [[nodiscard]] std::string wrong_server(World& world, std::size_t host, const ModelPool& pool,
                                          const ModelServer& server, Leftovers allowed) const;
   SidecarBounds bounds_;
@@ -215,6 +223,9 @@ class SidecarCheckers {
   TruthChecker truth_;
   ReloadChecker reload_;
   IdentityChecker identity_;
+  VersionChecker versions_;
+  BackupChecker backups_;
+  BackendWatch backends_{{&versions_, &backups_}};
 };
 
 }  // namespace shoal::test

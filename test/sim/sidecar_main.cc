@@ -40,6 +40,7 @@ class Tracer final : public WorldObserver {
     text += after == nullptr ? " deleted"
                              : " admin " + std::to_string(server.admin) + " weight " + std::to_string(server.weight) +
                                    " in flight " + std::to_string(server.in_flight());
+    if (server.check_down) text += " down";
     if (!server.label.empty()) text += " of " + server.label;
     say(world, text + (hand == Hand::kShoal ? "" : " by another hand"));
   }
@@ -61,8 +62,13 @@ class Tracer final : public WorldObserver {
     text += ":" + std::to_string(start.place.port) + " says " + start.pool + "/" + start.server + " seq " +
             std::to_string(told.seq) + " state " + std::to_string(static_cast<int>(told.state));
     if (told.wish != announce::Wish::kNone) text += " wish " + std::to_string(static_cast<int>(told.wish));
+    if (world.options().has_rules) text += " " + std::string(kTaskVersions[start.kind.version]);
+    if (told.is_asked) text += " in doubt";
     if (told.is_cut) text += " without lifeline";
     say(world, text + (told.needs_word ? " old" : ""));
+  }
+  void on_rule(World& world, const std::string& backend) override {
+    say(world, "<- rule of " + backend + ": " + share::to_text(world.rules().of(backend).rule));
   }
   void on_core_event(World& world, const sidecar::Event& event) override {
     if (event.kind == sidecar::EventKind::kStandingChanged) return;

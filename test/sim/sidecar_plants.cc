@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <vector>
+
+#include "sim/sidecar_standby_plants.h"
 
 namespace shoal::test {
 namespace {
@@ -156,6 +159,16 @@ void forgets_state(World& world) {
   world.observe(eager);
 }
 
+/// The floor keeps a dead task's server, no lifeline tells of the death, and the checker has few delays to allow for.
+void holds_the_dead(WorldOptions& options) {
+  options.core.policy.removal_floor = 100;
+  options.core.reconcile_interval = 1s;
+  options.has_lifelines = false;
+  options.pause_max = options.word_delay_max = 20ms;
+}
+
+bool has_checks(const WorldOptions& options) { return options.core.server_options.has_check(); }
+
 void trusts_listener(World& world) { world.trusts_any_listener = true; }
 
 void keeps_old_server(World& world) {
@@ -196,7 +209,7 @@ constexpr SidecarPlant kPlants[] = {
     {"spins", "HAProxy is asked a thousand times a second", "lines in a second", spins, nullptr},
     {"slot-given-early", "a slot gets another address while its last requests run", "a slot is given to another task", nullptr, slot_given_early},
     {"forgets-state", "a drained or maintained server is in rotation after a reload", "serves after a reload", nullptr, forgets_state},
-    {"trusts-listener", "whatever accepts at an address that was down is taken for its task", "at an address that was seen down", nullptr, trusts_listener},
+    {"trusts-listener", "whatever accepts at an address that was down is taken for its task", "at an address that was seen down", holds_the_dead, trusts_listener, has_checks},
     {"keeps-old-server", "a server stays in rotation although another backend's task has its endpoint", "a member that the sidecar knows", nullptr, keeps_old_server},
     {"takes-out", "a ready task's server loses its weight", "ready task's server is taken out", nullptr, takes_out},
 };
@@ -204,10 +217,17 @@ constexpr SidecarPlant kPlants[] = {
 
 }  // namespace
 
-std::span<const SidecarPlant> sidecar_plants() { return kPlants; }
+std::span<const SidecarPlant> sidecar_plants() {
+  static const std::vector<SidecarPlant> all = [] {
+    std::vector<SidecarPlant> plants(std::begin(kPlants), std::end(kPlants));
+    for (const SidecarPlant& plant : standby_plants()) plants.push_back(plant);
+    return plants;
+  }();
+  return all;
+}
 
 const SidecarPlant* find_sidecar_plant(std::string_view name) {
-  for (const SidecarPlant& plant : kPlants) {
+  for (const SidecarPlant& plant : sidecar_plants()) {
     if (name == plant.name) return &plant;
   }
   return nullptr;

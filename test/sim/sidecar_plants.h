@@ -14,6 +14,8 @@ struct SidecarPlant {
   const char* found_as;                           // Part of the failure's text; several are divided by '|'.
   void (*change_options)(WorldOptions& options);  // May be null.
   void (*put)(World& world);                      // May be null.
+  /// Returns false for the runs in which the fault cannot show. If this is null, it can show in all.
+  bool (*applies_to)(const WorldOptions& options) = nullptr;
 };
 
 [[nodiscard]] std::span<const SidecarPlant> sidecar_plants();

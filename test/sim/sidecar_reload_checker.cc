@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "sim/sidecar_standby.h"
+
 namespace shoal::test {
 namespace {
 
@@ -21,10 +23,20 @@ bool is_settled(World& world, std::size_t which, const ModelServer& server) {
   if (!is_current || server.address != to_text(told.addr).view() || world.is_claimed_by_others(which)) return false;
   if (told.wish == announce::Wish::kMaint && !server.in_maintenance()) return false;
   if (server.weight > 0) return server.admin != 0 || told.wish == announce::Wish::kNone;
-  return server.admin != 0 && told.wish == (server.in_maintenance() ? announce::Wish::kMaint : announce::Wish::kDrain);
+  if (server.admin == 0) return told.wish == announce::Wish::kNone && stands_by(world, start, &server);
+  return told.wish == (server.in_maintenance() ? announce::Wish::kMaint : announce::Wish::kDrain);
 }
 
 }  // namespace
+
+/// The server may have gone on standby meanwhile, or have left it. An operator's mark is restored regardless.
+bool ReloadChecker::Expected::is_met_by(const World& world, const ModelServer& next) const {
+  if (has_same_state(server, next)) return true;
+  if (server.address != next.address || server.port != next.port) return false;
+  const Start& task = world.starts()[start];
+  if (server.admin == 0) return next.admin == 0 && may_lack_weight(world, task, read_at);
+  return next.in_maintenance() && next.weight > 0 && may_be_closed_by_rule(world, task, read_at);
+}
 
 void ReloadChecker::on_process_end(World& world, std::size_t host, HaproxyProcess& process) {
   const Instant since = std::exchange(process_since_[host], world.now());
@@ -37,7 +49,7 @@ void ReloadChecker::on_process_end(World& world, std::size_t host, HaproxyProces
       if (which == Node::kNoStart || !is_settled(world, which, server)) continue;
       if (read_at <= std::max({since, changed_at_[key], told_at_[world.starts()[which].node]})) continue;
       if (server.is_spare() && changed_at_[key] < world.sidecar_started()) continue;  // To this sidecar it is free.
-      expected_.try_emplace(key, Expected{server, which, world.sidecar_started()});
+      expected_.try_emplace(key, Expected{server, which, world.sidecar_started(), read_at});
     }
   }
 }
@@ -56,6 +68,10 @@ void ReloadChecker::on_told(World& world, std::size_t node) {
 
 void ReloadChecker::forget_outdated(World& world) {
   std::erase_if(expected_, [&](const auto& entry) {
+    // Under `move-clients` a standby server need not be added to the next process at all.
+    const Expected& expected = entry.second;
+    const bool is_marked = expected.server.admin != 0 && expected.server.weight > 0;
+    if (!is_marked && may_be_closed_by_rule(world, world.starts()[expected.start], expected.read_at)) return true;
     return !world.sidecar_runs() || entry.second.sidecar_started != world.sidecar_started() ||
            world.is_claimed_by_others(entry.second.start);
   });
@@ -72,7 +88,7 @@ void ReloadChecker::on_second(World& world) {
         const Key key{host, full_name(pool, server)};
         if (std::exchange(is_down_[key], server.check_down) != server.check_down) changed_at_[key] = world.now();
         const auto found = expected_.find(key);
-        if (found != expected_.end() && has_same_state(found->second.server, server)) expected_.erase(found);
+        if (found != expected_.end() && found->second.is_met_by(world, server)) expected_.erase(found);
       }
     }
   }
@@ -107,7 +123,7 @@ void ReloadChecker::on_change(World& world, std::size_t host, HaproxyProcess& pr
   if (begins_to_serve && (last.admin != 0 || is_still_down)) {
     return world.fail("a server that was out serves after a reload: " + key.second);
   }
-  if (has_same_state(last, *after)) expected_.erase(found);
+  if (found->second.is_met_by(world, *after)) expected_.erase(found);
 }
 
 void ReloadChecker::expect_restored(World& world) {

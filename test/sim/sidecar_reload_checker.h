@@ -32,6 +32,9 @@ class ReloadChecker final : public WorldObserver {
     ModelServer server;
     std::size_t start = 0;
     Instant sidecar_started{};
+    Instant read_at{};
+
+    [[nodiscard]] bool is_met_by(const World& world, const ModelServer& next) const;
   };
   void forget_outdated(World& world);
 

@@ -1,7 +1,11 @@
 #include "sim/sidecar_swarm.h"
 
 #include <algorithm>
+#include <optional>
 #include <span>
+
+#include "sim/sidecar_releases.h"
+#include "sim/sidecar_seeds.h"
 
 namespace shoal::test {
 namespace {
@@ -16,6 +20,8 @@ struct Pools {
   bool slots_check = false;
   std::string algorithm;  // Of the pool web.
   bool has_cookie = false, is_cookie_dynamic = false;
+  bool uses_all_backups = false;
+  bool has_static_server = true;  // It stands in the pool api, whose backups then never have their turn.
 };
 
 void configure(HaproxyProcess& process, const Pools& pools) {
@@ -23,10 +29,11 @@ void configure(HaproxyProcess& process, const Pools& pools) {
   web.algorithm = pools.algorithm;
   if (pools.has_cookie) web.cookie = "WHO";
   web.is_cookie_dynamic = web.has_cookie_key = pools.is_cookie_dynamic;
-  process.add_pool("api", pools.slots == 0);
+  web.uses_all_backups = pools.uses_all_backups;
+  process.add_pool("api", pools.slots == 0).uses_all_backups = pools.uses_all_backups;
   if (pools.slots > 0) process.add_slots("api", "shoal-", pools.slots, pools.slots_check);
   process.add_pool("fixed", false);
-  process.add_static_server("api", "always", 9, 7);
+  if (pools.has_static_server) process.add_static_server("api", "always", 9, 7);
   process.add_static_server("fixed", "old1", 9, 1);
 }
 
@@ -46,6 +53,7 @@ class SidecarSwarm {
     for (std::size_t i = 0; i < options_.tasks; ++i) begin(any_node());
     world_.start_sidecar();
     world_.run_for(rng().below(Duration(5s)));
+    releases_.set_first_rules();
     for (std::size_t i = 0; i < options_.faults && !world_.failed(); ++i) {
       world_.run_for(rng().below(options_.gap_max));
       cause(draw());
@@ -95,7 +103,8 @@ class SidecarSwarm {
     const char* drawn =
         kPools[any_pool && rng().one_in(20) ? 2 + rng().below(std::uint64_t{2}) : rng().below(std::uint64_t{2})];
     const auto weight = static_cast<std::uint16_t>(rng().one_in(3) ? 1 + rng().below(std::uint64_t{256}) : 100);
-    return world_.begin(node, addr, port, is_in_a_slot(Endpoint{addr, port}) ? "web" : drawn, weight, next_id());
+    const TaskKind kind = releases_.draw_kind();
+    return world_.begin(node, addr, port, is_in_a_slot(Endpoint{addr, port}) ? "web" : drawn, weight, next_id(), kind);
   }
   void begin(std::size_t node) {
     const std::size_t last = world_.nodes()[node].start;
@@ -158,6 +167,13 @@ class SidecarSwarm {
       case SidecarFault::kAddressReused:
         if (task != Node::kNoStart) reuse_address(task);
         return;
+      case SidecarFault::kGroupRestarts: return replace_group(std::nullopt);
+      case SidecarFault::kGroupUnready: return make_group_unready();
+      case SidecarFault::kDeployment: return replace_group(releases_.release_last_version());
+      case SidecarFault::kPartialShare: return releases_.set_partial_share();
+      case SidecarFault::kSwitch: return releases_.switch_version();
+      case SidecarFault::kZeroShare: return releases_.set_zero_share();
+      case SidecarFault::kClear: return releases_.clear_rule();
       case SidecarFault::kCount: SHOAL_UNREACHABLE();
     }
   }
@@ -201,6 +217,34 @@ class SidecarSwarm {
     }
     if (fault == SidecarFault::kOldWord && start.seq > 1) {
       world_.repeat_word(task, start.seq - 1, TaskState::kReady);
+    }
+  }
+
+  /// The tasks of a group stop or crash in any order, and each starts again with `version`, or else with its own.
+  void replace_group(std::optional<std::size_t> version) {
+    const bool crashes = rng().one_in(3);
+    for (const std::size_t task : releases_.draw_group()) {
+      const Duration stops_after = rng().below(Duration(4s));
+      world_.timeline().after(stops_after, [this, task, crashes] {
+        if (start_at(task).task_lives) cause_to_task(crashes ? SidecarFault::kTaskDies : SidecarFault::kDepart, task);
+      });
+      world_.timeline().after(stops_after + rng().below(Duration(10s)), [this, task, version] {
+        const Start last = start_at(task);
+        const Endpoint place{address_of(last.node), static_cast<std::uint16_t>(8000 + rng().below(std::uint64_t{3}))};
+        if (world_.nodes()[last.node].start != task || is_in_a_slot(place)) return;
+        const TaskKind kind{.version = version.value_or(last.kind.version)};
+        world_.begin(last.node, place.addr, place.port, last.pool, last.weight, next_id(), kind);
+      });
+    }
+  }
+
+  /// A dependency of the group fails for a while.
+  void make_group_unready() {
+    const Duration outage = rng().below(Duration(20s));
+    for (const std::size_t task : releases_.draw_group()) {
+      const Duration lag = rng().below(Duration(2s));
+      world_.timeline().after(lag, [this, task] { cause_to_task(SidecarFault::kUnready, task); });
+      world_.timeline().after(lag + outage, [this, task] { cause_to_task(SidecarFault::kReady, task); });
     }
   }
 
@@ -343,8 +387,29 @@ class SidecarSwarm {
   World& world_;
   SidecarCheckers& checkers_;
   const SidecarSwarmOptions& options_;
+  Releases releases_{world_};
   std::uint64_t ids_ = 0;
 };
+
+/// Gives some seeds rules, backups or both. It has a generator of its own, so the other options do not depend on it.
+void draw_standby_options(std::uint64_t seed, SidecarSwarmOptions& out, Pools& pools) {
+  WorldOptions& w = out.world;
+  if (out.has_slots) w.backend_with_slots = "api";
+  Rng rng(mix64(seed ^ 0x5ba4e5));
+  const bool is_plain = std::find(std::begin(kPlainSeeds), std::end(kPlainSeeds), seed) != std::end(kPlainSeeds);
+  if (is_plain || rng.one_in(2)) return;
+  w.has_rules = !rng.one_in(5);
+  if (!w.has_rules || rng.one_in(2)) w.backup_ppm = rng.one_in(2) ? 250'000 : 600'000;
+  w.uses_all_backups = pools.uses_all_backups = w.has_backups() && rng.one_in(4);
+  pools.has_static_server = rng.one_in(4);
+  out.tasks += 6;
+  w.nodes_max = std::min<std::size_t>(w.nodes_max, 56);  // The checkers look at every task after each change.
+  const SidecarFault end = w.has_rules ? SidecarFault::kCount : SidecarFault::kDeployment;
+  for (auto i = static_cast<std::size_t>(SidecarFault::kGroupRestarts); i < static_cast<std::size_t>(end); ++i) {
+    out.weights[i] = static_cast<std::uint32_t>(rng.below(std::uint64_t{8}));
+  }
+  out.weights[static_cast<std::size_t>(SidecarFault::kClear)] /= 3;
+}
 
 }  // namespace
 
@@ -382,6 +447,13 @@ std::string_view to_text(SidecarFault fault) {
     case SidecarFault::kOperatorUndoes: return "operator-undoes";
     case SidecarFault::kIdTaken: return "id-taken";
     case SidecarFault::kAddressReused: return "address-reused";
+    case SidecarFault::kGroupRestarts: return "group-restarts";
+    case SidecarFault::kGroupUnready: return "group-unready";
+    case SidecarFault::kDeployment: return "deployment";
+    case SidecarFault::kPartialShare: return "partial-share";
+    case SidecarFault::kSwitch: return "switch";
+    case SidecarFault::kZeroShare: return "zero-share";
+    case SidecarFault::kClear: return "clear";
     case SidecarFault::kCount: break;
   }
   SHOAL_UNREACHABLE();
@@ -463,6 +535,7 @@ SidecarSwarmOptions sidecar_swarm_options(std::uint64_t seed) {
     const std::string words = std::string(core.server_options.text()) + " slowstart 8s maxconn 50";
     core.server_options = *haproxy::ServerOptions::parse(words);
   }
+  draw_standby_options(seed, out, pools);
   for (HostOptions& host : w.hosts) {
     host.has_state_file = out.has_slots && rng.one_in(2);
     host.configure = [pools](HaproxyProcess& process) { configure(process, pools); };
@@ -474,6 +547,9 @@ std::string to_text(const SidecarSwarmOptions& options) {
   const WorldOptions& w = options.world;
   std::string out;
   for (const HostOptions& host : w.hosts) out += "HAProxy " + std::string(facts_of(host.version).release) + ", ";
+  out += "floor " + std::to_string(w.core.policy.removal_floor) + "%, ";
+  if (w.has_rules) out += "rules, ";
+  if (w.has_backups()) out += w.uses_all_backups ? "allbackups, " : "backups, ";
   out += (options.has_slots ? "slots, " : "") + std::to_string(options.tasks) + " tasks of " +
          std::to_string(w.nodes_max) + ", " + std::to_string(options.faults) + " faults up to " +
          std::to_string(to_ms(options.gap_max)) + " ms apart:";

@@ -2,6 +2,8 @@
 // and torn their sockets are, which faults may happen and how often. Some faults are switched off in each run, so that
 // the others get their turn alone. After the faults have ended HAProxy has to hold what the tasks say, and be left
 // alone.
+//
+// About half of the seeds also have three versions under changing rules for shares, or backups, or both.
 #pragma once
 
 #include <array>
@@ -51,6 +53,15 @@ enum class SidecarFault : std::uint8_t {
   kIdTaken,
   // A host dies, and its address goes to something that is no member, or to a task that is not ready yet.
   kAddressReused,
+  // These happen to all active tasks of a version, in runs with rules or backups.
+  kGroupRestarts,
+  kGroupUnready,
+  // These happen only in runs with rules.
+  kDeployment,
+  kPartialShare,
+  kSwitch,
+  kZeroShare,
+  kClear,
   kCount,
 };
 [[nodiscard]] std::string_view to_text(SidecarFault fault);

@@ -61,7 +61,7 @@ bool World::is_silent(const Endpoint& place) const {
 // ---- what happens to tasks
 
 std::size_t World::begin(std::size_t node, const IpAddress& addr, std::uint16_t port, const std::string& pool,
-                         std::uint16_t weight, std::uint64_t id) {
+                         std::uint16_t weight, std::uint64_t id, TaskKind kind) {
   Node& of = nodes_[node];
   if (of.start != Node::kNoStart && starts_[of.start].task_lives) kill_task(of.start, false);
   Start start;
@@ -73,6 +73,8 @@ std::size_t World::begin(std::size_t node, const IpAddress& addr, std::uint16_t 
   set_stranger(start.place, false);
   start.weight = weight;
   start.server = std::string(options_.core.registry.server_prefix.view()) + of.name + "-" + base_36(id);
+  start.kind = kind;
+  if (kind.is_backup) start.server += ".backup";
   const std::size_t number = starts_.size();
   servers_[start.server] = number;
   starts_.push_back(start);
@@ -219,6 +221,7 @@ void World::set_address(std::size_t node, const IpAddress& addr) {
     Start& start = starts_[of.start];
     for (const auto& host : hosts_) host->end_requests(to_text(start.place.addr), start.place.port);
     start.place.addr = addr;
+    start.has_passed_probe = false;
     set_stranger(start.place, false);
     relabel_slots();
     start.accepted = false;
@@ -330,6 +333,7 @@ void World::hear_word(std::size_t which, std::uint64_t seq, TaskState state, std
       word.port = port;
       word.pool.assign_cut(start.pool);
       word.generation = {start.id, seq};
+      word.is_backup = start.kind.is_backup;
       static_cast<void>(core.registry().on_departure(at, name, word));
       return core.on_deadline(at, out);
     }
@@ -340,6 +344,7 @@ void World::hear_word(std::size_t which, std::uint64_t seq, TaskState state, std
     word.weight = weight;
     word.generation = {start.id, seq};
     word.nonce = solicited ? 1 + seq : 0;
+    word.role.is_backup = start.kind.is_backup;
     static_cast<void>(core.registry().on_announcement(at, name, word));
     core.on_deadline(at, out);
   };
@@ -352,6 +357,7 @@ void World::note_word(std::size_t which, std::uint64_t seq, TaskState state, boo
   const Start& start = starts_[which];
   Told& told = told_[start.node];
   note(41, start.server);
+  rules_.on_task_heard();
   if (told.start == which) {
     if (seq > told.seq || (told.needs_word && solicited && seq == told.seq)) {
       if (told.state != TaskState::kDeparting) told.state = state;  // A depart is final for its start.

@@ -96,11 +96,25 @@ void World::start_sidecar() {
   started_ = now();
   ready_told_ = kNever;
   was_told_of_.assign(starts_.size(), false);
+  for (Start& start : starts_) start.has_passed_probe = false;
   for (std::size_t i = 0; i < told_.size(); ++i) {
     told_[i] = Told{};
     note_told(i);
   }
+  for (std::size_t i = 0; i < hosts() && options_.uses_all_backups; ++i) {
+    sidecar::BackendConfigs configs;
+    for (const char* backend : kBackendsWithTasks) configs[backend].uses_all_backups = true;
+    core_->set_backend_configs(i, std::move(configs));
+  }
+  rules_.on_sidecar_started();
   meet_everybody();
+}
+
+void World::change_shares(const std::string& backend, std::function<void()> before,
+                          std::function<bool(sidecar::ShareRules&)> change) {
+  give({std::move(before), [backend, apply = std::move(change)](sidecar::Core& core, Instant at, sidecar::Outbox& out) {
+          core.change_shares(at, backend, out, apply);
+        }});
 }
 
 void World::meet_everybody() {
@@ -121,6 +135,7 @@ void World::meet_everybody() {
 
 void World::kill_sidecar() {
   if (!core_) return;
+  rules_.on_sidecar_ends();
   core_.reset();
   outbox_->clear();
   while_paused_.clear();
@@ -231,7 +246,7 @@ void World::say_as_core(std::size_t host, const std::string& line) {
 }
 
 void World::connect(const sidecar::Connect& wanted) {
-  if (rng_.chance_ppm(options_.verify_lost_ppm)) return;
+  if (rng_.chance_ppm(options_.verify_lost_ppm)) return note_probe(wanted.place, false);
   const bool is_wrong = rng_.chance_ppm(options_.verify_wrong_ppm);
   const bool times_out = rng_.one_in(2);
   timeline_.after(rng_.below(Duration(2ms)), [this, wanted, is_wrong, times_out, life = life_] {
@@ -242,6 +257,7 @@ void World::connect(const sidecar::Connect& wanted) {
       result = silent ? sidecar::ConnectResult::kTimedOut : sidecar::ConnectResult::kRefused;
       if (silent) later = wanted.kDeadline;
     }
+    if (life == life_) note_probe(wanted.place, result == sidecar::ConnectResult::kConnected);
     timeline_.after(later, [this, id = wanted.id, result, life] {
       if (life != life_) return;
       note(3, "verify");
@@ -252,10 +268,17 @@ void World::connect(const sidecar::Connect& wanted) {
   });
 }
 
+void World::note_probe(const Endpoint& place, bool has_passed) {
+  for (Start& start : starts_) {
+    if (start.place == place) start.has_passed_probe = has_passed;
+  }
+}
+
 void World::take_events() {
   for (const sidecar::Event& event : outbox_->events) {
     note(4 + static_cast<std::uint64_t>(event.kind), event.server.view());
     for (WorldObserver* observer : observers_) observer->on_core_event(*this, event);
+    if (event.kind == sidecar::EventKind::kShareLapsed) rules_.on_share_lapsed(std::string(event.pool.view()));
     if (event.kind != sidecar::EventKind::kStandingChanged) continue;
     const auto node = std::find_if(nodes_.begin(), nodes_.end(), [&](const Node& n) { return n.name == event.node; });
     if (node != nodes_.end()) look_at_standing(static_cast<std::size_t>(node - nodes_.begin()));

@@ -17,9 +17,12 @@
 #include "base/rng.h"
 #include "sidecar/core.h"
 #include "sim/haproxy_host.h"
+#include "sim/sidecar_rules.h"
 #include "support/allocation_counter.h"
 
 namespace shoal::test {
+
+inline constexpr std::array<const char*, 2> kBackendsWithTasks{"web", "api"};
 
 struct WorldOptions {
   std::uint64_t seed = 1;
@@ -39,6 +42,18 @@ struct WorldOptions {
   bool has_lifelines = false;    // Tasks hold connections to the sidecar.
   std::uint32_t verify_lost_ppm = 0;
   std::uint32_t verify_wrong_ppm = 0;  // Refused or timed out although somebody listens.
+  bool has_rules = false;              // Tasks have versions, and an operator sets their shares.
+  std::uint32_t backup_ppm = 0;        // So many of the tasks are backups.
+  bool uses_all_backups = false;       // The sidecar reads `option allbackups` in haproxy.cfg.
+  std::string backend_with_slots;      // It takes no servers at run time. The name is empty if there is none.
+
+  [[nodiscard]] bool has_backups() const { return backup_ppm > 0; }
+  [[nodiscard]] bool has_standby() const { return has_rules || has_backups(); }
+};
+
+struct TaskKind {
+  std::size_t version = 0;  // This is an index of kTaskVersions.
+  bool is_backup = false;
 };
 
 /// One life of a task.
@@ -50,6 +65,7 @@ struct Start {
   std::string pool;
   Endpoint place;
   std::uint16_t weight = 100;
+  TaskKind kind;
   announce::TaskState says = announce::TaskState::kReady;
   bool task_lives = true;    // It goes on saying so.
   bool worker_lives = true;  // Somebody answers at the place.
@@ -59,6 +75,7 @@ struct Start {
   bool ever_accepted = false;
   bool drained = false;  // Was told so.
   Instant departs_at = kNever;
+  bool has_passed_probe = false;  // The present sidecar's last connect to its endpoint has succeeded.
 };
 
 struct Node {
@@ -106,6 +123,10 @@ class WorldObserver {
   virtual void on_accepted(World&, std::size_t /*start*/, const announce::Standing&) {}
   virtual void on_drained(World&, std::size_t /*start*/, const announce::Standing&) {}
   virtual void on_told(World&, std::size_t /*node*/) {}
+  /// The sidecar is given a new rule for the backend.
+  virtual void on_rule(World&, const std::string& /*backend*/) {}
+  /// The sidecar is about to replace the backend's rule by `next`, on its own.
+  virtual void on_share_lapses(World&, const std::string& /*backend*/, const share::Rule& /*next*/) {}
   virtual void on_core_event(World&, const sidecar::Event&) {}
   virtual void on_second(World&) {}
 };
@@ -142,10 +163,17 @@ class World {
   [[nodiscard]] Instant batch_began(std::size_t host) const { return batch_began_[host]; }
   [[nodiscard]] bool sidecar_paused() const { return paused_until_ > now(); }
 
+  // ---- rules for shares
+  [[nodiscard]] WorldRules& rules() { return rules_; }
+  [[nodiscard]] const WorldRules& rules() const { return rules_; }
+  /// Calls `before` and then Core::change_shares, at once or after the sidecar's pause.
+  void change_shares(const std::string& backend, std::function<void()> before,
+                     std::function<bool(sidecar::ShareRules&)> change);
+
   // ---- tasks
   /// A new start of the node at that place; it announces itself.
   std::size_t begin(std::size_t node, const IpAddress& addr, std::uint16_t port, const std::string& pool,
-                    std::uint16_t weight, std::uint64_t id);
+                    std::uint16_t weight, std::uint64_t id, TaskKind kind);
   void say(std::size_t start, announce::TaskState state);
   void set_weight(std::size_t start, std::uint16_t weight);
   void depart(std::size_t start) { say(start, announce::TaskState::kDeparting); }
@@ -171,6 +199,7 @@ class World {
 
   [[nodiscard]] const std::vector<Start>& starts() const { return starts_; }
   [[nodiscard]] std::vector<Node>& nodes() { return nodes_; }
+  [[nodiscard]] const std::vector<Node>& nodes() const { return nodes_; }
   /// Node::kNoStart when no start has a server of that name.
   [[nodiscard]] std::size_t start_of(std::string_view server) const;
   /// The same of a server, or a slot, of the host's present process.
@@ -198,6 +227,7 @@ class World {
 
   // ---- findings
   void observe(WorldObserver& observer) { observers_.push_back(&observer); }
+  [[nodiscard]] const std::vector<WorldObserver*>& observers() const { return observers_; }
   void fail(std::string what);
   [[nodiscard]] bool failed() const { return !failure_.empty(); }
   [[nodiscard]] const std::string& failure() const { return failure_; }
@@ -207,6 +237,8 @@ class World {
   std::uint64_t core_allocations = 0;
 
   // ---- for planted faults
+  /// The observer may alter a change before the checkers see it.
+  void observe_first(WorldObserver& observer) { observers_.insert(observers_.begin(), &observer); }
   /// A line as if the core had written it, carried out at once.
   void say_as_core(std::size_t host, const std::string& line);
   /// May change what the core reads.
@@ -253,6 +285,7 @@ class World {
   void hand_over(std::size_t host, std::size_t stream);
   void carry_out(std::size_t host, haproxy::Stream stream);
   void connect(const sidecar::Connect& wanted);
+  void note_probe(const Endpoint& place, bool has_passed);
   void take_events();
   void look_at_standing(std::size_t node);
   void tell_member(std::size_t node, Duration delay);
@@ -278,6 +311,7 @@ class World {
   std::vector<std::unique_ptr<Link>> links_;
   std::vector<std::unique_ptr<HaproxyHost>> hosts_;
 
+  WorldRules rules_{*this};
   std::unique_ptr<sidecar::Core> core_;
   std::unique_ptr<sidecar::Outbox> outbox_;
   std::uint64_t life_ = 0;  // Of the sidecar.
