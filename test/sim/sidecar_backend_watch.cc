@@ -186,8 +186,10 @@ TaskView BackendWatch::view_task(const World& world, HostState& host, std::size_
 
   task.is_unready = is_known && told.state == announce::TaskState::kUnready && is_there(told.status) &&
                     !told.needs_word && !told.is_asked && start.has_passed_probe;
+  // The floor's total "includes servers already removed" for silence (docs/operations.md).
+  state.was_silent = state.was_silent || !start.host_lives;
   const bool is_gone = state.gone.update(!start.task_lives && server == nullptr && listed.elsewhere == nullptr &&
-                                             world.options().verify_is_sure && start.host_lives &&
+                                             world.options().verify_is_sure && !state.was_silent &&
                                              !world.answers(start.place) && !is_good,
                                          host.rounds);
   task.counts_for_floor = !is_gone && !is_known_to_be_out(world, which);

@@ -88,6 +88,7 @@ class BackendWatch final : public WorldObserver {
     Condition undisturbed;
     bool was_healthy = false;
     bool was_known = false;
+    bool was_silent = false;
     bool is_disturbed = false;
     bool is_blocked = false;  // HAProxy last showed the server as down, or with an operator's mark.
   };

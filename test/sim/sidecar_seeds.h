@@ -71,11 +71,14 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     1008, 1057,  // While a better backup took over, a worse one got the requests between two commands.
     2214, 2771,  // The closed server of a task that had moved kept other versions out of an empty backend.
     3716, 4784,  // An outage counted as shared beside a healthy backup of the chosen version, which never took over.
+    10618,       // Beside a static server, a rolled-back slot waited for a backup's slot that never got a weight.
+    10075, 10345,  // Under move-clients a standby server stayed down in maintenance, where no check runs.
     // Faults of the simulator.
     547, 653,    // An active slot was not expected to stand by before it took over from a backup.
     618,         // A server that had left standby was not counted for the floor.
     2719,        // A restored backup was not expected to wait for a new active server.
     4224,        // A share of 100% that later shares had left nothing was taken for a rollback.
+    10209,       // A server that was removed for silence was not counted for the floor.
 };
 // clang-format on
 

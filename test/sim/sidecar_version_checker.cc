@@ -95,7 +95,7 @@ void VersionChecker::check_version(World& world, const BackendView& backend, std
     if (is_needless && task.serves_by_choice()) {
       return world.fail("a standby version gets requests beside enough chosen tasks: " + backend.name_of(task));
     }
-    const bool is_open = task.server != nullptr && !task.server->in_maintenance();
+    const bool is_open = task.server != nullptr && !task.server->in_maintenance() && !task.server->check_down;
     if ((is_needless || is_barred) && role.moves_clients() && is_open && task.is_known) with_clients = &task;
     if (role.is_chosen() && task.is_healthy && !task.gets_requests) left_idle = &task;
   }

@@ -246,7 +246,7 @@ void World::say_as_core(std::size_t host, const std::string& line) {
 }
 
 void World::connect(const sidecar::Connect& wanted) {
-  if (rng_.chance_ppm(options_.verify_lost_ppm)) return note_probe(wanted.place, false);
+  if (rng_.chance_ppm(options_.verify_lost_ppm)) return note_probe(wanted.place, sidecar::ConnectResult::kTimedOut);
   const bool is_wrong = rng_.chance_ppm(options_.verify_wrong_ppm);
   const bool times_out = rng_.one_in(2);
   timeline_.after(rng_.below(Duration(2ms)), [this, wanted, is_wrong, times_out, life = life_] {
@@ -257,7 +257,7 @@ void World::connect(const sidecar::Connect& wanted) {
       result = silent ? sidecar::ConnectResult::kTimedOut : sidecar::ConnectResult::kRefused;
       if (silent) later = wanted.kDeadline;
     }
-    if (life == life_) note_probe(wanted.place, result == sidecar::ConnectResult::kConnected);
+    if (life == life_) note_probe(wanted.place, result);
     timeline_.after(later, [this, id = wanted.id, result, life] {
       if (life != life_) return;
       note(3, "verify");
@@ -268,9 +268,11 @@ void World::connect(const sidecar::Connect& wanted) {
   });
 }
 
-void World::note_probe(const Endpoint& place, bool has_passed) {
+void World::note_probe(const Endpoint& place, sidecar::ConnectResult result) {
   for (Start& start : starts_) {
-    if (start.place == place) start.has_passed_probe = has_passed;
+    if (!(start.place == place)) continue;
+    start.has_passed_probe = result == sidecar::ConnectResult::kConnected;
+    start.refuses_since = result == sidecar::ConnectResult::kRefused ? earlier(start.refuses_since, now()) : kNever;
   }
 }
 

@@ -76,6 +76,7 @@ struct Start {
   bool drained = false;  // Was told so.
   Instant departs_at = kNever;
   bool has_passed_probe = false;  // The present sidecar's last connect to its endpoint has succeeded.
+  Instant refuses_since = kNever;  // Each connect of a sidecar has been refused since then.
 };
 
 struct Node {
@@ -285,7 +286,7 @@ class World {
   void hand_over(std::size_t host, std::size_t stream);
   void carry_out(std::size_t host, haproxy::Stream stream);
   void connect(const sidecar::Connect& wanted);
-  void note_probe(const Endpoint& place, bool has_passed);
+  void note_probe(const Endpoint& place, sidecar::ConnectResult result);
   void take_events();
   void look_at_standing(std::size_t node);
   void tell_member(std::size_t node, Duration delay);
