@@ -50,7 +50,7 @@ void RuleMirror::update(Instant now, std::uint64_t unix_ms) {
       if (!change.removed && change.lease != 0) handlers_.on_request(key.substr(requests.size()), change.lease);
     }
   }
-  if (std::exchange(changes_, book_.changes()) != changes_) has_news_ = true;
+  if (std::exchange(changes_, book_.changes()) != book_.changes()) has_news_ = true;
   if (call_ != 0 || !watcher_.is_current() || !std::exchange(has_news_, false) || changes_ == 0) return;
   write_at_ = earlier(write_at_, std::max(denied_until_, now + kWriteBackAfter + rng_.below(kWriteBackSpread)));
 }
@@ -96,7 +96,7 @@ const RuleMirror::StoredMemory* RuleMirror::find_memory(std::string_view backend
 
 share::VersionedRule RuleMirror::with_stored_memory(share::VersionedRule rule) const {
   const StoredMemory* const stored = find_memory(rule.backend);
-  if (stored != nullptr && stored->value) rule.memory = read_memory_value(rule.version, *stored->value);
+  if (stored != nullptr && stored->value) rule.memory = read_memory_value(rule, *stored->value);
   return rule;
 }
 
@@ -123,12 +123,13 @@ std::optional<RuleMirror::Write> RuleMirror::missing_rule(const share::Versioned
 
 std::optional<RuleMirror::Write> RuleMirror::missing_memory(const share::VersionedRule& known) {
   const Entry* const entry = find(known.backend);
-  if (!known.memory || entry == nullptr || entry->stored.version != known.version) return std::nullopt;
+  if (!known.memory || entry == nullptr || known.is_newer_than(entry->stored)) return std::nullopt;
   const StoredMemory* const stored = find_memory(known.backend);
-  if ((stored != nullptr && !stored->value) || with_stored_memory(entry->stored).memory == known.memory)
+  if ((stored != nullptr && !stored->value) ||
+      with_stored_memory({known.backend, known.version, known.text}).memory == known.memory)
     return std::nullopt;
-  Write write{keys_.memory(known.backend), std::nullopt, memory_value(known.version, *known.memory)};
-  if (stored != nullptr) write.expected = *stored->value;
+  Write write{keys_.memory(known.backend), std::nullopt, memory_value(known, *known.memory)};
+  if (stored != nullptr && stored->value) write.expected = *stored->value;
   return write;
 }
 

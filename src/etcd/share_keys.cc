@@ -3,11 +3,20 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/hash.h"
 #include "base/safe_text.h"
 #include "base/words.h"
 #include "etcd/backend_value.h"
 
 namespace shoal::etcd {
+namespace {
+
+/// Names the rule that a memory belongs to. A person may edit a rule's text and leave its version.
+std::string memory_owner(const share::VersionedRule& rule) {
+  return std::to_string(rule.version).append("/").append(std::to_string(hash64(rule.text.bytes())));
+}
+
+}  // namespace
 
 ShareKeys::ShareKeys(std::string_view prefix) : base_("_shoal:") {
   for (const char c : prefix) {
@@ -52,12 +61,12 @@ std::string read_rule_value(std::string_view backend, std::string_view value, sh
   return out.text.assign(share::to_text(rule)) ? "" : "the rule is too long";
 }
 
-std::string memory_value(std::uint64_t version, const share::RuleMemory& memory) {
-  return std::string("@").append(std::to_string(version)).append(" ").append(to_text(memory));
+std::string memory_value(const share::VersionedRule& rule, const share::RuleMemory& memory) {
+  return memory_owner(rule).append(" ").append(to_text(memory));
 }
 
-std::optional<share::RuleMemory> read_memory_value(std::uint64_t version, std::string_view value) {
-  if (take_word(value) != std::string("@").append(std::to_string(version))) return std::nullopt;
+std::optional<share::RuleMemory> read_memory_value(const share::VersionedRule& rule, std::string_view value) {
+  if (take_word(value) != memory_owner(rule)) return std::nullopt;
   return share::parse_memory(value);
 }
 

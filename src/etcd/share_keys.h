@@ -1,7 +1,7 @@
 // The keys for shares. They are outside etcd.prefix, whose readers take every key for a backend:
 //
 //   _shoal:/services/backend/:rule/web                    version=v2 5% @1766868000000
-//   _shoal:/services/backend/:remembered/web              @1766868000000 and that rule's memory (share/rule_memory.h)
+//   _shoal:/services/backend/:remembered/web              the rule's version, a hash of its text, and its memory
 //   _shoal:/services/backend/:sidecar/proxy-1             there while that sidecar lives
 //   _shoal:/services/backend/:request/shares:web          a question to all sidecars, under a short lease
 //   _shoal:/services/backend/:answer/shares:web/proxy-1   under the request's lease
@@ -51,9 +51,10 @@ class ShareKeys {
 [[nodiscard]] std::string read_rule_value(std::string_view backend, std::string_view value, share::VersionedRule& out);
 /// Returns the value of a memory's key. The memory has a key of its own, because older sidecars refuse a rule's value
 /// with anything more in it.
-[[nodiscard]] std::string memory_value(std::uint64_t version, const share::RuleMemory& memory);
-/// Returns nothing if the value is damaged, or belongs to another version of the rule.
-[[nodiscard]] std::optional<share::RuleMemory> read_memory_value(std::uint64_t version, std::string_view value);
+[[nodiscard]] std::string memory_value(const share::VersionedRule& rule, const share::RuleMemory& memory);
+/// Returns nothing if the value is damaged, or belongs to another rule.
+[[nodiscard]] std::optional<share::RuleMemory> read_memory_value(const share::VersionedRule& rule,
+                                                                 std::string_view value);
 /// A person wrote it: it has no version, or that of another text.
 [[nodiscard]] bool is_hand_written(const share::VersionedRule& stored, const share::RuleBook& book);
 /// A hand-written rule, with the lowest version that puts it in force. No clock has a say, so all readers agree.

@@ -64,9 +64,12 @@ void Core::regroup(std::uint32_t index) {
 
 void Core::on_shares_changed(std::string_view backend) {
   ++shared_.changes.file;
+  // A rule keeps its number, and its tasks their sides, if only its version or memory has changed.
+  const BackendRule* const rule = shared_.shares.find(backend);
+  const bool is_rule_new = rule == nullptr || rule->number == shared_.shares.changes();
   for (std::uint32_t i = 0; i < registry_.size(); ++i) {
     TaskRecord& record = registry_[i];
-    if (record.used) shared_.shares.assign_group(record, record.announcement->pool == backend);
+    if (record.used) shared_.shares.assign_group(record, is_rule_new && record.announcement->pool == backend);
   }
   shared_.shares.take_census(shared_.now, registry_, backend);
   for (HaproxyInstance& proxy : proxies_) {

@@ -89,7 +89,11 @@ class ShareReport {
     const sidecar::Registry& registry = core_.registry();
     for (std::uint32_t i = 0; i < registry.size(); ++i) {
       const sidecar::TaskRecord& task = registry[i];
-      if (!task.has_server() || task.announcement->pool != backend_ || task.announcement->role.is_backup) continue;
+      if (!task.has_server() || task.announcement->pool != backend_) continue;
+      if (task.announcement->role.is_backup) {
+        count_backup(task);
+        continue;
+      }
       const share::Side side = rule_.empty() ? share::kOthers : task.group.side;
       if (task.is_present() && !task.announcement.has_departed() && !registry.claim_of(task).is_taken()) ++tasks_[side];
       if (!proxies_.empty()) count_in_proxies(task, side);
@@ -103,6 +107,12 @@ class ShareReport {
       healthy_[side] += registry[index].is_present() && registry[index].wish == announce::Wish::kNone ? 1 : 0;
       add_serving(registry[index], side, line.is_disabled ? 0 : line.weight);
     }
+  }
+
+  void count_backup(const sidecar::TaskRecord& task) {
+    const sidecar::Server* const server = core_.instance(0).find(task);
+    if (server != nullptr && server->decision().weight > 0 && !server->decision().is_idle_backup)
+      ++serving_backups_[task.group.side];
   }
 
   void count_in_proxies(const sidecar::TaskRecord& task, share::Side side) {
@@ -200,7 +210,7 @@ class ShareReport {
         continue;
       }
       rolled_back += tasks_[side];
-      if (serving_[side] == 0) continue;
+      if (serving_[side] + serving_backups_[side] == 0) continue;
       out_.warnings.push_back(
           share::tag_text(rule_.shares[side]) +
           " is rolled back and still gets requests, because no other task can serve; start tasks of a good version");

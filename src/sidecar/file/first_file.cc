@@ -14,6 +14,7 @@ namespace {
 share::Rule rule_at_start(const LastPool& pool, const FirstFileOptions& options, std::string_view backend) {
   std::string_view text = options.configured_rule(backend);
   for (const share::VersionedRule& saved : pool.rules) {
+    if (saved.version == 0) continue;  // It was in the settings, which may have changed.
     if (options.accepts_saved_rules && saved.backend == backend && !saved.text.empty()) text = saved.text.view();
   }
   share::Rule rule;
@@ -30,17 +31,27 @@ std::string_view saved_tag(const LastPool& pool, std::string_view node, std::str
   return {};
 }
 
-/// Applies the rule to the backend's active servers. `lines` has one line for each server of `pool`.
+std::uint8_t saved_rollbacks(const LastPool& pool, std::string_view backend, const share::Rule& rule) {
+  for (const share::VersionedRule& saved : pool.rules) {
+    if (saved.backend == backend && saved.memory && saved.text == to_text(rule)) return saved.memory->rolled_back;
+  }
+  return 0;
+}
+
+/// Applies the rule to the backend's servers. `lines` has one line for each server of `pool`.
 void apply_rule_at_start(const share::Rule& rule, const LastPool& pool, std::string_view backend,
                          std::span<haproxy::FileServer> lines) {
   FixedVector<Candidate> candidates(lines.size());
   FixedVector<Decision> decisions(lines.size());
   FixedVector<std::size_t> indices(lines.size());
+  const std::uint8_t rolled_back = saved_rollbacks(pool, backend, rule);
   for (std::size_t i = 0; i < lines.size(); ++i) {
     const LastServer& server = pool.servers[i];
-    if (server.word.pool != backend || server.word.role.is_backup) continue;
-    Candidate& candidate = candidates.push_back({.is_verified = true, .weight = server.word.weight});
-    candidate.group.side = rule.side_of([&](std::string_view name) { return saved_tag(pool, server.node, name); });
+    if (server.word.pool != backend) continue;
+    const share::Side side = rule.side_of([&](std::string_view name) { return saved_tag(pool, server.node, name); });
+    // A backup ignores shares, but not a rollback.
+    if (server.word.role.is_backup && (rolled_back & share::side_bit(side)) == 0) continue;
+    candidates.push_back({.is_verified = true, .group = {side}, .weight = server.word.weight});
     decisions.emplace_back();
     indices.push_back(i);
   }

@@ -5,9 +5,9 @@
 namespace shoal::sidecar {
 
 Preference preference_of(const BackendPolicy& policy, share::Side side, bool is_backup) {
+  if ((policy.rolled_back & share::side_bit(side)) != 0) return Preference::kRolledBack;
   if (is_backup) return Preference::kBackup;
-  if (policy.rule == nullptr || policy.rule->wanted(side) > 0) return Preference::kChosen;
-  return (policy.rolled_back & (1U << side)) != 0 ? Preference::kRolledBack : Preference::kStandby;
+  return policy.rule == nullptr || policy.rule->wanted(side) > 0 ? Preference::kChosen : Preference::kStandby;
 }
 
 void LeaseWait::add(Preference preference, bool is_usable) {

@@ -116,11 +116,11 @@ bool ShareRules::set_rule(std::string_view backend, const share::Rule& rule, con
 
 /// The text is the same, so the counters and the history go on.
 bool ShareRules::renew_rule(BackendRule& known, const RuleSource& source) {
-  if (std::exchange(known.version, source.version) != source.version) {
-    known.census = begin_census(&known, known.rule, source);
-  } else if (!source.memory || !known.census.adopt(*source.memory)) {
-    return false;
-  }
+  const bool is_set_again = std::exchange(known.version, source.version) != source.version;
+  // A census that still waits for the tasks goes on, as when etcd's hand-written rule gets its version.
+  if (is_set_again && known.census.memory().is_complete) known.census = begin_census(&known, known.rule, source);
+  const bool has_learned = source.memory && known.census.adopt(*source.memory);
+  if (!is_set_again && !has_learned) return false;
   ++changes_;
   return true;
 }

@@ -167,7 +167,8 @@ class Vacancies {
     // A share that was set before its tasks started waits for them.
     const bool had_tasks = past.places > 0 || (is_largest && !past.knows_size);
     past.lapse.update(inputs_.now, {.is_abandoned = had_tasks && sides_[side].not_gone == 0 && has_unnamed_,
-                                    .is_partial = sides_[side].wanted<share::kWhole, .has_new_version = new_tasks_> 0,
+                                    .is_partial = sides_[side].wanted != share::kWhole,
+                                    .has_new_version = new_tasks_ > 0,
                                     .has_successors = past.successors > 0});
   }
 

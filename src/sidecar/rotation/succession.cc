@@ -18,8 +18,11 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
   const haproxy::BackendName& name = table_.backend_name(backend);
   BackendRule* const rule = rules_.find(name.view());
   if (rule == nullptr || rules_.is_awaited()) return 0;
-  if (rules_.take_census(now, registry_, name.view()))
+  if (rules_.take_census(now, registry_, name.view())) {
     log_side(EventKind::kCensusTaken, name, rule->rule, share::kOthers, report);
+    report.file_changed();
+    schedule_.plan_all();  // The present decision still uses the rollbacks from before the census.
+  }
   origins_.clear();
   table_.each_of_backend(backend, [&](std::uint32_t row) {
     if (table_[row].is_backup()) return;

@@ -14,8 +14,9 @@ constexpr std::string_view kAnswer =
     R"("algorithm":"random","has_cookie":true,"is_counted":true,"counting_id":2,"sides":[{"tag":"v=2","wanted":3,)"
     R"("possible":4,"tasks":5,"healthy":6,"requests":5000000000,"failures":8,"ejections":9,"recent_requests":10,)"
     R"("recent_failures":11,"unanswered":12,"aborts":13,"status_4xx":14,"status_3xx":15,"timed":16,"time_ms":17,)"
-    R"("crashes":18,"cold_ejections":19,"ejected":20}],"notes":["a"],"protocol":"h2","serving":["v=2"],)"
-    R"("previous":"v=1"}]}],"notes":["b"],"lost":["c"]})";
+    R"("crashes":18,"cold_ejections":19,"ejected":20,"failing":21,"held":22}],)"
+    R"("notes":["a"],"protocol":"h2","serving":["v=2"],)"
+    R"("previous":"v=1","warnings":["w; f"]}]}],"notes":["b"],"lost":["c"]})";
 
 std::string fault_of(std::string_view body) {
   ShareRequest request;

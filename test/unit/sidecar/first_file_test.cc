@@ -10,6 +10,7 @@ namespace {
 /// The backend `web` has v1, v2 and a backup with v2. The backend `api` has v2 and no rule.
 struct SavedPool {
   SavedPool() {
+    pool.rules.emplace_back().version = 1;
     add("web", "v1");
     add("web", "v2");
     add("web", "v2").word.role.is_backup = true;
@@ -29,7 +30,6 @@ struct SavedPool {
   }
 
   std::vector<haproxy::FileServer> lines(std::string_view saved, std::string_view configured = {}) {
-    pool.rules.resize(1);
     pool.rules[0].backend.assign_cut("web");
     pool.rules[0].text.assign_cut(saved);
     const auto configured_rule = [&](std::string_view backend) { return backend == "web" ? configured : ""; };
@@ -63,6 +63,13 @@ TEST_CASE_FIXTURE(SavedPool, "In the first file a command's rule overrides the s
   CHECK(states("", "version=v2 100%") == "standby open open open");
   CHECK(states("version=v2 0%", "version=v2 100%") == "open standby open open");
   accepts_saved_rules = false;
+  CHECK(states("version=v2 0%", "version=v2 100%") == "standby open open open");
+}
+
+TEST_CASE_FIXTURE(SavedPool, "The first file closes a rolled-back backup, and ignores what the settings said before") {
+  pool.rules[0].memory = share::RuleMemory{.rolled_back = 1};
+  CHECK(states("version=v2 0% move-clients") == "open closed closed open");
+  pool.rules[0].version = 0;
   CHECK(states("version=v2 0%", "version=v2 100%") == "standby open open open");
 }
 
