@@ -25,6 +25,8 @@ bool read_server(JsonReader& r, LastServer& out, bool& good) {
     if (key == "weight" || key == "backup_weight") return r.number(word.weight);
     if (key == "http2") return r.boolean(word.role.speaks_http2);
     if (key == "alternative") return r.boolean(word.role.is_alternative);
+    if (key == "warm_up_seconds") return r.number(word.role.warm_up.seconds);
+    if (key == "worker_id") return r.number(word.role.warm_up.worker_id);
     if (key == "start_id") return r.text(start);
     if (key == "worker") return r.text(worker);
     if (key == "further") return r.boolean(word.further);
@@ -112,6 +114,10 @@ std::string to_json(const LastPool& pool) {
     w.number(server.word.role.is_backup ? "backup_weight" : "weight", server.word.weight);
     if (server.word.role.speaks_http2) w.boolean("http2", true);
     if (server.word.role.is_alternative) w.boolean("alternative", true);
+    if (const WarmUp& warm_up = server.word.role.warm_up; warm_up.seconds != 0) {
+      w.number("warm_up_seconds", warm_up.seconds);
+      w.number("worker_id", warm_up.worker_id);
+    }
     if (server.gossip_port != 0) w.number("gossip_port", server.gossip_port);
     if (server.word.worker == announce::WorkerKind::kChild) w.text("worker", "child");
     if (server.word.further) w.boolean("further", true);

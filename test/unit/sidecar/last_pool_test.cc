@@ -62,8 +62,10 @@ TEST_CASE("A last pool comes back from its text as it was") {
   pool.servers.push_back(server("weird \"node\"\n", 2, ~std::uint64_t{0}));
   pool.servers[1].addr = *IpAddress::parse("2001:db8::7");
   pool.servers[1].word.weight = 256;
+  pool.servers[1].word.role.warm_up = {30, 7};
   const auto back = last_pool_from_json(to_json(pool), 10);
   REQUIRE(back.has_value());
+  CHECK(back->servers.at(1).word.role.warm_up == WarmUp{30, 7});
   CHECK(back->written_ms == pool.written_ms);
   REQUIRE(back->servers.size() == 2);
   CHECK(back->servers[0].node == "web-1");
