@@ -30,9 +30,10 @@ enum class Flag : std::int64_t {
   kLeaving = 0x5348'0000'0000'0001,
   kUnready = 0x5348'0000'0000'0002,
   kServing = 0x5348'0000'0000'0003,
-  kFailing = 0x5348'0000'0000'0004,
-  kSharedFailure = 0x5348'0000'0000'0005,
-  kReadmit = 0x5348'0000'0000'0006,
+  // A key's successive leases differ in their lowest bits, so these flags use higher ones.
+  kFailing = 0x5348'0000'0004'0000,
+  kSharedFailure = 0x5348'0000'0005'0000,
+  kReadmit = 0x5348'0000'0006'0000,
 };
 
 class LeaseFlags final : private CallHandler {

@@ -62,7 +62,8 @@ def lease_flags(scene, sidecar_program=SHOAL, task_program=SHOAL):
 
     def raised(lease):
         flags = (int(other, 16) ^ lease for other in cluster.leases())
-        return sorted(f"{flag:#x}" for flag in flags if flag >> 48 == 0x5348)  # Other leases have random IDs.
+        # These are the flags of a departure. Other leases have random IDs.
+        return sorted(f"{flag:#x}" for flag in flags if flag >> 16 == 0x5348_0000_0000)
 
     def flags_after(action, count):
         wait_until(cluster.get, 30, "the task's key", 0.1)
