@@ -104,6 +104,9 @@ void Supervisor::on_healthy(Instant now, SupervisorOutbox& out) {
 
 void Supervisor::on_shared_failure(Instant now, SupervisorOutbox& out) {
   tick(now, out);
+  // Workers that all keep crashing for a minute are broken, or would hammer what they depend on.
+  constexpr std::uint32_t kPardonedRestartsMax = 30;
+  if (restarts_in_a_row_ > kPardonedRestartsMax) return;
   backoff_.pardon();
   if (state_ != State::kBackingOff) return;
   deadline(Timer::kBackoff) = earlier(deadline(Timer::kBackoff), now + rng_.jittered(Backoff::kPardoned));
@@ -311,6 +314,7 @@ void Supervisor::end_worker_by_force(Instant now, SupervisorOutbox& out) {
 
 void Supervisor::back_off(Instant now, SupervisorOutbox& out) {
   const Duration was_ready = worker_.ready_at == kNever ? Duration{} : now - worker_.ready_at;
+  restarts_in_a_row_ = was_ready >= Backoff::kSteadyAfter ? 1 : restarts_in_a_row_ + 1;
   const Duration wait = backoff_.next(was_ready, rng_);
   worker_is_gone();
   state_ = State::kBackingOff;

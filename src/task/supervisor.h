@@ -351,6 +351,7 @@ class Supervisor final {
   Renewal renewal_;
   bool renewal_wanted_ = false;
   Backoff backoff_;
+  std::uint32_t restarts_in_a_row_ = 0;
   std::uint32_t last_generation_ = 0;
   std::uint32_t restarts_ = 0;
   std::uint32_t crashes_ = 0;
