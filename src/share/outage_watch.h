@@ -28,7 +28,7 @@ class OutageWatch {
   /// Follows the crashes of one side. A worker that restarts at once may look healthy at every look.
   class Crashes {
    public:
-    void add(Instant now, double count);
+    void add(Instant now, double count, bool has_working_task);
     /// Returns true if most of the side's tasks fail, or have just crashed.
     [[nodiscard]] bool is_down(const SideLook& side) const;
 

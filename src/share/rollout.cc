@@ -99,6 +99,10 @@ void Rollout::roll_back(Reason fault) {
   has_failed_ = must_set_rule_ = true;
 }
 
+void Rollout::on_interrupted() {
+  if (accusation_ && !has_failed_) roll_back(accusation_->fault);
+}
+
 bool Rollout::take_due_check(Instant now) {
   if (phase_ != Phase::kHolding || must_set_rule_ || now < check_.due_at || outage_.excuses(now)) return false;
   check_.is_excused = false;
@@ -168,7 +172,12 @@ void Rollout::sit_out_outage(Instant now, const RolloutLook& look) {
   trial_.saw_outage = true;
   hold_until_ = std::max(hold_until_, now + kWatchedAfterOutage);
   reason_ = Reason::kCommonOutage;
-  if (now >= deadline_) end_at_deadline();
+  if (now < deadline_) return;
+  // The new tasks may have caused the outage, by dying and leaving all requests to the old ones.
+  const auto has_only_old = [](const SidecarLook& sidecar) {
+    return sidecar.new_side.working() == 0 && sidecar.old_side.working() > sidecar.old_side.failing;
+  };
+  any_sidecar(look, has_only_old) ? roll_back(Reason::kNoHealthyTask) : end_at_deadline();
 }
 
 Duration Rollout::wait_for_old_side(Reason fault, const RolloutLook& look) const {

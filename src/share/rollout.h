@@ -56,6 +56,8 @@ class Rollout {
   [[nodiscard]] bool must_set_rule() const { return must_set_rule_; }
   /// 0 for the rollback.
   [[nodiscard]] std::uint16_t amount() const;
+  /// The command is about to stop. A fault that still waits for the old side to fail too rolls back at once.
+  void on_interrupted();
   /// If must_set_rule(), the answer to setting it.
   void on_look(Instant now, const RolloutLook& look);
   /// True if the plan's check is to be run now. Its result counts at the next look.

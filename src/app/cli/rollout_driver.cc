@@ -69,6 +69,10 @@ class RolloutDriver {
     while (rollout_.phase() != Phase::kEnded) {
       const bool is_due = (rollout_.must_set_rule() || stop_.code != 0) && failing_since_ == kNever;
       pause(is_due ? Duration{} : next_pause());
+      if (stop_.code != 0 && !rollout_.has_failed()) {
+        rollout_.on_interrupted();
+        if (rollout_.has_failed()) tell_change(rollout_.step(), false);
+      }
       // A rollback that is decided is carried out, whatever else happens.
       if (stop_.code != 0 && !(rollout_.has_failed() && rollout_.must_set_rule())) {
         return rollout_.has_failed() ? rolled_back() : interrupted(stop_);

@@ -46,6 +46,23 @@ TEST_CASE_FIXTURE(RolloutStage, "each step is held, from when all sidecars have 
   CHECK(rollout.reason() == Reason::kDone);
 }
 
+TEST_CASE_FIXTURE(RolloutStage, "unhealthy old tasks do not excuse errors while the other old ones answer") {
+  sidecar.old_side.healthy = 1;
+  sidecar.old_side.failing = 3;
+  serve({50, 50}, 30s);
+  CHECK(rollout.has_failed());
+}
+
+TEST_CASE_FIXTURE(RolloutStage, "an interruption rolls back if a fault awaits its verdict") {
+  serve({50, 0}, 5s);
+  rollout.on_interrupted();
+  sidecar.new_side.counts.crashes = 1;
+  serve({50, 0}, 2s);
+  REQUIRE(!rollout.has_failed());
+  rollout.on_interrupted();
+  CHECK(rollout.amount() == 0);
+}
+
 TEST_CASE_FIXTURE(RolloutStage, "requests from before the step, or under another id, prove nothing") {
   sidecar.new_side.counts = {5000, 0};
   serve({1, 0}, 10s);
