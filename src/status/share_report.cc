@@ -274,6 +274,7 @@ class ShareReport {
   admin::BackendShares out_;
   InlineVector<const sidecar::HaproxyInstance*, sidecar::Options::kProxiesMax> proxies_;  // That have the backend.
   SideSums tasks_{}, healthy_{}, serving_{}, weights_{}, unanswered_{}, ejected_{}, failing_{}, held_{};
+  SideSums serving_backups_{};
   std::uint32_t foreign_ = 0;
   bool has_slots_ = false;
 };

@@ -61,11 +61,15 @@ void Succession::on_counters(Instant now, std::span<const std::uint32_t> rows, c
     SideHistory& history = rule->history.sides[side];
     // Under a load that it has carried before, its trouble has another cause.
     if (!history.may_spill || history.load <= history.load_when_full) continue;
+    // If the only chosen version is gone, the standby version that serves in its place may be overloaded as well.
+    const bool is_gone =
+        history.vacant == history.places && history.successors == 0 && rule->rule.wanted(side) == share::kWhole;
     GroupLoad load(usual, now - history.shrunk_at < kAlertFor ? kWhileAlert : kAfterAlert);
     for (const std::uint32_t row : rows) {
       const Server& server = table_[row];
       const TaskRecord* const task = task_of(server, registry_);
-      if (task != nullptr && task->group.side == side && server.gets_requests()) load.add(server.traffic());
+      if (task != nullptr && (task->group.side == side || is_gone) && server.gets_requests())
+        load.add(server.traffic());
     }
     if (!load.is_overloaded(TrafficSums::of({rule->counters[side].recent(now)}))) continue;
     history.spill(now);

@@ -123,11 +123,13 @@ share::RolloutLook Cluster::look(int version, std::uint16_t amount) const {
 }
 
 bool Cluster::rollout(int version, bool keeps_clients) {
-  const share::RolloutRules rules(rule_, share_of(version), keeps_clients, facts());
+  share::RolloutRules rules(rule_, share_of(version), keeps_clients, facts());
   share::Rollout rollout({.steps = {1000, 5000, share::kWhole}, .hold = 5s, .min_requests = 20}, stage_.now);
   while (rollout.phase() != share::Rollout::Phase::kEnded) {
     if (rollout.must_set_rule()) set_rule(rules.with_amount(rollout.amount()).value(), wall_clock_ms());
+    const share::Rule own = rule_;
     pass(rollout.must_set_rule() ? 100ms : 1s);
+    if (rule_ != own) SHOAL_ASSERT(rules.follow(own, rule_));  // The share of a replaced version has ended.
     rollout.on_look(stage_.now, look(version, rollout.amount()));
   }
   return rollout.reason() == share::Rollout::Reason::kDone;

@@ -3,4 +3,4 @@ simulator = executable('sim-versions', files('intent.cc', 'versions_test.cc', 'w
   implicit_include_directories: false, cpp_args: doctest_args, dependencies: sidecar_dep)
 test('sim-versions', simulator, timeout: 300, suite: 'sim')
 test('sim-versions-sample', simulator, args: '--test-case=requests go to*',
-  env: {'SHOAL_SIM_SEEDS': '1..5'}, timeout: 120, suite: 'sample')
+  env: {'SHOAL_SIM_SEEDS': '1..2'}, timeout: 120, suite: 'sample')

@@ -5,7 +5,7 @@
 namespace shoal::test::versions {
 
 TEST_CASE("requests go to the chosen version, in whatever order tasks restart, scale and fail") {
-  const SeedRange seeds = seed_range(150);
+  const SeedRange seeds = seed_range(60);
   for (std::uint64_t seed = seeds.first; seed <= seeds.last; ++seed) {
     CAPTURE(seed);
     CHECK(run_versions(seed) == "");

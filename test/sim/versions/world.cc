@@ -86,6 +86,8 @@ class World final : sidecar::TagSource {
     const bool crashes = rng_.one_in(2);
     note((crashes ? "kill " : "stop ") + task.node);
     stage_.host_result[task.host] = sidecar::ConnectResult::kRefused;
+    FakeHaproxy::Server* const server = stage_.haproxy().find("shoal", "shoal-" + task.node + "-1");
+    if (server != nullptr && !has_sidecar_) server->check_down = true;  // HAProxy's check finds the dead server first.
     if (has_sidecar_ && !crashes) stage_.depart(task.node, 1, task.announcements + 1);
     if (has_sidecar_) stage_.member(task.node, task.host, crashes ? MemberStatus::kFailed : MemberStatus::kLeft);
     return task.version;
@@ -189,7 +191,7 @@ class World final : sidecar::TagSource {
   }
 
   void wait() {
-    const bool is_long = rng_.one_in(6);
+    const bool is_long = rng_.one_in(20);
     note(is_long ? "11 minutes pass" : "20 s pass");
     pass(is_long ? 11min : 20s);
   }

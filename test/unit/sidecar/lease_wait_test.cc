@@ -62,7 +62,8 @@ TEST_CASE("A task's preference follows from its share, unless it is a backup") {
   CHECK(preference_of(policy, share::kOthers, false) == Preference::kChosen);
   CHECK(preference_of(policy, 0, false) == Preference::kStandby);
   CHECK(preference_of(policy, 1, false) == Preference::kRolledBack);
-  CHECK(preference_of(policy, 1, true) == Preference::kBackup);
+  CHECK(preference_of(policy, 0, true) == Preference::kBackup);
+  CHECK(preference_of(policy, 1, true) == Preference::kRolledBack);
 }
 
 TEST_CASE("The core applies haproxy.removal_floor to a long lease") {

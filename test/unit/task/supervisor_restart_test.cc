@@ -150,6 +150,19 @@ TEST_CASE("the delay of a restart stays short while the other tasks fail too, an
   }
 }
 
+TEST_CASE("a crash loop that all tasks share backs off after 30 restarts") {
+  Trace t = serving(restarting());
+  t.exited(1);
+  for (std::uint32_t generation = 2; generation <= 40; ++generation) {
+    SupervisorOutbox out;
+    t.supervisor.on_shared_failure(t.now, out);
+    const Duration waited = until_spawned(t);
+    if (generation <= 30) CHECK(waited < 3s);
+    if (generation == 40) CHECK(waited > 10s);
+    t.started(generation).ready(generation).after(1s).exited(1, generation);
+  }
+}
+
 TEST_CASE("a worker that is not ready in time counts as crashed where there is a restart") {
   Trace t(restarting());
   t.start().started().after(60s);
