@@ -442,15 +442,17 @@ void close_to_bound_clients(Decision& out) {
 }
 
 /// Step 7.
-void grant_access(const BackendPolicy& policy, const Candidate& server, const Turn& turn, Decision& out) {
+void grant_access(const BackendPolicy& policy, const Tiers& tiers, const Candidate& server, const Turn& turn,
+                  Decision& out) {
   out.backup_number = turn.number;
   out.is_idle_backup = turn.is_idle;
   out.awaits_turn = turn.must_wait && !policy.is_atomic && server.position != Position::kServing;
   if (!wants_rotation(out.goal) && out.goal != Goal::kDrain) return;
   const bool has_share = out.weight > 0 || out.is_deferred;
-  // HAProxy's check does not run in maintenance, so a server that is closed while down could never be chosen again.
+  // HAProxy's check does not run in maintenance, so a standby server that was down is reopened when it is needed.
   const bool awaits_check = server.health == Health::kDown && out.goal == Goal::kInRotation &&
-                            out.mark == Mark::kNone && (policy.rolled_back & (1U << server.group.side)) == 0;
+                            out.mark == Mark::kNone && tiers.of(server) != Tier::kRolledBack &&
+                            !tiers.has_alternative() && policy.knows_all_sides;
   if (!has_share && policy.moves_clients() && !awaits_check) {
     close_to_bound_clients(out);
   } else if (out.goal == Goal::kDrain) {
@@ -488,8 +490,8 @@ Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers
   RolePlan active(ServerRole::kActive, policy, tiers, servers.first(count), out.first(count));
   RolePlan backups(ServerRole::kBackup, policy, tiers, servers.subspan(count), out.subspan(count));
   const Summaries summaries{active.run(backups.offer(), plan), backups.run(active.offer(), plan)};
-  const bool is_relieved = active.has_serving() || backups.has_serving() ||
-                           (policy.has_static_server && backups.offer() != Relief::kNone);
+  const bool is_relieved =
+      active.has_serving() || backups.has_serving() || (policy.has_static_server && backups.offer() != Relief::kNone);
   for (std::size_t i = 0; i < servers.size(); ++i) {
     if (tiers.is_barred(servers[i])) plan_barred(policy, servers[i], is_relieved, out[i]);
   }
@@ -497,7 +499,7 @@ Summaries decide(const BackendPolicy& policy, std::span<const Candidate> servers
   BackupOrder order(policy, tiers, servers, out);
   for (std::size_t i = 0; i < servers.size(); ++i) {
     const BackendSummary& summary = i < count ? summaries.active : summaries.backups;
-    grant_access(policy, servers[i], order.next_turn(), out[i]);
+    grant_access(policy, tiers, servers[i], order.next_turn(), out[i]);
     delete_if_expired(servers[i], summary.healthy >= summary.least, out[i]);
   }
   return summaries;

@@ -45,6 +45,8 @@ class Tiers {
     if (policy_.rolled_back == 0 || of(server) != Tier::kRolledBack) return false;
     return has_alternative_ || (!policy_.knows_all_sides && server.present_weight == 0);
   }
+  /// Returns true if some server works whose version is not rolled back.
+  [[nodiscard]] bool has_alternative() const { return has_alternative_; }
   /// Returns true if this unready server was closed in favour of a later tier, which fails as well by now. The floor
   /// may then open it again, so that a version does not keep the requests merely because it failed last.
   [[nodiscard]] bool is_recalled(const Candidate& server) const;
@@ -52,7 +54,7 @@ class Tiers {
  private:
   const BackendPolicy& policy_;
   std::array<Tier, share::kSidesMax> by_side_{};
-  bool has_alternative_ = false;  // A server works whose version is not rolled back.
+  bool has_alternative_ = false;
   Tier recalls_before_ = Tier::kChosen;
 };
 

@@ -15,7 +15,7 @@
 namespace shoal::sidecar::decide_laws_test {
 namespace {
 
-constexpr share::Side kNamed = 0;  // By the rules below. The others have a small share, or stand by.
+constexpr share::Side kNamed = 0;   // By the rules below. The others have a small share, or stand by.
 constexpr share::Side kStaged = 1;  // The rules for versions give 0% to this side and the next.
 constexpr share::Side kRolledBack = 2;
 using States = std::vector<Candidate>;
