@@ -167,13 +167,18 @@ class RolePlan {
     }
   }
 
+  /// Unready canaries follow the other chosen servers, so that an outage of all tasks does not raise their share.
   template <typename Visit>
   void each_by_tier(Visit&& visit) {
     for (const Tier tier : kTiersInOrder) {
       if (tier > last_tier_) return;
-      each([&](const Candidate& server, Decision& out) {
-        if (tier_of(server) == tier) visit(server, out);
-      });
+      for (const bool is_late_pass : {false, true}) {
+        if (is_late_pass && (tier != Tier::kChosen || !has(Rank::kUnready, Rank::kUnready))) break;
+        each([&](const Candidate& server, Decision& out) {
+          const bool is_late = has_shares_ && out.rank == Rank::kUnready && tiers_.is_canary(server);
+          if (tier_of(server) == tier && is_late == is_late_pass) visit(server, out);
+        });
+      }
     }
   }
 

@@ -37,6 +37,8 @@ class Tiers {
   [[nodiscard]] Tier of_backup(const Candidate& server) const {
     return of(server) == Tier::kRolledBack ? Tier::kRolledBack : Tier::kChosen;
   }
+  /// Returns true if the server's version has a share, but less than half of the requests.
+  [[nodiscard]] bool is_canary(const Candidate& server) const;
 
   /// Finds out which tiers work, for the questions below. `ranked` has the rank of each server.
   void survey(std::span<const Candidate> servers, std::span<const Decision> ranked);
@@ -47,14 +49,15 @@ class Tiers {
   }
   /// Returns true if some server works whose version is not rolled back.
   [[nodiscard]] bool has_alternative() const { return has_alternative_; }
-  /// Returns true if this unready server was closed in favour of a later tier, which fails as well by now. The floor
-  /// may then open it again, so that a version does not keep the requests merely because it failed last.
+  /// Returns true if this unready server was closed in favour of a later tier or a canary, which fails as well by now.
+  /// The floor may then open it again, so that a version does not keep the requests merely because it failed last.
   [[nodiscard]] bool is_recalled(const Candidate& server) const;
 
  private:
   const BackendPolicy& policy_;
   std::array<Tier, share::kSidesMax> by_side_{};
   bool has_alternative_ = false;
+  bool has_only_failing_canaries_ = false;
   Tier recalls_before_ = Tier::kChosen;
 };
 

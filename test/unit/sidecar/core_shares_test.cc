@@ -216,6 +216,20 @@ TEST_CASE_FIXTURE(Sharing, "As many standby servers step in as the floor lacks, 
   CHECK(has(100));
 }
 
+TEST_CASE_FIXTURE(Sharing, "A canary does not keep all the requests because it became unready last") {
+  start_all({"v2-a1", "v2-a2", "v1-a1"});
+  rule("version=v2 5%");
+  leaving_result = ConnectResult::kConnected;
+  announce::Announcement unready = word(1, 2);
+  unready.state = announce::TaskState::kUnready;
+  announce("v1-a1", unready);
+  run(1s);
+  CHECK(has(100));
+  for (const char* const node : {"v2-a1", "v2-a2"}) announce(node, unready);
+  run(2s);
+  CHECK(has(5));
+}
+
 TEST_CASE_FIXTURE(Sharing, "Keys on standby do not make the floor hold a serving one") {
   const auto tell = [this](int number, MemberStatus status) {
     const std::string node = "etcd:" + std::to_string(number);
