@@ -44,7 +44,13 @@ void tell_who_serves(const ShareOptions& command, const admin::ShareAnswer& answ
   const std::vector<std::string> serving = serving_tags(answer, command.backend);
   for (const share::Share& share : command.rule.shares) {
     const std::string tag = share::tag_text(share);
-    if (share.amount > 0 || std::find(serving.begin(), serving.end(), tag) == serving.end()) continue;
+    const bool serves = std::find(serving.begin(), serving.end(), tag) != serving.end();
+    if (share.amount == share::kWhole && !serves && !serving.empty()) {
+      out.errors.push_back(
+          "warning: no task with " + tag +
+          " serves, so other versions get its requests, even those on standby; check the tag, or start its tasks");
+    }
+    if (share.amount > 0 || !serves) continue;
     out.errors.push_back(
         "warning: " + tag +
         " has 0% and still gets requests, because too few other tasks are healthy; start those before you stop it");
