@@ -170,6 +170,7 @@ complete -c shoal -n '__fish_seen_subcommand_from task' -l task-advertise-port -
 complete -c shoal -n '__fish_seen_subcommand_from task' -l task-attach-timeout -r -d 'Time for an attached server to become ready; then the task exits 75.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l task-backup -x -a 'false true' -d 'Get requests only while no other server can.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l task-drain-on -r -d 'Signals that start a drain, besides SIGTERM and SIGINT.'
+complete -c shoal -n '__fish_seen_subcommand_from task' -l warm-up -r -d 'How long a new worker gets only as many requests as it keeps up with.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l weight -r -d 'Server weight in HAProxy.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker -r -d 'Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.'
 complete -c shoal -n '__fish_seen_subcommand_from task' -l worker-backlog-wait -r -d 'How long a crashed worker stays in rotation, queueing connections for its replacement.'

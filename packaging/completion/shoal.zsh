@@ -106,6 +106,7 @@ _shoal() {
         '--task-attach-timeout[Time for an attached server to become ready; then the task exits 75.]:value:_files' \
         '--task-backup[Get requests only while no other server can.]:value:(false true)' \
         '--task-drain-on[Signals that start a drain, besides SIGTERM and SIGINT.]:value:_files' \
+        '--warm-up[How long a new worker gets only as many requests as it keeps up with.]:value:_files' \
         '--weight[Server weight in HAProxy.]:value:_files' \
         '--worker[Worker command; {addr}, {port} and {fd} are substituted, {{ is a brace.]:value:_files' \
         '--worker-backlog-wait[How long a crashed worker stays in rotation, queueing connections for its replacement.]:value:_files' \
