@@ -121,6 +121,7 @@ class RolePlan {
         tiers_(tiers),
         servers_(servers),
         out_(out),
+        role_(role),
         has_shares_(role == ServerRole::kActive && policy.rule != nullptr),
         ejects_(role == ServerRole::kActive && policy.ejects),
         floor_percent_(role == ServerRole::kActive || policy.backups.uses_all ? policy.floor_percent : 0) {
@@ -275,6 +276,14 @@ class RolePlan {
     return rank >= Rank::kSilent ? summary_.least - std::min(summary_.least - 1, spare_standby_) : summary_.least;
   }
 
+  /// Returns true for a backup whose address may have been reused, while an active server makes it needless. It would
+  /// get no new clients, but a cookie would lead to whoever has the address.
+  [[nodiscard]] bool is_needless_risk(const Candidate& server, Relief relief) const {
+    const bool is_in_doubt = server.suspicion == Suspicion::kUnproven && server.cause == Cause::kUnconfirmed;
+    if (role_ != ServerRole::kBackup || !is_in_doubt || server.weight == 0) return false;
+    return relief == Relief::kServing || (relief == Relief::kReady && server.position != Position::kServing);
+  }
+
   void fill_floor(Rank rank, Relief relief) {
     const bool may_recover = rank == Rank::kUnready && has_shares_ && policy_.outage == OutagePhase::kRecovery;
     const bool yields = relief != Relief::kNone && summary_.staying == 0 && yields_to_relief(rank) && !may_recover;
@@ -282,6 +291,7 @@ class RolePlan {
     const std::uint32_t serving_before = serving_;
     each_by_tier([&](const Candidate& server, Decision& out) {
       if (out.rank != rank) return;
+      if (is_needless_risk(server, relief)) return release(server, out);
       const bool is_ejected = is_ejection(server, rank);
       const bool awaits_probe = rank == Rank::kUnprobed && (tier_of(server) <= active_tier_ || !needs_no_standby_);
       // Unproven servers do not displace each other: their tasks may yet answer.
@@ -380,6 +390,7 @@ class RolePlan {
   const Tiers& tiers_;
   std::span<const Candidate> servers_;
   std::span<Decision> out_;
+  const ServerRole role_;
   const bool has_shares_;
   const bool ejects_;
   const std::uint32_t floor_percent_;

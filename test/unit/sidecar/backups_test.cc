@@ -91,6 +91,18 @@ TEST_CASE_FIXTURE(Database, "the floor holds the last active server unless it fa
   CHECK(weights()[0] == 9);
 }
 
+TEST_CASE_FIXTURE(Database, "a backup whose address may have been reused is open only while no active server is") {
+  servers[1] = {.suspicion = Suspicion::kUnproven, .cause = Cause::kUnconfirmed, .is_verified = true, .weight = 9};
+  listings[1].is_up = false;
+  fail_check(2);
+  SUBCASE("by the socket") { policy.is_atomic = false; }
+  SUBCASE("in a file") { policy.is_atomic = true; }
+  CHECK(weights()[1] == 0);
+  CHECK(out[1].goal == Goal::kOut);
+  fail_check(0);
+  CHECK(weights()[1] == 9);
+}
+
 TEST_CASE("backups are ordered by node or key, whatever their start") {
   using haproxy::order_of_server;
   CHECK(order_of_server("shoal-db-zzz.backup") < order_of_server("shoal-db-2-aaa.backup"));
