@@ -10,7 +10,12 @@ const serf::Member* TaskTags::member_of(const sidecar::TaskRecord& task) const {
 
 const Tags* TaskTags::remembered(const sidecar::TaskRecord& task) const {
   const auto found = remembered_.find(task.node.view());
-  return found == remembered_.end() || (task.by_key && !task.is_remembered()) ? nullptr : &found->second;
+  if (found == remembered_.end()) return nullptr;
+  if (!task.by_key || task.is_remembered()) return &found->second;
+  // Only the file has the tags of a key that was deleted before this sidecar started.
+  const bool was_never_read = task.membership.status() == MemberStatus::kFailed && etcd_ != nullptr &&
+                              !etcd_->tag_of(task.node.view(), {}).has_value();
+  return was_never_read ? &found->second : nullptr;
 }
 
 std::optional<std::string_view> TaskTags::find(const sidecar::TaskRecord& task, std::string_view name) const {

@@ -174,8 +174,11 @@ const KeyTags& KeyFacts::tags_of(std::string_view node) const {
 }
 
 std::optional<std::string_view> KeyFacts::tag_of(std::string_view node, std::string_view name) const {
-  if (!nodes_.contains(node)) return std::nullopt;
-  for (const auto& [tag, value] : tags_of(node)) {
+  const auto known = nodes_.find(node);
+  if (known == nodes_.end()) return std::nullopt;
+  // A put and a removal each count in `lives`. A node that is only remembered has had no put, so its tags are unknown.
+  if (!known->second.is_live && known->second.lives < 2) return std::nullopt;
+  for (const auto& [tag, value] : known->second.tags) {
     if (tag == name) return value;
   }
   return std::string_view();

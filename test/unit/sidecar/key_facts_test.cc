@@ -60,6 +60,17 @@ TEST_CASE("A key's tags are news by themselves, and stay with its node until tha
   CHECK(!facts.tag_of("etcd:a", "version"));
 }
 
+TEST_CASE("The tags of a remembered node are unknown until its key is read") {
+  KeyFacts facts{KeyFacts::Options{}};
+  facts.remember("etcd:a", Store::at(1).place);
+  facts.settle(Instant{});
+  CHECK_FALSE(facts.tag_of("etcd:a", "version").has_value());
+  REQUIRE(facts.put(Instant{}, "a", Store::at(1)));
+  CHECK(facts.tag_of("etcd:a", "version") == "");
+  REQUIRE(facts.remove(Instant{}, "a"));
+  CHECK(facts.tag_of("etcd:a", "version") == "");
+}
+
 TEST_CASE("Every key gives a name that HAProxy takes, and no two the same") {
   KeyFacts facts{KeyFacts::Options{}};
   Registry registry{RegistryOptions{}};
