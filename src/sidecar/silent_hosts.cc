@@ -20,6 +20,13 @@ bool has_failed(const Server& server) {
          server.ejection.is_active();
 }
 
+/// Returns true if the server is in rotation, or on a standby that cookies reach and that a rule may end at any time.
+bool is_open_to_clients(const Server& server) {
+  if (!server.used || !server.task.has_record()) return false;
+  return server.observed().in_rotation() ||
+         (server.rotation.standby() == Standby::kWithoutWeight && server.is_on_standby());
+}
+
 }  // namespace
 
 SilentHosts::SilentHosts(Core& core, Solicits& solicits)
@@ -137,8 +144,11 @@ bool SilentHosts::scan(Instant now, bool has_traffic) {
 /// same ones.
 void SilentHosts::probe_round(Instant now, std::size_t proxy, bool includes_lifelines) {
   const HaproxyInstance& instance = core_.instance(proxy);
+  std::size_t open_servers = 0;
+  for (const Server& server : instance.table().rows()) open_servers += is_open_to_clients(server) ? 1 : 0;
+  const bool includes_standby = open_servers <= kRoundServersMax;
   for (const Server& server : instance.table().rows()) {
-    if (!server.used || !server.task.has_record() || !server.observed().in_rotation()) continue;
+    if (!is_open_to_clients(server) || !(includes_standby || server.observed().in_rotation())) continue;
     const TaskRecord& task = registry_[server.task.record()];
     if (!task.reachability.is_reached() || (has_lifeline(task) && !includes_lifelines)) continue;
     if (instance.checks().only_connects(server)) suspect(now, server.task.record(), now);

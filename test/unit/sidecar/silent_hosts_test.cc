@@ -13,6 +13,12 @@ namespace {
 
 constexpr std::string_view kShutdown = "shutdown sessions server shoal/shoal-web-0-1";
 
+struct NodeAsVersion final : TagSource {
+  [[nodiscard]] std::optional<std::string_view> find(const TaskRecord& task, std::string_view name) const override {
+    return name == "version" ? task.node.view() : "";
+  }
+};
+
 /// Without a request at any server HAProxy has no traffic.
 void end_requests(SilentStage& s) {
   for (std::size_t i = 0; i < s.hosts.size(); ++i) s.server(static_cast<int>(i)).sessions = 0;
@@ -39,6 +45,24 @@ TEST_CASE("silent hosts: under traffic the server is out within 2 s, its request
   s.hosts[0].is_up = true;
   s.run(2500ms);
   CHECK(!s.is_out(0));
+}
+
+TEST_CASE("silent hosts: a standby server without a lifeline is closed to bound clients within 2 s") {
+  NodeAsVersion tags;
+  SilentStage s(3, false);
+  share::Rule rule;
+  REQUIRE(share::parse_rule("version=web-0 0%", rule).empty());
+  s.h.change_shares("shoal", [&](ShareRules& rules) {
+    rules.set_tag_source(&tags);
+    return rules.set_rule("shoal", rule, {});
+  });
+  s.run(5s);
+  REQUIRE(s.server(0).weight == 0);
+  REQUIRE(s.server(0).admin == 0);
+  s.hosts[0].is_up = false;
+  s.run(2s);
+  CHECK(s.record(0).silence.is_silent());
+  CHECK(s.server(0).admin != 0);
 }
 
 TEST_CASE("silent hosts: without traffic no worker is probed, and the lifeline tells within 3 s") {
