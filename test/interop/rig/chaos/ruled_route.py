@@ -10,7 +10,7 @@ import math
 
 from rig.chaos.history import AWAY, BLIND, COMING, CUT_OFF, FROZEN, SLACK, TURN, UNREACHABLE, UNSOUND, History, Route
 from rig.chaos.ledger import BACKUP
-from rig.chaos.limits import (AT_ONCE, EJECTION, FULL_SYNC, LEASE, LONGEST_EJECTION,
+from rig.chaos.limits import (AT_ONCE, EJECTION, FULL_SYNC, KEY_GRACE, LEASE, LONGEST_EJECTION,
                               ON_TRIAL, POLL, SERVER_TIMEOUT, SILENCE, TAKE_OVER, TO_STANDBY, Limit)
 
 EJECTABLE = ("500", *FROZEN, *UNREACHABLE)
@@ -147,7 +147,8 @@ class RuledRoute(Route):
             if second < life.end:
                 return life.start < second + 1
             was_heard = self.faults(("stop",), 0, life.end, task) and not self.paused(BLIND, life.end, life.end)
-            return not was_heard and self.too_early(second, gone, SILENCE, Limit.HELD_BY_FLOOR)
+            grace = KEY_GRACE if self.ledger.uses_etcd else 0
+            return not was_heard and self.too_early(second, gone, SILENCE, Limit.HELD_BY_FLOOR, grace=grace)
         known = len(list(filter(counts, self._of_versions(rule.shares))))
         return math.ceil(max(known, sum(map(self._size, rule.shares))) / 2)
 
