@@ -27,6 +27,16 @@ bool is_open_to_clients(const Server& server) {
          (server.rotation.standby() == Standby::kWithoutWeight && server.is_on_standby());
 }
 
+/// Returns true if only a rule keeps the task's server in maintenance. HAProxy does not check such a server, and the
+/// next rule opens it at once.
+bool stands_by_in_maintenance(Core& core, const TaskRecord& record) {
+  for (std::size_t proxy = 0; proxy < core.proxies(); ++proxy) {
+    const Server* const server = core.instance(proxy).find(record);
+    if (server != nullptr && server->rotation.standby() == Standby::kInMaintenance) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 SilentHosts::SilentHosts(Core& core, Solicits& solicits)
@@ -78,7 +88,8 @@ void SilentHosts::suspect(Instant now, std::uint32_t index, Instant since) {
   Silence& silence = record.silence;
   // Without `verify = "connect"` the sidecar may never have been able to reach the task.
   const bool can_be_judged = core_.options().policy.verify || has_lifeline(record);
-  if (silence.stage_ != Stage::kNone || !record.has_server() || !can_be_judged || !may_have_requests(record)) return;
+  if (silence.stage_ != Stage::kNone || !record.has_server() || !can_be_judged) return;
+  if (!may_have_requests(record) && !stands_by_in_maintenance(core_, record)) return;
   silence.stage_ = Stage::kSuspected;
   silence.probes_ = 0;
   silence.since_ = std::max(since, silence.next_at_);

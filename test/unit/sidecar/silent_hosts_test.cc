@@ -19,6 +19,15 @@ struct NodeAsVersion final : TagSource {
   }
 };
 
+void set_rule(SilentStage& s, NodeAsVersion& tags, std::string_view text) {
+  share::Rule rule;
+  REQUIRE(share::parse_rule(text, rule).empty());
+  s.h.change_shares("shoal", [&](ShareRules& rules) {
+    rules.set_tag_source(&tags);
+    return rules.set_rule("shoal", rule, {});
+  });
+}
+
 /// Without a request at any server HAProxy has no traffic.
 void end_requests(SilentStage& s) {
   for (std::size_t i = 0; i < s.hosts.size(); ++i) s.server(static_cast<int>(i)).sessions = 0;
@@ -50,12 +59,7 @@ TEST_CASE("silent hosts: under traffic the server is out within 2 s, its request
 TEST_CASE("silent hosts: a standby server without a lifeline is closed to bound clients within 2 s") {
   NodeAsVersion tags;
   SilentStage s(3, false);
-  share::Rule rule;
-  REQUIRE(share::parse_rule("version=web-0 0%", rule).empty());
-  s.h.change_shares("shoal", [&](ShareRules& rules) {
-    rules.set_tag_source(&tags);
-    return rules.set_rule("shoal", rule, {});
-  });
+  set_rule(s, tags, "version=web-0 0%");
   s.run(5s);
   REQUIRE(s.server(0).weight == 0);
   REQUIRE(s.server(0).admin == 0);
@@ -63,6 +67,23 @@ TEST_CASE("silent hosts: a standby server without a lifeline is closed to bound 
   s.run(2s);
   CHECK(s.record(0).silence.is_silent());
   CHECK(s.server(0).admin != 0);
+}
+
+TEST_CASE("silent hosts: a rule does not open a server whose address was reused while it stood by in maintenance") {
+  NodeAsVersion tags;
+  SilentStage s(3);
+  s.server(0).sessions = 0;
+  set_rule(s, tags, "version=web-0 0% move-clients");
+  s.run(5s);
+  REQUIRE(s.server(0).admin != 0);
+  s.hosts[0].is_up = s.hosts[0].passes_gossip = false;
+  s.run(4s);
+  s.hosts[0].is_up = true;
+  set_rule(s, tags, "version=web-0 25%");
+  s.run(3s, [&] { REQUIRE(s.is_out(0)); });
+  s.hosts[0].passes_gossip = true;
+  s.run(5s);
+  CHECK(!s.is_out(0));
 }
 
 TEST_CASE("silent hosts: without traffic no worker is probed, and the lifeline tells within 3 s") {
