@@ -316,10 +316,19 @@ def silent_host(route, request):
     if len(request.visits) == 1 and not was_silent:  # It has waited before that visit.
         reached_by = min(route.after(request.sent, 0), max(request.sent, request.visits[0].at - CONNECT_TIMEOUT) + 0.1)
     limit = old_process(route, request, lambda now: silence_unnoticed(route, now, reached_by))
+    limit = limit or silent_after_hold(route, request)
     if limit and request.wait > ABORTED + SLACK:
         limit = not_aborted(route, request)
     may_have_been_held = request.in_old_process or not request.task or not request.retries
     yield limit or (no_servers(route, request) if may_have_been_held else None)
+
+
+def silent_after_hold(route, request):
+    """HAProxy has held the request until a sidecar restored the servers, and only then has chosen one."""
+    absences = route.faults(AWAY, request.sent, request.sent)
+    if not absences or absences[0].end > request.ended or no_servers(route, request) != Limit.NOT_RESTORED:
+        return None
+    return silence_unnoticed(route, absences[0].end, route.after(absences[0].end, request.work))
 
 
 def was_slow(route, request, task, at):

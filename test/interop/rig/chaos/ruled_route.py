@@ -174,7 +174,10 @@ class RuledRoute(Route):
         tasks = self._of_versions([version])
         sound = [task for task in tasks if self.is_sound(task, second, second + 1)]
         failing = [task for task in tasks if self.faults(EJECTABLE, second - POLL, second + 1, task)]
-        if len(failing) > len(sound) or self.history.stalled(second - POLL, second + 1):
+        # A task whose worker is still starting has no server that could share the load.
+        started = [task for task in sound
+                   if not self.faults(("start",), second + 1, second + 1, task) or self.visits(task, 0, second + 1)]
+        if len(failing) > len(started) or self.history.stalled(second - POLL, second + 1):
             return Limit.SPILLS_OVER
         busy = [task for task in sound if self.visits(task, second - 1, second + 1)]
         is_queue = 2 * sum(self._seems_to_queue(task, second) for task in busy) > len(busy)
