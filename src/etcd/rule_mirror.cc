@@ -52,7 +52,12 @@ void RuleMirror::update(Instant now, std::uint64_t unix_ms) {
   }
   if (std::exchange(changes_, book_.changes()) != book_.changes()) has_news_ = true;
   if (call_ != 0 || !watcher_.is_current() || !std::exchange(has_news_, false) || changes_ == 0) return;
-  write_at_ = earlier(write_at_, std::max(denied_until_, now + kWriteBackAfter + rng_.below(kWriteBackSpread)));
+  // No command writes a memory, and this sidecar may have the only copy, so that write does not wait.
+  const bool lacks_memory =
+      std::any_of(book_.all().begin(), book_.all().end(),
+                  [this](const share::VersionedRule& rule) { return missing_memory(rule).has_value(); });
+  const Duration delay = lacks_memory ? Duration{} : kWriteBackAfter + rng_.below(kWriteBackSpread);
+  write_at_ = earlier(write_at_, std::max(denied_until_, now + delay));
 }
 
 RuleMirror::Entry* RuleMirror::find(std::string_view backend) {
