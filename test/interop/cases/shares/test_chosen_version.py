@@ -89,13 +89,17 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
             steer("maint", "v2-a")
             steer("ready", "v2-a")
             steer("drain", "--backend", POOL, "--tag", "version=v2")
-            with site.without_sidecars():
-                pass
-            site.wait_lifelines(len(tasks))
-            site.wait_answers("v1-a")
             tasks["v2-c"].stop()
         set_share(site, *ROLLED_BACK)
         wait_bound_to("v1-a", *OTHERS)
+        # This comes last, because a new sidecar may free the slots of drained servers in maintenance.
+        set_share(site, *ROLLED_BACK, "--move-clients")
+        wait_bound_to("v1-a")
+        with no_request_for(site, bad, cookies):
+            with site.without_sidecars():
+                pass
+            site.wait_lifelines(len(tasks) - 1)
+            site.wait_answers("v1-a", streak=10)
 
 
 def resume(pids):
