@@ -200,12 +200,11 @@ struct TaskRecord {
   std::uint32_t version = 0;     // Its share::VersionId, while its backend has a rule.
   CrashCount crashes;
   announce::Wish wish = announce::Wish::kNone;  // An operator's, by way of the task's tag.
+  bool is_withdrawn = false;    // Its key is gone because its task wants to leave: the floor does not hold it.
+  bool is_key_unready = false;  // Its task has deleted its key because the worker is unready.
   Instant doubted_until{};  // Until then a missing key proves nothing: the server leaves only if its endpoint refuses.
-  bool is_withdrawn = false;   // Its key is gone because its task wants to leave: the floor does not hold it.
   std::uint64_t lifeline = 0;  // The connection that the task holds to us; 0 = none.
   Instant cut_since = kNever;  // That connection has ended, and the task has not shown since that it is alive.
-
-  bool is_key_unready = false;  // Its task has deleted its key because the worker is unready.
 
   // Its server's name.
   haproxy::ServerName server;   // Empty without an announcement.
