@@ -191,6 +191,7 @@ def test_commands_from_another_machine_with_etcd_alone(scene):
     check("needs gossip" in ask("drain", "v1", code=64), "drain")
     check("etcd.password_file" in ask("share", "--etcd-user", "u", "--etcd-password-file", scene.path("none"), code=78),
           "a password that is not there")
-    wait_until(lambda: set(store.get(BASE)) == {RULE, f"{BASE}sidecar/proxy"}, 20, "only the rule is left", every=0.3)
+    lasting = {RULE, f"{BASE}remembered/{POOL}", f"{BASE}sidecar/proxy"}
+    wait_until(lambda: set(store.get(BASE)) == lasting, 20, "only the rule is left", every=0.3)
     store.stop()
     check("nothing is listening there" in ask("share", POOL, "version=v2", "0%", code=69), "etcd is away")
