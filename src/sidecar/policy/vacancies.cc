@@ -83,7 +83,8 @@ class Vacancies {
     const SideCount& tasks = sides_[side];
     if (!std::exchange(past.is_counted, true)) past.places = tasks.present + past.vacant;
     past.places = std::max(past.places, tasks.proven);
-    if (is_largest && !inputs_.knows_all_sides && !past.knows_size) adopt_places(past, tasks.present);
+    if (is_largest && !inputs_.knows_all_sides && !past.knows_size && inputs_.has_memory)
+      adopt_places(past, tasks.present);
     const std::uint32_t vacant = past.places - std::min(past.places, tasks.present);
     if (vacant > std::exchange(past.vacant, vacant)) past.shrunk_at = inputs_.now;
   }

@@ -66,6 +66,7 @@ struct VacancyInputs {
   // BackendPolicy explains these two.
   bool knows_all_sides = true;
   std::uint8_t rolled_back = 0;
+  bool has_memory = true;  // Without the rule's memory, the weights that a new sidecar finds may be another rule's.
 };
 
 /// Changes the side of the servers that fill a place. Returns a bit for each side that has lent one.

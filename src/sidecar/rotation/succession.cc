@@ -33,7 +33,8 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
   });
   schedule_.plan_all_at(rule->census.due_at());
   const bool had_lapsed = rule->history.has_lapsed_share();
-  const VacancyInputs inputs{now, rule->rate.at(now), now >= rules_.all_heard_at(), rule->rolled_back()};
+  const VacancyInputs inputs{now, rule->rate.at(now), now >= rules_.all_heard_at(), rule->rolled_back(),
+                             rule->census.memory().is_complete};
   const std::uint8_t lenders =
       fill_vacancies(rule->rule, rule->history, inputs, servers, {origins_.begin(), origins_.size()});
   if (rule->history.has_lapsed_share() && !had_lapsed)

@@ -356,6 +356,15 @@ TEST_CASE_FIXTURE(Sharing, "A rule that was set before any task remembers the ve
   CHECK(has(50, "v3"));
 }
 
+TEST_CASE_FIXTURE(Sharing, "A sidecar that restarts with 0% in its settings takes that version out at once") {
+  start_all({"v1-a1", "v2-a1"});
+  start_sidecar();
+  use_tags();
+  rule("version=v2 0%");
+  start_all({"v1-a1", "v2-a1"});
+  CHECK(has(0));
+}
+
 TEST_CASE_FIXTURE(Sharing, "A suspension of the sidecar does not count against a share") {
   start_all({"v1-a1", "v2-a1"});
   rule("version=v2 50%");
