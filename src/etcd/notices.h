@@ -64,7 +64,7 @@ class SidecarNotices {
   void on_ejected(Instant now, std::string_view node, std::int64_t lease);
   void tell_shared_failure(Instant now, std::string_view node);
 
-  /// Call this after `calls` may have delivered something.
+  /// Passes what etcd has answered about the flags to `on_news`. Call this at the end of each turn of the loop.
   void on_answers(Instant now, const OnNews& on_news);
   void on_deadline(Instant now) { flags_.on_deadline(now); }
   [[nodiscard]] Instant next_deadline() const { return flags_.next_deadline(); }

@@ -14,7 +14,7 @@ constexpr Duration kExtendInterval = 100ms;
 
 }  // namespace
 
-/// A probe that could not even be sent in time says as little about etcd as one that was answered late.
+/// An overdue probe shows that the sidecar was suspended. We count that as an outage which has just ended.
 void Outage::notice_suspension(Instant now) {
   const Instant due = probe_.next_deadline();
   if (now - QuorumProbe::kLate >= due && std::exchange(missed_probe_, due) != due) ended_at_ = now;

@@ -161,7 +161,7 @@ class Health final {
     Instant damps_until{};
     std::uint32_t rise_needed = 0;
   };
-  Fall last_fall_;    // This is the last fall that was not pardoned.
+  Fall last_fall_;    // This is the last time that the worker became unhealthy outside a shared failure.
   Fall fall_before_;  // A pardon restores this one.
   bool is_pardoned_ = false;
   std::uint32_t rise_needed_ = 0;

@@ -62,7 +62,7 @@ void SidecarShares::follow_core() {
   end_lapsed_shares();
 }
 
-/// The desk passes the memory on to the tasks, etcd and the state file.
+/// The desk passes the memory on to etcd, the state file, and the tasks that have not fetched the rule yet.
 void SidecarShares::publish_memory(std::string_view backend) {
   const sidecar::BackendRule* const known = core_->shares().find(backend);
   if (known == nullptr || is_from_settings(backend) || config_.haproxy.dry_run) return;

@@ -23,7 +23,7 @@ class RuleCensus {
 
   /// Takes what others remember of the rule. Returns true if anything has changed.
   bool adopt(const share::RuleMemory& remembered);
-  /// Notes the versions of the backend's tasks if it is time for that, and then returns true.
+  /// Adds the versions of the backend's tasks to the memory once `due_at` has come. Returns true if it did so.
   bool take_if_due(Instant now, const Registry& registry, std::string_view backend);
   /// A new sidecar may see a rule being set before it has heard of every task. This adds the tasks that have announced
   /// themselves since, but started before `set_at_ms`. Returns true if the memory has changed.

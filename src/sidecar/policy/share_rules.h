@@ -66,7 +66,7 @@ struct RuleSource {
 struct BackendRule {
   announce::PoolName backend;
   share::Rule rule;
-  std::uint64_t version = 0;  // RuleSource explains this.
+  std::uint64_t version = 0;  // This is the command's version, or 0 for a rule from the settings.
   std::uint64_t number = 0;   // Differs for each rule that this sidecar has had.
   std::array<SideCounters, share::kSidesMax> counters{};
   RequestRate rate;

@@ -51,7 +51,7 @@ struct ServerState {
 struct LineInputs {
   ServerState shown;        // HAProxy last showed the server like this.
   ServerState written;      // The file has this line at present.
-  Mark mark = Mark::kNone;  // This is the meaning of the mark that HAProxy shows.
+  Mark mark = Mark::kNone;  // This is the drain or maintenance that an operator has set on HAProxy's socket.
   bool is_down = false;     // The server fails HAProxy's check.
   bool uses_socket = true;  // Changes go through the runtime socket, which also corrects a new process.
 };

@@ -40,7 +40,7 @@ class Tiers {
   /// Returns true if the server's version has a share, but less than half of the requests.
   [[nodiscard]] bool is_canary(const Candidate& server) const;
 
-  /// Finds out which tiers work, for the questions below. `ranked` has the rank of each server.
+  /// Notes which versions have a working server. Call this before `is_barred`, `has_alternative` and `is_recalled`.
   void survey(std::span<const Candidate> servers, std::span<const Decision> ranked);
   /// Returns true if the server's version is rolled back, and another one works or may not have been heard of yet.
   [[nodiscard]] bool is_barred(const Candidate& server) const {

@@ -32,7 +32,7 @@ struct SideHistory {
   std::uint32_t vacant = 0;
   std::uint32_t successors = 0;
   std::uint32_t spilled = 0;  // The other tasks that fill a place.
-  bool is_counted = false;    // The places have been counted under the present rule.
+  bool is_counted = false;    // A change of the rule clears this, so that `places` is counted again.
   bool may_spill = false;     // The side has places left, and tasks could fill them.
   bool spills = false;
   Instant shrunk_at{};
@@ -63,7 +63,7 @@ struct RuleHistory {
 struct VacancyInputs {
   Instant now;
   double rate = 0;  // The backend's requests a second.
-  // BackendPolicy explains these two.
+  // The next two fields are copies of the fields with the same names in BackendPolicy (decide.h).
   bool knows_all_sides = true;
   std::uint8_t rolled_back = 0;
   bool has_memory = true;  // Without the rule's memory, the weights that a new sidecar finds may be another rule's.
