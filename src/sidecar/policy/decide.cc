@@ -361,7 +361,7 @@ class RolePlan {
       if (out.goal == Goal::kNone && out.rank < Rank::kUnavailable && server.can_serve()) has_unknown_side = true;
       if (!is_planned(server, out)) return;
       needs_standby = needs_standby || is_guest(server, out);
-      summary_.sides |= static_cast<std::uint8_t>(1U << server.group.side);
+      summary_.sides |= share::side_bit(server.group.side);
       // Left to itself, the plan would fall back on other standby sides than the floor has chosen.
       if (lead_side_ && tier_of(server) > active_tier_ && group_of(server, out).side != *lead_side_) return;
       plan.add(group_of(server, out), server.weight);

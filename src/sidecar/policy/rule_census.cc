@@ -1,5 +1,7 @@
 #include "sidecar/policy/rule_census.h"
 
+#include <utility>
+
 #include "sidecar/tasks/registry.h"
 
 namespace shoal::sidecar {
@@ -32,6 +34,7 @@ RuleCensus RuleCensus::of_next_rule(const share::Rule& last, const share::Rule& 
   census.due_at_ = {};
   if (last.wanted(share::kOthers) == 0 && last.has_whole_of(next) && last.version_tag() == next.version_tag()) {
     census.memory_ = memory_;
+    census.found_.seen = found_.seen;
     census.keeps_seen_ = has_successors;
   } else if (last.whole() != nullptr && next.whole() != nullptr) {
     census.memory_.previous = id_of_share(*last.whole());
@@ -60,12 +63,23 @@ bool RuleCensus::adopt(const share::RuleMemory& remembered) {
   const bool was_decided = is_decided();
   // The maker of an incomplete memory saw no tasks. A sidecar that sees the rule being set may know better.
   if (remembered.is_complete || due_at_ != Instant{}) undecided_ = 0;
-  if (remembered.is_complete) due_at_ = kNever;
+  if (remembered.is_complete) {
+    due_at_ = kNever;
+    found_ = {};
+  }
   return memory_.merge(remembered) || is_decided() != was_decided;
 }
 
-void RuleCensus::on_task_seen(Instant all_heard_at) {
-  if (!memory_.is_complete) due_at_ = earlier(due_at_, all_heard_at);
+void RuleCensus::count_task(const TaskRecord& task, std::uint8_t at_zero, share::RuleMemory& into) const {
+  if (task.group.side == share::kOthers && !keeps_seen_) into.add_seen(task.version);
+  const std::uint8_t bit = share::side_bit(task.group.side);
+  if (task.is_present() && !task.announcement.has_departed() && (at_zero & bit) != 0) into.rolled_back |= bit;
+}
+
+void RuleCensus::on_task_seen(const TaskRecord& task, Instant all_heard_at) {
+  if (memory_.is_complete) return;
+  due_at_ = earlier(due_at_, all_heard_at);
+  count_task(task, undecided_, found_);
 }
 
 bool RuleCensus::take_if_due(Instant now, const Registry& registry, std::string_view backend) {
@@ -76,11 +90,11 @@ bool RuleCensus::take_if_due(Instant now, const Registry& registry, std::string_
     const bool has_just_failed =
         task.membership.has_failed() && now - task.membership.gone_since() < kFailedVersionExists;
     if (!task.is_present() && !has_just_failed) continue;
-    memory_.is_complete = true;
-    if (task.group.side == share::kOthers && !keeps_seen_) memory_.add_seen(task.version);
-    const std::uint8_t bit = share::side_bit(task.group.side);
-    if (task.is_present() && !task.announcement.has_departed() && (undecided_ & bit) != 0) memory_.rolled_back |= bit;
+    found_.is_complete = true;
+    count_task(task, undecided_, found_);
   }
+  found_.rolled_back &= undecided_;  // Others may have decided these shares meanwhile.
+  memory_.merge(std::exchange(found_, {}));
   undecided_ = 0;
   due_at_ = kNever;
   return true;
@@ -94,9 +108,7 @@ bool RuleCensus::add_late_tasks(const Registry& registry, std::string_view backe
     if (!task.has_server() || task.announcement->pool != backend || !task.is_present()) continue;
     const std::uint64_t started_ms = task.announcement->generation.start_id;
     if (started_ms == 0 || started_ms >= set_at_ms || task.announcement.has_departed()) continue;
-    if (task.group.side == share::kOthers && !keeps_seen_) late.add_seen(task.version);
-    const std::uint8_t bit = share::side_bit(task.group.side);
-    if ((newly_at_zero_ & bit) != 0) late.rolled_back |= bit;
+    count_task(task, newly_at_zero_, late);
   }
   return memory_.merge(late);
 }

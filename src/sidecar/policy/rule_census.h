@@ -13,6 +13,7 @@
 namespace shoal::sidecar {
 
 class Registry;
+struct TaskRecord;
 
 class RuleCensus {
  public:
@@ -30,8 +31,9 @@ class RuleCensus {
   bool add_late_tasks(const Registry& registry, std::string_view backend, std::uint64_t set_at_ms);
   /// Tells the census that no further task is late.
   void on_all_heard() { awaits_late_tasks_ = false; }
-  /// Tells the census that the backend has a task. The others are expected by `all_heard_at`.
-  void on_task_seen(Instant all_heard_at);
+  /// Tells the census of a live task. It waits for the others until `all_heard_at`, and counts this one even if it has
+  /// left by then.
+  void on_task_seen(const TaskRecord& task, Instant all_heard_at);
   [[nodiscard]] Instant due_at() const { return due_at_; }
 
   [[nodiscard]] const share::RuleMemory& memory() const { return memory_; }
@@ -41,7 +43,12 @@ class RuleCensus {
   [[nodiscard]] std::uint8_t rolled_back() const { return memory_.rolled_back | undecided_; }
 
  private:
+  /// Adds the task's version to `into`. If the task runs and its side has a bit in `at_zero`, that side is rolled back.
+  void count_task(const TaskRecord& task, std::uint8_t at_zero, share::RuleMemory& into) const;
+
   share::RuleMemory memory_;
+  // These findings stay apart until the census is due, because a complete memory from others would overrule them.
+  share::RuleMemory found_;
   std::uint8_t undecided_ = 0;  // A bit for each share of 0% that is a rollback if the census finds tasks of it.
   bool keeps_seen_ = false;     // The census adds no version, because successors are taking over.
   bool awaits_late_tasks_ = false;

@@ -8,7 +8,7 @@ namespace {
 Tier tier_of_side(const BackendPolicy& policy, share::Side side) {
   if (policy.rule->wanted(side) > 0) return Tier::kChosen;
   if (side == share::kOthers) return Tier::kUnnamed;
-  return (policy.rolled_back & (1U << side)) != 0 ? Tier::kRolledBack : Tier::kStaged;
+  return (policy.rolled_back & share::side_bit(side)) != 0 ? Tier::kRolledBack : Tier::kStaged;
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ std::uint8_t Succession::fill(Instant now, std::uint32_t backend, std::span<Cand
     const TaskRecord* const task = task_of(table_[row], registry_);
     origins_.push_back({.is_new_version = task != nullptr && rule->is_new_version(*task)});
     if (task != nullptr && task->is_present() && !task->is_remembered())
-      rule->census.on_task_seen(now + ShareRules::kAllHeardWithin);
+      rule->census.on_task_seen(*task, now + ShareRules::kAllHeardWithin);
   });
   schedule_.plan_all_at(rule->census.due_at());
   const bool had_lapsed = rule->history.has_lapsed_share();
