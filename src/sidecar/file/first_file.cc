@@ -1,8 +1,9 @@
 #include "sidecar/file/first_file.h"
 
-#include <algorithm>
 #include <cstddef>
+#include <map>
 #include <memory>
+#include <set>
 #include <span>
 
 #include "sidecar/policy/target.h"
@@ -21,12 +22,13 @@ share::Rule rule_at_start(const LastPool& pool, const FirstFileOptions& options,
   return share::parse_rule(text, rule).empty() ? rule : share::Rule{};
 }
 
-std::string_view saved_tag(const LastPool& pool, std::string_view node, std::string_view name) {
-  for (const LastTags& task : pool.tags) {
-    if (task.node != node) continue;
-    for (const auto& [key, value] : task.tags) {
-      if (key == name) return value;
-    }
+using TagsByNode = std::map<std::string_view, const LastTags*>;
+
+std::string_view saved_tag(const TagsByNode& tags, std::string_view node, std::string_view name) {
+  const auto task = tags.find(node);
+  if (task == tags.end()) return {};
+  for (const auto& [key, value] : task->second->tags) {
+    if (key == name) return value;
   }
   return {};
 }
@@ -39,8 +41,8 @@ std::uint8_t saved_rollbacks(const LastPool& pool, std::string_view backend, con
 }
 
 /// Applies the rule to the backend's servers. `lines` has one line for each server of `pool`.
-void apply_rule_at_start(const share::Rule& rule, const LastPool& pool, std::string_view backend,
-                         std::span<haproxy::FileServer> lines) {
+void apply_rule_at_start(const share::Rule& rule, const LastPool& pool, const TagsByNode& tags,
+                         std::string_view backend, std::span<haproxy::FileServer> lines) {
   FixedVector<Candidate> candidates(lines.size());
   FixedVector<Decision> decisions(lines.size());
   FixedVector<std::size_t> indices(lines.size());
@@ -48,7 +50,7 @@ void apply_rule_at_start(const share::Rule& rule, const LastPool& pool, std::str
   for (std::size_t i = 0; i < lines.size(); ++i) {
     const LastServer& server = pool.servers[i];
     if (server.word.pool != backend) continue;
-    const share::Side side = rule.side_of([&](std::string_view name) { return saved_tag(pool, server.node, name); });
+    const share::Side side = rule.side_of([&](std::string_view name) { return saved_tag(tags, server.node, name); });
     // A backup ignores shares, but not a rollback.
     if (server.word.role.is_backup && (rolled_back & share::side_bit(side)) == 0) continue;
     candidates.push_back({.is_verified = true, .group = {side}, .weight = server.word.weight});
@@ -80,11 +82,13 @@ std::vector<haproxy::FileServer> first_file_servers(const LastPool& pool, const 
                      names.server_name(server.node, word.generation.start_id, word.port, word.role.is_backup),
                      Endpoint{server.addr, word.port}, word.weight, false, word.role.speaks_http2});
   }
-  for (auto line = lines.begin(); line != lines.end(); ++line) {
-    const auto is_of_same_backend = [&](const haproxy::FileServer& other) { return other.pool == line->pool; };
-    if (std::any_of(lines.begin(), line, is_of_same_backend)) continue;
-    const share::Rule rule = rule_at_start(pool, options, line->pool.view());
-    if (!rule.empty()) apply_rule_at_start(rule, pool, line->pool.view(), lines);
+  TagsByNode tags;
+  for (const LastTags& task : pool.tags) tags.emplace(task.node, &task);
+  std::set<std::string_view> backends;
+  for (const haproxy::FileServer& line : lines) backends.insert(line.pool.view());
+  for (const std::string_view backend : backends) {
+    const share::Rule rule = rule_at_start(pool, options, backend);
+    if (!rule.empty()) apply_rule_at_start(rule, pool, tags, backend, lines);
   }
   std::erase_if(lines, [](const haproxy::FileServer& line) { return line.pool.view().empty(); });
   return lines;
