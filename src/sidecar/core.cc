@@ -354,7 +354,8 @@ void Core::on_keys_read(Instant now, Outbox& out) {
 
 bool Core::waits(const Connect& connect, Connects::Asker asker) const {
   if (connect.before == Connect::Before::kComing) return probes_.waits(shared_.now, connect, asker);
-  return proxies_[asker.proxy].table()[asker.row].probe.connect == connect.id;
+  const Server& server = proxies_[asker.proxy].table()[asker.row];
+  return server.probe.connect == connect.id || server.maintenance_probe.connect == connect.id;
 }
 
 void Core::begin_connects(Instant now, Outbox& out) {

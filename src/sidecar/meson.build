@@ -12,7 +12,7 @@ sidecar_sources = files(
   'policy/rule_census.cc', 'policy/share_lapse.cc',
   'rotation/adoption.cc', 'rotation/candidates.cc', 'rotation/check_gaps.cc', 'rotation/ejector.cc',
   'rotation/rotation.cc', 'rotation/share_progress.cc', 'rotation/succession.cc', 'rotation/suspect_probes.cc',
-  'rotation/rollback_watch.cc',
+  'rotation/maintenance_probes.cc', 'rotation/rollback_watch.cc',
   'runtime/backend_meter.cc',
   'runtime/batch.cc', 'runtime/drain_poller.cc', 'runtime/haproxy_instance.cc', 'runtime/health_checks.cc',
   'runtime/instance_status.cc', 'runtime/old_processes.cc', 'runtime/process_variables.cc', 'runtime/queue_drains.cc',

@@ -36,6 +36,7 @@ Rotation::Rotation(const GoalInputs& inputs, Endpoints& endpoints, ShareRules& r
       catalog_(catalog),
       gaps_(inputs, endpoints, table, schedule),
       probes_(inputs.registry, table, connects, schedule),
+      maintenance_probes_(inputs, endpoints, table, connects, schedule),
       ejector_(inputs.options, table, schedule, catalog, rng),
       shares_(inputs.registry, rules, table, schedule),
       succession_(inputs.registry, rules, table, schedule),
@@ -56,6 +57,8 @@ void Rotation::on_task_changed(Instant now, std::uint32_t row, const TaskRecord&
 }
 
 void Rotation::on_probe_result(Instant now, std::uint32_t row, const Connect& connect, ConnectResult result) {
+  if (table_[row].maintenance_probe.connect == connect.id) maintenance_probes_.on_result(now, row, connect, result);
+  if (table_[row].probe.connect != connect.id) return;
   // If HAProxy is out of reach too, it may be the sidecar that is cut off: silences do not add up.
   if (!is_seen_ && !is_atomic_) SuspectProbes::forget(table_[row]);
   gaps_.on_probe_result(now, table_[row], result);
@@ -254,6 +257,7 @@ void Rotation::decide_backend(Instant now, std::uint32_t backend, Reporter& repo
   for (std::size_t i = 0; i < rows_.size(); ++i) {
     const bool is_backup = decisions_[i].backup_number > 0;
     store(now, rows_[i], candidates_[i], decisions_[i], is_backup ? of_backups : summary, report);
+    if (policy.moves_clients()) maintenance_probes_.probe_if_due(now, rows_[i], report.instance());
     if (i >= active || decisions_[i].standby == Standby::kNo) continue;
     has_standby = true;
     if (needs_standby && !candidates_[i].is_fresh) endpoints_.ask(now, table_[rows_[i]].task.record());

@@ -15,6 +15,7 @@
 #include "sidecar/policy/shared_outage.h"
 #include "sidecar/rotation/check_gaps.h"
 #include "sidecar/rotation/ejector.h"
+#include "sidecar/rotation/maintenance_probes.h"
 #include "sidecar/rotation/share_progress.h"
 #include "sidecar/rotation/succession.h"
 #include "sidecar/rotation/suspect_probes.h"
@@ -82,6 +83,7 @@ class Rotation {
   const BackendCatalog& catalog_;
   CheckGaps gaps_;
   SuspectProbes probes_;
+  MaintenanceProbes maintenance_probes_;
   Ejector ejector_;
   ShareProgress shares_;
   Succession succession_;

@@ -254,6 +254,7 @@ class Server {
   ServerRetry retry;
   RotationState rotation;
   ProbeHistory probe;  // Written by SuspectProbes.
+  MaintenanceProbe maintenance_probe;
   GapState gaps;
   DrainState drain;
   OldRequests old;

@@ -51,6 +51,13 @@ struct ProbeHistory {
   [[nodiscard]] bool refused() const { return answered && result == ConnectResult::kRefused; }
 };
 
+/// The state of MaintenanceProbes for one server.
+struct MaintenanceProbe {
+  std::uint64_t connect = 0;  // This is 0 while no connect is under way.
+  Instant not_before{};
+  bool has_failed = false;  // The last connect has failed.
+};
+
 class Connects {
  public:
   static constexpr std::size_t kOpenMax = 128;

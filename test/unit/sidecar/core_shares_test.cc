@@ -356,6 +356,66 @@ TEST_CASE_FIXTURE(Sharing, "A rule that was set before any task remembers the ve
   CHECK(has(50, "v3"));
 }
 
+TEST_CASE_FIXTURE(Sharing, "A rule remembers a version that leaves while the sidecar still waits for other tasks") {
+  rule("version=v2 100%");
+  for (const char* const node : {"v1-a1", "v2-a1", "v2-a2"}) start(node);
+  depart("v1-a1", 1, 2);
+  member("v1-a1", hosts["v1-a1"], MemberStatus::kLeft);
+  run(ShareRules::kAllHeardWithin);
+  start("v1-a2");
+  depart("v2-a1", 1, 2);
+  run(100ms);
+  CHECK(has(100));
+}
+
+TEST_CASE_FIXTURE(Sharing, "The memory of others overrules what a new sidecar has found so far") {
+  rule("version=v2 100%");
+  for (const char* const node : {"v3-a1", "v2-a1", "v2-a2"}) start(node);
+  change_shares("shoal", [](ShareRules& rules) {
+    return rules.set_rule("shoal", rules.find("shoal")->rule, {.memory = share::RuleMemory{.is_complete = true}});
+  });
+  run(ShareRules::kAllHeardWithin);
+  depart("v2-a1", 1, 2);
+  run(100ms);
+  CHECK(has(50, "v3"));
+}
+
+TEST_CASE_FIXTURE(Sharing, "A key whose address has failed during --move-clients is opened only after a renewal") {
+  lease(LeaseFact::Kind::kCanAsk);
+  start_all({"v2-a1"});
+  KeyFact moved;
+  moved.node.assign_cut("etcd:11");
+  moved.value.place = {host(11), 8080};
+  moved.value.owner = owner_of_key(moved.node, "shoal");
+  key(moved);
+  struct Gap {
+    ConnectResult result;
+    Duration lasts;
+    bool needs_renewal;
+  };
+  for (const Gap gap : {Gap{ConnectResult::kConnected, 2s, false}, Gap{ConnectResult::kRefused, 1s, true},
+                        Gap{ConnectResult::kTimedOut, 1s, false}, Gap{ConnectResult::kTimedOut, 2s, true}}) {
+    CAPTURE(static_cast<int>(gap.result));
+    host_result[11] = ConnectResult::kConnected;
+    run(5s);
+    rule("version=v2 100% move-clients");
+    run(5s);
+    REQUIRE(haproxy().serving("shoal") == 1);
+    host_result[11] = gap.result;
+    run(gap.lasts);
+    host_result[11] = ConnectResult::kConnected;
+    rule("");
+    run(gap.needs_renewal ? 5s : 30ms);
+    CHECK(haproxy().serving("shoal") == (gap.needs_renewal ? 1 : 2));
+    lease(LeaseFact::Kind::kRenewed, "etcd:11");
+    run(1s);
+    CHECK(haproxy().serving("shoal") == 2);
+  }
+  asked_leaving.clear();
+  run(5s);
+  CHECK(asked_leaving.empty());
+}
+
 TEST_CASE_FIXTURE(Sharing, "A sidecar that restarts with 0% in its settings takes that version out at once") {
   start_all({"v1-a1", "v2-a1"});
   start_sidecar();

@@ -2,6 +2,7 @@
 saved file, the floor or a new sidecar's patience. The address is that of host 2."""
 import os
 import signal
+import time
 
 from rig import POOL, Log, check, children_of, serves_at, test, wait_until
 from rig.address_reuse import OTHER
@@ -76,6 +77,30 @@ def test_taken_address_stays_closed_when_a_new_sidecar_finds_the_dead_tasks_etcd
             set_link(site, 2, "up")
         site.task(3, "new")
         site.wait_answers("stays", "new")
+        check(stranger.requests == 0, f"{stranger.requests} requests were misrouted")
+
+
+@test(seconds=150)
+def test_taken_address_stays_closed_when_a_rollback_is_undone_before_the_dead_tasks_etcd_key_expires(scene):
+    with site_of(scene, 3, with_etcd=True) as site:
+        def share(*words):
+            site.proxies[0].sidecar.command("share", POOL, *words, "--timeout", "30s", timeout=40)
+
+        moved = {"node": {"tags": {"version": "v2"}}, "etcd": {"ttl": "10m", "value": "json"}}
+        old = site.task(2, "old", moved, PORT)
+        site.task(3, "returns", moved)
+        site.task(3, "stays")
+        site.wait_serving("old", "returns", "stays")
+        share("version=v2", "0%", "--move-clients")
+        site.wait_serving("stays")
+        workers = children_of(old.pid)
+        old.kill()
+        for pid in workers:
+            os.waitpid(pid, 0)
+        time.sleep(4)  # The address is free for several of the sidecars' probes.
+        stranger = PlainServer(site.hosts, 2, PORT, "stranger")
+        share("--clear")
+        site.wait_answers("stays", "returns")
         check(stranger.requests == 0, f"{stranger.requests} requests were misrouted")
 
 
