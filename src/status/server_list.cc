@@ -69,6 +69,7 @@ ReasonDetails reason_details(const sidecar::Core& core, const sidecar::TaskRecor
   details.role = role_text(core, record);
   const sidecar::BackendRule* const rule = core.shares().find(record.announcement->pool.view());
   if (rule != nullptr) details.share_rule = share::to_text(rule->rule);
+  details.is_rolled_back = rule != nullptr && rule->is_rolled_back(record.group.side);
   return details;
 }
 

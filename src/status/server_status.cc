@@ -102,7 +102,9 @@ std::string main_reason_text(ReasonCode reason, const ReasonDetails& details) {
     case ReasonCode::kKeyDraining: return "an operator or its task has set its key in etcd to draining";
     case ReasonCode::kRole: return details.role;
     case ReasonCode::kTagsMissing: return "its tags from ECS are missing, so its share is not known" + rule;
-    case ReasonCode::kZeroShare: return "its share of the requests is 0% (`shoal share`)" + rule;
+    case ReasonCode::kZeroShare:
+      return "its share of the requests is 0% (`shoal share`)" + rule +
+             (details.is_rolled_back ? "; its version is rolled back, and serves only if no other can" : "");
     case ReasonCode::kHeld: return details.why_out + "; haproxy.removal_floor keeps it";
     case ReasonCode::kHeldButDown:
       return details.why_out + "; haproxy.removal_floor keeps it, but HAProxy's health check has marked it down";

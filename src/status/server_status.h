@@ -90,6 +90,7 @@ struct ReasonDetails {
   std::string role{};
   std::optional<std::string> share_rule{};
   std::string traffic{};
+  bool is_rolled_back = false;
 };
 
 [[nodiscard]] std::string reason_text(ReasonCode reason, const ReasonDetails& details);

@@ -130,6 +130,7 @@ TEST_CASE("the text of a reason has its details, and mentions bad traffic once")
         "failed; haproxy.removal_floor keeps it; slow");
   CHECK(reason_text(ReasonCode::kZeroShare, {.share_rule = "v=2 0%"}) ==
         "its share of the requests is 0% (`shoal share`); the rule is v=2 0%");
+  CHECK(reason_text(ReasonCode::kZeroShare, {.is_rolled_back = true}).find("is rolled back") != std::string::npos);
 }
 
 TEST_CASE("a word from a newer shoal is unknown, and is still shown and passed on") {
