@@ -18,8 +18,9 @@
 namespace shoal::app {
 namespace {
 
-constexpr Duration kSteerAnswerWait = 7s;  // The shoal that is asked gives up after 5 s.
-constexpr Duration kWarningWait = 1s;      // A mere warning must not delay the command for longer.
+constexpr Duration kSteerAnswerWait = 7s;   // The shoal that is asked gives up after 5 s.
+constexpr Duration kWarningWait = 1s;       // A mere warning must not delay the command for longer.
+constexpr Duration kEjectionLookWait = 3s;  // A survey of the sidecars through etcd may take 2.5 s.
 
 /// The members, and the servers of all sidecars in one list. An error's code is the exit code.
 Result<void> look_for_tasks(const cli::SteerOptions& command, const std::string& socket,
@@ -153,7 +154,7 @@ cli::Outcome steer_named_task(const cli::SteerOptions& command, cli::Format form
   cli::ClusterLook before;
   if (command.wish == "ready") {
     // A task has to stay within reach while no sidecar answers.
-    if (auto look = look_at_cluster_afresh(socket, kWarningWait); look.ok()) before = std::move(look.value());
+    if (auto look = look_at_cluster_afresh(socket, kEjectionLookWait); look.ok()) before = std::move(look.value());
   }
   const ControlQuestion question{"/v1/steer", to_json(admin::SteerRequest{task, command.wish, command.stop})};
   return ask_once(socket, question, format, [&](const cli::ControlReply& reply, cli::Format) {
