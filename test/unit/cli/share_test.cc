@@ -70,6 +70,16 @@ TEST_CASE("tasks that get requests at 0% cause a warning") {
   CHECK(out.errors[1] == "serving now: the other tasks and version=v2");
 }
 
+TEST_CASE("a share of 100% causes a warning if no task with its tag serves") {
+  Outcome mistyped;
+  tell_who_serves(change("version=2 100%"), applied_share(), false, mistyped);
+  REQUIRE(mistyped.errors.size() == 2);
+  CHECK(mistyped.errors[0].starts_with("warning: no task with version=2 serves"));
+  Outcome correct;
+  tell_who_serves(change("version=v2 100%"), applied_share(), false, correct);
+  CHECK(correct.errors.size() == 1);
+}
+
 TEST_CASE("the report adds up the sidecars, and shows where they differ") {
   admin::ShareAnswer answer = applied_share();
   answer.sidecars[1].backends[0].sides[1].healthy = 2;
