@@ -17,7 +17,8 @@ class TwoSidecars:
 
     def wait_serving(self, count):
         def counts():
-            return {sum(server.in_rotation for server in haproxy.servers("web")) for haproxy in self.site.haproxies}
+            return {sum(server.in_rotation for server in haproxy.servers("web") or [])
+                    for haproxy in self.site.haproxies}
         wait_until(lambda: counts() == {count}, 60, f"{count} servers in each HAProxy", every=0.1)
 
     def lifted(self):

@@ -15,7 +15,7 @@ def start_task(scene, sidecar, name, warm_up="0s", words="", more=None):
 
 
 def weights(haproxy):
-    return sorted(server.weight for server in haproxy.servers() if server.in_rotation)
+    return sorted(server.weight for server in haproxy.servers() or [] if server.in_rotation)
 
 
 def wait_weights(haproxy, *wanted):
@@ -97,7 +97,7 @@ def test_warm_up_causes_no_reload_and_says_that_it_has_no_effect(scene):
     haproxy.wait_in_rotation("warm", timeout=30)
     start_task(scene, sidecar, "cold", "1h")
     wait_until(lambda: "task.warm_up has no effect" in sidecar.command("servers"), 30, "the remark", every=0.3)
-    check(weights(haproxy) == [100, 100], f"HAProxy has {haproxy.servers()}")
+    wait_weights(haproxy, FULL, FULL)
     text = written.text()
     Traffic(haproxy.http_port)
     hold_true(lambda: written.text() == text, 3, "the file stays as it is")

@@ -76,6 +76,12 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
             site.wait_all(lambda proxy: {proxy.ask(cookie=each) for each in cookies[proxy.mode]} == set(names),
                           f"the cookies lead to {names}", timeout=30)
 
+        def move_clients():
+            set_share(site, *ROLLED_BACK, "--move-clients")
+            wait_bound_to("v1-a")
+            # After a reload, the old process accepts connections for a moment longer.
+            site.in_each_mode(lambda proxy: proxy.wait_answers("v1-a", streak=10, cookie=cookies[proxy.mode][0]))
+
         def steer(*words):
             tasks["v1-a"].command(*words, timeout=40)
             site.wait_answers("v1-a", streak=10)
@@ -83,8 +89,7 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
         drain_on_socket(site, FIRST_PORT + 3)
         set_share(site, *ROLLED_BACK)
         wait_bound_to(*bad)
-        set_share(site, *ROLLED_BACK, "--move-clients")
-        wait_bound_to("v1-a")
+        move_clients()
         with no_request_for(site, bad, cookies):
             steer("maint", "v2-a")
             steer("ready", "v2-a")
@@ -93,8 +98,7 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
         set_share(site, *ROLLED_BACK)
         wait_bound_to("v1-a", *OTHERS)
         # This comes last, because a new sidecar may free the slots of drained servers in maintenance.
-        set_share(site, *ROLLED_BACK, "--move-clients")
-        wait_bound_to("v1-a")
+        move_clients()
         with no_request_for(site, bad, cookies):
             with site.without_sidecars():
                 pass

@@ -3,6 +3,7 @@ import contextlib
 import pathlib
 import re
 import signal
+import time
 
 from rig import POOL, Failure, check, freeze, hold_true, test, wait_until
 from rig.clients import COOKIES, ask
@@ -10,6 +11,7 @@ from rig.haproxy.reloads import ReloadedHAProxy
 from rig.haproxy.written_file import Reloading, Written
 
 WAY = "SIGUSR2 to the master"
+WAIT_FOR_FILE = 3  # `shoal share` waits for so many seconds at most, if the socket has applied the rule.
 
 
 def start_versions(scene, sidecar, written):
@@ -39,7 +41,10 @@ def test_a_reload_right_after_a_rollback_keeps_it(scene):
     haproxy = written.haproxy.start()
     sidecar = scene.sidecar(haproxy, more=written.settings())
     start_versions(scene, sidecar, written)
+    began = time.monotonic()
     share(sidecar, "0%", "--move-clients")
+    if time.monotonic() - began >= WAIT_FOR_FILE:
+        wait_until(lambda: is_rolled_back(written.text()), 20, "the rollback in the file")
     freeze(sidecar.pid)  # This prolongs the moment before the sidecar corrects the new process.
     haproxy.reload()
     check_only(haproxy, "v1")
@@ -50,15 +55,17 @@ def test_a_reload_right_after_a_rollback_keeps_it(scene):
 def test_a_rollback_in_mode_reload_returns_when_the_clients_have_moved(scene):
     written = Reloading(scene, extra_backends=COOKIES)
     haproxy = written.start()
-    slow_reload = ["sh", "-c", f"sleep 1; kill -USR2 {haproxy.pid}"]
+    loaded = pathlib.Path(scene.path("loaded.cfg"))
+    slow_reload = ["sh", "-c", f"sleep 1; cp {written.file} {loaded}.new; mv {loaded}.new {loaded}; "
+                               f"kill -USR2 {haproxy.pid}"]
     sidecar = scene.sidecar(haproxy, more=written.settings("reload", reload_command=slow_reload))
     start_versions(scene, sidecar, written)
     haproxy.wait_in_rotation("v1", "v2", timeout=40)
     share(sidecar, "0%")
     share(sidecar, "0%", "--move-clients")
-    # The old process shares the socket for a moment, so one of several answers is enough.
-    servers = [haproxy.server_of("v2") for _ in range(20)]
-    check(any(server and server.admin for server in servers), f"bound clients still reach {servers[-1]}")
+    check(is_rolled_back(loaded.read_text("utf-8")), "the command has returned before the reload")
+    # The old process shares the socket for a moment.
+    wait_until(lambda: (server := haproxy.server_of("v2")) and server.admin, 10, "the maintenance of v2")
 
 
 @test(seconds=90)
