@@ -12,6 +12,24 @@ namespace {
 
 constexpr double kRateSeconds = 5;
 
+/// When a share of 100% ends, its successors keep its vacant places, so that idle tasks can still help them.
+void pass_places_to_successors(BackendRule& next, const BackendRule& last) {
+  const share::Share* const ended = last.rule.whole();
+  if (ended == nullptr || next.rule.find(*ended) != nullptr) return;
+  SideHistory history = last.history.sides[last.rule.position_of(*ended)];
+  if (history.successors == 0 || history.vacant < history.places) return;
+  history.vacant -= std::min(history.vacant, std::exchange(history.successors, 0U));
+  history.is_counted = false;
+  history.lapse = {};
+  const share::Share* const heir = next.rule.whole();
+  if (heir == nullptr) {
+    if (next.rule.wanted(share::kOthers) > 0) next.history.sides[share::kOthers] = history;
+  } else if (last.rule.find(*heir) == nullptr &&
+             last.census.memory().is_new(share::version_id(heir->tag, heir->value))) {
+    next.history.sides[next.rule.position_of(*heir)] = history;
+  }
+}
+
 /// Takes over what is known of the sides that have a share under both rules.
 void inherit(BackendRule& next, const BackendRule& last) {
   const bool keeps_whole = next.rule.has_whole_of(last.rule);
@@ -29,6 +47,10 @@ void inherit(BackendRule& next, const BackendRule& last) {
     if (last.rule.find(each) != nullptr) carry(next.rule.position_of(each), last.rule.position_of(each));
   }
   carry(share::kOthers, share::kOthers);
+  // Only the versions that come from now on can replace one that has just got 100%.
+  if (!keeps_whole && next.rule.whole() != nullptr)
+    next.history.sides[next.rule.position_of(*next.rule.whole())].lapse = {};
+  pass_places_to_successors(next, last);
 }
 
 /// `last` is null if the backend had no rule.

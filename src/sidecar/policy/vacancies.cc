@@ -128,7 +128,9 @@ class Vacancies {
     // Long after a side has emptied, a new version takes it over only with enough tasks to carry its load.
     const bool takes_over = is_empty && is_largest && (is_deploying || new_tasks_ >= past.places);
     const std::uint32_t open = takes_over ? kEveryTask : is_deploying ? past.vacant : 0;
-    past.successors = lend(share::kOthers, side, open, [](const TaskOrigin& origin) { return origin.is_new_version; });
+    const std::uint32_t found =
+        lend(share::kOthers, side, open, [](const TaskOrigin& origin) { return origin.is_new_version; });
+    if (found < std::exchange(past.successors, found) && found < past.vacant) past.shrunk_at = inputs_.now;
   }
 
   /// Returns how many idle tasks may help the side if it is overloaded.

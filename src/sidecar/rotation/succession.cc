@@ -69,8 +69,9 @@ void Succession::on_counters(Instant now, std::span<const std::uint32_t> rows, c
     for (const std::uint32_t row : rows) {
       const Server& server = table_[row];
       const TaskRecord* const task = task_of(server, registry_);
-      if (task != nullptr && (task->group.side == side || is_gone) && server.gets_requests())
-        load.add(server.traffic());
+      if (task == nullptr || !server.gets_requests()) continue;
+      const bool is_successor = history.successors > 0 && rule->is_new_version(*task);
+      if (task->group.side == side || is_successor || is_gone) load.add(server.traffic());
     }
     if (!load.is_overloaded(TrafficSums::of({rule->counters[side].recent(now)}))) continue;
     history.spill(now);

@@ -169,6 +169,16 @@ TEST_CASE("through release after release the right version serves, and under 1% 
 
 TEST_CASE("no standby server steps in for the retired servers that a new sidecar finds") { Service(328).run(); }
 
+TEST_CASE("a staged version is not rolled back when a new sidecar ends an old share") { Service(208).run(); }
+
+TEST_CASE("successors spill over when they are replaced in turn, before or after the share ends") {
+  for (const std::uint64_t seed : {761, 1375, 1625, 1798}) {
+    CAPTURE(seed);
+    const Served served = Service(seed).run();
+    CHECK(200 * served.failed < served.requests);
+  }
+}
+
 TEST_CASE("a group spills over when its short queues are full, also after refusals have become usual") {
   const Served served = Service(423).run();
   CHECK(200 * served.failed < served.requests);

@@ -331,6 +331,19 @@ TEST_CASE_FIXTURE(Sharing, "The places of a scale-down are not kept for ever, bu
   }
 }
 
+TEST_CASE_FIXTURE(Sharing, "A former canary's share ends soon after its replacement, whatever came before it") {
+  start_all({"v1-a1"});
+  rule("version=v1 100% version=v2 5%");
+  start_all({"v2-a1", "v3-a1"});
+  depart("v3-a1", 1, 2);
+  run(1s);
+  rule("version=v2 100%");
+  start("v4-a1");
+  depart("v2-a1", 1, 2);
+  run(ShareLapse::kAfterReplacement + 1s);
+  CHECK(saw(EventKind::kShareLapsed));
+}
+
 TEST_CASE_FIXTURE(Sharing, "No version inherits the share because it is the first to return from a restart") {
   start_all({"v1-a1", "v2-a1"});
   rule("version=v2 100%");
