@@ -96,15 +96,15 @@ ServerStatus status_of_unclaimed(const ProxyTally& proxies) {
 
 std::string main_reason_text(ReasonCode reason, const ReasonDetails& details) {
   const std::string rule = details.share_rule ? "; the rule is " + *details.share_rule : "";
+  const std::string rollback =
+      details.is_rolled_back ? "; its version is rolled back, and serves only if no other can" : "";
   switch (reason) {
     case ReasonCode::kNone: return {};
     case ReasonCode::kToldToTask: return details.told_to_task;
     case ReasonCode::kKeyDraining: return "an operator or its task has set its key in etcd to draining";
     case ReasonCode::kRole: return details.role;
     case ReasonCode::kTagsMissing: return "its tags from ECS are missing, so its share is not known" + rule;
-    case ReasonCode::kZeroShare:
-      return "its share of the requests is 0% (`shoal share`)" + rule +
-             (details.is_rolled_back ? "; its version is rolled back, and serves only if no other can" : "");
+    case ReasonCode::kZeroShare: return "its share of the requests is 0% (`shoal share`)" + rollback + rule;
     case ReasonCode::kHeld: return details.why_out + "; haproxy.removal_floor keeps it";
     case ReasonCode::kHeldButDown:
       return details.why_out + "; haproxy.removal_floor keeps it, but HAProxy's health check has marked it down";
