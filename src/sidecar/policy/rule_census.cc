@@ -48,10 +48,11 @@ RuleCensus RuleCensus::of_next_rule(const share::Rule& last, const share::Rule& 
     if (each.amount > 0) continue;
     const std::uint8_t bit = share::side_bit(next.position_of(each));
     const share::Side before = last.position_of(each);
-    if (before == share::kOthers || (undecided_ & share::side_bit(before)) != 0) {
-      census.undecided_ |= bit;
-    } else if (last.shares[before].amount > 0 || (memory_.rolled_back & share::side_bit(before)) != 0) {
+    const bool was_named = before != share::kOthers;
+    if (was_named && (last.shares[before].amount > 0 || (memory_.rolled_back & share::side_bit(before)) != 0)) {
       census.memory_.rolled_back |= bit;
+    } else if (!was_named || (undecided_ & share::side_bit(before)) != 0) {
+      census.undecided_ |= bit;
     }
   }
   census.awaits_late_tasks_ = true;
