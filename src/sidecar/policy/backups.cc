@@ -27,10 +27,12 @@ Turn BackupOrder::next_turn() {
   if (policy_.backups.count == 0) return {};
   const std::size_t i = next_++;
   if (!is_backup(i)) return {.has_weight = has_weight(i)};
+  // A reload also restores a backup that only waits for another to take its place.
+  const bool may_get_requests = stays(i) || (planned_[i].is_deferred && planned_[i].weight > 0);
   const Turn turn{.number = static_cast<std::uint16_t>(std::min<std::size_t>(number_, UINT16_MAX)),
                   .is_idle = is_idle(i),
                   .has_weight = has_weight(i),
-                  .must_wait = stays(i) && (must_wait_ || (may_lack_tasks_ && listings_[i].is_new))};
+                  .must_wait = may_get_requests && (must_wait_ || (may_lack_tasks_ && listings_[i].is_new))};
   if (servers_[i].is_wanted() && servers_[i].probe != Probe::kDead) ++number_;
   if (policy_.backups.uses_all) return turn;
   must_wait_ = must_wait_ || is_on_its_way(i);
