@@ -138,8 +138,14 @@ void BackendWatch::look_at(World& world, std::size_t host, const ModelPool& pool
   std::vector<Listed> listed(world.starts().size());
   for (const ModelServer& server : pool.servers) {
     view.is_served = view.is_served || server.serves();
-    const std::size_t which = server.is_spare() ? Node::kNoStart : world.start_of(server.who());
+    if (server.is_spare() && server.in_flight() == 0) continue;
+    const std::size_t which = world.start_of(server.who());
     if (which == Node::kNoStart) continue;
+    if (server.is_spare()) {
+      // A task that has moved "waits for the requests at its old address" (docs/haproxy.md).
+      if (!server.is_at(world.starts()[which].place)) listed[which].elsewhere = &server;
+      continue;
+    }
     if (!world.was_told_of(which) && !is_new_sidecar(world)) ++view.unclaimed;
     if (!server.is_at(world.starts()[which].place)) {
       listed[which].elsewhere = &server;

@@ -418,7 +418,8 @@ void FloorChecker::on_line(World& world, std::size_t host, haproxy::Stream strea
     if (its == Node::kNoStart) return start.kind.is_backup && other.serves();
     if (its == which) return false;
     // An active server yields to backups "not for failed requests or lost gossip" (docs/haproxy.md).
-    if (world.starts()[its].kind.is_backup && !is_last_resort) return false;
+    // HAProxy itself has turned to them if the server is down.
+    if (world.starts()[its].kind.is_backup && !is_last_resort && !server->check_down) return false;
     // What an operator's hand has just done has not been seen.
     const bool by_hand = other.touched_by_operator != kNever &&
                          world.now() - other.touched_by_operator < options.core.reconcile_interval + 1s;

@@ -73,12 +73,17 @@ inline constexpr std::uint64_t kStandbySeeds[] = {
     3716, 4784,  // An outage counted as shared beside a healthy backup of the chosen version, which never took over.
     10618,       // Beside a static server, a rolled-back slot waited for a backup's slot that never got a weight.
     10075, 10345,  // Under move-clients a standby server stayed down in maintenance, where no check runs.
+    12768,       // A rollback that a new sidecar had found was forgotten when the rule changed at once.
+    14139,       // A new sidecar took a standby version that served in place of an absent one for a spill-over.
+    15817,       // A reload restored a backup that was about to leave before the active servers.
     // Faults of the simulator.
     547, 653,    // An active slot was not expected to stand by before it took over from a backup.
     618,         // A server that had left standby was not counted for the floor.
     2719,        // A restored backup was not expected to wait for a new active server.
     4224,        // A share of 100% that later shares had left nothing was taken for a rollback.
     10209,       // A server that was removed for silence was not counted for the floor.
+    13116,       // A server that was down was taken for the last that serves.
+    17627,       // A task that had moved was expected to serve while its slot still had requests.
 };
 // clang-format on
 
