@@ -95,6 +95,9 @@ class Site:
             "role": "task", "task": {"backend": backend, "listen": f"0.0.0.0:{port}"},
             "worker": {"command": worker}}, more)).start()
 
+    def set_share(self, *words):
+        self.proxies[0].sidecar.command("share", POOL, *words, "--timeout", "30s", timeout=40)
+
     def answer_500(self, *names):
         for name in names:
             write_status(self.scene, 100, f"{name}.mode")

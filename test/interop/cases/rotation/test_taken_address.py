@@ -19,6 +19,13 @@ def wait_saved(scene):
     wait_until(lambda: f'"port":{PORT}' in Log(scene.path("servers.json")).text(), 30, "the server in the state file")
 
 
+def kill_and_free_port(task):
+    workers = children_of(task.pid)
+    task.kill()
+    for pid in workers:
+        os.waitpid(pid, 0)
+
+
 def set_link(site, host, *words):
     run(*site.hosts.on(host, "ip", "link", "set", "eth0", *words))
 
@@ -35,10 +42,7 @@ def test_taken_address_gets_no_client_with_a_cookie_for_a_server_drained_by_hand
             server = next(server for server in proxy.haproxy.servers() if server.port == PORT)
             proxy.haproxy.tell(f"set server {POOL}/{server.name} state drain")
         site.wait_answers("old", cookie=cookie)
-        workers = children_of(old.pid)
-        old.kill()
-        for pid in workers:
-            os.waitpid(pid, 0)
+        kill_and_free_port(old)
         site.task(2, "new", port=PORT, backend=OTHER)
         site.wait_serving("new", backend=OTHER)
         site.wait_answers("stays", cookie=cookie, timeout=10)
@@ -83,23 +87,17 @@ def test_taken_address_stays_closed_when_a_new_sidecar_finds_the_dead_tasks_etcd
 @test(seconds=150)
 def test_taken_address_stays_closed_when_a_rollback_is_undone_before_the_dead_tasks_etcd_key_expires(scene):
     with site_of(scene, 3, with_etcd=True) as site:
-        def share(*words):
-            site.proxies[0].sidecar.command("share", POOL, *words, "--timeout", "30s", timeout=40)
-
         moved = {"node": {"tags": {"version": "v2"}}, "etcd": {"ttl": "10m", "value": "json"}}
         old = site.task(2, "old", moved, PORT)
         site.task(3, "returns", moved)
         site.task(3, "stays")
         site.wait_serving("old", "returns", "stays")
-        share("version=v2", "0%", "--move-clients")
+        site.set_share("version=v2", "0%", "--move-clients")
         site.wait_serving("stays")
-        workers = children_of(old.pid)
-        old.kill()
-        for pid in workers:
-            os.waitpid(pid, 0)
+        kill_and_free_port(old)
         time.sleep(4)  # The address is free for several of the sidecars' probes.
         stranger = PlainServer(site.hosts, 2, PORT, "stranger")
-        share("--clear")
+        site.set_share("--clear")
         site.wait_answers("stays", "returns")
         check(stranger.requests == 0, f"{stranger.requests} requests were misrouted")
 

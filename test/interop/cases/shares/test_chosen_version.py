@@ -26,10 +26,6 @@ def start_tasks(site, names, more=lambda name: {}):
     return tasks
 
 
-def set_share(site, *words):
-    site.proxies[0].sidecar.command("share", POOL, *words, "--timeout", "30s", timeout=40)
-
-
 @contextlib.contextmanager
 def no_request_for(site, names, cookies=None):
     """Sends requests through every proxy, and fails if one of these workers answers. `cookies` has a list by mode."""
@@ -77,7 +73,7 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
                           f"the cookies lead to {names}", timeout=30)
 
         def move_clients():
-            set_share(site, *ROLLED_BACK, "--move-clients")
+            site.set_share(*ROLLED_BACK, "--move-clients")
             wait_bound_to("v1-a")
             # After a reload, the old process accepts connections for a moment longer.
             site.in_each_mode(lambda proxy: proxy.wait_answers("v1-a", streak=10, cookie=cookies[proxy.mode][0]))
@@ -87,7 +83,7 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
             site.wait_answers("v1-a", streak=10)
         tasks["v1-a"].command("drain", "v2-b", timeout=40)
         drain_on_socket(site, FIRST_PORT + 3)
-        set_share(site, *ROLLED_BACK)
+        site.set_share(*ROLLED_BACK)
         wait_bound_to(*bad)
         move_clients()
         with no_request_for(site, bad, cookies):
@@ -95,7 +91,7 @@ def test_clients_that_a_rollback_has_moved_do_not_return_to_a_drained_server(sce
             steer("ready", "v2-a")
             steer("drain", "--backend", POOL, "--tag", "version=v2")
             tasks["v2-c"].stop()
-        set_share(site, *ROLLED_BACK)
+        site.set_share(*ROLLED_BACK)
         wait_bound_to("v1-a", *OTHERS)
         # This comes last, because a new sidecar may free the slots of drained servers in maintenance.
         move_clients()
@@ -114,7 +110,7 @@ def resume(pids):
 def suspend_everything(scene, rule):
     with site_of(scene, 2, with_etcd=True) as site:
         tasks = start_tasks(site, CHOSEN + OTHERS)
-        set_share(site, *rule)
+        site.set_share(*rule)
         site.wait_answers(*CHOSEN)
         late = [tasks[name].pid for name in CHOSEN]
         early = [*(proxy.sidecar.pid for proxy in site.proxies), site.etcd.nodes[0].program.pid,
@@ -152,7 +148,7 @@ def fail_health_checks_together(scene, with_etcd):
     chosen_fails, standby_fails = (pathlib.Path(scene.path(f"{version}.fails")) for version in ("v1", "v2"))
     with site_of(scene, 2, with_etcd=with_etcd) as site:
         start_tasks(site, ("v1-a", "v2-a"), health)
-        set_share(site, *ON_STANDBY)
+        site.set_share(*ON_STANDBY)
         chosen_fails.touch()
         site.wait_answers("v2-a", streak=10)
         standby_fails.touch()
@@ -178,7 +174,7 @@ def test_the_chosen_version_serves_while_all_tasks_fail_their_health_checks_with
 def test_a_standby_version_gets_no_request_while_a_restarted_haproxy_is_filled(scene):
     with site_of(scene, 2, modes=("runtime", "slots")) as site:
         start_tasks(site, ("v2-a", "v1-a", "v2-b"))
-        set_share(site, *ON_STANDBY, "--move-clients")
+        site.set_share(*ON_STANDBY, "--move-clients")
         site.wait_answers("v1-a")
         with no_request_for(site, OTHERS):
             for proxy in site.proxies:
