@@ -20,7 +20,7 @@ namespace {
 
 constexpr Duration kSteerAnswerWait = 7s;   // The shoal that is asked gives up after 5 s.
 constexpr Duration kWarningWait = 1s;       // A mere warning must not delay the command for longer.
-constexpr Duration kEjectionLookWait = 3s;  // A survey of the sidecars through etcd may take 2.5 s.
+constexpr Duration kEjectionLookWait = 3s;  // Asking all sidecars through etcd may take 2.5 s.
 
 /// The members, and the servers of all sidecars in one list. An error's code is the exit code.
 Result<void> look_for_tasks(const cli::SteerOptions& command, const std::string& socket,

@@ -27,7 +27,7 @@ Turn BackupOrder::next_turn() {
   if (policy_.backups.count == 0) return {};
   const std::size_t i = next_++;
   if (!is_backup(i)) return {.has_weight = has_weight(i)};
-  // A reload also restores a backup that only waits for another to take its place.
+  // A failed backup keeps its weight until its replacement serves. After a reload, it too must wait for its turn.
   const bool may_get_requests = stays(i) || (planned_[i].is_deferred && planned_[i].weight > 0);
   const Turn turn{.number = static_cast<std::uint16_t>(std::min<std::size_t>(number_, UINT16_MAX)),
                   .is_idle = is_idle(i),

@@ -94,7 +94,8 @@ bool RuleCensus::take_if_due(Instant now, const Registry& registry, std::string_
     found_.is_complete = true;
     count_task(task, undecided_, found_);
   }
-  found_.rolled_back &= undecided_;  // Others may have decided these shares meanwhile.
+  // If another sidecar has said meanwhile which shares of 0% are rollbacks, its answer replaces ours.
+  found_.rolled_back &= undecided_;
   memory_.merge(std::exchange(found_, {}));
   undecided_ = 0;
   due_at_ = kNever;

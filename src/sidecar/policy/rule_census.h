@@ -43,11 +43,11 @@ class RuleCensus {
   [[nodiscard]] std::uint8_t rolled_back() const { return memory_.rolled_back | undecided_; }
 
  private:
-  /// Adds the task's version to `into`. If the task runs and its side has a bit in `at_zero`, that side is rolled back.
+  /// Adds the task's version to `into`. A running task also makes its share a rollback, if `at_zero` has that share.
   void count_task(const TaskRecord& task, std::uint8_t at_zero, share::RuleMemory& into) const;
 
   share::RuleMemory memory_;
-  // These findings stay apart until the census is due, because a complete memory from others would overrule them.
+  // This collects the versions seen until `due_at_`. It is dropped if another member sends a complete memory first.
   share::RuleMemory found_;
   std::uint8_t undecided_ = 0;  // A bit for each share of 0% that is a rollback if the census finds tasks of it.
   bool keeps_seen_ = false;     // The census adds no version, because successors are taking over.

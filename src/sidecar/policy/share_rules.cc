@@ -47,7 +47,7 @@ void inherit(BackendRule& next, const BackendRule& last) {
     if (last.rule.find(each) != nullptr) carry(next.rule.position_of(each), last.rule.position_of(each));
   }
   carry(share::kOthers, share::kOthers);
-  // Only the versions that come from now on can replace one that has just got 100%.
+  // When a share rises to 100%, versions that came and went before must not delay its end (share_lapse.h).
   if (!keeps_whole && next.rule.whole() != nullptr)
     next.history.sides[next.rule.position_of(*next.rule.whole())].lapse = {};
   pass_places_to_successors(next, last);

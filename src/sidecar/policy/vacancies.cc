@@ -92,7 +92,7 @@ class Vacancies {
   /// A new sidecar sees in HAProxy which places the one before it had filled.
   void adopt_places(SideHistory& past, std::uint32_t present) const {
     past.places = std::max(past.places, std::min(history_.found_serving, present + serving_new_ + serving_staged_));
-    // If the side has no task at all, staged tasks serve in its place, which says nothing of an overload.
+    // Tasks at 0% always take over from a version that has no task left, so their weights then show no overload.
     if (present + serving_new_ == 0) return;
     if (serving_staged_ > 0 && past.places > present && !past.spills) past.spill(inputs_.now);
   }

@@ -15,12 +15,14 @@ static_assert(kMaintenanceProbesPerSecond < Connects::kOpenMax / 2 && Connect::k
 void MaintenanceProbes::probe_if_due(Instant now, std::uint32_t row, std::uint8_t instance) {
   Server& server = table_[row];
   const TaskRecord* const task = task_of(server, inputs_.registry);
-  // Without haproxy.verify, the sidecar may have no route to the tasks.
+  // A sidecar that does not connect to new servers (haproxy.verify) may have no route to the tasks.
   if (server.decision().goal != Goal::kOut || !inputs_.options.policy.verify) return;
-  // Only a key with a lease can answer a doubt, and a second doubt would add nothing to an unanswered one.
+  // A failed probe makes the server wait until its lease is renewed. So we skip keys that have no lease, and those
+  // that are waiting already.
   if (task == nullptr || task->owner == 0 || !task->is_present() || endpoints_[task->index].needs_proof(now)) return;
 
-  // The rows take turns at whole seconds, so that one pass over the table serves all that are due.
+  // Each server is probed once in `turns` seconds. All probes begin at whole seconds, because each further deadline
+  // would cost a pass over all servers.
   const auto second = std::chrono::floor<std::chrono::seconds>(now - Instant{});
   const std::int64_t turns = 1 + (static_cast<std::int64_t>(table_.used()) - 1) / kMaintenanceProbesPerSecond;
   const Instant next_second = Instant{} + second + 1s;

@@ -86,7 +86,7 @@ void Cluster::set_rule(const share::Rule& rule, std::uint64_t version, const std
   rule_ = rule;
   rule_version_ = version;
   stage_.change_shares("shoal", [&](sidecar::ShareRules& rules) {
-    // As in SidecarShares, the version matters only at the start: the end of a share keeps its command's old time.
+    // As in SidecarShares, only a sidecar that has just started judges by the timestamp whether a rule is new.
     const bool is_new = stage_.now >= rules.all_heard_at() || version >= sidecar_started_ms_;
     return rules.set_rule("shoal", rule_, {version, is_new, memory});
   });
