@@ -56,6 +56,8 @@ struct Operands {
   /// Stores the operands after all flags have been read, and checks the options as a whole. Returns an error text, or
   /// nothing. Use `first_operand` or `operands_by`.
   std::string (*read)(Invocation& invocation) = nullptr;
+  /// If this is true, the words after `--` are not operands, but go to `Invocation::program`.
+  bool takes_program = false;
 };
 
 /// What a shell offers for a command, besides its long flags.
@@ -74,8 +76,12 @@ struct Command {
   std::string_view name;
   Scope scope = Scope::kLocal;
   Reach reach = Reach::kMembers;
-  std::string_view overview{};    // These lines appear in `shoal --help` and in the manual page.
-  std::string_view help{};        // `shoal NAME --help` prints this, followed by what the whole scope shares.
+  std::string_view overview{};  // These lines appear in `shoal --help` and in the manual page.
+  /// `shoal NAME --help` begins with this screen of at most 24 lines and 100 columns. It has the usage, a sentence or
+  /// two, a section "Examples:", and a section "Flags:" with the flags that most people need.
+  std::string_view help{};
+  /// The rest of the help follows in sections with a heading each. What the whole scope shares is added after it.
+  std::string_view details{};
   std::string_view exit_codes{};  // This replaces the usual paragraph in the help of a command that asks a shoal.
   Completion completion{};
   /// Errors about operands quote this line. A command without it has no operands, and what follows `--` on its command
@@ -108,6 +114,7 @@ struct Invocation {
   bool json = false;                 // This is true after -o json.
   std::vector<config::Given> flags;  // Each setting that was given as a flag has one entry, even if it was repeated.
   std::vector<std::string> operands;
+  std::vector<std::string> program;  // See `Operands::takes_program`. This is empty if there was no `--`.
   std::any options;  // This holds the command's own struct; see `options_in`.
 };
 

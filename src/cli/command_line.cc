@@ -327,6 +327,11 @@ class ArgumentWalk {
   void take_rest(const std::string& marker) {
     Words words(arguments_.begin() + static_cast<std::ptrdiff_t>(at_), arguments_.end());
     at_ = arguments_.size();
+    if (command().operands.takes_program && marker == "--") {
+      if (words.empty() || words[0].empty()) return fail("there is no command after --");
+      out_.program = std::move(words);
+      return;
+    }
     if (has_operands() && marker == "--") {
       // A payload or a name that begins with a dash.
       for (std::string& word : words) out_.operands.push_back(std::move(word));

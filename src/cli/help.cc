@@ -85,7 +85,7 @@ std::string overview_help(CommandTable commands) {
 std::string help_text(CommandTable commands, std::string_view topic) {
   const Command* const command = find_by_first_word(commands, topic);
   if (command == nullptr || command->help.empty()) return overview_help(commands);
-  std::string out(command->help);
+  std::string out = std::string(command->help).append(command->details);
   if (const auto role = config::role_named(topic)) out += role_flags_help(*role);
   if (command->scope == Scope::kSettings) out += config::kSourcesHelp;
   if (command->scope == Scope::kCluster) out += kJoinHelp;
