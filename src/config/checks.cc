@@ -103,7 +103,7 @@ class CheckRules {
     }
     if (!check.service.empty() && service_at(check) == nullptr) {
       add(name + "_port", "is neither a number from 1 to 65535 nor the name of a service in task.service");
-    } else if (is_tcp && config_.worker.socket == WorkerSocket::kPass &&
+    } else if (is_tcp && config_.worker.gets_socket() &&
                (!check.has_port() || service_at(check) != nullptr)) {
       // The kernel takes every connection, worker or no worker.
       add(name, name == "ready" ? "proves nothing where shoal listens for the worker: connections succeed before it "
@@ -154,7 +154,7 @@ std::vector<CheckProblem> settle_checks(Config& config) {
   std::vector<CheckProblem> out;
   Worker& worker = config.worker;
   if (worker.ready == Ready::kAuto && !worker.ready_check.command.empty()) worker.ready = Ready::kCommand;
-  const bool has_queue = worker.socket == WorkerSocket::kPass;
+  const bool has_queue = worker.gets_socket();
   bool is_watched = worker.health != WorkerHealth::kOff;
   for (Service& service : config.task.services) {
     if (has_queue && service.health == WorkerHealth::kTcp && !service.health_check.has_port()) {

@@ -340,6 +340,7 @@ struct Service {
   std::vector<std::string> routes{};                    // They lead to the first of `backends`.
   route::Options route_options{};
   Protocol protocol = Protocol::kHttp1;
+  bool has_bare_port = false;  // `listen` was written without an address, so shoal chooses the address.
 
   [[nodiscard]] bool speaks_http2() const { return protocol == Protocol::kHttp2; }
   [[nodiscard]] route::Declaration declaration() const { return {route::joined_routes(routes), route_options}; }
@@ -373,6 +374,7 @@ enum class HealthAction : std::uint8_t {
 
 /// Who binds the service port.
 enum class WorkerSocket : std::uint8_t {
+  kAuto,          // Either: shoal passes a socket, offers a port, and announces where the worker accepts.
   kPass,          // shoal; the worker inherits the listening socket.
   kReserve,       // The worker, which sets SO_REUSEADDR; shoal keeps the port until it exits.
   kReserveClose,  // The worker; shoal lets go of the port just before it starts the worker.
@@ -385,12 +387,17 @@ enum class WorkerLog : std::uint8_t {
 
 enum class Restart : std::uint8_t { kNever, kOnFailure, kAlways };
 enum class OnHup : std::uint8_t { kRenew, kForward };
+/// WorkerRenewal says whether a new worker starts beside the old one, or after the old one has stopped.
+enum class WorkerRenewal : std::uint8_t { kAuto, kOverlap, kStopFirst };
 enum class SignalScope : std::uint8_t { kGroup, kLeader };
 
 struct Worker {
   /// argv; for a task empty only with task.attach. Its placeholders are checked; config/placeholders.h fills them in.
   std::vector<std::string> command;
+  std::string dir;               // If this is empty, the worker runs in shoal's own directory.
+  std::vector<std::string> env;  // Each entry is NAME=VALUE, and each name occurs once. The values may be secrets.
   WorkerSocket socket = WorkerSocket::kPass;
+  WorkerRenewal renewal = WorkerRenewal::kAuto;
   WorkerLog log = WorkerLog::kInherit;
   Ready ready = Ready::kAuto;
   std::string ready_path;  // kHttp only.
@@ -412,6 +419,9 @@ struct Worker {
   Duration backlog_wait{};  // May be zero.
   OnHup on_hup = OnHup::kRenew;
   bool terminal = false;  // The worker may read shoal's.
+
+  /// Returns true if the worker is started with a listening socket. With kAuto it may ignore that socket.
+  [[nodiscard]] bool gets_socket() const { return socket == WorkerSocket::kAuto || socket == WorkerSocket::kPass; }
 };
 
 struct LogSettings {

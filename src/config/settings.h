@@ -57,6 +57,7 @@ struct Setting {
   Concerns concerns = Concerns::kBoth;
   SettingScope scope = SettingScope::kProcess;
   bool secret = false;           // Never a flag, never printed.
+  bool holds_variables = false;  // With kTags: the values are taken exactly as written, and never printed.
   std::string_view unit{};       // What to write, for people: "HOST[:PORT]".
   std::string_view fallback{};   // The default, written as in the environment; empty: none.
   std::string_view otherwise{};  // What holds while it is not set and there is no fallback.

@@ -32,20 +32,14 @@ void check_port_to_bind(Loaded& loaded) {
 
 void settle_worker_socket(Loaded& loaded) {
   Worker& worker = loaded.config.worker;
-  if (worker.socket == WorkerSocket::kPass) return check_port_to_bind(loaded);
+  if (worker.gets_socket()) return check_port_to_bind(loaded);
   if (std::any_of(worker.command.begin(), worker.command.end(), &names_fd)) {
     loaded.refuse(
         "worker.command",
         "has {fd}, but with this worker.socket the worker gets no descriptor; write {port}, which it binds itself, "
         "or set worker.socket = \"pass\"");
   }
-  if (loaded.value_of("worker.on_hup") == nullptr) {
-    worker.on_hup = OnHup::kForward;
-  } else if (worker.on_hup == OnHup::kRenew) {
-    loaded.refuse(
-        "worker.on_hup",
-        "needs worker.socket = \"pass\": two generations of the worker cannot listen on one port side by side");
-  }
+  if (loaded.value_of("worker.on_hup") == nullptr) worker.on_hup = OnHup::kForward;
   if (worker.backlog_wait > Duration{}) {
     loaded.refuse(
         "worker.backlog_wait",

@@ -199,7 +199,7 @@ void say_ended_early(Log& log, const config::Worker& settings) {
         "SO_REUSEADDR: set worker.socket = \"reserve-close\"",
         {{"reason", kExitedEarly}});
   }
-  if (settings.socket != config::WorkerSocket::kPass) return;
+  if (!settings.gets_socket()) return;
   if (command_wants_port(settings)) {
     return log.warn(
         "the worker ended before it was ready: worker.command gives it SHOAL_PORT ({port}), where shoal itself "

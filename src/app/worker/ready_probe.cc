@@ -31,7 +31,7 @@ task::Readiness::Options options_of(const config::Config& config, const diagnosi
   options.mode = ready.is_elsewhere() ? task::ReadyMode::kCheck : mode_of(ready.how);
   options.check_timeout = config.worker.ready_check_timeout;
   options.statuses = ready.check.statuses;
-  options.socket_is_passed = config.worker.socket == config::WorkerSocket::kPass;
+  options.socket_is_passed = config.worker.gets_socket();
   options.delay = config.worker.ready_delay;
   // A worker that is given little time is told of before it is over.
   if (config.worker.ready_timeout > Duration{}) {

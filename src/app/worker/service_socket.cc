@@ -30,6 +30,7 @@ void ServiceSocket::stop_serving() {
 
 std::string_view ServiceSocket::advice() const {
   switch (how_) {
+    case config::WorkerSocket::kAuto:
     case config::WorkerSocket::kPass: return "it must accept on the descriptor in SHOAL_LISTENER_FD";
     case config::WorkerSocket::kReserve:
       return "nothing is listening on its port: with worker.socket = reserve it must bind SHOAL_PORT itself, with "

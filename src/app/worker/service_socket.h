@@ -14,7 +14,7 @@ namespace shoal::app {
 
 class ServiceSocket {
  public:
-  explicit ServiceSocket(config::WorkerSocket how) : how_(how) {}
+  explicit ServiceSocket(config::WorkerSocket how) : how_(how == config::WorkerSocket::kAuto ? config::WorkerSocket::kPass : how) {}
 
   /// Binds `local`, and listens where the worker inherits it. The error names the address and the likely fix.
   [[nodiscard]] Result<void> open(const Endpoint& local);
