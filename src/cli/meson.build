@@ -14,6 +14,8 @@ cli_sources = files(
   'help.cc',
   'member_views.cc',
   'outcome.cc',
+  'renew_rotation.cc',
+  'renew_text.cc',
   'rollout_look.cc',
   'rollout_notes.cc',
   'rollout_text.cc',

@@ -1,7 +1,17 @@
 # `shoal task`.
-app_task_sources = files('announcements.cc', 'etcd_keys.cc', 'etcd_registrar.cc', 'held_lifelines.cc',
-  'service_binds.cc', 'task_app.cc', 'task_drain.cc', 'task_services.cc', 'task_view.cc',
-  'worker_setup.cc')
+app_task_sources = files(
+  'announcements.cc',
+  'etcd_keys.cc',
+  'etcd_registrar.cc',
+  'held_lifelines.cc',
+  'renew_desk.cc',
+  'service_binds.cc',
+  'task_app.cc',
+  'task_drain.cc',
+  'task_services.cc',
+  'task_view.cc',
+  'worker_setup.cc',
+)
 app_task_deps = [app_common_dep, app_gossip_dep, app_control_dep, app_etcd_dep, app_worker_dep, task_dep, announce_dep,
   etcd_dep, admin_dep, status_dep]
 app_task_lib = static_library('app-task', app_task_sources, implicit_include_directories: false,

@@ -6,6 +6,7 @@ unit_cli_sources = files(
   'event_text_test.cc',
   'explanation_test.cc',
   'findings_test.cc',
+  'renew_test.cc',
   'rollout_test.cc',
   'routes_text_test.cc',
   'share_test.cc',

@@ -1,0 +1,53 @@
+#include "admin/renewal.h"
+
+#include <array>
+
+#include "admin/json_fields.h"
+
+namespace shoal::admin {
+
+std::span<const std::string_view> words_of(RenewAction) {
+  static constexpr auto kWords = std::to_array<std::string_view>({"check", "begin", "poll", "reload"});
+  return kWords;
+}
+
+std::span<const std::string_view> words_of(RenewState) {
+  static constexpr auto kWords =
+      std::to_array<std::string_view>({"possible", "refused", "running", "renewed", "failed", "reloaded", "forgotten"});
+  return kWords;
+}
+
+template <typename V>
+void visit(V& v, RenewRequest& x) {
+  v("name", x.name);
+  v("action", x.action);
+  v("id", x.id);
+}
+
+template <typename V>
+void visit(V& v, RenewReport& x) {
+  v("state", x.state);
+  v("reason", x.reason);
+  v("fix", x.fix);
+  v("old_worker_serves", x.old_worker_serves);
+  v("ports", x.ports);
+  v("output", x.output.lines);
+  v("output_is_shared", x.output.is_shared);
+  v("output_in", x.output.where);
+  v("invocation_id", x.output.invocation_id);
+  v("since_ms", x.output.since_ms);
+}
+
+std::string to_json(const RenewRequest& request) { return object_json(request); }
+
+std::string read_request(std::string_view text, RenewRequest& out) {
+  if (!read_object_json(text, out)) return "the body must be a JSON object with name, action and id";
+  if (out.action == RenewAction::kUnknown) return "action must be check, begin, poll or reload";
+  return out.id == 0 && out.action != RenewAction::kCheck ? "id must be a random number above 0" : "";
+}
+
+std::string to_json(const RenewReport& report) { return object_json(report); }
+
+bool from_json(std::string_view text, RenewReport& out) { return read_object_json(text, out); }
+
+}  // namespace shoal::admin
