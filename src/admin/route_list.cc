@@ -13,6 +13,10 @@ std::string to_json(const RouteList& list) { return rows_json("routes", list.rou
 
 bool from_json(std::string_view text, RouteList& out) { return read_rows_json(text, "routes", out.routes); }
 
+std::string to_json(const RouteLookup& lookup) { return object_json(lookup); }
+
+bool from_json(std::string_view text, RouteLookup& out) { return read_object_json(text, out); }
+
 std::string to_json(const RouteRemoval& request) { return object_json(request); }
 
 std::string read_request(std::string_view text, RouteRemoval& out) {

@@ -30,6 +30,12 @@ void visit(V& v, ShareSide& x) {
 }
 
 template <typename V>
+void visit(V& v, RolloutProgress& x) {
+  v("step", x.step);
+  v("steps", x.steps);
+}
+
+template <typename V>
 void visit(V& v, BackendShares& x) {
   v("backend", x.backend);
   v("exists", x.exists);
@@ -47,6 +53,7 @@ void visit(V& v, BackendShares& x) {
   v("serving", x.serving);
   v("previous", x.previous);
   v("warnings", x.warnings);
+  v("rollout", x.rollout);
 }
 
 template <typename V>
@@ -63,6 +70,7 @@ void visit(V& v, ShareRequest& x) {
   v("backend", x.backend);
   v("rule", x.rule);
   v("after", x.after);
+  v("rollout", x.rollout);
 }
 
 template <typename V>

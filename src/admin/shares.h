@@ -42,6 +42,12 @@ struct ShareSide {
   std::uint32_t held = 0;     // These failing tasks are still in rotation, so `healthy` counts them too.
 };
 
+/// How far a running `shoal rollout` or `shoal deploy --steps` has got.
+struct RolloutProgress {
+  std::uint32_t step = 0;  // The first step is 1.
+  std::uint32_t steps = 0;
+};
+
 struct BackendShares {
   std::string backend;
   bool exists = false;            // Tasks can join it here. Also true while that cannot be known.
@@ -59,7 +65,8 @@ struct BackendShares {
   std::string protocol{};              // To the servers: "http", "h2" or "tcp"; empty: not known.
   std::vector<std::string> serving{};  // The tags of the tasks that get requests; an empty one: without the rule's tag.
   std::string previous{};              // Among several unnamed versions, the one that had 100% before.
-  std::vector<std::string> warnings{};  // Each says what is wrong after a rollback, then "; " and the fix.
+  std::vector<std::string> warnings{};       // Each says what is wrong after a rollback, then "; " and the fix.
+  std::optional<RolloutProgress> rollout{};  // Only GET /v1/shares has it, and only while the command keeps asking.
 };
 
 struct SidecarShares {
@@ -75,9 +82,10 @@ struct SidecarShares {
 };
 
 struct ShareRequest {
-  std::string backend;              // Empty: all that have a rule.
-  std::optional<std::string> rule;  // To be set, whole; an empty one clears. Absent: only look.
-  std::uint64_t after = 0;          // The highest version that the caller has seen.
+  std::string backend;                       // Empty: all that have a rule.
+  std::optional<std::string> rule;           // To be set, whole; an empty one clears. Absent: only look.
+  std::uint64_t after = 0;                   // The highest version that the caller has seen.
+  std::optional<RolloutProgress> rollout{};  // The caller is a rollout. An older shoal refuses this field with 400.
 };
 
 /// After one round of questions, within 3 s. Whoever waits for a rule to be applied looks again.

@@ -10,8 +10,6 @@
 namespace shoal::admin {
 namespace {
 
-constexpr std::size_t kQuestionSizeMax = 300;  // The wire has room for this much, and the longest route fits.
-
 struct MergedRoute {
   RouteRow row;
   std::size_t agreeing = 1;  // How many proxies lead the route where the first one does.
@@ -23,7 +21,8 @@ void merge_row(MergedRoute& merged, RouteRow row) {
   if (row.certificate_expires_ms && (!expires || *row.certificate_expires_ms < *expires)) {
     expires = row.certificate_expires_ms;
   }
-  if (row.tasks > merged.row.tasks) merged.row = std::move(row);
+  const bool is_worse = row.state == RouteState::kUnavailable || row.state == RouteState::kHeld;
+  if (row.tasks > merged.row.tasks || (row.tasks == merged.row.tasks && is_worse)) merged.row = std::move(row);
   merged.row.certificate_expires_ms = expires;
 }
 
@@ -46,6 +45,7 @@ void visit(V& v, SidecarReport& x) {
   v("needs_route", x.needs_route);
   v("findings", x.findings);
   v("failed_sidecars", x.failed_sidecars);
+  v("lookup", x.lookup);
 }
 
 template <typename V>

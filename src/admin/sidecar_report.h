@@ -1,7 +1,9 @@
 // What `shoal routes` and `shoal doctor` ask each sidecar when they run outside the cluster, and what it answers.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +18,8 @@ inline constexpr std::string_view kAskFindings = "findings";
 inline constexpr std::string_view kAskRoutes = "routes";
 inline constexpr std::string_view kAskRoute = "route:";     // Asks for its row, and whether it may be removed.
 inline constexpr std::string_view kAskRemoval = "remove:";  // Removes it, and asks for its row.
+inline constexpr std::string_view kAskLookup = "lookup:";   // Asks where a request for this host and path goes.
+inline constexpr std::size_t kQuestionSizeMax = 300;  // The wire has room for this much, and the longest route fits.
 
 inline constexpr const char* kSidecarHasFailed =
     "gossip reports it as failed; if it is gone for good, run `shoal force-leave` for it";
@@ -38,6 +42,7 @@ struct SidecarReport {
   std::vector<Finding> findings{};
   /// This comes with the findings. Half a minute after a failure, only members still know that it was a sidecar.
   std::vector<FailedSidecar> failed_sidecars{};
+  std::optional<RouteLookup> lookup{};
 };
 
 /// The answer to POST /v1/reports.
@@ -49,7 +54,7 @@ struct ClusterReport {
   std::vector<std::string> disputed{};  // The routes that some proxy lacks, or leads to another backend.
 };
 
-/// POST /v1/reports
+/// POST /v1/reports. For POST /v1/routes/lookup, the question is a host and a path.
 struct ReportsRequest {
   std::string question;
 };

@@ -62,9 +62,11 @@ enum class ServiceState : std::uint8_t { kReady, kClosed, kUnhealthy, kUnknown }
 /// The state of a route at one proxy.
 enum class RouteState : std::uint8_t {
   kActive,
-  kEmpty,     // Its backend has no task, so HAProxy answers 503.
-  kAdding,    // HAProxy does not have it yet.
-  kRemoving,  // HAProxy still has it.
+  kEmpty,        // Its backend has no task, so HAProxy answers 503.
+  kAdding,       // HAProxy does not have it yet.
+  kRemoving,     // HAProxy still has it.
+  kUnavailable,  // Its backend has tasks, but none is in rotation.
+  kHeld,         // Its requests go only to failing servers, which haproxy.removal_floor keeps in rotation.
   kUnknown,
 };
 

@@ -26,6 +26,8 @@ cli_sources = files(
   'status_text.cc',
   'task_choice.cc',
   'task_names.cc',
+  'url_text.cc',
+  'url_verdict.cc',
   'wait_verdict.cc',
 )
 cli_deps = [base_dep, admin_dep, config_dep]

@@ -2,6 +2,7 @@
 status_sources = files(
   'declared_routes.cc',
   'route_admission.cc',
+  'route_lookup.cc',
   'route_status.cc',
   'server_list.cc',
   'server_status.cc',

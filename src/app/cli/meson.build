@@ -17,6 +17,7 @@ app_cli_sources = files(
   'share_client.cc',
   'share_driver.cc',
   'steer_driver.cc',
+  'url_driver.cc',
   'wait_driver.cc',
 )
 app_cli_deps = [app_common_dep, app_control_dep, admin_dep, cli_dep]

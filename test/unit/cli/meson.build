@@ -12,6 +12,7 @@ unit_cli_sources = files(
   'share_test.cc',
   'task_choice_test.cc',
   'task_names_test.cc',
+  'url_verdict_test.cc',
   'wait_verdict_test.cc',
 )
 test('unit-cli', executable('unit-cli', unit_cli_sources, link_with: doctest_main, implicit_include_directories: false,

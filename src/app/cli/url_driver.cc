@@ -1,0 +1,1 @@
+// Asks the proxies about a URL.

@@ -1,0 +1,1 @@
+// `shoal explain URL` says what a proxy does with a request, and why.

@@ -1,0 +1,1 @@
+// Finds what a proxy knows about one URL.
