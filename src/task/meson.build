@@ -7,6 +7,7 @@ task_sources = files(
   'line_log.cc',
   'load_feedback.cc',
   'output_tail.cc',
+  'port_choice.cc',
   'readiness.cc',
   'renewal.cc',
   'stop_detector.cc',

@@ -8,6 +8,7 @@ unit_task_sources = files(
   'line_log_test.cc',
   'load_feedback_test.cc',
   'output_tail_test.cc',
+  'port_choice_test.cc',
   'readiness_test.cc',
   'renewal_test.cc',
   'stop_detector_test.cc',
