@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "admin/api.h"
+#include "admin/renewal.h"
 #include "admin/route_list.h"
 #include "admin/shares.h"
 #include "admin/sidecar_report.h"
@@ -72,6 +73,7 @@ inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
      .check_body = check_as<ForceLeaveRequest>},
     {.method = Method::kPost, .path = "/v1/event", .needs = Needs::kGossip, .check_body = check_as<EventRequest>},
     {.method = Method::kPost, .path = "/v1/steer", .needs = Needs::kStartedNode, .check_body = check_as<SteerRequest>},
+    {.method = Method::kPost, .path = "/v1/renew", .needs = Needs::kStartedNode, .check_body = check_as<RenewRequest>},
     {.method = Method::kGet, .path = "/v1/shares", .is_public = true, .needs = Needs::kStartedNode},
     {.method = Method::kPost, .path = "/v1/share", .needs = Needs::kStartedNode, .check_body = check_as<ShareRequest>},
     {.method = Method::kGet,
@@ -83,6 +85,11 @@ inline constexpr auto kEndpoints = std::to_array<ApiEndpoint>({
      .path = "/v1/routes/remove",
      .needs = Needs::kStartedNode,
      .check_body = check_as<RouteRemoval>,
+     .without_handler = kKeepsNoRoutes},
+    {.method = Method::kPost,
+     .path = "/v1/routes/lookup",
+     .needs = Needs::kStartedNode,
+     .check_body = check_as<ReportsRequest>,
      .without_handler = kKeepsNoRoutes},
     {.method = Method::kPost,
      .path = "/v1/reports",

@@ -13,6 +13,7 @@ admin_sources = files(
   'http_client.cc',
   'http_head.cc',
   'http_request.cc',
+  'output_lines.cc',
   'renewal.cc',
   'route_list.cc',
   'servers.cc',

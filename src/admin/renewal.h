@@ -12,7 +12,7 @@
 
 namespace shoal::admin {
 
-/// The numbers are those of RenewAction in shoal.proto.
+/// The numbers are those of RenewRequest.action in shoal.proto.
 enum class RenewAction : std::uint8_t {
   kCheck,   // The task says whether it can renew its worker, and changes nothing.
   kBegin,   // It renews the worker, unless it knows the id already.
@@ -58,6 +58,9 @@ struct RenewReport {
   std::vector<std::uint32_t> ports{};  // After a success, HAProxy reaches the new worker at these ports.
   LastOutput output{};
 };
+
+inline constexpr std::string_view kTooOldToRenew = "its shoal is too old for `shoal renew`";
+inline constexpr std::string_view kFixForTooOld = "restart the task with this version of shoal";
 
 [[nodiscard]] std::string to_json(const RenewRequest& request);
 /// Returns what is wrong with the request, or an empty text.

@@ -48,6 +48,7 @@ GossipControl::GossipControl(reactor::Loop& loop, const config::Config& config, 
       shares_(loop, config, log, gossip, view, api_),
       servers_api_(loop, config, gossip, queries_, desk_, servers_teller_, shares_, api_),
       steer_api_(loop, config, gossip, queries_, view, servers_api_, std::move(steer_self), api_),
+      renew_api_(config, gossip, queries_, api_),
       stalls_(loop, log) {
   using admin::ApiReply;
   using admin::ApiRequest;
@@ -94,6 +95,7 @@ void GossipControl::find_trouble_for_report() {
 }
 
 bool GossipControl::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
+  if (renew_api_.on_query(ref, query)) return true;
   if (query.name == announce::kSharesQuery) {
     const auto request = announce::decode_report_request(query.payload.view());
     if (request) tell_report(ref, query, *request);

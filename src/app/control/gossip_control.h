@@ -7,6 +7,7 @@
 #include "admin/event_ring.h"
 #include "app/control/control_server.h"
 #include "app/control/query_client.h"
+#include "app/control/renew_api.h"
 #include "app/control/report_teller.h"
 #include "app/control/role_view.h"
 #include "app/control/server_queries.h"
@@ -41,6 +42,7 @@ class GossipControl {
   [[nodiscard]] ShareDesk& shares() { return shares_; }
   [[nodiscard]] ServersTeller& servers_teller() { return servers_teller_; }
   [[nodiscard]] ReportTeller& report_teller() { return report_teller_; }
+  [[nodiscard]] RenewApi& renewals() { return renew_api_; }
   [[nodiscard]] admin::ApiDispatcher& api() { return api_; }
 
  private:
@@ -65,6 +67,7 @@ class GossipControl {
   ShareDesk shares_;
   ServersApi servers_api_;
   SteerApi steer_api_;
+  RenewApi renew_api_;
   StallReport stalls_;
 };
 

@@ -1,6 +1,13 @@
 #include "app/worker/worker_output.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+
+#include "admin/output_lines.h"
+#include "reactor/fs/directory.h"
+#include "reactor/output.h"
+#include "reactor/system.h"
 
 namespace shoal::app {
 namespace {
@@ -20,6 +27,8 @@ constexpr Duration kUnfinishedAfter = 1s;  // A prompt, or a line whose writer h
 constexpr Duration kFinishWait = 50ms;
 constexpr int kFinishWaits = 8;
 constexpr int kFinishReads = 64;
+constexpr std::size_t kTailBytes = 16 * 1024;
+constexpr int kReadsOfFullPipe = 5;  // Four reads empty a pipe, and the fifth finds its end.
 
 }  // namespace
 
@@ -34,6 +43,7 @@ WorkerOutput::WorkerOutput(reactor::Loop& loop, config::WorkerLog how, ProcessLo
     : loop_(loop), log_(log), pace_(task::LogPace::Options{}), timer_(loop, [this] { on_timer(); }) {
   if (how == config::WorkerLog::kInherit) return;
   log_.sink().keep(kWaitingBytesMax);
+  tail_.reserve(kTailBytes);
   for (std::size_t i = 0; i < workers_max; ++i) workers_.push_back(std::make_unique<Worker>(*this));
 }
 
@@ -64,8 +74,11 @@ WorkerOutput::Worker& WorkerOutput::take_place() {
 
 WorkerOutput::Ends WorkerOutput::open() {
   Ends ends;
+  latest_start_ = {reactor::wall_clock_ms(), reactor::output_file_size(STDOUT_FILENO),
+                   reactor::output_file_size(STDERR_FILENO)};
   if (workers_.empty()) return ends;
   latest_ = &take_place();
+  tail_.clear();
   auto out = latest_->out.reader.open();
   auto err = latest_->err.reader.open();
   if (!out.ok() || !err.ok()) {
@@ -79,6 +92,45 @@ WorkerOutput::Ends WorkerOutput::open() {
 
 void WorkerOutput::started(pid_t pid) {
   if (latest_ != nullptr) latest_->pid = pid;
+}
+
+admin::LastOutput WorkerOutput::last_output() {
+  admin::LastOutput out;
+  out.since_ms = latest_start_.unix_ms;
+  const std::string out_file = latest_start_.stdout_bytes < 0 ? "" : reactor::real_path("/proc/self/fd/1");
+  const std::string err_file = latest_start_.stderr_bytes < 0 ? "" : reactor::real_path("/proc/self/fd/2");
+  if (!err_file.empty()) {
+    out.where = err_file;
+  } else if (reactor::is_journal(STDERR_FILENO)) {
+    out.invocation_id = reactor::environment_variable("INVOCATION_ID").value_or("");
+    out.where = "the journal";
+  } else {
+    out.where = reactor::is_terminal(STDERR_FILENO) ? "the task's terminal" : "the task's log";
+  }
+  if (latest_ != nullptr) {
+    // The worker's exit can be noticed before its last words.
+    read_pipe_out(latest_->out);
+    read_pipe_out(latest_->err);
+    out.lines = admin::last_output_lines(tail_);
+    return out;
+  }
+  std::string text;
+  if (out_file != err_file) text = reactor::read_output_since(STDOUT_FILENO, latest_start_.stdout_bytes, kTailBytes);
+  text.append("\n").append(reactor::read_output_since(STDERR_FILENO, latest_start_.stderr_bytes, kTailBytes));
+  out.lines = admin::last_output_lines(text);
+  out.is_shared = true;
+  return out;
+}
+
+void WorkerOutput::read_pipe_out(Stream& stream) {
+  for (int i = 0; i < kReadsOfFullPipe && stream.reader.is_open() && !paused_; ++i) on_readable(stream);
+  if (stream.unread.empty() && stream.splitter.has_rest()) tell_rest(stream, false);
+}
+
+void WorkerOutput::keep_in_tail(const task::LineSplitter::Piece& piece) {
+  const std::string_view text = piece.text.substr(0, 2 * admin::kOutputLineBytesMax);  // Colours take room too.
+  if (tail_.size() + text.size() >= kTailBytes) tail_.erase(0, tail_.find('\n', kTailBytes / 4) + 1);
+  tail_.append(text).append("\n");
 }
 
 bool WorkerOutput::has_room() const {
@@ -110,6 +162,7 @@ bool WorkerOutput::tell_unread(Stream& stream) {
 }
 
 void WorkerOutput::tell(const Stream& stream, const task::LineSplitter::Piece& piece) {
+  if (&stream.worker == latest_) keep_in_tail(piece);
   if (!has_room()) return pace_.on_dropped(piece.text.size());
   std::string_view text = piece.text;
   do {

@@ -1,13 +1,16 @@
 // worker.log = "wrap": what the worker writes comes through pipes, and each line becomes one of shoal's own, with
 // stream and pid. The worker waits for the reader of shoal's log a tenth of the time at most; what does not fit then is
-// dropped, counted and said. With "inherit" nothing of this exists: the worker has shoal's own descriptors.
+// dropped, counted and said. With "inherit" the worker has shoal's own descriptors, and its last lines can be read back
+// only if these lead to a file.
 #pragma once
 
 #include <sys/types.h>
 
 #include <memory>
+#include <string>
 #include <vector>
 
+#include "admin/renewal.h"
 #include "app/common/process.h"
 #include "config/config.h"
 #include "reactor/loop.h"
@@ -30,6 +33,8 @@ class WorkerOutput {
   /// For a worker that is about to be started; `started` tells its pid then.
   [[nodiscard]] Ends open();
   void started(pid_t pid);
+  /// Returns the last lines of the worker that was started last, if they can be had, and where its output is.
+  [[nodiscard]] admin::LastOutput last_output();
 
   /// For the way out: what is left in the pipes is read out and written on, for a bounded time.
   void finish();
@@ -58,6 +63,8 @@ class WorkerOutput {
   /// Lines from what was read. False when the worker is to wait.
   bool tell_unread(Stream& stream);
   void tell(const Stream& stream, const task::LineSplitter::Piece& piece);
+  void keep_in_tail(const task::LineSplitter::Piece& piece);
+  void read_pipe_out(Stream& stream);
   void tell_rest(Stream& stream, bool ended);
   [[nodiscard]] bool has_room() const;
   void on_timer();
@@ -73,6 +80,12 @@ class WorkerOutput {
   task::LogPace pace_;
   reactor::Timer timer_;
   Worker* latest_ = nullptr;
+  std::string tail_;  // With "wrap", this holds the end of what the latest worker has written.
+  struct LatestStart {
+    std::int64_t unix_ms = 0;
+    std::int64_t stdout_bytes = -1;  // These are the sizes of shoal's own output files.
+    std::int64_t stderr_bytes = -1;
+  } latest_start_;
   std::uint64_t opened_ = 0;
   bool paused_ = false;
   bool finishing_ = false;

@@ -1,0 +1,90 @@
+#include "app/control/renew_api.h"
+
+#include <algorithm>
+#include <array>
+
+#include "announce/renew_codec.h"
+#include "announce/report_codec.h"
+#include "config/private_ranges.h"
+
+namespace shoal::app {
+namespace {
+
+constexpr std::array<Duration, 3> kRenewWaits = {1s, 1s, 3s};
+constexpr std::size_t kRenewsPendingMax = 6;  // SteerApi and ServersApi leave this much of their QueryClient.
+constexpr std::size_t kRenewReportBytesMax = 32'768;
+
+void refuse_renewal(admin::ApiReply reply, std::string reason, std::string fix) {
+  reply.json(to_json(admin::RenewReport{admin::RenewState::kRefused, std::move(reason), std::move(fix)}));
+}
+
+void refuse_as_too_old(admin::ApiReply reply) {
+  refuse_renewal(reply, std::string(admin::kTooOldToRenew), std::string(admin::kFixForTooOld));
+}
+
+}  // namespace
+
+RenewApi::RenewApi(const config::Config& config, GossipDriver& gossip, QueryClient& queries, admin::ApiDispatcher& api)
+    : config_(config), gossip_(gossip), queries_(queries) {
+  api.handle("/v1/renew", [this](const admin::ApiRequest& request, admin::ApiReply reply) {
+    on_request(request.body_as<admin::RenewRequest>(), reply);
+  });
+}
+
+void RenewApi::on_request(const admin::RenewRequest& request, admin::ApiReply reply) {
+  if (!request.name.empty() && request.name != gossip_.name()) return fetch(request, {}, reply);
+  if (handler_ == nullptr) return refuse_renewal(reply, "it is not a task", "`shoal members` shows each role");
+  reply.json(to_json(handler_(request, gossip_.name())));
+}
+
+void RenewApi::fetch(const admin::RenewRequest& request, const std::string& received, admin::ApiReply reply) {
+  if (request.action == admin::RenewAction::kReload) return reply.fail(400, "send a reload to the task's own socket");
+  const serf::Member* const member = gossip_.node().members().get(request.name);
+  // A member that has just restarted does not know the task yet, and a task that is called failed may still answer.
+  if (member == nullptr) return reply.fail(503, "the task is not in the member list");
+  if (member->status == serf::Status::kLeft) return reply.fail(409, "the task has exited; its log says why");
+  if (member->role() != MemberRole::kTask) return reply.fail(409, "this member is not a task");
+  if (wire::tag_value(member->meta(), kShoalTag).empty()) return refuse_as_too_old(reply);
+
+  const auto done = [this, request, received, reply](std::optional<Bytes> payload) {
+    --pending_;
+    if (!payload) return reply.fail(504, "the task does not answer; `shoal members` shows its status");
+    const auto part = announce::decode_report_part(*payload);
+    if (part && !part->is_report) return refuse_as_too_old(reply);
+    if (!part || part->text.empty() || part->size > kRenewReportBytesMax) {
+      return reply.fail(503, "the task's answer is malformed");
+    }
+    // Only a final report needs several parts, and a final report does not change.
+    const std::string text = received + part->text;
+    text.size() < part->size ? fetch(request, text, reply) : reply.json(text);
+  };
+  const announce::RenewQuery query{static_cast<std::uint32_t>(request.action.value()), request.id,
+                                   static_cast<std::uint32_t>(received.size())};
+  std::array<std::uint8_t, announce::kPayloadBytesMax> memory;
+  const announce::DirectQueries::Request sent{member->name.view(), member->endpoint(), announce::kSteerQuery,
+                                              encode(query, memory), kRenewWaits};
+  if (pending_ == kRenewsPendingMax || !queries_.start(sent, done)) return reply.fail(503, "too many pending commands");
+  ++pending_;
+}
+
+bool RenewApi::on_query(std::uint64_t ref, const serf::QueryEvent& query) {
+  if (handler_ == nullptr || query.name != announce::kSteerQuery) return false;
+  const auto asked = announce::decode_renew_query(query.payload.view());
+  if (!asked || asked->action > static_cast<std::uint32_t>(admin::RenewAction::kPoll)) return false;
+  // Gossip may not have told this node of the asker yet. The asker tries again.
+  if (!query.ref.from_observer && gossip_.node().members().get(query.source.view()) == nullptr) return true;
+
+  admin::RenewReport report =
+      handler_({{}, static_cast<admin::RenewAction>(asked->action), asked->id}, query.source.view());
+  // A worker's output may hold secrets, so it never travels to a public address without encryption.
+  if (!config_.gossip.has_key() && config::is_public(query.ref.reply_to.addr)) report.output.lines.clear();
+  const std::string text = to_json(report);
+  const announce::ReportPart part{
+      static_cast<std::uint32_t>(text.size()),
+      text.substr(std::min<std::size_t>(asked->offset, text.size()), announce::ReportPart::kGossipBytesMax), true};
+  std::array<std::uint8_t, announce::kServersBytesMax> memory{};
+  gossip_.answer(ref, encode(part, memory));
+  return true;
+}
+
+}  // namespace shoal::app

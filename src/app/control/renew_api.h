@@ -1,0 +1,44 @@
+// The endpoint of `shoal renew`. Any member passes a request on to the task that it names, and returns the task's
+// report. Only the task keeps any state.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "admin/api_dispatcher.h"
+#include "admin/renewal.h"
+#include "app/control/query_client.h"
+#include "app/gossip/gossip_driver.h"
+
+namespace shoal::app {
+
+class RenewApi {
+ public:
+  /// Carries out a request that names this node. `from` is the member that has passed it on.
+  using Handler = std::function<admin::RenewReport(const admin::RenewRequest& request, std::string_view from)>;
+
+  /// All references outlive this object.
+  RenewApi(const config::Config& config, GossipDriver& gossip, QueryClient& queries, admin::ApiDispatcher& api);
+
+  /// Only a task has a handler.
+  void set_handler(Handler handler) { handler_ = std::move(handler); }
+  /// Returns false if the query is not about a renewal.
+  [[nodiscard]] bool on_query(std::uint64_t ref, const serf::QueryEvent& query);
+
+ private:
+  void on_request(const admin::RenewRequest& request, admin::ApiReply reply);
+  /// Asks the task for the part of its report that follows `received`.
+  void fetch(const admin::RenewRequest& request, const std::string& received, admin::ApiReply reply);
+
+  const config::Config& config_;
+  GossipDriver& gossip_;
+  QueryClient& queries_;
+  Handler handler_;
+  std::size_t pending_ = 0;
+};
+
+}  // namespace shoal::app
