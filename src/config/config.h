@@ -418,7 +418,8 @@ struct Worker {
   Restart restart = Restart::kNever;
   Duration backlog_wait{};  // May be zero.
   OnHup on_hup = OnHup::kRenew;
-  bool terminal = false;  // The worker may read shoal's.
+  bool forwards_hup_by_choice = false;  // The user has set on_hup to kForward; it is not just the default.
+  bool terminal = false;                // The worker may read shoal's.
 
   /// Returns true if the worker is started with a listening socket. With kAuto it may ignore that socket.
   [[nodiscard]] bool gets_socket() const { return socket == WorkerSocket::kAuto || socket == WorkerSocket::kPass; }

@@ -32,6 +32,7 @@ void check_port_to_bind(Loaded& loaded) {
 
 void settle_worker_socket(Loaded& loaded) {
   Worker& worker = loaded.config.worker;
+  worker.forwards_hup_by_choice = worker.on_hup == OnHup::kForward;
   if (worker.gets_socket()) return check_port_to_bind(loaded);
   if (std::any_of(worker.command.begin(), worker.command.end(), &names_fd)) {
     loaded.refuse(
